@@ -44,6 +44,10 @@ std::string color_asked_for(const std::vector<std::string>& args) {
   return when;
 }
 
+Error misuse(std::string what, std::string hint) {
+  return {.code = Errc::kUsage, .context = std::move(what), .hints = {std::move(hint)}};
+}
+
 /// `-X list`, with or without a command.
 bool asks_for_properties(const Args& args) {
   const auto properties = args.list("property");
@@ -55,9 +59,8 @@ int run_command(std::string_view name, const Args& args) {
   for (const std::string& property : args.list("property"))
     if (const std::string hint = property_hint(property);
         !hint.empty() && !schema::is_registry_property(property.substr(0, property.find('='))))
-      return usage_error(
-          name,
-          {Errc::kUsage, 0, fmt::format("'{}' is not a librdkafka property{}", property, hint)});
+      return usage_error(name,
+                         misuse(fmt::format("'{}' is not a librdkafka property", property), hint));
   if (args.has("exec") || args.has("transaction")) note_inherited_descriptors();
   const auto on_cluster = asks_for_cluster(name, args);
   if (!on_cluster) return usage_error(name, on_cluster.error());
@@ -75,21 +78,39 @@ int run_command(std::string_view name, const Args& args) {
   if (name == "serve" && !args.words().empty()) {
     const std::string& word = args.words().front();
     return usage_error(
-        name, {Errc::kUsage, 0,
-               fmt::format("unexpected '{}'{}", word, action_hint(*find_command(name), word))});
+        name, misuse(fmt::format("unexpected '{}'", word), action_hint(*find_command(name), word)));
   }
   if (name == "serve") return run_serve(args);
   return run_topics(args);
 }
 
 /// `spool -C -t x` and `spool -C x`: the mode says what was meant, not the word behind it.
-std::string unknown_command_hint(const CommandLine& line) {
+Error unknown_command(const CommandLine& line) {
+  const std::string what = fmt::format("unknown command '{}'", line.command);
   for (const std::string& word : line.rest)
     if (const OptionWord seen = read_option_word(nullptr, word);
         is_option(word) && !seen.unknown.empty())
       if (std::string hint = option_hint(CommandDef{}, seen.unknown); !hint.empty())
-        return fmt::format(", and unknown option '{}'{}", seen.unknown, hint);
-  return command_hint(line.command);
+        return misuse(fmt::format("{}, and unknown option '{}'", what, seen.unknown), hint);
+  return misuse(what, command_hint(line.command));
+}
+
+/// Another tool's action comes with that tool's options, which are not the mistake.
+std::optional<Error> unknown_action(const CommandDef& command,
+                                    const std::vector<std::string>& words) {
+  std::size_t at = 0;
+  while (at < words.size() && is_option(words[at])) {
+    const OptionWord seen = read_option_word(&command, words[at]);
+    if (!seen.unknown.empty()) return std::nullopt;
+    at += seen.takes;
+  }
+  const auto actions = actions_of(command);
+  if (at >= words.size() || actions.empty() || words[at] == "ls" ||
+      std::ranges::find(actions, words[at], &ActionDef::name) != actions.end())
+    return std::nullopt;
+  std::string hint = action_hint(command, words[at]);
+  if (hint.empty()) return std::nullopt;
+  return misuse(fmt::format("unknown action '{}'", words[at]), std::move(hint));
 }
 
 }  // namespace
@@ -125,28 +146,22 @@ int run_program(int argc, char** argv) {
     return about ? print_out(*about) : usage_error("", about.error());
   }
   const CommandDef* command = find_command(line.command);
-  if (command == nullptr)
-    return usage_error(
-        "", Error{Errc::kUsage, 0,
-                  fmt::format("unknown command '{}'{}", line.command, unknown_command_hint(line))});
+  if (command == nullptr) return usage_error("", unknown_command(line));
   const auto parsed = parse_options(*command, line.rest);
-  // rpk has these under `topic`, with options that mean other things.
-  if (!parsed && command->name == "topics" && !line.rest.empty() &&
-      (line.rest.front() == "produce" || line.rest.front() == "consume"))
-    return usage_error(line.rest.front(), {Errc::kUsage, 0,
-                                           fmt::format("unknown action '{}'{}", line.rest.front(),
-                                                       action_hint(*command, line.rest.front()))});
-  if (!parsed) return usage_error(command->name, parsed.error());
+  if (!parsed)
+    return usage_error(command->name, unknown_action(*command, line.rest).value_or(parsed.error()));
   set_color(parsed->value("color").value_or("auto"));
   if (parsed->has("--help")) return print_out(help_text(*command, parsed->words()));
   if (parsed->has("help")) return print_out(brief_help(*command, parsed->words()));
   if (parsed->has("version")) return print_out(version_text(parsed->has("verbose")));
-  if (!parsed->has("quiet")) std::ranges::for_each(parsed->warnings(), say);
-  if (!parsed->has("quiet") && command->name != "serve")
-    LongWait::report_by([](const std::string& message) { say(message); });
+  configure_console(command->name, *parsed);
+  for (const Diagnostic& advice : parsed->advice())
+    console().report(advice);
+  if (command->name != "serve") LongWait::report_by(console());
   const int result = run_command(command->name, *parsed);
   if (result == status::kNotFound)
-    if (const std::string hint = format_word_hint(*parsed); !hint.empty()) say(hint);
+    if (const std::string hint = format_word_hint(*parsed); !hint.empty())
+      console().error(hint, {"use -J for JSON"});
   before_signal_exit();
   return result;
 }

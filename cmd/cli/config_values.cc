@@ -15,7 +15,8 @@ Result<std::string> plain_config_value(std::string_view name, std::string_view v
   if (is_number || (!name.ends_with(".ms") && !name.ends_with(".bytes"))) return std::string(value);
   const auto plain = name.ends_with(".ms") ? parse_duration_ms(value) : parse_size_bytes(value);
   if (plain) return std::to_string(*plain);
-  return fail(Errc::kUsage, fmt::format("topic config '{}': {}", name, plain.error().context));
+  return fail(Errc::kUsage, fmt::format("topic config '{}': {}", name, plain.error().context),
+              plain.error().hints);
 }
 
 }  // namespace spool

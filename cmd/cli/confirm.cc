@@ -10,9 +10,8 @@ namespace spool {
 Result<void> may_ask(const Args& args, const std::string& what) {
   if (args.has("yes") || args.has("dry-run")) return {};
   if (::isatty(STDIN_FILENO) == 1 && ::isatty(STDERR_FILENO) == 1) return {};
-  return fail(
-      Errc::kUsage,
-      what + " needs --yes when there is no terminal to confirm on (preview it with --dry-run)");
+  return fail(Errc::kUsage, what + " needs --yes when there is no terminal to confirm on",
+              {"preview it with --dry-run"});
 }
 
 bool confirmed(const Args& args, const std::string& question) {

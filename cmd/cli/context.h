@@ -10,6 +10,7 @@
 #include "backend/signals.h"
 #include "base/clock.h"
 #include "base/result.h"
+#include "cli/console.h"
 #include "cli/options.h"
 #include "runtime/child.h"
 #include "runtime/common.h"
@@ -21,18 +22,6 @@ namespace spool {
 
 [[nodiscard]] int status_of(const Error& error);
 
-/// Messages go to stderr as a line "spool: TEXT", with control bytes and what is not UTF-8 as \xNN.
-/// Thread-safe.
-void say(std::string_view text);
-/// What --color says: "auto" (on a terminal, unless NO_COLOR is set), "always" or "never".
-[[nodiscard]] bool wants_color(std::string_view when, int fd);
-/// For the messages.
-void set_color(std::string_view when);
-/// A line on stderr that the next message, the next such line or an empty one replaces.
-/// Thread-safe.
-void show_status(std::string_view text);
-/// The width of the terminal at a descriptor; nullopt if there is none.
-[[nodiscard]] std::optional<std::size_t> terminal_columns(int fd);
 /// Says the error and gives its status.
 [[nodiscard]] int report_error(const Error& error);
 /// The same without colour, which needs no memory.
@@ -42,10 +31,10 @@ void show_status(std::string_view text);
 [[nodiscard]] int usage_error(std::string_view command, const Error& error);
 
 [[nodiscard]] Result<Common> read_common(const Args& args);
-/// Applies --strict, --summary, -q and -v. Call it before any thread is started.
+/// Applies --strict, --summary and -v. Call it before any thread is started.
 void begin_account(Account& account, const Args& args);
 
-/// Real file system and clock, warnings to stderr unless quiet.
+/// Real file system and clock, and the command's reporter.
 [[nodiscard]] Store::Options store_options(const Common& common);
 
 /// Says so if the directory could not be opened because it is a dangling link.

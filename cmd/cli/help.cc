@@ -129,7 +129,7 @@ constexpr auto kHelpSections = std::to_array<HelpSection>({
     {"acls", "operation options", "operation consumer producer idempotent"},
     {"quotas", "quota options",
      "user user-defaults client-id client-defaults config delete-config"},
-    {"users acls quotas", "execution options", "if-exists if-not-exists dry-run yes"},
+    {"groups users acls quotas", "execution options", "if-exists if-not-exists dry-run yes"},
     {"topics reset-offsets", "execution options", "execute yes dry-run strict force"},
     {"topics groups reset-offsets users acls quotas", "output options",
      "members state offsets export export-current long format json print-data-log"},
@@ -251,7 +251,7 @@ constexpr auto kHelpPages = std::to_array<HelpPage>({
      {"spool groups describe billing", "spool groups describe billing --members",
       "spool groups describe billing --max-lag 1000"}},
     {"groups delete",
-     "dir bootstrap-server",
+     "if-exists dir bootstrap-server",
      {"spool groups delete billing", "spool groups delete billing audit",
       "spool groups delete billing -b 127.0.0.1:9092"}},
     {"groups delete-offsets",
@@ -368,7 +368,7 @@ constexpr auto kBriefTexts = std::to_array<BriefText>({
     {"consume", "where", "only JSON values for which EXPR is true"},
     {"consume", "group", "continue where consumer group G stopped"},
     {"consume", "pipe", "pipe all new records through one run of CMD"},
-    {"consume", "exec", "run CMD once for each record"},
+    {"consume", "exec", "run CMD for each record; partitions in parallel"},
     {"consume", "to", "with -g: store the output in TOPIC exactly once"},
     {"replay", "speed", "multiple of the original pace, or max"},
     {"replay", "to-topic", "copy to this topic instead of printing"},
@@ -712,8 +712,8 @@ Result<std::string> help_about(const std::vector<std::string>& words) {
       return help_text(*sub, {words.begin() + 2, words.end()});
   const CommandDef* const command = find_command(words.front());
   if (command == nullptr)
-    return fail(Errc::kUsage,
-                fmt::format("unknown command '{}'{}", words.front(), command_hint(words.front())));
+    return fail(Errc::kUsage, fmt::format("unknown command '{}'", words.front()),
+                {command_hint(words.front())});
   return help_text(*command, {words.begin() + 1, words.end()});
 }
 

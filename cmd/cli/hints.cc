@@ -20,7 +20,8 @@ struct ForeignWord {
   std::string_view here;
 };
 
-// What kcat, rpk and Kafka's own scripts take.
+// What kcat, rpk, journalctl and Kafka's own scripts take. A word --OPTION=VALUE is one of our
+// options with a value that it never takes.
 constexpr auto kForeignWords = std::to_array<ForeignWord>({
     {"topics", "--list", "'spool topics list'"},
     {"topics", "--create", "'spool topics create TOPIC'"},
@@ -37,6 +38,15 @@ constexpr auto kForeignWords = std::to_array<ForeignWord>({
     {"topics", "add-partitions", "'spool topics alter TOPIC -p N'"},
     {"topics", "alter-config", "'spool topics alter TOPIC -c K=V'"},
     {"topics", "trim-prefix", "'spool topics trim TOPIC -o N'"},
+    {"topics", "--set", "-c K=V"},
+    {"topics", "--no-confirm", "-y"},
+    {"topics", "-p", "-p LIST, or 'spool topics describe TOPIC' to see all partitions"},
+    {"topics", "--print-partitions", "'spool topics describe TOPIC'"},
+    {"topics", "--print-configs", "'spool topics describe TOPIC'"},
+    {"topics", "--vacuum-size", "'spool topics alter TOPIC -c retention.bytes=SIZE'"},
+    {"topics", "--vacuum-time", "'spool topics trim TOPIC -o @DUR'"},
+    {"groups", "-s", "--state"},
+    {"groups", "--print-summary", "--state"},
     {"groups", "--list", "'spool groups list'"},
     {"groups", "--describe", "'spool groups describe GROUP'"},
     {"groups", "--delete", "'spool groups delete GROUP'"},
@@ -55,6 +65,7 @@ constexpr auto kForeignWords = std::to_array<ForeignWord>({
     {"groups", "--execute", "'spool reset-offsets -g GROUP'"},
     {"groups", "seek", "'spool reset-offsets -g GROUP'"},
     {"produce", "-P", "'spool produce' without it"},
+    {"produce", "--partition=-1", "'spool produce' without it, which chooses the partitions"},
     {"produce", "--line-reader", "-F FMT, or -J for JSON"},
     {"produce", "--reader-property", "-K S for keys, -F FMT for more"},
     {"produce", "--batch-size", "--batch-bytes N"},
@@ -78,12 +89,21 @@ constexpr auto kForeignWords = std::to_array<ForeignWord>({
     {"produce", "--proto-type", "--value-schema FILE.proto:Message"},
     {"consume", "-C", "'spool consume' without it"},
     {"consume", "-G", "'spool consume TOPIC -g GROUP'"},
+    {"consume", "-Z", "--null-marker NULL"},
+    {"consume", "-O", "-F '%o %s\\n'"},
+    {"consume", "--lines", "-n N"},
+    {"consume", "--reverse", "a pipe into tac"},
+    {"consume", "--output", "-J for JSON, or -F FMT"},
+    {"consume", "--offset=json", "-J for JSON"},
+    {"consume", "--offset=json-pretty", "--pretty, or -J for JSON"},
+    {"consume", "--offset=cat", "'spool consume' without it, which prints only the values"},
     {"consume", "--consumer-property", "-X K=V"},
     {"consume", "--consumer.config", "--command-config FILE"},
     {"consume", "--whitelist", "--include REGEX"},
     {"consume", "--skip-message-on-error", "--skip-damaged, or --skip-undecodable with a schema"},
     {"consume", "--regex", "--include REGEX"},
-    {"consume", "-r", "--include REGEX for topics, or --schema-registry URL"},
+    {"consume", "-r",
+     "--include REGEX for topics, --schema-registry URL, or a pipe into tac to reverse"},
     {"consume", "--use-schema-registry", "--value-schema registry, --key-schema registry"},
     {"consume", "--proto-type", "--value-schema FILE.proto:Message"},
     {"consume", "--formatter", "-F FMT, or -J for JSON"},
@@ -135,6 +155,7 @@ constexpr auto kForeignWords = std::to_array<ForeignWord>({
     {"", "--alter", "'spool topics alter TOPIC'"},
     {"", "--delete", "'spool topics delete TOPIC'"},
     {"", "--reset-offsets", "'spool reset-offsets -g GROUP'"},
+    {"", "--no-pager", "the command without it, because spool starts no pager"},
     {"", "--broker-list", "-b HOST:PORT"},
     {"", "--zookeeper", "-b HOST:PORT with a broker's address"},
     {"", "reset-offsets", "'spool reset-offsets -g GROUP'"},
@@ -176,7 +197,8 @@ constexpr auto kCommandGuesses = std::to_array<std::pair<std::string_view, std::
     {"check fsck", "topics verify"},
     {"lag consumer-groups", "groups describe"},
     {"seek rewind", "reset-offsets -g GROUP"},
-    {"cp mirror backup", "replay TOPIC --to-dir DIR --verbatim"},
+    {"cp mirror", "replay TOPIC --to-dir DIR --verbatim"},
+    {"backup snapshot", "topics backup DIR"},
     {"start run broker", "serve"},
     {"user users", "serve users"},
     {"acl acls", "serve acls"},
@@ -194,19 +216,25 @@ std::string_view guessed_command(std::string_view word) {
   return {};
 }
 
+std::string typo_hint(const Nearest& nearest) {
+  return nearest.name().empty() ? "" : fmt::format("did you mean '{}'?", nearest.name());
+}
+
+}  // namespace
+
 std::string foreign_hint(const CommandDef& command, std::string_view word) {
   // The general hints are about topics and records, which no subcommand handles.
   const bool general = last_word(command) == command.name;
   for (const ForeignWord& f : kForeignWords)
     if (f.word == word && (f.command.empty() ? general : f.command == command.name))
-      return fmt::format(" (use {})", f.here);
+      return fmt::format("use {}", f.here);
   return {};
 }
 
-}  // namespace
-
 std::string option_hint(const CommandDef& command, std::string_view option) {
   if (std::string foreign = foreign_hint(command, option); !foreign.empty()) return foreign;
+  if (command.name == "consume" && option.size() == 2 && option[1] >= '0' && option[1] <= '9')
+    return "use -n N for the last records, or -c N for the first";
   if (!option.starts_with("--")) return {};
   Nearest nearest(option);
   const auto offer = [&](std::span<const OptionDef> options) {
@@ -218,26 +246,26 @@ std::string option_hint(const CommandDef& command, std::string_view option) {
   };
   offer(command.options);
   offer(common_options());
-  return nearest.question();
+  return typo_hint(nearest);
 }
 
 std::string command_hint(std::string_view word) {
   if (std::string foreign = foreign_hint(CommandDef{}, word); !foreign.empty()) return foreign;
   if (const auto guess = guessed_command(word); !guess.empty())
-    return fmt::format(" (use 'spool {}')", guess);
+    return fmt::format("use 'spool {}'", guess);
   for (const CommandDef& c : commands())
     for (const ActionDef& a : actions_of(c))
-      if (a.name == word) return fmt::format(" (use 'spool {} {}')", c.name, word);
+      if (a.name == word) return fmt::format("use 'spool {} {}'", c.name, word);
   Nearest nearest(word);
   for (const CommandDef& c : commands())
     nearest.offer(c.name);
-  return nearest.question();
+  return typo_hint(nearest);
 }
 
 std::string action_hint(const CommandDef& command, std::string_view word) {
   if (std::string foreign = foreign_hint(command, word); !foreign.empty()) return foreign;
   if (const auto guess = guessed_command(word); guess.starts_with(command.name))
-    return fmt::format(" (use 'spool {}')", guess);
+    return fmt::format("use 'spool {}'", guess);
   Nearest nearest(word);
   for (const CommandDef& c : subcommands_of(command.name))
     nearest.offer(last_word(c));
@@ -245,12 +273,12 @@ std::string action_hint(const CommandDef& command, std::string_view word) {
     if (std::find(kDestroying.begin(), kDestroying.end(), a.name) == kDestroying.end() ||
         edit_distance(word, a.name) <= 1)
       nearest.offer(a.name);
-  return nearest.question();
+  return typo_hint(nearest);
 }
 
 std::string property_hint(std::string_view property) {
   for (const auto& [name, here] : kConsoleProperties)
-    if (property.starts_with(name)) return fmt::format(" (use {})", here);
+    if (property.starts_with(name)) return fmt::format("use {}", here);
   return {};
 }
 
@@ -259,7 +287,7 @@ std::string format_word_hint(const Args& args) {
   if (!args.has("follow") || words.size() + args.list("topic").size() < 2 ||
       std::find(words.begin(), words.end(), "json") == words.end())
     return {};
-  return "-f means --follow, so 'json' was read as a topic; use -J for JSON";
+  return "-f means --follow, so 'json' was read as a topic";
 }
 
 }  // namespace spool

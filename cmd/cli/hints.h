@@ -1,7 +1,7 @@
 #pragma once
 /// What to say about a word that this program does not know: the nearest one that it knows, or what
-/// is written here for an option of kcat or of Kafka's own scripts. All give " (..)" for the end of
-/// a message, or nothing.
+/// is written here for an option of kcat or of Kafka's own scripts. All give the text of a hint,
+/// or nothing.
 
 #include <cstdint>
 #include <string>
@@ -11,6 +11,8 @@
 
 namespace spool {
 
+/// For exactly this word of another tool.
+[[nodiscard]] std::string foreign_hint(const CommandDef& command, std::string_view word);
 /// `option` with its dashes; a command without a name stands for no command.
 [[nodiscard]] std::string option_hint(const CommandDef& command, std::string_view option);
 [[nodiscard]] std::string command_hint(std::string_view word);

@@ -64,25 +64,26 @@ CLI::Option* add_option(CLI::App& app, const OptionDef& o) {
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
 }
 
-Result<void> check_choice(const OptionDef& o, const std::vector<std::string>& given) {
+Result<void> check_choice(const OptionDef& o, const std::string& typed,
+                          const std::vector<std::string>& given) {
   if (o.choices.empty()) return {};
   const auto choices = split(o.choices, ',');
   for (const std::string& v : given)
     if (std::find(choices.begin(), choices.end(), v) == choices.end())
-      return fail(Errc::kUsage, fmt::format("--{} takes {}, not '{}'", o.name, o.choices, v));
+      return fail(Errc::kUsage, fmt::format("{} takes {}, not '{}'", typed, o.choices, v));
   return {};
 }
 
 /// The values are not repeated here, because they may be secrets.
-void warn_of_replaced(const OptionDef& o, const std::vector<std::string>& given,
-                      std::vector<std::string>& warnings) {
+void note_replaced(const OptionDef& o, const std::vector<std::string>& given,
+                   std::vector<Diagnostic>& advice) {
   const std::string name =
       o.letter != '\0' ? fmt::format("-{} (--{})", o.letter, o.name) : fmt::format("--{}", o.name);
   if (o.kind != OptionKind::kList) {
     if (std::ranges::adjacent_find(given, std::not_equal_to()) != given.end())
-      warnings.push_back(
-          fmt::format("warning: {} is given more than once, and only the last value counts{}", name,
-                      o.value == "LIST" ? "; to use all, separate them with commas" : ""));
+      advice.push_back({Level::kAdvice,
+                        name + " is given more than once, and only the last value counts",
+                        {o.value == "LIST" ? "to use all, separate them with commas" : ""}});
     return;
   }
   if (o.value != "K=V") return;
@@ -90,8 +91,9 @@ void warn_of_replaced(const OptionDef& o, const std::vector<std::string>& given,
   for (const std::string_view pair : given) {
     const std::string_view key = pair.substr(0, pair.find('='));
     if (const auto earlier = std::exchange(by_key[key], pair); !earlier.empty() && earlier != pair)
-      warnings.push_back(fmt::format(
-          "warning: {} sets {} more than once, and only the last value counts", name, key));
+      advice.push_back(
+          {Level::kAdvice,
+           fmt::format("{} sets {} more than once, and only the last value counts", name, key)});
   }
 }
 
@@ -158,6 +160,11 @@ std::vector<std::string> Args::list(std::string_view name) const {
   return found == values_.end() ? std::vector<std::string>() : found->second;
 }
 
+std::string Args::typed(std::string_view name) const {
+  const auto found = typed_.find(name);
+  return found == typed_.end() ? fmt::format("--{}", name) : found->second;
+}
+
 CommandLine split_command(const std::vector<std::string>& args) {
   CommandLine out;
   bool complete = false;
@@ -199,10 +206,14 @@ Result<Args> parse_options(const CommandDef& command, const std::vector<std::str
     } else {
       const OptionWord seen = read_option_word(&command, word);
       if (!seen.unknown.empty())
-        return fail(Errc::kUsage, fmt::format("unknown option '{}'{}", seen.unknown,
-                                              option_hint(command, seen.unknown)));
+        return fail(Errc::kUsage, fmt::format("unknown option '{}'", seen.unknown),
+                    {option_hint(command, seen.unknown)});
       if (i + seen.takes > args.size())
-        return fail(Errc::kUsage, fmt::format("option '{}' needs a value", word));
+        return fail(Errc::kUsage, fmt::format("option '{}' needs a value", word),
+                    {foreign_hint(command, word)});
+      for (const OptionDef* const o : seen.defs)
+        out.typed_[o->name] = seen.is_long ? word.substr(0, word.find('='))
+                                           : fmt::format("-{} (--{})", o->letter, o->name);
       if (seen.defs.back()->kind == OptionKind::kRest) {
         std::vector<std::string>& rest = out.values_[std::string(seen.defs.back()->name)];
         if (seen.attached) rest.push_back(*seen.attached);
@@ -252,8 +263,13 @@ Result<Args> parse_options(const CommandDef& command, const std::vector<std::str
     if (option->count() == 0) continue;
     std::vector<std::string> given = option->results();
     if (def->kind == OptionKind::kFlag) given.clear();
-    TRY(check_choice(*def, given));
-    warn_of_replaced(*def, given, out.warnings_);
+    TRY(check_choice(*def, out.typed(def->name), given));
+    for (const std::string& value : given)
+      if (auto hint = foreign_hint(command, fmt::format("--{}={}", def->name, value));
+          !hint.empty())
+        return fail(Errc::kUsage, fmt::format("{} does not take '{}'", out.typed(def->name), value),
+                    {hint});
+    note_replaced(*def, given, out.advice_);
     if (def->kind == OptionKind::kOptional && given.back() == "true") given.clear();
     if (def->means == "ARGUMENT" && !out.words_.empty())  // after the action
       out.words_.insert(out.words_.end(), given.begin(), given.end());
@@ -263,6 +279,7 @@ Result<Args> parse_options(const CommandDef& command, const std::vector<std::str
     if (const auto meant = split(o.means, '='); meant.size() == 2 && out.has(o.name)) {
       TRY(exclusive(out, {o.name, meant.front()}));
       out.values_[std::string(meant.front())] = {std::string(meant.back())};
+      out.typed_[meant.front()] = out.typed(o.name);
     }
   return out;
 }
@@ -272,7 +289,8 @@ Result<void> exclusive(const Args& args, std::initializer_list<std::string_view>
   for (const std::string_view name : names) {
     if (!args.has(name)) continue;
     if (!first.empty())
-      return fail(Errc::kUsage, fmt::format("--{} and --{} cannot be used together", first, name));
+      return fail(Errc::kUsage, fmt::format("{} and {} cannot be used together", args.typed(first),
+                                            args.typed(name)));
     first = name;
   }
   return {};

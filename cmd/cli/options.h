@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/reporter.h"
 #include "base/result.h"
 #include "format/values.h"
 
@@ -17,7 +18,7 @@ namespace spool {
 
 enum class OptionKind : std::uint8_t {
   kFlag,
-  kValue,     ///< the last one given counts, with a warning
+  kValue,     ///< the last one given counts, with advice
   kList,      ///< repeatable, order kept
   kOptional,  ///< a flag that may carry a value, with '=' only
   kRest,      ///< takes the rest of the command line
@@ -74,15 +75,18 @@ class Args {
   /// All values in order.
   [[nodiscard]] std::vector<std::string> list(std::string_view name) const;
   [[nodiscard]] const std::vector<std::string>& words() const { return words_; }
+  /// How a message names the option: "--pipe" or "-n (--tail)", as it was typed.
+  [[nodiscard]] std::string typed(std::string_view name) const;
   /// For each value that a later one has replaced.
-  [[nodiscard]] const std::vector<std::string>& warnings() const { return warnings_; }
+  [[nodiscard]] const std::vector<Diagnostic>& advice() const { return advice_; }
 
  private:
   friend Result<Args> parse_options(const CommandDef& command,
                                     const std::vector<std::string>& args);
   std::map<std::string, std::vector<std::string>, std::less<>> values_;
   std::vector<std::string> words_;
-  std::vector<std::string> warnings_;
+  std::map<std::string_view, std::string> typed_;
+  std::vector<Diagnostic> advice_;
 };
 
 /// Finds the command word; options may stand before it. `rest` is all the others, in order. An

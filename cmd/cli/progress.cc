@@ -21,8 +21,7 @@ constexpr std::int64_t kLineEveryMs = 10'000;
 Progress::Progress(const Args& args, bool fits, bool in_lines) : in_lines_(in_lines) {
   const std::string when = args.value("progress").value_or("auto");
   forced_ = when == "always";
-  enabled_ =
-      forced_ || (when == "auto" && fits && !args.has("quiet") && ::isatty(STDERR_FILENO) == 1);
+  enabled_ = forced_ || (when == "auto" && fits && shows_progress());
   if (!enabled_) return;
   begin_ms_ = steady_ms();
   next_ms_ = begin_ms_ + (forced_ ? 0 : kFirstMs);
@@ -58,7 +57,7 @@ void Progress::update(std::int64_t bytes, std::int64_t records, const Part& part
   if (now < next_ms_) return;
   next_ms_ = now + (in_lines_ ? kLineEveryMs : kEveryMs);
   std::string text = progress_line(bytes, records, part, now - begin_ms_);
-  if (in_lines_) return say(text);
+  if (in_lines_) return console().answer(text);
   // A longer line would wrap, and could not be wiped.
   text.resize(std::min(text.size(), terminal_columns(STDERR_FILENO).value_or(SIZE_MAX) - 1));
   show_status(text);

@@ -115,17 +115,17 @@ Result<std::string_view> read_action(const CommandDef& command, const Args& args
     if (!names.empty()) names += &a == &actions.back() ? " or " : ", ";
     names += a.name;
   }
-  if (args.words().empty()) return fail(Errc::kUsage, "no action: " + names);
+  if (args.words().empty()) return fail(Errc::kUsage, "no action", {"the action is " + names});
   std::string_view name = args.words().front();
   if (name == "ls") name = "list";
   const auto action = std::ranges::find(actions, name, &ActionDef::name);
   if (action == actions.end())
-    return fail(Errc::kUsage,
-                fmt::format("unknown action '{}'{}: {}", name, action_hint(command, name), names));
+    return fail(Errc::kUsage, fmt::format("unknown action '{}'", name),
+                {action_hint(command, name), "the action is " + names});
   for (const OptionDef& o : command.options)
     if (args.has(o.name) && !o.actions.empty() &&
         std::ranges::count(split(o.actions, ' '), name) == 0)
-      return fail(Errc::kUsage, fmt::format("--{} cannot be used with {}", o.name, name));
+      return fail(Errc::kUsage, fmt::format("{} cannot be used with {}", args.typed(o.name), name));
   return action->name;
 }
 

@@ -141,6 +141,8 @@ std::string json_object(const Table& table, const std::vector<Cell>& row) {
       out += std::to_string(*n);
     } else if (std::holds_alternative<std::monostate>(row[i])) {
       out += "null";
+    } else if (std::ranges::count(table.json_columns, table.columns[i]) > 0) {
+      out += std::get<std::string>(row[i]);
     } else {
       append_json_bytes(std::get<std::string>(row[i]), out);
     }

@@ -20,6 +20,7 @@ struct Table {
   std::vector<std::vector<Cell>> rows;
   /// Columns that a narrow terminal does without, the least useful first.
   std::vector<std::string> dispensable = {};
+  std::vector<std::string> json_columns = {};  ///< their text is JSON already
 };
 
 /// "text", "json", "jsonl", "tsv" or "csv"; anything else is the caller's bug.

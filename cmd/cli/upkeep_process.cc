@@ -13,6 +13,7 @@
 #include <fmt/format.h>
 
 #include "backend/signals.h"
+#include "base/shell_words.h"
 #include "cli/context.h"
 #include "io/posix_fs.h"
 #include "log/appender.h"
@@ -32,7 +33,7 @@ struct Asked {
   bool killed_before = false;
   std::string due_file;
   std::uint32_t file_mode = 0;
-  std::function<void(const std::string&)> notice;
+  Reporter reporter;
 };
 
 struct Partition {
@@ -80,9 +81,11 @@ void start(const Partition& p, Asked& a) {
   a.pid = pid.value_or(-1);
   a.started_ms = steady_ms();
   if (!pid)
-    a.notice(fmt::format(
-        "{0}-{1}: {2}; run 'spool topics compact {0}'", p.topic, p.partition,
-        system_error(pid.error().sys_errno, "cannot start the compaction or offload").message()));
+    a.reporter.report(Level::kEvent,
+                      system_error(pid.error().sys_errno, "cannot start the compaction or offload")
+                          .at(fmt::format("{}-{}", p.topic, p.partition))
+                          .with_hint(fmt::format("run: spool topics compact {} -d {}",
+                                                 shell_word(p.topic), shell_word(p.root))));
 }
 
 /// Needs the mutex. True while its process runs.
@@ -103,12 +106,12 @@ void compact_in_background(const LogEnv& env, const PartitionPlace& place) {
     report_upkeep_failure(env, place);
     a.due_file = join_path(place.dir, kUpkeepDueFile);
     a.file_mode = env.file_mode;
-    a.notice = env.notice;
+    a.reporter = env.reporter;
     a.killed_before = was_killed(a.due_file);
     if (a.killed_before)
-      env.notice(
-          fmt::format("{}: the last background {} did not finish, as happens when a container "
-                      "or service ends; this command waits for the next one",
+      env.reporter.event(
+          fmt::format("{}: the last background {} did not finish, so this command waits for "
+                      "the next one",
                       place.name(), place.config.tier.enabled ? "offload" : "compaction"));
   }
   const std::int64_t now = steady_ms();
@@ -130,8 +133,8 @@ void compact_what_was_kept() {
     await(a);
     const std::string dir = parent_path(a.due_file);
     if (const auto why = upkeep_failure(log_dir_fs(), dir))
-      a.notice(fmt::format("{}-{}: compaction or offload failed: {}", partition.topic,
-                           partition.partition, *why));
+      a.reporter.event(fmt::format("{}-{}: compaction or offload failed: {}", partition.topic,
+                                   partition.partition, *why));
   }
 }
 

@@ -104,7 +104,7 @@ class ConsumeLoop {
   void report_blocked();
   std::int64_t await_pipe_reader();
   Result<void> commit_final(Extent extent);
-  void explain_early_exit();
+  void explain_early_exit(bool cut_short);
 
   Consumer& consumer_;
   const ConsumeOptions& options_;
@@ -305,7 +305,7 @@ Result<void> ConsumeLoop::run(Backend& backend) {
     committer_.on_tick = [this] { report_blocked(); };
   }
   if (group_.name && !group_.offsets_file && group_.commit != CommitRule::kNever)
-    subscription_.undo.emplace(backend, *group_.name, say);
+    subscription_.undo.emplace(backend, *group_.name, console());
   TRY(subscription_.discover());
   if (!subscription_.partitions().empty()) TRY(sink_->settle());
   output_.text() += context_.printer.heading();
@@ -313,8 +313,8 @@ Result<void> ConsumeLoop::run(Backend& backend) {
     TRY_ASSIGN(const auto topics, subscription_.topics_with_configs());
     for (const TopicInfo& topic : topics)
       if (topic.config.compacts())
-        context_.notice(fmt::format(
-            "warning: topic '{}' is compacted, so keys that changed after --until may be missing",
+        context_.reporter().advice(fmt::format(
+            "topic '{}' is compacted, so keys that changed after --until may be missing",
             topic.name));
   }
   if (options_.scans_first())
@@ -337,10 +337,11 @@ Result<void> ConsumeLoop::run(Backend& backend) {
   const bool complete = subscription_.all_finished() && !context_.counted() && !options_.follow;
   if (const std::int64_t n = last_per_key_.missed();
       n > 0 && complete && !output_.failed() && !decode_error_)
-    return fail(Errc::kOutOfRange,
-                fmt::format("compaction or retention removed the records of {} keys while they "
-                            "were being read; run the command again",
-                            n));
+    return fail(
+        Errc::kOutOfRange,
+        fmt::format(
+            "compaction or retention removed the records of {} keys while they were being read", n),
+        {"run the command again"});
   return {};
 }
 
@@ -394,7 +395,7 @@ std::int64_t ConsumeLoop::await_pipe_reader() {
     stalled_ms_ = steady_ms() - since;
     if (stalled_ms_ >= limit) return left;
     if (stalled_ms_ >= kPipeStallSignalMs && !waiting)
-      waiting.emplace("the downstream process to read the last records");
+      waiting.emplace("the downstream process to read the last records", Level::kRoutine);
     // The group must not wait for this reader.
     if (group_.name && subscription_.poll_group()) {
       const auto released = subscription_.release_revoked([](int /*id*/) { return false; });
@@ -422,11 +423,12 @@ Result<void> ConsumeLoop::commit_final(Extent extent) {
   }
 }
 
-/// On a terminal: how far the commits go, if the reader of the pipe has left before its end of
-/// file.
-void ConsumeLoop::explain_early_exit() {
-  if (context_.common.quiet || !group_.commits_printed() || !delivery_.is_pipe() ||
-      pending_signal() != 0 || output_.written() == 0 || ::isatty(STDERR_FILENO) != 1)
+/// Says how far the commits go, if the reader of the pipe has left before its end of file.
+/// `cut_short`: it has not even read all the output, so it has probably dropped some that it read.
+void ConsumeLoop::explain_early_exit(bool cut_short) {
+  const Level level = cut_short ? Level::kWarning : Level::kRoutine;
+  if (!console().shows(level) || !group_.commits_printed() || !delivery_.is_pipe() ||
+      pending_signal() != 0 || output_.written() == 0)
     return;
   std::vector<pollfd> pipe{{STDOUT_FILENO, 0, 0}};
   wait_for(pipe, kReaderExitMs);
@@ -438,22 +440,24 @@ void ConsumeLoop::explain_early_exit() {
   const std::string holder = group_.name ? fmt::format("group '{}'", *group_.name)
                                          : fmt::format("'{}'", group_.offsets_file.value_or(""));
   if (places.empty())
-    return say(fmt::format("the downstream process exited early; {} has no new commit", holder));
+    return console().routine(
+        fmt::format("the downstream process exited early; {} has no new commit", holder));
   if (const std::size_t all = places.size(); all > kPlacesShownMax) {
     places.resize(kPlacesShownMax - 1);
     places.push_back(fmt::format("and {} more partitions", all - places.size()));
   }
-  say(fmt::format(
-      "the downstream process exited early; {} has committed {}, which includes records that it "
-      "read and did not use (-c N consumes exactly N)",
-      holder, fmt::join(places, ", ")));
+  console().report(
+      {level,
+       fmt::format("the downstream process exited early; {} has committed {}", holder,
+                   fmt::join(places, ", ")),
+       {"that includes any records that it read and did not use; -c N consumes exactly N"}});
 }
 
 int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
   if (sink_)
     if (auto finished = sink_->finish(done.has_value()); done) done = finished;
   progress_.clear();
-  if (decode_error_ && !done) say(decode_error_->message());
+  if (decode_error_ && !done) console().report(Level::kError, *decode_error_);
   if (decode_error_ && done && !output_.failed()) done = fail(*decode_error_);
   const bool written = !output_.failed();
   const bool closed = stdout_closed_ || output_.problem() == EPIPE;
@@ -466,7 +470,7 @@ int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
   const bool reader_gone = closed || (unread > 0 && delivery_.reader_gone());
   const Result<void> committed = commit_final(extent);
   committer_.stop();
-  if (committed) explain_early_exit();
+  if (committed) explain_early_exit(reader_gone && delivery_.taken() > 0);
   if (committed && subscription_.undo) subscription_.undo->finish();
   // The last records may have come from a new topic of the same name.
   if (done && committed)
@@ -477,7 +481,7 @@ int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
       done = fail(error);
     }
   const Result<void> left_group = consumer_.close();
-  if (!context_.common.quiet) context_.printer.report_failures();
+  context_.printer.report_failures();
   if (done) {
     std::vector<const Fetcher*> logs;
     for (const ConsumedPartition& p : subscription_.partitions())
@@ -488,14 +492,15 @@ int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
 
   const int signal = pending_signal();
   if (!done || !committed) {
-    const Error& error = done ? committed.error() : done.error();
+    Error error = done ? committed.error() : done.error();
     const bool cancelled = signal != 0 && error.code == Errc::kCancelled;
     // A look-up that a signal ended needs no message; uncommitted work does.
     if (cancelled && committed && !group_.exec && !group_.ack_fd) die_of(signal);
     if (committed && error.sys_errno == EPIPE) die_of(SIGPIPE);
+    if (error.code == Errc::kCorrupt && !subscription_.partitions().empty())
+      error.hints.push_back(way_past_damage(options_, context_.common));
     const int result = cancelled ? report_error(error) : report_failure("consume", error);
-    if (result == status::kDamaged && !subscription_.partitions().empty())
-      say_damages(options_, damages, true);
+    if (result == status::kDamaged) report_damages(damages, true);
     if (cancelled) die_of(signal);
     return result;
   }
@@ -503,10 +508,11 @@ int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
   if (signal != 0) die_of(signal);
   if (!written) return report_unwritten(output_);
   if (unread > 0) {
-    say(
-        fmt::format("the downstream process read nothing for {} s: the last {} record{} not "
-                    "committed (use --commit end to commit all written records)",
-                    stalled_ms_ / 1000, unread, unread == 1 ? " is" : "s are"));
+    console().error(
+        fmt::format(
+            "the downstream process read nothing for {} s: the last {} record{} not committed",
+            stalled_ms_ / 1000, unread, unread == 1 ? " is" : "s are"),
+        {"use --commit end to commit all written records"});
     return status::kFailure;
   }
   if (!left_group) return report_error(left_group.error());
@@ -539,8 +545,9 @@ void apply_offset_reset(const Args& args, const Endpoint& endpoint, GroupOptions
     group.reset_time = TimestampMs(std::max<std::int64_t>(SystemClock().now().value() - *ms, 0));
   if (group.commits())
     group.reset = *policy == "error" ? ResetPolicy::kError : ResetPolicy::kLatest;
-  else if (!endpoint.common.quiet && !args.has("offset") && !args.has("tail"))
-    say("ignoring property auto.offset.reset: without -g or --offsets-file, -o sets the start");
+  else if (!args.has("offset") && !args.has("tail"))
+    console().advice("ignoring property auto.offset.reset",
+                     {"without -g or --offsets-file, -o sets the start"});
 }
 
 /// A command that only reads needs nothing but the node's files.
@@ -573,9 +580,9 @@ int consume_at(const Endpoint& given, const Args& args) {
   if (const auto* const id =
           endpoint.cluster ? endpoint.cluster->find("group.instance.id") : nullptr)
     options->group.instance_id = *id;
-  const auto printer = Printer::make(*options, say);
+  const auto printer = Printer::make(*options, console());
   if (!printer) return usage_error("consume", printer.error());
-  auto serdes = schema::open_serdes(endpoint.schemas, say);
+  auto serdes = schema::open_serdes(endpoint.schemas, console());
   if (!serdes) return report_failure("consume", serdes.error());
 
   if (options->group.exec)

@@ -192,7 +192,7 @@ Result<void> StdoutSink::await_acks() {
   ::close(STDOUT_FILENO);  // the reader may wait for end of file before its last acknowledgement
   context_.activity_ms = steady_ms();
   const auto& timeout = context_.common.timeout_ms;
-  const LongWait waiting("the last acknowledgements on --ack-fd");
+  const LongWait waiting("the last acknowledgements on --ack-fd", Level::kRoutine);
   for (;;) {
     TRY(read_acks());
     TRY(committer_.commit_now());

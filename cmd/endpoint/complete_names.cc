@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "backend/admin.h"
+#include "cli/console.h"
 #include "endpoint/endpoint.h"
 
 namespace spool {
@@ -26,7 +27,9 @@ auto StoredNames::look_up(const NamePlace& place, const Query& query) {
     words.push_back("--quiet");
     if (place.dir) words.push_back("--dir=" + *place.dir);
     TRY_ASSIGN(const Args args, parse_options(CommandDef{}, words));
-    TRY_ASSIGN(const Endpoint endpoint, read_endpoint("", args));
+    configure_console("", args);
+    TRY_ASSIGN(Endpoint endpoint, read_endpoint("", args));
+    endpoint.common.reporter = {};
     if (endpoint.cluster) {
       used_network_ = true;
       (void)std::signal(SIGALRM, [](int) { ::_exit(0); });

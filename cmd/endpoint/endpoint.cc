@@ -10,6 +10,7 @@
 #include "backend/directory/directory_backend.h"
 #include "backend/directory/node_view.h"
 #include "backend/kafka/kafka_backend.h"
+#include "base/shell_words.h"
 #include "client/config/java_config.h"
 #include "client/config/secrets.h"
 #include "endpoint/offset_reset.h"
@@ -39,8 +40,8 @@ Result<void> read_settings_file(const std::optional<std::string>& given,
   const auto path = given ? given : default_settings_file();
   if (!path) {
     if (!profile) return {};
-    return fail(Errc::kUsage,
-                "a profile needs a config file: give --command-config, or set SPOOL_CONFIG");
+    return fail(Errc::kUsage, "a profile needs a config file",
+                {"give --command-config, or set SPOOL_CONFIG"});
   }
   const auto text = remote::read_config_once(*path);
   const bool may_lack = !given && !profile && !environment("SPOOL_CONFIG");
@@ -103,7 +104,6 @@ Result<Endpoint> endpoint_from(const Args& args, remote::Settings given,
                                const std::optional<std::string>& servers) {
   Endpoint out;
   remote::Settings& settings = out.cluster.emplace(std::move(given));
-  out.common.quiet = args.has("quiet");
   out.common.verbose = args.has("verbose");
   if (const auto text = args.value("timeout")) {
     TRY_ASSIGN(out.common.timeout_ms, parse_duration_ms(*text));
@@ -112,21 +112,19 @@ Result<Endpoint> endpoint_from(const Args& args, remote::Settings given,
              remote::resolve_read_committed(settings, args.value("isolation-level")));
   if (servers) settings.servers = *servers;
   if (settings.servers.empty())
-    return fail(
-        Errc::kUsage,
-        "no broker address: give -b HOST:PORT, or set bootstrap.servers in the config file");
+    return fail(Errc::kUsage, "no broker address",
+                {"give -b HOST:PORT, or set bootstrap.servers in the config file"});
   TRY(remote::resolve_servers(settings));
-  if (!out.common.quiet && ::isatty(STDERR_FILENO) == 1)
-    out.common.on_created = [servers = settings.servers](const std::string& topic) {
-      say(fmt::format("created topic '{}' on the cluster at {}", topic, servers));
-    };
+  out.common.on_created = [servers = settings.servers](const std::string& topic) {
+    console().routine(fmt::format("created topic '{}' on the cluster at {}", topic, servers));
+  };
   auto translated = remote::translate_java_config(settings);
   if (!translated) return fail(settings.locate(translated.error()));
   settings = std::move(translated->settings);
-  if (out.common.verbose && !translated->skipped.empty())
-    say("skipping Java-only properties: " + translated->skipped);
+  if (!translated->skipped.empty())
+    console().detail("skipping Java-only properties: " + translated->skipped);
   for (const std::string& warning : translated->warnings)
-    if (!out.common.quiet) say(warning);
+    console().advice(warning);
   out.partitioner = remote::configured_partitioner(settings).value_or(out.partitioner);
   // Java's `none` is librdkafka's `error`.
   if (const std::string* const reset = settings.find("auto.offset.reset")) {
@@ -155,15 +153,14 @@ std::size_t erase_registry_properties(remote::Settings& settings) {
 
 Result<Endpoint> directory_endpoint(const Args& args) {
   TRY_ASSIGN(Common common, read_common(args));
-  if (!common.quiet && !args.has("dir"))
+  if (!args.has("dir"))
     common.on_created = [dir = common.dir](const std::string& topic) {
       remote::Settings unused;
       const bool brokers = read_settings_file({}, {}, unused) && !unused.servers.empty();
-      if (brokers || ::isatty(STDERR_FILENO) == 1)
-        say(fmt::format(
-            "created topic '{}' in the directory '{}'{}", topic, dir,
-            brokers ? fmt::format("; for the config file's cluster, give -b {}", unused.servers)
-                    : ""));
+      const std::string text = fmt::format("created topic '{}' in the directory '{}'", topic, dir);
+      if (!brokers) return console().routine(text);
+      console().event(text,
+                      {"for the config file's cluster, give -b " + shell_word(unused.servers)});
     };
   return Endpoint{common, std::nullopt, args.value("isolation-level") != "read_uncommitted"};
 }
@@ -224,7 +221,7 @@ Result<> read_protobuf_options(const Args& args) {
   schema::configure_protobuf({.import_dirs = import_dirs,
                               .print_defaults = args.has("proto-defaults"),
                               .declared_names = args.has("proto-names"),
-                              .warn = args.has("quiet") ? nullptr : say});
+                              .reporter = console()});
   return {};
 }
 
@@ -257,7 +254,7 @@ Result<remote::Settings> settings_for_node(const NodeView& node, const NodeNeeds
   const auto admitted = check_anonymous_access(node, needs);
   if (admitted) return anonymous;
   Endpoint probe{common};
-  probe.common.quiet = true;
+  probe.reporter = Reporter();
   TRY_ASSIGN(probe.cluster, configured_login(anonymous.servers));
   if (!probe.cluster)
     return fail(Errc::kDenied,
@@ -278,14 +275,14 @@ Result<void> Endpoint::follow_leaders(const NodeNeeds& needs) {
   auto settings = settings_for_node(*node, needs, common);
   if (!settings && node->obstacle.empty()) return {};
   if (!settings)
-    return fail(
-        Errc::kConflict,
-        fmt::format("the node of '{}' needs its cluster for this command, because {}, but {}; "
-                    "nothing was stored; put a login into '{}', or use -b with --command-config",
-                    common.dir, node->obstacle, settings.error().message(),
-                    default_settings_file().value_or("$SPOOL_CONFIG")));
-  if (common.verbose)
-    say(fmt::format("using the cluster of '{}' at {}", common.dir, settings->servers));
+    return fail(Errc::kConflict,
+                fmt::format("the node of '{}' needs its cluster, because {}; nothing was stored",
+                            common.dir, node->obstacle),
+                {settings.error().message(),
+                 fmt::format("put a login into '{}', or use -b with --command-config",
+                             default_settings_file().value_or("$SPOOL_CONFIG"))});
+  common.reporter.detail(
+      fmt::format("using the cluster of '{}' at {}", common.dir, settings->servers));
   cluster = std::move(*settings);
   through_node = true;
   return {};
@@ -296,10 +293,7 @@ Result<std::unique_ptr<Backend>> Endpoint::open(Intent mode) const {
     TRY_ASSIGN(const NativeClient native, read_native_client());
     remote::Client::Options client;
     client.settings = *cluster;
-    client.tell = [quiet = common.quiet](const std::string& text) {
-      if (!quiet) say(text);
-    };
-    if (tell) client.tell = tell;
+    client.reporter = reporter.value_or(common.reporter);
     client.on_outage = on_outage;
     client.log = common.verbose;
     client.transport = common.transport;
@@ -327,8 +321,8 @@ Result<bool> asks_for_cluster(std::string_view command, const Args& args) {
   if (command == "serve") {
     if (by.empty() && !args.has("property")) return false;
     return fail(Errc::kUsage,
-                fmt::format("--{} is a client option; configure serve with -c or --properties",
-                            by.empty() ? "property" : by));
+                fmt::format("{} is a client option", args.typed(by.empty() ? "property" : by)),
+                {"configure serve with -c or --properties"});
   }
   const bool cluster_property =
       !std::ranges::all_of(args.list("property"), [](std::string_view text) {
@@ -344,20 +338,22 @@ Result<bool> asks_for_cluster(std::string_view command, const Args& args) {
     if (names_schema(args) && by != "bootstrap-server") by = {};
     if (by.empty() && cluster_property) by = "property";
     if (by.empty()) return directory();
-    return fail(
-        Errc::kUsage,
-        fmt::format("--dir selects a directory and --{} is for a cluster: give only one", by));
+    return fail(Errc::kUsage,
+                fmt::format("{} selects a directory and {} is for a cluster", args.typed("dir"),
+                            args.typed(by)),
+                {"give only one"});
   }
   if (!by.empty()) return true;
   std::vector<std::string_view> set;
   for (const char* const name : {"SPOOL_DIR", "SPOOL_BOOTSTRAP_SERVER", "SPOOL_PROFILE"})
     if (environment(name)) set.emplace_back(name);
   if (set.size() > 1)
-    return fail(Errc::kUsage,
-                fmt::format("{} and {} are both set: give -d or -b, or unset one", set[0], set[1]));
+    return fail(Errc::kUsage, fmt::format("{} and {} are both set", set[0], set[1]),
+                {"give -d or -b, or unset one"});
   if (!set.empty() && set[0] != "SPOOL_DIR") return true;
   if (cluster_property && !names_target_cluster(args))
-    return fail(Errc::kUsage, "--property applies only to a cluster: give -b HOST:PORT");
+    return fail(Errc::kUsage, fmt::format("{} applies only to a cluster", args.typed("property")),
+                {"give -b HOST:PORT"});
   return directory();
 }
 
@@ -365,12 +361,11 @@ Result<Endpoint> read_endpoint(std::string_view command, const Args& args) {
   TRY_ASSIGN(const bool on_cluster, asks_for_cluster(command, args));
   TRY(read_protobuf_options(args));
   if (args.has("connect-to") && !on_cluster && !names_target_cluster(args))
-    return fail(Errc::kUsage, "--connect-to applies only to a cluster: give -b HOST:PORT");
+    return fail(Errc::kUsage, "--connect-to applies only to a cluster", {"give -b HOST:PORT"});
   for (const std::string_view name : {"subject", "schema-id"})
     if (args.has(name) && !args.has("value-schema"))
-      return fail(
-          Errc::kUsage,
-          fmt::format("--{} requires a schema: use --value-schema registry or a file", name));
+      return fail(Errc::kUsage, fmt::format("--{} requires a schema", name),
+                  {"use --value-schema registry or a file"});
   for (const std::string_view name : {"schema-registry", "register", "skip-undecodable"})
     if (args.has(name) && !args.has("key-schema") && !args.has("value-schema") &&
         !(name == "schema-registry" && args.has("to-value-schema")))
@@ -408,9 +403,8 @@ Result<Endpoint> target_cluster_endpoint(const Args& args, const Endpoint& sourc
   TRY_ASSIGN(own, complete_settings(args, std::move(own), properties, "to-bootstrap-server"));
   erase_registry_properties(own);
   if (!servers && own.servers.empty())
-    return fail(Errc::kUsage,
-                "the target's properties have no bootstrap.servers: add that, or give "
-                "--to-bootstrap-server HOST:PORT");
+    return fail(Errc::kUsage, "the target's properties have no bootstrap.servers",
+                {"add that, or give --to-bootstrap-server HOST:PORT"});
   return endpoint_from(args, std::move(own), servers);
 }
 

@@ -9,6 +9,7 @@
 
 #include "backend/backend.h"
 #include "backend/node_needs.h"
+#include "cli/console.h"
 #include "cli/context.h"
 #include "client/config/settings.h"
 #include "schema/serde.h"
@@ -20,14 +21,14 @@ namespace spool {
 enum class Intent : std::uint8_t { kRead, kWrite, kCreate };
 
 struct Endpoint {
-  Common common{say};  ///< without a directory for a cluster
+  Common common{console()};  ///< without a directory for a cluster
   std::optional<remote::Settings> cluster = {};
   bool read_committed = true;  ///< by --isolation-level, else by the client properties
   PartitionerKind partitioner = PartitionerKind::kMurmur2;  ///< by the client properties
   schema::SerdeOptions schemas = {};
   schema::SerdeOptions result_schemas = {};  ///< for --to-value-schema
   // For a cluster; see remote::ClientOptions. By default both go to stderr.
-  std::function<void(const std::string&)> tell = {};
+  std::optional<Reporter> reporter = {};
   std::function<void(const std::string&)> on_outage = {};
   bool through_node = false;  ///< `cluster` is that of the node whose directory was named
 

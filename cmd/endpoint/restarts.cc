@@ -7,6 +7,7 @@
 #include "backend/consumer.h"
 #include "base/backoff.h"
 #include "base/human_time.h"
+#include "client/config/client_options.h"
 
 namespace spool {
 namespace {
@@ -22,7 +23,7 @@ constexpr std::size_t kSaidMax = 10'000;
 }  // namespace
 
 void Restarts::attach(Endpoint& endpoint) {
-  if (!endpoint.common.verbose) endpoint.tell = std::bind_front(&Restarts::say_once, this);
+  endpoint.reporter = reporter();
   if (follows_) endpoint.on_outage = std::bind_front(&Restarts::begin_outage, this);
 }
 
@@ -39,8 +40,15 @@ bool Restarts::absorb(const Error& error) {
     const bool lasts = recovery == Recovery::kRetry || failures_ >= kEpochsMax;
     if (lasts && timeout_ms_ && in_outage() && steady_ms() - outage_since_ms_ >= *timeout_ms_)
       return false;
-    if (recovery == Recovery::kRetry || failures_ >= kQuietEpochs)
-      begin_outage(error.message() + "; trying again");
+    const std::string retrying = error.summary() + "; trying again";
+    if (error.code == Errc::kNoSpace) {  // waiting alone rarely cures it
+      if (!in_outage()) outage_since_ms_ = steady_ms();
+      if (!std::exchange(stalled_, true)) reporter_.warning(retrying, error.hints);
+    } else if (recovery == Recovery::kRetry || failures_ >= kQuietEpochs) {
+      begin_outage(retrying);
+      if (steady_ms() - outage_since_ms_ >= remote::kStalledMs && !std::exchange(stalled_, true))
+        reporter_.warning(remote::stalled_text(retrying), error.hints);
+    }
   }
   next_ = Next::kPauseFirst;
   return true;
@@ -54,7 +62,8 @@ bool Restarts::absorb_refusal(Downstream& producer, const Error& error) {
       producer.resume_file()->source(record->source).at.topic == kResultsTopic)
     return false;
   if (producer.resume_file()->options.at_least_once)
-    say_once("warning: without transactions, a refused record makes others be stored twice");
+    reporter().warning(
+        "without transactions, the records around a refused one may be stored twice");
   if (record->source == RecordOrigin::kUntraced)
     traces_refusal_ = true;
   else
@@ -96,21 +105,29 @@ int Restarts::run(const std::function<int()>& attempt, const std::function<void(
 
 void Restarts::begin_outage(const std::string& message) {
   std::int64_t none = -1;
-  if (outage_since_ms_.compare_exchange_strong(none, steady_ms()) && !quiet_) say(message);
+  if (outage_since_ms_.compare_exchange_strong(none, steady_ms())) reporter_.event(message);
 }
 
 void Restarts::note_working() {
   worked_ = true;
   failures_ = 0;
   const std::int64_t since = outage_since_ms_.exchange(-1);
-  if (since >= 0 && !quiet_)
-    say(fmt::format("{} again after {}", activity_, human_seconds((steady_ms() - since) / 1000)));
+  if (since < 0) return;
+  stalled_ = false;
+  reporter_.event(
+      fmt::format("{} again after {}", activity_, human_seconds((steady_ms() - since) / 1000)));
+  // The same warning in the next outage is about other records.
+  const std::lock_guard guard(mutex_);
+  std::erase_if(said_, [](const auto& said) { return said.second == Level::kWarning; });
 }
 
-void Restarts::say_once(const std::string& message) {
-  const std::lock_guard guard(mutex_);
-  if (said_.size() >= kSaidMax) said_.clear();
-  if (said_.insert(message).second && !quiet_) say(message);
+Reporter Restarts::reporter() {
+  return reporter_.filtered([this](const Diagnostic& diagnostic) {
+    if (diagnostic.level == Level::kDetail || diagnostic.level == Level::kAnswer) return true;
+    const std::lock_guard guard(mutex_);
+    if (said_.size() >= kSaidMax) said_.clear();
+    return said_.emplace(diagnostic.text, diagnostic.level).second;
+  });
 }
 
 Result<std::optional<ResumeOptions>> read_resume(const Args& args, ResumeKind kind) {

@@ -1,7 +1,7 @@
 #pragma once
 /// The recovery of `produce` and `replay`: after an error that waiting or a new producer epoch can
 /// cure, the command closes everything and resumes from its checkpoint, as it would after a kill.
-/// An outage gets one message when it begins and one when it ends.
+/// An outage is an event when it begins and when it ends, and a warning if it lasts.
 
 #include <algorithm>
 #include <atomic>
@@ -24,7 +24,7 @@ class Restarts {
   /// Only a command that `follows` waits for the end of an outage. `activity` is "loading" or the
   /// like.
   Restarts(const Common& common, bool follows, std::string activity)
-      : quiet_(common.quiet),
+      : reporter_(common.reporter),
         strict_(common.account->strict()),
         follows_(follows),
         timeout_ms_(common.timeout_ms),
@@ -61,8 +61,8 @@ class Restarts {
   void count_stored(Producer& producer, Account& account);
   bool dead_letters_in_target = false;  ///< which count_stored() then leaves out
   [[nodiscard]] bool in_outage() const { return outage_since_ms_ >= 0; }
-  /// Says what an earlier attempt has not said already. Any thread.
-  void say_once(const std::string& message);
+  /// Reports what an earlier attempt has not reported already. It borrows this object.
+  [[nodiscard]] Reporter reporter();
 
  private:
   /// What follows the present attempt.
@@ -70,19 +70,20 @@ class Restarts {
 
   void begin_outage(const std::string& message);
 
-  const bool quiet_;
+  const Reporter reporter_;
   const bool strict_;
   const bool follows_;
   const std::optional<std::int64_t> timeout_ms_;
   const std::string activity_;
   Next next_ = Next::kExit;
   bool worked_ = false;
+  bool stalled_ = false;  ///< the present outage has had its warning
   bool traces_refusal_ = false;
   std::optional<std::int64_t> stored_at_start_;  ///< by earlier commands with the resume file
   int failures_ = 0;                             ///< since note_working()
   std::atomic<std::int64_t> outage_since_ms_{-1};
   std::mutex mutex_;  ///< guards `said_`
-  std::set<std::string> said_;
+  std::map<std::string, Level> said_;
 };
 
 /// --resume and the options that answer its doubts. Errc::kUsage.

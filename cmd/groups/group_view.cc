@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/console.h"
 #include "cli/context.h"
 #include "format/values.h"
 
@@ -159,8 +160,8 @@ bool LagProbe::exceeds(LogEnds& ends, const std::vector<OffsetRow>& rows, std::i
     }
     if (row.lag.value_or(0) == 0) continue;
     const auto& unread = known_.at(row.at).second;
-    if (!unread && !std::exchange(quiet_, true))
-      say("transaction markers count as lag: " + unread.error().message());
+    if (!unread && !std::exchange(reported_unreadable_, true))
+      console().report(Level::kEvent, unread.error().at("transaction markers count as lag"));
     if (!unread || *unread) limit -= *row.lag;
     if (limit < 0) return true;
   }

@@ -84,7 +84,7 @@ class LogEnds {
 /// records. That takes a read, so answers are kept while the offsets stay the same.
 class LagProbe {
  public:
-  LagProbe(Admin& admin, bool quiet) : admin_(admin), quiet_(quiet) {}
+  explicit LagProbe(Admin& admin) : admin_(admin) {}
   /// Whether the partitions that have a record left to read lag by more than `limit` in total.
   [[nodiscard]] bool exceeds(LogEnds& ends, const std::vector<OffsetRow>& rows, std::int64_t limit);
   /// Gives each row the age of its first unread record; 0 if there is none.
@@ -95,7 +95,7 @@ class LagProbe {
   void probe(LogEnds& ends, std::span<const OffsetRow> rows);
 
   Admin& admin_;
-  bool quiet_;
+  bool reported_unreadable_ = false;
   std::map<TopicPartition, std::pair<LogRange, Result<std::optional<TimestampMs>>>> known_;
   std::map<std::string, Error> forbidden_;
 };

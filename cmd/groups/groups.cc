@@ -11,6 +11,8 @@
 
 #include "base/human_time.h"
 #include "base/printable.h"
+#include "base/shell_words.h"
+#include "cli/console.h"
 #include "cli/hints.h"
 #include "cli/table.h"
 #include "commands.h"
@@ -41,18 +43,19 @@ struct GroupsCommand {
 Result<GroupsCommand> read_groups_command(const Args& args) {
   GroupsCommand out;
   if (args.words().empty() && !args.has("topic"))
-    return fail(Errc::kUsage,
-                "no action given; use list, describe, delete, delete-offsets, export or copy");
+    return fail(Errc::kUsage, "no action given",
+                {"use list, describe, delete, delete-offsets, export or copy"});
   out.action = args.words().empty() ? "describe" : args.words().front();
   if (out.action == "ls") out.action = "list";
   if (!args.words().empty()) out.names.assign(args.words().begin() + 1, args.words().end());
   if (std::find(kActions.begin(), kActions.end(), out.action) == kActions.end())
-    return fail(Errc::kUsage, fmt::format("unknown action '{}'{}", out.action,
-                                          action_hint(*find_command("groups"), out.action)));
+    return fail(Errc::kUsage, fmt::format("unknown action '{}'", out.action),
+                {action_hint(*find_command("groups"), out.action)});
   for (const OptionDef& o : find_command("groups")->options) {
     if (!args.has(o.name) || o.actions.empty()) continue;
     if (fmt::format(" {} ", o.actions).find(fmt::format(" {} ", out.action)) == std::string::npos)
-      return fail(Errc::kUsage, fmt::format("--{} cannot be used with {}", o.name, out.action));
+      return fail(Errc::kUsage,
+                  fmt::format("{} cannot be used with {}", args.typed(o.name), out.action));
   }
   TRY(exclusive(args, {"members", "state", "offsets"}));
   TRY(exclusive(args, {"members", "state", "long"}));
@@ -72,8 +75,9 @@ Result<GroupsCommand> read_groups_command(const Args& args) {
                     : fmt::format("{} takes one group", out.action));
   if (out.action == "delete" && out.names.empty()) return fail(Errc::kUsage, "no group to delete");
   if (out.action == "list" && !out.names.empty() && !args.has("regex"))
-    return fail(Errc::kUsage,
-                "list takes names only with --regex; 'groups describe G' shows one group");
+    return fail(Errc::kUsage, "list takes names only with --regex",
+                {"to see one group, run: " +
+                 spool_command("groups describe " + shell_word(out.names.front()))});
   if (args.has("all-groups") && !out.names.empty())
     return fail(Errc::kUsage, "--all-groups cannot be used with a group name");
   if (out.action == "delete-offsets" && !args.has("topic"))
@@ -241,7 +245,7 @@ Result<Look> look(Admin& admin, LagProbe& probe, const Args& args, const GroupsC
   }
   for (auto& [name, error] : failed) {
     if (command.watch_ms && name.find_first_not_of("0123456789") == std::string::npos)
-      error.context += fmt::format("; for an interval, write --watch={}", name);
+      error.hints.push_back("for an interval, write --watch=" + name);
     out.failed.push_back(error);
   }
   if (groups.empty() && !failed.empty()) return out;
@@ -256,17 +260,14 @@ Result<Look> look(Admin& admin, LagProbe& probe, const Args& args, const GroupsC
     topics.merge(topics_of(g, command.topics));
   if (needs_rows) ends.load(topics);
   TRY(check_choices(ends, groups, command.topics));
-  if (groups.empty() && !command.topics.empty() && before == nullptr && !args.has("quiet"))
-    say(fmt::format("no group reads topic '{}'", command.topics.front().topic));
+  if (groups.empty() && !command.topics.empty() && before == nullptr)
+    console().routine(fmt::format("no group reads topic '{}'", command.topics.front().topic));
   OffsetsPage page({format, ages, command.watch_ms.has_value(), before});
   for (const GroupView& g : groups) {
-    if (!g.member_count() && args.has("members") && !args.has("quiet") && before == nullptr &&
-        !waits)
-      say(
-          fmt::format("group '{}' is {}, but its members are not shown: that needs a consumer "
-                      "group, the native "
-                      "client and permission to describe its topics",
-                      g.name, g.state()));
+    if (!g.member_count() && args.has("members") && before == nullptr && !waits)
+      console().event(
+          fmt::format("group '{}' is {}, but its members are not shown", g.name, g.state()),
+          {"that needs a consumer group, the native client and permission to describe its topics"});
     if (!needs_rows) continue;
     TRY_ASSIGN(auto rows, offset_rows(ends, g, command.topics));
     if (ages) probe.add_ages(ends, rows);
@@ -307,13 +308,13 @@ Result<int> describe_groups(Admin& admin, const Args& args, const GroupsCommand&
   if (command.watch_ms || waits) install_signals();
   const std::int64_t begin = steady_ms();
   std::optional<Watched> before;
-  LagProbe probe(admin, common.quiet);
+  LagProbe probe(admin);
   for (;;) {
     TRY_ASSIGN(Look seen, look(admin, probe, args, command, before ? &*before : nullptr));
     const auto denied = [](const Error& error) { return error.code == Errc::kDenied; };
     if (waits && (seen.lag > 0 || !std::ranges::all_of(seen.unknown, denied))) {
       if (common.timeout_ms && steady_ms() - begin >= *common.timeout_ms) {
-        say(fmt::format("not caught up after {} ms", *common.timeout_ms));
+        console().error(fmt::format("not caught up after {} ms", *common.timeout_ms));
         return status::kTimeout;
       }
       if (!pause_for(kCatchUpMs)) die_of(pending_signal());
@@ -327,13 +328,13 @@ Result<int> describe_groups(Admin& admin, const Args& args, const GroupsCommand&
     for (const Error& error : seen.unknown)
       result = of_several(report_error(error), seen.partitions);
     if (command.max_lag && seen.lag > *command.max_lag) {
-      say(fmt::format("group '{}' is {} records behind, more than {}", seen.group, seen.lag,
-                      *command.max_lag));
+      console().error(fmt::format("group '{}' has a lag of {}, more than {}", seen.group, seen.lag,
+                                  *command.max_lag));
       return status::kFailure;
     }
     if (command.max_lag_ms && seen.lag_ms > *command.max_lag_ms) {
-      say(fmt::format("{} that is {} old, more than {}", seen.oldest,
-                      human_seconds(seen.lag_ms / 1000), *args.value("max-lag-time")));
+      console().error(fmt::format("{} that is {} old, more than {}", seen.oldest,
+                                  human_seconds(seen.lag_ms / 1000), *args.value("max-lag-time")));
       return status::kFailure;
     }
     if (!command.watch_ms || (!seen.failed.empty() && !command.names.empty() && !args.has("regex")))
@@ -356,7 +357,7 @@ Result<int> list_groups(Admin& admin, const Args& args, const GroupsCommand& com
       for (const GroupView& g : readers)
         names.push_back(g.name);
       for (const auto& [name, error] : unknown)
-        if (!args.has("quiet")) say(error.message());
+        console().report(Level::kEvent, error);
     }
     const bool terminal = ::isatty(STDOUT_FILENO) == 1;
     std::string out;
@@ -368,7 +369,7 @@ Result<int> list_groups(Admin& admin, const Args& args, const GroupsCommand& com
   TRY_ASSIGN(const auto groups, choose_groups(admin, args, command, forbidden));
   Table table = states_table(groups, format);
   for (const auto& [name, error] : forbidden) {
-    if (!args.has("quiet")) say(error.message());
+    console().report(Level::kEvent, error);
     table.rows.emplace_back(table.columns.size(), std::monostate()).front() = name;
   }
   return print_out(format_table(table, format));
@@ -393,7 +394,7 @@ Result<int> run_groups_action(const Args& args) {
   if (action == "export") return export_group(*admin, names[0], command.topics);
   if (action == "copy") return copy_group(*admin, names[0], names[1], command.topics);
   TRY_ASSIGN(const int result, describe_groups(*admin, args, command, endpoint.common));
-  if (result == status::kOk && !endpoint.common.quiet)
+  if (result == status::kOk && console().shows(Level::kEvent))
     TRY(admin->report_pending_offsets(args.has("regex") ? std::vector<std::string>() : names));
   return result;
 }

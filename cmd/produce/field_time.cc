@@ -46,7 +46,7 @@ std::string field_time_warning(std::string_view text, TimestampMs time) {
     return {};
   return fmt::format(
       "--timestamp-from reads {} as an epoch time before 1980, so retention may "
-      "delete the record at once; write a date as 2026-01-31T12:00",
+      "delete the record at once",
       text);
 }
 

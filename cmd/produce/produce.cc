@@ -27,9 +27,9 @@ constexpr std::size_t kTerminalLineMax = 4095;
 constexpr std::size_t kBufferKeep = std::size_t{1} << 20;
 /// The producer is asked whether a checkpoint is due once in so much input.
 constexpr std::size_t kDueCheckBytes = std::size_t{8} << 10;
-constexpr TopicProducer::Hints kProduceHints{
-    " (-K DELIM or -k KEY gives keys)",
-    ", as --partitions N does for a new topic; --partitioner repartitions the records"};
+constexpr TopicProducer::Remedies kProduceRemedies{
+    "-K DELIM or -k KEY gives keys",
+    "--partitions N sets the count for a new topic; --partitioner repartitions the records"};
 
 LoadSettings load_settings(const Args& args) {
   const auto text = [&](std::initializer_list<std::string_view> names) {
@@ -77,7 +77,7 @@ Result<void> ProduceLoop::open_topic(std::string_view name) {
   const std::size_t known = producer_.topics().size();
   TRY_ASSIGN(topic_, producer_.open_topic(name));
   if (producer_.topics().size() > known && run_.topics.emplace(name).second)
-    hint_if_topic_differs(options_, args_, common_, topic_->info());
+    hint_if_topic_differs(options_, args_, topic_->info());
   return {};
 }
 
@@ -90,9 +90,9 @@ Result<void> ProduceLoop::drop_cut_line(std::size_t from) {
   const std::string line(buffer_.text().substr(from));
   buffer_.resize(from);
   framer_.count_lines(1);
-  TRY(framer_.bad(Errc::kTooLarge, fmt::format("the terminal has cut the line at {} bytes; put "
-                                               "it in a file, or pipe it to spool",
-                                               kTerminalLineMax)));
+  TRY(framer_.bad(Errc::kTooLarge,
+                  fmt::format("the terminal has cut the line at {} bytes", kTerminalLineMax),
+                  {"put it in a file, or pipe it to spool"}));
   if (!bad_) return {};
   collect_bad_text(line);
   TRY(set_aside());
@@ -101,7 +101,8 @@ Result<void> ProduceLoop::drop_cut_line(std::size_t from) {
 
 /// Whether to stop reading. If only stdout has failed, the records already read are still stored.
 bool ProduceLoop::any_failed() {
-  if (reporter_ != nullptr && reporter_->failed()) output_problem_ = reporter_->problem();
+  if (delivery_reporter_ != nullptr && delivery_reporter_->failed())
+    output_problem_ = delivery_reporter_->problem();
   return output_problem_ != 0 || downstream_.failed();
 }
 
@@ -168,7 +169,7 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
   if (count_reached()) return Flow::kStop;
   if (options_.filter) {
     const auto wanted = fields_.selects(parsed.value);
-    if (!wanted) return reject(wanted.error().code, wanted.error().context);
+    if (!wanted) return reject(wanted.error());
     if (!*wanted) {
       ++filtered_;
       account_.take();
@@ -182,27 +183,27 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
   }
   if (!options_.topic) {
     if (!parsed.topic)
-      return reject(Errc::kInvalid, "the record names no topic; give one on the command line");
+      return reject(Errc::kInvalid, "the record names no topic", {"give one on the command line"});
     auto legal = check_topic_name(*parsed.topic);
     if (legal) legal = check_not_state(*parsed.topic);
-    if (!legal) return reject(Errc::kInvalid, legal.error().context);
+    if (!legal) return reject(Errc::kInvalid, legal.error().context, legal.error().hints);
     TRY(encoder_.prepare(*parsed.topic));
     TRY(open_topic(*parsed.topic));
   }
   if (!parsed.value_given && !options_.framing.tombstones)
-    return reject(Errc::kInvalid, framer_.json() != nullptr
-                                      ? framer_.json()->missing_value()
-                                      : "the record has no value; add %v to the format");
+    return framer_.json() != nullptr
+               ? reject(Errc::kInvalid, framer_.json()->missing_value())
+               : reject(Errc::kInvalid, "the record has no value", {"add %v to the format"});
   ProducerRecord record{parsed.timestamp.value_or(now_), parsed.key, parsed.value, parsed.headers};
   if (record.timestamp == kNoTimestamp) record.timestamp = now_;
   Result<PartitionId> partition;
   if (program_ == nullptr) {
     if (const auto done = fields_.apply(topic_->name(), source_name_, record); !done) {
       if (status_of(done.error()) != status::kBadInput) return fail(done.error());
-      return reject(done.error().code, done.error().context);
+      return reject(done.error());
     }
-    partition = topic_->assign(record, parsed.partition, kProduceHints);
-    if (!partition) return reject(partition.error().code, partition.error().context);
+    partition = topic_->assign(record, parsed.partition, kProduceRemedies);
+    if (!partition) return reject(partition.error());
   }
   if (parsed.timestamp || framer_.json() != nullptr) fields_.warn_about(parsed);
   if (framer_.json() != nullptr && program_ == nullptr && framer_.json()->drops_field())
@@ -211,7 +212,7 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
   if (const auto& refusals = run_.restarts.refusals; !refusals.empty())
     if (const auto refusal = refusals.find(numbers_->upcoming()); refusal != refusals.end()) {
       at_refusal_ = true;
-      TRY(reject(refusal->second.code, refusal->second.context));
+      TRY(reject(refusal->second));
       chose_partition_ = bad_.has_value();
       if (!bad_) numbers_->advance(1);
       return Flow::kOn;
@@ -375,8 +376,8 @@ std::optional<Error> ProduceLoop::program_failure() {
 void ProduceLoop::inspect(const std::string& path, std::string_view start) {
   if (options_.piped) return;
   progress_.clear();
-  if (unpacks_) hint_if_packed(common_, path, start);
-  hint_at_start(options_, common_, path, start);
+  if (unpacks_) hint_if_packed(path, start);
+  hint_at_start(options_, path, start);
 }
 
 /// As wait_for_input(), but with -f and --record-start a pause completes the lines that wait.
@@ -449,9 +450,9 @@ Result<void> ProduceLoop::pump() {
     }
     decoder_.convert(buffer_, before, got == Input::Got::kFileEnd);
     if (const std::string doubt = decoder_.doubt();
-        !doubt.empty() && !std::exchange(told_of_encoding_, true) && !common_.quiet)
-      say(fmt::format("warning: {} {}",
-                      input_.name().empty() ? "standard input" : "'" + input_.name() + "'", doubt));
+        !doubt.empty() && !std::exchange(told_of_encoding_, true))
+      console().warning(fmt::format(
+          "{} {}", input_.name().empty() ? "standard input" : "'" + input_.name() + "'", doubt));
     const auto flow = take_buffer(buffer_.size(), got == Input::Got::kFileEnd);
     if (flow && *flow == Flow::kStop && count_reached()) {
       const std::size_t rest = decoder_.input_bytes(buffer_.text());
@@ -499,14 +500,14 @@ std::int64_t ProduceLoop::count_rest() {
 
 /// After a signal: what stdout's reader did not get.
 void ProduceLoop::say_lost_output() {
-  const std::int64_t reports = reporter_ != nullptr ? reporter_->lost() : 0;
+  const std::int64_t reports = delivery_reporter_ != nullptr ? delivery_reporter_->lost() : 0;
   if (reports > 0)
-    say(
+    console().warning(
         fmt::format("stdout is blocked: reports of up to {} stored records were "
                     "not written",
                     reports));
   if (tee_lost_ > 0)
-    say(
+    console().warning(
         fmt::format("stdout is blocked: up to {} bytes of the input were not "
                     "copied to it",
                     tee_lost_));
@@ -529,10 +530,11 @@ bool ProduceLoop::check(const Result<void>& done) {
   if (const auto record = downstream_.refused(); record && !error.subject.empty()) {
     error.context = fmt::format("record {}: {}", record->offset.value() + 1, error.context);
     if (options_.dead_letter || options_.framing.on_bad == FramingOptions::OnBad::kSkip)
-      error.context += "; going on after a broker's refusal needs --resume";
+      error.hints.emplace_back("going on after a broker's refusal needs --resume");
   }
   if (options_.piped && taken_ > 0 && error.code == Errc::kTooLarge && producer_.refused())
-    error.context += "; with the topic's limit as --max-record-bytes, spool finds it before that";
+    error.hints.emplace_back(
+        "with the topic's limit as --max-record-bytes, spool finds it before that");
   if (options_.piped && options_.producer.transactional && taken_ > 0 &&
       !program_->program_failed())
     error = with_batch_advice(error, " without --transaction");
@@ -569,7 +571,8 @@ void ProduceLoop::finish(const Result<void>& pumped) {
   const auto closed = stuck ? Result<void>() : producer_.close();
   const bool closing_failed = done && pumped && !closed && closed.error().code != Errc::kCancelled;
   if (closing_failed) check(closed);
-  if (reporter_ != nullptr && reporter_->failed()) output_problem_ = reporter_->problem();
+  if (delivery_reporter_ != nullptr && delivery_reporter_->failed())
+    output_problem_ = delivery_reporter_->problem();
   count_stored(run_.restarts.wanted() && status_ == status::kOk);
   // With a resume file, they are read again, or an earlier run has stored them.
   if (options_.resume && status_ == status::kOk) account_.give_back_pending();
@@ -585,22 +588,25 @@ void ProduceLoop::finish(const Result<void>& pumped) {
                  closing_failed || output_failed);
   } else if (program_ != nullptr && !options_.deliveries &&
              (run_.failure || program_->program_failed())) {
-    say("any earlier results are stored; once the cause is fixed, a rerun goes on from there");
+    console().error("any earlier results are stored",
+                    {"once the cause is fixed, a rerun goes on from there"});
   } else if (!done && done.error().code != Errc::kConflict && done.error().code != Errc::kDenied &&
              !producer_.refused()) {
-    say("run the same command again to store the rest");
+    console().error(
+        fmt::format("the records up to the last checkpoint in '{}' are stored", *options_.resume),
+        {"run the same command again to store the rest"});
   }
-  if (account_.totals().skipped > 0 && taken_ + taken_earlier_ == 0 && options_.resume &&
-      !common_.quiet)
-    say("warning: every new record was bad, and a rerun will not read them again");
-  if (const std::int64_t n = account_.totals().dead_lettered; n > 1 && !common_.quiet)
-    say(fmt::format("{} records dead-lettered to '{}'", n, *options_.dead_letter));
+  if (account_.totals().skipped > 0 && taken_ + taken_earlier_ == 0 && options_.resume)
+    console().warning("every new record was bad, and a rerun will not read them again");
+  if (const std::int64_t n = account_.totals().dead_lettered; n > 1)
+    console().event(fmt::format("{} records dead-lettered to '{}'", n, *options_.dead_letter));
   const bool good = status_ == status::kOk && !interrupted_;
-  if (good) hint_after_input(options_, args_, common_, framer_, taken_);
+  if (good) hint_after_input(options_, args_, framer_, taken_);
   if (pending_signal() != 0) say_lost_output();
   const std::size_t unended = buffer_.size();
-  if ((pending_signal() != 0 || timed_out_) && good && unended > 0 && !common_.quiet)
-    say(fmt::format("the last {} byte{} read had no final delimiter and {} not stored", unended,
+  if ((pending_signal() != 0 || timed_out_) && good && unended > 0)
+    console().warning(
+        fmt::format("the last {} byte{} read had no final delimiter and {} not stored", unended,
                     unended == 1 ? "" : "s", unended == 1 ? "is" : "are"));
   if (stuck) Account::end();
   if (stuck) _exit(status::kSignal + pending_signal());
@@ -616,15 +622,17 @@ void ProduceLoop::finish_transaction(const Result<void>& pumped) {
   command_.stop();
   progress_.clear();
   if (committed) {
-    if (const auto closed = producer_.close(); !closed) say(closed.error().message());
-    if (pending_signal() != 0) say("the signal came during the commit, so all records are stored");
+    if (const auto closed = producer_.close(); !closed)
+      console().report(Level::kWarning, closed.error());
+    if (pending_signal() != 0)
+      console().error("the signal came during the commit, so all records are stored");
   } else if (!producer_.doubt().empty()) {
-    say(std::string(producer_.doubt()));
+    console().error(std::string(producer_.doubt()));
   } else if (taken_ > 0) {
-    say(fmt::format("none of {} record{} is stored", taken_, taken_ == 1 ? "" : "s"));
+    console().error(fmt::format("none of {} record{} is stored", taken_, taken_ == 1 ? "" : "s"));
   }
   if (!committed) account_.set_written(0);
-  if (committed) hint_after_input(options_, args_, common_, framer_, taken_);
+  if (committed) hint_after_input(options_, args_, framer_, taken_);
   interrupted_ = pending_signal() != 0;
 }
 
@@ -632,7 +640,7 @@ int ProduceLoop::run() {
   const auto open_input = [&]() -> Result<void> {
     if (!options_.read_input || !options_.command.empty()) return {};
     if (!options_.tracks_files()) return input_.open_next();
-    const Notice notice = common_.quiet ? Notice([](std::string_view /*message*/) {}) : say;
+
     TRY_ASSIGN(loader_, FileLoader::open({input_options_,
                                           {unpacks_, decoding(true)},
                                           framer_,
@@ -640,7 +648,7 @@ int ProduceLoop::run() {
                                           downstream_,
                                           account_,
                                           run_.files,
-                                          notice}));
+                                          console()}));
     return {};
   };
   // Do not create a topic for an input that cannot be read.
@@ -703,7 +711,7 @@ int ProduceLoop::run() {
   if (output_problem_ != 0) return report_unwritten(output_problem_);
   if (!timed_out_) account_.check_settled();
   if (!timed_out_) return status::kOk;
-  say(fmt::format("no input for {} ms", *common_.timeout_ms));
+  console().error(fmt::format("no input for {} ms", *common_.timeout_ms));
   return status::kTimeout;
 }
 

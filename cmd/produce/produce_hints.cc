@@ -7,6 +7,8 @@
 
 #include <fmt/format.h>
 
+#include "base/shell_words.h"
+#include "cli/console.h"
 #include "files/unpacker.h"
 #include "format/human_numbers.h"
 #include "format/json_check.h"
@@ -47,10 +49,9 @@ bool is_same_value(const std::string& a, const std::string& b) {
 }
 
 void say_topic_first(const std::string& topic, std::string_view what) {
-  say(
-      fmt::format("'{0}' is the topic here, and {1}; to append the file of that name: "
-                  "spool produce TOPIC {0}",
-                  topic, what));
+  console().advice(fmt::format("'{}' is the topic here, and {}", topic, what),
+                   {"to append the file of that name: spool produce TOPIC " + shell_word(topic),
+                    "to confirm the topic, write -t " + shell_word(topic)});
 }
 
 /// Whether the first line opens a JSON object or array, and the second line continues it.
@@ -67,8 +68,7 @@ bool is_indented_json(std::string_view text) {
 
 }  // namespace
 
-void hint_before_input(const ProduceOptions& options, const Args& args, const Common& common) {
-  if (common.quiet) return;
+void hint_before_input(const ProduceOptions& options, const Args& args) {
   const bool typed = ::isatty(STDIN_FILENO) == 1 && options.read_input && options.command.empty() &&
                      (options.files.empty() || std::ranges::count(options.files, "-") > 0);
   if (topic_may_be_file(options, args) && (typed || has_extension(*options.topic)))
@@ -76,21 +76,21 @@ void hint_before_input(const ProduceOptions& options, const Args& args, const Co
                                     : options.files.empty() ? "records are read from standard input"
                                                             : "that file is not loaded");
   else if (typed)
-    say("reading records from the terminal; Ctrl-D ends the input");
+    console().advice("reading records from the terminal; Ctrl-D ends the input");
 }
 
-void hint_if_topic_differs(const ProduceOptions& options, const Args& args, const Common& common,
+void hint_if_topic_differs(const ProduceOptions& options, const Args& args,
                            const TopicInfo& topic) {
-  if (common.quiet) return;
   const TopicSpec& wanted = options.producer.new_topic;
   if (args.has("partitions") && std::cmp_not_equal(wanted.partitions, topic.partitions.size()))
-    say(fmt::format("warning: --partitions {} is not applied, because topic '{}' exists and has {}",
+    console().advice(
+        fmt::format("--partitions {} is not applied, because topic '{}' exists and has {}",
                     wanted.partitions, topic.name, topic.partitions.size()));
   for (const auto& [name, value] : wanted.config.values()) {
     const auto known = topic.config.text(name);
     if (topic.config_known && !known) {
-      say(fmt::format("warning: --config-topic {}: topic '{}' has no such config", name,
-                      topic.name));
+      console().advice(
+          fmt::format("--config-topic {}: topic '{}' has no such config", name, topic.name));
       continue;
     }
     if (topic.config_known && is_same_value(std::string(*known), value)) continue;
@@ -98,55 +98,56 @@ void hint_if_topic_differs(const ProduceOptions& options, const Args& args, cons
                                 : topic.config.is_set(name)
                                     ? fmt::format(" with {}={}", name, *known)
                                     : " without it";
-    say(fmt::format(
-        "warning: --config-topic {0}={1} is not applied, because topic '{2}' exists{3}; use 'spool "
-        "topics alter {2} -c {0}={1}'",
-        name, value, topic.name, present));
+    console().advice(fmt::format("--config-topic {}={} is not applied, because topic '{}' exists{}",
+                                 name, value, topic.name, present),
+                     {"to change the topic, run: " +
+                      spool_command(fmt::format("topics alter {} -c {}", shell_word(topic.name),
+                                                shell_word(fmt::format("{}={}", name, value))))});
   }
 }
 
-void hint_at_start(const ProduceOptions& options, const Common& common, std::string_view name,
+void hint_at_start(const ProduceOptions& options, std::string_view name,
                    std::string_view first_bytes) {
   const FramingOptions& framing = options.framing;
-  if (common.quiet || framing.mode != FramingOptions::Mode::kDelimiter ||
-      framing.delimiter != "\n" || framing.record_start || framing.skip_lines > 0 ||
-      !is_indented_json(first_bytes))
+  if (framing.mode != FramingOptions::Mode::kDelimiter || framing.delimiter != "\n" ||
+      framing.record_start || framing.skip_lines > 0 || !is_indented_json(first_bytes))
     return;
-  say(
-      fmt::format("{} looks like indented JSON, but each line becomes a record; use --input json "
-                  "for one record per value",
-                  name.empty() ? "the input" : fmt::format("'{}'", name)));
+  console().warning(fmt::format("{} looks like indented JSON, but each line becomes a record",
+                                name.empty() ? "the input" : fmt::format("'{}'", name)),
+                    {"use --input json for one record per value"});
 }
 
-void hint_if_packed(const Common& common, std::string_view name, std::string_view first_bytes) {
+void hint_if_packed(std::string_view name, std::string_view first_bytes) {
   const std::string_view packing = packing_of(first_bytes);
-  if (common.quiet || packing.empty()) return;
+  if (packing.empty()) return;
   const bool known = name.empty() && (packing == "gzip" || packing == "zstd");
-  say(fmt::format(
-      "warning: {} looks like {} data, and is read as it is; {}",
-      name.empty() ? "standard input" : fmt::format("'{}'", name), packing,
-      known ? "name the file to have it unpacked" : "unpack it first, or store it whole with -w"));
+  console().warning(
+      fmt::format("{} looks like {} data, and is read as it is",
+                  name.empty() ? "standard input" : fmt::format("'{}'", name), packing),
+      {known ? "name the file to have it unpacked" : "unpack it first, or store it whole with -w"});
 }
 
-void hint_after_input(const ProduceOptions& options, const Args& args, const Common& common,
-                      const Framer& framer, std::int64_t taken) {
-  if (common.quiet) return;
+void hint_after_input(const ProduceOptions& options, const Args& args, const Framer& framer,
+                      std::int64_t taken) {
   if (taken == 0 && options.files.empty() && ::isatty(STDIN_FILENO) != 1 &&
       topic_may_be_file(options, args) && !has_extension(*options.topic))
     say_topic_first(*options.topic, "standard input was empty");
   if (framer.lines_in_one() > 0)
-    say(
-        fmt::format("{} lines became one record because -F '{}' has no final delimiter; "
-                    "for one record per line, use -F '{}\\n'",
-                    framer.lines_in_one(), options.framing.format, options.framing.format));
+    console().advice(
+        fmt::format("{} lines became one record because -F '{}' has no final delimiter",
+                    framer.lines_in_one(), options.framing.format),
+        {"for one record per line, use -F " + shell_word(options.framing.format + "\\n"),
+         "to store all of the input as one record, use -w"});
 }
 
-void say_stored(const ProduceOptions& options, const Args& args, const Common& common) {
-  if (common.quiet || args.has("summary") || ::isatty(STDERR_FILENO) != 1) return;
-  const std::int64_t stored = common.account->totals().written;
-  say(fmt::format("stored {} {}record{}{}", human_count(stored), options.resume ? "new " : "",
-                  stored == 1 ? "" : "s",
-                  options.topic ? fmt::format(" in topic '{}'", *options.topic) : ""));
+void say_stored(Level level, const ProduceOptions& options, const Args& args,
+                const Account& account) {
+  if (args.has("summary")) return;
+  const std::int64_t stored = account.totals().written;
+  console().report(
+      {level, fmt::format("stored {} {}record{}{}", human_count(stored),
+                          options.resume ? "new " : "", stored == 1 ? "" : "s",
+                          options.topic ? fmt::format(" in topic '{}'", *options.topic) : "")});
 }
 
 void say_counts(Producer& producer, std::int64_t read, bool closing_failed) {
@@ -157,11 +158,11 @@ void say_counts(Producer& producer, std::int64_t read, bool closing_failed) {
   const std::string outcome = producer.doubt().empty()
                                   ? "are stored"
                                   : fmt::format("were acknowledged; {}", producer.doubt());
-  say(fmt::format("{} of {} records {}", stored, read, outcome));
+  console().error(fmt::format("{} of {} records {}", stored, read, outcome));
   if (producer.topics().size() < 2) return;
   for (const auto& [name, topic] : producer.topics())
-    say(fmt::format("topic '{}': {} of {} records {}", name, topic->acknowledged(), topic->sent(),
-                    outcome));
+    console().error(fmt::format("topic '{}': {} of {} records {}", name, topic->acknowledged(),
+                                topic->sent(), outcome));
 }
 
 }  // namespace spool

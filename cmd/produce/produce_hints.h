@@ -12,26 +12,26 @@ namespace spool {
 
 /// Before anything is read: that the topic is called like a file, and that input is expected from
 /// the terminal.
-void hint_before_input(const ProduceOptions& options, const Args& args, const Common& common);
+void hint_before_input(const ProduceOptions& options, const Args& args);
 
 /// For a topic that exists already: that --config-topic or --partitions do not apply to it.
-void hint_if_topic_differs(const ProduceOptions& options, const Args& args, const Common& common,
-                           const TopicInfo& topic);
+void hint_if_topic_differs(const ProduceOptions& options, const Args& args, const TopicInfo& topic);
 
 /// With the first buffer of each input: that it is indented JSON, which is being read as lines.
 /// `name` is empty for standard input.
-void hint_at_start(const ProduceOptions& options, const Common& common, std::string_view name,
+void hint_at_start(const ProduceOptions& options, std::string_view name,
                    std::string_view first_bytes);
 
 /// Likewise: that it is compressed, and was not unpacked.
-void hint_if_packed(const Common& common, std::string_view name, std::string_view first_bytes);
+void hint_if_packed(std::string_view name, std::string_view first_bytes);
 
 /// When all is stored: that many lines became one record, or that there was no input where the
 /// topic is called like a file. `taken`: records.
-void hint_after_input(const ProduceOptions& options, const Args& args, const Common& common,
-                      const Framer& framer, std::int64_t taken);
-/// On a terminal, at the end: how many records it has stored.
-void say_stored(const ProduceOptions& options, const Args& args, const Common& common);
+void hint_after_input(const ProduceOptions& options, const Args& args, const Framer& framer,
+                      std::int64_t taken);
+/// At the end: how many records it has stored.
+void say_stored(Level level, const ProduceOptions& options, const Args& args,
+                const Account& account);
 /// After a failure: how many of the `read` records are stored, and in which topics.
 void say_counts(Producer& producer, std::int64_t read, bool closing_failed);
 

@@ -8,15 +8,16 @@
 #include <string>
 
 #include "base/clock.h"
+#include "cli/console.h"
 #include "cli/progress.h"
 #include "endpoint/restarts.h"
 #include "files/file_loader.h"
 #include "files/input.h"
 #include "format/text_decoder.h"
 #include "pipeline/program_stage.h"
+#include "produce/delivery_reporter.h"
 #include "produce/produce_options.h"
 #include "produce/record_fields.h"
-#include "produce/reporter.h"
 #include "runtime/child.h"
 #include "schema/record_encoder.h"
 
@@ -52,7 +53,7 @@ class ProduceLoop final : private TextTaker {
   /// `reporter` is null without --report. `program` is null without --exec and --pipe.
   ProduceLoop(Producer& producer, ProgramStage* program, ProduceRun& run,
               const ProduceOptions& options, const Common& common, const Args& args, Framer framer,
-              schema::Serdes serdes, const Reporter* reporter)
+              schema::Serdes serdes, const DeliveryReporter* reporter)
       : producer_(producer),
         program_(program),
         downstream_(program != nullptr ? static_cast<Downstream&>(*program) : producer),
@@ -60,7 +61,7 @@ class ProduceLoop final : private TextTaker {
         options_(options),
         common_(common),
         account_(*common.account),
-        reporter_(reporter),
+        delivery_reporter_(reporter),
         args_(args),
         unpacks_(unpacks(args)),
         input_(options.files, unpacks_),
@@ -109,9 +110,12 @@ class ProduceLoop final : private TextTaker {
       flush_at_ms_ = steady_ms() + *options_.producer.linger_ms;
   }
   /// Fails, or skips the record, as --on-bad says.
-  [[nodiscard]] Result<Flow> reject(Errc code, const std::string& why) {
-    TRY(framer_.bad(code, why));
+  [[nodiscard]] Result<Flow> reject(Errc code, const std::string& why, Hints hints = {}) {
+    TRY(framer_.bad(code, why, std::move(hints)));
     return Flow::kOn;
+  }
+  [[nodiscard]] Result<Flow> reject(const Error& why) {
+    return reject(why.code, why.context, why.hints);
   }
 
   [[nodiscard]] Result<void> stop_if_failed_here() const {
@@ -192,7 +196,7 @@ class ProduceLoop final : private TextTaker {
   const FileOptions input_options_ = options_.of_input();
   const Common& common_;
   Account& account_;
-  const Reporter* const reporter_;
+  const DeliveryReporter* const delivery_reporter_;
   const Args& args_;
   InputCommand command_;
   const bool unpacks_;
@@ -203,7 +207,7 @@ class ProduceLoop final : private TextTaker {
   std::unique_ptr<FileLoader> loader_;    ///< with --resume or -f, instead of input_
   std::optional<RecordNumbers> numbers_;  ///< with --resume
   RecordEncoder encoder_;
-  RecordFields fields_{options_, framer_, encoder_, common_.quiet};
+  RecordFields fields_{options_, framer_, encoder_};
   decltype(ProduceRun::skipped) skipped_earlier_;
   TextDecoder decoder_;
   bool told_of_encoding_ = false;  ///< of the present input

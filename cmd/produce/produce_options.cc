@@ -9,7 +9,9 @@
 #include <fmt/format.h>
 
 #include "backend/record_limit.h"
+#include "base/shell_words.h"
 #include "cli/config_values.h"
+#include "cli/console.h"
 #include "cli/context.h"
 #include "endpoint/restarts.h"
 #include "files/file_names.h"
@@ -124,7 +126,7 @@ Result<void> read_shape(const Args& args, FramingOptions& out) {
   out.json_lines = out.mode == FramingOptions::Mode::kDelimiter && out.delimiter == "\n" &&
                    (!args.has("exec") || args.has("pipe")) &&
                    (args.has("key-from") || args.has("timestamp-from") || args.has("value-schema"));
-  if (!args.has("quiet")) out.warn = say;
+  out.reporter = console();
   return {};
 }
 
@@ -138,7 +140,7 @@ Result<void> read_framing(const Args& args, FramingOptions& out) {
   if (const auto d = args.value("delimiter")) {
     TRY_ASSIGN(out.delimiter, parse_delimiter(*d));
     if (out.delimiter.empty())
-      return fail(Errc::kUsage, "-D cannot be empty; -w takes the whole input as a record");
+      return fail(Errc::kUsage, "-D cannot be empty", {"-w takes the whole input as a record"});
   }
   if (args.has("whole")) out.mode = FramingOptions::Mode::kWhole;
   if (args.has("json")) out.mode = FramingOptions::Mode::kJson;
@@ -182,9 +184,10 @@ Result<void> read_sources(const Args& args, ProduceOptions& out) {
     words.erase(words.begin());
     std::error_code ignored;
     if (!check_topic_name(*out.topic) && std::filesystem::is_regular_file(*out.topic, ignored))
-      return fail(Errc::kUsage, fmt::format("{0} is a file, and the first word is the topic: "
-                                            "spool produce TOPIC {0}",
-                                            in_quotes(*out.topic)));
+      return fail(
+          Errc::kUsage,
+          fmt::format("{} is a file, and the first word is the topic", in_quotes(*out.topic)),
+          {"name the topic first: spool produce TOPIC " + shell_word(*out.topic)});
   }
   if (!out.topic && !may_lack) return fail(Errc::kUsage, "no topic");
   if (args.has("transaction")) {
@@ -205,8 +208,8 @@ Result<void> read_sources(const Args& args, ProduceOptions& out) {
   if ((config == "/dev/stdin" || config == "/dev/fd/0") && out.values.empty() &&
       !out.one_tombstone && (out.files.empty() || std::ranges::count(out.files, "-") > 0))
     return fail(Errc::kUsage,
-                "standard input cannot supply both the client properties and the records: use "
-                "--command-config <(COMMAND)");
+                "standard input cannot supply both the client properties and the records",
+                {"use --command-config <(COMMAND)"});
   out.read_input = out.values.empty() && !out.one_tombstone;
   for (const std::string_view name : {"input", "record-start", "skip-lines"})
     if (!out.read_input && args.has(name))
@@ -237,7 +240,7 @@ Result<void> read_placing(const Args& args, TimestampMs now, ProduceOptions& out
     out.producer.partitioner = partitioner_from_name(*p);
   if (const auto t = args.value("timestamp")) {
     TRY_ASSIGN(const Bound time, parse_time_bound(*t, now));
-    if (!args.has("quiet")) report_time(say, time);
+    report_time(console(), time);
     out.timestamp = TimestampMs(time.value);
   }
   return {};
@@ -328,16 +331,14 @@ Result<void> read_tracking(const Args& args, ProduceOptions& out) {
     if (std::error_code ignored; out.follow &&
                                  (file.find('%') != std::string::npos || file == "json") &&
                                  !std::filesystem::exists(file, ignored))
-      return fail(Errc::kUsage, fmt::format("-f means --follow, and there is no file {} (for a "
-                                            "format, use -F FMT, or -J for JSON)",
-                                            in_quotes(file)));
+      return fail(Errc::kUsage,
+                  fmt::format("-f means --follow, and there is no file {}", in_quotes(file)),
+                  {"for a format, use -F FMT, or -J for JSON"});
   const bool named = !out.files.empty() && std::ranges::count(out.files, "-") == 0;
   for (const std::string_view name : {"resume", "follow", "source-header", "source-key"})
     if (args.has(name) && !named && !(name == "follow" && out.live_pipe))
-      return fail(Errc::kUsage,
-                  fmt::format("--{} requires named files, not standard input: spool produce TOPIC "
-                              "FILE...",
-                              name));
+      return fail(Errc::kUsage, fmt::format("--{} requires named files, not standard input", name),
+                  {"name them after the topic: spool produce TOPIC FILE..."});
   out.deliveries = out.resume && args.has("transaction");
   if (args.has("follow") && args.has("transaction") && !out.resume)
     return fail(Errc::kUsage,
@@ -398,8 +399,8 @@ Result<void> read_file_choice(const Args& args, ProduceOptions& out) {
   out.excluded = args.list("exclude");
   if (out.excluded.empty()) return {};
   if (out.files.empty())
-    return fail(Errc::kUsage,
-                "--exclude requires named files, not standard input: spool produce TOPIC FILE...");
+    return fail(Errc::kUsage, "--exclude requires named files, not standard input",
+                {"name them after the topic: spool produce TOPIC FILE..."});
   if (std::ranges::count(out.excluded, "") > 0)
     return fail(Errc::kUsage, "--exclude needs a glob, not ''");
   if (out.tracks_files()) return {};
@@ -407,8 +408,7 @@ Result<void> read_file_choice(const Args& args, ProduceOptions& out) {
     return name != "-" && is_excluded(out.excluded, name);
   });
   out.read_input = !out.files.empty();
-  if (!out.read_input && !args.has("quiet"))
-    say("--exclude matches all the files, so none is loaded");
+  if (!out.read_input) console().routine("--exclude matches all the files, so none is loaded");
   return {};
 }
 
@@ -417,7 +417,7 @@ Result<void> read_filter(const Args& args, ProduceOptions& out) {
   ConsumeOptions filter;
   filter.greps = args.list("grep");
   filter.where = args.list("where");
-  TRY_ASSIGN(out.filter, Printer::make(filter, say));
+  TRY_ASSIGN(out.filter, Printer::make(filter, console()));
   return {};
 }
 
@@ -458,20 +458,20 @@ Result<void> read_program(const Args& args, ProduceOptions& out) {
   if (out.count && out.resume)
     return fail(Errc::kUsage, "-c cannot be used with both --exec and --resume");
   if (out.program.stream && args.has("whole"))
-    return fail(Errc::kUsage,
-                "--stream needs one line for each record; with --whole, omit it, so that each "
-                "record gets a command");
+    return fail(Errc::kUsage, "--stream needs one line for each record",
+                {"with --whole, omit it, so that each record gets a command"});
   if (out.program.stream && args.has("record-start") && !args.has("null"))
-    return fail(Errc::kUsage,
-                "--stream needs one line for each record; with --record-start, add -0, so that a "
-                "NUL byte ends each record and each answer, as for sed -z");
+    return fail(Errc::kUsage, "--stream needs one line for each record",
+                {"with --record-start, add -0, so that a NUL byte ends each record and each "
+                 "answer, as for sed -z"});
   for (const std::string_view name : {"whole", "format", "source-key", "source-header"})
     if (out.program.batch > 1 && args.has(name))
-      return fail(Errc::kUsage, fmt::format("--batch cannot tell which record a result is for, as "
-                                            "--{} needs; omit it, or use --stream",
-                                            name));
+      return fail(
+          Errc::kUsage,
+          fmt::format("--batch cannot tell which record a result is for, as --{} needs", name),
+          {"omit it, or use --stream"});
   if (out.framing.format.find("%p") != std::string::npos)
-    return fail(Errc::kUsage, "a result cannot keep the partition of -F's %p; use -J");
+    return fail(Errc::kUsage, "a result cannot keep the partition of -F's %p", {"use -J"});
   out.program.keep_metadata = out.program.batch == 1;
   return {};
 }

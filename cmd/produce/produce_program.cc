@@ -67,11 +67,11 @@ void ProduceLoop::doubt_input(Offset offset, Doubt why) {
 
 void ProduceLoop::tell_of_start(Offset offset) {
   const InputPlace place = program_->input().place({}, offset);
-  if (place.line <= options_.framing.skip_lines + 1 || common_.quiet ||
+  if (place.line <= options_.framing.skip_lines + 1 ||
       !run_.started_within.insert(*place.file).second)
     return;
   const bool settle_helps = loader_ && !options_.settle_given && !options_.program.batched;
-  say(fmt::format(
+  console().advice(fmt::format(
       "--pipe: the command is started in the middle of {}, at line {}, so it sees no "
       "header or earlier line{}",
       place.file->empty() ? "the input" : fmt::format("'{}'", *place.file), place.line,
@@ -98,10 +98,8 @@ ProgramRules ProduceLoop::program_rules() {
   rules.framing = framing_of_results(options_);
   rules.framing.csv.type_of =
       std::bind_front(&RecordEncoder::cell_type, &encoder_, *options_.topic);
-  if (rules.framing.warn)  // the output of a batch is parsed twice
-    rules.framing.warn = [this](std::string_view text) {
-      run_.restarts.say_once(std::string(text));
-    };
+  // The output of a batch is parsed twice.
+  if (options_.piped) rules.framing.reporter = run_.restarts.reporter();
   rules.chooses_singly = options_.chooses_singly();
   rules.on_gap = [this](Gap gap, Offset from, Offset to) {
     for (Offset offset = from; offset < to; offset = offset + 1)
@@ -173,14 +171,13 @@ ProduceLoop::Flow ProduceLoop::feed_program(const ParsedRecord& parsed, Producer
   record.value = text_for_program(options_.framing, framer_, parsed, program_text_);
   if (options_.source_key) record.key = source_name_;  // so that -j keeps a file's order
   const ProducerOptions& routing = options_.producer;
-  if (parsed.partition && !routing.partition && !routing.partitioner && !common_.quiet &&
+  if (parsed.partition && !routing.partition && !routing.partitioner &&
       std::cmp_greater_equal(parsed.partition->value(), topic_->partition_count()) &&
       !std::exchange(told_of_partitions_, true))
-    say(
-        fmt::format("warning: topic '{}' has fewer partitions than the input, so results cannot "
-                    "stay in partition {}; to preserve the partitions, create the topic with "
-                    "--partitions N",
-                    topic_->name(), parsed.partition->value()));
+    console().advice(fmt::format("topic '{}' has fewer partitions than the input, so results "
+                                 "cannot stay in partition {}",
+                                 topic_->name(), parsed.partition->value()),
+                     {"to preserve the partitions, create the topic with --partitions N"});
   const Flow flow = feed_program(record, parsed.partition, nullptr);
   note_taken(1);
   return count_reached() ? Flow::kStop : flow;
@@ -217,9 +214,9 @@ Result<ProduceLoop::Flow> ProduceLoop::take_piped(std::string_view text, bool eo
         framer_.count_lines(1);
         return fail(
             Errc::kTooLarge,
-            fmt::format("{}: longer than --max-record-bytes, which is {}; a line may have any "
-                        "length with --complete or --settle, and without --batch",
-                        framer_.place(), line_bytes_max()));
+            fmt::format("{}: longer than --max-record-bytes, which is {}", framer_.place(),
+                        line_bytes_max()),
+            {"a line may have any length with --complete or --settle, and without --batch"});
       }
       if (goes_on && (!gets_all || long_line_bytes_ + rest.size() <= kWitnessedLineMax)) break;
       if (!program_->add_unended(rest, goes_on, next_source(framer_.position().first + 1)))
@@ -256,8 +253,9 @@ void ProduceLoop::say_program_counts(std::int64_t rest, bool closing_failed) {
     results += topic->sent();
   say_counts(producer_, results, closing_failed);
   if (const std::int64_t n = program_->unprocessed() + rest; n > 0)
-    say(n == 1 ? "the last record that was read is not processed"
-               : fmt::format("the last {} records that were read are not processed", n));
+    console().error(n == 1
+                        ? "the last record that was read is not processed"
+                        : fmt::format("the last {} records that were read are not processed", n));
 }
 
 }  // namespace spool

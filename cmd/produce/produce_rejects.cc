@@ -65,8 +65,10 @@ Result<ProduceLoop::Flow> ProduceLoop::set_aside() {
   const ProducerRecord original{clock_.now(), std::nullopt, bad.value, {}};
   if (numbers_ && run_.restarts.refusals.contains(numbers_->upcoming()) &&
       ++run_.refused_letters[numbers_->upcoming()] > kRefusedLettersMax)
-    return fail(Errc::kConflict, fmt::format("{}; '{}' does not take it either", why.message(),
-                                             dead_letters_->name()));
+    return fail(
+        Errc::kConflict,
+        fmt::format("{}; '{}' does not take it either", why.summary(), dead_letters_->name()),
+        why.hints);
   // An empty letter in JSON is for an array that has lost its end.
   if (failure.truncated || (bad.value.empty() && framer_.transcodes()))
     cast_doubt(Doubt::kPartialDeadLetter);
@@ -82,9 +84,10 @@ Result<ProduceLoop::Flow> ProduceLoop::set_aside() {
     account_.dead_letter();
     if (numbers_) run_.unsaved_letters.push_back(numbers_->upcoming());
     forget_saved_letters();
-    if (account_.totals().dead_lettered == 1 && !common_.quiet)
-      say(fmt::format("{}; sending it, and further bad records, to '{}'", why.message(),
-                      dead_letters_->name()));
+    if (account_.totals().dead_lettered == 1)
+      console().event(fmt::format("{}; sending it, and further bad records, to '{}'", why.summary(),
+                                  dead_letters_->name()),
+                      why.hints);
   }
   // Each record number stands for one choice of the partitioner.
   if (numbers_ && !std::exchange(chose_partition_, false))

@@ -45,11 +45,11 @@ int produce_at(const Endpoint& given, const Args& args) {
   options->framing.padded = true;  // by take_records()
   auto framer = Framer::make(options->of_input().framing);
   if (!framer) return usage_error("produce", framer.error());
-  auto serdes = schema::open_serdes(endpoint.schemas, say);
+  auto serdes = schema::open_serdes(endpoint.schemas, console());
   if (!serdes) return report_failure("produce", serdes.error());
-  std::unique_ptr<Reporter> reporter;
+  std::unique_ptr<DeliveryReporter> reporter;
   if (options->report) {
-    auto made = Reporter::make(options->report_format, endpoint.schemas);
+    auto made = DeliveryReporter::make(options->report_format, endpoint.schemas);
     if (!made) return usage_error("produce", made.error());
     reporter = std::move(*made);
     options->producer.report_contents = reporter->needs_contents();
@@ -58,7 +58,7 @@ int produce_at(const Endpoint& given, const Args& args) {
       return !reporter->failed();
     };
   }
-  hint_before_input(*options, args, endpoint.common);
+  hint_before_input(*options, args);
   install_signals();
   std::signal(SIGPIPE, SIG_IGN);  // a reader that leaves must not cost the records that were read
   if (options->program.exec)
@@ -74,8 +74,7 @@ int produce_at(const Endpoint& given, const Args& args) {
     run.restarts.attach(endpoint);
     options->producer.resume->fs = endpoint.common.fs;
   }
-  if (!endpoint.common.quiet)
-    options->producer.notice = std::bind_front(&Restarts::say_once, &run.restarts);
+  options->producer.reporter = run.restarts.reporter();
   options->producer.outlasts_outages = options->follow || options->live_pipe;
   const auto not_opened = [&](const Error& error) {
     if (pending_signal() != 0) die_of(pending_signal());
@@ -94,7 +93,7 @@ int produce_at(const Endpoint& given, const Args& args) {
     if (!program) return not_opened(program.error());
     if (std::exchange(used, true)) {
       framer = Framer::make(options->of_input().framing);
-      serdes = schema::open_serdes(endpoint.schemas, say);
+      serdes = schema::open_serdes(endpoint.schemas, console());
     }
     if (!framer || !serdes) return not_opened(framer ? serdes.error() : framer.error());
     return ProduceLoop(**producer, program->get(), run, *options, endpoint.common, args,
@@ -105,7 +104,8 @@ int produce_at(const Endpoint& given, const Args& args) {
   // A bad record ends the load, and those before it stay.
   if (result == status::kOk ||
       (result == status::kBadInput && endpoint.common.account->totals().written > 0))
-    say_stored(*options, args, endpoint.common);
+    say_stored(result == status::kOk ? Level::kRoutine : Level::kError, *options, args,
+               *endpoint.common.account);
   return result;
 }
 

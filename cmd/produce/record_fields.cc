@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/context.h"
+#include "cli/console.h"
 #include "format/escapes.h"
 #include "produce/field_time.h"
 
@@ -10,18 +10,15 @@ namespace spool {
 
 /// Points out likely mistakes in a record that is stored nevertheless.
 void RecordFields::warn_about(const ParsedRecord& parsed) {
-  const auto warn = [&](std::string_view what) {
-    if (!quiet_) say(fmt::format("warning: {}: {}", framer_.place(), what));
-  };
   if (const auto* json = framer_.json(); json != nullptr && !json->warning().empty())
-    warn(json->warning());
+    console().report(json->diagnostic(framer_.place()));
   if (options_.timestamp_from) return;
   const std::int64_t ms = parsed.timestamp && !options_.timestamp ? parsed.timestamp->value() : 0;
   if (ms >= 1'000'000'000 && ms < 10'000'000'000 && !std::exchange(warned_of_seconds_, true))
-    warn(
-        fmt::format("timestamp {} is read as milliseconds, a date in 1970, so retention may delete "
-                    "the record at once; if it is in seconds, multiply it by 1000",
-                    ms));
+    console().warning(fmt::format("{}: timestamp {} is read as milliseconds, a date in 1970, so "
+                                  "retention may delete the record",
+                                  framer_.place(), ms),
+                      {"if it is in seconds, multiply it by 1000"});
 }
 
 Result<TimestampMs> RecordFields::field_timestamp(std::string_view json) {
@@ -31,13 +28,14 @@ Result<TimestampMs> RecordFields::field_timestamp(std::string_view json) {
   const auto time = parse_field_time(text, number, civil_times_);
   if (!time)
     return fail(Errc::kInvalid,
-                fmt::format("--timestamp-from: {} is not a time from 1970 on in ISO 8601, or in "
-                            "epoch seconds, milliseconds, microseconds or nanoseconds",
-                            in_quotes(text)));
-  if (warned_of_seconds_ || quiet_) return *time;
+                fmt::format("--timestamp-from: {} is not a time from 1970 on", in_quotes(text)),
+                {"use ISO 8601, or epoch seconds, milliseconds, microseconds or nanoseconds"});
+  if (warned_of_seconds_) return *time;
   const std::string doubt = field_time_warning(text, *time);
   warned_of_seconds_ = !doubt.empty();
-  if (warned_of_seconds_) say(fmt::format("warning: {}: {}", framer_.place(), doubt));
+  if (warned_of_seconds_)
+    console().warning(fmt::format("{}: {}", framer_.place(), doubt),
+                      {"write a date as 2026-01-31T12:00"});
   return *time;
 }
 
@@ -111,9 +109,10 @@ Result<void> RecordFields::apply(std::string_view topic, std::string_view file,
 }
 
 void RecordFields::report() const {
-  if (options_.filter && !quiet_) options_.filter->report_failures();
-  if (untimed_ > 0 && !quiet_)
-    say(fmt::format("--timestamp-from found no time in {} record{}; used the default timestamp",
+  if (options_.filter) options_.filter->report_failures();
+  if (untimed_ > 0)
+    console().event(
+        fmt::format("--timestamp-from found no time in {} record{}; used the default timestamp",
                     untimed_, untimed_ == 1 ? "" : "s"));
 }
 

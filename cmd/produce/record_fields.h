@@ -13,9 +13,8 @@ namespace spool {
 /// Borrows everything. The framer names the record in messages.
 class RecordFields {
  public:
-  RecordFields(const ProduceOptions& options, const Framer& framer, RecordEncoder& encoder,
-               bool quiet)
-      : options_(options), framer_(framer), encoder_(encoder), quiet_(quiet) {}
+  RecordFields(const ProduceOptions& options, const Framer& framer, RecordEncoder& encoder)
+      : options_(options), framer_(framer), encoder_(encoder) {}
 
   /// Whether --where and --grep let it pass. A value that --where cannot test is a bad record.
   [[nodiscard]] Result<bool> selects(const std::optional<std::string_view>& value) const;
@@ -34,7 +33,6 @@ class RecordFields {
   const ProduceOptions& options_;
   const Framer& framer_;
   RecordEncoder& encoder_;
-  const bool quiet_;
   CivilTimeParser civil_times_;
   std::string field_time_;
   std::string field_key_;

@@ -54,23 +54,21 @@ Result<void> read_span(const Args& args, TimestampMs now, ConsumeOptions& out) {
     OffsetSpec* const own = spec.partition ? &for_partition(*spec.partition, out) : nullptr;
     const bool replaces = own != nullptr ? override_by(spec, own->from, own->until)
                                          : override_by(spec, out.from, out.until);
-    if (replaces && !args.has("quiet"))
-      say(fmt::format("warning: -o {} replaces the position of an earlier -o", text));
+    if (replaces)
+      console().advice(fmt::format("-o {} replaces the position of an earlier -o", text));
   }
   if (const auto from = args.value("from")) {
     TRY_ASSIGN(out.from, parse_bound(*from, now));
   }
   if (const auto until = args.value("until")) {
-    if (out.until) return fail(Errc::kUsage, "-o and --until both set an end; use only one");
+    if (out.until) return fail(Errc::kUsage, "-o and --until both set an end", {"use only one"});
     TRY_ASSIGN(out.until, parse_bound(*until, now));
   }
-  if (!args.has("quiet")) {
-    report_time(say, out.from);
-    report_time(say, out.until);
-    for (const OffsetSpec& spec : out.for_partition) {
-      report_time(say, spec.from);
-      report_time(say, spec.until);
-    }
+  report_time(console(), out.from);
+  report_time(console(), out.until);
+  for (const OffsetSpec& spec : out.for_partition) {
+    report_time(console(), spec.from);
+    report_time(console(), spec.until);
   }
   if (const auto list = args.value("partition")) {
     TRY_ASSIGN(out.partitions, parse_partitions(*list));
@@ -148,7 +146,7 @@ Result<void> read_filters(const Args& args, ConsumeOptions& out) {
   out.greps = args.list("grep");
   for (const std::string_view name : {"ignore-case", "invert-match", "fixed-strings"})
     if (args.has(name) && out.greps.empty())
-      return fail(Errc::kUsage, fmt::format("--{} requires --grep", name));
+      return fail(Errc::kUsage, fmt::format("{} requires --grep", args.typed(name)));
   out.ignore_case = args.has("ignore-case");
   out.fixed_strings = args.has("fixed-strings");
   out.invert_match = args.has("invert-match");
@@ -175,12 +173,11 @@ Result<ConsumeOptions> read_consume_options(const Args& args, TimestampMs now) {
   for (const std::string& topic : out.topics) {
     const auto legal = check_topic_name(topic);
     if (!legal && topic.find('%') != std::string::npos)
-      return fail(Errc::kUsage,
-                  fmt::format("'{}' is not a topic name (for a format, use -F FMT)", topic));
+      return fail(Errc::kUsage, fmt::format("'{}' is not a topic name", topic),
+                  {"for a format, use -F FMT"});
     if (!legal && topic.starts_with('^'))
-      return fail(
-          Errc::kUsage,
-          fmt::format("'{}' is not a topic name (for a pattern, use --include REGEX)", topic));
+      return fail(Errc::kUsage, fmt::format("'{}' is not a topic name", topic),
+                  {"for a pattern, use --include REGEX"});
     TRY(legal);
   }
   TRY(exclusive(args, {"follow", "exit"}));

@@ -42,11 +42,10 @@ Result<void> read_to(const Args& args, GroupOptions& out) {
   const bool stores = out.to || names_replay_target(args);
   if (out.keep_metadata && !stores) return fail(Errc::kUsage, "--keep-metadata requires --to");
   if (args.has("to-value-schema") && !(stores && out.exec))
-    return fail(Errc::kUsage, "--to-value-schema requires --exec and --to");
+    return fail(Errc::kUsage, fmt::format("--to-value-schema requires {} and --to", out.flag()));
   if (!out.to) return {};
   if (const auto bound = parse_bound(*out.to, SystemClock().now())) {
-    if (!out.name || !check_topic_name(*out.to))
-      return fail(Errc::kUsage, std::string(kUntilAdvice));
+    if (!out.name || !check_topic_name(*out.to)) return fail(time_as_target());
     out.to_may_be_time =
         args.has("from") || args.has("offset") || (bound->kind == Bound::Kind::kTime && !out.exec);
   }
@@ -60,27 +59,23 @@ Result<void> read_to(const Args& args, GroupOptions& out) {
   }
   if (!out.other_outputs.empty() && !(out.exec && args.has("json"))) {
     out.other_outputs.clear();
-    if (!args.has("quiet"))
-      say(
-          fmt::format("warning: only the last --to, '{}', gets records; several need --exec and "
-                      "-J, so that each result can name its topic",
-                      *out.to));
+    console().advice(fmt::format("only the last --to, '{}', gets records", *out.to),
+                     {"several need --exec and -J, so that each result can name its topic"});
   }
   const auto is_input = [&](const std::string& name) {
     return std::ranges::count(args.words(), name) + std::ranges::count(args.list("topic"), name) >
            0;
   };
-  if (out.exec && args.has("follow") && is_input(*out.to) && !args.has("quiet"))
-    say(fmt::format("warning: --to '{}' is also an input, so each result is processed again",
-                    *out.to));
+  if (out.exec && args.has("follow") && is_input(*out.to))
+    console().advice(
+        fmt::format("--to '{}' is also an input, so each result is processed again", *out.to));
   if (out.exec) return {};
   for (const std::string_view name :
        {"format", "json", "delimiter", "null", "key-delimiter", "null-marker", "control"})
     if (args.has(name))
-      return fail(
-          Errc::kUsage,
-          fmt::format("--to without --exec copies records unchanged, so --{} does not apply",
-                      name));
+      return fail(Errc::kUsage,
+                  fmt::format("--to without --exec copies records unchanged, so {} does not apply",
+                              args.typed(name)));
   if (is_input(*out.to))
     return fail(Errc::kUsage, fmt::format("--to: topic '{}' would be copied into itself", *out.to));
   return {};
@@ -97,11 +92,12 @@ Result<void> read_pipe(const Args& args, GroupOptions& out) {
     TRY(exclusive(args, {"pipe", name}));
   for (const std::string_view name : {"jobs", "dead-letter", "rate", "state", "offsets-from"})
     if (args.has(name) && !out.batched)
-      return fail(Errc::kUsage,
-                  fmt::format("with --pipe, {} requires --batch N, because one command otherwise "
-                              "gets all the input; totals are then per batch, and only the first "
-                              "has a file's header",
-                              name == "jobs" ? "-j" : fmt::format("--{}", name)));
+      return fail(
+          Errc::kUsage,
+          fmt::format("with --pipe, {} requires --batch N, because one command otherwise gets all "
+                      "the input",
+                      name == "jobs" ? "-j" : args.typed(name)),
+          {"with --batch, totals are per batch, and only the first batch has a file's header"});
   return {};
 }
 
@@ -111,7 +107,11 @@ Result<void> read_exec_options(const Args& args, bool produce, GroupOptions& out
         "exec-timeout", "tagged", "rate", "joblog", "retry-on", "reject-on", "max-failures",
         "offsets-from"})
     if (args.has(name) && !out.exec && !(produce && name == "rate"))
-      return fail(Errc::kUsage, fmt::format("--{} requires --exec or --pipe", name));
+      return fail(
+          Errc::kUsage,
+          fmt::format(
+              "{} requires --exec{}", args.typed(name),
+              name == "stream" || name == "tagged" || name == "keep-metadata" ? "" : " or --pipe"));
   if (const auto n = args.value("batch")) {
     TRY_ASSIGN(out.batch, read_number("batch", *n, 1, kBatchMax));
   }
@@ -141,9 +141,8 @@ Result<void> read_exec_options(const Args& args, bool produce, GroupOptions& out
   if (out.commits_each && (!out.exec || out.stream))
     return fail(Errc::kUsage, "--commit each requires --exec, without --stream");
   if (out.offsets_from && out.jobs > 1 && !out.commits_each)
-    return fail(
-        Errc::kUsage,
-        "--offsets-from needs the commands of a partition in order: with -j, add --commit each");
+    return fail(Errc::kUsage, "--offsets-from needs the commands of a partition in order",
+                {"with -j, add --commit each"});
   TRY(exclusive(args, {"stream", "batch"}));
   TRY(exclusive(args, {"stream", "tail"}));
   if (out.stream && args.value("delimiter") == "")
@@ -151,8 +150,8 @@ Result<void> read_exec_options(const Args& args, bool produce, GroupOptions& out
   out.keep_metadata = args.has("keep-metadata");
   if (out.keep_metadata && out.batch > 1)
     return fail(Errc::kUsage,
-                "--keep-metadata cannot tell which record of a --batch a result is for; use "
-                "--stream or -J");
+                "--keep-metadata cannot tell which record of a --batch a result is for",
+                {"use --stream or -J"});
   return produce ? Result<void>() : read_to(args, out);
 }
 
@@ -176,11 +175,8 @@ Result<void> read_exec_failure_options(const Args& args, GroupOptions& out) {
                   fmt::format("--retry-on and --reject-on both have status {}", status));
   for (const std::string_view name : {"reject-on", "max-failures"})
     if (args.has(name) && !args.has("dead-letter"))
-      return fail(
-          Errc::kUsage,
-          fmt::format(
-              "--{} requires --dead-letter; without it, the first failed record stops spool",
-              name));
+      return fail(Errc::kUsage, fmt::format("--{} requires --dead-letter", name),
+                  {"without it, the first failed record stops spool"});
   if (const auto n = args.value("max-failures")) {
     TRY_ASSIGN(out.max_failures, read_number("max-failures", *n, 1, kFailuresMax));
   }
@@ -203,15 +199,20 @@ Result<void> check_dead_letter(const Args& args, const GroupOptions& out) {
   if (!out.dead_letter) return {};
   const std::string& topic = *out.dead_letter;
   if ((!out.exec || !out.name) && !names_replay_target(args))
-    return fail(Errc::kUsage, "--dead-letter requires -g and --exec, or the target of a replay");
+    return fail(
+        Errc::kUsage,
+        fmt::format("--dead-letter requires -g and {}, or the target of a replay", out.flag()));
   TRY(exclusive(args, {"dead-letter", "offsets-file"}));
   TRY(check_topic_name(topic));
   if (topic == out.to || out.other_outputs.contains(topic))
     return fail(Errc::kUsage, "--dead-letter and --to need different topics");
   if (std::ranges::count(args.words(), topic) + std::ranges::count(args.list("topic"), topic) > 0)
-    return fail(Errc::kUsage, fmt::format("--dead-letter: topic '{}' is also being consumed, so "
-                                          "failed records would loop; use another topic",
-                                          topic));
+    return fail(
+        Errc::kUsage,
+        fmt::format(
+            "--dead-letter: topic '{}' is also being consumed, so failed records would loop",
+            topic),
+        {"use another topic"});
   return {};
 }
 
@@ -219,15 +220,14 @@ Result<void> read_state(const Args& args, GroupOptions& out) {
   out.state = args.value("state");
   if (!out.state) return {};
   if (!out.exec || !out.to || !args.has("json"))
-    return fail(Errc::kUsage, "--state requires -g, --exec, --to and -J");
+    return fail(Errc::kUsage, fmt::format("--state requires -g, {}, --to and -J", out.flag()));
   TRY(check_topic_name(*out.state));
   std::set<std::string> inputs(args.words().begin(), args.words().end());
   for (const std::string& topic : args.list("topic"))
     inputs.insert(topic);
   if (inputs.size() > 1 || args.has("include"))
-    return fail(
-        Errc::kUsage,
-        "--state belongs to the partitions of one input topic; copy several into one first");
+    return fail(Errc::kUsage, "--state belongs to the partitions of one input topic",
+                {"copy several into one first"});
   const char* const shared = out.tagged              ? "--tagged"
                              : out.jobs > 1          ? "-j"
                              : args.has("partition") ? "-p"
@@ -285,7 +285,7 @@ Result<void> read_group_options(const Args& args, TimestampMs now, GroupOptions&
                   fmt::format("--reset takes earliest, latest, error or a time such as 1h, "
                               "2026-01-31 or @1769860800, not '{}'",
                               reset));
-    if (!args.has("quiet")) report_time(say, *time);
+    report_time(console(), *time);
     out.reset_time = TimestampMs(time->value);
   }
   const std::string commit = args.value("commit").value_or("written");
@@ -307,9 +307,9 @@ Result<void> read_group_options(const Args& args, TimestampMs now, GroupOptions&
       names_replay_target(args) ||
       (out.commits() && out.commit == CommitRule::kWritten && !out.commits_each);
   if (args.has("linger") && !out.pipe && !out.batched && !times_commits)
-    return fail(Errc::kUsage,
-                "--linger requires --batch, --pipe or timed commits: -g or --offsets-file with "
-                "--commit written, or the target of a replay");
+    return fail(Errc::kUsage, "--linger requires --batch, --pipe or timed commits",
+                {"commits are timed for -g or --offsets-file with --commit written, and for the "
+                 "target of a replay"});
   if (out.exec || out.ack_fd || out.to) out.commit = CommitRule::kReported;
   return {};
 }
@@ -317,7 +317,7 @@ Result<void> read_group_options(const Args& args, TimestampMs now, GroupOptions&
 Result<void> open_result_encoder(const schema::SerdeOptions& schemas, bool json_records,
                                  GroupOptions& out) {
   if (!schemas.value_schema || !out.to) return {};
-  TRY_ASSIGN(schema::Serdes serdes, schema::open_serdes(schemas, say));
+  TRY_ASSIGN(schema::Serdes serdes, schema::open_serdes(schemas, console()));
   out.encoder = std::make_shared<RecordEncoder>(std::move(serdes), json_records);
   for (const std::string& topic : out.other_outputs)
     TRY(out.encoder->prepare(topic));

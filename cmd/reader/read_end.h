@@ -11,10 +11,10 @@
 
 namespace spool {
 
-/// On a terminal: says why no record of these partitions was delivered, if that is so.
+/// Says why no record of these partitions was delivered, if that is so.
 void explain_empty(const ConsumeOptions& options, const Common& common, const Printer& printer,
                    const std::vector<const Fetcher*>& logs);
-/// On a terminal, after the records of -n: says so if filters have left out some of them.
+/// After the records of -n: says so if filters have left out some of them.
 void explain_filtered_tail(const Common& common);
 
 /// For an output whose finish() was false.
@@ -22,9 +22,10 @@ void explain_filtered_tail(const Common& common);
   return report_unwritten(output.problem());
 }
 
-/// Says how often damage was passed over; nothing where it was not. `and_more`: one was just said,
-/// and ended the reading: also how to go on behind it.
-void say_damages(const ConsumeOptions& options, std::int64_t damages, bool and_more);
+/// Says how often damage was skipped, if at all. `and_more`: further damage has ended the reading.
+void report_damages(std::int64_t damages, bool and_more);
+/// The hint for damage that has ended the reading; empty if no option helps.
+[[nodiscard]] std::string way_past_damage(const ConsumeOptions& options, const Common& common);
 
 /// Where all that was read is printed, stored or committed, and nothing failed: a signal that came
 /// ends the process, then damage, --timeout and --fail-empty have their status.

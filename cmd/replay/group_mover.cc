@@ -43,7 +43,7 @@ Result<void> check_groups(Backend& source, const std::vector<TopicInfo>& topics,
         group ? fmt::format("group '{}' has no offsets in the replayed topics", name)
               : unknown_group(name).context + " on the source";
     if (!options.read.follow) return fail(Errc::kNotFound, none);
-    reading.notice(none + "; waiting for its first commit");
+    reading.reporter.event(none + "; waiting for its first commit");
   }
   return {};
 }
@@ -51,14 +51,15 @@ Result<void> check_groups(Backend& source, const std::vector<TopicInfo>& topics,
 Result<std::unique_ptr<GroupMover>> GroupMover::open(Backend& from, Backend& to,
                                                      const ReplayOptions& options,
                                                      const ConsumerOptions& reading,
-                                                     OffsetTranslator::Selects selects) {
-  std::unique_ptr<GroupMover> out(new GroupMover(options, reading.notice));
+                                                     OffsetTranslator::Selects selects,
+                                                     ResumeFile* file) {
+  std::unique_ptr<GroupMover> out(new GroupMover(options, reading.reporter, file));
   TRY_ASSIGN(out->source_, from.admin());
   TRY_ASSIGN(out->target_, to.admin());
   ConsumerOptions searching;
   searching.few_records = true;
+  searching.on_damage = [](const std::string& /*text*/) {};
   searching.timeout_ms = reading.timeout_ms;
-  searching.notice = searching.on_damage = [](const std::string& /*text*/) {};
   TRY_ASSIGN(out->target_reader_, to.consumer(searching));
   searching.read_committed = reading.read_committed;
   searching.skip_damaged = reading.skip_damaged;
@@ -91,8 +92,9 @@ Result<bool> GroupMover::move(const GroupOffsets& offsets,
     if (!done && done.error().code != Errc::kConflict) return done;
     changed = changed || done.value_or(false);
     if (!std::exchange(group.active, !done) && !done)
-      notice_(fmt::format("group '{}' is active on the target, so its offsets are left alone{}",
-                          name, options_.read.follow ? " until its members have left" : ""));
+      reporter_.event(
+          fmt::format("group '{}' is active on the target, so its offsets are left alone{}", name,
+                      options_.read.follow ? " until its members have left" : ""));
     if (!done) group.retry_ms = steady_ms() + kActiveGroupRetryMs;
   }
   return changed;
@@ -132,12 +134,13 @@ Result<bool> GroupMover::commit(const std::string& name, Group& group, const std
       TRY_ASSIGN(replace, replaces(name, *copy, *present, place, ours, first));
     }
     if (place.kind >= PlaceKind::kEarlier && (replace || present == place.offset))
-      notice_(fmt::format("group '{}' continues at offset {} of {} and may read records again: {}",
-                          name, place.offset.value(), target_place(*copy),
-                          place.kind == PlaceKind::kBeforeForeign
-                              ? "it must not skip what other writers have stored there"
-                              : "its place is not known exactly, because records were deleted or "
-                                "copied with other options"));
+      reporter_.warning(
+          fmt::format("group '{}' continues at offset {} of {} and may read records again", name,
+                      place.offset.value(), target_place(*copy)),
+          {place.kind == PlaceKind::kBeforeForeign
+               ? "it must not skip what other writers have stored there"
+               : "its offset is not known exactly, because records were deleted or copied with "
+                 "other options"});
     if (!replace) continue;
     update.changes.push_back({at, place.offset, metadata});
     noted[moved_key(name, *copy)] = std::to_string(place.offset.value());
@@ -155,8 +158,13 @@ Result<bool> GroupMover::replaces(const std::string& name, const CopiedPartition
                                   Offset present, OffsetTranslator::Place place, bool ours,
                                   bool first) {
   const auto leave = [&](std::string_view why) {
-    notice_(fmt::format("group '{}' keeps offset {} of {}, because {}", name, present.value(),
-                        target_place(copy), why));
+    const std::string text = fmt::format("group '{}' keeps offset {} of {}, because {}", name,
+                                         present.value(), target_place(copy), why);
+    if (file_ == nullptr)
+      reporter_.event(text);
+    else
+      file_->advise_once(
+          fmt::format("keeps-{:08x}", crc32c(as_bytes(moved_key(name, copy).append(why)))), text);
     return false;
   };
   if (present == place.offset) return false;

@@ -21,7 +21,8 @@ class GroupMover {
   [[nodiscard]] static Result<std::unique_ptr<GroupMover>> open(Backend& from, Backend& to,
                                                                 const ReplayOptions& options,
                                                                 const ConsumerOptions& reading,
-                                                                OffsetTranslator::Selects selects);
+                                                                OffsetTranslator::Selects selects,
+                                                                ResumeFile* file);
   /// The offsets that were committed on the target, which tells them from those of its consumers.
   using Notes = std::map<std::string, std::string>;
   /// Does nothing on the target for a group whose position and copy have not changed. True if it
@@ -47,8 +48,8 @@ class GroupMover {
     std::string metadata;
   };
 
-  GroupMover(const ReplayOptions& options, std::function<void(const std::string&)> notice)
-      : options_(options), notice_(std::move(notice)) {}
+  GroupMover(const ReplayOptions& options, Reporter reporter, ResumeFile* file)
+      : options_(options), reporter_(std::move(reporter)), file_(file) {}
   [[nodiscard]] Result<bool> commit(const std::string& name, Group& group,
                                     const std::vector<Due>& due, Notes& notes);
   [[nodiscard]] Result<bool> replaces(const std::string& name, const CopiedPartition& copy,
@@ -56,7 +57,8 @@ class GroupMover {
                                       bool first);
 
   const ReplayOptions& options_;
-  const std::function<void(const std::string&)> notice_;
+  const Reporter reporter_;
+  ResumeFile* const file_;  ///< may be null
   std::unique_ptr<Admin> source_;
   std::unique_ptr<Admin> target_;
   std::unique_ptr<Consumer> source_reader_;
@@ -65,7 +67,7 @@ class GroupMover {
   std::map<std::string, Group> groups_;
 };
 
-/// Errc::kNotFound for a group without offsets in these topics; with -f only a notice.
+/// Errc::kNotFound for a group without offsets in these topics; with -f only an event.
 [[nodiscard]] Result<void> check_groups(Backend& source, const std::vector<TopicInfo>& topics,
                                         const ReplayOptions& options,
                                         const ConsumerOptions& reading);

@@ -39,8 +39,8 @@ Result<void> Replayer::work() {
   if (program_ != nullptr) TRY(start_program());
   if (!options_.groups.empty()) {
     const auto selects = std::bind_front(&RecordDecoder::selects, &decoder_);
-    TRY_ASSIGN(groups_,
-               GroupMover::open(*ends_.from, *ends_.to, options_, consumer_.options, selects));
+    TRY_ASSIGN(groups_, GroupMover::open(*ends_.from, *ends_.to, options_, consumer_.options,
+                                         selects, file_));
   }
   if (file_ != nullptr) {
     TRY(checkpoint(Producer::Save::kNow));
@@ -52,8 +52,7 @@ Result<void> Replayer::work() {
   phase_ = Phase::kCopying;
   run_.begun = true;
   if (ends_.writer != nullptr && pacer_.paces() && !options_.verbatim) TRY(open_targets());
-  if (pacer_.paces() && !options_.verbatim && !options_.read.follow && !common_.quiet &&
-      !options_.read.skip_damaged)
+  if (pacer_.paces() && !options_.verbatim && !options_.read.follow && !options_.read.skip_damaged)
     TRY(announce_pace());
   last_record_ns_ = Pacer::now_ns();
   return options_.verbatim ? copy() : replay();
@@ -199,11 +198,11 @@ Result<bool> Replayer::emit(ReplaySource& source, const RecordView& record, Part
       {source.number, record.offset, source.batch().codec()}};
   const std::size_t bytes = out.bytes();
   if (!source.target->fits(out))
-    return refuse(
-        {Errc::kTooLarge, 0,
-         fmt::format("a record of {} bytes exceeds max.message.bytes of topic '{}' on the "
-                     "target; raise that config",
-                     bytes, source.target->name())});
+    return refuse(Error{
+        Errc::kTooLarge, 0,
+        fmt::format("a record of {} bytes exceeds max.message.bytes of topic '{}' on the target",
+                    bytes, source.target->name())}
+                      .with_hint("raise that config"));
   if (file_ != nullptr && record.offset - file_->source(source.number).next >= kOffsetsPerSave) {
     source.done = record.offset;  // nothing lies between
     TRY(checkpoint(Producer::Save::kNow));
@@ -355,7 +354,8 @@ Result<void> Replayer::store_rest() {
   const Error& error = stored.error();
   return fail(
       error.code == Errc::kCancelled ? Errc::kUnreachable : error.code,
-      fmt::format("{}; {} of {} records were acknowledged", error.message(), acknowledged, sent));
+      fmt::format("{}; {} of {} records were acknowledged", error.summary(), acknowledged, sent),
+      error.hints);
 }
 
 Replayer::Outcome Replayer::run() {
@@ -389,8 +389,9 @@ Replayer::Outcome Replayer::run() {
     program_->end_run(false);
   const auto stored = store_rest();
   if (const std::int64_t n = account().totals().dead_lettered; n > 0 && program_ != nullptr)
-    run_.restarts.say_once(fmt::format("{} record{} dead-lettered to '{}'", n, n == 1 ? "" : "s",
-                                       *options_.read.group.dead_letter));
+    run_.restarts.reporter().event(fmt::format("{} record{} dead-lettered to '{}'", n,
+                                               n == 1 ? "" : "s",
+                                               *options_.read.group.dead_letter));
   if (!stored && run_.restarts.absorb_refusal(*downstream_, stored.error())) return out;
   if (!done && (stored || !target_failed)) out.errors.push_back(done.error());
   if (!options_.read.follow)

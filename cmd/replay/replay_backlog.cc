@@ -18,7 +18,8 @@ Result<PartitionOffsets> checkpointed_offsets(const ReplayEnds& ends, const std:
     if (topic != ends.topics.end() && is_noted(source.id, topic->id)) out[source.at] = source.next;
   }
   if (out.empty() && !state->done.sources.empty())
-    ends.consumer->options.notice(fmt::format("'{}' has no checkpoint for these topics", path));
+    ends.consumer->options.reporter.event(
+        fmt::format("'{}' has no checkpoint for these topics", path));
   return out;
 }
 

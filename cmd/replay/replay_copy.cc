@@ -97,8 +97,10 @@ Result<void> Replayer::leave_out(const std::string& topic, Error error) {
   const bool others = read.include || ends_.refused.size() + 1 < read.topics.size();
   if (!others || !concerns_one_topic(error)) return fail(std::move(error));
   if (error.code == Errc::kConflict)
-    error.context += "; if the topic was created again, delete its copy and start again";
-  if (read.follow) consumer_.options.notice(error.message() + "; the other topics continue");
+    error.hints.emplace_back("if the topic was created again, delete its copy and start again");
+  if (read.follow)
+    consumer_.options.reporter.warning(error.summary() + "; the other topics continue",
+                                       error.hints);
   ends_.refused.emplace(topic, std::move(error));
   return {};
 }
@@ -126,7 +128,7 @@ Result<TopicInfo> Replayer::lift_limits(const TopicInfo& source, TopicInfo copy)
   if (change.set.empty()) return copy;
   TRY_ASSIGN(copy, ends_.store->alter_topic(copy.name, change, /*dry_run=*/false));
   for (const auto& [name, value] : change.set)
-    consumer_.options.notice(fmt::format(
+    consumer_.options.reporter.event(fmt::format(
         "the copy of '{}' now has {}={}, to keep what the source keeps", source.name, name, value));
   return copy;
 }
@@ -145,9 +147,9 @@ Result<void> Replayer::close_transactions() {
   TRY(target_->await_checkpoint());
   // A signal ends the copy, but not this.
   const LogEnv& env = ends_.store->env();
-  TRY_ASSIGN(const auto store,
-             Store::open_for_writing({env.fs, env.clock, env.notice, {}, /*any_fs=*/true}, env.root,
-                                     /*make=*/false));
+  TRY_ASSIGN(const auto store, Store::open_for_writing(
+                                   {env.fs, env.clock, env.reporter, {}, /*any_fs=*/true}, env.root,
+                                   /*make=*/false));
   for (ReplaySource& s : sources_) {
     if (!s.copied_to && s.done == s.start) continue;  // not known to be a copy of this source
     const PartitionPlace place = store->place(s.target->info(), s.at().partition);
@@ -205,10 +207,9 @@ Result<GroupOffsets> Replayer::covered_offsets() {
     if (const std::string missing = missing_results(*group); missing.empty()) {
       covered[name] = group;
     } else {
-      consumer_.options.notice(fmt::format(
-          "warning: the offsets of group '{}' are not copied, so its results may repeat: some may "
-          "be in {}",
-          name, missing));
+      consumer_.options.reporter.warning(
+          fmt::format("the offsets of group '{}' are not copied, so its results may repeat", name),
+          {"some of its results may be in " + missing});
     }
   }
   std::vector<std::string> behind;
@@ -220,10 +221,11 @@ Result<GroupOffsets> Replayer::covered_offsets() {
     behind = moved_groups(covered, now);
   }
   for (const std::string& name : behind)
-    consumer_.options.notice(fmt::format(
-        "warning: group '{}' may repeat results if it continues in the copy, which can be newer "
-        "than its offsets; for an exact copy, stop the group first",
-        name));
+    consumer_.options.reporter.warning(
+        fmt::format("group '{}' may repeat results if it continues in the copy, which can be newer "
+                    "than its offsets",
+                    name),
+        {"for an exact copy, stop the group first"});
   moment_.reset();
   return covered;
 }

@@ -50,7 +50,7 @@ Result<PartitionReader*> Replayer::next_in_turn() {
 
 Result<void> Replayer::drop_deleted(const std::string& topic) {
   if (!ends_.finder->survives_deletion(topic)) return fail(topic_deleted(topic));
-  consumer_.options.notice(topic_deleted(topic).message());
+  consumer_.options.reporter.event(topic_deleted(topic).summary());
   ends_.outdated = true;
   return {};
 }

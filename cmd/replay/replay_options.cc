@@ -38,13 +38,14 @@ Result<void> check_target(const Args& args, const ReplayOptions& options) {
   }
   if (!options.to_target()) {
     if (args.has("exec"))
-      return fail(Errc::kUsage, fmt::format("{0} stores its results with --to-topic, --to-dir or "
-                                            "--to-bootstrap-server; to print them, use consume {0}",
-                                            options.read.group.flag()));
+      return fail(
+          Errc::kUsage,
+          fmt::format("{} stores its results with --to-topic, --to-dir or --to-bootstrap-server",
+                      options.read.group.flag()),
+          {fmt::format("to print them, use consume {}", options.read.group.flag())});
     if (options.read.follow)
-      return fail(Errc::kUsage,
-                  "-f forwards to --to-topic, --to-dir or --to-bootstrap-server; to "
-                  "print new records use consume -f, and for a format -F FMT");
+      return fail(Errc::kUsage, "-f forwards to --to-topic, --to-dir or --to-bootstrap-server",
+                  {"to print new records use consume -f, and for a format -F FMT"});
     for (const std::string_view name :
          {"timestamps", "partitions", "origin-headers", "resume", "verbatim", "groups"})
       if (args.has(name))
@@ -57,10 +58,9 @@ Result<void> check_target(const Args& args, const ReplayOptions& options) {
   for (const std::string_view name :
        {"format", "json", "delimiter", "null", "key-delimiter", "null-marker", "unbuffered", "raw"})
     if (args.has(name) && (!args.has("exec") || name == "unbuffered" || name == "raw"))
-      return fail(
-          Errc::kUsage,
-          fmt::format("--{} formats printed records and cannot be used with a replay target",
-                      name));
+      return fail(Errc::kUsage,
+                  fmt::format("{} formats printed records and cannot be used with a replay target",
+                              args.typed(name)));
   if (options.read.schemas.any() && !args.has("where") && !args.has("grep") && !args.has("key") &&
       !options.read.skip_undecodable && !args.has("exec"))
     return fail(Errc::kUsage,
@@ -76,8 +76,8 @@ Result<void> check_verbatim(const Args& args) {
     if (args.has(name) && !(name == "speed" && args.value(name) == "max"))
       return fail(
           Errc::kUsage,
-          fmt::format("--verbatim copies whole batches unchanged and cannot be used with --{}",
-                      name));
+          fmt::format("--verbatim copies whole batches unchanged and cannot be used with {}",
+                      args.typed(name)));
   return {};
 }
 
@@ -149,6 +149,7 @@ Result<ReplayOptions> read_replay_options(const Args& args, TimestampMs now) {
   if (args.value("to-bootstrap-server") == "")
     return fail(Errc::kUsage, "--to-bootstrap-server needs HOST:PORT,.., not ''");
   if (const auto speed = args.value("speed")) {
+    out.speed_given = true;
     out.speed.reset();
     if (*speed != "max") {
       TRY_ASSIGN(out.speed, read_speed(*speed));
@@ -176,13 +177,14 @@ Result<ReplayOptions> read_replay_options(const Args& args, TimestampMs now) {
     TRY(check_verbatim(args));
     if (out.to_cluster)
       return fail(Errc::kUsage,
-                  "--verbatim cannot copy to a cluster, because brokers assign their own offsets; "
-                  "use --to-dir DIR");
+                  "--verbatim cannot copy to a cluster, because brokers assign their own offsets",
+                  {"use --to-dir DIR"});
     if (out.read.follow &&
         (out.read.until || std::ranges::any_of(out.read.for_partition, [](const OffsetSpec& s) {
            return s.until.has_value();
          })))
-      return fail(Errc::kUsage, "--verbatim -f keeps a backup without an end; omit -f or the end");
+      return fail(Errc::kUsage, "--verbatim -f keeps a backup without an end",
+                  {"omit -f or the end"});
     if (out.to_topic && (out.read.topics.size() > 1 || out.read.include))
       return fail(Errc::kUsage,
                   "--verbatim preserves offsets, so --to-topic accepts only one source topic");

@@ -18,6 +18,7 @@ struct ReplayOptions {
   std::optional<std::string> to_dir;
   bool to_cluster = false;
   std::optional<double> speed = 1.0;  ///< unset: as fast as it goes
+  bool speed_given = false;
   bool timestamps_now = false;
   enum class Partitions : std::uint8_t {
     kAuto,  ///< keep where the counts match, else hash

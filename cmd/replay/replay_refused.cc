@@ -9,7 +9,7 @@
 namespace spool {
 namespace {
 
-constexpr std::string_view kRefusalAdvice = "; --dead-letter TOPIC sets such records aside";
+constexpr std::string_view kRefusalAdvice = "--dead-letter TOPIC sets such records aside";
 
 Error at_offset(const ReplaySource& source, Offset offset, Error error) {
   error.context = fmt::format("{}, offset {}: {}", source.name(), offset.value(), error.context);
@@ -33,7 +33,7 @@ Result<void> Replayer::open_dead_letters() {
 /// repeats the dead letter.
 Result<void> Replayer::set_aside(ReplaySource& source, const RecordView& record, Error why) {
   if (!dead_letters_) {
-    why.context += kRefusalAdvice;
+    why.hints.emplace_back(kRefusalAdvice);
     return fail(at_offset(source, record.offset, std::move(why)));
   }
   CHECK(file_ != nullptr);
@@ -53,8 +53,8 @@ Result<void> Replayer::set_aside(ReplaySource& source, const RecordView& record,
         fmt::format("--dead-letter: cannot write to '{}': {}", topic.name(), error.context);
     return fail(at_offset(source, record.offset, std::move(error)));
   }
-  consumer_.options.notice(fmt::format(
-      "{}; sent to '{}'", at_offset(source, record.offset, why).message(), topic.name()));
+  consumer_.options.reporter.event(fmt::format(
+      "{}; sent to '{}'", at_offset(source, record.offset, why).summary(), topic.name()));
   account().dead_letter();
   run_.restarts.refusals.erase({source.number, record.offset});
   source.done = record.offset + 1;
@@ -67,7 +67,7 @@ Error Replayer::with_first_unstored(Error error) const {
   const ReplaySource* first = nullptr;
   for (const ReplaySource& s : sources_) {
     if (refused && refused->source == s.number) {
-      error.context += kRefusalAdvice;
+      error.hints.emplace_back(kRefusalAdvice);
       return at_offset(s, refused->offset, std::move(error));
     }
     if (s.first_unsaved == kNoLimit) continue;

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "base/shell_words.h"
 #include "commands.h"
 #include "endpoint/endpoint.h"
 #include "io/posix_fs.h"
@@ -20,14 +21,12 @@ namespace {
 
 Result<void> check_renamed(const ReplayOptions& options, const std::vector<std::string>& topics) {
   if (options.read.include && !options.to_topic)
-    return fail(Errc::kUsage,
-                "the topics would be replayed into themselves: choose another "
-                "directory or cluster");
+    return fail(Errc::kUsage, "the topics would be replayed into themselves",
+                {"choose another directory or cluster"});
   for (const std::string& topic : topics)
     if (options.to_topic.value_or(topic) == topic)
-      return fail(Errc::kUsage, fmt::format("topic '{}' would be replayed into itself: choose "
-                                            "another topic, directory or cluster",
-                                            topic));
+      return fail(Errc::kUsage, fmt::format("topic '{}' would be replayed into itself", topic),
+                  {"choose another topic, directory or cluster"});
   return {};
 }
 
@@ -40,20 +39,34 @@ bool same_directory(const std::string& a, const std::string& b) {
 Result<void> check_verbatim_from_cluster(const ReplayOptions& options) {
   if (!options.to_dir)
     return fail(Errc::kUsage,
-                "--verbatim cannot copy to a cluster, because brokers assign their own offsets; "
-                "use --to-dir DIR");
+                "--verbatim cannot copy to a cluster, because brokers assign their own offsets",
+                {"use --to-dir DIR"});
   if (options.resume)
-    return fail(
-        Errc::kUsage,
-        "--verbatim from a cluster always resumes at the target's log end offset; omit --resume");
+    return fail(Errc::kUsage,
+                "--verbatim from a cluster always resumes at the target's log end offset",
+                {"omit --resume"});
   for (const std::string& topic : options.read.topics)
     for (const std::string& name : {topic, options.to_topic.value_or(topic)})
       if (!check_not_state(name))
-        return fail(
-            Errc::kUsage,
-            fmt::format("cannot replay internal topic '{}'; copy group offsets with --groups",
-                        name));
+        return fail(Errc::kUsage, fmt::format("cannot replay internal topic '{}'", name),
+                    {"copy group offsets with --groups"});
   return {};
+}
+
+/// The options that select the target in another command; empty if it is with the source.
+std::string target_location(const Args& args) {
+  if (const auto dir = args.value("to-dir")) return "-d " + shell_word(*dir);
+  if (!names_target_cluster(args)) return {};
+  const bool has_own = args.has("to-profile") || args.has("to-command-config");
+  std::string out;
+  const auto add = [&](std::string_view flag, const std::optional<std::string>& value) {
+    if (value) out += fmt::format("{}{} {}", out.empty() ? "" : " ", flag, shell_word(*value));
+  };
+  add("-b", args.value("to-bootstrap-server"));
+  add("--profile", args.value(has_own ? "to-profile" : "profile"));
+  add("--command-config",
+      args.value(args.has("to-command-config") ? "to-command-config" : "command-config"));
+  return out;
 }
 
 /// Without --resume, -f, --groups and --dead-letter need a checkpoint all the same, until the
@@ -118,6 +131,7 @@ class ReplayCommand {
   const Printer& printer_;
   ReplayRun run_;
   TemporaryState temporary_;
+  std::string target_location_;
   bool reached_source_ = false;
 };
 
@@ -137,6 +151,7 @@ Result<void> ReplayCommand::prepare(const Args& args) {
     TRY(check_renamed(options_, options_.read.topics));
     options_.read.group.to = options_.to_topic;  // so that --include leaves it out
   }
+  target_location_ = target_location(args);
   TRY(follow_leaders());
   const bool follow = options_.read.follow;
   if (args.has("at-least-once") && !(to_ ? to_->cluster : from_.cluster))
@@ -145,7 +160,9 @@ Result<void> ReplayCommand::prepare(const Args& args) {
       (follow || !options_.groups.empty() || options_.read.group.dead_letter)) {
     TRY_ASSIGN(options_.resume.emplace(ResumeOptions{}).path, temporary_.create());
     if (follow)
-      run_.restarts.say_once("without --resume, the next run cannot continue where this one stops");
+      from_.common.reporter.advice(
+          "without --resume, the next run cannot continue where this one stops",
+          {"add --resume FILE"});
   }
   if (options_.resume) {
     if (options_.read.count && options_.read.group.exec)
@@ -187,7 +204,7 @@ Result<void> ReplayCommand::open(Source& source) {
   ConsumerOptions reading = consumer_options(options_.read, from_.common, printer_, run_.damages);
   reading.stored = options_.verbatim;
   reading.resumable = options_.resume || options_.read.follow;
-  if (reading.resumable) reading.notice = std::bind_front(&Restarts::say_once, &run_.restarts);
+  if (reading.resumable) reading.reporter = run_.restarts.reporter();
   TRY_ASSIGN(source.consumer, source.backend->consumer(reading));
   const auto found = [this, &source](TopicInfo topic,
                                      const std::vector<PartitionId>& partitions) -> Result<void> {
@@ -247,7 +264,7 @@ Result<std::unique_ptr<Backend>> ReplayCommand::open_destination(const ReplayEnd
 }
 
 Result<Replayer::Outcome> ReplayCommand::attempt() {
-  TRY_ASSIGN(schema::Serdes serdes, schema::open_serdes(from_.schemas, say));
+  TRY_ASSIGN(schema::Serdes serdes, schema::open_serdes(from_.schemas, from_.common.reporter));
   // The source is checked before anything is created at the destination.
   Source source;
   TRY(open(source));
@@ -272,11 +289,12 @@ Result<Replayer::Outcome> ReplayCommand::attempt() {
     ProducerOptions writing;
     run_.restarts.prepare(options_.resume);
     writing.resume = options_.resume;
+    writing.location = target_location_;
     writing.outlasts_outages = read.follow;
     writing.on_created = (to_ ? *to_ : from_).common.on_created;
     writing.copy =
         options_.verbatim ? ProducerOptions::Copy::kBatches : ProducerOptions::Copy::kRecords;
-    if (!from_.common.quiet) writing.notice = std::bind_front(&Restarts::say_once, &run_.restarts);
+    writing.reporter = run_.restarts.reporter();
     TRY_ASSIGN(target, ends.to->producer(writing));
     if (read.group.exec) {
       TRY_ASSIGN(program, ProgramStage::open(*target, read.group, *ends.to, from_.common));
@@ -297,7 +315,9 @@ Result<Replayer::Outcome> ReplayCommand::attempt() {
   // Only --resume promises anything that needs transactions.
   if (outcome.errors.front().subject == kNoTransactions && !options_.resume->is_users &&
       !std::exchange(options_.resume->at_least_once, true)) {
-    run_.restarts.say_once("the target gives no transactions, so an outage may duplicate records");
+    from_.common.reporter.advice(
+        "the target allows no transactions, so an outage may duplicate records",
+        {"to accept that, add --resume FILE --at-least-once"});
     run_.restarts.again();
     outcome.errors.clear();
   }
@@ -314,7 +334,7 @@ int ReplayCommand::print_backlog() {
   const auto all = backlog();
   if (!all) return report_failure("replay", all.error());
   if (options_.resume && !posix_fs().stat(options_.resume->path))
-    run_.restarts.say_once(fmt::format("'{}' does not exist yet", options_.resume->path));
+    from_.common.reporter.event(fmt::format("'{}' does not exist yet", options_.resume->path));
   return spool::print_backlog(*all, options_.read.json);
 }
 
@@ -348,7 +368,7 @@ int ReplayCommand::run() {
   for (const Error& error : outcome.errors)
     if (pending_signal() == 0 || error.code != Errc::kCancelled)
       result = std::max(result, report_failure("replay", error));
-  if (!from_.common.quiet) printer_.report_failures();
+  printer_.report_failures();
   if (result != status::kOk) return result;
   return read_status(options_.read, from_.common, run_.damages, run_.timed_out, run_.records);
 }
@@ -363,7 +383,7 @@ int replay_at(const Endpoint& from, const Args& args) {
   // of groups may cover results after it, so with them the copy goes on and ends the transaction.
   options->read.read_committed =
       options->verbatim ? from.cluster && options->groups.empty() : from.read_committed;
-  const auto printer = Printer::make(options->read, say);
+  const auto printer = Printer::make(options->read, from.common.reporter);
   if (!printer) return usage_error("replay", printer.error());
   ReplayCommand command(args, from, *options, *printer);
   if (const auto ready = command.prepare(args); !ready)

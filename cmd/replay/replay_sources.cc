@@ -64,9 +64,11 @@ Result<void> Replayer::add_sources() {
       s.counted = &run_.counted[s.at()];
       const auto id = noted.find(s.at());
       const bool again = id != noted.end() && read.include && !is_noted(id->second, topic.id);
+      // The old topic may have got records that no run has seen, unless this one was following it.
       if (again && partition == partitions.front())
-        consumer_.options.notice(
-            fmt::format("topic '{}' was created again; copying the new one", topic.name));
+        consumer_.options.reporter.report(
+            {run_.begun ? Level::kEvent : Level::kWarning,
+             fmt::format("topic '{}' was created again; copying the new one", topic.name)});
       s.resumed = id != noted.end() && !again;
       (s.resumed || later || read.follow ? others : positioned).push_back(&s);
       if (!s.resumed && !later && run_.first_ranges.contains(s.at())) pinned.push_back(&s);
@@ -139,11 +141,13 @@ Result<void> Replayer::resume_source(ReplaySource& s) {
   if (!change.empty()) {
     const Offset later = std::min(saved.next, s.fetcher->high_watermark);
     TRY_ASSIGN(const ResumeFile::Answer answer,
-               file_->decide(fmt::format("the source has lost records: {} was copied up to offset "
-                                         "{}, but {}, so records below that may not be in the copy",
-                                         s.name(), saved.next.value(), change),
-                             "copy that partition again from its first offset",
-                             fmt::format("continue at offset {}", later.value())));
+               file_->decide(
+                   fmt::format("the source has lost records: {} was copied up to offset "
+                               "{}, but {}",
+                               s.name(), saved.next.value(), change),
+                   "copy that partition again from its first offset",
+                   fmt::format("continue at offset {}, although the copy may lack records below it",
+                               later.value())));
     file_->restart_source(s.number,
                           answer == ResumeFile::Answer::kSkip ? later : s.fetcher->log_start);
     if (saved.next > s.fetcher->log_start) {
@@ -158,6 +162,8 @@ Result<void> Replayer::resume_source(ReplaySource& s) {
 
 /// Says how long a paced replay takes, by the first and last records of each range.
 Result<void> Replayer::announce_pace() {
+  const Level level = options_.speed_given ? Level::kRoutine : Level::kAdvice;
+  if (!common_.reporter.shows(level)) return {};
   std::optional<TimestampMs> first;
   std::optional<TimestampMs> last;
   for (const bool at_start : {true, false}) {
@@ -186,11 +192,13 @@ Result<void> Replayer::announce_pace() {
   }
   const double seconds = first ? static_cast<double>(*last - *first) / 1000 / *options_.speed : 0;
   if (seconds >= kAnnouncedSeconds)
-    run_.restarts.say_once(fmt::format(
-        "replaying at the records' own pace{}, which takes {} {}; --speed max does not wait",
-        *options_.speed == 1 ? "" : fmt::format(" times {}", *options_.speed),
-        left_ || printer_.filters() ? "up to" : "about",
-        human_seconds(static_cast<std::int64_t>(std::min(seconds, 1e15)))));
+    run_.restarts.reporter().report(
+        {level,
+         fmt::format("replaying at the records' own pace{}, which takes {} {}",
+                     *options_.speed == 1 ? "" : fmt::format(" times {}", *options_.speed),
+                     left_ || printer_.filters() ? "up to" : "about",
+                     human_seconds(static_cast<std::int64_t>(std::min(seconds, 1e15)))),
+         {"--speed max does not wait"}});
   return {};
 }
 
@@ -280,9 +288,9 @@ Result<void> Replayer::add_targets() {
     if (!rule.keep && !options_.groups.empty())
       return fail(Errc::kUsage,
                   fmt::format("--groups cannot translate offsets, because the records of '{}' are "
-                              "repartitioned: it has {} partitions, and the target has {}; "
-                              "--partitions keep needs at least as many",
-                              topic.name, topic.partitions.size(), rule.partitions.size()));
+                              "repartitioned: it has {} partitions, and the target has {}",
+                              topic.name, topic.partitions.size(), rule.partitions.size()),
+                  {"--partitions keep needs at least as many"});
     const PartitionRule& kept = rules_[name] = std::move(rule);
     const bool compacts = made.config.compacts();
     for (ReplaySource& s : sources_) {

@@ -9,10 +9,12 @@
 #include <unistd.h>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "backend/undo_point.h"
 #include "base/csv.h"
 #include "base/nearest.h"
+#include "cli/console.h"
 #include "commands.h"
 #include "endpoint/endpoint.h"
 #include "io/posix_fs.h"
@@ -84,19 +86,47 @@ std::string format_export(const std::vector<GroupPlan>& plans, bool with_group) 
   return out;
 }
 
-/// Says that the plan would create its group, because a misspelled name is not an error.
 void report_state(const GroupPlan& plan) {
   const auto row = std::ranges::find_if(plan.rows, [](const ResetRow& r) {
     return r.before != r.after && r.metadata.starts_with(kStateMetadata);
   });
   if (row != plan.rows.end())
-    say(fmt::format(
-        "warning: group '{}' keeps its state in topic '{}'. That and its outputs remain, so "
-        "records that are read again count twice; to start afresh, delete those topics",
-        plan.group, row->metadata.substr(kStateMetadata.size())));
+    console().warning(
+        fmt::format(
+            "group '{}' keeps its state in topic '{}', so records that are read again count twice",
+            plan.group, row->metadata.substr(kStateMetadata.size())),
+        {"to start afresh, delete that topic and the job's output topics"});
 }
 
+/// The plan has the notes, unless it is exported. Standard error then only names the partitions
+/// that were not reset as asked.
+void report_notes(const ResetOptions& options, const GroupPlan& plan) {
+  const auto name = [](const ResetRow& row) {
+    return fmt::format("{}-{}", row.at.topic, row.at.partition.value());
+  };
+  for (const ResetRow& row : plan.rows)
+    if (options.export_csv && !row.note.empty())
+      console().report(
+          {row.skipped || row.clamped || row.unverified ? Level::kEvent : Level::kRoutine,
+           fmt::format("group '{}', {}: {}", plan.group, name(row), row.note)});
+  if (!options.execute) return;
+  const auto summarize = [&](bool ResetRow::* flag, Level level, std::string_view what) {
+    std::vector<std::string> names;
+    for (const ResetRow& row : plan.rows)
+      if (row.*flag) names.push_back(name(row));
+    if (!names.empty())
+      console().report({level,
+                        fmt::format("group '{}': {} {}", plan.group, what, fmt::join(names, ", ")),
+                        {"the NOTE column of the plan has the reason"}});
+  };
+  summarize(&ResetRow::clamped, Level::kEvent, "used the log start or end offset for");
+  summarize(&ResetRow::unverified, Level::kWarning, "may have used another topic's offset for");
+  summarize(&ResetRow::skipped, Level::kError, "did not reset");
+}
+
+/// Says that the plan would create its group, because a misspelled name is not an error.
 void report_new_group(Admin& admin, const ResetOptions& options, const GroupPlan& plan) {
+  if (!console().shows(Level::kEvent)) return;
   if (std::ranges::any_of(plan.rows, [](const ResetRow& r) { return r.before.has_value(); }) ||
       std::ranges::none_of(plan.rows, [](const ResetRow& r) { return r.after.has_value(); }))
     return;
@@ -106,8 +136,9 @@ void report_new_group(Admin& admin, const ResetOptions& options, const GroupPlan
   if (!options.all_groups && options.mode != ResetOptions::Mode::kUndo)
     for (const std::string& name : admin.list_groups(true).value_or(std::vector<std::string>()))
       if (std::ranges::count(options.groups, name) == 0) nearest.offer(name);
-  say(fmt::format("group '{}' does not exist; {} it{}", plan.group,
-                  options.execute ? "creating" : "--execute would create", nearest.question()));
+  console().event(fmt::format("group '{}' does not exist; {} it{}", plan.group,
+                              options.execute ? "creating" : "--execute would create",
+                              nearest.question()));
 }
 
 bool moves_offset(const ResetRow& row) {
@@ -126,7 +157,7 @@ Result<void> prepare_undo(Admin& admin, LogEnds& ends, const GroupPlan& plan, Un
     return prepared;
   // A cluster can be administered without a writable home, as from a container.
   const std::string warning = unrecorded_undo_warning(plan.group, before, prepared.error());
-  if (!warning.empty()) say(warning);
+  if (!warning.empty()) console().warning(warning);
   return {};
 }
 
@@ -153,9 +184,8 @@ struct GroupReset {
 /// Resets some groups together, so that a cluster gets their requests at once.
 class Resets {
  public:
-  Resets(Admin& admin, LogEnds& ends, const ResetOptions& options, const FileOffsets& file,
-         bool quiet)
-      : admin_(admin), ends_(ends), options_(options), file_(file), quiet_(quiet) {}
+  Resets(Admin& admin, LogEnds& ends, const ResetOptions& options, const FileOffsets& file)
+      : admin_(admin), ends_(ends), options_(options), file_(file) {}
 
   /// The groups at the front that may go together. In a directory a plan is made under its group's
   /// lock. Undo points are locked in ascending order, so that two commands cannot deadlock.
@@ -214,17 +244,18 @@ class Resets {
 
   Result<void> preview(GroupPlan& plan) {
     TRY_ASSIGN(plan.rows, plan_reset(admin_, ends_, options_, plan.group, file_, known_));
-    if (options_.export_csv || quiet_) return {};
+    if (options_.export_csv) return {};
     report_new_group(admin_, options_, plan);
     report_state(plan);
-    if (known_idle(plan.group)) return {};
+    if (known_idle(plan.group) || !console().shows(Level::kEvent)) return {};
     TRY_ASSIGN(const auto group, known_.contains(plan.group)
                                      ? Result<std::optional<GroupView>>(known_.at(plan.group))
                                      : admin_.describe_group(plan.group));
     if (group && group->active())
-      say(fmt::format("group '{}' has active members ({}); stop them before using --execute{}",
-                      plan.group, group->member_names(),
-                      admin_.features().force ? ", or add --force" : ""));
+      console().event(
+          fmt::format("group '{}' has active members ({})", plan.group, group->member_names()),
+          {fmt::format("stop them before using --execute{}",
+                       admin_.features().force ? ", or add --force" : "")});
     return {};
   }
 
@@ -236,8 +267,8 @@ class Resets {
       known_.erase(plan.group);  // its last member may have committed since
     }
     TRY_ASSIGN(plan.rows, plan_reset(admin_, ends_, options_, plan.group, file_, known_));
-    if (!quiet_) report_new_group(admin_, options_, plan);
-    if (!quiet_) report_state(plan);
+    report_new_group(admin_, options_, plan);
+    report_state(plan);
     OffsetUpdate update{{}, {}, true, options_.force};
     for (const ResetRow& row : plan.rows) {
       if (row.skipped) continue;
@@ -272,7 +303,6 @@ class Resets {
   LogEnds& ends_;
   const ResetOptions& options_;
   const FileOffsets& file_;
-  const bool quiet_;
   Admin::Groups known_;  ///< of the groups of run(), if there are several
 };
 
@@ -293,11 +323,7 @@ Result<std::vector<std::string>> groups_to_reset(Admin& admin, const ResetOption
   return std::vector<std::string>(names.begin(), names.end());
 }
 
-int run_resets(Admin& admin, const ResetOptions& options, const Common& common,
-               TableFormat format) {
-  const auto warn = [&](const std::string& text) {
-    if (!common.quiet) say(text);
-  };
+int run_resets(Admin& admin, const ResetOptions& options, TableFormat format) {
   FileOffsets file;
   if (options.mode == ResetOptions::Mode::kFile) {
     auto read = read_input(options.source);
@@ -309,12 +335,12 @@ int run_resets(Admin& admin, const ResetOptions& options, const Common& common,
           std::find(options.groups.begin(), options.groups.end(), group) == options.groups.end())
         others += fmt::format("{}'{}'", others.empty() ? "" : ", ", group);
     if (!others.empty() && !options.all_groups)
-      warn(fmt::format("skipped the file's offsets for {}; use -g or --all-groups to apply them",
-                       others));
+      console().advice("skipped the file's offsets for " + others,
+                       {"use -g or --all-groups to apply them"});
   }
   const auto groups = groups_to_reset(admin, options, file);
   if (!groups) return report_error(groups.error());
-  if (!common.quiet) report_time(say, options.bound, "the reset time");
+  report_time(console(), options.bound, "the reset time");
   LogEnds ends(admin, options.topics);
   std::vector<GroupPlan> plans;
   int result = status::kOk;
@@ -324,15 +350,12 @@ int run_resets(Admin& admin, const ResetOptions& options, const Common& common,
       result = groups->size() == 1 ? failed : status::kFailure;
       return;
     }
-    for (const ResetRow& r : reset.plan.rows) {
-      if (r.note.empty()) continue;
-      warn(fmt::format("group '{}', {}-{}: {}", reset.plan.group, r.at.topic,
-                       r.at.partition.value(), r.note));
-      if (r.skipped && options.execute) result = std::max(result, status::kFailure);
-    }
+    report_notes(options, reset.plan);
+    if (options.execute && std::ranges::any_of(reset.plan.rows, &ResetRow::skipped))
+      result = std::max(result, status::kFailure);
     plans.push_back(std::move(reset.plan));
   };
-  Resets resets(admin, ends, options, file, common.quiet);
+  Resets resets(admin, ends, options, file);
   for (std::span rest(*groups); !rest.empty();) {
     const std::size_t count = resets.together(rest);
     std::ranges::for_each(resets.run(rest.first(count)), report);
@@ -345,7 +368,10 @@ int run_resets(Admin& admin, const ResetOptions& options, const Common& common,
   if (const int unwritten = print_out(text); unwritten != status::kOk) return unwritten;
   // Only for people: programs ask for another format, and know what they do.
   if (!options.execute && !options.export_csv && format == TableFormat::kText && !plans.empty())
-    warn("nothing was changed; add --execute to apply this plan");
+    console().report({options.dry_run ? Level::kRoutine : Level::kAdvice,
+                      "nothing was changed",
+                      {options.dry_run ? "use --execute instead of --dry-run to apply this plan"
+                                       : "add --execute to apply this plan"}});
   return result;
 }
 
@@ -357,24 +383,25 @@ int run_reset_offsets(const Args& args) {
     TRY_ASSIGN(ResetOptions options, read_reset_options(args, SystemClock().now()));
     TRY(endpoint.follow_leaders(
         {.reads_any = true, .groups = true, .prefers_directory = options.force}));
-    if (endpoint.through_node && std::exchange(options.force, false) && !endpoint.common.quiet)
-      say("--force removes members only on the coordinator's directory; here the group must be "
-          "idle");
+    if (endpoint.through_node && std::exchange(options.force, false))
+      console().advice("--force removes members only on the coordinator's directory",
+                       {"here the group must be idle"});
     TRY_ASSIGN(const auto backend, endpoint.open(options.execute ? Intent::kWrite : Intent::kRead));
     TRY_ASSIGN(const auto admin, backend->admin());
     if (options.force && !admin->features().force)
-      return fail(Errc::kUsage,
-                  "--force is for directories, not for a cluster: stop the group's members first");
+      return fail(Errc::kUsage, "--force is for directories, not for a cluster",
+                  {"stop the group's members first"});
     const TableFormat format = table_format(args.value("format").value_or("text"));
     // Another client may have reset the group since, so the age of an undo point matters.
     const bool previewing = !options.execute && format == TableFormat::kText;
-    if (!endpoint.common.quiet && (previewing || !admin->features().stores_undo))
+    if (previewing || !admin->features().stores_undo)
       options.on_undo_point = [](const std::string& group, TimestampMs time) {
-        report_time(say, Bound{Bound::Kind::kTime, time.value()},
+        report_time(Reporter::to([](const Diagnostic& said) { console().event(said.text); }),
+                    Bound{Bound::Kind::kTime, time.value()},
                     fmt::format("group '{}': the time of the undo point", group));
       };
-    if (!endpoint.common.quiet) options.notice = say;
-    return run_resets(*admin, options, endpoint.common, format);
+    options.reporter = console();
+    return run_resets(*admin, options, format);
   };
   const auto result = run();
   return result ? *result : report_failure("reset-offsets", result.error());

@@ -83,16 +83,15 @@ Result<void> read_mode_value(const Args& args, TimestampMs now, ResetOptions& ou
 Result<ResetOptions> read_reset_options(const Args& args, TimestampMs now) {
   ResetOptions out;
   if (!args.words().empty())
-    return fail(Errc::kUsage,
-                fmt::format("unexpected argument '{}'; name groups with -g and topics with -t",
-                            args.words().front()));
+    return fail(Errc::kUsage, fmt::format("unexpected argument '{}'", args.words().front()),
+                {"name groups with -g and topics with -t"});
   for (const std::string& group : args.list("group"))
     if (std::find(out.groups.begin(), out.groups.end(), group) == out.groups.end())
       out.groups.push_back(group);
   out.all_groups = args.has("all-groups");
   TRY(exclusive(args, {"group", "all-groups"}));
   if (out.groups.empty() && !out.all_groups)
-    return fail(Errc::kUsage, "no group given; use -g GROUP or --all-groups");
+    return fail(Errc::kUsage, "no group given", {"use -g GROUP or --all-groups"});
   for (const std::string& name : out.groups)
     if (name.empty()) return fail(Errc::kUsage, "-g needs the name of a group, not ''");
   TRY_ASSIGN(out.topics, parse_topic_choices(args.list("topic")));
@@ -104,23 +103,22 @@ Result<ResetOptions> read_reset_options(const Args& args, TimestampMs now) {
   std::string_view given;
   for (const auto& [name, mode] : kModes) {
     if (!args.has(name)) continue;
-    if (!given.empty())
-      return fail(Errc::kUsage, fmt::format("--{} and --{} cannot be used together", given, name));
+    if (!given.empty()) TRY(exclusive(args, {given, name}));
     given = name;
     out.mode = mode;
   }
   out.export_csv = args.has("export");
   if (given.empty() && !out.export_csv)
-    return fail(Errc::kUsage,
-                "no new position given; use --to-earliest, --to-latest, --to-current, --to-offset, "
-                "--shift-by, "
-                "--to-datetime, --by-duration, --from-file, --to-group, --to or --undo");
+    return fail(Errc::kUsage, "no new position given",
+                {"use --to-earliest, --to-latest, --to-current, --to-offset, --shift-by, "
+                 "--to-datetime, --by-duration, --from-file, --to-group, --to or --undo"});
   const bool names_its_own =
       out.mode == Mode::kFile || out.mode == Mode::kUndo || out.mode == Mode::kGroup;
   if (out.topics.empty() && !out.all_topics && !names_its_own)
-    return fail(Errc::kUsage, "no topic given; use -t TOPIC or --all-topics");
+    return fail(Errc::kUsage, "no topic given", {"use -t TOPIC or --all-topics"});
   TRY(read_mode_value(args, now, out));
   out.execute = args.has("execute");
+  out.dry_run = args.has("dry-run");
   out.strict = args.has("strict");
   out.to_takes_times = args.has("to");
   out.force = args.has("force");
@@ -135,6 +133,7 @@ struct ResetTarget {
   bool skip = false;
   std::string note;
   bool exact = false;  ///< put back as it was, range or not
+  bool unverified = false;
 };
 
 class Planner {
@@ -268,11 +267,10 @@ class Planner {
         TRY_ASSIGN(const auto log, ends_.of({name, p}));
         if (log && log->end > log->start) left_out.push_back(p.value());
       }
-      if (!left_out.empty() && options_.notice)
-        options_.notice(fmt::format(
+      if (!left_out.empty())
+        options_.reporter.event(fmt::format(
             "group '{}': partition{} {} of topic '{}' {} not reset, because group '{}' has no "
-            "offset "
-            "there",
+            "offset there",
             group_, left_out.size() == 1 ? "" : "s", fmt::join(left_out, ","), name,
             left_out.size() == 1 ? "is" : "are", mode == Mode::kGroup ? options_.source : group_));
     }
@@ -300,6 +298,7 @@ class Planner {
     TRY_ASSIGN(const ResetTarget target, target_of(at, *log, row.before));
     row.note = target.note;
     row.skipped = target.skip;
+    row.unverified = target.unverified;
     if (target.skip) return row;
     row.after = target.offset;
     if (!row.after || target.exact) return row;
@@ -315,6 +314,7 @@ class Planner {
       return fail(Errc::kOutOfRange,
                   fmt::format("{}-{}: {} (--strict)", at.topic, at.partition.value(), what));
     row.after = inside;
+    row.clamped = true;
     row.note = fmt::format("{}: {} instead", what, inside.value());
     return row;
   }
@@ -361,7 +361,8 @@ class Planner {
         // Deleting a topic deletes its offsets, which is the only sign left without an ID.
         if (!id && offset && !before)
           return ResetTarget{offset, false,
-                             "the topic may have been recreated: its ID is unavailable", true};
+                             "the topic may have been recreated: its ID is unavailable", true,
+                             true};
         return ResetTarget{offset, false, offset ? "" : "it had no offset", true};
       }
     }
@@ -374,6 +375,7 @@ class Planner {
     if (saved == file_ids_.end()) return out;
     const auto id = ends_.id_of(at.topic);
     if (!id) {
+      out.unverified = true;
       out.note = "the file's topic ID was not checked: the current ID is unavailable";
     } else if (*id != saved->second) {
       out.skip = true;
@@ -388,7 +390,8 @@ class Planner {
   ResetTarget by_time(const TopicPartition& at, const LogRange& log, std::int64_t ms) {
     const Offset found = ends_.at_time(at, TimestampMs(ms));
     ResetTarget out{found, false, "", false};
-    if (found >= log.end && log.end > log.start) out.note = "no record is so late: the end";
+    if (found >= log.end && log.end > log.start)
+      out.note = "no record at or after that time; using the end offset";
     return out;
   }
 

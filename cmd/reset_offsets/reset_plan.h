@@ -38,13 +38,14 @@ struct ResetOptions {
   std::optional<Bound> bound;
   std::string source;  ///< file, or group
   bool execute = false;
+  bool dry_run = false;  ///< was asked for, and is not just the default
   bool export_csv = false;
   bool strict = false;
   bool to_takes_times = false;  ///< an offset that looks like an epoch time is refused
   bool force = false;
   /// Told when the undo point that a plan uses was recorded; may be empty.
   std::function<void(const std::string& group, TimestampMs time)> on_undo_point;
-  std::function<void(std::string_view)> notice;  ///< may be empty
+  Reporter reporter;
 };
 
 /// Errc::kUsage.
@@ -67,6 +68,8 @@ struct ResetRow {
   std::string metadata;  ///< that was committed with `before`
   std::string note;
   bool skipped = false;  ///< nothing can be done here; `note` says why
+  bool clamped = false;
+  bool unverified = false;  ///< the offset may be of an earlier topic of this name
 };
 
 /// The plan for one group. `file` is for Mode::kFile. Errc::kNotFound for a topic or partition that

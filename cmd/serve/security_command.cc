@@ -53,10 +53,6 @@ Result<void> SecurityCall::open() {
   return {};
 }
 
-void SecurityCall::warn(const std::string& text) const {
-  if (!endpoint.common.quiet) say(text);
-}
-
 int SecurityCall::print(Table table) const {
   const TableFormat format = table_format(args.value("format").value_or("text"));
   if (format != TableFormat::kText) return print_out(format_table(table, format));

@@ -22,7 +22,6 @@ struct SecurityCall {
 
   /// Sets `admin`. Call it after checking the options, so that a usage error creates nothing.
   [[nodiscard]] Result<void> open();
-  void warn(const std::string& text) const;
   /// Prints in the format of --format and returns the exit status.
   [[nodiscard]] int print(Table table) const;
   /// Shows the rows and asks, unless --yes was given. Errc::kCancelled if the answer is no.

@@ -109,7 +109,8 @@ int give_order(const ServeOptions& options, std::int64_t timeout_ms) {
                   : quorum::transfer_leader(nodes, *options.transfer_leader, timeout_ms);
   if (!done && done.error().code == Errc::kConflict && options.force) {
     const std::string refusal = done.error().message();
-    say(refusal.substr(0, refusal.find(';')) +
+    console().warning(
+        refusal.substr(0, refusal.find(';')) +
         "; removing it leaves that offline until a node with its ID joins, or the topic is "
         "deleted");
     done = quorum::remove_node(nodes, *options.remove_node, timeout_ms, /*force=*/true);
@@ -117,11 +118,24 @@ int give_order(const ServeOptions& options, std::int64_t timeout_ms) {
   return done ? status::kOk : report_error(done.error());
 }
 
+void log_if_shown(broker::LogLevel level, const std::string& text) {
+  if (level < broker::LogLevel::kLoss && !console().shows(Level::kEvent)) return;
+  if (level > broker::LogLevel::kInfo || console().shows(Level::kDetail)) log_line(level, text);
+}
+
+void log_diagnostic(const Diagnostic& diagnostic) {
+  auto level = broker::LogLevel::kInfo;
+  if (diagnostic.level >= Level::kAdvice) level = broker::LogLevel::kWarn;
+  if (diagnostic.level == Level::kWarning) level = broker::LogLevel::kLoss;
+  if (diagnostic.level == Level::kError) level = broker::LogLevel::kError;
+  log_if_shown(level, diagnostic.line());
+}
+
 int leave_cluster(const Common& common) {
   const auto store = Store::open_for_writing(store_options(common), common.dir, false);
   if (!store) return report_open_error(store.error(), common.dir);
   Result<void> done = (*store)->env().locks.take_over({});
-  if (done) done = broker::become_standalone(**store, [](const std::string& text) { say(text); });
+  if (done) done = broker::become_standalone(**store, console());
   return done ? status::kOk : report_error(done.error());
 }
 
@@ -137,18 +151,12 @@ int run_serve(const Args& args) {
   install_signals();
   const int sighup = watch_sighup(*serve);
   std::signal(SIGPIPE, SIG_IGN);  // sendfile(2) has no flag for a client that has left
-  const auto log = [least = common->quiet     ? broker::LogLevel::kError
-                            : common->verbose ? broker::LogLevel::kInfo
-                                              : broker::LogLevel::kWarn](broker::LogLevel level,
-                                                                         const std::string& text) {
-    if (level >= least) log_line(level, text);
-  };
   for (const std::string& note : serve->notes)
-    log(broker::LogLevel::kWarn, note);
-  serve->broker.log = log;
+    log_if_shown(broker::LogLevel::kWarn, note);
+  serve->broker.log = log_if_shown;
   broker::Broker* running = nullptr;
   Store::Options options = store_options(*common);
-  options.notice = [&log](const std::string& text) { log(broker::LogLevel::kWarn, text); };
+  options.reporter = Reporter::to(log_diagnostic);
   options.compact_later = [&running](const LogEnv&, const PartitionPlace& place) {
     if (running != nullptr) running->compact_later(place);
   };
@@ -159,10 +167,9 @@ int run_serve(const Args& args) {
   const auto store = Store::open_for_writing(options, common->dir, true);
   if (!store) return report_open_error(store.error(), common->dir);
   if (!serve->cluster && (*store)->env().fs.stat(join_path(common->dir, "spool.quorum")))
-    return report_error({Errc::kConflict, 0,
-                         fmt::format("'{}' belongs to a cluster node: start it with --peers, or "
-                                     "see --leave-cluster in spool-cluster(7)",
-                                     common->dir)});
+    return report_error(
+        Error{Errc::kConflict, 0, fmt::format("'{}' belongs to a cluster node", common->dir)}
+            .with_hint("start it with --peers, or see --leave-cluster in spool-cluster(7)"));
   broker::Broker broker(**store, std::move(serve->broker));
   Refusal refusal;
   if (serve->cluster) {
@@ -173,11 +180,11 @@ int run_serve(const Args& args) {
   if (const auto started = broker.start(); !started) return report_error(started.error());
   if (const auto told = tell_ready(*serve, broker); !told) return report_error(told.error());
   const std::string serving = fmt::format("serving '{}' on {}", common->dir, addresses(broker));
-  log(broker::LogLevel::kInfo, serving);
-  if (!common->quiet && !common->verbose && ::isatty(STDERR_FILENO) == 1) say(serving);
+  log_if_shown(broker::LogLevel::kInfo, serving);
+  if (!console().shows(Level::kDetail)) console().routine(serving);
   wait_for_end(broker, sighup, serve->stdin_eof_exits);
   notify_manager("STOPPING=1");
-  log(broker::LogLevel::kInfo, "stopping");
+  log_if_shown(broker::LogLevel::kInfo, "stopping");
   const auto stopped = broker.stop(kDrainMs);
   if (!stopped) return report_error(stopped.error());
   if (const auto error = refusal.said()) return report_error(*error);

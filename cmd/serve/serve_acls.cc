@@ -80,8 +80,8 @@ Result<AclFilters> read_acl_resources(const SecurityCall& call) {
                    pattern == Pattern::kPrefixed ? Pattern::kLiteral : pattern});
   if (!out.empty()) return out;
   if (call.action == "create")
-    return fail(Errc::kUsage,
-                "no resource: give --topic, --group, --transactional-id or --cluster");
+    return fail(Errc::kUsage, "no resource",
+                {"give --topic, --group, --transactional-id or --cluster"});
   return AclFilters{{.pattern = given.value_or(Pattern::kAny)}};
 }
 
@@ -101,7 +101,7 @@ Result<AclFilters> add_acl_operations(const SecurityCall& call, const AclFilters
   }
   if (named.empty() && !role) {
     if (!creating) return resources;
-    return fail(Errc::kUsage, "no operation: give --operation, --consumer or --producer");
+    return fail(Errc::kUsage, "no operation", {"give --operation, --consumer or --producer"});
   }
   AclFilters out;
   AclOperations unused = named;
@@ -154,7 +154,7 @@ Result<AclFilters> read_acl_principals(const SecurityCall& call) {
           out.push_back({.principal = principal, .host = host, .permission = permission});
   }
   if (out.empty() && call.action == "create")
-    return fail(Errc::kUsage, "no principal: give --allow-principal or --deny-principal");
+    return fail(Errc::kUsage, "no principal", {"give --allow-principal or --deny-principal"});
   if (out.empty()) out.emplace_back();
   return out;
 }
@@ -180,9 +180,9 @@ Result<void> check_new_acl(const security::Acl& acl) {
     return fail(Errc::kUsage, "--resource-pattern-type must be literal or prefixed for create");
   if (!literal || acl.name != "*") {
     if (acl.name.ends_with('*'))
-      return fail(Errc::kUsage, fmt::format("'{}' is not a pattern: give a prefix without '*' and "
-                                            "--resource-pattern-type prefixed, or a literal '*'",
-                                            acl.name));
+      return fail(
+          Errc::kUsage, fmt::format("'{}' is not a pattern", acl.name),
+          {"give a prefix without '*' and --resource-pattern-type prefixed, or a literal '*'"});
     if (acl.type == security::ResourceType::kTopic) TRY(check_topic_name(acl.name));
   }
   const std::string type = acl.principal.substr(0, acl.principal.find(':'));
@@ -214,7 +214,7 @@ Result<int> acls_create(SecurityCall& call, const AclFilters& filters) {
   const SecurityAdmin::Acls acls(distinct.begin(), distinct.end());
   for (const security::Acl& acl : acls) {
     if (const auto checked = check_new_acl(acl); !checked)
-      return fail(Errc::kUsage, checked.error().context);
+      return fail(Errc::kUsage, checked.error().context, checked.error().hints);
     // Another broker's principal builder may know more types.
     if (!call.endpoint.cluster && !acl.principal.starts_with("User:"))
       return fail(Errc::kUsage,
@@ -235,9 +235,8 @@ Result<int> serve_acls(SecurityCall& call) {
   const security::AclFilter& first = filters.front();
   if (call.action == "delete" && !first.name && !first.principal && !first.host &&
       !call.args.has("operation"))
-    return fail(Errc::kUsage,
-                "delete needs a principal, host, resource or operation; "
-                "--operation any selects every ACL");
+    return fail(Errc::kUsage, "delete needs a principal, host, resource or operation",
+                {"--operation any selects every ACL"});
   TRY(call.open());
   TRY_ASSIGN(SecurityAdmin::Acls acls, call.admin->acls());
   std::erase_if(acls, [&](const security::Acl& acl) {

@@ -33,6 +33,7 @@ std::string_view level_name(broker::LogLevel level) {
     case broker::LogLevel::kInfo:
       return "info";
     case broker::LogLevel::kWarn:
+    case broker::LogLevel::kLoss:
       return "warn";
     case broker::LogLevel::kError:
       return "error";
@@ -101,7 +102,7 @@ void log_line(broker::LogLevel level, std::string_view text) {
     return;
   }
   // A client that does the same wrong thing in a loop must not fill the disk.
-  if (lines >= kLinesPerSecond && level != broker::LogLevel::kError) {
+  if (lines >= kLinesPerSecond && level < broker::LogLevel::kLoss) {
     ++left_out;
     return;
   }

@@ -50,7 +50,8 @@ Result<std::vector<Said>> read_properties(const std::string& path, const std::st
     // A backslash in the name of the served directory need not be escaped.
     const bool literal = p.name.starts_with("log.dir") && real_folder(p.raw) == real_folder(dir);
     if (!literal && !p.value)
-      return fail(Errc::kUsage, where + R"(malformed \uXXXX escape; write a backslash as \\)");
+      return fail(Errc::kUsage, where + R"(malformed \uXXXX escape)",
+                  {R"(write a backslash as \\)"});
     out.push_back({p.name, literal ? p.raw : *p.value, where});
   }
   return out;
@@ -81,9 +82,9 @@ Result<security::ListenerFlags> read_listener_flags(const Args& args) {
 Result<void> check_peer_security(const security::ServerSecurity& server, ServeOptions& out) {
   if (!out.cluster || out.cluster->certificates) return {};
   if (out.cluster->plaintext && !server.secures_peers.empty())
-    return fail(Errc::kUsage, fmt::format("{} asks for TLS or SASL between nodes; use --peer-cert "
-                                          "instead of --peer-plaintext",
-                                          server.secures_peers));
+    return fail(Errc::kUsage,
+                fmt::format("{} asks for TLS or SASL between nodes", server.secures_peers),
+                {"use --peer-cert instead of --peer-plaintext"});
   if (!server.secures_peers.empty() || server.config.authorizer ||
       std::ranges::any_of(server.listeners, &security::ListenerConfig::secured))
     out.notes.emplace_back(
@@ -100,9 +101,10 @@ tl::unexpected<Error> unknown_broker_config(const std::string& name) {
     nearest.offer(def.name);
   for (const char* const of_a_node : {"broker.session.timeout.ms", "replica.lag.time.max.ms"})
     nearest.offer(of_a_node);
-  return fail(Errc::kUsage,
-              fmt::format("broker config '{}' is unknown or not supported{}; see spool-serve(8)",
-                          name, nearest.question()));
+  return fail(
+      Errc::kUsage,
+      fmt::format("broker config '{}' is unknown or not supported{}", name, nearest.question()),
+      {"see spool-serve(8)"});
 }
 
 /// Takes in what was said, one config after the other; the last one of a name wins.
@@ -175,9 +177,8 @@ class Reader {
       if (real_folder(s.value) == real_folder(dir_)) return {};
       return fail(
           Errc::kUsage,
-          fmt::format(
-              "{} is '{}', but the directory being served is '{}'; choose the directory with -d",
-              s.name, s.value, dir_));
+          fmt::format("{} is '{}', but the directory being served is '{}'", s.name, s.value, dir_),
+          {"choose the directory with -d"});
     }
     if (out_.cluster && s.name == "default.replication.factor") {
       TRY_ASSIGN(out_.cluster->replication_factor,
@@ -292,9 +293,8 @@ Result<std::optional<broker::ClusterOptions>> read_cluster_options(const Args& a
   out.plaintext = args.has("peer-plaintext");
   out.new_cluster = args.has("new-cluster");
   if (out.new_cluster && out.peers.size() != 1)
-    return fail(
-        Errc::kUsage,
-        "--new-cluster needs --peers to list only this node; add the others later with --join");
+    return fail(Errc::kUsage, "--new-cluster needs --peers to list only this node",
+                {"add the others later with --join"});
   return std::optional(std::move(out));
 }
 
@@ -328,9 +328,8 @@ Result<void> check_member(const ServeOptions& options) {
   if (std::ranges::find(options.cluster->peers, me, &quorum::Member::id) !=
       options.cluster->peers.end())
     return {};
-  return fail(
-      Errc::kUsage,
-      fmt::format("--peers does not list this node (id {}); add it, or correct --node-id", me));
+  return fail(Errc::kUsage, fmt::format("--peers does not list this node (id {})", me),
+              {"add it, or correct --node-id"});
 }
 
 }  // namespace

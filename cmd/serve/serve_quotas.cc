@@ -52,9 +52,8 @@ Result<SecurityAdmin::QuotaChanges> read_quota_changes(const SecurityCall& call,
   const auto add = [&](const std::string& key) -> Result<void> {
     // A cluster validates names itself: Apache Kafka has more quotas.
     if (!call.endpoint.cluster && !is_byte_rate(key))
-      return fail(
-          Errc::kUsage,
-          fmt::format("unknown quota '{}': use producer_byte_rate or consumer_byte_rate", key));
+      return fail(Errc::kUsage, fmt::format("unknown quota '{}'", key),
+                  {"use producer_byte_rate or consumer_byte_rate"});
     if (!seen.insert(key).second)
       return fail(Errc::kUsage, fmt::format("quota '{}' is given twice", key));
     out.push_back({entity, key});
@@ -69,7 +68,8 @@ Result<SecurityAdmin::QuotaChanges> read_quota_changes(const SecurityCall& call,
   }
   for (const std::string& key : call.comma_list("delete-config"))
     TRY(add(key));
-  if (out.empty()) return fail(Errc::kUsage, "nothing to alter: use --config or --delete-config");
+  if (out.empty())
+    return fail(Errc::kUsage, "nothing to alter", {"use --config or --delete-config"});
   return out;
 }
 
@@ -95,7 +95,8 @@ Result<int> quotas_alter(SecurityCall& call, const security::QuotaEntity& entity
   if (call.args.has("config") && entity.user && entity.user->starts_with("User:"))
     return fail(Errc::kUsage, "give the user name without 'User:'");
   if (call.args.has("config") && (entity.user == "*" || entity.client_id == "*"))
-    return fail(Errc::kUsage, "quotas have no wildcard: use --user-defaults or --client-defaults");
+    return fail(Errc::kUsage, "quotas have no wildcard",
+                {"use --user-defaults or --client-defaults"});
   if (call.args.has("dry-run")) return call.print(quota_table(changes));
   TRY(call.open());
   TRY(call.admin->alter_quotas(changes));

@@ -7,6 +7,8 @@
 #include <fmt/format.h>
 
 #include "base/printable.h"
+#include "base/shell_words.h"
+#include "cli/console.h"
 #include "format/values.h"
 #include "security/scram.h"
 #include "serve/password.h"
@@ -62,10 +64,8 @@ Result<int> users_set_password(SecurityCall& call) {
   const bool creating = call.action == "create";
   // A second argument may be a password, so it is not quoted.
   if (call.words.size() != 1)
-    return fail(Errc::kUsage,
-                fmt::format("{} takes one user name; the password comes from a prompt, "
-                            "stdin or --password-file",
-                            call.action));
+    return fail(Errc::kUsage, fmt::format("{} takes one user name", call.action),
+                {"the password comes from a prompt, stdin or --password-file"});
   const std::string& name = call.words.front();
   if (creating) TRY(check_new_user(name));
   TRY_ASSIGN(SecurityAdmin::Credentials wanted, read_wanted_credentials(call));
@@ -76,9 +76,9 @@ Result<int> users_set_password(SecurityCall& call) {
   if (users.contains(name) == creating) {
     if (call.args.has("if-not-exists") || call.args.has("if-exists")) return status::kOk;
     if (!creating) return fail(no_such_user(name));
-    return fail(Errc::kExists, fmt::format("user '{}' already exists; 'spool serve users alter' "
-                                           "changes the password",
-                                           name));
+    return fail(
+        Errc::kExists, fmt::format("user '{}' already exists", name),
+        {"to change the password, run: " + spool_command("serve users alter " + shell_word(name))});
   }
   if (!creating && !call.args.has("iterations"))
     for (auto& credential : wanted)
@@ -100,10 +100,10 @@ void warn_of_remaining_acls(const SecurityCall& call, const SecurityAdmin::Users
   const auto acls = call.admin->acls().value_or(SecurityAdmin::Acls{});
   for (const auto& user : deleted)
     if (std::ranges::count(acls, "User:" + user.first, &security::Acl::principal) > 0)
-      call.warn(
-          fmt::format("user '{}' still has ACLs, which apply to open connections; remove them "
-                      "with 'spool serve acls delete --principal NAME'",
-                      user.first));
+      console().event(
+          fmt::format("user '{}' still has ACLs, which apply to open connections", user.first),
+          {"to remove them, run: " +
+           spool_command("serve acls delete --principal " + shell_word("User:" + user.first))});
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/console.h"
 #include "cli/context.h"
 #include "format/json_record.h"
 #include "log/batch_reader.h"
@@ -144,7 +145,8 @@ void LogDump::say_here(std::int64_t position, Offset first, Offset last, const s
   const std::string offsets = last >= first
                                   ? fmt::format("offsets {} to {}", first.value(), last.value())
                                   : fmt::format("from offset {} on", first.value());
-  say(fmt::format("'{}' {} at byte {}, {}: {}", path_, verdict, position, offsets, what));
+  console().error(
+      fmt::format("'{}' {} at byte {}, {}: {}", path_, verdict, position, offsets, what));
 }
 
 Result<int> LogDump::run(Fs& fs) {

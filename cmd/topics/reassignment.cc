@@ -6,7 +6,9 @@
 
 #include <fmt/format.h>
 
+#include "base/shell_words.h"
 #include "base/text_file.h"
+#include "cli/console.h"
 #include "cli/progress.h"
 #include "format/values.h"
 
@@ -57,10 +59,11 @@ Result<bool> Reassignment::connect() {
 }
 
 Error Reassignment::needs_cluster() const {
-  return {Errc::kUsage, 0,
-          fmt::format("'{}' is not a node of a spool cluster and holds one replica of each "
-                      "partition: name a cluster with -b",
-                      call_.common.dir)};
+  return Error{
+      Errc::kUsage, 0,
+      fmt::format("'{}' is not a node of a spool cluster and holds one replica of each partition",
+                  call_.common.dir)}
+      .with_hint("name a cluster with -b");
 }
 
 Result<void> Reassignment::select(const std::vector<TopicInfo>& topics) {
@@ -157,18 +160,21 @@ Result<void> Reassignment::check_min_isr(const TopicChange& change) {
   TRY_ASSIGN(auto configs, admin_->configs(shrinking));
   for (const std::string& topic : shrinking) {
     if (!configs.contains(topic))
-      note(fmt::format("topic '{}': cannot read min.insync.replicas to check it", topic));
+      console().event(
+          fmt::format("topic '{}': cannot read min.insync.replicas to check it", topic));
     ReplicationConfig& config = configs[topic];
     for (const auto& [name, value] : change.set)
       if (name == "min.insync.replicas") config.min_isr_of_topic = number(value, config.min_isr);
     const std::size_t factor = *factors[topic].begin();
     if (factor >= config.min_isr) continue;
-    const std::string problem = fmt::format(
-        "topic '{0}': replication factor {1} is below {2} min.insync.replicas={3}; lower that "
-        "with 'topics alter {0} -c min.insync.replicas={1}'",
-        topic, factor, config.min_isr_of_topic ? "its" : "the default", config.min_isr);
-    if (config.min_isr_of_topic) return fail(Errc::kUsage, problem);
-    note("warning: " + problem);
+    const std::string problem =
+        fmt::format("topic '{}': replication factor {} is below {} min.insync.replicas={}", topic,
+                    factor, config.min_isr_of_topic ? "its" : "the default", config.min_isr);
+    const Hints hints{"to lower that, run: " +
+                      spool_command(fmt::format("topics alter {} -c min.insync.replicas={}",
+                                                shell_word(topic), factor))};
+    if (config.min_isr_of_topic) return fail(Errc::kUsage, problem, hints);
+    console().warning(problem, hints);
   }
   return {};
 }
@@ -193,10 +199,6 @@ std::string Reassignment::text() const {
   return out.rows.empty() ? "" : format_table(out, TableFormat::kText);
 }
 
-void Reassignment::note(const std::string& message) const {
-  if (!call_.common.quiet) say(message);
-}
-
 Result<void> Reassignment::submit() {
   Assignment request;
   ReplicaAdmin::Refusals refused;
@@ -216,7 +218,8 @@ Result<void> Reassignment::submit() {
   auto by_cluster = admin_->start(request);
   if (!by_cluster) {
     // The moves may have started, so the throttle stays.
-    if (throttle_) note("the throttle is still set: repeat this command to finish and remove it");
+    if (throttle_)
+      console().error("the throttle is still set", {"repeat this command to finish and remove it"});
     return fail(by_cluster.error());
   }
   refused.merge(*by_cluster);
@@ -290,9 +293,10 @@ Result<void> Reassignment::execute() {
   TRY(submit());
   if (auto done = wait(); !done) {
     if (!cancel_)
-      note(
-          "the cluster continues the reassignment: repeat this command to finish it, or use "
-          "'topics reassign --cancel'");
+      console().error(
+          "the cluster continues the reassignment",
+          {"repeat this command to finish it",
+           "to preview cancelling it, run: " + spool_command("topics reassign --cancel")});
     return done;
   }
   TRY_ASSIGN(auto configs, admin_->configs(owned));

@@ -45,8 +45,6 @@ class Reassignment {
   [[nodiscard]] std::string text() const;
   /// Applies the plan and waits for it. Partitions that fail are reported to the call.
   [[nodiscard]] Result<void> execute();
-  /// A message on stderr, unless --quiet.
-  void note(const std::string& message) const;
 
  private:
   [[nodiscard]] Result<void> check_node(Node node) const;

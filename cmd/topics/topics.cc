@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "base/shell_words.h"
 #include "cli/subcommands.h"
 #include "commands.h"
 #include "format/pattern.h"
@@ -80,7 +81,7 @@ Error with_pattern(Error error, const std::string& name) {
     if (c == '*' || c == '?' || c == '.') regex += c == '.' ? '\\' : '.';
     if (c != '?') regex += c;
   }
-  error.context += fmt::format("; for a pattern: --regex '{}'", regex);
+  error.hints.push_back("for a pattern, use --regex " + shell_word(regex));
   return error;
 }
 
@@ -172,9 +173,9 @@ int run_topics(const Args& args) {
       return action->run != nullptr ? action->run(call) : action->run_on_files(call);
     return fail(
         Errc::kUsage,
-        fmt::format("{} needs access to the log files and cannot run on a cluster: use --dir{}",
-                    action->name,
-                    name == "backup" ? ", or 'spool replay --verbatim --groups'" : ""));
+        fmt::format("{} needs access to the log files and cannot run on a cluster", action->name),
+        {"name the log directory with --dir",
+         name == "backup" ? "back up a cluster with 'spool replay --verbatim --groups'" : ""});
   };
   const auto result = run();
   return result ? *result : report_topics_error(result.error());

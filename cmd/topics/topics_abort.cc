@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "cli/confirm.h"
+#include "cli/console.h"
 #include "format/values.h"
 #include "topics/topics_actions.h"
 #include "topics/topics_partitions.h"
@@ -42,8 +43,9 @@ Result<int> topics_abort(TopicsCall& call) {
   std::vector<OpenTransaction>& open = *listed;
   std::erase_if(open, [&](const OpenTransaction& t) { return first && t.first != Offset(*first); });
   const bool as_text = call.format == TableFormat::kText;
-  if (open.empty() && !call.common.quiet)
-    say(fmt::format("topic '{}' has no matching open transaction", call.words.front()));
+  if (open.empty())
+    console().routine(
+        fmt::format("topic '{}' has no matching open transaction", call.words.front()));
   if (open.empty() && as_text) return status::kOk;
   const int printed = print_out(format_table(open_transactions_table(open, as_text), call.format));
   if (printed != status::kOk || call.args.has("dry-run") || open.empty()) return printed;

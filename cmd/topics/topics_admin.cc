@@ -3,9 +3,11 @@
 #include <algorithm>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "cli/config_values.h"
 #include "cli/confirm.h"
+#include "cli/console.h"
 #include "format/escapes.h"
 #include "format/values.h"
 #include "topics/reassignment.h"
@@ -30,10 +32,7 @@ Result<TopicChange> read_change(const TopicsCall& call) {
     if (!call.endpoint.cluster) TRY(validate_topic_config(name, value));
     if (std::ranges::count(change.erase, name) > 0)
       return fail(Errc::kUsage, fmt::format("config {} is both set and deleted", in_quotes(name)));
-    const TopicConfigDef* const def = find_topic_config(name);
-    if (def != nullptr && def->use == ConfigUse::kNone && !call.common.quiet)
-      say(fmt::format("config '{}' has no effect {}", name,
-                      call.endpoint.cluster ? "if the broker is spool" : "in spool"));
+
     std::erase_if(change.set, [&](const auto& earlier) { return earlier.first == name; });
     change.set.emplace_back(name, std::move(value));
   }
@@ -44,12 +43,27 @@ Result<TopicChange> read_change(const TopicsCall& call) {
   return change;
 }
 
-void warn_if_not_tiered(const TopicsCall& call, const TopicChange& change,
-                        const TopicConfig& after) {
-  if (after.uses_store() || call.common.quiet) return;
+void advise_no_effect(const std::vector<std::string>& names, std::string_view where) {
+  if (names.empty()) return;
+  const bool one = names.size() == 1;
+  console().advice(fmt::format("config{} '{}' {} no effect {}", one ? "" : "s",
+                               fmt::join(names, "', '"), one ? "has" : "have", where));
+}
+
+void advise_unused_configs(const TopicsCall& call, const TopicChange& change) {
+  std::vector<std::string> names;
   for (const auto& [name, value] : change.set)
-    if (name.starts_with("local.retention."))
-      say(fmt::format("config '{}' has no effect without remote.storage.enable=true", name));
+    if (const auto* def = find_topic_config(name); def != nullptr && def->use == ConfigUse::kNone)
+      names.push_back(name);
+  advise_no_effect(names, call.endpoint.cluster ? "if the broker is spool" : "in spool");
+}
+
+void advise_if_not_tiered(const TopicChange& change, const TopicConfig& after) {
+  if (after.uses_store()) return;
+  std::vector<std::string> names;
+  for (const auto& [name, value] : change.set)
+    if (name.starts_with("local.retention.")) names.push_back(name);
+  advise_no_effect(names, "without remote.storage.enable=true");
 }
 
 std::string delete_question(Admin& admin, const std::vector<TopicInfo>& topics) {
@@ -101,15 +115,14 @@ Result<int> topics_create(TopicsCall& call) {
   TopicConfig config;
   for (const auto& [name, value] : wanted.set)
     config.keep(name, value);
-  warn_if_not_tiered(call, wanted, config);
+  advise_unused_configs(call, wanted);
+  advise_if_not_tiered(wanted, config);
   const std::string factor = call.args.value("replication-factor").value_or("-1");
   if (!call.endpoint.cluster) {
     TRY(config.validate());
     if (factor != "1" && factor != "-1")
-      return fail(
-          Errc::kUsage,
-          fmt::format("a directory holds one replica: --replication-factor must be 1, not {}",
-                      factor));
+      return fail(Errc::kUsage, fmt::format("a directory holds one replica: {} must be 1, not {}",
+                                            call.args.typed("replication-factor"), factor));
   }
   TRY_ASSIGN(const std::int64_t replicas, read_number("replication-factor", factor, -1, INT16_MAX));
   for (const std::string& name : call.words)
@@ -137,6 +150,7 @@ Result<int> topics_create(TopicsCall& call) {
 Result<int> topics_alter(TopicsCall& call) {
   if (call.words.empty()) return fail(Errc::kUsage, "no topic to alter");
   TRY_ASSIGN(const TopicChange change, read_change(call));
+  advise_unused_configs(call, change);
   reassign::Reassignment moves(call);
   TRY(moves.read_options());
   const bool alters = !change.set.empty() || !change.erase.empty() || change.partitions;
@@ -144,9 +158,8 @@ Result<int> topics_alter(TopicsCall& call) {
     if (call.args.has("throttle"))
       return fail(Errc::kUsage, "--throttle needs --replication-factor");
     if (!alters)
-      return fail(
-          Errc::kUsage,
-          "nothing to alter: use --config, --delete-config, --partitions or --replication-factor");
+      return fail(Errc::kUsage, "nothing to alter",
+                  {"use --config, --delete-config, --partitions or --replication-factor"});
   }
   TRY(call.open(Intent::kWrite));
   TRY_ASSIGN(const auto topics, choose_each(*call.admin, call, call.result));
@@ -169,7 +182,7 @@ Result<int> topics_alter(TopicsCall& call) {
       continue;
     }
     retention.report();
-    if (after->config_known) warn_if_not_tiered(call, change, after->config);
+    if (after->config_known) advise_if_not_tiered(change, after->config);
     altered.push_back(*after);
     table.rows.push_back({topic.name, std::ssize(after->partitions), config_text(*after)});
     if (with_counts) std::ranges::move(retention.cells(), std::back_inserter(table.rows.back()));
@@ -195,8 +208,9 @@ Result<int> topics_delete(TopicsCall& call) {
   std::vector<TopicInfo> topics;
   for (const TopicInfo& topic : found) {
     if (is_internal_topic(topic.name) && !call.args.has("internal")) {
-      call.failed({Errc::kUsage, 0,
-                   fmt::format("topic '{}' is internal: add --internal to confirm", topic.name)});
+      call.failed(
+          Error{Errc::kUsage, 0, fmt::format("topic '{}' is internal", topic.name)}.with_hint(
+              "add --internal to confirm"));
     } else if (const auto allowed = call.admin->delete_topic(topic, true); !allowed) {
       call.failed(allowed.error());
     } else {
@@ -216,7 +230,7 @@ Result<int> topics_delete(TopicsCall& call) {
   }
   if (!topics.empty() && !call.args.has("yes") &&
       !confirmed(call.args, delete_question(*call.admin, topics))) {
-    say("nothing was deleted");
+    console().error("nothing was deleted");
     return status::kFailure;
   }
   for (const TopicInfo& topic : topics) {

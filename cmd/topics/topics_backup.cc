@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "backup/backup.h"
+#include "cli/console.h"
 #include "format/human_numbers.h"
 #include "topics/topics_actions.h"
 
@@ -22,12 +23,11 @@ Result<int> topics_backup(TopicsCall& call) {
   const auto on_loss =
       call.args.has("yes") ? backup::OnLoss::kFollowSource : backup::OnLoss::kKeepCopy;
   TRY_ASSIGN(const backup::Report report, backup::back_up(**source, options, dir, on_loss));
-  for (const std::string& notice : report.notices)
-    options.notice(notice);
+  for (const Diagnostic& diagnostic : report.diagnostics)
+    console().report(diagnostic);
   for (const Error& problem : report.problems)
     call.failed(problem);
-  if (call.common.verbose)
-    say(fmt::format("copied {} to '{}'", human_bytes(report.copied_bytes), dir));
+  console().detail(fmt::format("copied {} to '{}'", human_bytes(report.copied_bytes), dir));
   return call.result;
 }
 

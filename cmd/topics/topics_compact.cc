@@ -8,6 +8,7 @@
 #include "backend/directory/directory_admin.h"
 #include "backend/directory/keep_up.h"
 #include "backend/directory/local_server.h"
+#include "cli/console.h"
 #include "cli/progress.h"
 #include "store/internal_topics.h"
 #include "topics/topics_actions.h"
@@ -49,7 +50,7 @@ Result<void> Compactor::add_plan(const TopicInfo& topic, PartitionId partition) 
   const auto totals = shows_counts(call_) ? keep_up(topic, partition) : Totals();
   if (!totals && totals.error().code == Errc::kCancelled) return fail(totals.error());
   if (!totals)
-    say(fmt::format("warning: cannot tell what would be deleted: {}", totals.error().message()));
+    console().report(Level::kEvent, totals.error().at("cannot tell what would be deleted"));
   if (!topic.config.compacts()) return {};
   const PartitionPlace place = upkeep_place(store_, topic, partition);
   TRY_ASSIGN(const CompactPlan plan, plan_compaction(store_.env(), place, compact_rules(topic)));
@@ -73,25 +74,26 @@ Result<Compactor::Totals> Compactor::keep_up(const TopicInfo& topic, PartitionId
       progress_.update(done, 0, {done, total});
     };
   const PartitionPlace place = store_.place(topic, partition);
+  const Level level = dry_run ? Level::kEvent : Level::kRoutine;
   Totals totals;
   TrimResult plan;
   RetentionObserver observer;
   observer.planned = [&](const TrimResult& planned) -> Result<void> {
     plan = planned;
-    if (!shows_counts(call_)) return {};
+    if (!shows_counts(call_, level)) return {};
     TRY_ASSIGN(totals.records, count_records(store_.env(), place, plan.old_start, plan.new_start));
     return {};
   };
   observer.applied = [&](const TrimResult& done) {
     totals = {records_deleted(totals.records, plan, done), done.bytes};
-    report_deletion(call_, {topic.name, partition}, done, totals.records);
+    report_deletion(call_, {topic.name, partition}, done, totals.records, level);
   };
   const auto upkeep = dry_run ? predict_upkeep : spool::keep_up;
   TRY_ASSIGN(const Compacted done, upkeep(store_, topic, partition, options, observer));
   progress_.clear();
   report_compaction(call_, {topic.name, partition}, done);
-  if (call_.common.verbose && !dry_run && topic.config.compacts())
-    say(fmt::format(
+  if (!dry_run && topic.config.compacts())
+    console().detail(fmt::format(
         "{}: {} records were removed; compacted {} segments of {} bytes into {} of {} bytes",
         place.name(), done.visible_removed, done.segments_before, done.bytes_before,
         done.segments_after, done.bytes_after));
@@ -104,13 +106,13 @@ Result<void> Compactor::take(const TopicInfo& found) {
   if (found.name == kMetadataTopic) TRY(check_not_state(found.name));
   TRY(may_keep_up(found));
   TRY_ASSIGN(const auto partitions, chosen_partitions(call_, found));
-  if (!found.config.compacts() && !call_.common.quiet && !call_.args.has("if-due"))
-    say(
+  if (!found.config.compacts() && !call_.args.has("if-due"))
+    console().routine(
         fmt::format("topic '{}' is not compacted: its cleanup.policy lacks 'compact', so only "
                     "retention applies",
                     found.name));
-  if (retention_unknown(found) && !call_.common.quiet)
-    say(
+  if (retention_unknown(found))
+    console().advice(
         fmt::format("topic '{}' has no retention.ms and the broker's default is unknown, so no "
                     "records expire by time",
                     found.name));
@@ -119,7 +121,7 @@ Result<void> Compactor::take(const TopicInfo& found) {
       TRY(add_plan(found, p));
     return {};
   }
-  if (!call_.common.quiet) warn_once_of_no_age_limit(store_, found, store_.env().notice);
+  warn_once_of_no_age_limit(store_, found, console());
   TRY_ASSIGN(const TopicInfo topic, prepare_upkeep(store_, found));
   Result<void> result;
   for (const PartitionId p : partitions) {
@@ -143,8 +145,8 @@ int Compactor::print_plan() const {
   if (prints_json(call_))
     for (const char* column : {"records", "bytes"})
       table.columns.emplace_back(column);
-  if (!call_.common.quiet && client::is_served(store_.env().fs, store_.root()).value_or(false))
-    say("a broker owns the directory, so this plan can run only after it has stopped");
+  if (client::is_served(store_.env().fs, store_.root()).value_or(false))
+    console().event("a broker owns the directory, so this plan can run only after it has stopped");
   return print_out(format_table(table, call_.format));
 }
 

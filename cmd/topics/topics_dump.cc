@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "base/shell_words.h"
+#include "cli/console.h"
 #include "io/atomic_file.h"
 #include "io/posix_fs.h"
 #include "log/index_file.h"
@@ -32,7 +34,7 @@ std::string topic_of(const std::string& path) {
 
 int damaged(DumpOut& out, const std::string& what) {
   if (!out.flush()) return status::kFailure;
-  say(what);
+  console().error(what);
   return status::kDamaged;
 }
 
@@ -192,11 +194,9 @@ Result<std::vector<std::string>> files_of(const std::string& word, const Common&
   const auto st = fs.stat(word);
   if (st && !st->is_dir) return std::vector<std::string>{word};
   if (st && word.find('/') != std::string::npos)
-    return fail(
-        Errc::kUsage,
-        fmt::format(
-            "'{0}' is a directory: name files such as {0}/*.log, a TOPIC or a TOPIC-PARTITION",
-            word));
+    return fail(Errc::kUsage, fmt::format("'{}' is a directory", word),
+                {fmt::format("name files such as {}/*.log, a TOPIC or a TOPIC-PARTITION",
+                             shell_word(word))});
   if (word.find('/') != std::string::npos)
     return fail(Errc::kNotFound, fmt::format("file '{}' does not exist", word));
   TRY_ASSIGN(const auto store, Store::open(store_options(common), common.dir));

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "backend/partition_reader.h"
+#include "cli/console.h"
 #include "format/values.h"
 #include "topics/topics_actions.h"
 
@@ -159,16 +160,16 @@ Result<int> topics_histogram(TopicsCall& call) {
   };
   TRY_ASSIGN(const std::int64_t from, time("from", 0));
   TRY_ASSIGN(const std::int64_t until, time("until", Histogram::kEndOfTime));
-  if (from >= until) return fail(Errc::kUsage, "--from must be earlier than --until");
+  if (from >= until)
+    return fail(Errc::kUsage, call.args.typed("from") + " must be earlier than --until");
   TRY(call.open(Intent::kRead));
   TRY_ASSIGN(const auto topics, choose_topics(*call.admin, call, call.result));
   if (topics.empty() && call.result != status::kOk) return call.result;
   ConsumerOptions reading;
   reading.few_records = true;
   reading.timeout_ms = call.common.timeout_ms;
-  reading.notice = reading.on_damage = [&](const std::string& notice) {
-    if (!call.common.quiet) say(notice);
-  };
+  reading.reporter = console();
+  reading.on_damage = [](const std::string& text) { console().warning(text); };
   TRY_ASSIGN(const auto consumer, call.backend->consumer(reading));
   std::string text;
   Table table{{"topic", "start", "end", "records"}, {}};

@@ -6,6 +6,8 @@
 
 #include "backend/consumer.h"
 #include "base/clock.h"
+#include "base/shell_words.h"
+#include "cli/console.h"
 #include "cli/progress.h"
 #include "topics/topics_actions.h"
 
@@ -132,7 +134,8 @@ Result<std::string> add_totals(TopicsCall& call, const std::vector<TopicInfo>& t
   options.read_committed = false;
   options.few_records = true;
   options.timeout_ms = call.common.timeout_ms;
-  options.notice = options.on_damage = [](const std::string& text) { say(text); };
+  options.reporter = console();
+  options.on_damage = [](const std::string& text) { console().warning(text); };
   TRY_ASSIGN(const auto consumer, call.backend->consumer(options));
   const auto sizes = call.admin->replica_sizes();
   table.columns.insert(table.columns.end(), {"records", "bytes", "newest_timestamp"});
@@ -154,8 +157,9 @@ Result<std::string> add_totals(TopicsCall& call, const std::vector<TopicInfo>& t
 
 Result<int> topics_list(TopicsCall& call) {
   if (!call.words.empty() && !call.args.has("regex"))
-    return fail(Errc::kUsage,
-                "list takes names only with --regex; 'topics describe T' shows one topic");
+    return fail(Errc::kUsage, "list takes names only with --regex",
+                {"to see one topic, run: " +
+                 spool_command("topics describe " + shell_word(call.words.front()))});
   TRY(call.open(Intent::kRead));
   TRY_ASSIGN(auto topics, choose_topics(*call.admin, call, call.result));
   if (call.format != TableFormat::kText) call.admin->load_ids_and_replicas(topics);
@@ -173,8 +177,9 @@ Result<int> topics_list(TopicsCall& call) {
 
 Result<int> topics_describe(TopicsCall& call) {
   if (call.args.has("histogram")) return topics_histogram(call);
-  if (call.args.has("from") || call.args.has("until"))
-    return fail(Errc::kUsage, "--from and --until require --histogram");
+  for (const std::string_view option : {"from", "until"})
+    if (call.args.has(option))
+      return fail(Errc::kUsage, call.args.typed(option) + " needs --histogram");
   if (call.args.has("cluster")) return topics_describe_cluster(call);
   TRY(call.open(Intent::kRead));
   TRY_ASSIGN(auto topics, choose_topics(*call.admin, call, call.result));

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "cli/console.h"
+
 namespace spool {
 
 std::string records_text(const RecordCount& records) {
@@ -25,8 +27,8 @@ bool prints_json(const TopicsCall& call) {
          (call.format == TableFormat::kJson || call.format == TableFormat::kJsonLines);
 }
 
-bool shows_counts(const TopicsCall& call) {
-  return !call.common.quiet || prints_json(call);
+bool shows_counts(const TopicsCall& call, Level level) {
+  return console().shows(level) || prints_json(call);
 }
 
 RecordCount records_deleted(RecordCount planned, const TrimResult& plan, const TrimResult& done) {
@@ -36,10 +38,10 @@ RecordCount records_deleted(RecordCount planned, const TrimResult& plan, const T
 }
 
 void report_deletion(const TopicsCall& call, const TopicPartition& at, const TrimResult& range,
-                     const RecordCount& records) {
+                     const RecordCount& records, Level level) {
   const bool changes = range.new_start > range.old_start || range.bytes > 0;
-  if (call.common.quiet || (!changes && !call.common.verbose)) return;
   const bool dry_run = call.args.has("dry-run");
+  if (records.value == 0 && !dry_run) level = Level::kRoutine;
   std::string text = fmt::format("{}-{}: {} {} before offset {}", at.topic, at.partition.value(),
                                  dry_run ? "would delete" : "deleted", records_text(records),
                                  range.new_start.value());
@@ -47,18 +49,22 @@ void report_deletion(const TopicsCall& call, const TopicPartition& at, const Tri
     text += fmt::format(" and {} {} bytes", dry_run ? "free" : "freed", range.bytes);
     if (changes && range.bytes == 0) text += ", because later records share the segment";
   }
-  say(text);
+  console().report({changes ? level : Level::kDetail, std::move(text)});
 }
 
 void report_compaction(const TopicsCall& call, const TopicPartition& at,
                        const Compacted& compacted) {
   // Noting when a tombstone expires makes its batch a little larger.
   const auto bytes = std::max<std::int64_t>(compacted.bytes_before - compacted.bytes_after, 0);
-  if (call.common.quiet || (compacted.visible_removed == 0 && bytes == 0)) return;
+  if (compacted.visible_removed == 0 && bytes == 0) return;
   const bool dry_run = call.args.has("dry-run");
-  say(fmt::format("{}-{}: compaction {} {} and {} {} bytes", at.topic, at.partition.value(),
-                  dry_run ? "would delete" : "deleted", records_text(compacted),
-                  dry_run ? "free" : "freed", bytes));
+  // --if-due does only what the log cleaner would.
+  const auto notable =
+      call.args.has("if-due") ? compacted.keyless_removed : compacted.visible_removed;
+  console().report({dry_run || notable > 0 ? Level::kEvent : Level::kRoutine,
+                    fmt::format("{}-{}: compaction {} {} and {} {} bytes", at.topic,
+                                at.partition.value(), dry_run ? "would delete" : "deleted",
+                                records_text(compacted), dry_run ? "free" : "freed", bytes)});
 }
 
 }  // namespace spool

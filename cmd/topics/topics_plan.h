@@ -16,8 +16,8 @@ namespace spool {
 /// Null for an upper bound.
 [[nodiscard]] Cell records_cell(const RecordCount& records);
 
-/// Whether the counts are shown. Counting reads the records, so -q skips it.
-[[nodiscard]] bool shows_counts(const TopicsCall& call);
+/// Whether the counts are shown. Counting reads the records, so it is skipped otherwise.
+[[nodiscard]] bool shows_counts(const TopicsCall& call, Level level = Level::kEvent);
 /// Only JSON has the counts; the columns of the other formats are fixed.
 [[nodiscard]] bool prints_json(const TopicsCall& call);
 
@@ -27,7 +27,7 @@ namespace spool {
 
 // Each says what a dry run would do or what a run did, unless that is nothing.
 void report_deletion(const TopicsCall& call, const TopicPartition& at, const TrimResult& range,
-                     const RecordCount& records);
+                     const RecordCount& records, Level level = Level::kEvent);
 void report_compaction(const TopicsCall& call, const TopicPartition& at,
                        const Compacted& compacted);
 

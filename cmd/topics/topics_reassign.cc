@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/console.h"
 #include "topics/reassign_file.h"
 #include "topics/reassignment.h"
 
@@ -74,14 +75,14 @@ Result<int> topics_reassign(TopicsCall& call) {
   if (args.has("execute")) TRY(moves.execute());
   if (call.result != status::kOk) return call.status_after(count);
   if (count == 0) {
-    moves.note(args.has("status") || args.has("cancel") ? "no reassignment is in progress"
-                                                        : "nothing to reassign");
+    console().routine(args.has("status") || args.has("cancel") ? "no reassignment is in progress"
+                                                               : "nothing to reassign");
   } else if (args.has("execute")) {
-    moves.note(fmt::format("{} {} partition{}",
-                           args.has("cancel") ? "cancelled the reassignment of" : "reassigned",
-                           count, count == 1 ? "" : "s"));
+    console().event(fmt::format("{} {} partition{}",
+                                args.has("cancel") ? "cancelled the reassignment of" : "reassigned",
+                                count, count == 1 ? "" : "s"));
   } else if (!exports && !args.has("status") && !args.has("dry-run")) {
-    moves.note("nothing was changed: add --execute to apply this plan");
+    console().advice("nothing was changed", {"add --execute to apply this plan"});
   }
   return status::kOk;
 }

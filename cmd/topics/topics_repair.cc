@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "base/shell_words.h"
+#include "cli/console.h"
 #include "log/check/refetch.h"
 #include "log/check/repair.h"
 #include "log/check/salvage.h"
@@ -46,7 +48,7 @@ int print_steps(const std::vector<Row>& rows, TableFormat format) {
 
 /// Where the list of topics does not read: what is made of it, and with `apply` makes it. Whether
 /// there is more to be done.
-Result<bool> repair_list(Store& store, bool apply, const Common& common, std::vector<Row>& rows) {
+Result<bool> repair_list(Store& store, bool apply, std::vector<Row>& rows) {
   const std::string file = join_path(store.root(), "spool.topics");
   TRY_ASSIGN(const auto planned, plan_catalogue(store));
   if (!planned) return true;
@@ -60,11 +62,10 @@ Result<bool> repair_list(Store& store, bool apply, const Common& common, std::ve
                      true}});
   if (!apply) return false;
   TRY_ASSIGN(const auto kept, rebuild_catalogue(store));
-  if (kept && !common.quiet && !is_cluster_node(store.env()))  // a node gets them from the others
-    say(
-        fmt::format("the topic configs were lost: all records are retained until you set them with "
-                    "'spool topics alter'; the old values may still be readable in '{}'",
-                    *kept));
+  if (kept && !is_cluster_node(store.env()))  // a node gets them from the others
+    console().warning("the topic configs were lost, so all records are retained",
+                      {"set them again with 'spool topics alter'",
+                       fmt::format("the old values may still be readable in '{}'", *kept)});
   return true;
 }
 
@@ -100,10 +101,10 @@ Result<void> repair_partition(const LogEnv& env, const PartitionPlace& place,
     if (!steps.empty()) return {};
   }
   if (env.fs.stat(lost))
-    say(
-        fmt::format("{}: if a damaged batch is a commit marker, dropping it leaves a hanging "
-                    "transaction that blocks read_committed consumers",
-                    place.name()));
+    console().warning(
+        place.name() + ": dropping a damaged commit marker would leave a hanging transaction",
+        {"if read_committed consumers then stall, run: " +
+         spool_command("topics describe " + shell_word(place.topic))});
   TRY(tier::repair_manifest(env, place, apply, steps));
   if (!steps.empty() && !(apply && steps.back().possible)) return {};  // the rest needs it
   TRY_ASSIGN(const auto cuts, list_cut_files(env, place));
@@ -128,14 +129,16 @@ int topics_repair(const TopicsCall& call) {
   if (!store) return report_open_error(store.error(), call.common.dir);
   if (apply && is_cluster_node((*store)->env()) && !(*store)->env().locks.take_over({}))
     return report_error(
-        {Errc::kConflict, 0, fmt::format("'{}' is in use; stop the node first", call.common.dir)});
+        Error{Errc::kConflict, 0, fmt::format("'{}' is in use", call.common.dir)}.with_hint(
+            "stop the node first"));
   std::vector<Row> rows;
-  const auto more = repair_list(**store, apply, call.common, rows);
+  const auto more = repair_list(**store, apply, rows);
   if (!more) return report_error(more.error());
   if (!*more) {
     const int printed = print_steps(rows, call.format);
-    if (printed == status::kOk && !call.common.quiet)
-      say("nothing was changed; add --yes to apply this repair and then check the partitions");
+    if (printed == status::kOk)
+      console().event("nothing was changed",
+                      {"add --yes to apply this repair and then check the partitions"});
     return printed;
   }
   DirectoryCheck directory(**store);
@@ -182,7 +185,7 @@ int topics_repair(const TopicsCall& call) {
       std::any_of(rows.begin(), rows.end(), [](const Row& r) { return !r.step.possible; });
   const bool would =
       !apply && std::any_of(rows.begin(), rows.end(), [](const Row& r) { return r.step.possible; });
-  if (would && !call.common.quiet) say("nothing was changed; add --yes to apply the repair");
+  if (would) console().event("nothing was changed", {"add --yes to apply the repair"});
   return stays ? std::max(result, status::kDamaged) : result;
 }
 

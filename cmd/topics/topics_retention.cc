@@ -7,6 +7,8 @@
 
 #include "backend/deletion/broker_defaults.h"
 #include "base/human_time.h"
+#include "base/shell_words.h"
+#include "cli/console.h"
 #include "log/expiry.h"
 #include "store/upkeep.h"
 
@@ -15,6 +17,10 @@ namespace {
 
 constexpr std::array<std::string_view, 3> kRetentionConfigs{"cleanup.policy", "retention.bytes",
                                                             "retention.ms"};
+
+void add_event(std::vector<Diagnostic>& to, std::string text, Hints hints = {}) {
+  to.push_back({Level::kEvent, std::move(text), std::move(hints)});
+}
 
 bool names_config(const TopicChange& change, std::string_view name) {
   return std::ranges::count(change.erase, name) > 0 ||
@@ -50,8 +56,10 @@ Result<void> RetentionChange::plan(const TopicChange& change) {
   auto made = make_plan(change);
   complete_ = made.has_value();
   if (made || made.error().code == Errc::kCancelled) return made;
-  outlook_.push_back(fmt::format("warning: cannot tell what the change deletes from topic '{}': {}",
-                                 stored_.name, made.error().message()));
+  add_event(outlook_,
+            fmt::format("cannot tell what the change deletes from topic '{}': {}", stored_.name,
+                        made.error().summary()),
+            made.error().hints);
   return {};
 }
 
@@ -89,17 +97,17 @@ void RetentionChange::compare_limits() {
   starts_compacting_ = after_.config.compacts() && !before_.config.compacts();
   applies_size_ = !after_.served && alter_applies_size(before_.config, after_.config);
   if (shortens_age_)
-    changes_.push_back(fmt::format("topic '{}': this shortens retention.ms from {} to {}",
-                                   stored_.name, age_limit_text(old_ms), age_limit_text(new_ms)));
+    add_event(changes_, fmt::format("topic '{}': this shortens retention.ms from {} to {}",
+                                    stored_.name, age_limit_text(old_ms), age_limit_text(new_ms)));
   if (shortens_size_)
-    changes_.push_back(fmt::format("topic '{}': this shortens retention.bytes from {} to {}",
-                                   stored_.name, size_limit_text(size_limit(before_)),
-                                   size_limit_text(size_limit(after_))));
+    add_event(changes_, fmt::format("topic '{}': this shortens retention.bytes from {} to {}",
+                                    stored_.name, size_limit_text(size_limit(before_)),
+                                    size_limit_text(size_limit(after_))));
   if (starts_compacting_)
-    changes_.push_back(
-        fmt::format("topic '{}': compaction keeps only the latest record of each key, and no "
-                    "record without a key",
-                    stored_.name));
+    add_event(changes_,
+              fmt::format("topic '{}': compaction keeps only the latest record of each key, and no "
+                          "record without a key",
+                          stored_.name));
   if (lacks_age_limit(after_) && !lacks_age_limit(before_))
     changes_.push_back(no_age_limit_warning(stored_.name));
 }
@@ -131,15 +139,15 @@ Result<void> RetentionChange::plan_in_directory(PartitionId partition) {
     if (now.bytes == 0 && routine.new_start < all.new_start)
       text += fmt::format("; those from offset {} share a segment with newer data",
                           routine.new_start.value());
-    outlook_.push_back(std::move(text));
+    add_event(outlook_, std::move(text));
   }
   if (!starts_compacting_) return {};
   TRY_ASSIGN(const Compacted compacted, predict_compaction(env, place, compact_rules(after_),
                                                            {.end_segment = true}, all.new_start));
   later_.value += compacted.visible_removed;
   if (compacted.visible_removed > 0)
-    outlook_.push_back(
-        fmt::format("{}: compaction will delete {}", place.name(), records_text(compacted)));
+    add_event(outlook_,
+              fmt::format("{}: compaction will delete {}", place.name(), records_text(compacted)));
   return {};
 }
 
@@ -150,9 +158,9 @@ Result<void> RetentionChange::plan_in_cluster() {
   if (shortens_size_)
     for (const auto& [at, bytes] : admin.replica_sizes())
       if (at.topic == stored_.name && bytes > size_limit(after_))
-        outlook_.push_back(fmt::format("{}-{}: retention will delete about {} of its {} bytes",
-                                       at.topic, at.partition.value(), bytes - size_limit(after_),
-                                       bytes));
+        add_event(outlook_,
+                  fmt::format("{}-{}: retention will delete about {} of its {} bytes", at.topic,
+                              at.partition.value(), bytes - size_limit(after_), bytes));
   if (!shortens_age_) return {};
   const TimestampMs now = SystemClock().now();
   TRY_ASSIGN(const auto logs, admin.log_ranges(stored_, stored_.partitions));
@@ -167,8 +175,8 @@ Result<void> RetentionChange::plan_in_cluster() {
     TRY_ASSIGN(const auto records, counter_.count(stored_, at.partition, log.start, start));
     later_ += records;
     if (records.value > 0)
-      outlook_.push_back(fmt::format("{}-{}: retention will delete {} before offset {}", at.topic,
-                                     at.partition.value(), records_text(records), start.value()));
+      add_event(outlook_, fmt::format("{}-{}: retention will delete {} before offset {}", at.topic,
+                                      at.partition.value(), records_text(records), start.value()));
   }
   admin.probe_first_records(oldest_kept);
   for (const Admin::Probe& probe : oldest_kept)
@@ -185,17 +193,21 @@ void RetentionChange::explain_when(const TopicChange& change) {
   for (const std::string_view name : kRetentionConfigs)
     if (names_config(change, name))
       undo += stored_.config.is_set(name)
-                  ? fmt::format(" -c {}={}", name, *stored_.config.text(name))
+                  ? " -c " + shell_word(fmt::format("{}={}", name, *stored_.config.text(name)))
                   : fmt::format(" --delete-config {}", name);
   std::string when = expires ? "by whole segments from the next append" : "after a segment rolls";
+  const std::string topic = shell_word(stored_.name);
+  Hints hints{"to undo it before then, run: " + spool_command("topics alter " + topic + undo)};
   if (!after_.served) {
-    when += fmt::format(", or in full with 'spool topics compact {}'", stored_.name);
+    hints.push_back("to apply it in full now, run: " + spool_command("topics compact " + topic));
   } else {
     when = expires ? when + " or the broker's next retention check"
                    : "when the broker's log cleaner next runs";
   }
-  outlook_.push_back(fmt::format("topic '{}': {} applies {}; to undo it before then, alter with{}",
-                                 stored_.name, expires ? "retention" : "compaction", when, undo));
+  add_event(outlook_,
+            fmt::format("topic '{}': {} applies {}", stored_.name,
+                        expires ? "retention" : "compaction", when),
+            std::move(hints));
 }
 
 void RetentionChange::report_deleted() const {
@@ -214,15 +226,14 @@ void RetentionChange::report_deleted() const {
 }
 
 void RetentionChange::report() const {
-  if (call_.common.quiet) return;
-  for (const std::string& line : changes_)
-    say(line);
+  for (const Diagnostic& diagnostic : changes_)
+    console().report(diagnostic);
   if (call_.args.has("dry-run"))
     for (const Immediate& one : immediate_)
       report_deletion(call_, {stored_.name, one.partition}, one.range, one.records);
   report_deleted();
-  for (const std::string& line : outlook_)
-    say(line);
+  for (const Diagnostic& diagnostic : outlook_)
+    console().report(diagnostic);
 }
 
 std::vector<Cell> RetentionChange::cells() const {

@@ -51,9 +51,9 @@ class RetentionChange {
   bool starts_compacting_ = false;
   bool applies_size_ = false;
   bool complete_ = false;
-  std::vector<std::string> changes_;
+  std::vector<Diagnostic> changes_;
   std::vector<Immediate> immediate_;
-  std::vector<std::string> outlook_;
+  std::vector<Diagnostic> outlook_;
   RecordCount later_;
 };
 

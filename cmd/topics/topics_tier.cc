@@ -6,6 +6,8 @@
 
 #include "backend/directory/directory_admin.h"
 #include "backend/directory/tier_admin.h"
+#include "base/shell_words.h"
+#include "cli/console.h"
 #include "cli/progress.h"
 #include "log/cluster_member.h"
 #include "tier/object_store.h"
@@ -22,24 +24,21 @@ Result<int> print_store(TopicsCall& call) {
   TRY(call.open(Intent::kRead));
   TRY_ASSIGN(const auto file, read_tier_file(call.backend->store()->env()));
   if (!file)
-    return fail(
-        Errc::kNotFound,
-        fmt::format("'{}' has no store; set one with 'spool topics tier URL'", call.common.dir));
+    return fail(Errc::kNotFound, fmt::format("'{}' has no store", call.common.dir),
+                {"set one with 'spool topics tier URL'"});
   return call.print(file->url + '\n', {{"url", "owner"}, {{file->url, file->owner}}});
 }
 
 Result<void> offload_topic(TopicsCall& call, TierAdmin& admin, const TopicInfo& topic,
                            Progress& progress, std::int64_t& bytes) {
   if (!topic.ours || !topic.config.uses_store())
-    return fail(Errc::kConflict,
-                fmt::format("topic '{0}' is not tiered; run 'spool topics alter {0} -c "
-                            "remote.storage.enable=true'",
-                            topic.name));
-  const auto warn = [&](const std::string& text) {
-    if (!call.common.quiet) say(text);
-  };
+    return fail(Errc::kConflict, fmt::format("topic '{}' is not tiered", topic.name),
+                {"to tier it, run: " + spool_command("topics alter " + shell_word(topic.name) +
+                                                     " -c remote.storage.enable=true")});
   if (topic.config.remote_copy_disabled())
-    warn(fmt::format("topic '{}' uploads nothing: remote.log.copy.disable is true", topic.name));
+    console().report(
+        {call.words.empty() || call.args.has("regex") ? Level::kRoutine : Level::kAdvice,
+         fmt::format("topic '{}' uploads nothing: remote.log.copy.disable is true", topic.name)});
   TRY_ASSIGN(const auto partitions, chosen_partitions(call, topic));
   for (const PartitionId p : partitions) {
     const PartitionPlace place = call.backend->store()->place(topic, p);
@@ -55,12 +54,11 @@ Result<void> offload_topic(TopicsCall& call, TierAdmin& admin, const TopicInfo& 
       continue;
     }
     bytes += status->done;
-    if (call.common.verbose)
-      say(fmt::format("{}: uploaded {}", place.name(), human_bytes(status->done)));
+    console().detail(fmt::format("{}: uploaded {}", place.name(), human_bytes(status->done)));
     if (status->state == tier::JobStatus::State::kBlocked)
-      warn(place.name() +
-           ": some closed segments stay local until an open transaction ends or the "
-           "replicas catch up");
+      console().event(place.name() +
+                      ": some closed segments stay local until an open transaction ends or the "
+                      "replicas catch up");
   }
   return {};
 }
@@ -117,7 +115,7 @@ Result<int> topics_restore(TopicsCall& call) {
                                .topics = {call.words.begin() + 1, call.words.end()},
                                .owner = call.args.value("owner").value_or(""),
                                .take_over = call.args.has("take-over"),
-                               .notice = common.notice,
+                               .reporter = common.reporter,
                                .stop = common.stop};
   TRY_ASSIGN(options.url, tier::normalize_store_url(call.words.front()));
   TRY_ASSIGN(tier::RestorePlan plan, tier::plan_restore(options));

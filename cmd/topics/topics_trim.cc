@@ -6,6 +6,7 @@
 
 #include "backend/deletion/record_counter.h"
 #include "cli/confirm.h"
+#include "cli/console.h"
 #include "format/escapes.h"
 #include "reading/offset_spec.h"
 #include "store/internal_topics.h"
@@ -22,8 +23,8 @@ Result<Bound> read_trim_bound(const Args& args, TimestampMs now) {
   if (!text) return fail(Errc::kUsage, "trim needs --offset: N, end or @TIME");
   TRY_ASSIGN(const OffsetSpec spec, parse_offset_spec(*text, now));
   if (!spec.from || spec.until || spec.partition)
-    return fail(Errc::kUsage,
-                fmt::format("cannot trim to {}; use N, end, -N or @TIME", in_quotes(*text)));
+    return fail(Errc::kUsage, fmt::format("cannot trim to {}", in_quotes(*text)),
+                {"use N, end, -N or @TIME"});
   return *spec.from;
 }
 
@@ -93,7 +94,7 @@ class Trimmer {
         fmt::format("remove {} of {} partition{}{}?", records_text(records_), count,
                     count == 1 ? "" : "s", sizes_ ? fmt::format(", {} bytes", bytes_) : "");
     if (count > 0 && !confirmed(call_.args, question)) {
-      say("nothing was trimmed");
+      console().error("nothing was trimmed");
       return status::kFailure;
     }
     for (const TopicInfo& topic : topics)
@@ -193,7 +194,7 @@ Result<int> topics_trim(TopicsCall& call) {
   TRY(may_ask(call.args, "trim"));
   TRY(call.open(call.args.has("dry-run") ? Intent::kRead : Intent::kWrite));
   TRY_ASSIGN(auto topics, choose_each(*call.admin, call, call.result));
-  if (!call.common.quiet) report_time(say, bound, "the trim time");
+  report_time(console(), bound, "the trim time");
   return Trimmer(call, bound).run(topics);
 }
 
@@ -203,7 +204,7 @@ Result<int> topics_offsets(TopicsCall& call) {
   TRY(check_partitions_option(call));
   TRY(call.open(Intent::kRead));
   TRY_ASSIGN(const auto topics, choose_each(*call.admin, call, call.result));
-  if (!call.common.quiet) report_time(say, at);
+  report_time(console(), at);
   Table table{{"topic", "partition", "offset"}, {}};
   std::string text;
   for (const TopicInfo& topic : topics) {

@@ -7,11 +7,12 @@
 #include <mutex>
 #include <set>
 #include <thread>
-#include <unistd.h>
 
 #include <fmt/format.h>
 
 #include "backend/directory/directory_admin.h"
+#include "base/shell_words.h"
+#include "cli/console.h"
 #include "cli/progress.h"
 #include "log/check/verify_remote.h"
 #include "log/remote_log.h"
@@ -324,16 +325,15 @@ int topics_verify(const TopicsCall& call) {
   const std::string counts =
       fmt::format("{} partitions, {} batches, {} records, {} read", outcomes.size() - 1,
                   checks.batches(), checks.records(), human_bytes(checks.bytes()));
-  // Silence is what a script wants; who watches is told that all is well.
-  const bool good = damaged == 0 && result == status::kOk;
-  if (call.common.verbose) {
-    say(counts);
-  } else if (good && !call.common.quiet && ::isatty(STDERR_FILENO) == 1) {
-    say("no damage: " + counts);
+  if (damaged == 0 && result == status::kOk) {
+    console().routine("no damage: " + counts);
+  } else {
+    console().detail(counts);
   }
   if (damaged == 0) return result;
-  say(fmt::format("'{}' is damaged in {} {}; run 'spool topics repair' to see a repair plan",
-                  call.common.dir, damaged, damaged == 1 ? "place" : "places"));
+  console().error(fmt::format("'{}' is damaged in {} {}", call.common.dir, damaged,
+                              damaged == 1 ? "place" : "places"),
+                  {"to see a repair plan, run: " + spool_command("topics repair")});
   return status::kDamaged;
 }
 

@@ -26,8 +26,9 @@ bool append_utf16(std::u16string_view units, std::string& out) {
 Result<std::string> decode_text(std::string_view bytes, std::string_view name) {
   using namespace std::string_view_literals;
   const auto invalid = [&](std::string_view before, std::string_view cause) {
-    return fail(Errc::kInvalid, fmt::format("'{}', line {}: {}; save the file as UTF-8 text", name,
-                                            std::ranges::count(before, '\n') + 1, cause));
+    return fail(Errc::kInvalid,
+                fmt::format("'{}', line {}: {}", name, std::ranges::count(before, '\n') + 1, cause),
+                {"save the file as UTF-8 text"});
   };
   if (bytes.starts_with("\xFF\xFE\0\0"sv) || bytes.starts_with("\0\0\xFE\xFF"sv))
     return invalid({}, "UTF-32 is not supported");

@@ -15,13 +15,14 @@ namespace {
 
 constexpr std::chrono::seconds kLongWait{10};
 
-std::atomic<void (*)(const std::string&)> long_wait_report{nullptr};
+std::atomic<bool> reports_long_waits{false};
 
 struct LongWaits {
   std::mutex mutex;
   std::condition_variable added;
   /// Oldest first; those that were reported are removed.
-  std::map<std::uint64_t, std::pair<std::chrono::steady_clock::time_point, std::string>> pending;
+  std::map<std::uint64_t, std::pair<std::chrono::steady_clock::time_point, Diagnostic>> pending;
+  Reporter reporter;
   std::uint64_t count = 0;
   bool watched = false;
   bool asleep = false;  ///< without a deadline
@@ -35,9 +36,10 @@ struct LongWaits {
                  std::chrono::steady_clock::now() < due) {
         added.wait_until(guard, due);
       } else {
-        const std::string what = std::move(pending.extract(pending.begin()).mapped().second);
+        const Reporter to = reporter;
+        const Diagnostic what = std::move(pending.extract(pending.begin()).mapped().second);
         guard.unlock();
-        long_wait_report.load()("waiting for " + what);
+        to.report(what);
         guard.lock();
       }
     }
@@ -52,16 +54,19 @@ LongWaits& long_waits() {
 
 }  // namespace
 
-void LongWait::report_by(void (*report)(const std::string&)) {
-  long_wait_report = report;
+void LongWait::report_by(Reporter reporter) {
+  const std::lock_guard guard(long_waits().mutex);
+  long_waits().reporter = std::move(reporter);
+  reports_long_waits = true;
 }
 
-LongWait::LongWait(std::string what) {
-  if (long_wait_report == nullptr) return;
+LongWait::LongWait(const std::string& what, Level level) {
+  if (!reports_long_waits) return;
   LongWaits& all = long_waits();
   const std::lock_guard guard(all.mutex);
   id_ = ++all.count;
-  all.pending[id_] = {std::chrono::steady_clock::now() + kLongWait, std::move(what)};
+  all.pending[id_] = {std::chrono::steady_clock::now() + kLongWait,
+                      Diagnostic{level, "waiting for " + what}};
   if (all.asleep) all.added.notify_one();
   if (all.watched) return;
   try {

@@ -4,19 +4,22 @@
 #include <cstdint>
 #include <string>
 
+#include "base/reporter.h"
+
 namespace spool {
 
 /// Lives as long as the wait. Thread-safe.
 class LongWait {
  public:
-  /// `what` completes the sentence "waiting for".
-  explicit LongWait(std::string what);
+  /// `what` completes the sentence "waiting for". By default the job counts as stuck; a wait that a
+  /// healthy run can have takes a lower level.
+  explicit LongWait(const std::string& what, Level level = Level::kWarning);
   ~LongWait();
   LongWait(const LongWait&) = delete;
   LongWait& operator=(const LongWait&) = delete;
 
-  /// Until this is called, nothing is reported. `report` is called on another thread.
-  static void report_by(void (*report)(const std::string& message));
+  /// Until this is called, nothing is reported. `reporter` is used on another thread.
+  static void report_by(Reporter reporter);
 
  private:
   std::uint64_t id_ = 0;

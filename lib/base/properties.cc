@@ -111,7 +111,7 @@ std::string take_jaas_value(std::string_view& text, JaasEntry& entry) {
 
 Result<std::vector<PropertyLine>> parse_properties(std::string_view bytes, std::string_view name) {
   const auto decoded = decode_text(bytes, name);
-  if (!decoded) return fail(Errc::kUsage, decoded.error().context);
+  if (!decoded) return fail(Errc::kUsage, decoded.error().context, decoded.error().hints);
   std::vector<PropertyLine> out;
   std::string_view rest = *decoded;
   for (int count = 1; !rest.empty(); ++count) {

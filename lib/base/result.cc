@@ -21,9 +21,35 @@ Recovery recovery_of(Errc code) {
   }
 }
 
-std::string Error::message() const {
+std::string with_hints(std::string text, const Hints& hints) {
+  for (const std::string& hint : hints)
+    if (!hint.empty()) text += "; " + hint;
+  return text;
+}
+
+std::string Error::summary() const {
   if (sys_errno == 0) return context;
   return context + ": " + std::generic_category().message(sys_errno);
+}
+
+std::string Error::message() const {
+  return with_hints(summary(), hints);
+}
+
+Error Error::with_hint(std::string hint) const {
+  Error out = *this;
+  out.hints.push_back(std::move(hint));
+  return out;
+}
+
+Error Error::at(const std::string& place) const {
+  Error out = *this;
+  out.context = place + ": " + context;
+  return out;
+}
+
+tl::unexpected<Error> fail(Errc code, std::string context, Hints hints) {
+  return fail(Error{.code = code, .context = std::move(context), .hints = std::move(hints)});
 }
 
 Error system_error(int sys_errno, std::string context) {

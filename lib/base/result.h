@@ -3,6 +3,7 @@
 
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <tl/expected.hpp>
 
@@ -48,6 +49,12 @@ enum class Cause {
   kNameMismatch,  ///< the peer's certificate is for another host
 };
 
+/// Remedies, each printed on a `hint:` line; empty ones are left out. A command to paste ends its
+/// hint, after "run: ".
+using Hints = std::vector<std::string>;
+/// "TEXT; HINT; HINT".
+[[nodiscard]] std::string with_hints(std::string text, const Hints& hints);
+
 /// One failure. `context` is a sentence part without a final stop; it names file and position.
 struct Error {
   Errc code = Errc::kIo;
@@ -55,9 +62,16 @@ struct Error {
   std::string context;
   Cause cause = Cause::kOther;
   std::string subject = {};  ///< the property or the partition that it is about, if known
+  Hints hints = {};
 
   /// "CONTEXT: REASON" where there is a system error, else the context.
+  [[nodiscard]] std::string summary() const;
+  /// The summary and the hints on one line, for a log, a response or the library.
   [[nodiscard]] std::string message() const;
+  /// This error, with a further hint.
+  [[nodiscard]] Error with_hint(std::string hint) const;
+  /// This error, with the context "PLACE: CONTEXT".
+  [[nodiscard]] Error at(const std::string& place) const;
 };
 
 /// An Error for the current or the given errno; the code follows from it.
@@ -78,6 +92,7 @@ class [[nodiscard]] Result : public tl::expected<T, Error> {
 [[nodiscard]] inline tl::unexpected<Error> fail(Errc code, std::string context) {
   return tl::unexpected<Error>(Error{code, 0, std::move(context)});
 }
+[[nodiscard]] tl::unexpected<Error> fail(Errc code, std::string context, Hints hints);
 [[nodiscard]] inline tl::unexpected<Error> fail(Error error) {
   return tl::unexpected<Error>(std::move(error));
 }

@@ -21,12 +21,10 @@ Result<SharedLibrary> SharedLibrary::open(std::string file, std::string_view tit
   if (void* const handle = ::dlopen(file.c_str(), RTLD_NOW | RTLD_LOCAL))
     return SharedLibrary(handle, std::move(file));
   const char* const why = ::dlerror();  // NOLINT(concurrency-mt-unsafe): glibc's is per thread
-  return fail(
-      Errc::kUnsupported,
-      fmt::format("cannot load {}; {}: {}", title,
-                  kLibrariesAreBundled ? "unpack spool's archive again, with all of lib/spool"
-                                       : fmt::format("install it ({} on Debian)", package),
-                  why == nullptr ? file : why));
+  return fail(Errc::kUnsupported,
+              fmt::format("cannot load {}: {}", title, why == nullptr ? file : why),
+              {kLibrariesAreBundled ? "unpack spool's archive again, with all of lib/spool"
+                                    : fmt::format("install it ({} on Debian)", package)});
 }
 
 void* SharedLibrary::address(const char* name) {

@@ -39,7 +39,7 @@ void distrust(const LogEnv& env, const PartitionPlace& place, Offset base) {
   };
   const auto marked = mark();
   if (marked || marked.error().code == Errc::kDeleted) return;
-  env.notice(
+  env.reporter.warning(
       fmt::format("{}: a sync failed, and the unsynced data could not be marked for recovery: {}",
                   place.name(), marked.error().message()));
 }

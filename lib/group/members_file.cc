@@ -116,9 +116,8 @@ Result<void> MembersFile::open_for_writing(DirLocks& locks, std::uint32_t mode) 
   }
   if (!as_text(raw).starts_with(kMembersHead))
     return fail(Errc::kUnsupported,
-                fmt::format("'{}' was written by another version of spool; remove it once no "
-                            "process is using the directory",
-                            path_));
+                fmt::format("'{}' was written by another version of spool", path_),
+                {"remove it once no process is using the directory"});
   file_ = std::move(file);
   return {};
 }

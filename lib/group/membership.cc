@@ -100,9 +100,8 @@ Result<std::int32_t> Membership::take_slot(std::int64_t base) {
   }
   return fail(
       Errc::kConflict,
-      fmt::format(
-          "group '{}' already has the maximum of {} members; stop one before starting another",
-          options_.group, end - first));
+      fmt::format("group '{}' already has the maximum of {} members", options_.group, end - first),
+      {"stop one before starting another"});
 }
 
 /// Whether a record's member is gone, so that another one may have its place.
@@ -375,9 +374,10 @@ Result<void> Membership::take_chosen(Topic& topic, Change& change) {
 Result<void> Membership::check() {
   TRY_ASSIGN(const bool named, locks_.named());
   if (named) return {};
-  return fail(Errc::kConflict, fmt::format("'{}/spool.locks' was removed while members of group "
-                                           "'{}' were using it; restart the consumer",
-                                           store_.root(), options_.group));
+  return fail(Errc::kConflict,
+              fmt::format("'{}/spool.locks' was removed while members of group '{}' were using it",
+                          store_.root(), options_.group),
+              {"restart the consumer"});
 }
 
 Result<Membership::Change> Membership::look() {

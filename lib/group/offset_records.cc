@@ -164,9 +164,12 @@ Result<std::int16_t> known_version(FieldReader& in, std::string_view what,
   const auto version = in.integer<std::int16_t>();
   if (!in.ok()) return malformed(what);
   if (version < 0 || version > version_max)
-    return fail(Errc::kUnsupported, fmt::format("a record in {} contains {} of version {}, but the "
-                                                "newest supported version is {}; upgrade spool",
-                                                kOffsetsTopic, what, version, version_max));
+    return fail(
+        Errc::kUnsupported,
+        fmt::format(
+            "a record in {} contains {} of version {}, but the newest supported version is {}",
+            kOffsetsTopic, what, version, version_max),
+        {"upgrade spool"});
   if (version >= kFlexibleFrom) in.flexible();
   return version;
 }

@@ -110,8 +110,8 @@ Result<void> OffsetStore::may_commit() {
   if (there) return {};
   auto may = store_.refuse_brokers_topics(std::string(kOffsetsTopic), "made");
   if (!may)
-    may.error().context +=
-        "; commit once with any group while the broker runs, or use --offsets-file";
+    may.error().hints.emplace_back(
+        "commit once with any group while the broker runs, or use --offsets-file");
   return may;
 }
 
@@ -193,8 +193,8 @@ Result<void> OffsetStore::catch_up(Part& part) {
       read_anew(part, Offset(0));
       return fail(Errc::kUnreachable, step.error().message() + "; it is being repaired");
     }
-    store_.env().notice(
-        fmt::format("{}; the offsets committed there are lost", step.error().message()));
+    store_.env().reporter.warning("committed offsets are lost: " + step.error().summary(),
+                                  step.error().hints);
     part.stream->skip_damage();
     part.due = Offset(-1);
   }
@@ -447,11 +447,11 @@ Result<void> OffsetStore::commit(const std::string& name, std::int32_t generatio
                [&](Part& part) -> Result<void> {
                  const std::int32_t now = generation_of(part.entries, name);
                  if (now == generation) return still ? still() : Result<void>();
-                 return fail(
-                     Errc::kConflict,
-                     fmt::format("cannot commit offsets: group '{}' was reset by another process "
-                                 "(generation {}, expected {}); restart the consumer",
-                                 name, now, generation));
+                 return fail(Errc::kConflict,
+                             fmt::format("cannot commit offsets: group '{}' was reset by another "
+                                         "process (generation {}, expected {})",
+                                         name, now, generation),
+                             {"restart the consumer"});
                });
 }
 
@@ -482,10 +482,9 @@ Result<std::int32_t> OffsetStore::change(const std::string& name,
     auto done = write(name, records, [&](Part& part) -> Result<void> {
       raced = generation_of(part.entries, name) != generation;
       if (raced)
-        return fail(
-            Errc::kConflict,
-            fmt::format("group '{}' is being reset repeatedly by another process; try again",
-                        name));
+        return fail(Errc::kConflict,
+                    fmt::format("group '{}' is being reset repeatedly by another process", name),
+                    {"try again"});
       return still ? still() : Result<void>();
     });
     if (done) return raise ? std::max(generation, 0) + 1 : generation;
@@ -594,10 +593,9 @@ Result<void> OffsetStore::remove(const std::string& name) {
       const GroupEntries::Group* now = part.entries.find(name);
       raced = now == nullptr || now->last != last;
       if (raced)
-        return fail(
-            Errc::kConflict,
-            fmt::format("group '{}' is being changed repeatedly by another process; try again",
-                        name));
+        return fail(Errc::kConflict,
+                    fmt::format("group '{}' is being changed repeatedly by another process", name),
+                    {"try again"});
       return {};
     });
     if (done || !raced || attempt >= kRaceAttempts) return done;

@@ -11,8 +11,8 @@
 
 namespace spool {
 
-std::vector<std::string> offsets_ahead(Store& store,
-                                       const std::map<std::string, GroupRecord>& groups) {
+std::vector<Diagnostic> offsets_ahead(Store& store,
+                                      const std::map<std::string, GroupRecord>& groups) {
   struct Log {
     PartitionPlace place;
     std::optional<Offset> end;
@@ -29,7 +29,7 @@ std::vector<std::string> offsets_ahead(Store& store,
     // A log that cannot be read is reported when it is opened.
     if (const auto view = view_partition(store.env(), log.place)) log.end = view->log_end;
   }
-  std::vector<std::string> out;
+  std::vector<Diagnostic> out;
   for (const auto& [name, group] : groups) {
     std::vector<std::string> ahead;
     for (const auto& [at, value] : group.offsets) {
@@ -40,23 +40,22 @@ std::vector<std::string> offsets_ahead(Store& store,
                                     at.topic, at.partition.value(), end->value()));
       } else if (differs_from_witness(store.env(), place, value.offset,
                                       witness_in(value.metadata))) {
-        out.push_back(fmt::format(
-            "warning: group '{}' committed offset {} of {}, which was restored or truncated and "
-            "now has other records below that offset; the group skips them until 'spool "
-            "reset-offsets' moves it back",
-            name, value.offset.value(), place.name()));
+        out.push_back({Level::kWarning,
+                       fmt::format("group '{}' committed offset {} of {}, which was restored or "
+                                   "truncated and now has other records below that offset",
+                                   name, value.offset.value(), place.name()),
+                       {"the group skips them until 'spool reset-offsets' moves it back"}});
       }
     }
     if (!ahead.empty())
-      out.push_back(
-          fmt::format("warning: group '{}' has committed {}; if the log was restored, reset the "
-                      "group, or it may skip new records",
-                      name, fmt::join(ahead, ", and ")));
+      out.push_back({Level::kWarning,
+                     fmt::format("group '{}' has committed {}", name, fmt::join(ahead, ", and ")),
+                     {"if the log was restored, reset the group, or it may skip new records"}});
   }
   return out;
 }
 
-std::vector<std::string> offsets_ahead_of_copy(Store& store, const TopicInfo& topic) {
+std::vector<Diagnostic> offsets_ahead_of_copy(Store& store, const TopicInfo& topic) {
   Fs& fs = store.env().fs;
   const auto is_copy = [&](PartitionId partition) {
     const std::string dir = store.place(topic, partition).dir;

@@ -12,12 +12,12 @@
 namespace spool {
 
 /// A warning for each group that has any.
-[[nodiscard]] std::vector<std::string> offsets_ahead(
+[[nodiscard]] std::vector<Diagnostic> offsets_ahead(
     Store& store, const std::map<std::string, GroupRecord>& groups);
 
 /// The same for a local writer that is about to append to a compacted topic, if a partition of that
 /// is a copy that nobody has written to. Compaction may later remove the records that the commits
 /// name as their witnesses.
-[[nodiscard]] std::vector<std::string> offsets_ahead_of_copy(Store& store, const TopicInfo& topic);
+[[nodiscard]] std::vector<Diagnostic> offsets_ahead_of_copy(Store& store, const TopicInfo& topic);
 
 }  // namespace spool

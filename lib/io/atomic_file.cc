@@ -60,8 +60,8 @@ Result<std::string_view> version_1_body(std::string_view text, std::string_view 
   if (version == 1) return body;
   return fail(
       Errc::kUnsupported,
-      fmt::format("'{}' has version {}, but the newest supported version is 1; upgrade spool", path,
-                  version));
+      fmt::format("'{}' has version {}, but the newest supported version is 1", path, version),
+      {"upgrade spool"});
 }
 
 }  // namespace spool

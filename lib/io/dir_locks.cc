@@ -62,10 +62,12 @@ Result<void> DirLocks::wait_for_server() {
     if (std::chrono::steady_clock::now() > give_up)
       return fail(Errc::kConflict, "a server is taking over '" + dir_ + "'");
     if (gives_up())
-      return fail(Error{Errc::kCancelled, 0,
-                        "a server that is taking over '" + dir_ +
-                            "' is not making progress; check whether it is suspended",
-                        Cause::kOther, dir_});
+      return fail(Error{Errc::kCancelled,
+                        0,
+                        "a server that is taking over '" + dir_ + "' is not making progress",
+                        Cause::kOther,
+                        dir_,
+                        {"check whether it is suspended"}});
     std::this_thread::sleep_for(kServerPoll);
   }
 }
@@ -73,8 +75,8 @@ Result<void> DirLocks::wait_for_server() {
 tl::unexpected<Error> DirLocks::owned_by(const LockHolder& holder) const {
   if (holder.pid > 0)
     return fail(Errc::kConflict,
-                fmt::format("'{}' is owned by process {} (a Kafka broker?): stop it first", dir_,
-                            holder.pid));
+                fmt::format("'{}' is owned by process {} (a Kafka broker?)", dir_, holder.pid),
+                {"stop it first, or connect to it with -b"});
   return fail(Errc::kServed, fmt::format("'{}' is owned by a spool server", dir_));
 }
 
@@ -153,9 +155,9 @@ Result<void> DirLocks::take_alone(std::chrono::milliseconds wait) {
     TRY_ASSIGN(const auto owner, directory_lock_->lock_holder(LockKind::kShared, 0, 0));
     if (owner) return owned_by(*owner);
     if (std::chrono::steady_clock::now() > give_up)
-      return fail(Errc::kConflict, "'" + dir_ +
-                                       "' is being written to by a process that is not making "
-                                       "progress; resume or stop that process");
+      return fail(Errc::kConflict,
+                  "'" + dir_ + "' is being written to by a process that is not making progress",
+                  {"resume or stop that process"});
     std::this_thread::sleep_for(kServerPoll);
   }
 }
@@ -171,9 +173,9 @@ namespace {
 /// be another log under the same offsets.
 Result<void> check_no_node(Fs& fs, const std::string& dir) {
   if (!fs.stat(join_path(dir, "spool.quorum"))) return {};
-  return fail(Errc::kConflict, fmt::format("'{}' belongs to a cluster node that is not running: "
-                                           "start the node, or connect to another one with -b",
-                                           dir));
+  return fail(Errc::kConflict,
+              fmt::format("'{}' belongs to a cluster node that is not running", dir),
+              {"start the node, or connect to another one with -b"});
 }
 
 }  // namespace
@@ -258,11 +260,14 @@ Result<bool> DirLocks::lock_named(std::string_view name, ByteLock& lock, bool wa
     while (!got && got.error().code == Errc::kCancelled && !gives_up())
       got = file->lock(LockKind::kExclusive, at, 1);
     if (!got && got.error().code == Errc::kCancelled)
-      return fail(Error{Errc::kCancelled, 0,
-                        fmt::format("'{}': another process holds the lock '{}' and is "
-                                    "not making progress; resume or stop that process",
-                                    dir_, name),
-                        Cause::kOther, dir_});
+      return fail(
+          Error{Errc::kCancelled,
+                0,
+                fmt::format("'{}': another process holds the lock '{}' and is not making progress",
+                            dir_, name),
+                Cause::kOther,
+                dir_,
+                {"resume or stop that process"}});
     if (!got) return fail(got.error());
     const std::lock_guard guard(mutex_);
     const auto named = bytes_named();

@@ -665,7 +665,7 @@ Result<void> Appender::close(std::int64_t least_bytes, bool only_then) {
   if (done) done = renew_state(synced_offset_, Durability::kSynced);
   if (done || done.error().code != Errc::kNoSpace) return done;
   // All records are stored: the next one to open it looks at more of them, that is all.
-  env_.notice(place_.name() + ": " + done.error().message());
+  env_.reporter.event(place_.name() + ": " + done.error().message());
   return {};
 }
 

@@ -29,7 +29,7 @@ void Appender::undo_write() {
 void Appender::on_sync_failure(const Error& error, const FailedSync& what) {
   if (!failed_) failed_ = error;
   if (auto handled = cut_or_rewrite(what); !handled)
-    env_.notice(
+    env_.reporter.warning(
         fmt::format("{}: a sync failed, and the unsynced data could not be truncated or marked for "
                     "recovery: {}",
                     place_.name(), handled.error().message()));
@@ -121,8 +121,9 @@ Result<void> Appender::pass_lost_end(Offset point, bool copied) {
   const Offset end = tail_.next_offset;
   const std::string path = segment_path(place_.dir, tail_.base, kLogSuffix);
   if (place_.replicated) {
-    env_.notice(fmt::format("'{}' lost offsets {} to {}: they will be fetched from another replica",
-                            path, end.value(), point.value() - 1));
+    env_.reporter.warning(
+        fmt::format("'{}' lost offsets {} to {}: they will be fetched from another replica", path,
+                    end.value(), point.value() - 1));
     // Once the recovery point is lowered, only a cut file at the log end, even an empty one, tells
     // an election that this replica lacks records.
     TRY(env_.fs.open(cut_path(place_, end), OpenMode::kCreate, env_.file_mode));
@@ -134,7 +135,7 @@ Result<void> Appender::pass_lost_end(Offset point, bool copied) {
     epoch_is_new_ = true;
   }
   if (copied && point - end <= std::numeric_limits<std::int32_t>::max()) {
-    env_.notice(
+    env_.reporter.warning(
         fmt::format("'{}' is a copy without offsets {} to {}: new records are appended after them",
                     path, end.value(), point.value() - 1));
     TRY(raise_epoch());  // here, for the batch has it already
@@ -145,7 +146,7 @@ Result<void> Appender::pass_lost_end(Offset point, bool copied) {
     if (!synced) (void)tail_.file->truncate(before);  // nobody may find it and call it synced
     return synced;
   }
-  env_.notice(
+  env_.reporter.warning(
       fmt::format("'{}' is damaged at byte {}: offsets {} to {} were synced but are now lost; new "
                   "records are appended after them",
                   path, tail_.size, end.value(), point.value() - 1));

@@ -216,8 +216,8 @@ void Appender::keep_up() {
   const Errc code = expired.error().code;
   if (code == Errc::kCancelled || code == Errc::kDeleted || code == Errc::kServed) return;
   told_expire_failed_ = true;
-  env_.notice(fmt::format("{}: retention could not delete old segments: {}", place_.name(),
-                          expired.error().message()));
+  env_.reporter.event(fmt::format("{}: retention could not delete old segments: {}", place_.name(),
+                                  expired.error().message()));
 }
 
 }  // namespace spool

@@ -8,6 +8,7 @@
 #include "log/find_batch.h"
 #include "log/index_file.h"
 #include "log/overlap.h"
+#include "log/repair_hint.h"
 #include "log/segment_indexes.h"
 #include "log/segment_source.h"
 #include "log/state_file.h"
@@ -410,7 +411,7 @@ Result<std::optional<Cursor::Step>> Cursor::damaged(std::int64_t position, Damag
   if (place_.confirm) TRY(place_.confirm());
   TRY_ASSIGN(const bool ends_here, unrecovered(position, resume));
   if (ends_here) {
-    if (!told_unrecovered_) env_.notice(unrecovered_end(place_, next_));
+    if (!told_unrecovered_) env_.reporter.report(Level::kWarning, unrecovered_end(place_, next_));
     told_unrecovered_ = true;
     return std::optional(Step::kEnd);
   }
@@ -447,11 +448,12 @@ std::string Cursor::batch_path() const {
   return segment_path(place_.dir, base_, kLogSuffix);
 }
 
-std::string unrecovered_end(const PartitionPlace& place, Offset end) {
-  return fmt::format(
-      "{}: the log is unreadable from offset {} after a power failure, and the next "
-      "append will truncate it there; run 'spool topics repair {}' to keep later intact batches",
-      place.name(), end.value(), place.topic);
+Error unrecovered_end(const PartitionPlace& place, Offset end) {
+  return Error{Errc::kCorrupt, 0,
+               fmt::format("{}: the log is unreadable from offset {} after a power failure, and "
+                           "the next append will truncate it there",
+                           place.name(), end.value())}
+      .with_hint(repair_hint(place, "to keep later intact batches"));
 }
 
 tl::unexpected<Error> content_error(const Cursor& cursor, const Error& why) {

@@ -141,7 +141,7 @@ class Cursor {
 };
 
 /// What to say of a log that ended_unrecovered() at `end`.
-[[nodiscard]] std::string unrecovered_end(const PartitionPlace& place, Offset end);
+[[nodiscard]] Error unrecovered_end(const PartitionPlace& place, Offset end);
 
 /// Errc::kCorrupt for a batch that is whole by its CRC and cannot be taken apart.
 [[nodiscard]] tl::unexpected<Error> content_error(const Cursor& cursor, const Error& why);

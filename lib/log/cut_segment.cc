@@ -112,7 +112,7 @@ Result<void> replace_by_pieces(const LogEnv& env, const PartitionPlace& place, S
   TRY_ASSIGN(const FileStat named, env.fs.stat(path));
   TRY_ASSIGN(const FileStat opened, log->stat());
   if (!named.same_file(opened))
-    return fail(Errc::kConflict, fmt::format("'{}' was replaced meanwhile; try again", path));
+    return fail(Errc::kConflict, fmt::format("'{}' was replaced meanwhile", path), {"try again"});
   // The newest first, so that a crash leaves no gap; the old segment then repeats the new ones.
   for (const SegmentPiece& piece : std::views::reverse(pieces)) {
     if (method == CutMethod::kMove) TRY(write_piece(env, place, log, piece, aborted));
@@ -173,7 +173,8 @@ Result<void> apply_cut(const LogEnv& env, const PartitionPlace& place, const Seg
   TRY_ASSIGN(const bool released, release_deleted_bytes(env, place, cut));
   if (!released)
     return fail(Errc::kNoSpace,
-                place.name() + ": the disk has no room to copy the records that stay; delete more");
+                place.name() + ": the disk has no room to copy the records that stay",
+                {"delete more"});
   LogEnv uninterrupted = env;  // a signal must not leave the hole behind
   uninterrupted.stop = {};
   return replace_by_pieces(uninterrupted, place, cut, CutMethod::kMove);
@@ -228,7 +229,7 @@ Result<std::vector<SegmentPiece>> plan_pieces(const LogEnv& env, const Partition
     const std::int64_t position = pieces.back().position + pieces.back().bytes;
     if (cursor.batch_position() != position) {
       if (!cut.end) break;  // a producer has rolled the segment
-      return fail(Errc::kConflict, place.name() + ": a segment changed meanwhile; try again");
+      return fail(Errc::kConflict, place.name() + ": a segment changed meanwhile", {"try again"});
     }
     if (pieces.back().bytes >= piece_bytes)
       pieces.push_back({.base = header.base_offset, .position = position});
@@ -239,7 +240,7 @@ Result<std::vector<SegmentPiece>> plan_pieces(const LogEnv& env, const Partition
     piece.bytes += header.size();
   }
   if (!cursor.ended_unrecovered()) return pieces;
-  return fail(Errc::kCorrupt, unrecovered_end(place, cursor.next_offset()));
+  return fail(unrecovered_end(place, cursor.next_offset()));
 }
 
 Result<std::int64_t> cut_segment(const LogEnv& env, const PartitionPlace& place, Offset start) {

@@ -69,7 +69,7 @@ Result<Offset> retention_start(const LogEnv& env, const PartitionPlace& place,
   if (!place.ours) return start;
   const auto cutoff = expiry_cutoff(env, place);
   if (view.ends_at_damage && (cutoff || place.config.retention_bytes >= 0))
-    return fail(Errc::kCorrupt, unrecovered_end(place, view.log_end));
+    return fail(unrecovered_end(place, view.log_end));
   if (cutoff && start >= bases.back()) {
     TRY_ASSIGN(const bool expired, segment_expired(env, place, bases.back(), *cutoff));
     if (expired) return view.log_end;

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/human_time.h"
+#include "base/shell_words.h"
 #include "log/lookup.h"
 #include "log/record_stream.h"
 
@@ -14,26 +15,29 @@ namespace {
 
 void warn_once_if_future(const LogEnv& env, const PartitionPlace& place, const RecordView& record) {
   const TimestampMs now = env.clock.now();
-  if (!env.notice || !is_far_future(record.timestamp, now)) return;
+  if (!is_far_future(record.timestamp, now)) return;
   static std::mutex mutex;
   static std::set<std::string> warned;
   {
     const std::lock_guard guard(mutex);
     if (!warned.insert(place.dir).second) return;
   }
-  env.notice(future_timestamp_warning(place.topic, place.partition, record.offset,
-                                      record.timestamp - now));
+  env.reporter.report(future_timestamp_warning(place.topic, place.partition, record.offset,
+                                               record.timestamp - now, env.root));
 }
 
 }  // namespace
 
-std::string future_timestamp_warning(const std::string& topic, PartitionId partition, Offset offset,
-                                     std::int64_t ahead_ms) {
-  return fmt::format(
-      "warning: {0}-{1}: the timestamp at offset {2} is {3} in the future, so retention.ms deletes "
-      "nothing from there on; to delete up to and including that record: spool topics trim {0} -p "
-      "{1} -o {4}",
-      topic, partition.value(), offset.value(), human_seconds(ahead_ms / 1000), offset.value() + 1);
+Diagnostic future_timestamp_warning(const std::string& topic, PartitionId partition, Offset offset,
+                                    std::int64_t ahead_ms, const std::string& dir) {
+  const std::string trim = fmt::format("topics trim {} -p {} -o {}", shell_word(topic),
+                                       partition.value(), offset.value() + 1);
+  return {Level::kEvent,
+          fmt::format("{}-{}: the timestamp at offset {} is {} in the future, so retention.ms "
+                      "deletes nothing from there on",
+                      topic, partition.value(), offset.value(), human_seconds(ahead_ms / 1000)),
+          {"to delete up to and including that record, run: " +
+           (dir.empty() ? spool_command(trim) : spool_command_in(dir, trim))}};
 }
 
 std::optional<TimestampMs> expiry_cutoff(const LogEnv& env, const PartitionPlace& place) {

@@ -30,11 +30,12 @@ inline constexpr const char* kWarnedFile = "spool.warned";
 [[nodiscard]] Result<Offset> end_of_expired(const LogEnv& env, const PartitionPlace& place,
                                             Offset from, Offset to, TimestampMs cutoff);
 
-/// Sends a notice if the oldest record that has not expired has a future timestamp.
+/// Reports an event if the oldest record that has not expired has a future timestamp.
 void warn_if_expiry_is_held_up(const LogEnv& env, const PartitionPlace& place);
 
-/// The text of that notice.
-[[nodiscard]] std::string future_timestamp_warning(const std::string& topic, PartitionId partition,
-                                                   Offset offset, std::int64_t ahead_ms);
+/// That event. Its command acts on `dir`, or by default where the running command does.
+[[nodiscard]] Diagnostic future_timestamp_warning(const std::string& topic, PartitionId partition,
+                                                  Offset offset, std::int64_t ahead_ms,
+                                                  const std::string& dir = {});
 
 }  // namespace spool

@@ -47,10 +47,12 @@ Result<void> refuse_old_format(File& log, std::int64_t position) {
              crc32_holds(log, position + static_cast<std::int64_t>(batch_field::kMagic), end,
                          load_be<std::uint32_t>(head.data() + kCrc)));
   if (!whole) return {};
-  return fail(Errc::kUnsupported,
-              fmt::format("'{}' uses message format {} at byte {}, from before Kafka 0.11, which "
-                          "is not supported; read it through a Kafka broker",
-                          log.path(), magic, position));
+  return fail(
+      Errc::kUnsupported,
+      fmt::format(
+          "'{}' uses message format {} at byte {}, from before Kafka 0.11, which is not supported",
+          log.path(), magic, position),
+      {"read it through a Kafka broker"});
 }
 
 }  // namespace spool

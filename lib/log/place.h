@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/helpers.h"
 #include "base/ids.h"
+#include "base/reporter.h"
 #include "base/uuid.h"
 #include "io/dir_locks.h"
 #include "io/file_cache.h"
@@ -64,8 +65,8 @@ struct PartitionPlace {
   /// leader epochs there are.
   bool replicated = false;
   LogConfig config;
-  /// Gives the configs as they are now, which somebody may have altered since: asked before a
-  /// retention removes anything. Empty where whoever has the place is told of changes.
+  /// Returns the topic's current config. An Appender takes all of it before each append, and
+  /// retention checks its plan against it. If empty, `config` stays in effect.
   std::function<Result<LogConfig>()> config_now = {};
   /// Asked before a missing folder is made: Errc::kDeleted when the catalogue does not have this
   /// topic id any more.
@@ -91,9 +92,8 @@ struct LogEnv {
   std::string boot_id;
   std::uint32_t file_mode = 0600;
   std::uint32_t dir_mode = 0700;
-  /// Says a sentence to the user: something was cut, kept or is damaged. May be called from any
-  /// thread that calls the log.
-  std::function<void(const std::string&)> notice;
+  /// Is told what was truncated, kept or is damaged, on any thread that calls the log.
+  Reporter reporter;
   /// May lend a hand where much is checked; may be null.
   Helpers* helpers = nullptr;
   /// How far the check of a partition is that was not closed well: bytes, at last all of them. May
@@ -117,7 +117,7 @@ struct LogEnv {
   /// A file that is derived from the log was found missing or wrong.
   void note_rebuilt(const std::string& path) const {
     ++*side_files_damaged;
-    notice("'" + path + "' is missing or damaged; rebuilding it");
+    reporter.event("'" + path + "' is missing or damaged; rebuilding it");
   }
   /// Errc::kCancelled when `stop` says so.
   [[nodiscard]] Result<void> go_on() const {

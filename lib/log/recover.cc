@@ -9,6 +9,7 @@
 #include "log/cluster_member.h"
 #include "log/find_batch.h"
 #include "log/remove_segments.h"
+#include "log/repair_hint.h"
 #include "log/state_file.h"
 #include "log/transactions.h"
 #include "log/verify_ranges.h"
@@ -68,7 +69,7 @@ Result<bool> walk(const LogEnv& env, const PartitionPlace& place, const WalkRule
   };
   const auto on_rot = [&](const Rot& rot) {
     tail.rot = true;
-    env.notice(
+    env.reporter.warning(
         fmt::format("'{}' is damaged at byte {}: offsets {} to {} are unreadable; new records are "
                     "appended after them",
                     segment_path(place.dir, tail.base, kLogSuffix), rot.position, rot.first.value(),
@@ -114,11 +115,12 @@ Result<void> cut(const LogEnv& env, const PartitionPlace& place, const std::vect
   TRY(tail.file->sync());
   TRY(env.fs.sync_dir(place.dir));
   tail.cut = true;
-  env.notice(fmt::format(
-      "{}: truncated the last {} bytes, from offset {} on, at an incomplete or damaged batch; they "
-      "are saved in '{}'{}",
-      place.name(), saved_size, tail.next_offset.value(), saved,
-      in_cluster(env, place) ? "" : "; 'spool topics repair' salvages any intact batches in it"));
+  env.reporter.warning(
+      fmt::format("{}: truncated the last {} bytes, from offset {} on, at an incomplete or damaged "
+                  "batch; they are saved in '{}'",
+                  place.name(), saved_size, tail.next_offset.value(), saved),
+      {in_cluster(env, place) ? std::string()
+                              : repair_hint(place, "to salvage any intact batches")});
   return {};
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/text_file.h"
 #include "log/remove_segments.h"
+#include "log/repair_hint.h"
 
 namespace spool {
 
@@ -152,8 +153,7 @@ Result<RemoteLogPtr> read_remote_log(const LogEnv& env, const PartitionPlace& pl
       log = fail(Errc::kCorrupt, fmt::format("'{}' is missing", path));
     }
   }
-  if (!log && log.error().code == Errc::kCorrupt)
-    log.error().context += fmt::format("; run 'spool topics repair {}'", place.topic);
+  if (!log && log.error().code == Errc::kCorrupt) log.error().hints.push_back(repair_hint(place));
   return log;
 }
 

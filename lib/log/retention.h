@@ -66,6 +66,7 @@ struct Expired {
 
 /// Removes what the size rule takes before the next segment begins, which will grow to `growth`: of
 /// all segments but one that is empty. Needs the append byte; the folder's sync is the caller's.
+/// It plans by `place.config`, which the Appender renews as a whole before each append.
 [[nodiscard]] Result<Expired> expire_by_size(const LogEnv& env, const PartitionPlace& place,
                                              std::int64_t growth, Offset agreed = kAllAgreed);
 

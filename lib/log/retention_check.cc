@@ -91,11 +91,10 @@ Result<Offset> confirm_expiry(const LogEnv& env, const PartitionPlace& place,
     if (view.remote_segment(bases[i]) == nullptr && !stat_segment_log(env.fs, place.dir, bases[i]))
       return bases[i];
     if (!expired) return fail(expired.error());
-    if (env.notice)
-      env.notice(fmt::format(
-          "warning: {0}: keeping the segment at offset {1}, which retention was about to delete: "
-          "it is within the topic's current {2}retention.ms and {2}retention.bytes",
-          place.name(), bases[i].value(), plan.local_copies ? "local." : ""));
+    env.reporter.event(
+        fmt::format("{0}: keeping the segment at offset {1}, which retention was about to delete: "
+                    "it is within the topic's current {2}retention.ms and {2}retention.bytes",
+                    place.name(), bases[i].value(), plan.local_copies ? "local." : ""));
     return bases[i];
   }
   return plan.start;

@@ -20,8 +20,8 @@ struct PlannedExpiry {
   Offset confirmed_old = Offset(0);
 };
 
-/// Returns `plan.start`, or with a warning the base of the first segment that must stay. Takes no
-/// lock and writes nothing.
+/// Returns `plan.start`, or reports and returns the base of the first segment that must stay. Takes
+/// no lock and writes nothing.
 [[nodiscard]] Result<Offset> confirm_expiry(const LogEnv& env, const PartitionPlace& place,
                                             const PlannedExpiry& plan);
 

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/buffer.h"
+#include "base/shell_words.h"
 #include "log/cluster_member.h"
 #include "log/find_batch.h"
 #include "log/index_file.h"
@@ -280,9 +281,11 @@ Result<Slice> Slices::search(Offset offset, std::int64_t bytes_max, bool whole_f
                               expected.value(), damage_advice(env_, place_)));
     if (position < limit) {
       TRY(refuse_old_format(*open->file, position));
-      return fail(Errc::kCorrupt,
-                  fmt::format("'{}': no valid batch starts at byte {}; run 'spool topics verify'",
-                              segment_path(place_.dir, *at, kLogSuffix), position));
+      return fail(
+          Errc::kCorrupt,
+          fmt::format("'{}': no valid batch starts at byte {}",
+                      segment_path(place_.dir, *at, kLogSuffix), position),
+          {"to check the log, run: " + spool_command_in(parent_path(place_.dir), "topics verify")});
     }
   }
   return Slice{};

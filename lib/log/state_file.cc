@@ -73,10 +73,10 @@ Result<std::optional<PartitionState>> read_state(Fs& fs, const std::string& dir)
   int version = 0;
   if (std::sscanf(text->c_str(), "spool state %d\n", &version) == 1 &&
       version > kVersion)  // NOLINT(cert-err34-c)
-    return fail(
-        Errc::kUnsupported,
-        fmt::format("'{}' has version {}, but the newest supported version is {}; upgrade spool",
-                    path, version, kVersion));
+    return fail(Errc::kUnsupported,
+                fmt::format("'{}' has version {}, but the newest supported version is {}", path,
+                            version, kVersion),
+                {"upgrade spool"});
   auto state = parse(std::string(*body));
   if (!state) return state;
   const auto synced = fs.open(join_path(dir, kSyncedFile), OpenMode::kRead, 0);

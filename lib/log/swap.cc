@@ -8,6 +8,7 @@
 
 #include "log/batch_reader.h"
 #include "log/remove_segments.h"
+#include "log/repair_hint.h"
 #include "log/segment.h"
 #include "log/walk.h"
 
@@ -26,15 +27,17 @@ std::optional<Offset> leading_offset(const std::string& name) {
   return segment_base(std::string_view(name).substr(0, kDigits), "");
 }
 
-Result<Offset> end_of_swap(const LogEnv& env, const std::string& path, Offset base) {
+Result<Offset> end_of_swap(const LogEnv& env, const PartitionPlace& place, const std::string& path,
+                           Offset base) {
   TRY_ASSIGN(std::shared_ptr<File> file, env.fs.open(path, OpenMode::kRead, 0));
   BatchReader reader(std::move(file), 0, kSwapChunk);
   TRY_ASSIGN(const WalkEnd end, walk_segment(reader, base, base, {}, {}, {}));
   if (end.bytes_left)
     return fail(Errc::kCorrupt,
                 fmt::format("'{}' is damaged at byte {}: this compaction output cannot replace the "
-                            "original segments; run 'spool topics repair'",
-                            path, end.size));
+                            "original segments",
+                            path, end.size),
+                {repair_hint(place)});
   return end.next_offset;
 }
 
@@ -126,7 +129,7 @@ Result<void> complete(const LogEnv& env, const PartitionPlace& place,
   for (const std::string& name : names) {
     const auto base = segment_base(name, kLogSwapSuffix);
     if (!base) continue;
-    TRY_ASSIGN(const Offset next, end_of_swap(env, join_path(place.dir, name), *base));
+    TRY_ASSIGN(const Offset next, end_of_swap(env, place, join_path(place.dir, name), *base));
     end = end ? std::max(*end, next) : next;
     swaps.insert(*base);
   }

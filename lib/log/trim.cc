@@ -136,10 +136,10 @@ Result<TrimResult> trim_partition(const LogEnv& env, const PartitionPlace& place
     Appender appender(env, place);
     TRY(appender.open());
   }
-  return fail(
-      Errc::kConflict,
-      fmt::format("{}: other producers keep leaving an incomplete batch at the log end; try again",
-                  place.name()));
+  return fail(Errc::kConflict,
+              fmt::format("{}: other producers keep leaving an incomplete batch at the log end",
+                          place.name()),
+              {"try again"});
 }
 
 }  // namespace spool

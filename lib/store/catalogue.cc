@@ -6,6 +6,7 @@
 #include <fmt/compile.h>
 #include <fmt/format.h>
 
+#include "base/shell_words.h"
 #include "base/text_file.h"
 #include "io/atomic_file.h"
 #include "store/rebuild.h"
@@ -97,10 +98,10 @@ Result<Catalogue> parse_catalogue(std::string_view text, const std::string& path
     return fail(Errc::kCorrupt, "'" + path + "' is not a topic catalogue");
   // Before the checksum: a newer version may have another one.
   if (version > kCatalogueVersion)
-    return fail(
-        Errc::kUnsupported,
-        fmt::format("'{}' has version {}, but the newest supported version is {}; upgrade spool",
-                    path, version, kCatalogueVersion));
+    return fail(Errc::kUnsupported,
+                fmt::format("'{}' has version {}, but the newest supported version is {}", path,
+                            version, kCatalogueVersion),
+                {"upgrade spool"});
   TRY_ASSIGN(std::string_view body, without_checksum(text, path));
   body = body.substr(first_end + 1);
   Catalogue out;
@@ -155,7 +156,8 @@ Result<Catalogue> read_catalogue(Fs& fs, const std::string& root) {
   if (!text) return fail(text.error());
   auto read = parse_catalogue(*text, path);
   if (!read && read.error().code == Errc::kCorrupt)
-    read.error().context += "; run 'spool topics repair' to see what can be recovered";
+    read.error().hints.push_back("to see what can be recovered, run: " +
+                                 spool_command_in(root, "topics repair"));
   return read;
 }
 

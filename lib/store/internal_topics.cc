@@ -31,10 +31,9 @@ Result<void> check_not_state(std::string_view topic) {
 
 Result<void> check_creatable(std::string_view topic) {
   if (topic != kMetadataTopic) return {};
-  return fail(
-      Errc::kConflict,
-      fmt::format("'{}' is reserved for the cluster metadata log; choose another topic name",
-                  kMetadataTopic));
+  return fail(Errc::kConflict,
+              fmt::format("'{}' is reserved for the cluster metadata log", kMetadataTopic),
+              {"choose another topic name"});
 }
 
 }  // namespace spool

@@ -80,8 +80,8 @@ Result<void> check_log_dir(Fs& fs, const std::string& root) {
   const std::string dir = trimmed(root);
   const std::string what = "'" + dir + "' is not a log directory";
   if (holds_partition(entries))
-    return fail(Errc::kNotFound,
-                what + " but a partition directory; use '" + parent_path(dir) + "'");
+    return fail(Errc::kNotFound, what + " but a partition directory",
+                {"use '" + parent_path(dir) + "'"});
   std::sort(entries.begin(), entries.end(),
             [](const DirEntry& a, const DirEntry& b) { return a.name < b.name; });
   if (entries.size() > kFoldersMax) entries.resize(kFoldersMax);

@@ -28,7 +28,7 @@ Result<std::optional<std::int64_t>> read_next(const LogEnv& env, const std::stri
   if (!text) return fail(text.error());
   const auto body = without_checksum(*text, path);
   if (!body) {
-    env.notice(fmt::format(
+    env.reporter.event(fmt::format(
         "'{}' is damaged: new producer ids will start above all that were issued", path));
     return std::optional<std::int64_t>();
   }
@@ -38,8 +38,8 @@ Result<std::optional<std::int64_t>> read_next(const LogEnv& env, const std::stri
     const auto parsed = std::from_chars(body->data() + kHead.size(), end, next);
     if (parsed.ec == std::errc() && parsed.ptr + 1 == end && next >= 0) return std::optional(next);
   }
-  return fail(Errc::kUnsupported,
-              fmt::format("'{}' was written by a newer version of spool; upgrade spool", path));
+  return fail(Errc::kUnsupported, fmt::format("'{}' was written by a newer version of spool", path),
+              {"upgrade spool"});
 }
 
 }  // namespace

@@ -76,10 +76,12 @@ Result<void> finish_staged_update(const LogEnv& env) {
   if (!env.fs.stat(incoming)) return {};
   auto done = move_entries_up(env, incoming);
   if (!done)
-    done.error().context = fmt::format(
-        "the last backup into '{}' is complete, but its files are not in place yet; run any "
-        "command on it, or on a copy of it, with write access: {}",
-        env.root, done.error().context);
+    done.error() =
+        done.error()
+            .at(fmt::format(
+                "the last backup into '{}' is complete, but its files are not in place yet",
+                env.root))
+            .with_hint("run any command on it, or on a copy of it, with write access");
   return done;
 }
 

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/nearest.h"
+#include "base/shell_words.h"
 #include "log/appender.h"
 #include "log/checkpoint.h"
 #include "log/cluster_member.h"
@@ -125,9 +126,10 @@ Result<void> check_topic_name(std::string_view name) {
   if (!name.empty() && name.size() <= kTopicNameMax && name != "." && name != ".." &&
       std::all_of(name.begin(), name.end(), legal))
     return {};
-  return fail(Errc::kUsage, fmt::format("'{}' is not a valid topic name: use 1 to {} letters, "
-                                        "digits, '.', '_' and '-' ('.' and '..' are not allowed)",
-                                        name, kTopicNameMax));
+  return fail(
+      Errc::kUsage, fmt::format("'{}' is not a valid topic name", name),
+      {fmt::format("use 1 to {} letters, digits, '.', '_' and '-' ('.' and '..' are not allowed)",
+                   kTopicNameMax)});
 }
 
 bool is_partition_folder(std::string_view name) {
@@ -145,7 +147,7 @@ Store::Store(const Options& options, const std::string& root, const FileStat& st
            .boot_id = {},
            .file_mode = st.mode & 0666U,
            .dir_mode = st.mode & 06777U,
-           .notice = options.notice,
+           .reporter = options.reporter,
            .helpers = options.helpers,
            .checking = options.checking,
            .compact_later = options.compact_later,
@@ -165,9 +167,10 @@ Result<std::unique_ptr<Store>> Store::open(const Options& options, const std::st
   TRY(finish_staged_update(store->env_));
   const std::string starts = join_path(root, kLogStartCheckpoint);
   if (const auto read = read_checkpoint(options.fs, starts);
-      read && read->damaged && store->env_.notice && !is_cluster_node(store->env_))
-    store->env_.notice(fmt::format(
-        "'{}' is damaged: trimmed records may reappear; run 'spool topics repair'", starts));
+      read && read->damaged && !is_cluster_node(store->env_))
+    store->env_.reporter.warning(
+        fmt::format("'{}' is damaged: trimmed records may reappear", starts),
+        {"to rebuild it, run: " + spool_command_in(root, "topics repair")});
   return store;
 }
 
@@ -181,15 +184,17 @@ Result<std::unique_ptr<Store>> Store::open_for_writing(const Options& options,
   // Of a server's directory only the server writes the files; else an append would fail late.
   const auto st = options.fs.stat(root);
   if (st && st->sticky && !options.fs.stat(join_path(root, "spool.sock")))
-    return fail(Errc::kDenied, fmt::format("'{}' has the sticky bit set, so only its owner can "
-                                           "write; remove the bit with 'chmod -t'",
-                                           root));
+    return fail(Errc::kDenied,
+                fmt::format("'{}' has the sticky bit set, so only its owner can write", root),
+                {"to remove the bit, run: chmod -t " + shell_word(root)});
   if (store->shared_host_fs_ && !options.any_fs) {
     TRY_ASSIGN(const FsKind kind, options.fs.kind(root));
-    return fail(Errc::kConflict,
-                fmt::format("'{}' is on {}, where other hosts can write at the same time, so only "
-                            "reading is safe; set SPOOL_ANY_FS=1 if no other host writes to it",
-                            root, kind.name));
+    return fail(
+        Errc::kConflict,
+        fmt::format(
+            "'{}' is on {}, where other hosts can write at the same time, so only reading is safe",
+            root, kind.name),
+        {"set SPOOL_ANY_FS=1 if no other host writes to it"});
   }
   TRY(keep_name(options.fs, root));
   TRY_ASSIGN(store->env_.boot_id, options.fs.boot_id());
@@ -203,9 +208,9 @@ const MetadataImage* Store::metadata() {
     auto read = read_metadata_log(env_);
     if (read) {
       metadata_ = std::move(*read);
-    } else if (env_.notice) {
-      env_.notice("cannot read topic configs from the broker's metadata log: " +
-                  read.error().message());
+    } else {
+      env_.reporter.event("cannot read topic configs from the broker's metadata log: " +
+                          read.error().message());
     }
   }
   return metadata_ ? &*metadata_ : nullptr;
@@ -298,8 +303,12 @@ Error no_topic(const LogEnv& env, const std::string& name, const Catalogue& cata
   if (catalogue.topics.empty()) {
     if (const auto checked = check_log_dir(env.fs, env.root);
         !checked && checked.error().code == Errc::kNotFound)
-      return {Errc::kNotFound, 0,
-              fmt::format("topic '{}' does not exist: {}", name, checked.error().context)};
+      return {Errc::kNotFound,
+              0,
+              fmt::format("topic '{}' does not exist: {}", name, checked.error().context),
+              Cause::kOther,
+              {},
+              checked.error().hints};
     std::string topic;
     std::int32_t partition = 0;
     for (const DirEntry& e : env.fs.list(env.root).value_or(std::vector<DirEntry>()))

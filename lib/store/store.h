@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "base/ids.h"
+#include "base/reporter.h"
 #include "base/result.h"
 #include "io/dir_locks.h"
 #include "io/fs.h"
@@ -59,8 +60,7 @@ class Store {
   struct Options {
     Fs& fs;
     Clock& clock;
-    /// Says a sentence to the user; from any thread.
-    std::function<void(const std::string&)> notice;
+    Reporter reporter;
     std::string home;     ///< folders made below it are private; may be empty
     bool any_fs = false;  ///< write on file systems of several hosts too
     /// As LogEnv::stop, and as DirLocks' give_up.
@@ -113,8 +113,8 @@ class Store {
   [[nodiscard]] Result<void> refuse_brokers_topics(const std::string& name, const char* what);
 
   /// Durable on return. The topic as it is then; with `dry_run` as it would be, and nothing is
-  /// written nor locked. Processes that have the topic open keep the configs that they began with,
-  /// but for LogConfig, which they look at before they remove anything. Errc::kNotFound,
+  /// written nor locked. Running writers take the whole new config before their next append.
+  /// Errc::kNotFound,
   /// Errc::kUsage for what does not fit, Errc::kConflict for a topic that is not of our catalogue.
   [[nodiscard]] Result<TopicInfo> alter_topic(const std::string& name, const TopicChange& change,
                                               bool dry_run);

@@ -43,16 +43,15 @@ Result<std::optional<TierFile>> read_tier_file(const LogEnv& env) {
     if (name == "deleted") out.deleted.emplace_back(line);
   }
   if (!out.url.empty() && !out.owner.empty()) return std::optional(std::move(out));
-  return fail(Errc::kCorrupt,
-              fmt::format("'{}' is damaged; delete it and run 'spool topics tier URL'", path));
+  return fail(Errc::kCorrupt, fmt::format("'{}' is damaged", path),
+              {"delete it and run 'spool topics tier URL'"});
 }
 
 Result<TierFile> require_tier_file(const LogEnv& env) {
   TRY_ASSIGN(auto file, read_tier_file(env));
   if (file) return *std::move(file);
-  return fail(Errc::kUsage,
-              "tiered storage has no store; set one with 'spool topics tier URL' on "
-              "the log directory");
+  return fail(Errc::kUsage, "tiered storage has no store",
+              {"set one with 'spool topics tier URL' on the log directory"});
 }
 
 Result<TierFile> update_tier_file(const LogEnv& env, const std::function<void(TierFile&)>& change) {

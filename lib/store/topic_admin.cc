@@ -381,7 +381,7 @@ Result<bool> Store::try_delete(const TopicInfo& topic) {
     return fail(Error{problem->code, problem->sys_errno,
                       fmt::format("topic '{}' is deleted, but some of its files remain until a "
                                   "topic is next created, altered or deleted: {}",
-                                  topic.name, problem->context)});
+                                  topic.name, with_hints(problem->context, problem->hints))});
   // A line that says what is done already: the next change of the catalogue drops it.
   if (!written && written.error().code != Errc::kNoSpace) return fail(written.error());
   return true;

@@ -366,12 +366,14 @@ tl::unexpected<Error> unknown_name(std::string_view name) {
                   about + " was removed in Kafka 4.0: " + std::string(removed.instead));
   for (const TopicConfigDef& def : kDefs)
     if (!name.empty() && def.broker_name == name)
-      return fail(Errc::kUsage, about + " is a broker config; for a topic, use " + shown(def.name));
+      return fail(Errc::kUsage, about + " is a broker config",
+                  {"for a topic, use " + shown(def.name)});
   Nearest nearest(name);
   for (const TopicConfigDef& def : kDefs)
     nearest.offer(def.name);
   if (!nearest.name().empty())
-    return fail(Errc::kUsage, about + " is unknown; the closest match is " + shown(nearest.name()));
+    return fail(Errc::kUsage, about + " is unknown",
+                {"the closest match is " + shown(nearest.name())});
   return fail(Errc::kUsage, about + " is unknown");
 }
 

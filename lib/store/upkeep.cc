@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "base/shell_words.h"
 #include "io/atomic_file.h"
 #include "log/expiry.h"
 #include "log/remove_segments.h"
@@ -39,16 +40,18 @@ bool lacks_age_limit(const TopicInfo& topic) {
          topic.config.deletes();
 }
 
-std::string no_age_limit_warning(const std::string& topic) {
-  return fmt::format(
-      "warning: topic '{0}' has no retention.ms, so its records expire only while a broker runs, "
-      "by default after seven days; to choose: spool topics alter {0} -c retention.ms=7d (or -1)",
-      topic);
+Diagnostic no_age_limit_warning(const std::string& topic, const std::string& dir) {
+  const std::string alter = "topics alter " + shell_word(topic) + " -c retention.ms=7d";
+  return {Level::kAdvice,
+          fmt::format("topic '{}' has no retention.ms, so its records expire only while a broker "
+                      "runs, by default after seven days",
+                      topic),
+          {"to set a limit (-1 for none), run: " +
+           (dir.empty() ? spool_command(alter) : spool_command_in(dir, alter))}};
 }
 
-void warn_once_of_no_age_limit(Store& store, const TopicInfo& topic,
-                               const std::function<void(const std::string&)>& notice) {
-  if (!notice || !lacks_age_limit(topic)) return;
+void warn_once_of_no_age_limit(Store& store, const TopicInfo& topic, const Reporter& reporter) {
+  if (!reporter.shows(Level::kEvent) || !lacks_age_limit(topic)) return;
   const LogEnv& env = store.env();
   {
     const auto operation = env.locks.begin();
@@ -63,7 +66,8 @@ void warn_once_of_no_age_limit(Store& store, const TopicInfo& topic,
     // A failure only repeats the warning.
     (void)env.fs.open(marker, OpenMode::kCreate, env.file_mode);
   }
-  notice(no_age_limit_warning(topic.name));
+  const Diagnostic advice = no_age_limit_warning(topic.name, env.root);
+  reporter.event(advice.text, advice.hints);
 }
 
 bool alter_applies_size(const TopicConfig& before, const TopicConfig& after) {
@@ -127,9 +131,9 @@ std::optional<std::string> upkeep_failure(Fs& fs, const std::string& dir) {
 }
 
 void report_upkeep_failure(const LogEnv& env, const PartitionPlace& place) {
-  if (const auto why = upkeep_failure(env.fs, place.dir); why && env.notice)
-    env.notice(fmt::format("{}: the last {} failed: {}", place.name(),
-                           place.config.tier.enabled ? "offload" : "compaction", *why));
+  if (const auto why = upkeep_failure(env.fs, place.dir))
+    env.reporter.event(fmt::format("{}: the last {} failed: {}", place.name(),
+                                   place.config.tier.enabled ? "offload" : "compaction", *why));
 }
 
 }  // namespace spool

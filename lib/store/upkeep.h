@@ -19,10 +19,12 @@ namespace spool {
 
 /// Whether that rule takes Kafka's default of seven days from the topic.
 [[nodiscard]] bool lacks_age_limit(const TopicInfo& topic);
-[[nodiscard]] std::string no_age_limit_warning(const std::string& topic);
-/// Sends that warning to `notice`, if there is one, unless a broker runs or it was sent before.
-void warn_once_of_no_age_limit(Store& store, const TopicInfo& topic,
-                               const std::function<void(const std::string&)>& notice);
+/// Its command acts on `dir`, or by default where the running command does.
+[[nodiscard]] Diagnostic no_age_limit_warning(const std::string& topic,
+                                              const std::string& dir = {});
+/// Reports that advice, unless a broker runs or it was shown before. It comes up only once the
+/// topic has records, which is after a job's first run, so it is reported as an event.
+void warn_once_of_no_age_limit(Store& store, const TopicInfo& topic, const Reporter& reporter);
 
 /// Without a broker, a new retention.bytes applies at once, to without_age_limit() of each
 /// partition. An age limit does not, so that a mistyped one can be undone.
@@ -55,7 +57,7 @@ inline constexpr const char* kUpkeepFile = "spool.upkeep";
                                                 const std::string& sentence);
 /// What was left; nullopt where nothing was, or it does not read.
 [[nodiscard]] std::optional<std::string> upkeep_failure(Fs& fs, const std::string& dir);
-/// Passes that, if there is any, to env.notice.
+/// Passes that, if there is any, to env.reporter.
 void report_upkeep_failure(const LogEnv& env, const PartitionPlace& place);
 
 }  // namespace spool

@@ -37,7 +37,7 @@ Result<std::shared_ptr<Directory>> Directory::open(const std::string& path, bool
 
 Store::Options Directory::store_options() {
   Store::Options options = base_store_options(log_dir_fs(), clock_);
-  options.notice = [this](const std::string& message) { notify(message); };
+  options.reporter = reporter();
   options.home = home_;
   options.any_fs = any_fs_;
   return options;
@@ -55,7 +55,13 @@ Result<std::unique_ptr<Backend>> Directory::backend(bool writing) {
   return std::make_unique<DirectoryBackend>(std::move(store), options, false);
 }
 
-void Directory::set_notice(Notice notice) {
+Reporter Directory::reporter() {
+  return Reporter::to([this](const Diagnostic& diagnostic) {
+    if (diagnostic.level >= Level::kAdvice) notify(diagnostic.line());
+  });
+}
+
+void Directory::set_notice(Callback notice) {
   const std::lock_guard guard(notice_mutex_);
   notice_ = std::move(notice);
 }

@@ -9,6 +9,7 @@
 
 #include "backend/directory/directory_backend.h"
 #include "backend/worker.h"
+#include "base/reporter.h"
 #include "group/offset_store.h"
 
 namespace spool::api {
@@ -16,7 +17,7 @@ namespace spool::api {
 /// Thread-safe.
 class Directory {
  public:
-  using Notice = std::function<void(const std::string&)>;
+  using Callback = std::function<void(const std::string&)>;
 
   [[nodiscard]] static Result<std::shared_ptr<Directory>> open(const std::string& path,
                                                                bool writable, bool create);
@@ -26,7 +27,10 @@ class Directory {
   [[nodiscard]] Result<std::unique_ptr<Backend>> backend(bool writing);
   [[nodiscard]] const std::string& root() const { return root_; }
 
-  void set_notice(Notice notice);
+  void set_notice(Callback notice);
+  /// Passes advice and higher levels to that callback, one line each. Must not outlive the
+  /// Directory.
+  [[nodiscard]] Reporter reporter();
   void notify(const std::string& message);
 
  private:
@@ -42,7 +46,7 @@ class Directory {
   bool writable_ = false;
   SystemClock clock_;
   std::mutex notice_mutex_;
-  Notice notice_;
+  Callback notice_;
   std::mutex scheduled_mutex_;
   std::set<TopicPartition> scheduled_;
   Worker upkeep_;  ///< last, because its jobs use the members above

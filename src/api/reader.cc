@@ -45,7 +45,7 @@ Result<void> Reader::open(const std::string& topic, std::int32_t partition,
   options.static_assignment = !whole_topic_;
   options.read_committed = given["isolation"] != "read_uncommitted";
   options.follow = true;
-  options.notice = [this](const std::string& message) { directory_->notify(message); };
+  options.reporter = directory_->reporter();
   TRY(check_topic_name(topic));
   TRY_ASSIGN(backend_, directory_->backend(grouped_));
   TRY_ASSIGN(consumer_, backend_->consumer(options));

@@ -92,7 +92,7 @@ Result<void> Writer::append(const char* topic, std::int32_t partition, const spo
     topic_name_ = topic;
     TRY_ASSIGN(topic_, producer_->open_topic(topic_name_));
     Store& store = *backend_->store();
-    if (topic_->sent() == 0) warn_once_of_no_age_limit(store, topic_->info(), store.env().notice);
+    if (topic_->sent() == 0) warn_once_of_no_age_limit(store, topic_->info(), store.env().reporter);
   }
   producer_->follow_partitions();
   const auto named =

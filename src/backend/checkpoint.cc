@@ -8,6 +8,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <xxhash.h>
 
 #include "base/text_file.h"
@@ -18,6 +19,8 @@ namespace {
 
 constexpr std::string_view kPendingPrefix = "pending ";
 constexpr std::string_view kUpdateLine = "update\n";
+/// Older releases of both commands accept a note that begins like this.
+constexpr std::string_view kAdvisedPrefix = "note options advised ";
 
 std::string_view command_of(ResumeKind kind) {
   return kind == ResumeKind::kReplay ? "replay" : "produce";
@@ -142,6 +145,11 @@ bool parse_legacy_line(std::string_view what, ResumeFields& f, ResumeState& out)
 }
 
 bool parse_line(std::string_view line, const ResumePoint& base, ResumeState& out) {
+  if (line.starts_with(kAdvisedPrefix)) {
+    for (line.remove_prefix(kAdvisedPrefix.size()); !line.empty();)
+      out.advised.emplace(take_field(line));
+    return true;
+  }
   ResumeFields f(line);
   const std::string_view what = f.text();
   bool known = true;
@@ -250,7 +258,8 @@ bool is_noted(std::optional<Uuid>& noted, const std::optional<Uuid>& id) {
   return !id || noted == id;
 }
 
-std::string format_resume_state(const ResumeState& state, const ResumeDigest* base) {
+std::string format_resume_state(const ResumeState& state, const ResumeDigest* base,
+                                const std::set<std::string>& advised) {
   const ResumeDigest none({});
   std::string out = base != nullptr ? std::string(kUpdateLine)
                                     : fmt::format("spool {} {}\n", command_of(state.kind),
@@ -260,6 +269,7 @@ std::string format_resume_state(const ResumeState& state, const ResumeDigest* ba
   if (base == nullptr) out.reserve(state.done.sources.size() * kBytesPerSource);
   if (base == nullptr) base = &none;
   format_point(state.done, *base, "", out);
+  if (!advised.empty()) out += fmt::format("{}{}\n", kAdvisedPrefix, fmt::join(advised, " "));
   if (state.transactional_id.empty()) {
     out += fmt::format("next-producer {}\n", state.next_producer_id);
   } else {
@@ -275,9 +285,9 @@ std::string format_resume_state(const ResumeState& state, const ResumeDigest* ba
 Result<ResumeState> parse_resume_state(std::string_view text, const std::string& path,
                                        ResumeKind kind) {
   const auto bad = [&] {
-    return fail(Errc::kConflict, fmt::format("'{}' is damaged or is not a {} --resume file; check "
-                                             "the name, or restore the file",
-                                             path, command_of(kind)));
+    return fail(Errc::kConflict,
+                fmt::format("'{}' is damaged or is not a {} --resume file", path, command_of(kind)),
+                {"check the name, or restore the file"});
   };
   const auto body = without_checksum(take_checksummed(text), path);
   if (!body) return bad();

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -79,6 +80,7 @@ struct ResumeState {
   ResumeKind kind = ResumeKind::kReplay;
   bool legacy = false;  ///< read from a version that has none of the witnesses and ids
   ResumePoint done;
+  std::set<std::string> advised;  ///< as read; see ResumeFile::advise_once()
 
   // For a directory.
   std::int64_t next_producer_id = 0;  ///< of a new source
@@ -111,7 +113,8 @@ struct ResumeDigest {
 /// With its checksum. With a `base`, the text is an update: it is to be appended to a file that
 /// begins with that checkpoint, and refers to the sources and notes that are the same there.
 [[nodiscard]] std::string format_resume_state(const ResumeState& state,
-                                              const ResumeDigest* base = nullptr);
+                                              const ResumeDigest* base = nullptr,
+                                              const std::set<std::string>& advised = {});
 /// Errc::kConflict for any other text.
 [[nodiscard]] Result<ResumeState> parse_resume_state(std::string_view text, const std::string& path,
                                                      ResumeKind kind);

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/reporter.h"
 #include "group/offset_store.h"
 #include "log/lookup.h"
 #include "log/record_stream.h"
@@ -49,10 +50,10 @@ struct ConsumerOptions {
   std::optional<std::int32_t> rebalance_timeout_ms = {};  ///< overrides the configured one
   /// A call that blocks fails with Errc::kTimeout after this long without data.
   std::optional<std::int64_t> timeout_ms = {};
-  std::function<void(const std::string&)> notice = {};
+  Reporter reporter = {};
   std::function<void(const std::string&)> on_damage = {};
   /// The offsets [from, to) of a partition vanished unread; an error ends the reading. The message
-  /// is empty for damage, which has its own. By default it is a notice.
+  /// is empty for damage, which has its own. By default it is a warning.
   std::function<Result<void>(const std::string& partition, Offset from, Offset to,
                              const std::string& message)>
       on_loss = {};
@@ -61,7 +62,7 @@ struct ConsumerOptions {
                                   const std::string& message) const {
     if (from >= to) return {};
     if (on_loss) return on_loss(partition, from, to, message);
-    if (!message.empty()) notice(message);
+    if (!message.empty()) reporter.warning(message);
     return {};
   }
   /// For a reader that retention has overtaken.

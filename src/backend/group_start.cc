@@ -27,22 +27,20 @@ Result<Start> choose_start(Consumer& consumer, const Fetcher& log, const StartQu
     return Start{offset, chosen ? Reason::kChosen : Reason::kCommitted};
   }
   const std::string why =
-      within ? fmt::format(
-                   "the committed offset {} was ahead of the log, which was restored or truncated "
+"the committed offset {} was ahead of the log, which was restored or truncated",
                    "and now has other records below that offset",
                    committed->value())
       : committed ? fmt::format("the committed offset {} is beyond the log end offset {}",
                                 committed->value(), log.high_watermark.value())
                   : query.holder + " has no offset for this partition";
   if (query.reset == ResetPolicy::kError)
-    return fail(Errc::kOutOfRange,
-                fmt::format("{}: {} (--reset error); set an offset with 'spool reset-offsets'",
-                            log.name(), why));
+    return fail(Errc::kOutOfRange, fmt::format("{}: {} (--reset error)", log.name(), why),
+                {"set an offset with 'spool reset-offsets'"});
   Start start{log.log_start, Reason::kEarliest};
   if (query.reset == ResetPolicy::kLatest)
     start = {std::max(query.latest.value_or(log.last_stable), log.log_start), Reason::kLatest};
   if (committed)
-    consumer.options.notice(
+    consumer.options.reporter.warning(
         fmt::format("{}: {}; reading starts at {}", log.name(), why, start.offset.value()));
   return start;
 }

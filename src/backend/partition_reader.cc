@@ -53,7 +53,7 @@ void PartitionReader::finish() {
 
 void PartitionReader::report_open_transaction(Offset first) {
   if (std::exchange(reported_transaction_, true)) return;
-  options_.notice(
+  options_.reporter.event(
       fmt::format("{}: a transaction is open at offset {}; later records are not shown{}", name(),
                   first.value(), options_.follow ? " until it ends" : ""));
 }

@@ -9,6 +9,7 @@
 #include "backend/record_limit.h"
 #include "base/clock.h"
 #include "base/human_time.h"
+#include "base/shell_words.h"
 #include "store/internal_topics.h"
 
 namespace spool {
@@ -30,17 +31,22 @@ bool has_grown(const TopicInfo& known, const TopicInfo& now) {
 Result<void> check_partition(const TopicInfo& topic, PartitionId partition, Errc code,
                              std::string_view hint) {
   if (std::binary_search(topic.partitions.begin(), topic.partitions.end(), partition)) return {};
-  return fail(code, fmt::format("topic '{0}' has no partition {1}; it has {2} ('spool topics alter "
-                                "{0} -p N' adds partitions{3})",
-                                topic.name, partition.value(), topic.partitions.size(), hint));
+  return fail(code,
+              fmt::format("topic '{}' has no partition {}; it has {}", topic.name,
+                          partition.value(), topic.partitions.size()),
+              {std::string(hint),
+               "to add partitions, run: " +
+                   spool_command(fmt::format("topics alter {} -p {}", shell_word(topic.name),
+                                             std::int64_t{partition.value()} + 1))});
 }
 
 }  // namespace
 
 Error missing_key(std::string_view topic, std::string_view hint) {
-  return {Errc::kInvalid, 0,
-          fmt::format("the record has no key, but topic '{}' is compacted and requires one{}",
-                      topic, hint)};
+  return Error{
+      Errc::kInvalid, 0,
+      fmt::format("the record has no key, but topic '{}' is compacted and requires one", topic)}
+      .with_hint(std::string(hint));
 }
 
 std::optional<std::int64_t> expiry_ms(const TopicInfo& topic) {
@@ -65,7 +71,7 @@ void TopicProducer::derive_settings() {
   if (const auto limit = info_.config.max_message_bytes())
     record_bytes_max_ =
         std::max(static_cast<std::size_t>(*limit), kRecordOverhead) - kRecordOverhead;
-  if (options_.notice) retention_ms_ = expiry_ms(info_);
+  retention_ms_ = expiry_ms(info_);
   expired_before_ = TimestampMs(INT64_MAX);
 }
 
@@ -99,13 +105,30 @@ void TopicProducer::warn_if_expired(TimestampMs timestamp) {
   expired_before_ = TimestampMs(now - std::max(*retention_ms_, kFreshMs));
   if (timestamp >= expired_before_ || timestamp < TimestampMs(0)) return;
   const std::string limit = human_seconds(*std::exchange(retention_ms_, std::nullopt) / 1000);
+  const bool needs_broker = info_.ours && !info_.served && !info_.config.is_set("retention.ms");
   const std::string reason = info_.ours && !info_.config.is_set("retention.ms")
                                  ? "no retention.ms, so a broker"
                                  : fmt::format("a retention of {} and", limit);
-  options_.notice(
-      fmt::format("warning: a record is {0} old, but topic '{1}' has {2} may delete it at once; to "
-                  "keep it: spool topics alter {1} -c retention.ms=-1",
-                  human_seconds((now - timestamp.value()) / 1000), info_.name, reason));
+  const std::string text =
+      fmt::format("a record is {} old, but topic '{}' has {} may delete it at once",
+                  human_seconds((now - timestamp.value()) / 1000), info_.name, reason);
+  const std::string alter =
+      fmt::format("topics alter {} -c retention.ms=-1", shell_word(info_.name));
+  const std::string hint =
+      "to keep it, run: " + (options_.location.empty()
+                                 ? spool_command(alter)
+                                 : fmt::format("spool {} {}", alter, options_.location));
+  if (needs_broker)
+    advise("expires", text, {hint});
+  else
+    options_.reporter.warning(text, {hint});
+}
+
+/// For what depends on the records, and so may first come up in a later run.
+void TopicProducer::advise(std::string_view key, const std::string& text, const Hints& hints) {
+  ResumeFile* const file = producer_ != nullptr ? producer_->resume_file() : nullptr;
+  if (file == nullptr) return options_.reporter.advice(text, hints);
+  file->advise_once(fmt::format("{}:{}", key, info_.name), text, hints);
 }
 
 bool TopicProducer::fits_compressed(const ProducerRecord& record) const {
@@ -122,20 +145,20 @@ bool TopicProducer::fits_compressed(const ProducerRecord& record) const {
 PartitionId TopicProducer::fold(PartitionId named) {
   const PartitionId instead =
       info_.partitions[static_cast<std::size_t>(named.value()) % folded_into()];
-  if (std::exchange(folds_, Folds::kReported) != Folds::kReported && options_.notice &&
-      !folds_as_before())
-    options_.notice(
-        fmt::format("warning: topic '{}' has fewer partitions than the input, so the records of "
-                    "partition {} go to partition {}; to keep them apart, create the topic with "
-                    "--partitions N",
-                    info_.name, named.value(), instead.value()));
+  if (std::exchange(folds_, Folds::kReported) != Folds::kReported && !folds_as_before())
+    advise("folds",
+           fmt::format("topic '{}' has fewer partitions than the input, so the records of "
+                       "partition {} go to partition {}",
+                       info_.name, named.value(), instead.value()),
+           {"to keep them apart, create the topic with --partitions N"});
   return instead;
 }
 
 Result<PartitionId> TopicProducer::assign(const ProducerRecord& record,
-                                          std::optional<PartitionId> named, const Hints& hints) {
+                                          std::optional<PartitionId> named,
+                                          const Remedies& remedies) {
   if (!record.key && needs_key_ && (!renew_before_refusing() || needs_key_))
-    return fail(missing_key(info_.name, hints.key));
+    return fail(missing_key(info_.name, remedies.key));
   if (!fits(record))
     return fail(Errc::kTooLarge,
                 fmt::format("{} bytes exceed the topic's max.message.bytes={}", record.bytes(),
@@ -143,7 +166,7 @@ Result<PartitionId> TopicProducer::assign(const ProducerRecord& record,
   if (!named || options_.partition || options_.partitioner) return partition_for(record.key);
   if (folds_ != Folds::kNo && std::cmp_greater_equal(named->value(), folded_into()))
     return fold(*named);
-  TRY(check_partition(info_, *named, Errc::kInvalid, hints.partition));
+  TRY(check_partition(info_, *named, Errc::kInvalid, remedies.partition));
   return *named;
 }
 
@@ -157,17 +180,17 @@ Result<TopicInfo> Producer::find_or_create(const std::string& name, TopicSpec sp
   if (found || !options_.create) return found;
   if (options_.partition && *options_.partition >= PartitionId(spec.partitions))
     return fail(Errc::kNotFound,
-                fmt::format("topic '{}' does not exist, and would have no partition {} (use "
-                            "--partitions to create more than {})",
-                            name, options_.partition->value(), spec.partitions));
+                fmt::format("topic '{}' does not exist, and would have no partition {}", name,
+                            options_.partition->value()),
+                {fmt::format("use --partitions to create more than {}", spec.partitions)});
   auto created = create_topic(name, spec);
   if (!created && created.error().code == Errc::kUsage && spec.config.remote_storage() &&
       options_.copy != ProducerOptions::Copy::kNothing) {
     for (const TopicConfigDef& def : topic_config_defs())
       if (def.use == ConfigUse::kTiered) spec.config.erase(def.name);
     created = create_topic(name, spec);
-    if (created && options_.notice)
-      options_.notice(
+    if (created)
+      options_.reporter.event(
           fmt::format("the target has no tiered storage, so '{}' is not tiered there", name));
   }
   if (created) created_.insert(name);
@@ -214,9 +237,9 @@ std::map<TopicProducer*, TopicInfo> Producer::look_for_partitions() {
     if (!now || !has_grown(topic->info(), *now)) continue;
     if (const auto added = add_partitions(*topic, *now); added) {
       grown.emplace(topic, std::move(*now));
-    } else if (options_.notice) {
-      options_.notice(fmt::format("warning: the added partitions of topic '{}' are not used: {}",
-                                  name, added.error().message()));
+    } else {
+      options_.reporter.event(fmt::format("the added partitions of topic '{}' are not used: {}",
+                                          name, added.error().message()));
     }
   }
   next_look_ms_ = began + std::max(metadata_age_ms(), kTimePerLook * (steady_ms() - began));
@@ -224,9 +247,8 @@ std::map<TopicProducer*, TopicInfo> Producer::look_for_partitions() {
 }
 
 void Producer::tell_of_partitions(const TopicInfo& topic) const {
-  if (options_.notice)
-    options_.notice(
-        fmt::format("topic '{}' now has {} partitions", topic.name, topic.partitions.size()));
+  options_.reporter.event(
+      fmt::format("topic '{}' now has {} partitions", topic.name, topic.partitions.size()));
 }
 
 /// Returns whether the config has changed.

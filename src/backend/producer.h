@@ -20,6 +20,8 @@
 #include "backend/downstream.h"
 #include "backend/new_topic.h"
 #include "backend/resume_file.h"
+#include "base/reporter.h"
+#include "base/shell_words.h"
 #include "record/builder.h"
 #include "store/partitioner.h"
 #include "store/store.h"
@@ -81,8 +83,9 @@ struct ProducerOptions {
   /// `resume` any topic does, because an earlier run may have created it.
   bool folds_partitions = false;
   std::function<void(const std::string& topic)> on_created;  ///< may be empty
-  /// For warnings, such as that records will expire on arrival. May be empty.
-  std::function<void(const std::string&)> notice;
+  Reporter reporter;
+  /// For hints: the options that select the target, unless spool_command() has them.
+  std::string location;
 
   std::optional<ResumeOptions> resume;
   bool beside_resume = false;  ///< another producer of the command has that, and its properties
@@ -166,15 +169,16 @@ class TopicProducer {
     return Codec::kNone;
   }
 
-  /// What a command adds to the errors of assign(), to name its own options.
-  struct Hints {
+  /// The hints that a command adds to the errors of assign(), to name its own options.
+  struct Remedies {
     std::string_view key;
     std::string_view partition;
   };
   /// Validates a record and chooses its partition; `named` is the one that the input asks for.
   /// Errc::kInvalid or Errc::kTooLarge.
   [[nodiscard]] Result<PartitionId> assign(const ProducerRecord& record,
-                                           std::optional<PartitionId> named, const Hints& hints);
+                                           std::optional<PartitionId> named,
+                                           const Remedies& remedies);
   [[nodiscard]] PartitionId partition_for(const std::optional<std::string_view>& key) {
     if (options_.partition) return *options_.partition;
     return info_.partitions[static_cast<std::size_t>(partitioner_.choose(key).value())];
@@ -251,6 +255,7 @@ class TopicProducer {
     if (timestamp < expired_before_ || ++aged_ % kRecordsPerClock == 0) warn_if_expired(timestamp);
   }
   void warn_if_expired(TimestampMs timestamp);
+  void advise(std::string_view key, const std::string& text, const Hints& hints);
 
   std::optional<std::int64_t> retention_ms_;  ///< while a warning about it is still to be given
   TimestampMs expired_before_{INT64_MAX};     ///< as of the last look at the clock

@@ -52,11 +52,11 @@ PartitionId PartitionRule::choose(PartitionId source, Offset offset,
   return partitions[static_cast<std::size_t>(at)];
 }
 
-ResumeFile::ResumeFile(ResumeOptions given, Notice notice)
+ResumeFile::ResumeFile(ResumeOptions given, Reporter reporter)
     : options(std::move(given)),
       fs_(options.fs != nullptr ? *options.fs : posix_fs()),
       real_path_(behind_links(options.path)),
-      notice_(notice ? std::move(notice) : [](const std::string& /*text*/) {}) {}
+      reporter_(std::move(reporter)) {}
 
 ResumeFile::~ResumeFile() {
   if (!created_ || !locked_) return;
@@ -99,14 +99,18 @@ Result<void> ResumeFile::lock() {
 }
 
 Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool to_cluster,
-                                                     Notice notice) {
-  std::unique_ptr<ResumeFile> out(new ResumeFile(std::move(options), std::move(notice)));
+                                                     const Reporter& reporter) {
+  std::unique_ptr<ResumeFile> out(new ResumeFile(std::move(options), reporter));
   const ResumeKind kind = out->options.kind;
   TRY(out->lock());
   TRY_ASSIGN(auto saved, read(out->fs_, out->options.path, kind));
   ResumeState& state = out->state;
   out->loaded_ = saved.has_value();
   if (saved) state = std::move(*saved);
+  out->advised_.swap(state.advised);
+  const auto has_moved = [](const ResumePoint::Source& s) { return s.next > Offset(0); };
+  if (state.pending || state.done.count > 0 || std::ranges::any_of(state.done.sources, has_moved))
+    reporter.note(JobFact::kHasSavedPosition);
   // A run may have died before its sync, and this one is about to act on the file.
   if (saved) TRY(out->locked_->sync());
   if (saved) TRY(out->fs_.sync_dir(parent_path(out->real_path_)));
@@ -114,9 +118,9 @@ Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool
   if (!out->options.has_program &&
       (state.done.program || (state.pending && state.pending->program)))
     return fail(Errc::kConflict,
-                fmt::format("the {} with '{}' was interrupted, and had --exec; finish it with a "
-                            "program",
-                            job_of(kind), out->options.path));
+                fmt::format("the {} with '{}' was interrupted, and had --exec or --pipe",
+                            job_of(kind), out->options.path),
+                {"finish it with a program"});
   state.kind = kind;
   const std::string& prefix = out->options.transactional_prefix;
   // Runs without transactions have not used the id.
@@ -125,12 +129,12 @@ Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool
     state.transactional_id =
         prefix + (kind == ResumeKind::kReplay ? "spool-replay-" : "spool-") + Uuid::random().text();
   if (to_cluster && !state.transactional_id.starts_with(prefix))
-    out->notice(
-        fmt::format("warning: transactional.id does not apply, because '{}' has the id '{}'",
-                    out->options.path, state.transactional_id));
+    out->advise_once("transactional.id",
+                     fmt::format("transactional.id does not apply, because '{}' has the id '{}'",
+                                 out->options.path, state.transactional_id));
   if (!saved && !out->created_ && out->options.is_users &&
       !out->fs_.stat(out->real_path_ + kTempSuffix))
-    out->notice(
+    reporter.warning(
         fmt::format("'{}' is empty, so this run starts from the beginning", out->options.path));
   if (!out->is_for_cluster() && state.next_producer_id == 0)
     state.next_producer_id = first_source_id();
@@ -138,12 +142,24 @@ Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool
   return out;
 }
 
+void ResumeFile::advise_once(std::string_view key, std::string text, Hints hints) {
+  std::unique_lock guard(advice_mutex_);
+  if (!advised_now_.emplace(key).second) return;
+  const Level level = advised_.emplace(key).second ? Level::kEvent : Level::kAdvice;
+  guard.unlock();
+  reporter_.report({level, std::move(text), std::move(hints)});
+}
+
 /// An append takes one sync, and a replacement two. Each run begins with a replacement, so nothing
 /// is appended to a torn update. A finished run ends with one, so that damage to a file at rest is
 /// not taken for a torn update.
 Result<void> ResumeFile::save(const ResumeState& saved) {
+  const auto formatted = [&](const ResumeDigest* base) {
+    const std::lock_guard guard(advice_mutex_);
+    return format_resume_state(saved, base, advised_);
+  };
   if (base_ && (saved.pending || saved.done.unfinished())) {
-    const std::string update = format_resume_state(saved, &*base_);
+    const std::string update = formatted(&*base_);
     const auto held = locked_->stat();
     const auto named = fs_.stat(real_path_);
     if (bytes_ + std::ssize(update) <= base_bytes_ + std::max(base_bytes_, kUpdatesBytes) && held &&
@@ -161,7 +177,7 @@ Result<void> ResumeFile::save(const ResumeState& saved) {
     TRY_ASSIGN(auto file, fs_.open(temp, OpenMode::kReplace, mode_));
     file->give_to_owner_of(real_path_);
     TRY(file->lock(LockKind::kExclusive, 0, 0));
-    const std::string text = format_resume_state(saved);
+    const std::string text = formatted(nullptr);
     TRY(file->write_at(as_bytes(text), 0));
     TRY(file->sync());
     TRY(fs_.rename(temp, real_path_));
@@ -174,9 +190,8 @@ Result<void> ResumeFile::save(const ResumeState& saved) {
   if (!done) (void)fs_.unlink(temp);
   if (!done && done.error().sys_errno == EBUSY)
     return fail(Errc::kConflict,
-                fmt::format("cannot replace '{}', because the file is a mount point; mount the "
-                            "folder that has it instead",
-                            options.path));
+                fmt::format("cannot replace '{}', because the file is a mount point", options.path),
+                {"mount the folder that has it instead"});
   if (done) done = fs_.sync_dir(parent_path(real_path_));
   if (done) base_.emplace(saved.done);
   return done;
@@ -191,10 +206,10 @@ Result<std::int32_t> ResumeFile::add_source(const TopicPartition& at, const std:
   } else if (is_noted(known->id, id)) {
     return number;
   } else if (!options.accepts_new_topics) {
-    return fail(Errc::kConflict,
-                fmt::format("'{}' refers to a different topic named '{}': check the directory or "
-                            "cluster; a topic that was created again needs a file of its own",
-                            options.path, at.topic));
+    return fail(
+        Errc::kConflict,
+        fmt::format("'{}' was saved for a different topic named '{}'", options.path, at.topic),
+        {"check the directory or cluster; a topic that was created again needs a file of its own"});
   }
   known->at = at;
   known->id = id;
@@ -213,10 +228,10 @@ Result<void> ResumeFile::check_target(const std::string& name, const TopicInfo* 
   const auto target = next.targets.find(name);
   if (target == next.targets.end()) {
     if (!state.done.targets.empty() && !options.accepts_new_topics && name != options.side_target)
-      return fail(
-          Errc::kConflict,
-          fmt::format("'{}' belongs to a {} into topic '{}', not '{}': use another file",
-                      options.path, job_of(options.kind), next.targets.begin()->first, name));
+      return fail(Errc::kConflict,
+                  fmt::format("'{}' belongs to a {} into topic '{}', not '{}'", options.path,
+                              job_of(options.kind), next.targets.begin()->first, name),
+                  {"use another file"});
     if (found != nullptr) next.targets[name].id = found->id;
     return {};
   }
@@ -224,16 +239,14 @@ Result<void> ResumeFile::check_target(const std::string& name, const TopicInfo* 
   const auto is_its_end = [&](const auto& end) { return end.first.topic == name; };
   // As rewind_job() leaves a topic that is to be created again.
   if (!target->second.id && std::ranges::none_of(next.ends, is_its_end)) return {};
-  const std::string doubt =
-      fmt::format("'{}' refers to a different topic named '{}' as its target{}", options.path, name,
-                  found == nullptr ? ", and there is none here" : "");
+  const std::string doubt = fmt::format("topic '{}' was deleted{} after '{}' was saved", name,
+                                        found == nullptr ? "" : " and created again", options.path);
   if (!options.resend_doubtful)
-    return fail(
-        Errc::kConflict,
-        doubt +
-            ": check the directory or cluster; if the topic was deleted, or is missing "
-            "from a restored backup, run once with --resend-doubtful to store its records again");
-  notice(fmt::format("warning: {}; spool will {}", doubt, kStoreAgain));
+    return fail(Errc::kConflict, doubt,
+                {"if it was not, check the directory or cluster: the file is for a different topic "
+                 "of that name",
+                 "run once with --resend-doubtful to store its records again"});
+  reporter_.warning(doubt, {fmt::format("spool will {}", kStoreAgain)});
   return rewind_job(*this, {.topic = name, .extent = TargetLoss::Extent::kTopic});
 }
 
@@ -244,13 +257,13 @@ Result<std::vector<TopicInfo>> ResumeFile::check_moved(
     auto topic = find(name);
     if (!topic && topic.error().code != Errc::kNotFound) return fail(topic.error());
     if (!topic || !topic->id || topic->id != target.id)
-      return fail(Errc::kConflict,
-                  fmt::format("'{}' belongs to a {} into {}, and no topic here shows the ID of its "
-                              "target '{}': use another file",
-                              options.path, job_of(options.kind),
-                              is_for_cluster() ? "a cluster, not a directory"
-                                               : "a directory, not a cluster",
-                              name));
+      return fail(
+          Errc::kConflict,
+          fmt::format(
+              "'{}' belongs to a {} into {}, and no topic here shows the ID of its target '{}'",
+              options.path, job_of(options.kind),
+              is_for_cluster() ? "a cluster, not a directory" : "a directory, not a cluster", name),
+          {"use another file"});
     out.push_back(std::move(*topic));
   }
   return out;
@@ -288,18 +301,20 @@ Result<ResumeFile::Answer> ResumeFile::decide(const std::string& doubt, std::str
                                               std::string_view if_skipped) {
   const bool resend = options.resend_doubtful && !if_resent.empty();
   if (resend || (options.skip_doubtful && !if_skipped.empty())) {
-    notice_(fmt::format("warning: {}; spool will {}", doubt, resend ? if_resent : if_skipped));
+    reporter_.warning(doubt, {fmt::format("spool will {}", resend ? if_resent : if_skipped)});
     skipped_doubtful = skipped_doubtful || !resend;
     return resend ? Answer::kResend : Answer::kSkip;
   }
-  std::string ways;
-  if (!if_resent.empty()) ways = fmt::format("--resend-doubtful to {}", if_resent);
+  Hints ways;
+  if (!if_resent.empty())
+    ways.push_back(fmt::format("run once with --resend-doubtful to {}", if_resent));
   if (!if_skipped.empty())
-    ways += fmt::format("{}--skip-doubtful to {}", ways.empty() ? "" : ", or with ", if_skipped);
+    ways.push_back(fmt::format("{}run once with --skip-doubtful to {}", ways.empty() ? "" : "or ",
+                               if_skipped));
   // Each option may settle another doubt, and nothing is saved until all are settled.
-  if (options.resend_doubtful || options.skip_doubtful) ways += " (give both options)";
-  return fail(Errc::kConflict, fmt::format("cannot resume from '{}': {}; run once with {}",
-                                           options.path, doubt, ways));
+  if (options.resend_doubtful || options.skip_doubtful) ways.emplace_back("give both options");
+  return fail(Errc::kConflict, fmt::format("cannot resume from '{}': {}", options.path, doubt),
+              std::move(ways));
 }
 
 Result<ResumeFile::Answer> ResumeFile::accept_loss(const TopicPartition& at, Offset end,

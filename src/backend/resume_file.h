@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
@@ -11,6 +12,7 @@
 #include <vector>
 
 #include "backend/checkpoint.h"
+#include "base/reporter.h"
 #include "io/fs.h"
 #include "store/store.h"
 
@@ -65,11 +67,11 @@ struct StoredRun {
 /// For one thread, but for save().
 class ResumeFile {
  public:
-  using Notice = std::function<void(const std::string&)>;
   /// Waits while another process uses the file. Errc::kConflict if it belongs to another job.
   /// The file may be of the other kind of backend; see check_moved().
   [[nodiscard]] static Result<std::unique_ptr<ResumeFile>> open(ResumeOptions options,
-                                                                bool to_cluster, Notice notice);
+                                                                bool to_cluster,
+                                                                const Reporter& reporter);
   /// Without the lock. nullopt if the file is missing or empty.
   [[nodiscard]] static Result<std::optional<ResumeState>> read(Fs& fs, const std::string& path,
                                                                ResumeKind kind);
@@ -121,7 +123,7 @@ class ResumeFile {
   [[nodiscard]] PartitionRule pin_rule(const std::string& target, PartitionRule wanted);
 
   enum class Answer : std::uint8_t { kResend, kSkip };
-  /// What the options say to do about a `doubt`, with a notice. Else Errc::kConflict, which offers
+  /// What the options say to do about a `doubt`, with a warning. Else Errc::kConflict, which offers
   /// each option that has a text for its effect.
   [[nodiscard]] Result<Answer> decide(const std::string& doubt, std::string_view if_resent,
                                       std::string_view if_skipped);
@@ -131,20 +133,26 @@ class ResumeFile {
                                            const std::string& how);
   /// The target has records of a later run than the file knows.
   [[nodiscard]] Result<void> accept_outdated(const std::string& evidence);
-  void notice(const std::string& text) const { notice_(text); }
+  [[nodiscard]] const Reporter& reporter() const { return reporter_; }
+  /// For advice that may first come up after a job's first run. It is an event the first time, and
+  /// the next checkpoint remembers `key`, which is one word. Any thread.
+  void advise_once(std::string_view key, std::string text, Hints hints = {});
 
   /// Appends to the file, or replaces it; durable on return. Any thread, one call at a time.
   [[nodiscard]] Result<void> save(const ResumeState& saved);
 
  private:
-  ResumeFile(ResumeOptions given, Notice notice);
+  ResumeFile(ResumeOptions given, Reporter reporter);
   [[nodiscard]] Result<void> lock();
 
   Fs& fs_;
   const std::string real_path_;
-  const Notice notice_;
-  std::unique_ptr<File> locked_;      ///< the file that the path names
-  std::optional<ResumeDigest> base_;  ///< what it begins with, if this process wrote that
+  const Reporter reporter_;
+  std::mutex advice_mutex_;            ///< guards the next two
+  std::set<std::string> advised_;      ///< by any run
+  std::set<std::string> advised_now_;  ///< since open()
+  std::unique_ptr<File> locked_;       ///< the file that the path names
+  std::optional<ResumeDigest> base_;   ///< what it begins with, if this process wrote that
   std::int64_t base_bytes_ = 0;
   std::int64_t bytes_ = 0;
   std::uint32_t mode_ = 0;

@@ -43,11 +43,11 @@ Result<UndoPoint::Recorded> UndoPoint::read() {
                each.path == file.path ? Result<bool>(true) : differs_from_group(*offsets));
     if (counts) return Recorded{std::move(*offsets), stat->modified};
   }
-  return fail(Errc::kNotFound,
-              fmt::format("group '{}' was never reset here: '{}' has no undo point for it; a reset "
-                          "with -b is recorded for its user and machine, and any other in the log "
-                          "directory",
-                          group_, parent_path(file.path)));
+  return fail(
+      Errc::kNotFound,
+      fmt::format("group '{}' was never reset here: '{}' has no undo point for it", group_,
+                  parent_path(file.path)),
+      {"a reset with -b is recorded for its user and machine, and any other in the log directory"});
 }
 
 Result<void> UndoPoint::open_lock() {
@@ -115,7 +115,7 @@ std::string unrecorded_undo_warning(const std::string& group, const OffsetsBefor
       rows += fmt::format(" {},{},{}", at.topic, at.partition.value(), entry.offset->value());
   if (rows.empty()) return {};
   return fmt::format(
-      "warning: cannot record an undo point for group '{}': {}; to go back, give these rows to "
+      "cannot record an undo point for group '{}': {}; to go back, give these rows to "
       "'reset-offsets --from-file':{}",
       group, error.message(), rows);
 }

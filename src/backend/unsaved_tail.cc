@@ -23,8 +23,8 @@ std::int32_t last_sequence_in(const BatchHeader& h) {
 
 std::string thinned_warning(const TopicPartition& at, Offset from) {
   return fmt::format(
-      "warning: records of {}-{} from offset {} on were deleted or compacted since the interrupted "
-      "run; any that it stored there cannot be compared, and may be stored again",
+      "records of {}-{} from offset {} on were deleted or compacted since the interrupted run, and "
+      "may be stored again",
       at.topic, at.partition.value(), from.value());
 }
 
@@ -87,9 +87,9 @@ Result<void> UnsavedTail::add_moved_target(const TopicInfo& topic) {
 Result<void> UnsavedTail::check_for_transactions() const {
   if (!has_unpassed()) return {};
   return fail(Errc::kConflict,
-              fmt::format("the load with '{}' was interrupted, and had no --transaction; finish "
-                          "it without that option",
-                          file_.options.path));
+              fmt::format("the load with '{}' was interrupted, and had no --transaction",
+                          file_.options.path),
+              {"finish it without that option"});
 }
 
 /// Whether the topic still has what the checkpoint saw. If the user goes on without lost records,
@@ -172,7 +172,7 @@ Result<void> UnsavedTail::scan(const TopicInfo& topic, PartitionId number, Offse
   TRY(log_.read(topic, number, std::max(from, log_start), visit));
   partition.thinned = partition.thinned || due < log_start;
   if (partition.thinned && (interrupted_ || partition.records > 0) && marked_)
-    file_.notice(thinned_warning(at, from));
+    file_.reporter().warning(thinned_warning(at, from));
   return {};
 }
 
@@ -204,7 +204,7 @@ Result<void> UnsavedTail::load(const TopicInfo& topic, PartitionId partition, Fo
   TRY(log_.read(topic, partition, base, visit));
   if (!found.checksums.empty()) return {};
   partitions_.at({topic.name, partition}).thinned = true;
-  file_.notice(thinned_warning({topic.name, partition}, base));
+  file_.reporter().warning(thinned_warning({topic.name, partition}, base));
   return {};
 }
 

@@ -11,6 +11,7 @@
 #include "backup/staged_files.h"
 #include "backup/staged_partition.h"
 #include "base/crc32c.h"
+#include "base/shell_words.h"
 #include "log/cluster_member.h"
 #include "log/lookup.h"
 #include "log/remove_segments.h"
@@ -30,9 +31,9 @@ Result<void> check_source(const LogEnv& source, const std::string& dir) {
   TRY(check_log_dir(source.fs, source.root));
   if (is_cluster_node(source) || has_metadata_log(source.fs, source.root))
     return fail(Errc::kConflict,
-                fmt::format("'{}' belongs to a cluster node, and may have only some partitions; "
-                            "back up a cluster with 'spool replay --verbatim --groups'",
-                            source.root));
+                fmt::format("'{}' belongs to a cluster node, and may have only some partitions",
+                            source.root),
+                {"back up a cluster with 'spool replay --verbatim --groups'"});
   const auto resolved = [](const std::string& path) {
     std::error_code error;
     const auto full =
@@ -101,9 +102,9 @@ Result<void> BackupUpdate::check_owner() {
   if (previous_->source == next_.source || std::ranges::any_of(snapshot_.topics, is_saved))
     return {};
   return fail(Errc::kConflict,
-              fmt::format("'{}' is a backup of another directory, and shares no topic with '{}'; "
-                          "back up into an empty directory",
-                          backup_.root(), source_.root()));
+              fmt::format("'{}' is a backup of another directory, and shares no topic with '{}'",
+                          backup_.root(), source_.root()),
+              {"back up into an empty directory"});
 }
 
 Result<void> BackupUpdate::open_staging(const Store::Options& options) {
@@ -146,10 +147,10 @@ void BackupUpdate::note_loss(const TopicInfo& saved, const std::string& loss) {
     return;
   const std::string text = fmt::format("topic '{}' {}; '{}'", saved.name, loss, backup_.root());
   if (on_loss_ == OnLoss::kFollowSource) {
-    report_.notices.push_back(text + " no longer has the earlier copy");
+    report_.diagnostics.push_back({Level::kEvent, text + " no longer has the earlier copy"});
   } else {
-    report_.problems.push_back(
-        {Errc::kConflict, 0, text + " keeps its copy; restore it, or give -y to discard it"});
+    report_.problems.push_back(Error{Errc::kConflict, 0, text + " keeps its copy"}.with_hint(
+        "restore it, or give -y to discard it"));
   }
 }
 
@@ -182,15 +183,18 @@ Result<void> BackupUpdate::stage_topic(const TopicInfo& topic) {
                             staged.lost->value(), name));
     if (staged.damage)
       report_.problems.push_back(
-          {Errc::kCorrupt, 0,
-           fmt::format("{} is damaged at offset {} in the source; run 'spool topics verify {}'",
-                       name, staged.damage->value(), topic.name)});
+          Error{
+              Errc::kCorrupt, 0,
+              fmt::format("{} is damaged at offset {} in the source", name, staged.damage->value())}
+              .with_hint("to see the damage, run: " +
+                         spool_command("topics verify " + shell_word(topic.name))));
   }
   if (!dropped.empty() && !lost_topics_.contains(topic.name))
-    report_.notices.push_back(
-        fmt::format("'{}' drops offsets {}, which the source no longer has; a trim, retention or "
-                    "compaction may have deleted them",
-                    backup_.root(), fmt::join(dropped, ", ")));
+    report_.diagnostics.push_back(
+        {Level::kEvent,
+         fmt::format("'{}' drops offsets {}, which the source no longer has", backup_.root(),
+                     fmt::join(dropped, ", ")),
+         {"a trim, retention or compaction may have deleted them"}});
   return {};
 }
 
@@ -233,6 +237,8 @@ Result<void> BackupUpdate::commit() {
 Result<void> BackupUpdate::report_remote_records() {
   TRY_ASSIGN(const auto tier, read_tier_file(backup_.env()));
   if (!tier) return {};
+  // The backup is this job's saved position.
+  const Level level = previous_ ? Level::kRoutine : Level::kAdvice;
   TRY_ASSIGN(const auto topics, backup_.list_topics());
   for (const TopicInfo& topic : topics) {
     if (!topic.config.uses_store()) continue;
@@ -242,9 +248,11 @@ Result<void> BackupUpdate::report_remote_records() {
       if (!view) {
         report_.problems.push_back(view.error());
       } else if (view->log_start < view->local_start) {
-        report_.notices.push_back(fmt::format(
-            "{}: offsets {} to {} are only in the tiered store '{}', and not in the backup",
-            place.name(), view->log_start.value(), view->local_start.value() - 1, tier->url));
+        report_.diagnostics.push_back(
+            {level,
+             fmt::format(
+                 "{}: offsets {} to {} are only in the tiered store '{}', and not in the backup",
+                 place.name(), view->log_start.value(), view->local_start.value() - 1, tier->url)});
       }
     }
   }
@@ -303,9 +311,8 @@ Result<Report> back_up(Store& source, Store::Options options, const std::string&
     (void)remove_recursively(env.fs, join_path(dir, kStagingFolder));
     if (report.error().code != Errc::kDeleted) return report;
     if (attempt == kCopyAttempts)
-      return fail(Errc::kConflict,
-                  report.error().message() +
-                      "; raise the limit on open files above the number of segments");
+      return fail(Errc::kConflict, report.error().summary(),
+                  {"raise the limit on open files above the number of segments"});
   }
 }
 

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "base/reporter.h"
 #include "store/store.h"
 
 namespace spool::backup {
@@ -19,7 +20,7 @@ enum class OnLoss : std::uint8_t { kKeepCopy, kFollowSource };
 
 struct Report {
   std::vector<Error> problems;  ///< kept topics, and damage in the source
-  std::vector<std::string> notices;
+  std::vector<Diagnostic> diagnostics;
   std::int64_t copied_bytes = 0;
 };
 

@@ -58,10 +58,10 @@ bool parse_manifest_line(std::string_view line, Manifest& out, SavedPartition*& 
 }
 
 tl::unexpected<Error> written_since(const LogEnv& env, const std::string& name) {
-  return fail(Errc::kConflict,
-              fmt::format("'{}' was written to since the last backup: '{}' has changed; back up "
-                          "into an empty directory",
-                          env.root, name));
+  return fail(
+      Errc::kConflict,
+      fmt::format("'{}' was written to since the last backup: '{}' has changed", env.root, name),
+      {"back up into an empty directory"});
 }
 
 Result<bool> is_intact(const LogEnv& env, const std::string& path, Offset base, Offset end) {
@@ -158,9 +158,10 @@ Result<void> check_untouched(const LogEnv& env, std::optional<Manifest>& manifes
   for (const DirEntry& entry : entries) {
     if (is_unmanaged(entry.name)) continue;
     if (!manifest)
-      return fail(Errc::kConflict, fmt::format("'{}' is not a backup, and it is not empty: it has "
-                                               "'{}'; back up into an empty directory",
-                                               env.root, entry.name));
+      return fail(Errc::kConflict,
+                  fmt::format("'{}' is not a backup, and it is not empty: it has '{}'", env.root,
+                              entry.name),
+                  {"back up into an empty directory"});
     if (manifest->partitions.contains(entry.name) || manifest->files.contains(entry.name) ||
         std::ranges::count(kDisposable, entry.name) > 0)
       continue;

@@ -35,7 +35,8 @@
 
 namespace spool::broker {
 
-enum class LogLevel : std::uint8_t { kInfo, kWarn, kError };
+/// kLoss is a warning that records may be lost or cannot be stored, which -q does not hide.
+enum class LogLevel : std::uint8_t { kInfo, kWarn, kLoss, kError };
 
 struct BrokerOptions {
   std::vector<security::ListenerConfig> listeners;

@@ -111,18 +111,17 @@ Result<net::Address> Listeners::registered_address() const {
     if (listener.address.local) continue;
     if (listener.secured() && any_host(advertised(entry).host))
       return fail(Errc::kUsage,
-                  fmt::format("cannot determine the address at which clients reach listener {}; "
-                              "set it with --advertise or advertised.listeners",
-                              listener.name));
+                  fmt::format("cannot determine the address at which clients reach listener {}",
+                              listener.name),
+                  {"set it with --advertise or advertised.listeners"});
     if (listener.secured()) continue;
     if (chosen->config.secured() || (listener.advertised && !chosen->config.advertised))
       chosen = &entry;
   }
   net::Address address = advertised(*chosen);
   if (!address.local && !any_host(address.host)) return address;
-  return fail(
-      Errc::kUsage,
-      "cannot determine the address at which clients reach this node; set it with --advertise");
+  return fail(Errc::kUsage, "cannot determine the address at which clients reach this node",
+              {"set it with --advertise"});
 }
 
 std::vector<cluster::Endpoint> Listeners::endpoints(const net::Address& registered) const {

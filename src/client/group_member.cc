@@ -195,9 +195,11 @@ Result<GroupMember::Next> GroupMember::after(ErrorCode error) {
                               "client or a newly started spool command can reach",
                               options_.group));
     case ErrorCode::kInconsistentGroupProtocol:
-      return fail(Errc::kConflict, fmt::format("cannot join group '{}': its members do not support "
-                                               "spool's assignor '{}'; use another group",
-                                               options_.group, kRange));
+      return fail(
+          Errc::kConflict,
+          fmt::format("cannot join group '{}': its members do not support spool's assignor '{}'",
+                      options_.group, kRange),
+          {"use another group"});
     default:
       return fail(kafka::local_error_of(error, fmt::format("group '{}'", options_.group)));
   }

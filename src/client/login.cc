@@ -132,7 +132,7 @@ Result<std::int64_t> log_in(Connection& server, const Login& login,
                 fmt::format("SASL mechanism {} is not supported", login.mechanism));
   TRY(agree(server, login));
   const auto with_hint = [](Error error) {
-    if (error.code == Errc::kLoginRefused) error.context += kPasswordHint;
+    if (error.code == Errc::kLoginRefused) error.hints.emplace_back(kPasswordHint);
     return error;
   };
   if (mechanism->scram) {

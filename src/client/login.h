@@ -38,8 +38,8 @@ inline constexpr std::string_view kLoginThrottled = "login rate";
 [[nodiscard]] Result<std::int64_t> log_in(Connection& server, const Login& login,
                                           const std::function<bool()>& give_up);
 
-/// Ends the message about a refused password.
+/// The hint for a refused password.
 inline constexpr std::string_view kPasswordHint =
-    "; check sasl.username and sasl.password, or sasl.jaas.config";
+    "check sasl.username and sasl.password, or sasl.jaas.config";
 
 }  // namespace spool::client

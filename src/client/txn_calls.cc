@@ -74,8 +74,8 @@ Result<void> fence_transaction(Connection& server, const std::string& id) {
 Result<TxnProducer> end_transaction(Connection& server, const std::string& id,
                                     const TxnProducer& producer, bool commit) {
   if (server.version_of(kafka::ApiKey::kEndTxn) < kEndRaisesEpoch)
-    return fail(Errc::kUnsupported,
-                "the broker is too old to support these transactions; upgrade it");
+    return fail(Errc::kUnsupported, "the broker is too old to support these transactions",
+                {"upgrade it"});
   kafka::EndTxnRequest request;
   request.transactional_id = id;
   request.producer_id = producer.id;

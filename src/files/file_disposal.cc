@@ -76,9 +76,8 @@ Result<void> FileDisposal::prepare(std::span<TrackedFile* const> files) {
     if (file->begun() && !checked_folders_.empty()) continue;
     const std::string name = folder_ + '/' + name_before_leaving(*file);
     if (finder_.covers(absolute_name(name)) || real_name(name) == file->home)
-      return fail(Errc::kUsage, fmt::format("--after: '{}' would be loaded again; choose a folder "
-                                            "that the arguments do not match",
-                                            name));
+      return fail(Errc::kUsage, fmt::format("--after: '{}' would be loaded again", name),
+                  {"choose a folder that the arguments do not match"});
   }
   if (checked_folders_.insert(folder_).second) {
     std::error_code problem;

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "base/shell_words.h"
 #include "files/file_names.h"
 #include "io/owner.h"
 
@@ -74,8 +75,8 @@ bool FileFinder::covers(const std::string& origin) const {
          !is_excluded(options_.excluded, origin);
 }
 
-void FileFinder::warn_once(const std::string& text) {
-  if (warned_.insert(text).second) options_.notice(text);
+void FileFinder::report_once(const Diagnostic& diagnostic) {
+  if (warned_.insert(diagnostic.text).second) options_.reporter.report(diagnostic);
 }
 
 /// Null for a file that this command writes.
@@ -86,8 +87,9 @@ Result<FoundFile*> FileFinder::add(const std::string& path, FoundFiles& out) {
   TRY_ASSIGN(const FileVersion version, version_of(path));
   if (std::ranges::count(own_output_, version.id) > 0) {
     if (literals_.contains(path))
-      warn_once(
-          fmt::format("warning: '{}' is the output of this command, and is not loaded", path));
+      report_once({Level::kAdvice,
+                   fmt::format("'{}' is the output of this command, and is not loaded", path),
+                   {"to confirm that, add --exclude " + shell_word(path)}});
     return none;
   }
   if (::access(path.c_str(), R_OK) != 0)
@@ -106,13 +108,16 @@ Result<void> FileFinder::add_named(const Argument& a, const std::vector<TrackedF
   const bool none = std::ranges::all_of(
       matches.names, [&](const std::string& name) { return a.glob && is_state(real_name(name)); });
   if (a.glob && warned_.insert(a.text).second && none)
-    options_.notice(fmt::format("no file matches '{}'{}", a.text, options_.follow ? " yet" : ""));
+    options_.reporter.routine(
+        fmt::format("no file matches '{}'{}", a.text, options_.follow ? " yet" : ""));
   const bool wild_folders = a.glob && a.text.find('/', a.text.find_first_of("*?[")) != a.text.npos;
   for (const std::string& name : matches.names) {
     if (is_excluded(options_.excluded, name)) continue;
     const std::string path = real_name(name);
     if (a.glob && is_in_log_directory(path)) {
-      warn_once(fmt::format("'{}' matches the files of a log directory; skipping those", a.text));
+      report_once({Level::kAdvice,
+                   fmt::format("'{}' matches the files of a log directory; skipping those", a.text),
+                   {"use a narrower pattern, or --exclude"}});
       continue;
     }
     const auto found = add(path, out.found);
@@ -136,7 +141,8 @@ Result<void> FileFinder::add_named(const Argument& a, const std::vector<TrackedF
     Error error = found.error();
     error.code = special ? Errc::kUsage : Errc::kIo;
     if (special || (!options_.follow && !a.glob)) return fail(error);
-    if (options_.follow) warn_once(fmt::format("warning: {}; waiting for it", error.message()));
+    if (options_.follow)
+      report_once({Level::kWarning, error.summary() + "; waiting for it", error.hints});
     if (!options_.follow && warned_.insert(error.context).second) unreadable_.push_back(error);
   }
   for (const std::string& name : matches.rotations)

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "backend/resume_file.h"
+#include "base/reporter.h"
 #include "files/tracked_file.h"
-#include "runtime/notice.h"
 
 namespace spool {
 
@@ -51,7 +51,7 @@ class FileFinder {
     std::vector<std::string> excluded;
     std::string state;    ///< never found, as standard output and standard error are not
     bool follow = false;  ///< a file that cannot be read is only a warning
-    Notice notice;        ///< does nothing with -q
+    Reporter reporter;
   };
   explicit FileFinder(Options options);
 
@@ -77,7 +77,7 @@ class FileFinder {
   [[nodiscard]] Result<void> add_named(const Argument& argument,
                                        const std::vector<TrackedFile>& tracked, FileSnapshot& out);
   void add_neighbours(const std::vector<TrackedFile>& tracked, bool all, FileSnapshot& out);
-  void warn_once(const std::string& text);
+  void report_once(const Diagnostic& diagnostic);
 
   const Options options_;
   std::vector<Argument> arguments_;

@@ -47,9 +47,9 @@ FileLoader::FileLoader(const Parts& parts, LoadNotes::Saved saved)
       taker_(parts.taker),
       producer_(parts.producer),
       memory_(parts.memory),
-      notice_(parts.notice),
+      reporter_(parts.reporter),
       tracker_({{options_.files, options_.excluded, options_.resume.value_or(""), options_.follow,
-                 notice_},
+                 reporter_},
                 parts.decoding,
                 whole_,
                 options_.settle_ms,
@@ -74,9 +74,9 @@ Result<std::unique_ptr<FileLoader>> FileLoader::open(const Parts& parts) {
         file.open = open->second;
   parts.memory.handles.clear();
   if (saved->misses_files)
-    parts.notice(
-        "warning: the target may lack records of files that were deleted or moved after loading; "
-        "put them back to store them again");
+    parts.reporter.warning(
+        "the target may lack records of files that were deleted or moved after loading",
+        {"put them back to store them again"});
   std::unique_ptr<FileLoader> out(new FileLoader(parts, std::move(*saved)));
   if (parts.options.skip_existing && (resume == nullptr || resume->next.notes.empty()))
     out->skipped_.emplace();
@@ -166,9 +166,9 @@ bool FileLoader::is_first(const TrackedFile& file, std::string_view topic) {
       .second;
 }
 
-void FileLoader::notice_once(const TrackedFile& file, std::string_view topic,
-                             const std::string& text) {
-  if (is_first(file, topic)) notice_(text);
+void FileLoader::report_once(const TrackedFile& file, std::string_view topic,
+                             const Diagnostic& diagnostic) {
+  if (is_first(file, topic)) reporter_.report(diagnostic);
 }
 
 /// Reports what is wrong with one file or folder. The others are loaded, and the command fails at
@@ -176,7 +176,9 @@ void FileLoader::notice_once(const TrackedFile& file, std::string_view topic,
 Result<void> FileLoader::set_aside(const Error& why, const TrackedFile* file) {
   memory_.failure = why.code;
   if (!is_first(file != nullptr ? *file : TrackedFile(), why.message())) return {};
-  return tracker_.account().skip_file(why.message(), true);
+  return tracker_.account().skip_file(
+      {Level::kWarning, why.summary(), why.hints},
+      {"to load the other files before this is fixed, run the command without --strict"});
 }
 
 /// The one rule for --settle, --complete, -w and deliveries.
@@ -191,18 +193,20 @@ Finish FileLoader::judge(const TrackedFile& file, const OpenFile& open) {
   constexpr std::string_view kWhoCanSee =
       "which only its owner and root can on a local file system";
   if (options_.settle_given && options_.settle_ms > 0) {
-    notice_once(TrackedFile(), "writers",
-                fmt::format("cannot see whether '{}' is open for writing, {}; time alone decides "
-                            "that it is finished",
-                            file.path, kWhoCanSee));
+    report_once(TrackedFile(), "writers",
+                {Level::kAdvice,
+                 fmt::format("cannot see whether '{}' is open for writing, {}; time alone decides "
+                             "that it is finished",
+                             file.path, kWhoCanSee)});
   } else if (finish.finished() && file.last_change.until_idle(kRecentChangeMs) > 0) {
-    notice_once(
+    report_once(
         file, "recent",
-        fmt::format("warning: '{}' counts as finished, although it has changed in the last minute "
-                    "and spool "
-                    "cannot see whether it is open for writing, {}; --settle with more than 0s "
-                    "waits for it",
-                    file.path, kWhoCanSee));
+        {Level::kAdvice,
+         fmt::format("'{}' counts as finished, although it has changed in the last minute "
+                     "and spool "
+                     "cannot see whether it is open for writing, {}; --settle with more than 0s "
+                     "waits for it",
+                     file.path, kWhoCanSee)});
   }
   return finish;
 }
@@ -251,9 +255,9 @@ Result<FileLoader::Next> FileLoader::read_growing(TrackedFile& f) {
     f.progress = Progress::kAbandoned;
     dirty_ = true;
     TRY(tracker_.account().skip_file(
-        next.error().message() +
-            "; no argument matches that file any more, so the rest of it is not loaded",
-        true));
+        {Level::kWarning,
+         next.error().summary() +
+             "; no argument matches that file any more, so the rest of it is not loaded"}));
     return Next::kOn;
   }
   const bool alone = options_.files.size() == 1 && !is_file_glob(options_.files.front());
@@ -272,8 +276,8 @@ Result<bool> FileLoader::is_deliverable(TrackedFile& f) {
                    !FileDisposal::applies_to(f) && !is_rotation_name(f.path, f.home))) {
     if (!f.gone()) f.progress = Progress::kAbandoned;
     if (f.version.size > 0 && !f.done())
-      notice_(fmt::format("'{}' was {} before it was stored, and is not loaded", f.home,
-                          f.gone() ? "deleted" : fmt::format("renamed to '{}'", f.path)));
+      reporter_.warning(fmt::format("'{}' was {} before it was stored, and is not loaded", f.home,
+                                    f.gone() ? "deleted" : fmt::format("renamed to '{}'", f.path)));
     f.open.reset();
     dirty_ = true;
     return false;
@@ -293,11 +297,11 @@ Result<bool> FileLoader::is_deliverable(TrackedFile& f) {
   if (finish.writers_unseen && !options_.settle_given && options_.deliveries) {
     f.progress = Progress::kRefused;
     TRY(set_aside(
-        {Errc::kUsage, 0,
-         fmt::format(
-             "'{}' is not loaded, because spool cannot see whether it is still being written; "
-             "--settle DUR says how long to wait for that",
-             f.path)},
+        {.code = Errc::kUsage,
+         .context = fmt::format(
+             "'{}' is not loaded, because spool cannot see whether it is still being written",
+             f.path),
+         .hints = {"--settle DUR says how long to wait for that"}},
         &f));
     return false;
   }
@@ -305,10 +309,11 @@ Result<bool> FileLoader::is_deliverable(TrackedFile& f) {
   await_finish(f, finish);
   dirty_ = true;  // when it was first seen
   if (!options_.follow)
-    notice_once(
+    report_once(
         f, "held",
-        fmt::format("'{}' is not loaded yet, because it is still being written or has not settled",
-                    f.path));
+        {Level::kRoutine,
+         fmt::format("'{}' is not loaded yet, because it is still being written or has not settled",
+                     f.path)});
   return false;
 }
 
@@ -337,9 +342,11 @@ Result<FileLoader::Next> FileLoader::deliver(TrackedFile& f) {
   if (!why && !changed) return next ? Result<Next>(Next::kStop) : next;
   if (why) {
     memory_.rejected[f.version.id] = f.version;
-    *why = {why->code, 0,
-            fmt::format("{}; {} '{}' is stored", why->message(),
-                        continues ? "none of the new text of" : "nothing of", f.path)};
+    *why =
+        Error{.code = why->code,
+              .context = fmt::format("{}; {} '{}' is stored", why->summary(),
+                                     continues ? "none of the new text of" : "nothing of", f.path),
+              .hints = why->hints};
     TRY(set_aside(*why, &f));
   }
   dropped_ = f.source;
@@ -360,9 +367,10 @@ Result<std::vector<TrackedFile*>> FileLoader::look_at_all() {
   for (TrackedFile& f : tracker_.files()) {
     if (std::exchange(f.rewound, false) && ((f.gone() && !f.open) || !f.wanted()))
       TRY(tracker_.account().skip_file(
-          fmt::format("the target may lack records of '{}', which is {} and so is not stored again",
-                      f.path, f.gone() ? "gone" : "not among the arguments"),
-          true));
+          {Level::kWarning,
+           fmt::format(
+               "the target may lack records of '{}', which is {} and so is not stored again",
+               f.path, f.gone() ? "gone" : "not among the arguments")}));
     const bool idle = f.done() || f.progress == Progress::kAbandoned;
     if (f.place == TrackedFile::Place::kRotated && f.open && idle && tracker_.is_closed(f, *f.open))
       f.open.reset();
@@ -435,7 +443,8 @@ Result<bool> FileLoader::may_leave(TrackedFile& f) {
     if (const auto kept = FileDisposal::keep(f); !kept && kept.error().code != Errc::kDeleted)
       TRY(set_aside(kept.error(), &f));
     if (!why.empty())
-      notice_once(f, why, fmt::format("--after: '{}' stays, because {}", f.path, why));
+      report_once(f, why,
+                  {Level::kWarning, fmt::format("--after: '{}' stays, because {}", f.path, why)});
     return false;
   };
   if (!FileDisposal::applies_to(f)) return stays({});
@@ -447,8 +456,9 @@ Result<bool> FileLoader::may_leave(TrackedFile& f) {
   if (const Finish finish = judge(f, *open); !finish.finished()) {
     await_finish(f, finish);
     if (!options_.follow)
-      notice_once(f, "held",
-                  fmt::format("--after: '{}' stays until a run finds it finished", f.path));
+      report_once(f, "held",
+                  {Level::kRoutine,
+                   fmt::format("--after: '{}' stays until a run finds it finished", f.path)});
     return false;
   }
   const std::string_view why = FileDisposal::protection(f, *open);
@@ -535,22 +545,22 @@ Result<void> FileLoader::check_settings() {
     numbers_->add(f.source);
     if (f.stored.bytes > 0 && !notes_->has_same_framing())
       return fail(Errc::kConflict,
-                  fmt::format("'{}' belongs to a load with other framing options, such as --input: "
-                              "use the same options, or another file to load everything again",
-                              *options_.resume));
+                  fmt::format("'{}' belongs to a load with other framing options, such as --input",
+                              *options_.resume),
+                  {"use the same options, or another file to load everything again"});
     if (numbers_->is_ahead(f.source) && !notes_->has_same_records())
-      return fail(
-          Errc::kConflict,
-          fmt::format("the load of '{}' was interrupted, and had other options for "
-                      "parsing, keys, partitions or dead letters; finish it with the same options",
-                      f.path));
+      return fail(Errc::kConflict,
+                  fmt::format("the load of '{}' was interrupted, and had other options for "
+                              "parsing, keys, partitions or dead letters",
+                              f.path),
+                  {"finish it with the same options"});
   }
   const auto begun = [](const TrackedFile& f) { return f.stored.bytes > 0; };
   if (std::ranges::any_of(tracker_.files(), begun) && !notes_->has_same_contents())
-    notice_(
-        fmt::format("warning: the last run with '{}' had other options for keys, schemas, "
-                    "timestamps or --source-header; the new ones apply only to new records",
-                    *options_.resume));
+    reporter_.event(fmt::format("the last run with '{}' had other options for keys, schemas, "
+                                "timestamps or --source-header",
+                                *options_.resume),
+                    {"the new ones apply only to new records"});
   return {};
 }
 

@@ -43,7 +43,7 @@ class FileLoader {
     Downstream& producer;
     Account& account;
     Memory& memory;
-    Notice notice;  ///< does nothing with -q
+    Reporter reporter;
   };
   /// Fails if a named file cannot be read.
   [[nodiscard]] static Result<std::unique_ptr<FileLoader>> open(const Parts& parts);
@@ -81,7 +81,7 @@ class FileLoader {
   [[nodiscard]] Result<void> checkpoint_if_due(bool caught_up = false);
   void touch(const TrackedFile& file);
   [[nodiscard]] bool is_first(const TrackedFile& file, std::string_view topic);
-  void notice_once(const TrackedFile& file, std::string_view topic, const std::string& text);
+  void report_once(const TrackedFile& file, std::string_view topic, const Diagnostic& diagnostic);
   [[nodiscard]] Result<void> set_aside(const Error& why, const TrackedFile* file = nullptr);
   [[nodiscard]] Result<std::shared_ptr<OpenFile>> open_file(TrackedFile& file);
   void keep_recent_open();
@@ -124,7 +124,7 @@ class FileLoader {
   TextTaker& taker_;
   Downstream& producer_;
   Memory& memory_;
-  const Notice notice_;
+  const Reporter reporter_;
   /// For --skip-existing, until the first checkpoint: the sources whose text is yet to be skipped.
   std::optional<std::set<std::int32_t>> skipped_;
   FileTracker tracker_;

@@ -145,7 +145,7 @@ Result<void> FileLoader::read_more(Reading& r, std::size_t& got) {
   bytes_done_ += r.text.file_position() - before;
   if (const std::string doubt = r.text.doubt();
       !doubt.empty() && r.file.doubt != Doubt::kEncoding) {
-    notice_once(r.file, "encoding", fmt::format("warning: '{}' {}", r.file.path, doubt));
+    report_once(r.file, "encoding", {Level::kWarning, fmt::format("'{}' {}", r.file.path, doubt)});
     r.file.cast_doubt(Doubt::kEncoding);
   }
   if (!r.text.plain()) return {};
@@ -172,15 +172,16 @@ Result<FileLoader::Next> FileLoader::await_packed_rest(Reading& r, const Error& 
   f.progress = Progress::kHeldBack;
   dirty_ = true;
   if (!arriving) {
-    notice_once(f, "truncated",
-                fmt::format("warning: {}; waiting for the rest", truncated.message()));
+    report_once(f, "truncated",
+                {Level::kWarning, fmt::format("{}; waiting for the rest", truncated.summary())});
     f.due_ms = TrackedFile::kNever;
   } else if (options_.follow) {
     // Each look unpacks it again, so this one is only to tell of a sender that has given up.
     look_again(f, std::max(finish.wait_ms, kArrivingMs));
   } else {
-    notice_once(f, "held",
-                fmt::format("'{}' is still arriving; a later run loads the rest", f.path));
+    report_once(f, "held",
+                {Level::kRoutine,
+                 fmt::format("'{}' is still arriving; a later run loads the rest", f.path)});
   }
   return Next::kOn;
 }
@@ -204,10 +205,11 @@ Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
   if (finished && f.gone() && has_rest && !whole_) {
     f.open.reset();
     TRY(tracker_.account().skip_file(
-        fmt::format("'{}' was deleted before it was finished; the unfinished {}-byte record at its "
-                    "end is not loaded",
-                    f.path, r.text.position() - f.stored.bytes),
-        true));
+        {Level::kWarning,
+         fmt::format(
+             "'{}' was deleted before it was finished; the unfinished {}-byte record at its "
+             "end is not loaded",
+             f.path, r.text.position() - f.stored.bytes)}));
     return Next::kOn;
   }
   const bool closed =
@@ -218,7 +220,8 @@ Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
     std::size_t got = 0;
     TRY(read_more(r, got));
     f.cast_doubt(Doubt::kEncoding);
-    notice_once(f, "encoding", fmt::format("warning: '{}' ends within a character", f.path));
+    report_once(f, "encoding",
+                {Level::kWarning, fmt::format("'{}' ends within a character", f.path)});
   }
   const std::size_t lines = framer_.joins_lines() ? buffer_.text().rfind('\n') + 1 : 0;
   const bool idle = skipped_ || f.last_change.until_idle(kRecordIdleMs) == 0;
@@ -272,16 +275,17 @@ void FileLoader::hold_back(Reading& r, const std::optional<Finish>& finish, bool
   }
   if (options_.follow) f.due_ms = TrackedFile::kNever;
   const std::int64_t bytes = r.text.position() - f.stored.bytes;
-  notice_once(
+  report_once(
       f, "held",
-      finish ? fmt::format("'{}': the {}-byte tail is held back, because the file is still being "
-                           "written or has not settled",
-                           f.path, bytes)
-             : fmt::format("'{}': an unfinished {}-byte record at the end is held back "
-                           "until it is complete or the file is rotated{}",
-                           f.path, bytes,
-                           options_.follow ? "; --settle DUR stores it once the file is finished"
-                                           : "; use --complete if the file is finished"));
+      {finish ? Level::kRoutine : Level::kAdvice,
+       finish ? fmt::format("'{}': the {}-byte tail is held back, because the file is still being "
+                            "written or has not settled",
+                            f.path, bytes)
+              : fmt::format("'{}': an unfinished {}-byte record at the end is held back "
+                            "until it is complete or the file is rotated{}",
+                            f.path, bytes,
+                            options_.follow ? "; --settle DUR stores it once the file is finished"
+                                            : "; use --complete if the file is finished")});
 }
 
 Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
@@ -327,10 +331,11 @@ Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
     if (std::exchange(was_ended, false) &&
         splits_record(options_.framing, r.recent, buffer_.text())) {
       f.cast_doubt(Doubt::kSplitRecord);
-      notice_once(f, "grew",
-                  fmt::format("warning: '{}' grew after its unfinished last record was stored; the "
-                              "rest becomes another record",
-                              f.path));
+      report_once(f, "grew",
+                  {Level::kWarning,
+                   fmt::format("'{}' grew after its unfinished last record was stored; the "
+                               "rest becomes another record",
+                               f.path)});
     }
     TRY_ASSIGN(const bool more, take(r, buffer_.size(), false));
     if (!more) return Next::kStop;

@@ -6,6 +6,7 @@
 
 #include "backend/signals.h"
 #include "base/clock.h"
+#include "base/shell_words.h"
 #include "files/file_kinship.h"
 #include "files/file_names.h"
 
@@ -99,27 +100,27 @@ bool FileTracker::still_valid(const FoundFiles& first, const FoundFiles& later) 
 Result<void> FileTracker::report(const FileSnapshot& snapshot, const TrackedFile& f,
                                  const TrackedVerdict& verdict) {
   using Kind = TrackedVerdict::Kind;
-  const Notice& notice = options_.finder.notice;
+  const Reporter& reporter = options_.finder.reporter;
   if (f.progress == TrackedFile::Progress::kLeaving) return {};
   if (verdict.kind == Kind::kLost) return report_loss(snapshot, f, verdict);
   if (verdict.kind == Kind::kReplaced && f.wanted() &&
       (rules_.first_look || f.place != TrackedFile::Place::kReplaced))
-    notice(
+    reporter.routine(
         fmt::format("'{}' is being written again; waiting until it can be compared with "
                     "the {} bytes that were stored from it",
                     f.path, f.stored.bytes));
   if (verdict.kind != Kind::kContinued || verdict.at->version.id == f.version.id) return {};
   const std::string& path = verdict.at->path;
   if (verdict.loss == TrackedVerdict::Loss::kOverwritten && path != f.path) {
-    notice(
+    reporter.advice(
         fmt::format("'{}' was truncated; finishing it from '{}', but anything written between the "
                     "copy and the truncation is lost",
                     f.path, path));
   } else if (f.stored.bytes > 0 &&
              !(unpacked_name(path) != path && path != f.path && is_named_like(path, f.home))) {
-    notice(fmt::format("'{}' begins with the {} bytes that were stored from {}; skipping them",
-                       path, f.stored.bytes,
-                       f.path == path ? "the file it replaced" : "'" + f.path + "'"));
+    reporter.advice(
+        fmt::format("'{}' begins with the {} bytes that were stored from {}; skipping them", path,
+                    f.stored.bytes, f.path == path ? "the file it replaced" : "'" + f.path + "'"));
   }
   return {};
 }
@@ -137,18 +138,19 @@ Result<void> FileTracker::report_loss(const FileSnapshot& snapshot, const Tracke
                                             : "is gone";
   if (!f.done() && f.stored.bytes > 0)
     return account().skip_file(
-        fmt::format(
-            "'{}' {}; the old content's records after byte {} were not stored and are lost{}",
-            f.path, what, f.stored.bytes, replaced ? "; storing all of it as a new file" : ""),
-        true);
+        {Level::kWarning,
+         fmt::format(
+             "'{}' {}; the old content's records after byte {} were not stored and are lost{}",
+             f.path, what, f.stored.bytes, replaced ? "; storing all of it as a new file" : "")});
   if ((replaced || overwritten) && f.begun()) {
-    options_.finder.notice(
+    options_.finder.reporter.warning(
         fmt::format("'{}' {}; storing all of it as a new file. If the old one had grown beyond "
                     "byte {}, that part is lost",
                     f.path, what, f.stored.bytes));
   } else if (!f.done() && f.version.size > 0 && !replaced &&
              snapshot.at(f.path + ".gz") == nullptr && snapshot.at(f.path + ".zst") == nullptr) {
-    options_.finder.notice(fmt::format("'{}' has left before any of it was loaded", f.path));
+    options_.finder.reporter.warning(
+        fmt::format("'{}' has left before any of it was loaded", f.path));
   }
   return {};
 }
@@ -156,7 +158,7 @@ Result<void> FileTracker::report_loss(const FileSnapshot& snapshot, const Tracke
 void FileTracker::report(const FoundVerdict& verdict) {
   using Reason = FoundVerdict::Reason;
   const FoundFile& file = *verdict.file;
-  const Notice& notice = options_.finder.notice;
+  const Reporter& reporter = options_.finder.reporter;
   // Packing is routine, and the copy takes the original's place in a moment.
   const std::string_view plain = unpacked_name(file.path);
   if (verdict.reason == Reason::kNone || (verdict.reason == Reason::kCopy && plain != file.path &&
@@ -167,28 +169,31 @@ void FileTracker::report(const FoundVerdict& verdict) {
   if (again && (verdict.kind == FoundVerdict::Kind::kPassed || verdict.tracked)) return;
   switch (verdict.reason) {
     case Reason::kBeginsAlike:
-      return notice(fmt::format(
+      return reporter.warning(fmt::format(
           "'{}' begins like {}, but need not be the same; storing all of it as a new file",
           file.path,
           verdict.other == file.path ? "the file it replaced" : "'" + verdict.other + "'"));
     case Reason::kCopy:
-      return notice(fmt::format("'{}' is a copy of '{}'; skipping it", file.path, verdict.other));
+      return reporter.advice(
+          fmt::format("'{}' is a copy of '{}'; skipping it", file.path, verdict.other));
     case Reason::kSameText:
-      return notice(
-          fmt::format("warning: '{}' is a copy of '{}'; skipping it. If it is another delivery "
-                      "with the same text, rename it to have it loaded",
-                      file.path, verdict.other));
+      return reporter.warning(
+          fmt::format("'{}' is a copy of '{}'; skipping it", file.path, verdict.other),
+          {"if it is another delivery "
+           "with the same text, rename it to have it loaded"});
     case Reason::kOutgrownCopy:
-      return notice(
-          fmt::format("warning: '{}' is a copy of '{}'; skipping it. If that log was truncated "
-                      "and then began with the same text again, the text is stored only once",
-                      file.path, verdict.other));
+      return reporter.warning(
+          fmt::format("'{}' is a copy of '{}'; skipping it", file.path, verdict.other),
+          {"if that log was truncated "
+           "and then began with the same text again, the text is stored only once"});
     case Reason::kBackup:
-      return notice(fmt::format("'{}' is named like an editor's backup; skipping it", file.path));
+      return reporter.advice(
+          fmt::format("'{}' is named like an editor's backup; skipping it", file.path));
     case Reason::kStranger:
-      return notice(
-          fmt::format("warning: '{}' is not loaded; if it is a rotation of '{}', name it too",
-                      file.path, verdict.other));
+      return reporter.warning(fmt::format("'{}' is not loaded, but may be a rotation of '{}'",
+                                          file.path, verdict.other),
+                              {"if it is a rotation, name it too; if not, add --exclude " +
+                               shell_word(base_name(file.path))});
     case Reason::kNone:
       return;
   }

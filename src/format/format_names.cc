@@ -31,9 +31,9 @@ Result<void> refuse_format_name(std::string_view format) {
   std::error_code ignored;
   if (format.ends_with(".conf") || format.ends_with(".config") || format.ends_with(".properties") ||
       format.starts_with("/dev/fd/") || std::filesystem::is_regular_file(format, ignored))
-    return fail(Errc::kUsage, fmt::format("-F takes a format, but {} is a file name; use "
-                                          "--command-config FILE for client properties",
-                                          in_quotes(format)));
+    return fail(Errc::kUsage,
+                fmt::format("-F takes a format, but {} is a file name", in_quotes(format)),
+                {"use --command-config FILE for client properties"});
   return {};
 }
 

@@ -351,9 +351,9 @@ bool OutputFormat::prints_reader_state() const {
   });
 }
 
-void OutputFormat::report_failures(const Notice& say) const {
+void OutputFormat::report_failures(const Reporter& reporter) const {
   const auto report = [&](const Op& op) {
-    if (op.field) op.field->report_failures("printed nothing for", say);
+    if (op.field) op.field->report_failures("printed nothing for", reporter);
   };
   for (const Op& op : ops_) {
     report(op);

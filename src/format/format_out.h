@@ -26,6 +26,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/reporter.h"
 #include "base/result.h"
 #include "format/format_tokens.h"
 #include "format/json_query.h"
@@ -48,7 +49,7 @@ class OutputFormat {
   /// Whether it prints the running record number or the offsets that bound the log.
   [[nodiscard]] bool prints_reader_state() const;
   /// Prints on stderr how many JSON fields could not be printed, if any.
-  void report_failures(const Notice& say) const;
+  void report_failures(const Reporter& reporter) const;
 
  private:
   enum class Kind : std::uint8_t {

@@ -87,8 +87,9 @@ std::string Framer::place() const {
   return file_.empty() ? at : fmt::format("'{}' {}", file_, at);
 }
 
-Result<void> Framer::bad(Errc code, const std::string& what) {
-  Error error{code, 0, fmt::format("{}: {}", place(), what)};
+Result<void> Framer::bad(Errc code, const std::string& what, Hints hints) {
+  Error error{
+      .code = code, .context = fmt::format("{}: {}", place(), what), .hints = std::move(hints)};
   if (options_.on_bad != FramingOptions::OnBad::kSkip) return fail(std::move(error));
   return on_skip ? on_skip(std::move(error)) : Result<void>();
 }
@@ -148,17 +149,20 @@ Framer::Step Framer::skip_line(std::string_view buffer, bool eof) {
 Result<Framer::Step> Framer::next_piece(std::string_view buffer, bool eof, ParsedRecord& out) {
   using Kind = RecordReader::Kind;
   const RecordReader::Piece piece = reader_->next(buffer, eof);
-  if (!reader_->warning.empty()) {
-    if (options_.warn) options_.warn(fmt::format("warning: {}: {}", place(), reader_->warning));
-    reader_->warning.clear();
+  if (reader_->guess) {
+    Diagnostic guess = *std::exchange(reader_->guess, std::nullopt);
+    guess.text.insert(0, place() + ": ");
+    options_.reporter.report(guess);
     if (std::exchange(reader_->may_lose, false)) risky_guess_ = true;
   }
   if (piece.kind == Kind::kRecord) return shape(piece.text, piece.consumed, out);
   if (piece.kind == Kind::kNeedMore) return Step{Got::kNeedMore, 0};
   if (piece.kind == Kind::kEnd) return Step{Got::kEnd, 0};
   if (piece.kind == Kind::kFatal)
-    return fail(Errc::kInvalid, fmt::format("{}: {}", place(), piece.text));
-  if (piece.kind == Kind::kBad) TRY(bad(Errc::kInvalid, std::string(piece.text)));
+    return fail(Errc::kInvalid, fmt::format("{}: {}", place(), piece.text),
+                std::exchange(reader_->hints, {}));
+  if (piece.kind == Kind::kBad)
+    TRY(bad(Errc::kInvalid, std::string(piece.text), std::exchange(reader_->hints, {})));
   if (piece.kind == Kind::kTooLarge)
     TRY(bad(Errc::kTooLarge, too_long(options_.record_bytes_max + 1)));
   return Step{Got::kSkipped, piece.consumed, piece.skipped};
@@ -198,7 +202,7 @@ Result<Framer::Step> Framer::next_json(std::string_view buffer, bool eof, Parsed
     const auto parsed = json_->parse(text_ = step.text, out, options_.padded);
     if (parsed) return give(step.consumed, out);
     if (splitter_.retry()) return next_json(buffer, eof, out);
-    TRY(bad(parsed.error().code, parsed.error().context));
+    TRY(bad(parsed.error().code, parsed.error().context, parsed.error().hints));
   }
   if (step.kind == Kind::kNeedMore) return Step{Got::kNeedMore, 0};
   if (step.kind == Kind::kEnd) return Step{Got::kEnd, 0};

@@ -12,13 +12,13 @@
 #include <utility>
 
 #include "base/json_splitter.h"
+#include "base/reporter.h"
 #include "base/result.h"
 #include "format/format_in.h"
 #include "format/json_record.h"
 #include "format/parsed_record.h"
 #include "format/readers/csv_input.h"
 #include "format/readers/record_reader.h"
-#include "runtime/notice.h"
 
 namespace spool {
 
@@ -36,7 +36,7 @@ struct FramingOptions {
   std::int64_t skip_lines = 0;              ///< at the start of each file
   CsvOptions csv;
   bool json_lines = false;  ///< drop blank lines, and a line's byte order mark and final CR
-  Notice warn = {};         ///< gets the guesses made about a file's form; may be empty
+  Reporter reporter = {};   ///< gets the guesses made about a file's form
   SchemaParts schemas;
   bool tombstones = false;  ///< an empty value becomes null
   OnBad on_bad = OnBad::kStop;
@@ -107,7 +107,7 @@ class Framer {
   [[nodiscard]] std::string place() const;
   /// An error of the caller's about that record: counted and passed over (success) where on_bad
   /// says skip.
-  [[nodiscard]] Result<void> bad(Errc code, const std::string& what);
+  [[nodiscard]] Result<void> bad(Errc code, const std::string& what, Hints hints = {});
   /// Whether the buffer begins with a record, which the caller may cut out itself; else with what
   /// is left of one that is passed over.
   [[nodiscard]] bool at_record() const {

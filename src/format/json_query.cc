@@ -366,23 +366,23 @@ std::int64_t JsonQuery::failures_in_thread() {
   return Program::thread_failures;
 }
 
-void JsonQuery::report_failures(std::string_view outcome, const Notice& say) const {
+void JsonQuery::report_failures(std::string_view outcome, const Reporter& reporter) const {
   const Program& p = *program_;
   if (const std::int64_t n = p.not_json; n > 0)
-    say(fmt::format("{} {} {} {} not JSON", p.option, outcome, n,
-                    n == 1 ? "value that is" : "values that are"));
+    reporter.event(fmt::format("{} {} {} {} not JSON", p.option, outcome, n,
+                               n == 1 ? "value that is" : "values that are"));
   if (const std::int64_t n = p.wrong_type; n > 0)
-    say(fmt::format("{} {} {} value{} in which a path indexes the wrong type", p.option, outcome, n,
-                    n == 1 ? "" : "s"));
+    reporter.event(fmt::format("{} {} {} value{} in which a path indexes the wrong type", p.option,
+                               outcome, n, n == 1 ? "" : "s"));
 }
 
-void JsonQuery::report_mistakes(const Notice& say) const {
+void JsonQuery::report_mistakes(const Reporter& reporter) const {
   const Program& p = *program_;
   if (p.compared_digits && !p.compared_numbers)
-    say(
-        fmt::format("{} compared a number with strings of digits, which always count as greater; "
-                    "use (.field | tonumber) if the field is the string, or else drop the quotes",
-                    p.option));
+    reporter.warning(
+        fmt::format("{} compared a number with strings of digits, which always count as greater",
+                    p.option),
+        {"use (.field | tonumber) if the field is the string, or else drop the quotes"});
 }
 
 }  // namespace spool

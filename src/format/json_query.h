@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/reporter.h"
 #include "base/result.h"
-#include "runtime/notice.h"
 
 namespace spool {
 
@@ -46,9 +46,9 @@ class JsonQuery {
                                      bool as_json = false) const;
 
   /// Reports the counts of failures, if any. `outcome` is a verb such as "skipped".
-  void report_failures(std::string_view outcome, const Notice& say) const;
+  void report_failures(std::string_view outcome, const Reporter& reporter) const;
   /// Reports what is probably a mistake in the expression, given the values so far.
-  void report_mistakes(const Notice& say) const;
+  void report_mistakes(const Reporter& reporter) const;
   /// The failures of all queries in the calling thread.
   [[nodiscard]] static std::int64_t failures_in_thread();
 

@@ -80,6 +80,7 @@ struct JsonRecordParser::Impl {
   std::string_view unknown;  ///< the first unrecognized field of the record
   std::string_view dropped;  ///< the first one that no dump has
   std::string warning;
+  std::string warning_hint;
   bool drops_field = false;
   enum Warning : std::uint8_t {
     kLetterCase,
@@ -91,7 +92,11 @@ struct JsonRecordParser::Impl {
   };
   std::array<bool, kWarnings> warned{};
 
-  bool should_warn(Warning kind) { return warning.empty() && !std::exchange(warned[kind], true); }
+  bool should_warn(Warning kind) {
+    if (!warning.empty() || std::exchange(warned[kind], true)) return false;
+    warning_hint.clear();
+    return true;
+  }
   std::string& scratch() {
     if (decoded_used == decoded.size()) decoded.emplace_back();
     decoded[decoded_used].clear();
@@ -219,6 +224,10 @@ const std::string& JsonRecordParser::warning() const {
   return impl_->warning;
 }
 
+Diagnostic JsonRecordParser::diagnostic(std::string_view place) const {
+  return {Level::kWarning, fmt::format("{}: {}", place, impl_->warning), {impl_->warning_hint}};
+}
+
 std::string JsonRecordParser::missing_value() const {
   if (impl_->unknown.empty()) return "the record has no 'value' or 'payload' field";
   return fmt::format(
@@ -238,11 +247,10 @@ Result<> JsonRecordParser::Impl::other_field(dom::key_value_pair member, dom::ob
   if ((name == "key_error" && lacks("key") && member.value.is_string()) ||
       (name == "payload_error" && lacks("payload") && lacks("value") && member.value.is_string()) ||
       (name == "value_size" && object["value"].error() && object["payload"].error()))
-    return fail(
-        Errc::kInvalid,
-        fmt::format("JSON field '{}' shows that the dump omits this record's data; dump the "
-                    "topic again without {}",
-                    name, name == "value_size" ? "rpk's --meta-only" : "kcat's -s"));
+    return fail(Errc::kInvalid,
+                fmt::format("JSON field '{}' shows that the dump omits this record's data", name),
+                {fmt::format("dump the topic again without {}",
+                             name == "value_size" ? "rpk's --meta-only" : "kcat's -s")});
   drops_field = drops_field || !is_dump_metadata(name);
   std::string lower;
   if (!name.empty() && name[0] >= 'A' && name[0] <= 'Z')
@@ -253,8 +261,10 @@ Result<> JsonRecordParser::Impl::other_field(dom::key_value_pair member, dom::ob
   if (json_field(lower) == JsonField::kValue && object["value"].error() &&
       object["payload"].error())
     return bad_field(name, fmt::format("spelled '{}': field names are case-sensitive", lower));
-  if (json_field(lower) < JsonField::kOffset && should_warn(kLetterCase))
-    warning = fmt::format("JSON field '{}' is ignored; rename it to '{}'", name, lower);
+  if (json_field(lower) < JsonField::kOffset && should_warn(kLetterCase)) {
+    warning = fmt::format("JSON field '{}' is ignored", name);
+    warning_hint = fmt::format("rename it to '{}'", lower);
+  }
   return {};
 }
 
@@ -294,11 +304,11 @@ Result<> JsonRecordParser::Impl::record(dom::element root, std::string_view line
   if (!out.value_given && !unknown.empty() && should_warn(kNoValue))
     warning =
         fmt::format("JSON field {} is ignored, and the record is a tombstone", in_quotes(unknown));
-  if (out.value_given && !dropped.empty() && should_warn(kDropped))
-    warning = fmt::format(
-        "JSON field {} is not stored, because -J reads dumps of records; use "
-        "--input json to store whole objects",
-        in_quotes(dropped));
+  if (out.value_given && !dropped.empty() && should_warn(kDropped)) {
+    warning = fmt::format("JSON field {} is not stored, because -J reads dumps of records",
+                          in_quotes(dropped));
+    warning_hint = "use --input json to store whole objects";
+  }
   // A dump has the timestamp that Kafka stored, however implausible.
   if (out.timestamp && !has_offset && !spool_or_kcat) out.timestamp = json_epoch_ms(*out.timestamp);
   if (!has_offset || spool_or_kcat) return {};
@@ -309,10 +319,10 @@ Result<> JsonRecordParser::Impl::record(dom::element root, std::string_view line
           "an rpk record without a value is a tombstone (old versions of rpk also omit empty "
           "values)";
   }
-  if (line.find("\\ufffd") != std::string_view::npos && should_warn(kReplaced))
-    warning =
-        "the record contains U+FFFD, which rpk and kaf print in place of binary data; "
-        "'spool consume -J' makes an exact dump";
+  if (line.find("\\ufffd") != std::string_view::npos && should_warn(kReplaced)) {
+    warning = "the record contains U+FFFD, which rpk and kaf print in place of binary data";
+    warning_hint = "'spool consume -J' makes an exact dump";
+  }
   return {};
 }
 

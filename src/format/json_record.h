@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/reporter.h"
 #include "base/result.h"
 #include "format/parsed_record.h"
 #include "format/record_context.h"
@@ -46,6 +47,8 @@ class JsonRecordParser {
 
   /// What may be wrong with the record last parsed, or empty. Each kind is reported only once.
   [[nodiscard]] const std::string& warning() const;
+  /// That warning with its remedy.
+  [[nodiscard]] Diagnostic diagnostic(std::string_view place) const;
   /// Whether that record has a field that is neither stored nor a tool's own metadata.
   [[nodiscard]] bool drops_field() const { return drops_field_; }
   /// The error message for the record last parsed, if it has no value.

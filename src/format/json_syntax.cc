@@ -72,13 +72,14 @@ class JsonSyntaxParser {
     return text_.substr(start, at_ - start);
   }
 
-  [[nodiscard]] tl::unexpected<Error> error(std::string_view what) const {
+  [[nodiscard]] tl::unexpected<Error> error(std::string_view what, std::string hint = {}) const {
+    if (hint.empty())
+      hint = fmt::format("use {}, or pipe to jq for anything else",
+                         path_only_ ? R"(a path such as .user.id, .tags[0] or ."a-b")"
+                                    : "the paths, comparisons and functions of spool-json(7)");
     return fail(Errc::kUsage,
-                fmt::format("{} {}: {} at position {}; use {}, or pipe to jq for anything else",
-                            option_, in_quotes(text_), what, at_ + 1,
-                            path_only_ ? R"(a path such as .user.id, .tags[0] or ."a-b")"
-                                       : R"(paths (.a.b), literals ("text", 1), comparisons, |, )"
-                                         "any(.a[]; COND) and the functions of spool-json(7)"));
+                fmt::format("{} {}: {} at position {}", option_, in_quotes(text_), what, at_ + 1),
+                {std::move(hint)});
   }
   [[nodiscard]] tl::unexpected<Error> unexpected() const {
     if (at_ == text_.size()) return error("unexpected end");
@@ -87,6 +88,14 @@ class JsonSyntaxParser {
     if (peek() == '&' || (at_ > 0 && text_.substr(at_ - 1, 2) == "||"))
       return error("write 'and' for && and 'or' for ||");
     return error("unexpected " + in_quotes(text_.substr(at_, text_.find(' ', at_) - at_)));
+  }
+  [[nodiscard]] tl::unexpected<Error> unknown_name(std::string_view word) const {
+    const std::string_view before = text_.substr(0, at_);
+    // After a pipe, it is probably one of jq's other functions.
+    const bool piped = before.substr(0, before.find_last_not_of(' ') + 1).ends_with('|');
+    return error(
+        "unknown name " + in_quotes(word),
+        piped ? "" : fmt::format(R"(for text, write "{0}"; for a field, write .{0})", word));
   }
   std::size_t add_literal(std::string json) {
     out_.literals.push_back(std::move(json));
@@ -267,7 +276,7 @@ class JsonSyntaxParser {
     }
     auto compiled = PerlRegex::compile(pattern, modes);
     if (!compiled && compiled.error().code == Errc::kUsage)
-      return error("test(): " + compiled.error().context);
+      return error("test(): " + compiled.error().message());
     TRY(compiled);
     return std::make_shared<const PerlRegex>(std::move(*compiled));
   }
@@ -308,8 +317,12 @@ class JsonSyntaxParser {
         out_.paths.emplace_back(written.substr(0, written.find_last_not_of(" \t\r\n") + 1));
       }
     } else {
+      const std::string_view word = name();
+      const auto index = literal();
+      if (!index && !word.empty() && peek(word.size()) != '(') return unknown_name(word);
+      TRY(index);
       out.kind = Kind::kLiteral;
-      TRY_ASSIGN(out.literal, literal());
+      out.literal = *index;
     }
     return out;
   }

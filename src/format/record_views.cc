@@ -174,10 +174,12 @@ void CsvView::learn_columns(const RecordContext& context, std::string& out) cons
         names, [&](std::string_view name) { return std::ranges::count(*learnt_, name) == 0; });
     warned_ = extra != names.end();
     if (warned_)
-      say_(fmt::format(
-          "warning: {}-{} offset {}: --csv '*' leaves out {} and any other field that "
-          "the first record lacks; name the columns to get them",
-          context.topic, context.partition, context.record->offset.value(), in_quotes(*extra)));
+      reporter_.warning(
+          fmt::format("{}-{} offset {}: --csv '*' leaves out {} and any other field that "
+                      "the first record lacks",
+                      context.topic, context.partition, context.record->offset.value(),
+                      in_quotes(*extra)),
+          {"name the columns to get them"});
     return;
   }
   if (!context.record->value) return;  // a tombstone of --last-per-key
@@ -193,7 +195,8 @@ void CsvView::learn_columns(const RecordContext& context, std::string& out) cons
   out += header();
 }
 
-Result<CsvView> CsvView::make(std::string_view columns, bool formula_guard, Notice say) {
+Result<CsvView> CsvView::make(std::string_view columns, bool formula_guard,
+                              const Reporter& reporter) {
   using Field = std::pair<std::string_view, std::string_view>;
   constexpr auto kFields = std::to_array<Field>({{"key", "%k"},
                                                  {"value", "%v"},
@@ -203,7 +206,7 @@ Result<CsvView> CsvView::make(std::string_view columns, bool formula_guard, Noti
                                                  {"offset", "%o"}});
   CsvView view;
   view.formula_guard_ = formula_guard;
-  view.say_ = std::move(say);
+  view.reporter_ = reporter;
   for (bool more = true; more;) {
     std::string_view name = columns.substr(0, first_column_length(columns));
     more = name.size() < columns.size();
@@ -222,10 +225,9 @@ Result<CsvView> CsvView::make(std::string_view columns, bool formula_guard, Noti
       TRY_ASSIGN(column.path, JsonQuery::path(name, "--csv"));
       name = column.path->field().value_or(name.substr(name.size() > 1 ? 1 : 0));
     } else {
-      return fail(Errc::kUsage,
-                  fmt::format("--csv: {} is not a column; use a path such as .user, "
-                              "'*', or key, value, timestamp, topic, partition or offset",
-                              in_quotes(name)));
+      return fail(
+          Errc::kUsage, fmt::format("--csv: {} is not a column", in_quotes(name)),
+          {"use a path such as .user, '*', or key, value, timestamp, topic, partition or offset"});
     }
     column.title = name;
   }
@@ -257,7 +259,7 @@ void CsvView::append(const RecordContext& context, std::string& out) const {
 
 void CsvView::report_failures() const {
   for (const Column& column : columns_)
-    if (column.path) column.path->report_failures("left an empty cell for", say_);
+    if (column.path) column.path->report_failures("left an empty cell for", reporter_);
 }
 
 bool append_embeddable_json(std::string_view value, std::string& out) {

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/reporter.h"
 #include "format/format_out.h"
 #include "format/json_query.h"
 
@@ -29,7 +30,7 @@ class CsvView {
  public:
   /// Errc::kUsage.
   [[nodiscard]] static Result<CsvView> make(std::string_view columns, bool formula_guard,
-                                            Notice say);
+                                            const Reporter& reporter);
   /// With `*`, the first record decides the columns, and append() prints the header before it.
   [[nodiscard]] bool learns_columns() const { return star_.has_value(); }
   [[nodiscard]] std::string header() const;
@@ -51,7 +52,7 @@ class CsvView {
   mutable std::optional<std::vector<std::string>> learnt_;
   mutable bool warned_ = false;
   bool formula_guard_ = true;
-  Notice say_;
+  Reporter reporter_;
 };
 
 /// Appends `value` without whitespace between its tokens, and returns true, if it is JSON that

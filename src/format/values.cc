@@ -380,9 +380,10 @@ Result<> add_partitions(std::string_view item, std::string_view text,
   const std::optional<std::int64_t> last =
       dash == std::string_view::npos ? first : to_int64(item.substr(dash + 1));
   if (!first || !last || *first > *last || *last > std::numeric_limits<std::int32_t>::max())
-    return fail(Errc::kUsage, fmt::format("partitions {}: {} is neither a number nor a range; "
-                                          "use lists like 0,2,4-7",
-                                          in_quotes(text), in_quotes(item)));
+    return fail(Errc::kUsage,
+                fmt::format("partitions {}: {} is neither a number nor a range", in_quotes(text),
+                            in_quotes(item)),
+                {"use lists like 0,2,4-7"});
   if (static_cast<std::size_t>(*last - *first) >= kPartitionListMax - out.size())
     return fail(Errc::kUsage,
                 fmt::format("partitions {}: more than {}", in_quotes(text), kPartitionListMax));
@@ -395,10 +396,9 @@ Result<> add_partitions(std::string_view item, std::string_view text,
 
 Result<std::int64_t> parse_duration_ms(std::string_view text) {
   if (const std::optional<std::int64_t> ms = duration_ms(text)) return *ms;
-  return fail(Errc::kUsage, fmt::format("{} is not a duration; use 500ms, 30s, 5m, 6h, "
-                                        "7d, 2w, sums like 1h30m, and ISO 8601 without years and "
-                                        "months like PT6H",
-                                        in_quotes(text)));
+  return fail(Errc::kUsage, fmt::format("{} is not a duration", in_quotes(text)),
+              {"use 500ms, 30s, 5m, 6h, 7d, 2w, sums like 1h30m, and ISO 8601 without years and "
+               "months like PT6H"});
 }
 
 Result<std::int64_t> parse_size_bytes(std::string_view text) {
@@ -422,9 +422,9 @@ Result<std::int64_t> parse_size_bytes(std::string_view text) {
   const std::optional<std::int64_t> n = to_int64(digits);
   std::int64_t bytes = 0;
   if (!n || __builtin_mul_overflow(*n, unit, &bytes))
-    return fail(Errc::kUsage, fmt::format("{} is not a size; use a whole number such as 4096, "
-                                          "64k or 1GiB (powers of 1024), or 1GB (powers of 1000)",
-                                          in_quotes(text)));
+    return fail(
+        Errc::kUsage, fmt::format("{} is not a size", in_quotes(text)),
+        {"use a whole number such as 4096, 64k or 1GiB (powers of 1024), or 1GB (powers of 1000)"});
   return bytes;
 }
 
@@ -433,17 +433,12 @@ Result<TimestampMs> parse_time(std::string_view text, TimestampMs now) {
   if (ms && *ms >= 0) return TimestampMs(*ms);
   if (ms) return fail(Errc::kUsage, fmt::format("time {} is before 1970", in_quotes(text)));
   if (all_digits(text))
-    return fail(Errc::kUsage,
-                fmt::format("time {} has {} digits; use up to 10 for seconds and 13 for "
-                            "milliseconds since 1970",
-                            in_quotes(text), text.size()));
-  return fail(
-      Errc::kUsage,
-      fmt::format("{} is not a time; use seconds or milliseconds since 1970, "
-                  "2026-01-31, 2026-01-31T12:00[:00[.000]] with Z, UTC, +05:30 or nothing for "
-                  "local time, 14:00 for today, now, today, yesterday, 'yesterday 14:00', '1 hour "
-                  "ago' or 6h",
-                  in_quotes(text)));
+    return fail(Errc::kUsage, fmt::format("time {} has {} digits", in_quotes(text), text.size()),
+                {"use up to 10 for seconds and 13 for milliseconds since 1970"});
+  return fail(Errc::kUsage, fmt::format("{} is not a time", in_quotes(text)),
+              {"use seconds or milliseconds since 1970, 2026-01-31, 2026-01-31T12:00[:00[.000]] "
+               "with Z, UTC, +05:30 or nothing for local time, 14:00 for today, now, today, "
+               "yesterday, 'yesterday 14:00', '1 hour ago' or 6h"});
 }
 
 std::optional<TimestampMs> CivilTimeParser::parse(std::string_view text) {
@@ -485,10 +480,8 @@ Result<HeaderArgument> parse_header(std::string_view text) {
   out.name = text.substr(0, at);
   if (at != std::string_view::npos) out.value = text.substr(at + 1);
   if (out.name.empty())
-    return fail(Errc::kUsage, fmt::format("header {} has no name; use NAME=VALUE, "
-                                          "NAME:VALUE, NAME= for an empty and NAME for a null "
-                                          "value",
-                                          in_quotes(text)));
+    return fail(Errc::kUsage, fmt::format("header {} has no name", in_quotes(text)),
+                {"use NAME=VALUE, NAME:VALUE, NAME= for an empty and NAME for a null value"});
   return out;
 }
 

@@ -72,10 +72,9 @@ Result<void> set_server_algorithms(const OpenSsl& o, SSL_CTX* c, const TlsServer
   bool tls13 = tls12;
   for (const std::string& name : listed_names(options.protocols)) {
     if (name != "TLSv1.2" && name != "TLSv1.3")
-      return fail(
-          Errc::kUsage,
-          fmt::format("ssl.enabled.protocols: '{}' is not supported; use TLSv1.2 or TLSv1.3",
-                      printable(name)));
+      return fail(Errc::kUsage,
+                  fmt::format("ssl.enabled.protocols: '{}' is not supported", printable(name)),
+                  {"use TLSv1.2 or TLSv1.3"});
     (name == "TLSv1.2" ? tls12 : tls13) = true;
   }
   bool usable = options.ciphers.empty() && (tls12 || tls13);
@@ -106,7 +105,8 @@ Result<void> set_server_identity(const OpenSsl& o, SSL_CTX* c, const TlsServerOp
                                  const StoreSources& sources) {
   const StoreSource& source = sources.certificate;
   if (source.name.empty())
-    return fail(Errc::kUsage, "TLS needs a certificate: set ssl.keystore.location or --tls-cert");
+    return fail(Errc::kUsage, "TLS needs a certificate",
+                {"set ssl.keystore.location or --tls-cert"});
   const std::string& key_password =
       options.key_password.empty() ? options.keystore_password : options.key_password;
   TRY_ASSIGN(Keystore store, open_source(source, options.keystore_password));

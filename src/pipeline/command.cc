@@ -138,10 +138,10 @@ bool has_xargs_placeholder(const GroupOptions& options) {
 Result<void> prepare_program(const GroupOptions& options, const Common& common) {
   if (options.grace_ms) set_signal_grace(*options.grace_ms);
   std::signal(SIGPIPE, SIG_IGN);
-  if (!common.quiet && has_xargs_placeholder(options))
-    common.say(
-        "warning: spool does not replace {} as xargs does; the command gets the records on its "
-        "standard input, so a shell command can use \"$(cat)\" instead");
+  if (has_xargs_placeholder(options))
+    common.reporter.advice("spool does not replace {} as xargs does",
+                           {"the command gets the records on its standard input, so a shell "
+                            "command can use \"$(cat)\" instead"});
   if (!options.run.empty() || common.make_process) return {};
   const std::string& command = *options.exec;
   if (command.find_first_not_of(" \t\n") == std::string::npos)
@@ -153,10 +153,11 @@ Result<void> prepare_program(const GroupOptions& options, const Common& common) 
   if (::waitpid(pid, &status, 0) == pid && WIFEXITED(status) && WEXITSTATUS(status) != 0)
     return fail(Errc::kUsage,
                 fmt::format("{}: the command has a shell syntax error", options.flag()));
-  if (options.pipe && !common.quiet && ShellPipeline::parse(command).has_unchecked_stages())
-    common.say(
-        "--pipe: the command is not one pipeline, so only the shell's status counts, and the "
-        "earlier stages of its pipes are not checked");
+  if (options.pipe && ShellPipeline::parse(command).has_unchecked_stages())
+    common.reporter.advice(
+        "--pipe: the command is not one pipeline, so the earlier stages of its pipes are not "
+        "checked",
+        {"to make the shell check them, begin the command with 'set -eo pipefail;'"});
   return {};
 }
 
@@ -224,8 +225,8 @@ Result<void> Command::start(Output output, const JobVariables& variables) {
   if (!launcher_.guard_) TRY(launcher_.witness_.start());
   if (!launcher_.guard_)
     if (const auto guarded = launcher_.guard_.emplace().start(); !guarded)
-      launcher_.common_.say("warning: commands may outlive a killed spool: " +
-                            guarded.error().message());
+      launcher_.common_.reporter.advice("commands may outlive a killed spool: " +
+                                        guarded.error().message());
   static const std::string this_run = Uuid::random().text();
   processes_.id = fmt::format("{}.{}", this_run, ++launcher_.started_);
   std::vector<std::string> own = assignments(variables, processes_.id);
@@ -374,9 +375,9 @@ bool Command::awaits_late_output() {
   if (!exited_ms_) exited_ms_ = steady_ms();
   if (steady_ms() - *exited_ms_ < kLateOutputMs) return true;
   launcher_.leaves_daemons_ = true;
-  launcher_.common_.say(
-      "warning: the command has left a process that keeps its standard output open, and whatever "
-      "that prints is dropped; wait for it in the command, or redirect its output");
+  launcher_.common_.reporter.warning(
+      "the command has left a process that keeps its standard output open; its output is dropped",
+      {"wait for it in the command, or redirect its output"});
   return false;
 }
 

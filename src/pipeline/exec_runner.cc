@@ -39,7 +39,7 @@ class ExecRunner final : public Runner {
         launcher_(options_, context.common, context.scratch_dir),
         results_(context),
         crashes_(context),
-        log_(context.account(), context.common.say) {}
+        log_(context.account(), context.reporter()) {}
 
   bool take(const InputRecord& record) override;
   void reject(const InputRecord& record, const Failure& why) override;
@@ -127,8 +127,9 @@ bool ExecRunner::take(const InputRecord& record) {
   lane.recount(job);
   if (options_.pipe && job.fills_memory() && job.count() < options_.batch &&
       !std::exchange(told_short_batch_, true))
-    context_.notice(fmt::format("--batch {}: a run ends after {} records, to bound its memory",
-                                options_.batch, job.count()));
+    context_.reporter().event(
+        fmt::format("--batch {}: a run ends after {} records, to bound its memory", options_.batch,
+                    job.count()));
   return true;
 }
 
@@ -261,8 +262,8 @@ void ExecRunner::check_input_was_read(Job& job) {
   if (!options_.pipe && (count == 1 || (read + 1 == count && !exactly))) return;
   if (again) job.limit(read);
   if (again && std::exchange(told_unread_, true)) return;
-  context_.common.say(
-      fmt::format("warning: {}: the command read only {} of the {} records of its batch; {}",
+  context_.reporter().warning(
+      fmt::format("{}: the command read only {} of the {} records of its batch; {}",
                   context_.place(job.at, job.first()), read, count,
                   again ? "the others go to the next command" : "all count as processed"));
 }
@@ -278,16 +279,16 @@ Result<void> ExecRunner::on_failure(Job& job, Outcome outcome, const CommandEnd&
   switch (action) {
     case Action::kRetry: {
       const std::int64_t delay_ms = job.attempts().delay_ms(outcome, options_);
-      context_.notice(fmt::format("{}: {}; retrying in {} ms", context_.place(job.at, job.first()),
-                                  why, delay_ms));
+      context_.reporter().event(fmt::format("{}: {}; retrying in {} ms",
+                                            context_.place(job.at, job.first()), why, delay_ms));
       job.schedule(Stage::kWaiting, delay_ms);
       return {};
     }
     case Action::kRunFirstHalf:
       job.failure_unexplained = job.failure_unexplained || (options_.pipe && !end.timed_out);
       if (end.timed_out)
-        context_.notice(fmt::format("{}: {}; running its batch again in halves",
-                                    context_.place(job.at, job.first()), why));
+        context_.reporter().event(fmt::format("{}: {}; running its batch again in halves",
+                                              context_.place(job.at, job.first()), why));
       job.schedule(Stage::kWaiting);
       return {};
     case Action::kDeadLetter:
@@ -299,8 +300,10 @@ Result<void> ExecRunner::on_failure(Job& job, Outcome outcome, const CommandEnd&
       break;
   }
   job.schedule(Stage::kFailed);
-  return fail(Errc::kCancelled, fmt::format("{}: {}; {}{}", options_.flag(), why,
-                                            context_.uncommitted(job.at, job.first()), end.advice));
+  return fail(
+      Errc::kCancelled,
+      fmt::format("{}: {}; {}", options_.flag(), why, context_.uncommitted(job.at, job.first())),
+      end.hints);
 }
 
 Result<void> ExecRunner::poll_command(int id, JobLane& lane, Job& job) {
@@ -370,11 +373,11 @@ Result<void> ExecRunner::add_output(int id, Job& job, Pass pass) {
 }
 
 void ExecRunner::warn_of_vanished_failure(const Job& job) {
-  context_.common.say(fmt::format(
-      "warning: --pipe: the batch that ends at {} failed as a whole, but its parts succeeded and "
-      "are "
-      "committed; if the command needs a header or earlier lines, their results are wrong",
-      context_.place(job.at, job.next() - 1)));
+  context_.reporter().warning(
+      fmt::format("--pipe: the batch that ends at {} failed as a whole, but its parts succeeded "
+                  "and are committed",
+                  context_.place(job.at, job.next() - 1)),
+      {"if the command needs a header or earlier lines, their results are wrong"});
   if (context_.rules.on_gap)
     context_.rules.on_gap(ProgramRules::Gap::kVanishedFailure, job.next() - 1, job.next());
 }
@@ -414,7 +417,7 @@ Result<void> ExecRunner::settle_doubt(int id, JobLane& lane) {
   if (!*own || !(*own)->contains(job.at) || (*own)->at(job.at) <= job.first()) return {};
   const TopicPartition at = job.at;
   const Offset next = (*own)->at(at);
-  context_.notice(
+  context_.reporter().event(
       fmt::format("{}: --offsets-from has the records below offset {}; continuing there",
                   job.name(), next.value()));
   TRY(results_.end_failures());
@@ -432,7 +435,7 @@ void ExecRunner::tell_of_front(JobLane& lane) {
   const auto done = std::ranges::count(lane.jobs, Stage::kDone, &Job::stage);
   lane.told_of_front = done > 0;
   if (done > 0)
-    context_.notice(
+    context_.reporter().event(
         fmt::format("{} has not finished for {} s, and holds up the commit of {} later job{}",
                     context_.place(front.at, front.first()), (steady_ms() - lane.front_ms) / 1000,
                     done, done == 1 ? "" : "s"));

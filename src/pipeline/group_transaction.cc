@@ -38,15 +38,14 @@ Result<void> GroupTransaction::open() {
   ProducerOptions producing;
   producing.transactional = producing.commits_offsets = true;  // opens no partition
   producing.transactional_name = transactional_name_of(group);
-  if (!context_.common.quiet)
-    producing.notice = [this](const std::string& text) { context_.notice(text); };
+  producing.reporter = context_.reporter();
   producing.on_created = context_.common.on_created;
   TRY_ASSIGN(auto producer, backend_.producer(producing));
   if (group.to_may_be_time)
     if (const auto topic = producer->find_topic(*group.to);
         !topic && topic.error().code == Errc::kNotFound)
-      return fail(Errc::kUsage, fmt::format("{}; for a topic named '{}', create it first",
-                                            kUntilAdvice, *group.to));
+      return fail(time_as_target().with_hint(
+          fmt::format("for a topic named '{}', create it first", *group.to)));
   TRY_ASSIGN(const auto sources, subscription_.topics_with_configs());
   const auto open_like = [&](const std::string& name, TopicSpec spec) -> Result<TopicProducer*> {
     TRY_ASSIGN(const TopicInfo topic, producer->find_or_create(name, std::move(spec)));
@@ -147,7 +146,8 @@ Result<ProgramOutput::Commit> GroupTransaction::commit(const InputPositions& pos
   state_ = State::kInDoubt;
   if (done.error().code == Errc::kRebalancing) return Commit::kLater;
   if (!subscription_.outlasts(done.error(), true)) return fail(done.error());
-  context_.notice(done.error().message() + "; continuing from the committed offsets");
+  context_.reporter().event(done.error().summary() + "; continuing from the committed offsets",
+                            done.error().hints);
   start_over(positions, State::kBroken);
   return Commit::kAbandoned;
 }

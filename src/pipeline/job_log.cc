@@ -13,7 +13,8 @@
 
 namespace spool {
 
-JobLog::JobLog(Account& account, Notice say) : account_(account), say_(std::move(say)) {
+JobLog::JobLog(Account& account, Reporter reporter)
+    : account_(account), reporter_(std::move(reporter)) {
   account.set_status([this] { list(); });
 }
 
@@ -45,13 +46,13 @@ void JobLog::list() {
   std::unique_lock guard(mutex_);
   const auto jobs = running_;
   guard.unlock();
-  if (jobs.empty()) say_("no job is running");
+  if (jobs.empty()) reporter_.answer("no job is running");
   for (const auto& [serial, job] : jobs)
-    say_(fmt::format("running for {:.1f} s: {}-{} offset {}{}, attempt {}",
-                     static_cast<double>(steady_ms() - job.since_ms) / 1000, job.at.topic,
-                     job.at.partition.value(), job.offset.value(),
-                     job.records > 1 ? fmt::format(" and {} more", job.records - 1) : "",
-                     job.attempt));
+    reporter_.answer(fmt::format(
+        "running for {:.1f} s: {}-{} offset {}{}, attempt {}",
+        static_cast<double>(steady_ms() - job.since_ms) / 1000, job.at.topic,
+        job.at.partition.value(), job.offset.value(),
+        job.records > 1 ? fmt::format(" and {} more", job.records - 1) : "", job.attempt));
 }
 
 void JobLog::add(const JobVariables& at, std::int64_t records, int status, std::int64_t since_ms) {

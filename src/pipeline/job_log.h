@@ -16,7 +16,7 @@ namespace spool {
 /// For one thread; the account's thread lists the running jobs.
 class JobLog {
  public:
-  JobLog(Account& account, Notice say);
+  JobLog(Account& account, Reporter reporter);
   ~JobLog();
   JobLog(const JobLog&) = delete;
   JobLog& operator=(const JobLog&) = delete;
@@ -43,7 +43,7 @@ class JobLog {
   void list();
 
   Account& account_;
-  const Notice say_;
+  const Reporter reporter_;
   std::string path_;
   int fd_ = -1;
   std::string lines_;

@@ -74,16 +74,14 @@ std::string describe_failure(const CommandEnd& end, const GroupOptions& options,
 Error with_batch_advice(Error error, std::string_view condition) {
   if (recovery_of(error.code) == Recovery::kStop && error.code != Errc::kConflict) return error;
   const bool no_space = error.code == Errc::kNoSpace;
-  return {
-      error.code, 0,
-      fmt::format(
-          "{}; {}, --batch N{} stores it in parts, but totals are then per batch{}",
-          error.message(),
-          no_space ? "to use less disk space for the output of --pipe"
-                   : "if the output of --pipe is too large for one transaction",
-          condition,
-          no_space ? "" : "; on a cluster, -X transaction.timeout.ms=900000 gives it more time"),
-      error.cause, error.subject};
+  error.hints.push_back(
+      fmt::format("{}, --batch N{} stores it in parts, but totals are then per batch",
+                  no_space ? "to use less disk space for the output of --pipe"
+                           : "if the output of --pipe is too large for one transaction",
+                  condition));
+  if (!no_space)
+    error.hints.emplace_back("on a cluster, -X transaction.timeout.ms=900000 gives it more time");
+  return error;
 }
 
 std::int64_t shutdown_skew_ms(const CommandEnd& end) {

@@ -35,7 +35,9 @@ Result<PartitionOffsets> parse_own_offsets(std::string_view text) {
 }  // namespace
 
 OwnOffsets::OwnOffsets(const GroupOptions& options, const Common& common, std::string scratch_dir)
-    : options_(options), say_(common.say), launcher_(options_, common, std::move(scratch_dir)) {
+    : options_(options),
+      reporter_(common.reporter),
+      launcher_(options_, common, std::move(scratch_dir)) {
   options_.exec = options.offsets_from;
   options_.run.clear();
   options_.pipe = false;
@@ -47,7 +49,7 @@ Result<std::optional<PartitionOffsets>> OwnOffsets::ask() {
   Process& command = *process;
   TRY(command.start(Process::Output::kPipe, {}));
   command.close_input();
-  const LongWait waiting("the command of --offsets-from");
+  const LongWait waiting("the command of --offsets-from", Level::kEvent);
   Buffer output;
   for (const std::int64_t since = steady_ms();;) {
     const bool ended = command.poll().has_value();
@@ -71,7 +73,7 @@ Result<std::optional<PartitionOffsets>> OwnOffsets::ask() {
   if (outcome != Outcome::kTryLater) return fail(Errc::kCancelled, why);
   ++attempts_.waits;
   const std::int64_t delay_ms = attempts_.delay_ms(outcome, options_);
-  say_(fmt::format("{}; retrying in {} ms", why, delay_ms));
+  reporter_.event(fmt::format("{}; retrying in {} ms", why, delay_ms));
   due_ms_ = steady_ms() + delay_ms;
   return std::nullopt;
 }

@@ -18,7 +18,7 @@ class OwnOffsets {
 
  private:
   GroupOptions options_;  ///< with that command
-  const Notice say_;
+  const Reporter reporter_;
   CommandLauncher launcher_;
   Attempts attempts_;
   std::int64_t due_ms_ = 0;

@@ -35,7 +35,7 @@ class PipeRunner final : public Runner {
         options_(rules_.options),
         launcher_(options_, context.common, context.scratch_dir),
         results_(context),
-        log_(context.account(), context.common.say) {}
+        log_(context.account(), context.reporter()) {}
 
   Result<void> settle() override {
     TRY(log_.open(options_.joblog));
@@ -233,7 +233,9 @@ Result<void> PipeRunner::start() {
 Result<void> PipeRunner::parse_output(bool eof) {
   const auto taken = run_->output->take(output_, eof);
   if (taken || taken.error().code == Errc::kCancelled) return taken;
-  const Error error{taken.error().code, 0, taken.error().message() + "; " + uncommitted()};
+  const Error error{.code = taken.error().code,
+                    .context = taken.error().summary() + "; " + uncommitted(),
+                    .hints = taken.error().hints};
   return fail(with_batch_advice(error));
 }
 
@@ -271,10 +273,11 @@ Result<void> PipeRunner::on_end(CommandEnd end) {
   const std::string why =
       describe_failure(end, options_, run.attempts.failures, context_.stdout_closed());
   if (action != Attempts::Action::kRetry)
-    return fail(Errc::kCancelled, fmt::format("--pipe: {}; {}{}", why, uncommitted(), end.advice));
+    return fail(Errc::kCancelled, fmt::format("--pipe: {}; {}", why, uncommitted()), end.hints);
   const std::int64_t delay_ms = run.attempts.delay_ms(outcome, options_);
-  context_.notice(fmt::format("{}: {}; retrying in {} ms",
-                              context_.place(run.first().at, run.first().first), why, delay_ms));
+  context_.reporter().event(fmt::format("{}: {}; retrying in {} ms",
+                                        context_.place(run.first().at, run.first().first), why,
+                                        delay_ms));
   run.due_ms = steady_ms() + delay_ms;
   run.command.reset();
   run.feed.rewind();
@@ -289,17 +292,18 @@ void PipeRunner::complete() {
   const std::int64_t unread =
       run.dropped_bytes + run.feed.unwritten() + static_cast<std::int64_t>(run.command->unread());
   if (unread > 0) {
-    context_.common.say(
-        fmt::format("warning: --pipe: the command left {} of the {} bytes from {} on unread; they "
+    context_.reporter().warning(
+        fmt::format("--pipe: the command left {} of the {} bytes from {} on unread; they "
                     "count as processed",
                     unread, run.bytes, context_.place(first.at, first.first)));
     if (rules_.on_gap) rules_.on_gap(ProgramRules::Gap::kUnread, first.first, first.first + 1);
   }
   if (run.keys.overflowed() && !std::exchange(told_of_keys_, true))
-    context_.notice(fmt::format(
-        "--pipe: results with other keys than the first {} of a run are partitioned by their keys, "
-        "whichever partitions they name or came from; --batch has no such limit",
-        InputKeys::kKeysMax));
+    context_.reporter().event(
+        fmt::format(
+            "--pipe: after the first {} keys of a run, results are partitioned by their keys alone",
+            InputKeys::kKeysMax),
+        {"to keep the partitions that they name or came from, use --batch"});
   phase_ = Phase::kCommitting;
   for (const auto& [id, part] : run.parts)
     results_.complete(id, part.at, part.next, part.records);
@@ -378,7 +382,7 @@ Result<void> PipeRunner::finish(bool clean) {
     result = context_.input.keep_alive();
   }
   if (run_ && phase_ != Phase::kCommitting)
-    context_.notice("--pipe: the command is stopped before its end; " + uncommitted());
+    context_.reporter().event("--pipe: the command is stopped before its end; " + uncommitted());
   if (run_) drop_run();
   const auto finished = results_.finish();
   return result ? finished : result;

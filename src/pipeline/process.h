@@ -29,8 +29,8 @@ struct CommandEnd {
   bool interrupted = false;  ///< it got spool's signal too, or spool had to stop it
   std::string errors = {};   ///< the end of its standard error, with --dead-letter
   // With --pipe.
-  std::string stage = {};   ///< names the stage that `status` is from
-  std::string advice = {};  ///< for the end of an error, as "; ADVICE"
+  std::string stage = {};  ///< names the stage that `status` is from
+  Hints hints = {};        ///< for the error
 };
 
 /// Never blocks, except that destroying a running one kills it and waits for that.

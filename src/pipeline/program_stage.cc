@@ -210,10 +210,10 @@ Result<void> ProgramStage::finish() {
   commits_.note(target_.finish());
   Result<void> done = status();
   if (!commits_.status() && target_.refused() && !refused())
-    done.error().context +=
+    done.error().hints.emplace_back(
         rules_.options.pipe
-            ? "; it is a result of --pipe, which cannot be skipped once it is sent"
-            : "; it is a result of a batch, and a run with --batch 1 finds its record";
+            ? "it is a result of --pipe, which cannot be skipped once it is sent"
+            : "it is a result of a batch, and a run with --batch 1 finds its record");
   return done;
 }
 

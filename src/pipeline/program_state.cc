@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "base/shell_words.h"
 #include "format/escapes.h"
 #include "format/json_record.h"
 #include "format/values.h"
@@ -77,9 +78,10 @@ Result<void> ProgramState::open(Producer& producer, std::span<const TopicInfo> s
   if (info.config_known && info.config.deletes() &&
       (info.config.retention_ms() >= 0 || info.config.retention_bytes() >= 0))
     return fail(Errc::kConflict,
-                fmt::format("--state: retention would delete the state in '{0}': spool topics "
-                            "alter {0} -c cleanup.policy=compact",
-                            name_));
+                fmt::format("--state: retention would delete the state in '{}'", name_),
+                {"to keep it, run: " +
+                 spool_command(
+                     fmt::format("topics alter {} -c cleanup.policy=compact", shell_word(name_)))});
   TRY_ASSIGN(topic_, producer.open_topic(info));
   return {};
 }
@@ -137,8 +139,8 @@ std::vector<int> ProgramState::assignment() const {
 
 Result<void> ProgramState::each_current(
     PartitionReader& reader, const std::function<Result<void>(const RecordView&)>& call) {
-  Account unused(context_.common.say);
-  TRY_ASSIGN(const Printer printer, Printer::make({}, context_.common.say));
+  Account unused(context_.reporter());
+  TRY_ASSIGN(const Printer printer, Printer::make({}, context_.reporter()));
   LastPerKey last(unused);
   reader.start = reader.fetcher->log_start;
   reader.end = reader.fetcher->last_stable;
@@ -152,10 +154,10 @@ Result<void> ProgramState::each_current(
     const RecordView& record = reader.record();
     for (const HeaderView& header : *record.headers)
       if (header.name == owner_.name && header.value != owner_.value)
-        return fail(
-            Errc::kConflict,
-            fmt::format("--state: topic '{}' has the state of group {}; each group needs its own",
-                        name_, in_quotes(header.value.value_or(""))));
+        return fail(Errc::kConflict,
+                    fmt::format("--state: topic '{}' has the state of group {}", name_,
+                                in_quotes(header.value.value_or(""))),
+                    {"each group needs its own"});
     TRY(call(record));
   }
   reader.close();
@@ -168,7 +170,6 @@ Result<void> ProgramState::each_current(
 Result<TopicInfo> ProgramState::find_topic() {
   if (!consumer_) {
     ConsumerOptions reading;
-    reading.notice = [](const std::string& /*text*/) {};
     reading.on_loss = [](const std::string& partition, Offset, Offset, const std::string&) {
       return fail(Errc::kOutOfRange, fmt::format("--state: records of {} were deleted", partition));
     };
@@ -188,18 +189,19 @@ Result<void> ProgramState::check_without_offsets(const std::vector<TopicPartitio
     TRY(each_current(reader, [&](const RecordView& record) -> Result<void> {
       ++seeded;
       if (std::ranges::count(*record.headers, owner_.name, &HeaderView::name) == 0) return {};
-      return fail(
-          Errc::kConflict,
-          fmt::format("--state: '{0}' has state that group '{1}' committed, but the group has no "
-                      "offset for {2}-{3}, so records would be counted twice. To continue, set the "
-                      "offsets that the job had reached with 'spool reset-offsets -g {1} -t {2}'; "
-                      "to start afresh, run 'spool topics delete {0}'",
-                      name_, *owner_.value, at.topic, at.partition.value()));
+      return fail(Errc::kConflict,
+                  fmt::format("--state: group '{}' has state in '{}' but no offset for {}-{}, so "
+                              "records would be counted twice",
+                              *owner_.value, name_, at.topic, at.partition.value()),
+                  {"to continue, set the offsets that the job had reached with " +
+                       spool_command(fmt::format("reset-offsets -g {} -t {}",
+                                                 shell_word(*owner_.value), shell_word(at.topic))),
+                   "to start afresh, run: " + spool_command("topics delete " + shell_word(name_))});
     }));
   }
   if (seeded > 0)
-    context_.notice(fmt::format("--state: group '{}' starts with {} key{} seeded in '{}'",
-                                *owner_.value, seeded, seeded == 1 ? "" : "s", name_));
+    context_.reporter().event(fmt::format("--state: group '{}' starts with {} key{} seeded in '{}'",
+                                          *owner_.value, seeded, seeded == 1 ? "" : "s", name_));
   return {};
 }
 
@@ -210,19 +212,18 @@ Result<bool> ProgramState::restore(Writer& out) {
   for (const ConsumedPartition& p : context_.subscription.partitions()) {
     if (!p.owned()) continue;
     if (p.start > p.fetcher->log_start && std::exchange(created_, false))
-      context_.notice(
-          fmt::format("warning: the state topic '{}' is new, but {} continues at offset "
+      context_.reporter().warning(
+          fmt::format("the state topic '{}' is new, but {} continues at offset "
                       "{}, so the state lacks what the records before had set",
                       name_, p.name(), p.start.value()));
     if (!std::ranges::binary_search(topic.partitions, p.at().partition) ||
         !std::ranges::binary_search(topic_->info().partitions, p.at().partition))
-      return fail(
-          Errc::kConflict,
-          fmt::format(
-              "--state: topic '{0}' has no partition for {1}. If the input has grown, its keys "
-              "have "
-              "moved away from their state; to go on nevertheless: spool topics alter {0} -p {2}",
-              name_, p.name(), p.topic_partitions));
+      return fail(Errc::kConflict,
+                  fmt::format("--state: topic '{}' has no partition for {}", name_, p.name()),
+                  {"if the input has grown, its keys have moved away from their state",
+                   "to continue anyway, run: " +
+                       spool_command(fmt::format("topics alter {} -p {}", shell_word(name_),
+                                                 p.topic_partitions))});
     fetchers.push_back(readers.emplace_back(*consumer_, topic, p.at().partition).fetcher.get());
   }
   TRY(consumer_->load_offsets(fetchers, {.last_stable = true}));

@@ -57,10 +57,10 @@ ResultRoute ResultRecords::route_for(const ParsedRecord& parsed, int id) {
   checked_topic_ = *parsed.topic;
   if (checked_topic_ != usual.topic->name() && !context_.input.has_topic(checked_topic_) &&
       is_first(Warning::kTopic))
-    context_.notice(
-        fmt::format("warning: a result names the topic {}, but goes to '{}'; consume -g writes "
-                    "to both if it has --to for each, or --state for a state topic",
-                    in_quotes(checked_topic_), usual.topic->name()));
+    context_.reporter().event(
+        fmt::format("a result names the topic {}, but goes to '{}'", in_quotes(checked_topic_),
+                    usual.topic->name()),
+        {"consume -g writes to both if it has --to for each, or --state for a state topic"});
   return usual;
 }
 
@@ -70,13 +70,13 @@ Result<void> ResultRecords::update_state(const ParsedRecord& parsed, Framer& fra
   ProducerRecord record{kNoTimestamp, parsed.key, parsed.value, {}};
   if (!parsed.key_given && origin.kept != nullptr) record.key = origin.kept->key;
   if (const auto valid = state.check(*origin.partition, record); !valid)
-    return framer.bad(valid.error().code, valid.error().context);
+    return framer.bad(valid.error().code, valid.error().context, valid.error().hints);
   if (pass == Pass::kValidate) return {};
   if (parsed.key_is_json && is_first(Warning::kStateKey))
-    context_.common.say(
-        fmt::format("warning: the state key {} is not a JSON string, but will be one in "
-                    "SPOOL_STATE; convert keys to strings in the program, so that it finds them",
-                    in_quotes(*record.key)));
+    context_.reporter().warning(
+        fmt::format("the state key {} is not a JSON string, but will be one in SPOOL_STATE",
+                    in_quotes(*record.key)),
+        {"convert keys to strings in the program, so that it finds them"});
   state.update(*origin.partition, record);
   ++added.results;
   return {};
@@ -86,27 +86,30 @@ void ResultRecords::warn_of_lost_key() {
   if (!is_first(Warning::kLostKey)) return;
   const GroupOptions& options = rules_.options;
   const bool single = options.batch == 1 && !options.pipe;
-  context_.notice(fmt::format(
-      "warning: the input has keys, but results are stored without them; {}",
-      single ? "--keep-metadata keeps them"
-      : rules_.json
-          ? "to keep them, print the field \"key\" too"
-          : "with -J the command reads and prints whole records as JSON, with the text in .value"));
+  // The results of --pipe are often totals, which have no key to keep.
+  context_.reporter().report({options.pipe ? Level::kAdvice : Level::kEvent,
+                              "the input has keys, but results are stored without them",
+                              {single        ? "--keep-metadata keeps them"
+                               : rules_.json ? "to keep them, print the field \"key\" too"
+                                             : "with -J the command reads and prints whole records "
+                                               "as JSON, with the text in .value"}});
 }
 
 void ResultRecords::warn_about(const ParsedRecord& parsed, const Framer& framer) {
   const JsonRecordParser* const json = framer.json();
   if (rules_.decodes_keys && parsed.key && is_first(Warning::kKeySchema))
-    context_.notice(
-        "warning: the key of a result is stored as text, without --key-schema; to keep the "
-        "original key, leave it out of the result and use --stream or --keep-metadata");
+    context_.reporter().warning("the key of a result is stored as text, without --key-schema",
+                                {rules_.options.pipe || rules_.options.batch > 1
+                                     ? "to keep the original key, use -J and leave out --key-schema"
+                                     : "to keep the original key, leave it out of the result and "
+                                       "use --stream or --keep-metadata"});
   if (json == nullptr && (parsed.value == "{" || parsed.value == "[") &&
       is_first(Warning::kFragments))
-    context_.notice(
-        "warning: the command seems to print indented JSON, and each line of it becomes a record; "
-        "make it print one line for each value, as with jq -c");
+    context_.reporter().warning(
+        "the command seems to print indented JSON, and each line of it becomes a record",
+        {"make it print one line for each value, as with jq -c"});
   if (json != nullptr && !json->warning().empty())
-    context_.common.say("warning: " + framer.place() + ": " + json->warning());
+    context_.reporter().report(json->diagnostic(framer.place()));
 }
 
 Result<void> ResultRecords::add(const ParsedRecord& parsed, Framer& framer,
@@ -114,7 +117,7 @@ Result<void> ResultRecords::add(const ParsedRecord& parsed, Framer& framer,
   const GroupOptions& options = rules_.options;
   // Another error, such as that of a registry, is not for --on-bad to skip.
   const auto bad = [&](const Error& error) -> Result<void> {
-    return is_bad_record(error) ? framer.bad(error.code, error.context) : fail(error);
+    return is_bad_record(error) ? framer.bad(error.code, error.context, error.hints) : fail(error);
   };
   if (!parsed.value_given && !framing_.tombstones)
     return framer.bad(Errc::kInvalid, framer.json() != nullptr
@@ -157,11 +160,11 @@ Result<void> ResultRecords::add(const ParsedRecord& parsed, Framer& framer,
   if (kinship.same_key && kinship.named && kinship.named != kinship.input &&
       origin.keys != nullptr && origin.keys->has_several_partitions() &&
       is_first(Warning::kSpreadKey))
-    context_.notice(
-        fmt::format("warning: a result goes to partition {}, which it names, although its key was "
-                    "in partition {}; if the command changes keys, remove the field, as with jq's "
-                    "del(.partition)",
-                    kinship.named->value(), kinship.input->value()));
+    context_.reporter().advice(
+        fmt::format(
+            "a result goes to partition {}, which it names, although its key was in partition {}",
+            kinship.named->value(), kinship.input->value()),
+        {"if the command changes keys, remove the field, as with jq's del(.partition)"});
   ++added.results;
   return send(topic, *partition, record);
 }
@@ -217,9 +220,7 @@ Result<void> ResultRecords::copy(const InputRecord& input) {
                            .same_key = true};
   const auto partition = route.topic->assign(record, result_partition(route, same), {});
   if (partition) return send(*route.topic, *partition, record);
-  return fail(partition.error().code,
-              fmt::format("--to: cannot copy {}: {}", context_.place(input.at, r.offset),
-                          partition.error().context));
+  return fail(partition.error().at("--to: cannot copy " + context_.place(input.at, r.offset)));
 }
 
 bool ResultRecords::needs_keys(int id) {
@@ -231,9 +232,10 @@ bool ResultRecords::needs_keys(int id) {
 
 void ResultRecords::warn_of_split(const TopicPartition& at, Offset offset) {
   if (is_first(Warning::kSplit))
-    context_.notice(fmt::format(
-        "warning: {}: the value contains its delimiter, so results may be split there; {}",
-        context_.place(at, offset), rules_.framing_advice));
+    context_.reporter().warning(
+        fmt::format("{}: the value contains its delimiter, so results may be split there",
+                    context_.place(at, offset)),
+        {std::string(rules_.framing_advice)});
 }
 
 void ResultRecords::warn_if_split(const InputRecord& record, bool among_others) {
@@ -241,9 +243,10 @@ void ResultRecords::warn_if_split(const InputRecord& record, bool among_others) 
   if (rules_.key_delimiter && !rules_.key_delimiter->empty() && record.shown_key &&
       record.shown_key->find(*rules_.key_delimiter) != std::string_view::npos &&
       is_first(Warning::kSplit))
-    context_.notice(fmt::format(
-        "warning: {}: the key contains its delimiter, so results may be split there; use -J",
-        context_.place(record.at, record.stored.offset)));
+    context_.reporter().warning(
+        fmt::format("{}: the key contains its delimiter, so results may be split there",
+                    context_.place(record.at, record.stored.offset)),
+        {"use -J"});
   if (!among_others || rules_.delimiter.empty()) return;
   const std::size_t end = record.text.find(rules_.delimiter);
   if (end != std::string_view::npos &&

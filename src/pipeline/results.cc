@@ -29,17 +29,18 @@ Result<void> Results::settle() {
 Result<void> Results::set_aside(Failed letter) {
   const auto& limit = options_.max_failures;
   if (++failures_ == kFailuresWarned && !limit)
-    context_.common.say(
-        fmt::format("warning: {} records in a row have failed, and the rest may follow them into "
-                    "'{}'; --max-failures N stops instead, and --retry-on waits for an outage",
-                    failures_, *options_.dead_letter));
+    context_.reporter().warning(
+        fmt::format("{} records in a row have failed, and the rest may follow them into '{}'",
+                    failures_, *options_.dead_letter),
+        {"--max-failures N stops instead, and --retry-on waits for an outage"});
   if (!limit) return add_dead_letter(letter);
   held_.push_back(std::move(letter));
   if (failures_ < *limit) {
     const Failed& last = held_.back();
     if (failures_ == 1 && context_.rules.is_live)
-      context_.notice(fmt::format("{}: {}; it is dead-lettered once another record succeeds",
-                                  context_.place(last.at, last.record.offset), last.failure.text));
+      context_.reporter().event(
+          fmt::format("{}: {}; it is dead-lettered once another record succeeds",
+                      context_.place(last.at, last.record.offset), last.failure.text));
     return {};
   }
   const auto held = std::exchange(held_, {});
@@ -105,7 +106,8 @@ Result<void> Results::add_dead_letter(const Failed& failed) {
   if (!partition)
     return fail(partition.error().code,
                 fmt::format("--dead-letter: cannot write to '{}': {}; {}", topic.name(),
-                            partition.error().context, place.uncommitted()));
+                            partition.error().context, place.uncommitted()),
+                partition.error().hints);
   notices_.push_back(
       fmt::format("{}: {}; sent to '{}'", place.text(), failed.failure.text, topic.name()));
   TRY(records.send(topic, *partition, letter.record));
@@ -175,7 +177,7 @@ void Results::committed() {
       (context_.rules.is_live && !context_.input.has_records()))
     warn_if_fruitless();
   for (const std::string& text : notices_)
-    context_.notice(text);
+    context_.reporter().event(text);
   clear();
   bytes_max_ = output_.bytes_max();
   policy_.note_commit(steady_ms());
@@ -187,10 +189,11 @@ void Results::warn_if_fruitless() {
   if (!to || options_.pipe || t.processed == 0 || t.written > 0 ||
       std::exchange(warned_of_nothing_, true))
     return;
-  context_.notice(fmt::format(
-      "warning: the command succeeded on {} record{} and printed nothing for '{}'; if it is a "
-      "shell pipe, only the status of its last program counts, whereas --pipe checks each",
-      t.processed, t.processed == 1 ? "" : "s", *to));
+  context_.reporter().advice(
+      fmt::format("the command succeeded on {} record{} and printed nothing for '{}'", t.processed,
+                  t.processed == 1 ? "" : "s", *to),
+      {"if it is a shell pipe, only the status of its last program counts, whereas --pipe checks "
+       "each"});
 }
 
 void Results::discard() {
@@ -233,7 +236,8 @@ Result<void> Results::finish() {
     if (steady_ms() - since > kFinalCommitMs || signal_overdue())
       return fail(Errc::kTimeout,
                   "the group is rebalancing: the last results are not stored and their offsets are "
-                  "not committed; run again to retry");
+                  "not committed",
+                  {"run again to retry"});
     wait_for({}, Committer::kPipeTickMs);
     result = context_.input.keep_alive();
     if (result) result = commit();

@@ -41,7 +41,7 @@ struct ProgramRules {
   std::string_view framing_advice = "use -J, or -0 if no record contains a NUL byte";
   /// For a command of --stream that does not answer each record.
   std::string_view filter_advice =
-      "For a filter such as grep, jq's select() or a CSV reader, use --pipe CMD in place of "
+      "for a filter such as grep, jq's select() or a CSV reader, use --pipe CMD in place of "
       "--stream --exec CMD";
 
   // Its results. The offsets are those of their input, and each function may be empty.
@@ -83,9 +83,7 @@ struct RunnerContext {
   OwnOffsets* own_offsets = nullptr;  ///< with --offsets-from
 
   [[nodiscard]] Account& account() const { return *common.account; }
-  void notice(const std::string& text) const {
-    if (!common.quiet) common.say(text);
-  }
+  [[nodiscard]] const Reporter& reporter() const { return common.reporter; }
   [[nodiscard]] std::string place(const TopicPartition& at, Offset offset) const {
     return input.place(at, offset).text();
   }

@@ -123,8 +123,8 @@ Result<void> RunnerSink::finish(bool clean) {
   const auto finished = runner_->finish(clean && read_status_);
   output_.close();
   if (const std::int64_t n = context_.account().totals().dead_lettered; n > 0)
-    context_.notice(fmt::format("{} record{} dead-lettered to '{}'", n, n == 1 ? "" : "s",
-                                *rules_.options.dead_letter));
+    context_.reporter().event(fmt::format("{} record{} dead-lettered to '{}'", n, n == 1 ? "" : "s",
+                                          *rules_.options.dead_letter));
   return read_status_ ? finished : read_status_;
 }
 

@@ -271,12 +271,13 @@ void ShellPipeline::judge(std::span<const int> statuses, bool left_input,
     end.stage = fmt::format("stage {} of {}{}", at + 1, stages.size(),
                             shown ? fmt::format(" ({})", text) : "");
   if (end.status == 1 && failed.size() == 1 && !stages[at].searches)
-    end.advice = fmt::format(
-        "; if that status is no failure, write the stage as {{ {} || [ $? = 1 ]; }}, which hides a "
-        "crash or a write error too",
-        shown ? text : "STAGE");
+    end.hints.push_back(
+        fmt::format("if that status is no failure, write the stage as {{ {} || [ $? = 1 ]; }}, "
+                    "which hides a crash or a write error too",
+                    shown ? text : "STAGE"));
   for (const std::size_t i : failed)
-    if (i != at) end.advice += fmt::format("; stage {} exited with status {}", i + 1, statuses[i]);
+    if (i != at)
+      end.hints.push_back(fmt::format("stage {} exited with status {}", i + 1, statuses[i]));
 }
 
 }  // namespace spool

@@ -135,10 +135,10 @@ Result<void> StageCommits::start(Targets targets) {
   if (file_ == nullptr) return {};
   auto stored = store_sealed();
   if (!stored && target_.refused())
-    stored.error().context += fmt::format(
-        "; this result of an earlier run is buffered in '{}', and the job cannot continue until "
-        "the topic's config accepts it",
-        held_.path());
+    stored.error().hints.push_back(
+        fmt::format("this result of an earlier run is buffered in '{}', and the job cannot "
+                    "continue until the topic's config accepts it",
+                    held_.path()));
   return note(stored);
 }
 
@@ -154,9 +154,9 @@ Result<void> StageCommits::store_sealed() {
   for (std::int32_t source = 0; source < std::ssize(saved_.sources); ++source)
     if (source != results_ && unsaved(source) > 0)
       return fail(Errc::kConflict,
-                  fmt::format("the {} with '{}' was interrupted, and had no --exec; finish it "
-                              "without a program",
-                              job_of(file_->options.kind), file_->options.path));
+                  fmt::format("the {} with '{}' was interrupted, and had no program",
+                              job_of(file_->options.kind), file_->options.path),
+                  {"finish it without a program"});
   if (sealed_topics_) {
     std::vector<TopicProducer*> to;
     for (const std::string& name : *sealed_topics_) {
@@ -419,8 +419,8 @@ void StageCommits::forget_passed() {
     const auto& [source, last] = entry;
     if (last.offset >= saved_.sources.at(static_cast<std::size_t>(source)).next) return false;
     if (unverified_.erase(source) > 0)
-      file_->notice(
-          fmt::format("warning: a file was replaced or cut after an interrupted run had "
+      file_->reporter().warning(
+          fmt::format("a file was replaced or cut after an interrupted run had "
                       "processed {} of its records; their results stay",
                       last.offset.value() + 1));
     return true;

@@ -279,7 +279,7 @@ Result<Admin::Each<Configs>> Admin::topic_configs(const Names& topics) {
       return pipeline<Configs>(topics, kPipelinedMax, out, request, read);
     const Error why{Errc::kUnsupported, 0,
                     "topic configs are not available, because the cluster names no controller"};
-    if (const auto& tell = client_.options().tell) tell(why.context);
+    client_.options().reporter.advice(why.context);
     for (const std::string& topic : topics)
       out.try_emplace(topic, fail(why));
     return {};

@@ -210,15 +210,13 @@ Result<std::unique_ptr<Client>> Client::open(
 Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)>& configure) {
   rd_kafka_conf_t* const conf = rd_.conf_new();
   std::array<char, 512> why{};
-  const auto warn = [&](const std::string& text) {
-    if (options_.tell && is_new_warning(text)) options_.tell(text);
-  };
+  const auto warn = [&](const std::string& text) { options_.reporter.advice(text); };
   const auto set = [&](const std::string& name, const std::string& value) -> Result<void> {
     const auto result = rd_.conf_set(conf, name.c_str(), value.c_str(), why.data(), why.size());
     if (result == RD_KAFKA_CONF_OK) {
       if (const auto read = misread_number(name, value))
-        warn(fmt::format("warning: property {}={} counts as {}, because it takes a plain number",
-                         name, value, *read));
+        warn(fmt::format("property {}={} counts as {}, because it takes a plain number", name,
+                         value, *read));
       return {};
     }
     if (result == RD_KAFKA_CONF_UNKNOWN && is_recent_property(name)) {
@@ -377,7 +375,7 @@ void Client::on_error(rd_kafka_t* /*handle*/, int code, const char* reason, void
   if (!told && reason != nullptr && *reason != '\0') {
     Error problem = connection_problem(error, reason, self->reached_);
     if (problem.code == Errc::kLoginRefused && self->resolved_.find("sasl.password") != nullptr)
-      problem.context = plain_reason(problem.context).append(client::kPasswordHint);
+      problem.hints.emplace_back(client::kPasswordHint);
     self->note_problem(problem);
   }
   if (is_login_failure(error)) self->note_down();  // every broker would fail in the same way
@@ -389,13 +387,12 @@ void Client::on_log(const rd_kafka_t* handle, int /*level*/, const char* /*facil
   if (handle == nullptr) return;
   const auto* const self = static_cast<const Client*>(
       load_rdkafka().value()->opaque(const_cast<rd_kafka_t*>(handle)));  // NOLINT
-  if (self != nullptr && self->options_.log && self->options_.tell)
-    self->options_.tell(redact_secrets(text));
+  if (self != nullptr && self->options_.log) self->options_.reporter.detail(redact_secrets(text));
 }
 
 void Client::note_problem(const Error& problem) {
   const std::lock_guard guard(mutex_);
-  problem_ = {problem.code, 0, plain_reason(problem.message()), problem.cause};
+  problem_ = {problem.code, 0, plain_reason(problem.summary()), problem.cause, {}, problem.hints};
   if (problem.code == Errc::kLoginRefused && kerberos_)
     problem_.context += kerberos_plugin_advice();
   if (problem.code == Errc::kLoginRefused) login_ = fail(problem_);
@@ -417,8 +414,9 @@ void Client::note_down() {
                             why.empty() ? "no broker responded" : why),
                 problem_.cause};
       if (problem_.cause == Cause::kNameMismatch)
-        refusal_->context += "; through a port forward, use --connect-to";
-      if (dropped) refusal_->context += "; if it requires TLS or SASL, check security.protocol";
+        refusal_->hints.emplace_back("through a port forward, use --connect-to");
+      if (dropped)
+        refusal_->hints.emplace_back("if it requires TLS or SASL, check security.protocol");
       return;
     }
     if (std::exchange(told_, true)) return;
@@ -441,7 +439,7 @@ Result<void> Client::check_login() {
 
 std::string Client::last_problem() {
   const std::lock_guard guard(mutex_);
-  return problem_.context;
+  return problem_.message();
 }
 
 void Client::note_alive() {
@@ -655,8 +653,8 @@ Result<Metadata> Client::metadata(const std::optional<std::string>& topic) {
   // Topics can be listed through the bootstrap address alone, but work on one needs its brokers.
   const auto reached = reach_nodes();
   if (topic) TRY(reached);
-  if (!reached && options_.tell && is_new_warning(reached.error().context))
-    options_.tell(reached.error().context);
+  if (!reached && is_new_warning(reached.error().context))
+    options_.reporter.report(Level::kEvent, reached.error());
   return out;
 }
 
@@ -688,7 +686,7 @@ Result<std::map<TopicPartition, Offset>> Client::list_offsets_once(
     rd_.topic_partition_list_add(list, at.topic.c_str(), at.partition.value())->offset = when;
   const std::int64_t end = steady_ms() + kAskMs;
   auto code = rd_.offsets_for_times(handle_, list, request_timeout_ms(kAskOnceMs));
-  if (code == RD_KAFKA_RESP_ERR__TIMED_OUT && options_.tell)
+  if (code == RD_KAFKA_RESP_ERR__TIMED_OUT)
     if (const auto why = check_advertised(options_, nodes_, Unreached::kAny);
         !why.empty() && is_new_warning(why))
       options_.tell_outage(why);

@@ -286,10 +286,10 @@ void Producer::fail_on(const Topic& topic, std::int32_t partition, rd_kafka_resp
   Error error = produce_error(*client_, code, place, message, permissions(&topic));
   error.subject = place;
   if (refuses_codec(refusal_))
-    error.context += "; try another compression, as with -X compression.type=gzip";
+    error.hints.emplace_back("try another compression, as with -X compression.type=gzip");
   else if (refuses_contents(refusal_) && !refused_ && !options_.resumes)
-    error.context +=
-        "; a whole batch was refused; produce and replay find the record with --resume";
+    error.hints.emplace_back(
+        "a whole batch was refused; produce and replay find the record with --resume");
   if (!options_.transactional_id.empty()) {
     unexplained_ = (is_purged(code) || code == RD_KAFKA_RESP_ERR__STATE) &&
                    fatal_error() == RD_KAFKA_RESP_ERR_NO_ERROR;

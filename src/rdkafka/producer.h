@@ -258,6 +258,7 @@ class Producer {
   kafka::ErrorCode refusal_ = kafka::ErrorCode::kNone;
   std::optional<std::int64_t> erring_since_ms_;  ///< during resend()
   bool told_of_loss_ = false;                    ///< until the end of resend()
+  Outage outage_;                                ///< since `erring_since_ms_`
   bool given_up_ = false;                        ///< finish() has purged the records
   bool unexplained_ = false;  ///< `failure_` is only the symptom of a failed transaction
 };

@@ -48,9 +48,9 @@ bool Producer::keep_returned(const rd_kafka_message_t& message, std::int64_t num
   if (const auto code = static_cast<kafka::ErrorCode>(message.err);
       refuses_contents(code) || outlasts(code)) {
     refusal_ = code;
-    if (means_producer_lost(code) && !std::exchange(told_of_loss_, true) && options_.client.tell) {
+    if (means_producer_lost(code) && !std::exchange(told_of_loss_, true)) {
       const TopicPartition at{rd_.topic_name(message.rkt), PartitionId(message.partition)};
-      options_.client.tell(
+      options_.client.reporter.warning(
           lost_producer_warning(kafka::error_of(code, name_of(at)), /*may_repeat=*/true));
     }
   } else if (message.err != RD_KAFKA_RESP_ERR__PURGE_QUEUE &&
@@ -146,11 +146,13 @@ bool Producer::outlast_error() {
   const Error why = kafka::error_of(refusal_, name_of({first.topic->name, first.partition}));
   if (!erring_since_ms_) {
     erring_since_ms_ = steady_ms();
-    options_.client.tell_outage(why.message() + ", trying again");
+    outage_ = {};
     // The others are returned before a broker writes. The new client has another producer id.
-    if (refusal_ == kafka::ErrorCode::kUnknownServerError && options_.client.tell)
-      options_.client.tell("warning: if the broker has stored that batch, it is stored twice");
+    if (refusal_ == kafka::ErrorCode::kUnknownServerError)
+      options_.client.reporter.warning(why.summary() +
+                                       "; if the broker has stored that batch, it is stored twice");
   }
+  outage_.note_failure(options_.client, why.message() + ", trying again");
   if (steady_ms() - *erring_since_ms_ > options_.timeout_ms.value_or(INT64_MAX)) {
     fail_with({Errc::kUnreachable, 0, why.context});
   } else if (!back_off(kErrorPauseMs, options_.give_up)) {

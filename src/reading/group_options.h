@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "backend/group_start.h"
+#include "base/result.h"
 #include "reading/commit_rule.h"
 #include "schema/record_encoder.h"
 
@@ -53,7 +54,9 @@ struct GroupOptions {
   std::shared_ptr<RecordEncoder> encoder;  ///< of the results, with --to-value-schema
 
   /// The option that names the program, for messages.
-  [[nodiscard]] std::string_view flag() const { return pipe ? "--pipe" : "--exec"; }
+  [[nodiscard]] std::string_view flag() const {
+    return pipe ? "--pipe" : run.empty() ? "--exec" : "--run";
+  }
   /// Whether one command gets all that is new.
   [[nodiscard]] bool pipes_all() const { return pipe && !batched; }
   /// Whether offsets are kept anywhere.
@@ -67,7 +70,10 @@ struct GroupOptions {
 };
 
 /// For a --to that is a time or an offset.
-inline constexpr std::string_view kUntilAdvice =
-    "--to names the topic that gets the records; to end a range, use --until";
+[[nodiscard]] inline Error time_as_target() {
+  return {.code = Errc::kUsage,
+          .context = "--to names the topic that gets the records",
+          .hints = {"to end a range, use --until"}};
+}
 
 }  // namespace spool

@@ -61,9 +61,9 @@ std::string instant_text(std::int64_t ms, bool local = false) {
 /// A Unix time. Values near 1970 or millennia away usually have the wrong unit or are dates.
 Bound epoch_bound(std::string_view text, std::int64_t ms, bool suspect, std::string_view advice) {
   Bound out{Kind::kTime, ms};
-  if (suspect)
-    out.warning = fmt::format("{} was read as the Unix time {}; {}", in_quotes(text),
-                              instant_text(ms), advice);
+  if (!suspect) return out;
+  out.warning = fmt::format("{} was read as the Unix time {}", in_quotes(text), instant_text(ms));
+  out.remedy = advice;
   return out;
 }
 
@@ -78,10 +78,11 @@ std::optional<Bound> window_end(std::string_view start, const Bound& from, std::
   }
   auto out = time_bound(end, now);
   if (out && end != "0" && parse_duration_ms(end) &&
-      (!parse_duration_ms(start) || out->value <= from.value))
-    out->warning = fmt::format(
-        "the end '{0}' was read as {0} ago, {1}; write +{0} to count from the start of the range",
-        end, instant_text(out->value));
+      (!parse_duration_ms(start) || out->value <= from.value)) {
+    out->warning =
+        fmt::format("the end '{0}' was read as {0} ago, {1}", end, instant_text(out->value));
+    out->remedy = fmt::format("write +{} to count from the start of the range", end);
+  }
   return out;
 }
 
@@ -116,8 +117,8 @@ Result<bool> split_range(std::string_view text, const Parse& parse, TimestampMs 
     ++found;
   }
   if (found < 2) return found == 1;
-  return fail(Errc::kUsage,
-              fmt::format("{} is ambiguous; put an @ before the end time too", in_quotes(text)));
+  return fail(Errc::kUsage, fmt::format("{} is ambiguous", in_quotes(text)),
+              {"put an @ before the end time too"});
 }
 
 }  // namespace
@@ -151,12 +152,9 @@ Result<OffsetSpec> parse_offset_spec(std::string_view text, TimestampMs now) {
     TRY_ASSIGN(const bool fits, split_range(spec, offset_bound, now, out));
     if (fits) return out;
   }
-  return fail(
-      Errc::kUsage,
-      fmt::format(
-          "{} is not an offset; use start, end, N, -N, +N, N:M, :N, @TIME, @TIME:TIME, s@MS, e@MS, "
-          "or P= in front of one of these",
-          in_quotes(text)));
+  return fail(Errc::kUsage, fmt::format("{} is not an offset", in_quotes(text)),
+              {"use start, end, N, -N, +N, N:M, :N, @TIME, @TIME:TIME, s@MS, e@MS, or P= in front "
+               "of one of these"});
 }
 
 Result<Bound> parse_bound(std::string_view text, TimestampMs now) {
@@ -167,10 +165,9 @@ Result<Bound> parse_bound(std::string_view text, TimestampMs now) {
   } else if (const auto time = parse_time_bound(text, now)) {
     return *time;
   }
-  return fail(Errc::kUsage,
-              fmt::format("{} is neither an offset nor a time (2026-01-31, 2026-01-31T14:00, "
-                          "14:00, 'yesterday 14:00', 6h for that long ago, @EPOCH)",
-                          in_quotes(text)));
+  return fail(Errc::kUsage, fmt::format("{} is neither an offset nor a time", in_quotes(text)),
+              {"write a time as 2026-01-31, 2026-01-31T14:00, 14:00, 'yesterday 14:00', @EPOCH, or "
+               "6h for that long ago"});
 }
 
 Result<Bound> parse_time_bound(std::string_view text, TimestampMs now) {
@@ -186,12 +183,13 @@ Result<Bound> parse_time_bound(std::string_view text, TimestampMs now) {
                      "write a date as 2026-01-31, a time of day as 10:30 and a duration as 30m");
 }
 
-void report_time(const Notice& say, const std::optional<Bound>& bound, std::string_view label) {
+void report_time(const Reporter& reporter, const std::optional<Bound>& bound,
+                 std::string_view label) {
   if (!bound || bound->kind != Kind::kTime) return;
-  if (!bound->warning.empty()) say(bound->warning);
+  if (!bound->warning.empty()) reporter.advice(bound->warning, {bound->remedy});
   if (!label.empty())
-    say(fmt::format("{} is {} (local time {})", label, instant_text(bound->value),
-                    instant_text(bound->value, true)));
+    reporter.routine(fmt::format("{} is {} (local time {})", label, instant_text(bound->value),
+                                 instant_text(bound->value, true)));
 }
 
 std::string time_hint(std::int64_t offset) {

@@ -15,8 +15,8 @@
 #include <string_view>
 
 #include "base/ids.h"
+#include "base/reporter.h"
 #include "base/result.h"
-#include "runtime/notice.h"
 
 namespace spool {
 
@@ -25,6 +25,7 @@ struct Bound {
   Kind kind = Kind::kStart;
   std::int64_t value = 0;  ///< offset, count, or milliseconds
   std::string warning{};   ///< set if a time is probably not what the user meant
+  std::string remedy{};    ///< the hint of that warning
 
   /// The offset that it names in a log of [start, end). A time needs a look-up instead.
   [[nodiscard]] Offset offset_in(Offset start, Offset end) const {
@@ -50,7 +51,8 @@ struct OffsetSpec {
 [[nodiscard]] Result<Bound> parse_time_bound(std::string_view text, TimestampMs now);
 
 /// Reports a time's warning. With a `label`, also reports the instant and the local zone.
-void report_time(const Notice& say, const std::optional<Bound>& bound, std::string_view label = {});
+void report_time(const Reporter& reporter, const std::optional<Bound>& bound,
+                 std::string_view label = {});
 
 /// For an offset that looks like a time in seconds or milliseconds since 1970.
 [[nodiscard]] std::string time_hint(std::int64_t offset);

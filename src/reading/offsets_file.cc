@@ -66,10 +66,11 @@ Result<Content> read_content(Fs& fs, const std::string& path) {
       if (!id) continue;
       const int earlier = id_lines.try_emplace(id->first, number_of_line).first->second;
       if (out.ids.insert(*id).first->second != id->second)
-        return fail(Errc::kInvalid,
-                    fmt::format("'{}', line {}: the ID of topic '{}' conflicts with the ID at line "
-                                "{}; keep the lines of only one",
-                                path, number_of_line, id->first, earlier));
+        return fail(
+            Errc::kInvalid,
+            fmt::format("'{}', line {}: the ID of topic '{}' conflicts with the ID at line {}",
+                        path, number_of_line, id->first, earlier),
+            {"keep the lines of only one"});
       continue;
     }
     const auto parsed = parse_offset_line(line);
@@ -79,10 +80,12 @@ Result<Content> read_content(Fs& fs, const std::string& path) {
     const auto& [at, offset] = *parsed;
     const int earlier = offset_lines.try_emplace(at, number_of_line).first->second;
     if (const Offset known = out.offsets.insert(*parsed).first->second; known != offset)
-      return fail(Errc::kInvalid, fmt::format("'{}', line {}: offset {} for {}-{} conflicts with "
-                                              "offset {} at line {}; keep one line per partition",
-                                              path, number_of_line, offset.value(), at.topic,
-                                              at.partition.value(), known.value(), earlier));
+      return fail(
+          Errc::kInvalid,
+          fmt::format("'{}', line {}: offset {} for {}-{} conflicts with offset {} at line {}",
+                      path, number_of_line, offset.value(), at.topic, at.partition.value(),
+                      known.value(), earlier),
+          {"keep one line per partition"});
   }
   return out;
 }

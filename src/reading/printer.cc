@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "base/shell_words.h"
 #include "format/escapes.h"
 #include "format/json_record.h"
 
@@ -14,20 +15,20 @@ std::string_view schema_hint(std::string_view value) {
   // A zero byte and a schema id, which is small; or Avro's own single-object encoding.
   const bool framed = value.size() >= 5 && value.starts_with(std::string_view("\0\0", 2));
   return framed || value.starts_with("\xc3\x01")
-             ? "; the values look like Avro or Protobuf, which --value-schema decodes"
+             ? "the values look like Avro or Protobuf, which --value-schema decodes"
              : "";
 }
 
 Result<Printer> Printer::for_thread(const ConsumeOptions& options) const {
-  TRY_ASSIGN(Printer p, make(options, say_));
+  TRY_ASSIGN(Printer p, make(options, reporter_));
   p.where_ = where_;
   p.keys_met_ = keys_met_;
   return p;
 }
 
-Result<Printer> Printer::make(const ConsumeOptions& options, const Notice& say) {
+Result<Printer> Printer::make(const ConsumeOptions& options, const Reporter& reporter) {
   Printer p;
-  p.say_ = say;
+  p.reporter_ = reporter;
   p.delimiter_ = options.delimiter;
   p.key_delimiter_ = options.key_delimiter;
   p.null_marker_ = options.null_marker;
@@ -42,7 +43,7 @@ Result<Printer> Printer::make(const ConsumeOptions& options, const Notice& say) 
                PrettyView::make(options.topics.size() > 1 || options.include, options.color));
   }
   if (options.csv) {
-    TRY_ASSIGN(p.csv_, CsvView::make(*options.csv, options.formula_guard, say));
+    TRY_ASSIGN(p.csv_, CsvView::make(*options.csv, options.formula_guard, reporter));
   }
   p.not_before_ = options.not_before.value_or(TimestampMs(INT64_MIN));
   p.not_after_ = TimestampMs(options.before ? options.before->value() - 1 : INT64_MAX);
@@ -113,7 +114,7 @@ Printer::Verdict Printer::judge_value(const RecordView& record) const {
 std::string Printer::explain_no_match() const {
   const std::string sample = sample_.value_or("");
   if (const auto hint = schema_hint(sample); !hint.empty() && !schemas_.value)
-    return std::string(hint);
+    return "; " + std::string(hint);
   for (const JsonQuery& query : where_)
     if (const std::string path = query.absent_path(sample); !path.empty())
       return "; no record has " + path;
@@ -129,14 +130,15 @@ void Printer::report_failures() const {
     for (const char c : glob)
       literal.append(std::string_view("*?[\\").find(c) == std::string_view::npos ? 0 : 1, '\\') +=
           c;
-    say_(
-        fmt::format("--key '{}' was read as a pattern and matched no key; for that very key, write "
-                    "'{}'",
-                    glob, literal));
+    // A `*` is rarely part of a key, and a search that finds nothing is no mistake.
+    const bool may_be_literal = glob.find_first_of("?[\\") != std::string::npos;
+    reporter_.report({may_be_literal ? Level::kAdvice : Level::kRoutine,
+                      fmt::format("--key '{}' was read as a pattern and matched no key", glob),
+                      {"for that exact key, write " + shell_word(literal)}});
   }
   for (const JsonQuery& query : where_)
-    query.report_mistakes(say_);
-  if (format_) format_->report_failures(say_);
+    query.report_mistakes(reporter_);
+  if (format_) format_->report_failures(reporter_);
   if (csv_) csv_->report_failures();
 }
 

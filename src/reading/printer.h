@@ -22,7 +22,8 @@ namespace spool {
 class Printer {
  public:
   /// Errc::kUsage for a format string or a filter that does not compile.
-  [[nodiscard]] static Result<Printer> make(const ConsumeOptions& options, const Notice& say);
+  [[nodiscard]] static Result<Printer> make(const ConsumeOptions& options,
+                                            const Reporter& reporter);
 
   /// One for another thread, which shares what the filters have met.
   [[nodiscard]] Result<Printer> for_thread(const ConsumeOptions& options) const;
@@ -97,7 +98,7 @@ class Printer {
   }
 
  private:
-  Notice say_;
+  Reporter reporter_;
   std::string delimiter_;
   std::optional<std::string> key_delimiter_;
   std::string null_marker_;

@@ -30,7 +30,7 @@ Result<void> set_range(Consumer& consumer, const ConsumeOptions& options, const 
                        const OffsetsByTime& by_time, PartitionReader& reader) {
   const OffsetSpec bounds = bounds_for(options, reader.at().partition, query);
   const Fetcher& log = *reader.fetcher;
-  const auto& notice = consumer.options.notice;
+  const Reporter& reporter = consumer.options.reporter;
   if (bounds.until) {
     const Offset stop = offset_of(*bounds.until, log, by_time);
     if (options.follow && bounds.until->kind == Bound::Kind::kTime && stop >= log.last_stable) {
@@ -39,7 +39,8 @@ Result<void> set_range(Consumer& consumer, const ConsumeOptions& options, const 
       reader.until = stop;
       reader.until_is_offset = bounds.until->kind == Bound::Kind::kOffset;
       if (const auto hint = time_hint(stop.value()); stop > log.last_stable && !hint.empty())
-        notice(fmt::format("{}: the requested end is offset {}{}", log.name(), stop.value(), hint));
+        reporter.advice(
+            fmt::format("{}: the requested end is offset {}{}", log.name(), stop.value(), hint));
     }
   }
   reader.start = offset_of(bounds.from.value_or(Bound{}), log, by_time);
@@ -49,8 +50,9 @@ Result<void> set_range(Consumer& consumer, const ConsumeOptions& options, const 
   // A follower can wait for records that an open transaction hides.
   const Offset last = options.follow ? log.high_watermark : log.last_stable;
   if (reader.start > last && bounds.from && bounds.from->kind == Bound::Kind::kOffset) {
-    notice(fmt::format("{}: offset {} is beyond the log end offset {}{}", log.name(),
-                       reader.start.value(), last.value(), time_hint(reader.start.value())));
+    reporter.event(fmt::format("{}: offset {} is beyond the log end offset {}{}", log.name(),
+                               reader.start.value(), last.value(),
+                               time_hint(reader.start.value())));
     if (!options.follow) reader.start = last;
   }
   if (!options.follow) reader.end = log.last_stable;
@@ -78,11 +80,9 @@ ConsumerOptions consumer_options(const ConsumeOptions& options, const Common& co
   out.static_assignment = options.partitions.has_value();
   out.commits = options.group.name && options.group.commit != CommitRule::kNever;
   out.timeout_ms = common.timeout_ms;
-  out.notice = [quiet = common.quiet, say = common.say](const std::string& text) {
-    if (!quiet) say(text);
-  };
-  out.on_damage = [&damages, say = common.say](const std::string& text) {
-    say(text);
+  out.reporter = common.reporter;
+  out.on_damage = [&damages, reporter = common.reporter](const std::string& text) {
+    reporter.warning(text);
     ++damages;
   };
   return out;

@@ -24,9 +24,10 @@ Result<void> RecordDecoder::drop(const PartitionReader& reader, Printer::Verdict
   account_.take();
   const auto skip = [&](Account::Cause cause, std::string_view why) {
     return account_.skip(
-        cause, {Errc::kInvalid, 0,
-                fmt::format("{} offset {}: {}{}", reader.name(), offset.value(), why,
-                            serdes_.value ? "" : schema_hint(shown_->value.value_or("")))});
+        cause,
+        {.code = Errc::kInvalid,
+         .context = fmt::format("{} offset {}: {}", reader.name(), offset.value(), why),
+         .hints = {std::string(serdes_.value ? "" : schema_hint(shown_->value.value_or("")))}});
   };
   switch (verdict) {
     case Verdict::kNotJson:
@@ -58,7 +59,7 @@ Result<Printer::Verdict> RecordDecoder::decode(const PartitionReader& reader) {
     if (error.code != Errc::kInvalid) return fail(std::move(error));
     undecodable_ = error;
     stopped_at_undecodable_ = !skip_;
-    if (!skip_) return fail(error.code, error.context + " (--skip-undecodable skips such records)");
+    if (!skip_) return fail(error.with_hint("--skip-undecodable skips such records"));
     return Verdict::kUndecodable;
   };
   shown_ = &record_;

@@ -26,9 +26,7 @@ struct SinkContext {
 
   /// The loop takes each record that it delivers; the sink settles it or gives it back.
   [[nodiscard]] Account& account() const { return *common.account; }
-  void notice(const std::string& text) const {
-    if (!common.quiet) common.say(text);
-  }
+  [[nodiscard]] const Reporter& reporter() const { return common.reporter; }
   [[nodiscard]] bool counted() const { return options.count && records >= *options.count; }
 };
 

@@ -16,7 +16,7 @@ Result<void> StartUndo::record(const OffsetsBefore& before, const PartitionOffse
   auto prepared = point_->prepare(before_, UndoPoint::Change::kStart);
   if (prepared || prepared.error().code == Errc::kCancelled) return prepared;
   const std::string warning = unrecorded_undo_warning(group_, before, prepared.error());
-  if (!warning.empty()) say_(warning);
+  if (!warning.empty()) reporter_.event(warning);
   return {};
 }
 

@@ -8,14 +8,14 @@
 #include "backend/backend.h"
 #include "backend/consumer.h"
 #include "backend/undo_point.h"
-#include "runtime/notice.h"
+#include "base/reporter.h"
 
 namespace spool {
 
 class StartUndo {
  public:
-  StartUndo(Backend& backend, std::string group, Notice say)
-      : backend_(backend), group_(std::move(group)), say_(std::move(say)) {}
+  StartUndo(Backend& backend, std::string group, Reporter reporter)
+      : backend_(backend), group_(std::move(group)), reporter_(std::move(reporter)) {}
 
   /// Call before `starts` can be committed. Only warns if the point cannot be written.
   [[nodiscard]] Result<void> record(const OffsetsBefore& before, const PartitionOffsets& starts);
@@ -27,7 +27,7 @@ class StartUndo {
  private:
   Backend& backend_;
   const std::string group_;
-  const Notice say_;
+  const Reporter reporter_;
   std::unique_ptr<Admin> admin_;
   std::optional<UndoPoint> point_;
   OffsetsBefore before_;

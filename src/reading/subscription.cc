@@ -8,6 +8,7 @@
 
 #include "backend/signals.h"
 #include "base/clock.h"
+#include "base/shell_words.h"
 #include "format/human_numbers.h"
 #include "io/posix_fs.h"
 #include "reading/read_range.h"
@@ -23,6 +24,8 @@ constexpr int kOthersStallMs = 3000;
 /// In a rebalance, a downstream process that stalls this long is not waited for.
 constexpr int kRevokeStallMs = 20'000;
 constexpr int kUrgentRevokeStallMs = 5000;
+/// An election takes less time than this.
+constexpr int kLeaderlessMs = 30'000;
 
 }  // namespace
 
@@ -89,7 +92,7 @@ bool Subscription::outlasts(const Error& error, bool in_transaction) {
       in_transaction && consumer_.transactions_expire() &&
       (recovery_of(error.code) == Recovery::kNewEpoch || error.code == Errc::kConflict);
   if (!(outage || aborted) || !options_.follow || pending_signal() != 0) return false;
-  if (!in_outage_.exchange(true)) consumer_.options.notice(error.message() + "; trying again");
+  if (!in_outage_.exchange(true)) reporter().event(error.summary() + "; trying again", error.hints);
   return true;
 }
 
@@ -132,7 +135,9 @@ void Subscription::note_waiting() {
   }
   if (std::exchange(waiting_for_, what) == what) return;
   waiting_.reset();
-  if (what != nullptr) waiting_.emplace(fmt::format("group '{}' {}", *group_.name, what));
+  if (what != nullptr)
+    waiting_.emplace(fmt::format("group '{}' {}", *group_.name, what),
+                     consumer_.fully_assigned() ? Level::kRoutine : Level::kWarning);
 }
 
 Result<void> Subscription::add_partitions(const TopicInfo& topic,
@@ -162,10 +167,15 @@ bool Subscription::may_defer() const {
 
 void Subscription::note_unavailable(ConsumedPartition& p) {
   next_start_ms_ = steady_ms() + kMissingRetryMs;
-  if (!std::exchange(p.deferred, true))
-    consumer_.options.notice(
+  if (!std::exchange(p.deferred, true)) {
+    p.stuck_at_ms = steady_ms() + kLeaderlessMs;
+    reporter().event(
         p.name() +
         ": the partition has no leader at the moment; reading starts once one is elected");
+  } else if (steady_ms() >= p.stuck_at_ms) {
+    p.stuck_at_ms = INT64_MAX;
+    reporter().warning(p.name() + ": the partition still has no leader, and is not being read");
+  }
 }
 
 Result<void> Subscription::resolve(const std::vector<ConsumedPartition*>& partitions) {
@@ -197,7 +207,7 @@ Result<void> Subscription::check_deleted() {
 
 Result<void> Subscription::on_deleted(std::string topic, const Error& error) {
   if (!survives_deletion(topic)) return fail(error);
-  consumer_.options.notice(error.message());
+  reporter().report(Level::kEvent, error);
   partitions_.remove_if([&](ConsumedPartition& p) {
     if (p.at().topic != topic) return false;
     unassign(p);
@@ -286,7 +296,7 @@ void Subscription::drop_lost(const std::vector<TopicPartition>& lost) {
     unassign(p);
   }
   if (!uncommitted.empty())
-    consumer_.options.notice(
+    reporter().warning(
         fmt::format("group '{}' rebalanced and reassigned {}; the last records printed are not "
                     "committed and will be delivered again",
                     *group_.name, fmt::join(uncommitted, ", ")));
@@ -362,14 +372,16 @@ void Subscription::report_move(const Starts& starts, const PartitionOffsets& com
       effects.push_back(
           fmt::format("{} record{} {}", human_count(count), count == 1 ? " is" : "s are", verb));
   if (effects.empty()) return;
-  consumer_.options.notice(fmt::format(
-      "moving {}: {}{}; to start there only when nothing is committed, use --reset",
-      undo ? fmt::format("group '{}'", *group_.name)
-           : fmt::format("the offsets in '{}'", group_.offsets_file.value_or("")),
-      fmt::join(effects, " and "),
-      undo ? fmt::format(" ('spool reset-offsets -g {} --undo --execute' moves it back)",
-                         *group_.name)
-           : ""));
+  reporter().event(
+      fmt::format("moving {}: {}",
+                  undo ? fmt::format("group '{}'", *group_.name)
+                       : fmt::format("the offsets in '{}'", group_.offsets_file.value_or("")),
+                  fmt::join(effects, " and ")),
+      {"to start there only when nothing is committed, use --reset",
+       undo ? "to move it back, run: " +
+                  spool_command(
+                      fmt::format("reset-offsets -g {} --undo --execute", shell_word(*group_.name)))
+            : ""});
 }
 
 /// --reset is meant for a new group. In a topic that the group has begun, a partition without a
@@ -395,7 +407,7 @@ void Subscription::report_uncommitted(const Starts& starts, const PartitionOffse
       skipped += p->start - p->fetcher->log_start;
       numbers.push_back(p->at().partition.value());
     }
-    consumer_.options.notice(fmt::format(
+    reporter().warning(fmt::format(
         "topic '{}' has committed offsets, but none for partition{} {}, so --reset skips {} "
         "record{} there",
         topic, numbers.size() == 1 ? "" : "s", fmt::join(numbers, ","), human_count(skipped),
@@ -434,41 +446,41 @@ Result<void> Subscription::start_assigned(const std::function<Result<void>()>& p
 Result<void> Subscription::report_own_offset(ConsumedPartition& p, const PartitionOffsets& own,
                                              const PartitionOffsets& committed) {
   if (p.explicit_start || !group_.commits()) return {};
-  const ConsumerOptions& tell = consumer_.options;
   const Offset oldest = p.fetcher->log_start;
   const Offset ours = committed.contains(p.at()) ? committed.at(p.at()) : oldest;
   if (!own.contains(p.at())) {
     if (ours > oldest)
-      tell.notice(
-          fmt::format("warning: --offsets-from has no line for {}, which continues at the group's "
-                      "offset {}; to load an empty store, reset the group",
-                      p.name(), ours.value()));
+      reporter().warning(
+          fmt::format("--offsets-from has no line for {}, which continues at the group's offset {}",
+                      p.name(), ours.value()),
+          {"to load an empty store, reset the group"});
     return {};
   }
   const Offset theirs = own.at(p.at());
   // A job commits its start before it stores anything, and a topic's offsets are deleted with it.
   if (!committed.contains(p.at()))
-    return tell.lose(
+    return consumer_.options.lose(
         p.name(), oldest, theirs,
-        fmt::format("warning: --offsets-from skips to offset {} of {}, which the group has never "
+        fmt::format("--offsets-from skips to offset {} of {}, which the group has never "
                     "read; if the topic was recreated, that position is of the old one",
                     theirs.value(), p.name()));
   if (theirs > ours)
-    tell.notice(
-        fmt::format("--offsets-from moves {} from the group's offset {} to {}; to read "
-                    "records again after a reset, change the stored position too",
-                    p.name(), ours.value(), theirs.value()));
+    reporter().event(fmt::format("--offsets-from moves {} from the group's offset {} to {}",
+                                 p.name(), ours.value(), theirs.value()),
+                     {"to read records again after a reset, change the stored position too"});
   p.overridden = ours;
   return {};
 }
 
 /// Not at the start, because the group is also ahead after markers and filtered records.
 void Subscription::report_return(ConsumedPartition& p) {
-  consumer_.options.notice(fmt::format(
-      "--offsets-from returns {} from offset {} to {}; {}", p.name(),
-      std::exchange(p.overridden, Offset()).value(), p.start.value(),
-      group_.dead_letter ? "a record in between that fails again is dead-lettered again"
-                         : "the stored position overrides that of the group, also after a reset"));
+  reporter().report(
+      {group_.dead_letter ? Level::kWarning : Level::kEvent,
+       fmt::format("--offsets-from returns {} from offset {} to {}", p.name(),
+                   std::exchange(p.overridden, Offset()).value(), p.start.value()),
+       {group_.dead_letter
+            ? "a record in between that fails again is dead-lettered again"
+            : "the stored position overrides that of the group, also after a reset"}});
 }
 
 Result<void> Subscription::try_start_assigned() {
@@ -485,6 +497,8 @@ Result<void> Subscription::try_start_assigned() {
   const PartitionOffsets of_group = own_offsets ? offsets : PartitionOffsets();
   for (const auto& [at, offset] : *own)
     offsets[at] = offset;
+  if (std::ranges::any_of(offsets, [](const auto& saved) { return saved.second > Offset(0); }))
+    reporter().note(JobFact::kHasSavedPosition);
   for (ConsumedPartition* p : assigned)
     if (!p->resolved) note_unavailable(*p);
   TRY(resolve(assigned));
@@ -509,9 +523,9 @@ Result<void> Subscription::try_start_assigned() {
         !p->explicit_start)
       return fail(
           Errc::kOutOfRange,
-          fmt::format("--offsets-from has offset {} for {}, which ends at {}; if the topic was "
-                      "recreated or has lost records, correct the stored position",
-                      own->at(p->at()).value(), p->name(), p->fetcher->high_watermark.value()));
+          fmt::format("--offsets-from has offset {} for {}, which ends at {}",
+                      own->at(p->at()).value(), p->name(), p->fetcher->high_watermark.value()),
+          {"if the topic was recreated or has lost records, correct the stored position"});
     if (own_offsets) TRY(report_own_offset(*p, *own, of_group));
     std::optional<Offset> offset = p->uncommitted;
     if (!offset && offsets.contains(p->at())) offset = offsets.at(p->at());
@@ -523,6 +537,7 @@ Result<void> Subscription::try_start_assigned() {
   report_uncommitted(starts, offsets);
   for (const auto& [p, reason] : starts) {
     p->explicit_start = false;
+    p->stuck_at_ms = INT64_MAX;
     {
       const std::lock_guard guard(mutex_);
       p->id = static_cast<int>(by_id_.size());

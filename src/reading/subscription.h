@@ -61,6 +61,7 @@ struct ConsumedPartition : PartitionReader {
   Offset start_counted_from = kNoLimit;  ///< for -o end and -o -N: the end at that time
   bool rewound = false;                  ///< it is closed, and opens again at `delivered`
   std::optional<Offset> uncommitted;     ///< where it was released under --commit never
+  std::int64_t stuck_at_ms = INT64_MAX;  ///< when the wait for a leader becomes a warning
 };
 
 /// For one thread, except for commit().
@@ -141,6 +142,8 @@ class Subscription {
 
  private:
   using State = ConsumedPartition::State;
+
+  [[nodiscard]] const Reporter& reporter() const { return consumer_.options.reporter; }
 
   [[nodiscard]] Result<void> add_partitions(const TopicInfo& topic,
                                             const std::vector<PartitionId>& chosen);

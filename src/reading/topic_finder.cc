@@ -73,7 +73,7 @@ Result<void> TopicFinder::discover_matching(bool last) {
       "no topic matches '{}'{}", *options_.include,
       options_.partitions ? " and has a partition that -p names" : " (the whole name must match)");
   if (!options_.follow) return fail(Errc::kNotFound, none);
-  consumer_.options.notice(none + "; waiting for one");
+  consumer_.options.reporter.event(none + "; waiting for one");
   return {};
 }
 

@@ -194,11 +194,13 @@ Result<std::string> Client::call(const std::string& path, const std::string& bod
   if (response && response->status / 100 == 2) return std::move(response->body);
   Error error = response ? response_error(*response, !body.empty()) : response.error();
   if (error.code == Errc::kDenied)
-    error.context += "; check the host name and schema.registry.ssl.ca.location";
+    error.hints.emplace_back("check the host name and schema.registry.ssl.ca.location");
   if (error.code == Errc::kDenied || error.code == Errc::kTooLarge) error.code = Errc::kUnreachable;
   if (attempts > 1 && is_transient(response))
     error.context += fmt::format("; gave up after {} attempts", attempts);
-  return failure(error.code, error.context);
+  Result<> failed = failure(error.code, error.context);
+  failed.error().hints = std::move(error.hints);
+  return fail(failed.error());
 }
 
 Result<Schema> Client::fetch(const std::string& path, std::string_view subject,

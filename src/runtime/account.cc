@@ -42,8 +42,17 @@ sigset_t summary_signal() {
   return set;
 }
 
-tl::unexpected<Error> strictly(Error error) {
+/// A skip is an event only if an option has requested it.
+Level level_of(Account::Cause cause) {
+  const bool requested =
+      cause == Account::Cause::kUndecodable || cause == Account::Cause::kBadInput;
+  return requested ? Level::kEvent : Level::kWarning;
+}
+
+tl::unexpected<Error> strictly(Error error, Hints way_past = {}) {
   error.context += "; stopping here (--strict)";
+  if (way_past.empty()) way_past = {"to accept the loss, run the command once without --strict"};
+  error.hints.insert(error.hints.end(), way_past.begin(), way_past.end());
   return fail(std::move(error));
 }
 
@@ -57,22 +66,28 @@ void Account::begin(Options options) {
   if (!answers_signal_) return;
   const sigset_t set = summary_signal();
   ::pthread_sigmask(SIG_BLOCK, &set, nullptr);
-  start_reporter();
+  start_thread();
 }
 
 void Account::end() {
   const std::lock_guard guard(running_account_mutex);
   const std::shared_ptr<Account> account = std::exchange(running_account, nullptr);
   if (!account) return;
-  account->stop_reporter();
+  account->stop_thread();
   account->report_tallies(true);
   if (account->options_.print_summary) account->print_summary();
 }
 
+void Account::note_first_record() {
+  has_read_ = true;
+  reporter_.note(JobFact::kHasReadRecords);
+}
+
 Result<void> Account::skip(Cause cause, Error why) {
-  if (options_.strict) return strictly(std::move(why));
+  if (options_.strict)
+    return strictly(std::move(why), {"to skip such records, run the command without --strict"});
   skipped_.add(1);
-  note(cause, 1, why.message() + "; skipped", false);
+  note(cause, 1, why.summary() + "; skipped", why.hints, false);
   return {};
 }
 
@@ -91,30 +106,32 @@ Result<void> Account::lose(const std::string& partition, Offset from, Offset to,
   if (!continues) begin = from;
   end = to;
   lost_.add(to - from);
-  if (!message.empty()) note(Cause::kLost, to - from, message, first);
+  if (!message.empty()) note(Cause::kLost, to - from, message, {}, first);
   return {};
 }
 
-Result<void> Account::skip_file(const std::string& message, bool lost) {
-  if (options_.strict) return strictly({Errc::kInvalid, 0, message});
+Result<void> Account::skip_file(Diagnostic what, Hints way_past) {
+  if (options_.strict)
+    return strictly(
+        {.code = Errc::kInvalid, .context = std::move(what.text), .hints = std::move(what.hints)},
+        std::move(way_past));
   files_.add(1);
-  if (lost || !options_.quiet) say_("warning: " + message);
+  reporter_.report(what);
   return {};
 }
 
-void Account::note(Cause cause, std::int64_t records, std::string message, bool at_once) {
-  if (options_.quiet && cause != Cause::kUndecodable)
-    return;  // --skip-undecodable promises a report
+void Account::note(Cause cause, std::int64_t records, std::string message, Hints hints,
+                   bool at_once) {
   const std::lock_guard guard(mutex_);
   Tally& tally = tallies_.at(static_cast<std::size_t>(cause));
   at_once = at_once || options_.verbose || tally.count == 0;
   tally.count += records;
   if (at_once) {
     tally.reported += records;
-    return say_(message);
+    return reporter_.report({level_of(cause), std::move(message), std::move(hints)});
   }
   tally.last = std::move(message);
-  start_reporter();
+  start_thread();
 }
 
 void Account::report_tallies(bool ended) {
@@ -123,7 +140,8 @@ void Account::report_tallies(bool ended) {
     Tally& tally = tallies_[i];
     if (std::exchange(tally.reported, tally.count) == tally.count) continue;
     const std::string text = fmt::format(fmt::runtime(kTallyTexts.at(i)), tally.count);
-    say_(ended ? text : fmt::format("{} so far; the last: {}", text, tally.last));
+    reporter_.report({level_of(static_cast<Cause>(i)),
+                      ended ? text : fmt::format("{} so far; the last: {}", text, tally.last)});
   }
 }
 
@@ -156,12 +174,12 @@ void Account::print_summary() const {
                                      t.files_skipped));
 }
 
-void Account::start_reporter() {
+void Account::start_thread() {
   if (stop_fd_ >= 0 || time_is_simulated()) return;
   stop_fd_ = ::eventfd(0, EFD_CLOEXEC);
   if (stop_fd_ < 0) return;  // the end reports everything
   const SignalsBlocked blocked;
-  reporter_ = std::thread([this] {
+  thread_ = std::thread([this] {
     const sigset_t set = summary_signal();
     const int signals = answers_signal_ ? ::signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK) : -1;
     std::int64_t interval = kFirstTallyMs;
@@ -190,10 +208,10 @@ void Account::start_reporter() {
   });
 }
 
-void Account::stop_reporter() {
-  if (!reporter_.joinable()) return;
+void Account::stop_thread() {
+  if (!thread_.joinable()) return;
   (void)::eventfd_write(stop_fd_, 1);
-  reporter_.join();
+  thread_.join();
   ::close(stop_fd_);
 }
 

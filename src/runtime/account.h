@@ -13,12 +13,13 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <string_view>
 #include <thread>
 #include <utility>
 
 #include "base/ids.h"
+#include "base/reporter.h"
 #include "base/result.h"
-#include "runtime/notice.h"
 
 namespace spool {
 
@@ -48,14 +49,14 @@ class Account : public std::enable_shared_from_this<Account> {
 
   struct Options {
     bool strict = false;
-    bool quiet = false;
     bool verbose = false;
     bool has_program = false;
-    Notice print_summary;  ///< with --summary: takes a line of JSON, with its line end
+    /// With --summary: takes a line of JSON, with its line end.
+    std::function<void(std::string_view)> print_summary;
   };
 
-  explicit Account(Notice say) : say_(std::move(say)) {}
-  ~Account() { stop_reporter(); }
+  explicit Account(Reporter reporter) : reporter_(std::move(reporter)) {}
+  ~Account() { stop_thread(); }
   Account(const Account&) = delete;
   Account& operator=(const Account&) = delete;
 
@@ -70,7 +71,11 @@ class Account : public std::enable_shared_from_this<Account> {
     print_status_ = std::move(print);
   }
 
-  void take(std::int64_t records = 1) { taken_.add(records); }
+  void take(std::int64_t records = 1) {
+    if (!has_read_ && records > 0) [[unlikely]]
+      note_first_record();
+    taken_.add(records);
+  }
   void give_back(std::int64_t records) { taken_.add(-records); }
   void give_back_pending() { give_back(totals().pending); }
   void write(std::int64_t records = 1) { copied_.add(records); }
@@ -92,8 +97,9 @@ class Account : public std::enable_shared_from_this<Account> {
   /// The offsets [from, to) of a partition are gone. An empty `message` was said by the caller.
   [[nodiscard]] Result<void> lose(const std::string& partition, Offset from, Offset to,
                                   const std::string& message);
-  /// A file, or an unknown number of its records, will not be read. -q hides no loss.
-  [[nodiscard]] Result<void> skip_file(const std::string& message, bool lost = false);
+  /// A file, or an unknown number of its records, will not be read. `way_past` replaces the usual
+  /// hint of a strict stop.
+  [[nodiscard]] Result<void> skip_file(Diagnostic what, Hints way_past = {});
 
   [[nodiscard]] Totals totals() const;
   [[nodiscard]] bool has_taken() const { return taken_.get() > 0; }
@@ -116,22 +122,24 @@ class Account : public std::enable_shared_from_this<Account> {
     std::string last;  ///< the message about the latest one
   };
 
-  void note(Cause cause, std::int64_t records, std::string message, bool at_once);
+  void note_first_record();
+  void note(Cause cause, std::int64_t records, std::string message, Hints hints, bool at_once);
   void report_tallies(bool ended);
   void print_summary() const;
-  void start_reporter();
-  void stop_reporter();
+  void start_thread();
+  void stop_thread();
 
-  const Notice say_;
+  const Reporter reporter_;
   Options options_;
   bool answers_signal_ = false;
+  bool has_read_ = false;
   std::mutex status_mutex_;  ///< held while `print_status_` changes or runs
   std::function<void()> print_status_;
   Counter taken_, copied_, processed_, results_, filtered_, skipped_, dead_lettered_, lost_, files_;
   std::map<std::string, std::pair<Offset, Offset>> last_losses_;  ///< by partition
   std::mutex mutex_;                                              ///< guards `tallies_`
   std::array<Tally, static_cast<std::size_t>(Cause::kLost) + 1> tallies_;
-  std::thread reporter_;
+  std::thread thread_;
   int stop_fd_ = -1;
 };
 

@@ -1,6 +1,6 @@
 #pragma once
 /// What the engine gets from the command that runs it: the options that all commands share, a
-/// callback for notices, and the account.
+/// reporter, and the account.
 
 #include <cstdint>
 #include <functional>
@@ -9,9 +9,9 @@
 #include <string>
 #include <string_view>
 
+#include "base/reporter.h"
 #include "io/fs.h"
 #include "runtime/account.h"
-#include "runtime/notice.h"
 
 namespace spool {
 
@@ -24,11 +24,11 @@ class Process;
 inline constexpr std::string_view kStateMetadata = "spool.state=";
 
 struct Common {
-  explicit Common(Notice notice) : say(notice), account(std::make_shared<Account>(notice)) {}
+  explicit Common(Reporter to)
+      : reporter(std::move(to)), account(std::make_shared<Account>(reporter)) {}
 
-  Notice say;  ///< also with `quiet`, which each caller applies
+  Reporter reporter;
   std::string dir;
-  bool quiet = false;
   bool verbose = false;
   std::optional<std::int64_t> timeout_ms;
   std::shared_ptr<Account> account;  ///< copies share it

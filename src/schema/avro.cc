@@ -11,7 +11,7 @@ namespace {
 
 class AvroCodec final : public Codec {
  public:
-  explicit AvroCodec(Notice say) : say_(std::move(say)) {}
+  explicit AvroCodec(Reporter reporter) : reporter_(std::move(reporter)) {}
 
   Result<> load(const Source& source, std::span<const Source> references) {
     for (const Source& reference : references)
@@ -29,9 +29,9 @@ class AvroCodec final : public Codec {
     TRY_ASSIGN(const JsonElement value, input_.parse(json));
     TRY_ASSIGN(const bool raw_bytes, avro::json_to_binary(*root_, input_, value, out));
     if (raw_bytes && !std::exchange(reported_, true))
-      say_(
-          "the input has the union tags of Avro's JSON encoding, so each character of its bytes, "
-          "fixed and decimal values is read as one byte");
+      reporter_.advice(
+          "the input has the union tags of Avro's JSON encoding",
+          {"each character of its bytes, fixed and decimal values is read as one byte"});
     return {};
   }
   CellType cell_type(std::string_view name) override {
@@ -51,7 +51,7 @@ class AvroCodec final : public Codec {
   }
 
  private:
-  const Notice say_;
+  const Reporter reporter_;
   std::shared_ptr<avro::Types> types_ = std::make_shared<avro::Types>();
   std::shared_ptr<const JsonType> json_type_;
   const avro::Type* root_ = nullptr;
@@ -75,8 +75,8 @@ std::string without_json_comments(std::string text) {
 }
 
 Result<std::unique_ptr<Codec>> open_avro(const Source& schema, std::span<const Source> references,
-                                         Notice say) {
-  auto codec = std::make_unique<AvroCodec>(std::move(say));
+                                         const Reporter& reporter) {
+  auto codec = std::make_unique<AvroCodec>(reporter);
   TRY(codec->load(schema, references));
   return std::unique_ptr<Codec>(std::move(codec));
 }

@@ -4,15 +4,15 @@
 #include <memory>
 #include <span>
 
+#include "base/reporter.h"
 #include "base/result.h"
-#include "runtime/notice.h"
 #include "schema/codec.h"
 
 namespace spool::schema {
 
 /// `references` define the named types that `schema` uses, dependencies first.
 Result<std::unique_ptr<Codec>> open_avro(const Source& schema, std::span<const Source> references,
-                                         Notice say);
+                                         const Reporter& reporter);
 
 /// Replaces // and /* */ comments with spaces, so that the rest keeps its byte positions.
 [[nodiscard]] std::string without_json_comments(std::string text);

@@ -41,11 +41,11 @@ std::int32_t take_payload_count(std::string_view& data) {
 class ProtobufPayload final : public Codec {
  public:
   ProtobufPayload(std::shared_ptr<ProtoSchema> schema, std::vector<std::int32_t> written,
-                  std::string_view named, Notice say)
+                  std::string_view named, Reporter reporter)
       : schema_(std::move(schema)),
         written_(std::move(written)),
         named_(named),
-        say_(std::move(say)) {
+        reporter_(std::move(reporter)) {
     if (written_.size() == 1 && written_[0] == 0) written_.clear();  // the short form
   }
 
@@ -62,10 +62,10 @@ class ProtobufPayload final : public Codec {
     }
     if (read_.size() == 1 && read_[0] == 0) read_.clear();
     if (!named_.empty() && read_ != written_)
-      say_(fmt::format(
-          "warning: a record's framing selects another message of the file than '{}', and it is "
-          "decoded as that one; the file must have the writer's messages in the writer's order",
-          std::exchange(named_, {})));
+      reporter_.warning(fmt::format("a record's framing selects another message of the file than "
+                                    "'{}', and it is decoded as that one",
+                                    std::exchange(named_, {})),
+                        {"the file must have the writer's messages in the writer's order"});
     TRY_ASSIGN(Codec* const codec, codec_at(read_));
     return codec->decode(data, out);
   }
@@ -94,7 +94,7 @@ class ProtobufPayload final : public Codec {
   std::shared_ptr<ProtoSchema> schema_;
   std::vector<std::int32_t> written_;
   std::string named_;  ///< by the user; empty after the warning
-  const Notice say_;
+  const Reporter reporter_;
   std::vector<std::int32_t> read_;
   std::map<std::vector<std::int32_t>, std::unique_ptr<Codec>> codecs_;
 };
@@ -156,26 +156,28 @@ class JsonSchemaPayload final : public Codec {
 
 Result<std::unique_ptr<Codec>> open_confluent_payload(std::string_view type, const Source& schema,
                                                       std::span<const Source> references,
-                                                      const Notice& say,
+                                                      const Reporter& reporter,
                                                       const std::optional<std::string>& message) {
   if (type == "JSON") return std::make_unique<JsonSchemaPayload>();
   if (type == "PROTOBUF") {
     TRY_ASSIGN(auto parsed, parse_proto(schema, references));
-    if (message) return open_confluent_payload(std::move(parsed), *message, say);
+    if (message) return open_confluent_payload(std::move(parsed), *message, reporter);
     return std::make_unique<ProtobufPayload>(std::move(parsed), std::vector<std::int32_t>(), "",
-                                             say);
+                                             reporter);
   }
   if (type != "AVRO")
     return fail(Errc::kInvalid, fmt::format("unsupported schema type '{}'", printable(type)));
-  auto avro = open_avro(schema, references, say);
+  auto avro = open_avro(schema, references, reporter);
   if (!avro || !AvroBytesPayload::applies_to(schema.text)) return avro;
   return std::make_unique<AvroBytesPayload>(std::move(*avro));
 }
 
 Result<std::unique_ptr<Codec>> open_confluent_payload(std::shared_ptr<ProtoSchema> schema,
-                                                      std::string_view message, const Notice& say) {
+                                                      std::string_view message,
+                                                      const Reporter& reporter) {
   TRY_ASSIGN(auto indexes, schema->indexes(message));
-  return std::make_unique<ProtobufPayload>(std::move(schema), std::move(indexes), message, say);
+  return std::make_unique<ProtobufPayload>(std::move(schema), std::move(indexes), message,
+                                           reporter);
 }
 
 }  // namespace spool::schema

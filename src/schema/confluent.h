@@ -8,9 +8,9 @@
 #include <string>
 #include <string_view>
 
+#include "base/reporter.h"
 #include "base/result.h"
 #include "format/confluent_frame.h"
-#include "runtime/notice.h"
 #include "schema/codec.h"
 #include "schema/protobuf.h"
 
@@ -20,9 +20,10 @@ namespace spool::schema {
 /// JSON (only decodes).
 Result<std::unique_ptr<Codec>> open_confluent_payload(
     std::string_view type, const Source& schema, std::span<const Source> references,
-    const Notice& say, const std::optional<std::string>& message = {});
+    const Reporter& reporter, const std::optional<std::string>& message = {});
 /// Encodes `message`, and decodes the message that the payload's indexes select.
 Result<std::unique_ptr<Codec>> open_confluent_payload(std::shared_ptr<ProtoSchema> schema,
-                                                      std::string_view message, const Notice& say);
+                                                      std::string_view message,
+                                                      const Reporter& reporter);
 
 }  // namespace spool::schema

@@ -107,7 +107,12 @@ void configure_protobuf(ProtobufOptions options) {
   proto_import_dirs = std::move(options.import_dirs);
   proto_host.print_defaults = options.print_defaults;
   proto_host.declared_names = options.declared_names;
-  proto_host.warn = options.warn;
+  // The module is loaded at run time, and calls the program only through plain functions.
+  static Reporter reporter;
+  reporter = std::move(options.reporter);
+  proto_host.warn = [](std::string_view text) {
+    reporter.warning(std::string(text), {"is the schema outdated, or the message type wrong?"});
+  };
 }
 
 Result<std::shared_ptr<ProtoSchema>> open_proto(const std::string& path) {

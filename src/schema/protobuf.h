@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/reporter.h"
 #include "base/result.h"
 #include "schema/codec.h"
 
@@ -38,10 +39,10 @@ class ProtoSchema {
 };
 
 struct ProtobufOptions {
-  std::vector<std::string> import_dirs;           ///< --proto-path
-  bool print_defaults = false;                    ///< --proto-defaults
-  bool declared_names = false;                    ///< --proto-names
-  void (*warn)(std::string_view text) = nullptr;  ///< null with -q
+  std::vector<std::string> import_dirs;  ///< --proto-path
+  bool print_defaults = false;           ///< --proto-defaults
+  bool declared_names = false;           ///< --proto-names
+  Reporter reporter = {};
 };
 /// Applies to all schemas of the process. Call it before the first is parsed.
 void configure_protobuf(ProtobufOptions options);

@@ -26,7 +26,7 @@ constexpr std::size_t kAvscFileBytesMax = std::size_t{16} << 20;
 constexpr std::size_t kCachedSchemaIdsMax = 10'000;
 
 tl::unexpected<Error> serde_failure(Errc code, std::string_view place, const Error& cause) {
-  return fail(code, fmt::format("{}: {}", place, cause.message()));
+  return fail(code, fmt::format("{}: {}", place, cause.summary()), cause.hints);
 }
 
 struct LocalSchema {
@@ -37,7 +37,8 @@ struct LocalSchema {
 };
 
 Result<LocalSchema> open_local_schema(const std::string& argument,
-                                      std::optional<std::string>& message, const Notice& say) {
+                                      std::optional<std::string>& message,
+                                      const Reporter& reporter) {
   LocalSchema out;
   if (argument.ends_with(".avsc")) {
     TRY_ASSIGN(const std::string bytes, read_file(posix_fs(), argument, kAvscFileBytesMax));
@@ -45,8 +46,8 @@ Result<LocalSchema> open_local_schema(const std::string& argument,
     const Source source{argument, without_json_comments(std::move(text))};
     out.type = "AVRO";
     out.files.push_back({source, {}});
-    TRY_ASSIGN(out.plain, open_avro(source, {}, say));
-    out.framed = open_confluent_payload(out.type, source, {}, say);
+    TRY_ASSIGN(out.plain, open_avro(source, {}, reporter));
+    out.framed = open_confluent_payload(out.type, source, {}, reporter);
     return out;
   }
   const bool has_message = argument.find(".proto:") != std::string::npos;
@@ -62,7 +63,7 @@ Result<LocalSchema> open_local_schema(const std::string& argument,
   out.type = "PROTOBUF";
   out.files = proto->files();
   TRY_ASSIGN(out.plain, proto->codec(*message));
-  out.framed = open_confluent_payload(proto, *message, say);
+  out.framed = open_confluent_payload(proto, *message, reporter);
   return out;
 }
 
@@ -71,7 +72,7 @@ struct SchemaChoice {
   std::string part;         ///< "key" or "value"
   std::string option;       ///< for messages
   std::string_view header;  ///< that may hold the schema id
-  Notice say;
+  Reporter reporter;
   std::optional<std::string> subject = {};
   std::optional<std::uint32_t> id = {};
   std::optional<LocalSchema> local = {};
@@ -129,10 +130,12 @@ class FileSerde final : public Serde {
     if (done && !certain && !compared_) {
       compared_ = true;
       if (read(!framed))
-        choice_.say(fmt::format(
-            "warning: a record of topic '{}' decodes both with and without Confluent's framing "
-            "(schema id {}), and is read without; if it is framed, use --schema-registry URL",
-            topic, frame->name()));
+        choice_.reporter.warning(
+            fmt::format("a record of topic '{}' decodes both with and without Confluent's framing, "
+                        "and is read without",
+                        topic),
+            {fmt::format("if it is framed, with schema id {}, use --schema-registry URL",
+                         frame->name())});
       return read(framed);
     }
     if (done) return done;
@@ -141,10 +144,10 @@ class FileSerde final : public Serde {
       if (framed_topics_.erase(std::string(topic)) == 0) framed_topics_.emplace(topic);
       return {};
     }
-    done.error().context += fmt::format(
-        "; the record seems to have schema id {}, which may differ from the schema file: try "
+    done.error().hints.emplace_back(fmt::format(
+        "the record seems to have schema id {}, which may differ from the schema file: try "
         "--schema-registry URL",
-        frame->name());
+        frame->name()));
     return done;
   }
 
@@ -247,13 +250,15 @@ class RegistrySerde final : public Serde {
       auto opened = schema ? compile(*schema, std::nullopt) : fail(schema.error());
       if (!opened) {
         const Error& error = opened.error();
-        if (error.code == Errc::kNotFound) return fail(Errc::kInvalid, error.message());
+        if (error.code == Errc::kNotFound)
+          return fail(Errc::kInvalid, error.summary(), error.hints);
         if (error.code != Errc::kInvalid && error.code != Errc::kTooLarge) return fail(error);
       }
       if (by_id_.size() == kCachedSchemaIdsMax) by_id_.clear();
       known = by_id_.emplace(cache_key_, std::move(opened)).first;
     }
-    if (!known->second) return fail(Errc::kInvalid, known->second.error().message());
+    if (!known->second)
+      return fail(Errc::kInvalid, known->second.error().summary(), known->second.error().hints);
     return &*known->second;
   }
 
@@ -261,8 +266,8 @@ class RegistrySerde final : public Serde {
   Result<RegisteredCodec> for_version(const std::string& subject) {
     auto schema = choice_.id ? client_->by_id(*choice_.id, subject) : client_->latest(subject);
     if (!schema && !choice_.id && schema.error().code == Errc::kNotFound)
-      schema.error().context +=
-          "; to create the subject, give produce a schema file and --register";
+      schema.error().hints.emplace_back(
+          "to create the subject, give produce a schema file and --register");
     if (!schema) return fail(schema.error());
     TRY(check_writable(*schema));
     TRY(check_type(schema->type));
@@ -282,9 +287,9 @@ class RegistrySerde final : public Serde {
           &file == &local.files.back() ? subject : registry::context_of(subject) + file.source.name;
       auto found = add ? client_->add(target, schema) : client_->look_up(target, schema);
       if (!found && !add && found.error().code == Errc::kNotFound)
-        found.error().context += fmt::format(
-            "; register it with produce --register, or use the latest version with {} registry{}",
-            choice_.option, choice_.message.value_or("").empty() ? "" : ":" + *choice_.message);
+        found.error().hints.emplace_back(fmt::format(
+            "register it with produce --register, or use the latest version with {} registry{}",
+            choice_.option, choice_.message.value_or("").empty() ? "" : ":" + *choice_.message));
       if (!found)
         return serde_failure(
             found.error().code,
@@ -300,12 +305,13 @@ class RegistrySerde final : public Serde {
   Result<> check_type(const std::string& type) const {
     if (choice_.local && choice_.local->type != type)
       return fail(Errc::kInvalid,
-                  fmt::format("its type is {}, but the schema file is {}; use {} registry",
-                              printable(type), choice_.local->type, choice_.option));
+                  fmt::format("its type is {}, but the schema file is {}", printable(type),
+                              choice_.local->type),
+                  {fmt::format("use {} registry", choice_.option)});
     if (choice_.message && type != "PROTOBUF")
       return fail(Errc::kInvalid,
-                  fmt::format("its type is {}, but only Protobuf has messages; use {} registry",
-                              printable(type), choice_.option));
+                  fmt::format("its type is {}, but only Protobuf has messages", printable(type)),
+                  {fmt::format("use {} registry", choice_.option)});
     return {};
   }
 
@@ -328,7 +334,7 @@ class RegistrySerde final : public Serde {
     }
     const Source source{"registered schema", schema.text};
     TRY_ASSIGN(auto codec,
-               open_confluent_payload(schema.type, source, references, choice_.say, message));
+               open_confluent_payload(schema.type, source, references, choice_.reporter, message));
     return RegisteredCodec{static_cast<std::uint32_t>(schema.id), schema.type, std::move(codec)};
   }
 
@@ -383,8 +389,8 @@ Result<> read_selection_properties(const SerdeOptions& options, SchemaChoice& ch
     if (known == kSelectionProperties.end() || value.empty() || overridden) continue;
     if ((options.writing ? known->writing : known->reading) &&
         (known->allowed.empty() || !value.ends_with(known->allowed)))
-      return fail(Errc::kUsage,
-                  fmt::format("property {}: not supported; {}", full_name, known->advice));
+      return fail(Errc::kUsage, fmt::format("property {}: not supported", full_name),
+                  {std::string(known->advice)});
   }
   return {};
 }
@@ -400,7 +406,7 @@ Result<std::unique_ptr<Serde>> open_serde(const SerdeOptions& options, SchemaCho
   choice.add = options.register_schemas;
   if (client || !options.registry_url) TRY(read_selection_properties(options, choice));
   if (!names_registry(*argument)) {
-    auto opened = open_local_schema(*argument, choice.message, choice.say);
+    auto opened = open_local_schema(*argument, choice.message, choice.reporter);
     if (opened && !opened->framed && (client || choice.id))
       opened = fail(Error(opened->framed.error()));
     if (!opened)
@@ -411,10 +417,9 @@ Result<std::unique_ptr<Serde>> open_serde(const SerdeOptions& options, SchemaCho
     if (!client) return std::make_unique<FileSerde>(std::move(choice));
   } else if (*argument != "registry") {
     if (!options.writing)
-      return fail(Errc::kUsage,
-                  fmt::format("{} registry:Message is for writing; each record names its own "
-                              "message, so use {} registry",
-                              choice.option, choice.option));
+      return fail(
+          Errc::kUsage, fmt::format("{} registry:Message is for writing", choice.option),
+          {fmt::format("each record names its own message, so use {} registry", choice.option)});
     choice.message = argument->substr(argument->find(':') + 1);
   }
   if (!client)
@@ -434,7 +439,7 @@ bool is_registry_property(std::string_view name) {
          std::ranges::count(kSelectionProperties, name, &SelectionProperty::name) > 0;
 }
 
-Result<Serdes> open_serdes(const SerdeOptions& options, const Notice& say) {
+Result<Serdes> open_serdes(const SerdeOptions& options, const Reporter& reporter) {
   if (options.register_schemas && names_registry(options.key_schema.value_or("registry")) &&
       names_registry(options.value_schema.value_or("registry")))
     return fail(Errc::kUsage, "--register needs a schema file in --value-schema or --key-schema");
@@ -448,9 +453,9 @@ Result<Serdes> open_serdes(const SerdeOptions& options, const Notice& say) {
     return fail(Errc::kUsage,
                 fmt::format("--{} needs --schema-registry URL or the property schema.registry.url",
                             options.subject ? "subject" : "register"));
-  const SchemaChoice key{"key", "--key-schema", kKeySchemaIdHeader, say};
-  const SchemaChoice value{"value", options.value_option, kValueSchemaIdHeader,
-                           say,     options.subject,      options.schema_id};
+  const SchemaChoice key{"key", "--key-schema", kKeySchemaIdHeader, reporter};
+  const SchemaChoice value{"value",  options.value_option, kValueSchemaIdHeader,
+                           reporter, options.subject,      options.schema_id};
   TRY_ASSIGN(out.key, open_serde(options, key, options.key_schema, client));
   TRY_ASSIGN(out.value, open_serde(options, value, options.value_schema, client));
   return out;

@@ -10,10 +10,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/reporter.h"
 #include "base/result.h"
 #include "format/cell_type.h"
 #include "record/record.h"
-#include "runtime/notice.h"
 
 namespace spool::schema {
 
@@ -59,6 +59,6 @@ struct Serdes {
 [[nodiscard]] bool is_registry_property(std::string_view name);
 
 /// Validates the options and reads the schema files. Does not contact the registry.
-[[nodiscard]] Result<Serdes> open_serdes(const SerdeOptions& options, const Notice& say);
+[[nodiscard]] Result<Serdes> open_serdes(const SerdeOptions& options, const Reporter& reporter);
 
 }  // namespace spool::schema

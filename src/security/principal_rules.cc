@@ -143,7 +143,7 @@ Result<PrincipalRules> PrincipalRules::parse(std::string_view text) {
                       "expected RULE:pattern/replacement/[LU] or DEFAULT, separated by commas");
   }
   if (!out.has_default_ && out.rules_.empty())
-    return fail(Errc::kUsage, "the list of mapping rules is empty; use DEFAULT");
+    return fail(Errc::kUsage, "the list of mapping rules is empty", {"use DEFAULT"});
   return out;
 }
 

@@ -219,9 +219,8 @@ class SecurityReader {
       if (!unmatched) unmatched = entry.address;
     }
     if (flags_.advertise && flags_.advertise->port != 0 && any_secured() && several_names())
-      return fail(Errc::kUsage,
-                  "--advertise would send the clients of all listeners to one port; "
-                  "use HOST:0, or advertised.listeners");
+      return fail(Errc::kUsage, "--advertise would send the clients of all listeners to one port",
+                  {"use HOST:0, or advertised.listeners"});
     for (ListenerConfig& listener : out_.listeners) {
       const auto own = std::ranges::find(advertised, listener.name, &ListenerConfig::name);
       listener.advertised = own != advertised.end() ? own->address : unmatched;

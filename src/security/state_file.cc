@@ -21,11 +21,11 @@ constexpr std::uint32_t kSecurityFileMode = 0600;
 
 tl::unexpected<Error> unusable_state(const LogEnv& env, const std::string& problem) {
   const bool member = env.fs.stat(join_path(env.root, "spool.quorum")).has_value();
-  return fail(Errc::kCorrupt,
-              fmt::format("{}; restore it from a backup, or delete both {} and {} to {}", problem,
-                          kSecurityFile, kSecuredMarker,
-                          member ? "copy the users, ACLs and quotas from the cluster again"
-                                 : "start again without any users, ACLs and quotas"));
+  return fail(Errc::kCorrupt, std::string(problem),
+              {fmt::format("restore it from a backup, or delete both {} and {} to {}",
+                           kSecurityFile, kSecuredMarker,
+                           member ? "copy the users, ACLs and quotas from the cluster again"
+                                  : "start again without any users, ACLs and quotas")});
 }
 
 Result<StateFile> parse_state_file(const LogEnv& env, const std::string& path,
@@ -34,8 +34,8 @@ Result<StateFile> parse_state_file(const LogEnv& env, const std::string& path,
   if (!checked) return unusable_state(env, checked.error().message());
   std::string_view body = *checked;
   if (!body.starts_with(kSecurityHeader))
-    return fail(Errc::kCorrupt,
-                fmt::format("'{}' has an unknown or newer format; upgrade spool", path));
+    return fail(Errc::kCorrupt, fmt::format("'{}' has an unknown or newer format", path),
+                {"upgrade spool"});
   body.remove_prefix(kSecurityHeader.size());
   const bool replicated = body.starts_with(kReplicatedLine);
   if (replicated) body.remove_prefix(kReplicatedLine.size());
@@ -93,7 +93,7 @@ void mark_secured(const LogEnv& env) {
   const std::string marker = join_path(env.root, kSecuredMarker);
   if (env.fs.stat(marker)) return;
   const auto written = replace_file(env.fs, marker, "", env.file_mode, Durability::kNamed);
-  if (!written && env.notice) env.notice(written.error().message());
+  if (!written) env.reporter.event(written.error().message());
 }
 
 Result<State> store_changes(const LogEnv& env, const State& state, const Changes& changes) {

@@ -93,8 +93,8 @@ class FileStore final : public ObjectStore {
     auto marker = fs_.stat(join_path(root_, kStoreMarker));
     if (marker) return {};
     if (marker.error().code == Errc::kNotFound)
-      return fail(Errc::kUnreachable,
-                  fmt::format("the store has no {}; check that it is mounted", kStoreMarker));
+      return fail(Errc::kUnreachable, fmt::format("the store has no {}", kStoreMarker),
+                  {"check that it is mounted"});
     if (marker.error().code == Errc::kIo) marker.error().code = Errc::kUnreachable;
     return fail(marker.error());
   }

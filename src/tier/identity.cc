@@ -135,11 +135,12 @@ Result<void> check_store_of(const LogEnv& env, ObjectStore& store, const std::st
 tl::unexpected<Error> wrong_store(const TierFile& file, ObjectStore& store, std::string_view why) {
   const std::string endpoint = store.endpoint();
   return fail(Errc::kUnreachable,
-              fmt::format("'{}'{} is not this directory's store: it {}; {} (see spool-tiering(7))",
-                          file.url, endpoint.empty() ? "" : " at " + endpoint, why,
-                          endpoint.empty()
-                              ? "check what is mounted there"
-                              : "AWS_ENDPOINT_URL or AWS_PROFILE may point to another server"));
+              fmt::format("'{}'{} is not this directory's store: it {}", file.url,
+                          endpoint.empty() ? "" : " at " + endpoint, why),
+              {fmt::format("{} (see spool-tiering(7))",
+                           endpoint.empty()
+                               ? "check what is mounted there"
+                               : "AWS_ENDPOINT_URL or AWS_PROFILE may point to another server")});
 }
 
 }  // namespace spool::tier

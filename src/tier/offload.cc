@@ -9,6 +9,7 @@
 #include "base/crc32c.h"
 #include "base/text_file.h"
 #include "log/remove_segments.h"
+#include "log/repair_hint.h"
 #include "log/tiered_retention.h"
 #include "store/reserve.h"
 #include "tier/identity.h"
@@ -115,10 +116,10 @@ class Offload {
       return {};
     }
     if (!view_.remote)
-      return fail(
-          Errc::kCorrupt,
-          fmt::format("'{}' is missing, but the store has a copy; run 'spool topics repair {}'",
-                      join_path(place_.dir, kRemoteLogFile), place_.topic));
+      return fail(Errc::kCorrupt,
+                  fmt::format("'{}' is missing, but the store has a copy",
+                              join_path(place_.dir, kRemoteLogFile)),
+                  {repair_hint(place_)});
     TRY_ASSIGN(file_, change_owner(env_, "is older than its store"));
     return {};
   }

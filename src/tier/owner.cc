@@ -41,8 +41,8 @@ Result<TierFile> change_owner(const LogEnv& env, std::string_view why) {
                if (file.owner == before.owner)
                  file = {file.url, Uuid::random().text(), identity, {}, file.store_id};
              }));
-  env.notice(fmt::format("'{}' {}: it now offloads to '{}/{}', and only reads '{}/{}'", env.root,
-                         why, after.url, after.owner, before.url, before.owner));
+  env.reporter.event(fmt::format("'{}' {}: it now offloads to '{}/{}', and only reads '{}/{}'",
+                                 env.root, why, after.url, after.owner, before.url, before.owner));
   return after;
 }
 

@@ -50,8 +50,9 @@ Result<Candidates> find_candidates(ObjectStore& store, const RestoreOptions& opt
       return {};
     if (auto& known = newest[parent_path(object.key)]; known.key < object.key) known = object;
     if (newest.size() <= kRestorePartitionsMax) return {};
-    return fail(Errc::kTooLarge, fmt::format("'{}' has more than {} partitions; name the topics",
-                                             options.url, kRestorePartitionsMax));
+    return fail(Errc::kTooLarge,
+                fmt::format("'{}' has more than {} partitions", options.url, kRestorePartitionsMax),
+                {"name the topics"});
   };
   TRY(store.list("", visit, options.stop));
   Candidates out;
@@ -85,10 +86,11 @@ RestorePlan::Topic choose(std::vector<Candidate>& all, const RestoreOptions& opt
   for (const auto& [id, log] : logs)
     out.partitions.push_back({id, log});
   if (options.owner.empty() && !others.empty())
-    options.notice(
-        fmt::format("several directories have offloaded topic '{}': using {}, which uploaded last; "
-                    "--owner can select {}, and --dry-run shows its offsets",
-                    out.entry.name, out.owner, fmt::join(others, ", ")));
+    options.reporter.warning(
+        fmt::format("several directories have offloaded topic '{}': using {}, which uploaded last",
+                    out.entry.name, out.owner),
+        {fmt::format("--owner can select {}, and --dry-run shows its offsets",
+                     fmt::join(others, ", "))});
   return out;
 }
 
@@ -97,7 +99,7 @@ using CutTransactions = std::map<std::int64_t, TxnMarker>;  ///< by producer ID
 /// One unreadable object must not prevent a restore.
 void warn_if_unread(const LogEnv& env, const Result<void>& read) {
   if (!read && read.error().code != Errc::kCancelled)
-    env.notice("a restored transaction may lack its marker: " + read.error().message());
+    env.reporter.warning("a restored transaction may lack its marker: " + read.error().message());
 }
 
 /// Adds the transactions whose markers were uploaded with a segment and lie beyond the last one.
@@ -221,9 +223,8 @@ Result<void> restore(Store& store, const RestoreOptions& options, RestorePlan& p
   TRY_ASSIGN(const auto operation, env.locks.begin());
   TRY_ASSIGN(const auto before, read_tier_file(env));
   if (before && before->url != options.url)
-    return fail(Errc::kConflict,
-                fmt::format("'{}' uses the store '{}'; restore into a new directory", env.root,
-                            before->url));
+    return fail(Errc::kConflict, fmt::format("'{}' uses the store '{}'", env.root, before->url),
+                {"restore into a new directory"});
   for (const RestorePlan::Topic& topic : plan.topics)
     if (const auto there = store.find_topic(topic.entry.name); there && there->id != topic.entry.id)
       return fail(Errc::kExists, fmt::format("topic '{}' already exists", topic.entry.name));
@@ -248,10 +249,9 @@ Result<void> restore(Store& store, const RestoreOptions& options, RestorePlan& p
       TRY_ASSIGN(const RemoteLogPtr there, read_remote_log(env, place));
       if (!there) TRY(restore_partition(env, place, *objects, *partition.log));
       if (there && std::exchange(partition.log, there)->end() > there->end())
-        options.notice(
-            fmt::format("{} was restored before and lacks the store's newer records; "
-                        "restore into a new directory to get them",
-                        place.name()));
+        options.reporter.warning(
+            place.name() + " was restored before and lacks the store's newer records",
+            {"restore into a new directory to get them"});
     }
   }
   return {};

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "base/reporter.h"
 #include "log/check/repair.h"
 #include "log/remote_log.h"
 #include "store/store.h"
@@ -16,7 +17,7 @@ struct RestoreOptions {
   std::set<std::string> topics;  ///< empty: all
   std::string owner;             ///< empty: for each topic, the one that uploaded last
   bool take_over = false;  ///< continue under the owner's ID, so that its objects can be deleted
-  std::function<void(const std::string&)> notice;
+  Reporter reporter;
   std::function<bool()> stop;
 };
 

@@ -9,6 +9,7 @@
 #include "log/cursor.h"
 #include "log/inventory.h"
 #include "log/producer_replay.h"
+#include "log/repair_hint.h"
 #include "log/walk.h"
 #include "tier/layout.h"
 
@@ -87,10 +88,9 @@ Result<void> scan_segment(const LogEnv& env, const PartitionPlace& place,
   object.size = end.size;
   if (!end.bytes_left && (dense ? end.next_offset == out.end : end.next_offset <= out.end))
     return {};
-  return fail(
-      Errc::kCorrupt,
-      fmt::format("cannot offload '{}': it is damaged at byte {}; run 'spool topics repair {}'",
-                  log->path(), end.size, place.topic));
+  return fail(Errc::kCorrupt,
+              fmt::format("cannot offload '{}': it is damaged at byte {}", log->path(), end.size),
+              {repair_hint(place)});
 }
 
 }  // namespace

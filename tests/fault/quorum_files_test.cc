@@ -207,7 +207,7 @@ class QuorumLog : public ::testing::Test {
   std::string load(std::uint64_t index = 4, std::uint64_t term = 2) {
     Entries found;
     const auto log = LogFile::open(disk, kDir, index, term, into(found));
-    if (!log) return log.error().context;
+    if (!log) return log.error().message();
     if (found.empty()) return fmt::format("none, next {}", (*log)->next());
     return fmt::format("{}..{}", found.begin()->first, found.rbegin()->first);
   }

@@ -45,15 +45,15 @@ World::Process* World::process(int i) {
   auto& slot = processes_[i];
   if (slot) return slot.get();
   auto p = std::make_unique<Process>();
-  const Store::Options options{
-      .fs = disk_,
-      .clock = clock_,
-      .notice = [raw = p.get()](const std::string& text) { raw->notices.push_back(text); },
-      .home = "",
-      .on_deleted =
-          [](Store& store, const std::string& topic) {
-            return OffsetStore(store).remove_topic(topic);
-          }};
+  const Store::Options options{.fs = disk_,
+                               .clock = clock_,
+                               .reporter = Reporter::to([raw = p.get()](const Diagnostic& d) {
+                                 raw->notices.push_back(d.line());
+                               }),
+                               .home = "",
+                               .on_deleted = [](Store& store, const std::string& topic) {
+                                 return OffsetStore(store).remove_topic(topic);
+                               }};
   auto store = Store::open_for_writing(options, kWorldRoot, true);
   if (!store) return nullptr;
   p->store = std::move(*store);

@@ -99,7 +99,8 @@ class Process {
  public:
   Process(const std::string& root, Clock& clock, Fs& fs = fast_fs()) {
     const Store::Options options{
-        fs, clock, [this](const std::string& text) { notices.push_back(text); }, "", true};
+        fs, clock, Reporter::to([this](const Diagnostic& d) { notices.push_back(d.line()); }), "",
+        true};
     store = must(Store::open_for_writing(options, root, true), "opening the store");
   }
 

@@ -33,7 +33,7 @@ std::string describe(const ParsedRecord& record) {
 std::string read_all(std::string_view format, std::string_view input, std::size_t step = SIZE_MAX,
                      std::optional<std::string_view> null_marker = std::nullopt) {
   Result<InputParser> parser = InputParser::compile(format, null_marker);
-  if (!parser) return "ERROR: " + parser.error().context;
+  if (!parser) return "ERROR: " + parser.error().message();
   std::string out;
   std::size_t begin = 0;
   std::size_t end = std::min(step, input.size());
@@ -41,7 +41,7 @@ std::string read_all(std::string_view format, std::string_view input, std::size_
     const std::string buffer(input.substr(begin, end - begin));
     ParsedRecord record;
     const Result<InputStep> got = parser->next(buffer, end == input.size(), record);
-    if (!got) return out + "ERROR: " + got.error().context;
+    if (!got) return out + "ERROR: " + got.error().message();
     if (got->kind == InputStep::Kind::kEnd) return out;
     if (got->kind == InputStep::Kind::kRecord) {
       if (got->consumed == 0 || got->consumed > buffer.size()) return out + "BAD STEP";
@@ -68,7 +68,7 @@ std::string refusal(std::string_view format) {
   const Result<InputParser> parser = InputParser::compile(format);
   if (parser) return "accepted";
   EXPECT_EQ(parser.error().code, Errc::kUsage) << format;
-  return parser.error().context;
+  return parser.error().message();
 }
 
 TEST(InputParser, LinesAreValues) {

@@ -34,7 +34,7 @@ class OutputFormatTest : public ::testing::Test {
   }
   std::string print(std::string_view format, std::string_view null_marker = "") {
     const Result<OutputFormat> compiled = OutputFormat::compile(format, null_marker);
-    if (!compiled) return "ERROR: " + compiled.error().context;
+    if (!compiled) return "ERROR: " + compiled.error().message();
     std::string out;
     compiled->append(context_, out);
     return out;
@@ -43,7 +43,7 @@ class OutputFormatTest : public ::testing::Test {
     const Result<OutputFormat> compiled = OutputFormat::compile(format, "");
     if (compiled) return "accepted";
     EXPECT_EQ(compiled.error().code, Errc::kUsage) << format;
-    return compiled.error().context;
+    return compiled.error().message();
   }
 
   std::vector<HeaderView> headers_;

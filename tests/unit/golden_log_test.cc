@@ -15,7 +15,8 @@ class GoldenLog : public ::testing::Test {
  protected:
   std::unique_ptr<Store> open(const std::string& root) {
     const Store::Options options{
-        fast_fs(), clock, [this](const std::string& text) { notices.push_back(text); }, "", true};
+        fast_fs(), clock,
+        Reporter::to([this](const Diagnostic& d) { notices.push_back(d.line()); }), "", true};
     return must(Store::open(options, root));
   }
   static std::string say(const GoldenKey& key) {

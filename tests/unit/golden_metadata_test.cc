@@ -14,7 +14,7 @@ const std::string kMetadata = golden_dir() + "/metadata";
 class GoldenMetadata : public LogTest {
  protected:
   std::unique_ptr<Store> open(const std::string& at) {
-    const Store::Options options{fast_fs(), clock, [](const std::string&) {}, "", true};
+    const Store::Options options{fast_fs(), clock, {}, "", true};
     return must(Store::open(options, at));
   }
   /// `KIND FILE: WHAT` of all findings of the directory.

@@ -38,7 +38,7 @@ std::string error_of(std::string_view line) {
   const Result<> result = parser.parse(line, record);
   if (result) return "accepted";
   EXPECT_EQ(result.error().code, Errc::kInvalid) << line;
-  return result.error().context;
+  return result.error().message();
 }
 
 TEST(JsonRecord, EveryFieldIsThereInOrder) {

@@ -17,7 +17,7 @@ std::string text_of(const std::optional<Bound>& bound) {
 /// "FROM UNTIL", times in milliseconds behind an @.
 std::string span_of(const std::string& spec) {
   const auto parsed = parse_offset_spec(spec, kNoon);
-  if (!parsed) return parsed.error().context;
+  if (!parsed) return parsed.error().message();
   return text_of(parsed->from) + " " + text_of(parsed->until);
 }
 std::string time_of(const std::string& text) {

@@ -10,7 +10,7 @@ std::string pattern_refusal(const std::string& text) {
   const auto compiled = Regex::compile(text, "--grep");
   if (compiled) return "";
   EXPECT_EQ(compiled.error().code, Errc::kUsage);
-  return compiled.error().context;
+  return compiled.error().message();
 }
 
 TEST(Pattern, WhatTheLibraryWouldTakeForALetterIsRefused) {

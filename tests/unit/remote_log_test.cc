@@ -90,7 +90,7 @@ class TieredLog : public LogTest {
  protected:
   TieredLog() {
     p = new_process();
-    Store::Options options{fast_fs(), clock, [](const std::string&) {}, "", true};
+    Store::Options options{fast_fs(), clock, {}, "", true};
     options.segment_source = &tier::segment_source();
     p->store = must(Store::open_for_writing(options, root, true));
     must(tier::set_store(*p->store, "file://" + dir / "store", false));

@@ -96,13 +96,13 @@ class StoreTest : public LogTest {
  protected:
   Result<std::unique_ptr<Store>> open(Fs& fs, bool make = true, bool any_fs = false,
                                       const std::string& home = "") {
-    const Store::Options options{fs, clock, [](const std::string&) {}, home, any_fs};
+    const Store::Options options{fs, clock, {}, home, any_fs};
     return Store::open_for_writing(options, root, make);
   }
 };
 
 TEST_F(StoreTest, AMissingDirectoryIsMadeOnlyForWritersThatAsk) {
-  const Store::Options options{posix_fs(), clock, [](const std::string&) {}, "", false};
+  const Store::Options options{posix_fs(), clock, {}, "", false};
   EXPECT_EQ(Store::open(options, root).error().code, Errc::kNotFound);
   EXPECT_EQ(open(posix_fs(), false).error().code, Errc::kNotFound);
   root = dir / "x/y/z";
@@ -148,10 +148,10 @@ TEST_F(StoreTest, WritingWhereOtherHostsWriteIsRefusedUnlessAskedFor) {
   const auto refused = open(fs);
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, Errc::kConflict);
-  EXPECT_NE(refused.error().context.find("nfs"), std::string::npos);
+  EXPECT_NE(refused.error().message().find("nfs"), std::string::npos);
   EXPECT_TRUE(names_in(root).empty());
   EXPECT_TRUE(must(open(fs, true, true))->shared_host_fs());
-  const Store::Options options{fs, clock, [](const std::string&) {}, "", false};
+  const Store::Options options{fs, clock, {}, "", false};
   EXPECT_TRUE(must(Store::open(options, root))->shared_host_fs());
 }
 
@@ -230,7 +230,7 @@ TEST_F(StoreTest, AnywhereElseOnlyFoldersWithALogAreTopics) {
   spew(root + "/dbus-1/session.conf", "x");
   spew(root + "/copied-0/00000000000000000007.log", "");
   spew(root + "/bare-1/partition.metadata", "version: 0\n");
-  const Store::Options options{posix_fs(), clock, [](const std::string&) {}, "", false};
+  const Store::Options options{posix_fs(), clock, {}, "", false};
   const auto store = must(Store::open(options, root));
   std::vector<std::string> names;
   for (const TopicInfo& t : must(store->list_topics()))
@@ -243,7 +243,7 @@ TEST_F(StoreTest, AnywhereElseOnlyFoldersWithALogAreTopics) {
 TEST_F(StoreTest, AWrongDirectoryIsNamedWithTheRightOne) {
   const auto why = [&](const std::string& path) {
     const auto checked = check_log_dir(posix_fs(), path);
-    return checked ? "" : checked.error().context;
+    return checked ? "" : checked.error().message();
   };
   root = dir / "data/log";
   (void)new_process()->create("t");
@@ -268,15 +268,15 @@ TEST_F(StoreTest, ANameThatIsNearlyRightIsOffered) {
   auto p = new_process();
   (void)p->create("logins");
   (void)p->create("clicks");
-  EXPECT_EQ(p->store->find_topic("lgoins").error().context,
+  EXPECT_EQ(p->store->find_topic("lgoins").error().message(),
             "topic 'lgoins' does not exist in the directory '" + p->store->env().root +
                 "' (did you mean 'logins'?)");
-  EXPECT_EQ(p->store->find_topic("orders").error().context,
+  EXPECT_EQ(p->store->find_topic("orders").error().message(),
             "topic 'orders' does not exist in the directory '" + p->store->env().root + "'");
 }
 
 TEST_F(StoreTest, TheBrokersDirectoryListsItsTopics) {
-  const Store::Options options{fast_fs(), clock, [](const std::string&) {}, "", false};
+  const Store::Options options{fast_fs(), clock, {}, "", false};
   const auto all = must(must(Store::open(options, golden_data()))->list_topics());
   std::vector<std::string> names;
   for (const TopicInfo& t : all)

@@ -102,8 +102,8 @@ TEST_F(SwapTest, ADamagedSwapReplacesNothing) {
   const auto refused = p->appender("t")->open();
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, Errc::kCorrupt);
-  EXPECT_NE(refused.error().context.find(".log.swap"), std::string::npos);
-  EXPECT_NE(refused.error().context.find("run 'spool topics repair'"), std::string::npos);
+  EXPECT_NE(refused.error().message().find(".log.swap"), std::string::npos);
+  EXPECT_NE(refused.error().message().find("run: spool topics repair t -d "), std::string::npos);
   EXPECT_EQ(names_in(folder()), before);
 }
 

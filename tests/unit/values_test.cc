@@ -38,8 +38,8 @@ template <class T>
 void expect_usage(const Result<T>& result, std::string_view quoted) {
   ASSERT_FALSE(result) << quoted;
   EXPECT_EQ(result.error().code, Errc::kUsage) << quoted;
-  EXPECT_NE(result.error().context.find("'" + std::string(quoted) + "'"), std::string::npos)
-      << result.error().context;
+  EXPECT_NE(result.error().message().find("'" + std::string(quoted) + "'"), std::string::npos)
+      << result.error().message();
 }
 
 TEST(Duration, EveryUnitAndIsoForm) {
@@ -212,7 +212,7 @@ TEST(Delimiter, EscapesAndSeveralBytes) {
   EXPECT_EQ(*parse_delimiter(""), "");
   EXPECT_EQ(*parse_delimiter("a\\n\\r\\t\\\\b"), "a\n\r\t\\b");
   EXPECT_EQ(*parse_delimiter("\\0\\x00\\xfF"), std::string("\0\0\xff", 3));
-  EXPECT_EQ(parse_delimiter("\\q").error().context,
+  EXPECT_EQ(parse_delimiter("\\q").error().message(),
             "'\\q': unknown escape '\\q' at position 1; expected \\n \\r \\t \\0 \\\\ \\xNN");
   for (const char* text : {"a\\", "\\x", "\\x1", "\\xg0", "\\N"}) {
     const Result<std::string> got = parse_delimiter(text);

@@ -31,7 +31,7 @@ std::vector<std::string> texts(const std::vector<Finding>& findings) {
 class Verify : public LogTest {
  protected:
   std::unique_ptr<Store> open(const std::string& at) {
-    const Store::Options options{fast_fs(), clock, [](const std::string&) {}, "", true};
+    const Store::Options options{fast_fs(), clock, {}, "", true};
     return must(Store::open(options, at));
   }
   /// All findings of one partition of a directory.

@@ -11,6 +11,7 @@
 #include "log/inventory.h"
 #include "log/lookup.h"
 #include "log/remove_segments.h"
+#include "log/repair_hint.h"
 
 namespace spool {
 
@@ -108,8 +109,9 @@ Result<void> copy_to_new_segment(const LogEnv& env, const PartitionPlace& place,
     size += batch->size();
   }
   if (batches.damage() < std::min(to, batches.end()))
-    env.notice(fmt::format("'{}' is damaged at offset {}; only its intact batches are kept",
-                           segment_path(place.dir, source, kLogSuffix), batches.damage().value()));
+    env.reporter.warning(
+        fmt::format("'{}' is damaged at offset {}; only its intact batches are kept",
+                    segment_path(place.dir, source, kLogSuffix), batches.damage().value()));
   if (!file) return {};
   TRY(file->sync());
   TRY(remove_search_hints(env, place));
@@ -183,7 +185,7 @@ Result<std::vector<LeftoverSegment>> set_leftovers_aside(const LogEnv& env,
     for (const LeftoverSegment& leftover : leftovers) {
       if (!leftover.redundant) continue;
       TRY_ASSIGN(const std::string kept, set_leftover_aside(env, place, leftover));
-      env.notice(
+      env.reporter.event(
           fmt::format("{}: the segment at offset {} is a leftover that overlaps the one at "
                       "offset {}; moved it to '{}'",
                       place.name(), leftover.base.value(), leftover.outer.base.value(), kept));
@@ -196,9 +198,10 @@ Result<void> require_no_leftovers(const LogEnv& env, const PartitionPlace& place
   TRY_ASSIGN(const auto leftovers, set_leftovers_aside(env, place));
   if (leftovers.empty()) return {};
   return fail(Errc::kCorrupt,
-              fmt::format("'{}' overlaps '{}', and their batches differ; run 'spool topics repair'",
+              fmt::format("'{}' overlaps '{}', and their batches differ",
                           segment_path(place.dir, leftovers.front().base, kLogSuffix),
-                          segment_path(place.dir, leftovers.front().outer.base, kLogSuffix)));
+                          segment_path(place.dir, leftovers.front().outer.base, kLogSuffix)),
+              {repair_hint(place)});
 }
 
 Result<std::string> free_bad_path(const LogEnv& env, const PartitionPlace& place,

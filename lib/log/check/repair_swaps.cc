@@ -80,9 +80,8 @@ Result<void> copy_front(const LogEnv& env, File& from, std::int64_t bytes, const
         std::min<std::int64_t>(bytes - at, static_cast<std::int64_t>(kRepairChunk))));
     TRY_ASSIGN(const std::size_t got, from.read_at(piece.mutable_bytes(), at));
     if (got == 0)
-      return fail(
-          Errc::kIo,
-          fmt::format("'{}' was truncated while it was being copied; run repair again", to));
+      return fail(Errc::kIo, fmt::format("'{}' was truncated while it was being copied", to),
+                  {"run repair again"});
     TRY(out->write_at(piece.bytes().first(got), at));
     at += static_cast<std::int64_t>(got);
   }

@@ -9,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include "base/shell_words.h"
 #include "log/appender.h"
 #include "log/cluster_member.h"
 #include "log/cursor.h"
@@ -176,8 +177,8 @@ Result<Offset> Salvager::append(BatchReader& reader, const IntactBatch& batch) {
   if (reader.position() != batch.position) reader.seek(batch.position);
   TRY_ASSIGN(const BatchReader::Item item, reader.next());
   if (item != BatchReader::Item::kBatch)
-    return fail(Errc::kIo, fmt::format("'{}' changed while it was salvaged; run repair again",
-                                       reader.file().path()));
+    return fail(Errc::kIo, fmt::format("'{}' changed while it was salvaged", reader.file().path()),
+                {"run repair again"});
   TRY_ASSIGN(const auto appended, appender_.append(without_producer(reader.view(), copy_)));
   return appended.base;
 }
@@ -221,10 +222,10 @@ Result<void> Salvager::run(const CutFile& cut, std::vector<RepairStep>& steps) {
                                     range_base->value(), end_.value() - 1);
   }
   for (const auto& [why, records] : left)
-    env_.notice(
-        fmt::format("'{}': intact records ({}) are not salvaged because {}; 'spool topics "
-                    "dump --print-data-log FILE' prints them",
-                    cut.path, records, why));
+    env_.reporter.warning(
+        fmt::format("'{}': intact records ({}) are not salvaged because {}", cut.path, records,
+                    why),
+        {"to print them, run: spool topics dump --print-data-log " + shell_word(cut.path)});
   if (!apply_ || !range_base) return {};
   return left.empty() ? retire(cut) : appender_.sync();
 }

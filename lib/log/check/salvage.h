@@ -23,7 +23,7 @@ struct CutFile {
                                                           const PartitionPlace& place);
 
 /// Adds what can be salvaged to `steps` and, with `apply`, does it durably. Intact records that are
-/// unsafe to append stay in their file, and LogEnv::notice says why.
+/// unsafe to append stay in their file, and a warning says why.
 [[nodiscard]] Result<void> salvage_cut_files(const LogEnv& env, const PartitionPlace& place,
                                              const std::vector<CutFile>& cuts, bool apply,
                                              std::vector<RepairStep>& steps);

@@ -247,8 +247,8 @@ Result<Compacted> Compaction::run() {
       if (changed && attempt++ < kCompactAttempts) continue;
       if (changed)
         return fail(Errc::kConflict,
-                    fmt::format("{}: the segments keep changing during compaction; try again",
-                                place_.name()));
+                    fmt::format("{}: the segments keep changing during compaction", place_.name()),
+                    {"try again"});
       if (!passed) return fail(passed.error());
       if (!*passed) break;
       reached = **passed;
@@ -455,7 +455,7 @@ Result<void> Compaction::replace(const std::vector<CompactSource>& sources,
   for (const CompactSource& s : sources) {
     TRY_ASSIGN(const FileStat log, env_.fs.stat(segment_path(place_.dir, s.base, kLogSuffix)));
     if (!log.same_file(s.log) || log.size != s.log.size)
-      return fail(Errc::kOutOfRange, "a segment changed during compaction; try again");
+      return fail(Errc::kOutOfRange, "a segment changed during compaction", {"try again"});
     bases.push_back(s.base);
   }
   TRY(check_inventory(env_, place_, bases.front(), bases.back() + 1));

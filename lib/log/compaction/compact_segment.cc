@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "log/batch_reader.h"
+#include "log/repair_hint.h"
 #include "log/segment.h"
 
 namespace spool {
@@ -15,10 +16,10 @@ constexpr std::size_t kCompactChunk = std::size_t{1} << 18;
 
 tl::unexpected<Error> SegmentCompaction::damaged(Offset base, std::int64_t at,
                                                  const std::string& what) const {
-  return fail(
-      Errc::kCorrupt,
-      fmt::format("cannot compact '{}' at byte {}: {}; check the topic with 'spool topics repair'",
-                  segment_path(place_.dir, base, kLogSuffix), at, what));
+  return fail(Errc::kCorrupt,
+              fmt::format("cannot compact '{}' at byte {}: {}",
+                          segment_path(place_.dir, base, kLogSuffix), at, what),
+              {repair_hint(place_)});
 }
 
 Result<bool> SegmentCompaction::run(std::span<const CompactSource> sources) {

@@ -32,7 +32,7 @@ Result<std::unique_ptr<PartitionReader>> RecordCounter::open(const TopicInfo& to
     options.record_headers = false;
     options.last_stable = true;
     options.timeout_ms = 30'000;
-    options.notice = options.on_damage = [](const std::string&) {};
+    options.on_damage = [](const std::string&) {};
     TRY_ASSIGN(consumer_, backend_.consumer(options));
   }
   TRY(consumer_->subscribe(topic, topic.partitions));

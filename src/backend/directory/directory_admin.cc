@@ -52,7 +52,8 @@ Result<void> delete_objects(Store& store, const PartitionPlace& place) {
   return fail(done.error().code,
               fmt::format("{}: the records are deleted, but their objects remain until the next "
                           "offload: {}",
-                          place.name(), done.error().message()));
+                          place.name(), done.error().summary()),
+              done.error().hints);
 }
 
 }  // namespace
@@ -147,7 +148,8 @@ Result<TopicInfo> DirectoryAdmin::alter_topic(TopicInfo topic, const TopicChange
     if (freed.error().code == Errc::kServed) break;  // the broker applies it
     return fail(freed.error().code,
                 fmt::format("topic '{}' is altered, but its space is not freed: {}", after.name,
-                            freed.error().message()));
+                            freed.error().summary()),
+                freed.error().hints);
   }
   return after;
 }

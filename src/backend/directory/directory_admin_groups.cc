@@ -79,8 +79,8 @@ Result<std::vector<client::ToldGroup>> DirectoryAdmin::broker_groups(const std::
   // A user with read-only access still sees what the files record.
   denied_ = asked.error().sys_errno == EACCES;
   if (!denied_) return fail(asked.error());
-  store_.env().notice(asked.error().message() +
-                      ": members connected through the broker are not shown");
+  store_.env().reporter.event(asked.error().message() +
+                              ": members connected through the broker are not shown");
   return out;
 }
 
@@ -145,7 +145,7 @@ Result<void> DirectoryAdmin::report_pending_offsets(std::vector<std::string> nam
     for (const TopicPartition& at : open)
       where += fmt::format("{}{}-{}", where.empty() ? "" : ", ", at.topic, at.partition.value());
     if (!where.empty())
-      store_.env().notice(
+      store_.env().reporter.event(
           fmt::format("group '{}': an open transaction has pending offsets for {}", name, where));
   }
   return {};
@@ -228,10 +228,11 @@ Result<void> DirectoryAdmin::alter_offsets(const std::string& name, const Offset
   TRY_ASSIGN(const auto stored, OffsetStore(store_).group(name));  // bypasses the cache
   TRY(verify_offsets(name, stored, update.changes));
   if (fenced && fenced->active())
-    env.notice(fmt::format("group '{}': {} {}", name, fenced->member_names(),
-                           served ? "will rejoin at the new offsets"
-                                  : "can no longer commit; a suspended member keeps its partitions "
-                                    "until it resumes or exits"));
+    env.reporter.event(
+        fmt::format("group '{}': {} {}", name, fenced->member_names(),
+                    served ? "will rejoin at the new offsets"
+                           : "can no longer commit; a suspended member keeps its partitions "
+                             "until it resumes or exits"));
   return {};
 }
 
@@ -242,9 +243,11 @@ Result<bool> DirectoryAdmin::force_on_broker(const std::string& name,
   TRY_ASSIGN(const auto here, live_members(store_.env(), name, {}));
   for (const LiveMember& m : here)
     if (m.record.is_static)
-      return fail(Errc::kConflict, fmt::format("group '{}': the broker cannot remove process {}, "
-                                               "which consumes with -p; stop it first",
-                                               name, m.record.pid));
+      return fail(
+          Errc::kConflict,
+          fmt::format("group '{}': the broker cannot remove process {}, which consumes with -p",
+                      name, m.record.pid),
+          {"stop it first"});
   for (int attempt = 1;; ++attempt) {
     TRY_ASSIGN(const bool removed, ask([&](client::Connection& server) -> Result<void> {
                  TRY_ASSIGN(const ErrorCode code, client::remove_members(server, name));

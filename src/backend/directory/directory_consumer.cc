@@ -13,6 +13,7 @@
 #include "backend/directory/server_options.h"
 #include "backend/producer.h"
 #include "base/long_wait.h"
+#include "base/shell_words.h"
 #include "base/text_file.h"
 #include "group/commit_witness.h"
 #include "group/data_sync.h"
@@ -179,9 +180,9 @@ void DirectoryConsumer::warn_of_missing_replicas(const TopicInfo& topic,
   const auto missing = std::ranges::find_if(
       partitions, [&](PartitionId p) { return !env.fs.stat(store_.place(topic, p).dir); });
   if (missing != partitions.end())
-    options.notice(fmt::format(
-        "'{}' belongs to a cluster node with no replica of {}-{}: use -b to read from the cluster",
-        env.root, topic.name, missing->value()));
+    options.reporter.warning(fmt::format("'{}' belongs to a cluster node with no replica of {}-{}",
+                                         env.root, topic.name, missing->value()),
+                             {"use -b to read from the cluster"});
 }
 
 /// The previous owner of a partition may have died in a transaction that commits its offset.
@@ -207,9 +208,10 @@ Result<void> DirectoryConsumer::await_transactions(const std::vector<TopicPartit
     if (steady_ms() - since > kUnstableOffsetsMaxMs || signal_overdue())
       return fail(
           Errc::kConflict,
-          fmt::format("group '{}': an open transaction still has a pending offset for {}-{}; see "
-                      "'spool topics describe {}'",
-                      *options.group, unstable->topic, unstable->partition.value(), kOffsetsTopic));
+          fmt::format("group '{}': an open transaction still has a pending offset for {}-{}",
+                      *options.group, unstable->topic, unstable->partition.value()),
+          {"to see the transaction, run: " +
+           spool_command_in(store_.root(), fmt::format("topics describe {}", kOffsetsTopic))});
     wait_for({}, kUnstableOffsetsPollMs);
   }
 }

@@ -31,8 +31,8 @@ DirectoryReads::DirectoryReads(DirectoryBackend& backend, const ConsumerOptions&
       watcher_(options.follow && !backend.store()->shared_host_fs()) {
   root_watched_ = watcher_.add(env_.root, kRootToken);
   if (options.follow && watcher_.fd() < 0 && backend.verbose())
-    options.notice(fmt::format("polling for new records every {} ms: {}", kUnwatchedPollMs,
-                               watcher_.problem()));
+    options.reporter.detail(fmt::format("polling for new records every {} ms: {}", kUnwatchedPollMs,
+                                        watcher_.problem()));
 }
 
 bool DirectoryReads::poll() {
@@ -130,11 +130,10 @@ std::size_t DirectoryFetcher::reclaimable_bytes() const {
 /// Returns the error, unless it is damage that the user asked to skip.
 Result<void> DirectoryFetcher::tolerate(const Error& error) const {
   if (error.code == Errc::kDeleted && is_cluster_node(env_) && place_.confirm && place_.confirm())
-    return fail(
-        Errc::kConflict,
-        fmt::format("{}: the replica in '{}' has moved to another node; the topic still exists, "
-                    "and clients of the cluster such as 'spool consume -b' can read it",
-                    name(), env_.root));
+    return fail(Errc::kConflict,
+                fmt::format("{}: the replica in '{}' has moved to another node", name(), env_.root),
+                {"the topic still exists, and clients of the cluster such as 'spool consume -b' "
+                 "can read it"});
   if (error.code != Errc::kCorrupt || !options_.skip_damaged) return fail(error);
   options_.on_damage(error.message());
   return {};
@@ -195,7 +194,7 @@ Result<std::optional<BatchView>> DirectoryFetcher::next_stored(Offset end) {
 /// After a power cut a torn batch is the normal end: all acknowledged records precede it.
 void DirectoryFetcher::reached_log_end() {
   if (view_.ends_at_damage && !std::exchange(reported_end_, true))
-    options_.notice(unrecovered_end(place_, view_.log_end));
+    options_.reporter.report(Level::kWarning, unrecovered_end(place_, view_.log_end));
 }
 
 }  // namespace spool

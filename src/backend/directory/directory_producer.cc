@@ -156,9 +156,9 @@ class DirectoryProducer final : public Producer {
   }
 
   Result<TopicProducer*> add_topic(const TopicInfo& topic) override {
-    warn_once_of_no_age_limit(store_, topic, options_.notice);
-    if (options_.notice)
-      std::ranges::for_each(offsets_ahead_of_copy(store_, topic), options_.notice);
+    warn_once_of_no_age_limit(store_, topic, options_.reporter);
+    for (const Diagnostic& warning : offsets_ahead_of_copy(store_, topic))
+      options_.reporter.report(warning);
     Batcher::Topic& batches = batcher_.add_topic(topic, topic_options(topic));
     // Report an unwritable partition now rather than after a minute of typing.
     if (!options_.commits_offsets && (options_.partition || topic.partitions.size() == 1))

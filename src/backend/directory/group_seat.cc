@@ -146,8 +146,9 @@ Result<void> GroupSeat::refuse_among_members() {
   if (count == 0) return {};
   return fail(Errc::kConflict,
               fmt::format("group '{}' has {} member{} on the broker serving '{}', and a consumer "
-                          "of chosen partitions cannot join them; use another group",
-                          group_, count, count == 1 ? "" : "s", store_.root()));
+                          "of chosen partitions cannot join them",
+                          group_, count, count == 1 ? "" : "s", store_.root()),
+              {"use another group"});
 }
 
 /// A server has the directory now.
@@ -443,8 +444,9 @@ Result<void> GroupSeat::refused(const Names& names, ErrorCode error, const Topic
       if (is_static_)
         return fail(Errc::kConflict,
                     fmt::format("subscribing members joined group '{}', so a consumer of chosen "
-                                "partitions can no longer commit; use another group",
-                                group_));
+                                "partitions can no longer commit",
+                                group_),
+                    {"use another group"});
       // Of a member the next heartbeat tells the same.
       if (names.phase == Phase::kBetween) lose();
       return not_now();

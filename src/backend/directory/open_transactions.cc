@@ -71,7 +71,7 @@ Result<void> end_transaction(Store& store, const OpenTransaction& t,
   if (here || here.error().code != Errc::kServed) return here;
   TRY_ASSIGN(const auto connection,
              connect_local(store.env().fs, store.root(), Connection::Options(server)));
-  if (!connection) return fail(Errc::kConflict, "the broker has just stopped; try again");
+  if (!connection) return fail(Errc::kConflict, "the broker has just stopped", {"try again"});
   return t.id.empty() ? abort_hanging(*connection, t) : fence_transaction(*connection, t.id);
 }
 

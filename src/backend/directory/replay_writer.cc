@@ -41,8 +41,9 @@ Result<void> check_leads_all(Store& store, const TopicInfo& topic) {
   const auto node = view_node(store.env().fs, store.root(), {.written = {topic.name}});
   if (!node || node->obstacle.empty()) return {};
   return fail(Errc::kConflict,
-              fmt::format("this command writes only through the node of '{}', and {}; restart it",
-                          store.root(), node->obstacle));
+              fmt::format("this command writes only through the node of '{}', and {}", store.root(),
+                          node->obstacle),
+              {"restart it"});
 }
 
 class ReplayWriter::Topic final : public TopicProducer {
@@ -135,7 +136,7 @@ Result<std::unique_ptr<Producer>> ReplayWriter::open(Store& store, const Produce
     TRY_ASSIGN(out->resume_lock_,
                store.env().locks.lock_byte(
                    (resume->kind == ResumeKind::kReplay ? "replay " : "produce --resume ") + file));
-    TRY_ASSIGN(out->resume_, ResumeFile::open(*resume, false, options.notice));
+    TRY_ASSIGN(out->resume_, ResumeFile::open(*resume, false, options.reporter));
     const std::int64_t job = out->resume_->state.next_producer_id & ~kSourceIdBits;
     const std::string name = "resume " + std::to_string(job);
     const LongWait waiting("another process that uses a copy of '" + resume->path + "'");
@@ -149,7 +150,7 @@ Result<std::unique_ptr<Producer>> ReplayWriter::open(Store& store, const Produce
 }
 
 Result<TopicProducer*> ReplayWriter::add_topic(const TopicInfo& topic) {
-  warn_once_of_no_age_limit(store_, topic, options_.notice);
+  warn_once_of_no_age_limit(store_, topic, options_.reporter);
   if (tail_) {
     TRY_ASSIGN(const std::vector<PartitionId> grown, tail_->add_target(topic));
     if (transactions_) TRY(tail_->check_for_transactions());

@@ -39,7 +39,8 @@ Result<void> save_as_done(Store& store, ResumeFile& file) {
                    with_checksum(fmt::format("spool commits 1\n{}\n", *state.commits)),
                    store.env().file_mode, Durability::kSynced);
   if (!counted)
-    file.notice("warning: an outdated resume file may go unnoticed: " + counted.error().message());
+    file.reporter().warning("an outdated resume file may go unnoticed: " +
+                            counted.error().message());
   return {};
 }
 

@@ -186,8 +186,8 @@ Result<TrimResult> TopicChanges::trim(const PartitionPlace& place, Offset target
   const auto here = [&]() -> Result<TrimResult> {
     TRY_ASSIGN(const AppliedDeletion applied, apply_deletion(store_.env(), place, target, below));
     if (applied.not_freed)
-      store_.env().notice("warning: the records are deleted, but not all their space is freed: " +
-                          applied.not_freed->message());
+      store_.env().reporter.event("the records are deleted, but not all their space is freed: " +
+                                  applied.not_freed->message());
     return applied.done;
   };
   return by_owner(here, [&](Connection& server) -> Result<TrimResult> {
@@ -206,7 +206,8 @@ Result<std::string> TopicChanges::tier(const std::function<Result<std::string>()
     TRY_ASSIGN(const auto reply, server.call<kafka::IncrementalAlterConfigsResponse>(message));
     TRY_ASSIGN(const auto row, only(reply.responses));
     if (row.error_code == ErrorCode::kNone) return std::string(row.error_message.value_or(""));
-    return fail(Errc::kUnsupported, "it does not support tiered storage; upgrade and restart it");
+    return fail(Errc::kUnsupported, "it does not support tiered storage",
+                {"upgrade and restart it"});
   });
 }
 

@@ -65,11 +65,10 @@ Result<void> Transaction::take_slot() {
     id_ = txn_slot_id(slot);
     return {};
   }
-  return fail(
-      Errc::kConflict,
-      fmt::format(
-          "'{}': the limit of {} transactional producers is reached; wait for one to finish", root_,
-          1 << kTxnSlotBits));
+  return fail(Errc::kConflict,
+              fmt::format("'{}': the limit of {} transactional producers is reached", root_,
+                          1 << kTxnSlotBits),
+              {"wait for one to finish"});
 }
 
 Result<void> Transaction::commit(const Consumed* consumed) {
@@ -229,7 +228,7 @@ Result<void> Transaction::commit_here(const Consumed* consumed) {
     if (to != nullptr) TRY(to->sync());
   }
   if (!finished && finished.error().code != Errc::kServed)
-    store_.env().notice(
+    store_.env().reporter.warning(
         "the transaction is committed, but not visible until the next transaction starts: " +
         finished.error().message());
   return {};
@@ -264,10 +263,12 @@ Result<void> Transaction::write_here(const TxnRecord& record, const Consumed* co
   // count, whenever this transaction ends.
   TRY_ASSIGN(const std::int32_t generation, consumed->offsets.generation(consumed->who.group));
   if (generation != consumed->who.generation)
-    return fail(Errc::kConflict,
-                fmt::format("cannot commit: group '{}' was reset by another process (generation "
-                            "{}, was {}); restart the consumer",
-                            consumed->who.group, generation, consumed->who.generation));
+    return fail(
+        Errc::kConflict,
+        fmt::format(
+            "cannot commit: group '{}' was reset by another process (generation {}, was {})",
+            consumed->who.group, generation, consumed->who.generation),
+        {"restart the consumer"});
   return consumed->still ? consumed->still() : Result<void>();
 }
 

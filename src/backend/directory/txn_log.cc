@@ -60,7 +60,8 @@ Result<void> TxnLog::catch_up(Part& part) {
   for (;;) {
     const auto step = part.stream->next();
     if (!step && step.error().code == Errc::kCorrupt) {
-      store_.env().notice(step.error().message() + "; some transaction state may be missing");
+      store_.env().reporter.warning(
+          "some transaction state may be missing: " + step.error().summary(), step.error().hints);
       part.stream->skip_damage();
       continue;
     }

@@ -79,7 +79,7 @@ class KafkaAdmin final : public Admin {
 
   std::map<TopicPartition, std::int64_t> replica_sizes() override {
     std::map<TopicPartition, std::int64_t> out;
-    if (!backend_.native_or_warn("sizes are not available")) return out;
+    if (!backend_.native_or_warn("sizes are not available", Level::kRoutine)) return out;
     auto channel = open_channel(backend_.options().reach_ms);
     if (!channel) return out;
     kafka::DescribeLogDirsRequest request;
@@ -99,11 +99,12 @@ class KafkaAdmin final : public Admin {
   }
 
   void load_ids_and_replicas(std::vector<TopicInfo>& topics) override {
-    if (topics.empty() || !backend_.native_or_warn("topic ids are not available")) return;
+    if (topics.empty() || !backend_.native_or_warn("topic ids are not available", Level::kRoutine))
+      return;
     const auto& options = backend_.options();
     const auto done = load_ids(topics);
-    if (!done && options.tell)
-      options.tell("topic ids are not available: " + done.error().message());
+    if (!done)
+      options.reporter.report(Level::kEvent, done.error().at("topic ids are not available"));
   }
 
   Result<void> load_config(TopicInfo& topic) override {
@@ -262,7 +263,7 @@ class KafkaAdmin final : public Admin {
   /// By cluster id, which is the same under every address of a cluster.
   Result<UndoFile> undo_file(const std::string& group) override {
     if (backend_.undo_dir().empty())
-      return fail(Errc::kIo, "no state directory for undo points: set XDG_STATE_HOME or HOME");
+      return fail(Errc::kIo, "no state directory for undo points", {"set XDG_STATE_HOME or HOME"});
     TRY_ASSIGN(const std::string id, backend_.cluster_id());
     if (id.empty())
       return fail(Errc::kUnsupported, "the cluster reports no cluster id to keep undo points by");
@@ -454,10 +455,11 @@ class KafkaAdmin final : public Admin {
     for (const auto& [at, end] : ends)
       if (stable.at(at) < end) unstable.push_back(at.partition);
     if (unstable.empty()) return {};
-    const bool native = backend_.native_or_warn("open transactions are not shown");
+    const bool native = backend_.native_or_warn("open transactions are not shown", Level::kEvent);
     auto open = describe_producers(topic, unstable, backend_.options().reach_ms);
-    if (!open && native && backend_.options().tell)
-      backend_.options().tell("open transactions are not shown: " + open.error().message());
+    if (!open && native)
+      backend_.options().reporter.report(Level::kEvent,
+                                         open.error().at("open transactions are not shown"));
     return open;
   }
 

@@ -34,7 +34,7 @@ ClientChoice KafkaBackend::choice(ClientRole role, const SendNeeds& needs) {
     out = {ClientKind::kLibrdkafka, capabilities_.no_native};
   if (out.client == ClientKind::kNative && missing_apis_.contains(role))
     out = {ClientKind::kLibrdkafka, missing_apis_.at(role)};
-  if (!options_.log || !options_.tell) return out;
+  if (!options_.log) return out;
   std::string text = fmt::format(
       "{} with {}", role == ClientRole::kSend ? "sending" : "fetching",
       out.client == ClientKind::kNative ? "the native client" : "librdkafka: " + out.reason);
@@ -44,7 +44,7 @@ ClientChoice KafkaBackend::choice(ClientRole role, const SendNeeds& needs) {
       remote::NativeSupport::kUnneeded);
   if (out.client == ClientKind::kNative && !unneeded.empty())
     text += ", which does not use " + unneeded;
-  if (warned_.insert(text).second) options_.tell(text);
+  if (warned_.insert(text).second) options_.reporter.detail(text);
   return out;
 }
 
@@ -54,8 +54,8 @@ Result<std::unique_ptr<Sender>> KafkaBackend::sender(const ProducerOptions& opti
       ClientRole::kSend, {.group_offsets = options.commits_offsets,
                           .no_acknowledgements = options.acks == "0",
                           .traces_refusal = options.resume && options.resume->traces_refusal});
-  if (!chosen.ignored.empty() && options.notice)
-    options.notice(
+  if (!chosen.ignored.empty())
+    options.reporter.event(
         "a broker has refused a batch; sending it again in parts, ignoring the properties " +
         chosen.ignored);
   const auto make =
@@ -77,9 +77,9 @@ Result<void> KafkaBackend::require_native(std::string_view feature) const {
               fmt::format("{} is not available: {}", feature, capabilities_.no_native));
 }
 
-bool KafkaBackend::native_or_warn(const std::string& consequence) {
-  if (!capabilities_.native() && options_.tell && warned_.insert(consequence).second)
-    options_.tell(fmt::format("{}: {}", consequence, capabilities_.no_native));
+bool KafkaBackend::native_or_warn(const std::string& consequence, Level level) {
+  if (!capabilities_.native() && warned_.insert(consequence).second)
+    options_.reporter.report({level, fmt::format("{}: {}", consequence, capabilities_.no_native)});
   return capabilities_.native();
 }
 
@@ -152,7 +152,7 @@ Result<std::unique_ptr<KafkaReads>> KafkaBackend::reads(const ConsumerOptions& o
     const std::string unknown =
         "the format's batch attributes, producer ids and epochs are unknown";
     if (missing_apis_.contains(ClientRole::kFetch)) {
-      if (options_.tell) options_.tell(unknown + ": " + missing_apis_.at(ClientRole::kFetch));
+      options_.reporter.advice(unknown + ": " + missing_apis_.at(ClientRole::kFetch));
     } else if (native_or_warn(unknown)) {
       return make_native_reads(*this, options);
     }
@@ -210,7 +210,7 @@ Result<remote::OffsetsFound> KafkaBackend::list_offsets_natively(
     // The broker may not know a new partition yet. A deletion is for the reader to report.
     for (const auto& [at, time] : wanted)
       forget_topic(at.topic);
-    return fail(Errc::kUnreachable, found.error().context);
+    return fail(Errc::kUnreachable, found.error().context, found.error().hints);
   };
   const auto diagnose = [this](remote::Unreached report) -> Result<void> {
     if (!session_ || options_.transport != nullptr) return {};

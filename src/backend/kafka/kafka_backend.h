@@ -62,8 +62,8 @@ class KafkaBackend final : public Backend {
                                                        std::string transactional_id);
   /// Errc::kUsage, naming `feature`, if the native client cannot connect.
   [[nodiscard]] Result<void> require_native(std::string_view feature) const;
-  /// False if the native client cannot connect; then warns once of the `consequence`.
-  [[nodiscard]] bool native_or_warn(const std::string& consequence);
+  /// False if the native client cannot connect; then reports the `consequence` once.
+  [[nodiscard]] bool native_or_warn(const std::string& consequence, Level level = Level::kAdvice);
 
   /// The fetching side of a consumer, with the client that suits it. It borrows `options`.
   [[nodiscard]] Result<std::unique_ptr<KafkaReads>> reads(const ConsumerOptions& options);

@@ -153,10 +153,12 @@ Result<void> KafkaConsumer::load_config(TopicInfo& topic) {
   if (!overrides && !remote::hides_configs(overrides.error())) return fail(overrides.error());
   topic.config_known = overrides.has_value();
   if (!overrides && options.stored)
-    options.notice(overrides.error().message() + ": the copy uses the default configs");
+    options.reporter.advice(overrides.error().summary() + ": the copy uses the default configs",
+                            overrides.error().hints);
   for (const auto& [name, value] : overrides.value_or(remote::Properties()))
     if (const auto set = topic.config.set(name, value); !set && options.stored)
-      options.notice(fmt::format("{}={} is not copied: {}", name, value, set.error().message()));
+      options.reporter.advice(
+          fmt::format("{}={} is not copied: {}", name, value, set.error().message()));
   return {};
 }
 
@@ -178,7 +180,8 @@ Result<std::optional<Uuid>> KafkaConsumer::subscribe(const TopicInfo& topic,
   if (!id && (options.follow || options.resumable) &&
       backend_.native_or_warn(options.follow ? follower_risk : risk) &&
       (!reads_->watch.connected() || (options.resumable && !group_)))
-    options.notice(fmt::format("{}: the cluster returned no id for topic '{}'", risk, topic.name));
+    options.reporter.advice(
+        fmt::format("{}: the cluster returned no id for topic '{}'", risk, topic.name));
   return id;
 }
 
@@ -299,8 +302,9 @@ Result<std::unique_ptr<Consumer>> KafkaBackend::consumer(const ConsumerOptions& 
   if (options.stored) TRY(require_native("replay --verbatim"));
   if (const auto names =
           remote::librdkafka_only_properties(options_.settings, remote::PropertyRole::kFetch);
-      options.stored && !names.empty() && options_.tell)
-    options_.tell("replay --verbatim fetches with the native client, which ignores: " + names);
+      options.stored && !names.empty())
+    options_.reporter.advice("replay --verbatim fetches with the native client, which ignores: " +
+                             names);
   std::unique_ptr<remote::GroupReader> group;
   if (options.group) {
     TRY_ASSIGN(group, open_group_reader(*this, options));

@@ -53,12 +53,11 @@ void KafkaFetcher::set_range(Offset from, Offset until) {
 void KafkaFetcher::note_empty_tail(Offset end) {
   empty_tail_start_ = fetched_;
   if (std::exchange(empty_tail_end_, end) == end) return;
-  // Not the consumer's notice, which a reader of state turns off.
-  if (const auto& tell = shared_.backend.options().tell)
-    tell(fmt::format(
-        "{}: the broker returns no records for offsets {} to {}; the topic is compacted, "
-        "so they are taken to be removed",
-        name(), fetched_.value(), end.value() - 1));
+  // Not the consumer's reporter, which a reader of state turns off.
+  shared_.backend.options().reporter.event(
+      fmt::format("{}: the broker returns no records for offsets {} to {}; assuming that "
+                  "compaction removed them",
+                  name(), fetched_.value(), end.value() - 1));
 }
 
 bool KafkaFetcher::in_empty_tail(Offset end) const {

@@ -353,7 +353,7 @@ Result<void> KafkaProducer::send_held() {
 Result<void> KafkaProducer::take_epoch() {
   auto taken = sender_->take_epoch(std::nullopt);
   if (!taken && taken.error().code == Errc::kDenied)
-    taken.error().context += "; -X transactional.id=PREFIX chooses the id";
+    taken.error().hints.emplace_back("-X transactional.id=PREFIX chooses the id");
   TRY(taken);
   return {};
 }
@@ -414,8 +414,8 @@ Result<void> KafkaProducer::close() {
 Result<std::unique_ptr<Producer>> KafkaBackend::producer(const ProducerOptions& options) {
   if (options.fsync && !stands_for_directory)
     return fail(Errc::kUsage,
-                "--fsync is for directories, not for a cluster: the brokers decide when to sync; "
-                "use --acks");
+                "--fsync is for directories, not for a cluster: the brokers decide when to sync",
+                {"use --acks"});
   // glibc raises this threshold to the largest block that was freed. After one fetch response, the
   // heap of each thread would then keep its peak.
   constexpr int kMappedBlockBytes = 256 << 10;

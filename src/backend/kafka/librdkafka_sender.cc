@@ -45,8 +45,8 @@ Result<TopicInfo> metadata_by_librdkafka(remote::Client& client, const std::stri
         return topic_info(topic);
     }
     if (last)
-      return fail(Errc::kUnreachable,
-                  fmt::format("topic '{}' has no partitions yet: try again", name));
+      return fail(Errc::kUnreachable, fmt::format("topic '{}' has no partitions yet", name),
+                  {"try again"});
     TRY(remote::back_off(kLeadersPollMs, client.options().give_up));
   }
 }
@@ -126,10 +126,10 @@ class LibrdkafkaSender::LibrdkafkaTopic final : public Topic {
 
   bool add(PartitionId partition, const ProducerRecord& r) override {
     if (r.timestamp == TimestampMs(0) && !std::exchange(warned_, true))
-      owner_.tell(
-          fmt::format("topic '{}': records with timestamp 0 get the current time, because "
-                      "librdkafka cannot send that timestamp; use 1 instead",
-                      handle_.name));
+      owner_.client_.reporter.warning(fmt::format("topic '{}': records with timestamp 0 get the "
+                                                  "current time, because librdkafka cannot send 0",
+                                                  handle_.name),
+                                      {"use the timestamp 1 instead"});
     const std::size_t bytes = r.bytes();
     const bool alone =
         owner_.search_ && owner_.search_->sends_alone({r.origin.source, r.origin.offset});
@@ -290,7 +290,7 @@ Result<Sender::Topic*> LibrdkafkaSender::add_topic(const TopicInfo& topic, std::
   // LZ4 itself treats every level above 12 as 12, so only zstd is affected.
   if (const int level = remote::codec_level(options_.level, client_.settings, codec()).value_or(1);
       codec() == Codec::kZstd && remote::Producer::nearest_level(level) != level)
-    tell(
+    client_.reporter.advice(
         fmt::format("topic '{}': using zstd level {}, because librdkafka does not support level {}",
                     topic.name, remote::Producer::nearest_level(level), level));
   TRY(connect());
@@ -413,7 +413,8 @@ void LibrdkafkaSender::await_visible() {
   if (options_.resume) {
     if (coordinator_) coordinator_->wait_until_visible([] {});
   } else if (backend_.native_or_warn(
-                 "the transaction is committed, but may take a moment to become visible")) {
+                 "the transaction is committed, but may take a moment to become visible",
+                 Level::kRoutine)) {
     remote::wait_until_shown(backend_.options(), transactional_id_,
                              options_.transactional_name.empty());
   }

@@ -275,7 +275,7 @@ std::unique_ptr<KafkaReads> make_native_reads(KafkaBackend& backend,
   const remote::ClientOptions& client = backend.options();
   const remote::Resolved resolved = remote::resolve({}, client.settings, ignored);
   for (const std::string& warning : resolved.warnings)
-    if (client.tell && remote::is_new_warning(warning)) client.tell(warning);
+    client.reporter.advice(warning);
   return std::make_unique<NativeReads>(backend, options);
 }
 

@@ -145,7 +145,7 @@ remote::NativeProducer::Options NativeSender::producer_options() {
   const auto [settings, warnings] =
       remote::resolve(delivery.presets, delivery.settings, delivery.overrides);
   for (const std::string& warning : warnings)
-    tell(warning);
+    client_.reporter.advice(warning);
   const auto number = std::bind_front(remote::number_property, std::cref(settings));
   linger_ms_ = options_.linger_ms ? options_.linger_ms : number("linger.ms");
   if (const auto ms = number("transaction.timeout.ms"))

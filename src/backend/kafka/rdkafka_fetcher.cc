@@ -356,10 +356,11 @@ Result<void> RdkafkaFetcher::probe() {
   KafkaBackend& backend = reads_.backend;
   if (!backend.capabilities().native()) {
     warned_starved_ = true;
-    reads_.options.notice(fmt::format(
-        "warning: {}: no records arrive at offset {}, although the partition ends at {}; if "
-        "compaction has removed them, librdkafka waits for a later record: {}",
-        name(), fetched_.value(), last_stable.value(), backend.capabilities().no_native));
+    reads_.options.reporter.warning(
+        fmt::format("{}: no records arrive at offset {}, although the partition ends at {}", name(),
+                    fetched_.value(), last_stable.value()),
+        {"if compaction has removed them, librdkafka waits for a later record: " +
+         backend.capabilities().no_native});
     return {};
   }
   backend.limit_native(kProbeMs, 0);

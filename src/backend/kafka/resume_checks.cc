@@ -218,12 +218,16 @@ Result<void> ResumeChecks::search_later_commits(bool thorough) {
         (search.others && !same_producer))
       unsure = at;
   }
-  if (unsure && thorough)
-    file_.notice(
-        fmt::format("warning: cannot tell who has written to {} since '{}' was saved; if that file "
-                    "was restored or copied, records are stored a second time, and if the topic "
-                    "was restored, records may be missing",
-                    remote::name_of(*unsure), file_.options.path));
+  if (!unsure || !thorough) return {};
+  const std::string text = fmt::format("cannot tell who has written to {} since '{}' was saved",
+                                       remote::name_of(*unsure), file_.options.path);
+  const Hints risks{"if that file was restored or copied, records are stored a second time",
+                    "if the topic was restored, records may be missing"};
+  // Without access to the coordinator, as under Kerberos, no run on a shared topic can tell.
+  if (coordinator_ == nullptr)
+    file_.advise_once("unverified", text, risks);
+  else
+    file_.reporter().warning(text, risks);
   return {};
 }
 

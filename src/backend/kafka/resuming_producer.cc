@@ -89,12 +89,11 @@ class ResumingProducer final : public KafkaProducer {
 Result<void> ResumingProducer::open() {
   ResumeOptions options = *options_.resume;
   options.transactional_prefix = transactional_prefix();
-  TRY_ASSIGN(resume_, ResumeFile::open(options, true, options_.notice));
+  TRY_ASSIGN(resume_, ResumeFile::open(options, true, options_.reporter));
   const bool moves = !resume_->is_for_cluster();
   if (options.at_least_once && resume_->state.pending && !moves)
-    return fail(Errc::kConflict,
-                fmt::format("'{}' has an unfinished transaction: run once without --at-least-once",
-                            options.path));
+    return fail(Errc::kConflict, fmt::format("'{}' has an unfinished transaction", options.path),
+                {"run once without --at-least-once"});
   std::string id;
   if (transacts()) id = moves ? moved_transactional_id(*resume_) : resume_->state.transactional_id;
   TRY_ASSIGN(sender_, backend_.sender(options_, std::move(id)));
@@ -103,9 +102,9 @@ Result<void> ResumingProducer::open() {
   if (timeout_ms < remote::kTransactionTimeoutMs ||
       (timeout_ms > remote::kTransactionTimeoutMs && options_.transactional))
     given_timeout_ms_ = static_cast<std::int32_t>(timeout_ms);
-  if (may_count_commits() && timeout_ms > remote::kTransactionTimeoutMs && options_.notice)
-    options_.notice(fmt::format("warning: --resume lowers transaction.timeout.ms to at most {}",
-                                remote::kTransactionTimeoutMs));
+  if (may_count_commits() && timeout_ms > remote::kTransactionTimeoutMs)
+    options_.reporter.advice(fmt::format("--resume lowers transaction.timeout.ms to at most {}",
+                                         remote::kTransactionTimeoutMs));
   // Older releases counted no commits, so any that the coordinator has counted are later ones.
   if (resume_->state.legacy && may_count_commits()) resume_->state.commits = 0;
   log_.emplace(backend_, sender_->session());
@@ -287,8 +286,8 @@ Result<void> ResumingProducer::save_checkpoint(Save save) {
     // Brokers without transactions do not agree on an error.
     if (transacts() &&
         (code == Errc::kDenied || code == Errc::kUnsupported || code == Errc::kInvalid)) {
-      taken.error().context +=
-          "; -X transactional.id=PREFIX chooses the id, and --at-least-once needs no transactions";
+      taken.error().hints.emplace_back(
+          "-X transactional.id=PREFIX chooses the id, and --at-least-once needs no transactions");
       taken.error().subject = kNoTransactions;
     }
     TRY(taken);
@@ -318,17 +317,18 @@ Result<void> ResumingProducer::finish() {
 Result<void> ResumingProducer::classified(Result<void> done) {
   if (!transacts()) return done;
   if (!done && done.error().code == Errc::kCancelled && phase_ == Phase::kOpen)
-    return fail(Errc::kUnreachable, done.error().message() + "; the open transaction is aborted");
+    return fail(Errc::kUnreachable, done.error().summary() + "; the open transaction is aborted",
+                done.error().hints);
   if (done || done.error().code != Errc::kFenced) return done;
   if (SystemClock().now() - opened_ >= given_timeout_ms_.value_or(timeout_after(0))) {
     if (given_timeout_ms_) {
-      done.error().context += "; transaction.timeout.ms may be too short";
+      done.error().hints.emplace_back("transaction.timeout.ms may be too short");
     } else if (options_.transactional) {
-      done.error().context += "; for a large file, use -X transaction.timeout.ms=900000";
+      done.error().hints.emplace_back("for a large file, use -X transaction.timeout.ms=900000");
     }
   } else if (!checks_->detects_copies()) {
     done.error().code = Errc::kConflict;
-    done.error().context += fmt::format("; is a copy of '{}' in use?", resume_->options.path);
+    done.error().hints.push_back(fmt::format("is a copy of '{}' in use?", resume_->options.path));
   }
   return done;
 }

@@ -62,7 +62,7 @@ void Sender::ignore_properties() {
   auto rest = remote::resolve({}, client_.settings, ignored);
   client_.settings.properties = std::move(rest.settings.properties);
   for (const std::string& warning : rest.warnings)
-    tell(warning);
+    client_.reporter.advice(warning);
 }
 
 std::size_t Sender::message_limit(const TopicInfo& topic) {

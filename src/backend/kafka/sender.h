@@ -127,9 +127,6 @@ class Sender {
   [[nodiscard]] bool gives_up();
   /// Restarts the wait that --timeout limits.
   void note_progress() { wait_.in_flight = -1; }
-  void tell(const std::string& text) const {
-    if (client_.tell) client_.tell(text);
-  }
   /// The size of the largest batch that the topic accepts.
   [[nodiscard]] static std::size_t message_limit(const TopicInfo& topic);
 

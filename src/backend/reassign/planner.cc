@@ -165,10 +165,11 @@ class Planner {
     while (after_[i].size() < wanted) {
       const auto node = best_addition(i);
       if (!node)
-        return fail(Errc::kUsage,
-                    fmt::format("{}-{}: replication factor {} exceeds the number of available "
-                                "nodes, {}: add a node or choose a lower factor with -r",
-                                p.topic, p.partition, wanted, after_[i].size()));
+        return fail(
+            Errc::kUsage,
+            fmt::format("{}-{}: replication factor {} exceeds the number of available nodes, {}",
+                        p.topic, p.partition, wanted, after_[i].size()),
+            {"add a node or choose a lower factor with -r"});
       add(i, *node);
     }
     return {};

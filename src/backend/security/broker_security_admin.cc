@@ -30,9 +30,8 @@ struct AdminTask {
     if (code == kafka::ErrorCode::kNone) return {};
     if (code == kafka::ErrorCode::kSecurityDisabled)
       return fail(Errc::kUnsupported,
-                  fmt::format("cannot {}: the broker does not enforce ACLs; start it with --sasl, "
-                              "--tls-client-ca or authorizer.class.name",
-                              what));
+                  fmt::format("cannot {}: the broker does not enforce ACLs", what),
+                  {"start it with --sasl, --tls-client-ca or authorizer.class.name"});
     std::string message(part.error_message.value_or(""));
     if (code == kafka::ErrorCode::kClusterAuthorizationFailed)
       message = fmt::format("not authorized: this needs {} on the cluster", operation);
@@ -154,8 +153,8 @@ class BrokerSecurityAdmin final : public SecurityAdmin {
       for (const auto& quota : entry.values)
         out[entity][std::string(quota.key)] = quota.value;
     }
-    if (out.erase(security::QuotaEntity{}) > 0 && channel_.options().tell)
-      channel_.options().tell(
+    if (out.erase(security::QuotaEntity{}) > 0)
+      channel_.options().reporter.routine(
           "the cluster also has quotas by IP address, which spool does not show");
     return out;
   }

@@ -89,7 +89,7 @@ class DirectorySecurityAdmin final : public SecurityAdmin {
   Result<void> create_acls(const Acls& list) override {
     const auto offline = [&]() -> Result<void> {
       TRY(write({.create_acls = list}));
-      env_.notice(
+      env_.reporter.routine(
           "the broker will enforce ACLs only if it is started with --sasl, --tls-client-ca or "
           "authorizer.class.name");
       return {};
@@ -132,9 +132,9 @@ class DirectorySecurityAdmin final : public SecurityAdmin {
   /// Over spool.sock, the ACL APIs work even without an authorizer.
   void warn_if_unenforced() {
     if (const auto broker = connect(); broker && lacks_authorizer(**broker).value_or(false))
-      env_.notice(
-          "ACLs are stored but not enforced: restart the broker with --sasl, --tls-client-ca or "
-          "authorizer.class.name");
+      env_.reporter.advice(
+          "ACLs are stored but not enforced",
+          {"restart the broker with --sasl, --tls-client-ca or authorizer.class.name"});
   }
 
   Result<void> write(const security::Changes& changes) {

@@ -113,8 +113,8 @@ Result<cluster::ConfigUpdates> group_config_updates(const Settings& settings,
     bytes += entry.first.size();
   if (bytes > kGroupConfigBytesMax)
     return fail(Errc::kUsage,
-                fmt::format("group configs are limited to {} MiB; delete those of unused groups",
-                            kGroupConfigBytesMax >> 20));
+                fmt::format("group configs are limited to {} MiB", kGroupConfigBytesMax >> 20),
+                {"delete those of unused groups"});
   return out;
 }
 

@@ -54,10 +54,11 @@ Result<std::string> listener_to_reload(const std::vector<security::ListenerConfi
   const std::string& path =
       name.ends_with("keystore.location") ? at->tls->keystore : at->tls->truststore;
   if (path.empty() || path != value)
-    return fail(Errc::kUsage,
-                fmt::format("broker config '{}' can only be set to its current path, to "
-                            "reload the file; a new path needs a restart",
-                            name));
+    return fail(
+        Errc::kUsage,
+        fmt::format("broker config '{}' can only be set to its current path, to reload the file",
+                    name),
+        {"a new path needs a restart"});
   return parsed.listener;
 }
 

@@ -37,9 +37,9 @@ Result<void> validate_dynamic_config(std::string_view name, std::string_view val
   if (def == nullptr && security::parse_config_name(name).def == nullptr)
     return fail(Errc::kUsage, fmt::format("broker config '{}' is unknown or not supported", name));
   if (def == nullptr || !def->dynamic)
-    return fail(Errc::kUsage, fmt::format("broker config '{}' cannot be changed while the broker "
-                                          "runs; set it with -c when the broker is started",
-                                          name));
+    return fail(Errc::kUsage,
+                fmt::format("broker config '{}' cannot be changed while the broker runs", name),
+                {"set it with -c when the broker is started"});
   TRY(validate_broker_config(*def, value));
   if (!fits_a_line(value))
     return fail(
@@ -67,10 +67,9 @@ Result<void> Settings::load(const LogEnv& env) {
   if (!text) return fail(text.error());
   const auto intact = without_checksum(*text, path);
   if (!intact)
-    return fail(Errc::kCorrupt,
-                fmt::format("'{}' is damaged; delete it, and set the dynamic broker configs again, "
-                            "which a cluster node does by itself",
-                            path));
+    return fail(Errc::kCorrupt, fmt::format("'{}' is damaged", path),
+                {"delete it, and set the dynamic broker configs again, which a cluster node does "
+                 "by itself"});
   std::string_view body = *intact;
   const auto bad = [&](std::string_view what) {
     return fail(

@@ -120,8 +120,8 @@ Result<void> GroupService::begin(net::Loop& loop, std::set<std::string> read_her
   loop_ = &loop;
   read_here_ = std::move(read_here);
   TRY_ASSIGN(auto stored, broker_.offsets().groups());
-  for (const std::string& warning : offsets_ahead(broker_.store(), stored))
-    broker_.log(warning);
+  for (const Diagnostic& warning : offsets_ahead(broker_.store(), stored))
+    broker_.log(warning.line(), LogLevel::kLoss);
   GroupActions actions;
   for (auto& [name, record] : stored)
     load(name, record, now(), actions);

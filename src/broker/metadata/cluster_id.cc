@@ -30,7 +30,7 @@ Result<std::string> create_cluster_id(const LogEnv& env, const std::string& path
       replace_file(env.fs, path, with_checksum(fmt::format("{}{}\n", kClusterIdHeader, id)),
                    env.file_mode, Durability::kSynced);
   // The broker must start on a full disk. The next start derives the same id and tries again.
-  if (!written) env.notice("cannot save the cluster id: " + written.error().message());
+  if (!written) env.reporter.event("cannot save the cluster id: " + written.error().message());
   return id;
 }
 
@@ -44,9 +44,8 @@ Result<std::string> standalone_cluster_id(const LogEnv& env) {
   if (!text) return fail(text.error());
   const std::string_view body = without_checksum(*text, path).value_or("");
   if (!body.starts_with(kClusterIdHeader) || body.size() < kClusterIdHeader.size() + 2)
-    return fail(Errc::kCorrupt, fmt::format("'{}' is damaged or from a newer version; restore it, "
-                                            "or delete it to get a new cluster id",
-                                            path));
+    return fail(Errc::kCorrupt, fmt::format("'{}' is damaged or from a newer version", path),
+                {"restore it, or delete it to get a new cluster id"});
   return std::string(
       body.substr(kClusterIdHeader.size(), body.size() - kClusterIdHeader.size() - 1));
 }

@@ -101,7 +101,7 @@ class ReplicatedMetadata final : public MetadataStore {
     TopicPtr topic = broker_.topics().find(name);
     if (!topic)
       return fail(Errc::kNotFound,
-                  fmt::format("topic '{}' is not available on this broker yet; retry", name));
+                  fmt::format("topic '{}' is not available on this broker yet", name), {"retry"});
     return topic;
   }
 

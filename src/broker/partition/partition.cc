@@ -186,9 +186,11 @@ Result<void> Partition::open_now() {
       // Recovery may truncate synced records only if another replica can supply them again.
       const auto& assigned = replicas_->state().replicas;
       if (assigned.empty() && !appender_ && !parked_)
-        return fail(Errc::kIo, fmt::format("cannot open {} until this node has caught up with the "
-                                           "cluster metadata; try again",
-                                           place_.name()));
+        return fail(
+            Errc::kIo,
+            fmt::format("cannot open {} until this node has caught up with the cluster metadata",
+                        place_.name()),
+            {"try again"});
       place.replicated = assigned != std::vector{replicas_->me()};
       synced_end = std::max(on_disk_, replicas_->high().next_offset);
     }
@@ -273,7 +275,7 @@ Appended Partition::place(MutableBytes batch) {
     // Clients try again and again, and what their users see is a timeout.
     if (const std::int64_t now = steady_ms(); now >= tell_again_ms_) {
       tell_again_ms_ = now + kAppendErrorLogMs;
-      env_.notice(place_.name() + ": cannot append: " + done.error().message());
+      env_.reporter.warning(place_.name() + ": cannot append: " + done.error().message());
     }
     close_if_end_is_lost();
     return refused(code == ErrorCode::kUnknownServerError ? ErrorCode::kKafkaStorageError : code,
@@ -398,7 +400,7 @@ void Partition::flush() {
   const Offset end = end_.next_offset;
   guard.unlock();
   wait_for_disk(end, [&env = env_, name = place().name()](bool ok) {
-    if (!ok) env.notice(name + ": cannot sync the log for flush.ms");
+    if (!ok) env.reporter.warning(name + ": cannot sync the log for flush.ms");
   });
 }
 

@@ -176,7 +176,7 @@ void Partition::load_epochs(Appender* appender) {
     }
     return appender != nullptr ? appender->lead(end_.epoch) : Result<void>();
   };
-  if (const auto saved = save(); !saved) env_.notice(saved.error().message());
+  if (const auto saved = save(); !saved) env_.reporter.event(saved.error().message());
 }
 
 Result<IntactBatches> Partition::read_verified(Offset offset, Offset limit, std::string& out) {

@@ -68,8 +68,9 @@ Appender::End Partition::end_at(Offset offset) {
 void Partition::note_lost_end() {
   ++truncations_;
   if (!replicas_->lose_end()) return;
-  env_.notice(fmt::format("{}: the end of the log was lost, up to offset {}; fetching it again",
-                          place_.name(), end_.next_offset.value()));
+  env_.reporter.warning(
+      fmt::format("{}: the end of the log was lost, up to offset {}; fetching it again",
+                  place_.name(), end_.next_offset.value()));
   workers_.run(listeners_.lost);
 }
 
@@ -207,7 +208,7 @@ Result<void> Partition::lead(const PartitionState& state, std::int32_t min_isr) 
     ReplicaState& r = *replicas_;
     if (!appender) r.epochs() = {{epoch, Offset(0)}};
     if (end_.next_offset < r.checkpoint())
-      env_.notice(fmt::format(
+      env_.reporter.warning(fmt::format(
           "{}: leading without the acknowledged records at offsets {} to {}; new records reuse "
           "these offsets, so reset the groups that have committed one of them",
           place_.name(), end_.next_offset.value(), r.checkpoint().value() - 1));
@@ -383,7 +384,7 @@ std::optional<ReplicaAsk> Partition::ask(std::function<void(bool soon)> later) {
 void Partition::follow_on_disk(Offset upto, std::function<void(bool ok)> done) {
   wait_for_disk(upto, [this, done = std::move(done)](bool ok) {
     if (!ok && follows())
-      if (const auto opened = open(); !opened) env_.notice(opened.error().message());
+      if (const auto opened = open(); !opened) env_.reporter.warning(opened.error().message());
     done(ok);
   });
 }
@@ -396,7 +397,7 @@ bool Partition::follows() {
 /// Needs the mutex.
 Result<void> Partition::cut(Offset end) {
   if (end <= log_start_) return begin_anew(end, false);
-  env_.notice(
+  env_.reporter.warning(
       fmt::format("{}: truncating from offset {} to {}, where the log diverges from the leader's; "
                   "the removed records are kept in '{}'",
                   place_.name(), end_.next_offset.value(), end.value(), cut_path(place_, end)));
@@ -413,11 +414,13 @@ Result<void> Partition::cut(Offset end) {
 Result<void> Partition::begin_anew(Offset start, bool expired) {
   const bool replaced = expired && start < end_.next_offset;
   if (!replaced && end_.next_offset > log_start_) {
-    env_.notice(
-        fmt::format("{}: truncating fully and restarting at offset {}: the leader does not have "
-                    "offsets {} to {}{}",
-                    place_.name(), start.value(), log_start_.value(), end_.next_offset.value() - 1,
-                    expired ? "" : fmt::format("; they are kept in '{}/spool.cut-*'", place_.dir)));
+    env_.reporter.report(
+        {expired ? Level::kEvent : Level::kWarning,
+         fmt::format(
+             "{}: truncating fully and restarting at offset {}: the leader does not have offsets "
+             "{} to {}{}",
+             place_.name(), start.value(), log_start_.value(), end_.next_offset.value() - 1,
+             expired ? "" : fmt::format("; they are kept in '{}/spool.cut-*'", place_.dir))});
   }
   TRY(appender_->begin_anew(start, !expired));
   on_disk_ = restarted_at_ = start;
@@ -477,7 +480,7 @@ void Partition::take(const ReplicaAsk& asked, const ReplicaNews& news,
                        news.error == ErrorCode::kOffsetOutOfRange;
   if (changes && follows() && !has_log())
     if (const auto opened = open(); !opened) {
-      env_.notice(opened.error().message());
+      env_.reporter.warning(opened.error().message());
       return done(false);
     }
   DeferredCalls later;
@@ -521,7 +524,7 @@ void Partition::take(const ReplicaAsk& asked, const ReplicaNews& news,
     close_if_end_is_lost();
   }
   run_all(later);
-  if (!taken) env_.notice(taken.error().message());
+  if (!taken) env_.reporter.warning(taken.error().message());
   soon = soon && taken;
   if (upto < Offset(0)) return done(soon);
   follow_on_disk(upto, [soon, done = std::move(done)](bool ok) { done(ok && soon); });
@@ -549,7 +552,7 @@ ReplicaNews Partition::tell(NodeId follower, std::int64_t life, const ReplicaAsk
     // One that may lead as well knows better: what was acknowledged is gone here without a trace.
     if (asked.high > end_.next_offset && (cluster::contains(r.state().eligible, follower) ||
                                           cluster::contains(r.state().isr, follower))) {
-      env_.notice(fmt::format(
+      env_.reporter.warning(fmt::format(
           "{}: resigning as leader: the log ends at offset {}, but node {} has high watermark {}",
           place_.name(), end_.next_offset.value(), follower, asked.high.value()));
       r.abandon_epoch();
@@ -599,7 +602,7 @@ ReplicaNews Partition::tell(NodeId follower, std::int64_t life, const ReplicaAsk
   if (is_damage(intact.error())) {
     (void)report_damage(asked.offset, intact.error());
   } else {
-    env_.notice(intact.error().message());
+    env_.reporter.warning(intact.error().message());
   }
   return out;
 }

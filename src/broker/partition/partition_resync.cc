@@ -68,12 +68,12 @@ void Partition::end_resync() {
       TRY(unlink_if_there(env_.fs, join_path(place_.dir, name)));
     return env_.fs.sync_dir(place_.dir);
   };
-  if (const auto done = tidy(); !done) env_.notice(done.error().message());
+  if (const auto done = tidy(); !done) env_.reporter.event(done.error().message());
 }
 
 /// Needs the mutex.
 void Partition::begin_full_copy() {
-  env_.notice(
+  env_.reporter.event(
       fmt::format("{}: copying the partition again: the other replicas have removed "
                   "tombstones or transaction markers that this one has not seen",
                   place_.name()));
@@ -117,7 +117,7 @@ Result<bool> Partition::take_for_resync(const ReplicaNews& news) {
         return true;
       }
     }
-    env_.notice(
+    env_.reporter.event(
         fmt::format("{}: this copy does not match the leader's log from offset {}; fetching a "
                     "replacement",
                     place_.name(), resync_->next.value()));
@@ -232,7 +232,7 @@ bool Partition::install_replacement() {
     return true;
   };
   const auto more = append_part();
-  if (!more) env_.notice(more.error().message());  // the rest is fetched again
+  if (!more) env_.reporter.event(more.error().message());  // the rest is fetched again
   if (!more.value_or(false)) end_resync();
   close_if_end_is_lost();
   return true;

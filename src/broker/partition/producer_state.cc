@@ -167,8 +167,8 @@ void ProducerState::save(const Snapshots& snapshots, bool scrubbing) {
                                                    : Result<void>();
   };
   if (const auto saved = producers_ ? save_all() : Result<void>(); !saved)
-    env_.notice(fmt::format("{}: cannot save the producer state: {}", place_.name(),
-                            saved.error().message()));
+    env_.reporter.event(fmt::format("{}: cannot save the producer state: {}", place_.name(),
+                                    saved.error().message()));
 }
 
 Result<void> ProducerState::save_txn_indexes(const PartitionFiles& files, bool scrubbing) {
@@ -315,8 +315,9 @@ void ProducerState::save_aborted(const AbortedEntry& entry) {
     return file->write_at(as_bytes(encode_aborted({entry})), st.size);
   }();
   if (saved) return;
-  env_.notice(fmt::format("{}: cannot add an aborted transaction to the transaction index: {}",
-                          place_.name(), saved.error().message()));
+  env_.reporter.event(
+      fmt::format("{}: cannot add an aborted transaction to the transaction index: {}",
+                  place_.name(), saved.error().message()));
 }
 
 std::optional<Appended> ProducerState::accept_marker(const TxnMarker& marker) {

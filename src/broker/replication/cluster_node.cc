@@ -102,11 +102,9 @@ Result<void> ClusterNode::read_node_file() {
   const auto id = known ? line(kDirectoryHead) : std::nullopt;
   const auto directory = id ? Uuid::parse(*id) : std::nullopt;
   if (!directory)
-    return fail(
-        Errc::kCorrupt,
-        fmt::format("'{}' is damaged; delete it and start the node again, which then catches "
-                    "up with the others before it leads",
-                    path));
+    return fail(Errc::kCorrupt, fmt::format("'{}' is damaged", path),
+                {"delete it and start the node again, which then catches up with the others before "
+                 "it leads"});
   directory_ = *directory;
   former_cluster_ = line(kClusterHead).value_or("");
   return {};
@@ -250,7 +248,8 @@ Result<void> ClusterNode::start(const net::Address& address) {
     broker_.log(
         fmt::format("'{}' is a copy or a backup; this node votes again once it has caught up. "
                     "Partitions with no other replica return to the copy's end offset",
-                    options.dir));
+                    options.dir),
+        LogLevel::kLoss);
   renew_stamp();
   const bool brings_topics =
       first && !options.first_snapshot_optional && options.former_cluster.empty();
@@ -264,9 +263,9 @@ Result<void> ClusterNode::start(const net::Address& address) {
     } else if (!options.former_cluster.empty()) {
       return fail(Errc::kConflict,
                   fmt::format("'{}' belongs to cluster {} but has lost its metadata log, and no "
-                              "other node has made contact; start the other nodes first, or use "
-                              "--new-cluster to continue without them",
-                              options.dir, options.former_cluster));
+                              "other node has made contact",
+                              options.dir, options.former_cluster),
+                  {"start the other nodes first, or use --new-cluster to continue without them"});
     }
   }
   quorum::Events events;
@@ -333,9 +332,9 @@ Result<void> ClusterNode::leave_lost_cluster() {
                     quorum));
     return {};
   }
-  TRY(leave_cluster(broker_.store(), [this](const std::string& text) {
-    broker_.log("--new-cluster: " + text, LogLevel::kError);
-  }));
+  TRY(leave_cluster(broker_.store(), Reporter::to([this](const Diagnostic& loss) {
+                      broker_.log("--new-cluster: " + loss.line(), LogLevel::kError);
+                    })));
   // Also where there was none: the next start must not leave the new one.
   TRY(env.fs.open(quorum + ".lost", OpenMode::kCreate, env.file_mode));
   return env.fs.sync_dir(env.root);
@@ -349,10 +348,12 @@ Result<std::optional<std::string>> ClusterNode::first_image() {
   cluster::Change all;
   for (const TopicPtr& t : broker_.topics().all()) {
     if (!t->info.ours || !t->info.id)
-      return fail(Errc::kConflict,
-                  fmt::format("cannot start a cluster from this directory: topic '{}' was not "
-                              "created by spool; copy it to a new topic with 'spool replay' first",
-                              t->info.name));
+      return fail(
+          Errc::kConflict,
+          fmt::format(
+              "cannot start a cluster from this directory: topic '{}' was not created by spool",
+              t->info.name),
+          {"copy it to a new topic with 'spool replay' first"});
     cluster::TopicState& topic = all.topics.emplace_back();
     topic.id = *t->info.id;
     topic.name = t->info.name;

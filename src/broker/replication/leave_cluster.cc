@@ -41,7 +41,7 @@ Result<void> adopt_archive(const LogEnv& env, const PartitionPlace& place, const
 }
 
 Result<void> keep_what_is_known(Store& store, NodeId me, const cluster::Image& image,
-                                const std::function<void(const std::string&)>& warn) {
+                                const Reporter& reporter) {
   TRY_ASSIGN(const auto manifests, manifests_by_partition(image));
   TRY_ASSIGN(const auto topics, store.list_topics());
   for (const auto& [name, topic] : image.topics()) {
@@ -52,13 +52,14 @@ Result<void> keep_what_is_known(Store& store, NodeId me, const cluster::Image& i
       const bool known = here != topics.end() && p < std::ssize(here->partitions);
       const bool archived = known && manifest != manifests.end();
       if (!known || !cluster::contains(state.replicas, me)) {
-        warn(fmt::format("{}-{}: this node is not a replica, so {}", name, p,
-                         archived ? fmt::format("only the offloaded records below offset {} remain",
-                                                manifest->second->end().value())
-                                  : "the partition starts again empty, at offset 0"));
+        reporter.warning(
+            fmt::format("{}-{}: this node is not a replica, so {}", name, p,
+                        archived ? fmt::format("only the offloaded records below offset {} remain",
+                                               manifest->second->end().value())
+                                 : "the partition starts again empty, at offset 0"));
       } else if (!cluster::contains(state.isr, me) && !cluster::contains(state.eligible, me)) {
-        warn(fmt::format("{}-{}: this node was not in sync, so it may lack acknowledged records",
-                         name, p));
+        reporter.warning(fmt::format(
+            "{}-{}: this node was not in sync, so it may lack acknowledged records", name, p));
       }
       if (archived)
         TRY(adopt_archive(store.env(), store.place(*here, PartitionId(p)), *manifest->second,
@@ -70,16 +71,16 @@ Result<void> keep_what_is_known(Store& store, NodeId me, const cluster::Image& i
 
 }  // namespace
 
-Result<void> leave_cluster(Store& store, const std::function<void(const std::string&)>& warn) {
+Result<void> leave_cluster(Store& store, const Reporter& reporter) {
   const LogEnv& env = store.env();
   const auto promise = quorum::read_promise(env.fs, env.root);
   LastImage last;
   // Without the log, an interrupted run has got past this step.
   if (promise && *promise && env.fs.stat(join_path(env.root, "spool.quorum-log"))) {
     if (const auto read = quorum::replay_files(env.root, last); read) {
-      TRY(keep_what_is_known(store, (*promise)->node, last.image, warn));
+      TRY(keep_what_is_known(store, (*promise)->node, last.image, reporter));
     } else {
-      warn("cannot tell which partitions this node lacks: " + read.error().message());
+      reporter.warning("cannot tell which partitions this node lacks: " + read.error().message());
     }
   }
   for (const char* name : {"spool.quorum-log", "spool.quorum-snapshot", "spool.quorum"}) {
@@ -90,13 +91,13 @@ Result<void> leave_cluster(Store& store, const std::function<void(const std::str
   return env.fs.sync_dir(env.root);
 }
 
-Result<void> become_standalone(Store& store, const std::function<void(const std::string&)>& warn) {
+Result<void> become_standalone(Store& store, const Reporter& reporter) {
   const LogEnv& env = store.env();
   const std::string node_file = join_path(env.root, "spool.node");
   if (!is_cluster_node(env) && !env.fs.stat(node_file))
     return fail(Errc::kConflict,
                 fmt::format("'{}' is not the directory of a cluster node", env.root));
-  TRY(leave_cluster(store, warn));
+  TRY(leave_cluster(store, reporter));
   // spool.quorum.lost would make a later --new-cluster a no-op.
   for (const std::string& path :
        {join_path(env.root, kWatermarkCheckpoint), join_path(env.root, kWatermarksFile),

@@ -6,14 +6,12 @@
 
 namespace spool::broker {
 
-/// Says through `warn` which partitions the directory lacks, copies the manifests of their
+/// Reports which partitions the directory lacks, copies the manifests of their
 /// offloaded segments out of the cluster metadata, and renames the quorum files to `*.lost`. The
 /// caller has taken the directory over.
-[[nodiscard]] Result<void> leave_cluster(Store& store,
-                                         const std::function<void(const std::string&)>& warn);
+[[nodiscard]] Result<void> leave_cluster(Store& store, const Reporter& reporter);
 
 /// leave_cluster(), and removes all that makes the directory a node's.
-[[nodiscard]] Result<void> become_standalone(Store& store,
-                                             const std::function<void(const std::string&)>& warn);
+[[nodiscard]] Result<void> become_standalone(Store& store, const Reporter& reporter);
 
 }  // namespace spool::broker

@@ -63,11 +63,10 @@ Result<void> ReplicatedSecurity::apply(const cluster::Image& image) {
   const security::Records records = cluster::security_records(image);
   auto state = security::from_records(records);
   if (!state)
-    return fail(
-        Errc::kCorrupt,
-        fmt::format("cannot read the cluster's users, ACLs and quotas: {}; upgrade spool on "
-                    "this node",
-                    state.error().message()));
+    return fail(Errc::kCorrupt,
+                fmt::format("cannot read the cluster's users, ACLs and quotas: {}",
+                            state.error().message()),
+                {"upgrade spool on this node"});
   const bool imported = records_to_import(offline_, image).empty();
   // Outlives the lock, which heartbeats need: freeing a large state takes time.
   const security::StatePtr previous = broker_.security().last_state();

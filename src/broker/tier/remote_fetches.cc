@@ -79,7 +79,7 @@ void RemoteFetches::start(Chunk chunk) {
     loading->used_ms = steady_ms();
     if (loading->error && loading->error->code != Errc::kCancelled && steady_ms() >= next_log_ms_) {
       next_log_ms_ = steady_ms() + kRemoteErrorLogMs;
-      env_.notice("cannot fetch offloaded records: " + loading->error->message());
+      env_.reporter.warning("cannot fetch offloaded records: " + loading->error->message());
     }
     ++loads_;
     waiting_.wake_all(std::move(guard));

@@ -83,8 +83,8 @@ std::string TierService::answer_node(const std::string& text) {
   const auto request = tier::parse_request(text);
   if (request && request->kind != BrokerRequest::Kind::kSetStore)
     return tier::format_status(submit(*request));
-  return tier::format_status(
-      fail(Errc::kUnsupported, "the broker does not support this request; upgrade and restart it"));
+  return tier::format_status(fail(Errc::kUnsupported, "the broker does not support this request",
+                                  {"upgrade and restart it"}));
 }
 
 Result<JobStatus> TierService::submit(const BrokerRequest& request) {
@@ -138,7 +138,7 @@ Result<bool> TierService::run_job(const BrokerRequest& request) {
   const auto partition = topic ? topic->partition(request.partition) : nullptr;
   if (!partition) return fail(Errc::kDeleted, "the topic was deleted");
   if (partition->standing() == Partition::Standing::kElsewhere)
-    return fail(Errc::kConflict, partition->place().name() + " has a new leader; try again");
+    return fail(Errc::kConflict, partition->place().name() + " has a new leader", {"try again"});
   if (request.kind == BrokerRequest::Kind::kRollAndOffload && env_.fs.stat(partition->place().dir))
     TRY(partition->end_segment());
   return offload(*partition, request.kind != BrokerRequest::Kind::kCleanUp);

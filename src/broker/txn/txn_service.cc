@@ -83,7 +83,8 @@ Result<void> TxnService::load(const Topic& topic, PartitionId number) {
   for (;;) {
     const auto step = stream.next();
     if (!step && step.error().code == Errc::kCorrupt) {
-      broker_.log(step.error().message() + "; the state of some transactions may be lost");
+      broker_.log(step.error().message() + "; the state of some transactions may be lost",
+                  LogLevel::kLoss);
       stream.skip_damage();
       continue;
     }

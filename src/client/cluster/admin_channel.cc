@@ -73,7 +73,7 @@ Result<void> AdminChannel::run(std::optional<std::int32_t> node,
     if (!reached_ && !connected && attempt == 1) return done;
     if (!reached_ && connected && error.cause == Cause::kDisconnected &&
         ++unanswered == kUnansweredAttemptsMax)
-      return fail(error.code, error.message() + "; if it requires SASL, check security.protocol");
+      return fail(error.code, error.message(), {"if it requires SASL, check security.protocol"});
     // One silent broker can use up the time, as a bootstrap server and again by its own address.
     if (steady_ms() > deadline && (!session_ || session_->nodes().size() < 2 || attempt > 2))
       return done;

@@ -213,10 +213,10 @@ Result<void> FetchGroup::send(std::int32_t node, const std::vector<Stream*>& str
 }
 
 void FetchGroup::warn_unchecked(const Stream& stream) {
-  if (!session_.options().tell || std::exchange(warned_unchecked_, true)) return;
-  session_.options().tell(fmt::format(
-      "warning: {} has a new leader, and the cluster cannot tell whether that has truncated it",
-      name_of(stream.at)));
+  if (std::exchange(warned_unchecked_, true)) return;
+  session_.options().reporter.warning(
+      fmt::format("{} has a new leader, and the cluster cannot tell whether that has truncated it",
+                  name_of(stream.at)));
 }
 
 /// Chooses the leader epoch of the stream's next request. The broker rejects any but its own, so no
@@ -478,9 +478,8 @@ void FetchGroup::retry_later(Stream& stream, const Error& why) {
   stream.retry_ms = now + std::clamp(failing_ms / 2, kRetryMinMs, kRetryMaxMs);
   retry_ms_ = std::min(retry_ms_, stream.retry_ms);
   doubted_topics_.insert(stream.at.topic);
-  if (failing_ms > kTellFailureMs && why.code != Errc::kCancelled &&
-      !std::exchange(told_outage_, true))
-    session_.options().tell_outage(why.message() + "; trying again");
+  if (failing_ms > kTellFailureMs && why.code != Errc::kCancelled)
+    outage_.note_failure(session_.options(), why.message() + "; trying again");
 }
 
 /// A blocking stream meets the failure again when it is needed.
@@ -582,7 +581,7 @@ void FetchGroup::poll() {
     if (s->retry_ms != 0) retry_ms_ = std::min(retry_ms_, s->retry_ms);
     failing = failing || s->failing_since_ms;
   }
-  if (!failing) told_outage_ = false;
+  if (!failing) outage_ = {};
   if (!doubted_topics_.empty() && now >= refresh_ms_) refresh_leaders();
   (void)ask(awaited_, std::nullopt);
 }

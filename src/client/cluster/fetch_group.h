@@ -171,7 +171,7 @@ class FetchGroup {
   std::set<std::string> doubted_topics_;  ///< whose leaders poll() is to look up
   std::int64_t refresh_ms_ = 0;           ///< not before then
   std::int64_t retry_ms_ = INT64_MAX;     ///< the earliest of the paused streams
-  bool told_outage_ = false;
+  Outage outage_;
   bool warned_unchecked_ = false;
   std::int64_t taken_ms_ = 0;
   std::int64_t asked_ms_ = 0;  ///< of the last ask()

@@ -59,7 +59,7 @@ bool means_producer_lost(ErrorCode code) {
 
 std::string lost_producer_warning(const Error& why, bool may_repeat) {
   return fmt::format(
-      "warning: {}; continuing as a new producer, but the broker may have lost records that it "
+      "{}; continuing as a new producer, but the broker may have lost records that it "
       "had acknowledged{}",
       why.message(), may_repeat ? ", or store some twice" : "");
 }
@@ -669,8 +669,8 @@ Result<void> NativeProducer::rework() {
     if (refuses_codec(code)) {
       if (batch.codec != codec_ || fall_back_from(batch.codec)) continue;
       if (codec_ != Codec::kNone)
-        done.error().context +=
-            fmt::format("; try a compression other than {}", codec_name(codec_));
+        done.error().hints.push_back(
+            fmt::format("try a compression other than {}", codec_name(codec_)));
       return done;
     }
     if (batch.records() == 1) {
@@ -747,8 +747,8 @@ Result<void> NativeProducer::restart_sequence(Partition& partition) {
 Result<void> NativeProducer::renew_id(const Batch& refused) {
   Partition& partition = *refused.partition;
   Error why = kafka::error_of(refused.error, name_of(partition.at));
-  if (std::exchange(partition.acknowledged_ms, std::nullopt) && options_.client.tell)
-    options_.client.tell(lost_producer_warning(why, refused.repeated));
+  if (std::exchange(partition.acknowledged_ms, std::nullopt))
+    options_.client.reporter.warning(lost_producer_warning(why, refused.repeated));
   take_back();
   producer_ = {};
   partition.epoch = -1;

@@ -28,8 +28,8 @@ constexpr std::int64_t kVisiblePollMs = 2;
 
 Error refused_timeout(std::string_view subject) {
   return kafka::error_of(ErrorCode::kInvalidTransactionTimeout, subject,
-                         "the transaction timeout exceeds the broker's transaction.max.timeout.ms; "
-                         "lower it with -X transaction.timeout.ms=N");
+                         "the transaction timeout exceeds the broker's transaction.max.timeout.ms")
+      .with_hint("lower it with -X transaction.timeout.ms=N");
 }
 
 /// `check` gives the error code of a response, and the subject for its message.

@@ -133,8 +133,8 @@ Result<void> end_transaction(RawTopic& topic, const OpenTransaction& t) {
   };
   TRY(topic.session().ask_coordinators(kafka::kTransactionTopic, fence));
   if (ended) return {};
-  return fail(Errc::kConflict,
-              fmt::format("the coordinator of '{}' has just changed; try again", t.id));
+  return fail(Errc::kConflict, fmt::format("the coordinator of '{}' has just changed", t.id),
+              {"try again"});
 }
 
 }  // namespace spool::remote

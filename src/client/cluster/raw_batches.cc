@@ -117,9 +117,8 @@ Result<void> RawBatches::explain_empty_replies() {
       known ? "" : ", and the topic's configs cannot be read to see whether it is compacted");
   const bool follows = stream_.until == Offset(INT64_MAX);
   if (empty_ms >= kEmptyRepliesMs && !follows) return fail(Errc::kUnreachable, problem);
-  const auto& tell = topic_.session().options().tell;
-  if (empty_ms >= kTellEmptyMs && tell && !std::exchange(told_empty_, true))
-    tell(problem + "; trying again");
+  if (empty_ms >= kTellEmptyMs && !std::exchange(told_empty_, true))
+    topic_.session().options().reporter.warning(problem + "; trying again");
   return {};
 }
 

@@ -364,7 +364,7 @@ Result<void> Session::ask_coordinators(
     if (!unreached.empty() && unreached.size() == coordinators.nodes.size())
       return fail(unreached.front());
     for (const Error& error : unreached)
-      if (options_.tell) options_.tell("warning: one broker was not asked: " + error.message());
+      options_.reporter.report(Level::kWarning, error.at("one broker was not asked"));
     return {};
   };
   return with_retries(options_, [&] {
@@ -422,8 +422,8 @@ Result<void> Session::recover(const Error& why) {
     pauses_.reset();
   }
   if (now - trouble_since_ms_ > patience_ms_) return fail(why);
-  if (now - trouble_since_ms_ > kTellAfterMs && !std::exchange(told_, true))
-    options_.tell_outage(why.message() + ", trying again");
+  if (now - trouble_since_ms_ > kTellAfterMs)
+    outage_.note_failure(options_, why.message() + ", trying again");
   return back_off(pauses_.next_ms(), options_.give_up);
 }
 

@@ -132,7 +132,7 @@ class Session {
   [[nodiscard]] Result<void> recover(const Error& why);
   void note_alive() {
     trouble_since_ms_ = -1;
-    told_ = false;
+    outage_ = {};
     alive_ms_ = steady_ms();
   }
   void note_throttle(std::int64_t ms) {
@@ -172,7 +172,7 @@ class Session {
   std::int64_t metadata_ms_ = alive_ms_;
   std::atomic<std::int64_t> throttled_until_ms_ = 0;
   Backoff pauses_{20, 500};
-  bool told_ = false;
+  Outage outage_;
   bool has_producer_id_ = false;
   const std::unique_ptr<FetchGroup> fetches_;
 };

@@ -33,8 +33,9 @@ void UnsampledRecords::note(const RecordView& record) {
   seen_.push_back({record.offset, source_checksum(record)});
 }
 
-TruncationWatch::TruncationWatch(ClientOptions options) : tell_(options.tell) {
-  options.tell = options.on_outage = nullptr;
+TruncationWatch::TruncationWatch(ClientOptions options)
+    : reporter_(std::exchange(options.reporter, {})) {
+  options.on_outage = nullptr;
   session_ = Session::create(options, kSampleAnswerMs, 0).value_or(nullptr);
 }
 
@@ -112,11 +113,11 @@ Result<void> TruncationWatch::sample(const Readers& readers,
       const auto compared = compare(at, *records, Offset(0));
       if (!compared && compared.error().code != Errc::kCorrupt) continue;  // until the next sample
       const Outcome outcome = compared.value_or(Outcome::kUnknown);
-      if (outcome == Outcome::kUnknown && now.leader > Epoch(0) && tell_)
-        tell_(fmt::format(
-            "warning: the leader of {} may have changed; if one was elected uncleanly, records "
-            "that were read up to offset {} may be lost",
-            name_of(at), records->seen_.back().offset.value()));
+      if (outcome == Outcome::kUnknown && now.leader > Epoch(0))
+        reporter_.warning(
+            fmt::format("the leader of {} may have changed; if one was elected uncleanly, records "
+                        "that were read up to offset {} may be lost",
+                        name_of(at), records->seen_.back().offset.value()));
       if (outcome == Outcome::kLost)
         lost.emplace(at, Error{Errc::kOutOfRange, 0,
                                fmt::format("{} has lost records: offsets {} to {} no longer have "
@@ -138,9 +139,9 @@ Result<void> TruncationWatch::sample(const Readers& readers,
         outcome = compared.value_or(Outcome::kUnknown);
       }
       if (outcome == Outcome::kLost) lost.emplace(at, log_truncated(at, *end, position));
-      if (outcome == Outcome::kUnknown && tell_)
-        tell_(fmt::format(
-            "warning: {}-{} has a new leader; if it was elected uncleanly, records that were read "
+      if (outcome == Outcome::kUnknown)
+        reporter_.warning(fmt::format(
+            "{}-{} has a new leader; if it was elected uncleanly, records that were read "
             "from offset {} on may be lost",
             at.topic, at.partition.value(), end->value()));
     }

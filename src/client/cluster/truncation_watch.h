@@ -60,7 +60,7 @@ class TruncationWatch {
   [[nodiscard]] Result<Outcome> compare(const TopicPartition& at, const UnsampledRecords& records,
                                         Offset from);
 
-  decltype(ClientOptions::tell) tell_;
+  Reporter reporter_;
   std::shared_ptr<Session> session_;  ///< its own, which does not wait for a leader
   std::map<TopicPartition, Sample> samples_;
   std::int64_t next_ms_ = 0;

@@ -4,8 +4,11 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "base/clock.h"
+#include "base/reporter.h"
 #include "client/config/settings.h"
 #include "client/transport.h"
 
@@ -15,14 +18,13 @@ struct ClientOptions {
   Settings settings;
   Properties presets;                    ///< count where the settings say nothing
   std::vector<Override> overrides = {};  ///< see resolve()
-  /// Told when no broker answers any more, and with `log` what librdkafka has to say. Any thread.
-  std::function<void(const std::string&)> tell = {};
+  Reporter reporter = {};                ///< with `log` also for what librdkafka has to say
   bool log = false;
   /// True ends a wait with Errc::kCancelled.
   std::function<bool()> give_up = {};
   std::int64_t reach_ms = 10'000;  ///< so long a cluster is tried that says neither yes nor no
   void* owner = nullptr;           ///< whose callbacks `configure` sets
-  /// Replaces `tell` for outages, for a caller that outlasts them by starting over. Any thread.
+  /// Replaces `reporter` for outages, for a caller that outlasts them by starting over. Any thread.
   std::function<void(const std::string&)> on_outage = {};
   /// How long the native client retries a write; by default librdkafka's message.timeout.ms.
   std::int64_t write_patience_ms = 300'000;
@@ -33,8 +35,32 @@ struct ClientOptions {
             "topic '" + name + "' does not exist on the cluster at " + settings.servers};
   }
   void tell_outage(const std::string& text) const {
-    if (const auto& to = on_outage ? on_outage : tell) to(text);
+    on_outage ? on_outage(text) : reporter.event(text);
   }
+};
+
+/// An outage that lasts so long is a warning.
+inline constexpr std::int64_t kStalledMs = 30'000;
+[[nodiscard]] inline std::string stalled_text(const std::string& why) {
+  return "no progress for " + std::to_string(kStalledMs / 1000) + " seconds: " + why;
+}
+
+/// Reports an outage when it begins, and once more if it lasts. Assign a new one when it ends.
+class Outage {
+ public:
+  void note_failure(const ClientOptions& options, const std::string& text) {
+    if (!has_begun()) {
+      since_ms_ = steady_ms();
+      options.tell_outage(text);
+    } else if (steady_ms() - since_ms_ >= kStalledMs && !std::exchange(warned_, true)) {
+      options.reporter.warning(stalled_text(text));
+    }
+  }
+  [[nodiscard]] bool has_begun() const { return since_ms_ >= 0; }
+
+ private:
+  std::int64_t since_ms_ = -1;
+  bool warned_ = false;
 };
 
 struct Node {

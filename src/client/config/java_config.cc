@@ -128,9 +128,8 @@ class Translator {
     const auto nearest = number(value, given) ? nearest_to_java_value(target, given) : std::nullopt;
     if (!nearest) return value;
     if (*nearest > 1 && *nearest < kNearlyUnlimited)
-      out_.warnings.push_back(
-          fmt::format("warning: property {}={} counts as {}, the nearest supported value", name,
-                      value, *nearest));
+      out_.warnings.push_back(fmt::format(
+          "property {}={} counts as {}, the nearest supported value", name, value, *nearest));
     return std::to_string(*nearest);
   }
 
@@ -162,7 +161,7 @@ class Translator {
       if (tls_ && !certificate && !value.empty() &&
           (name == "ssl.key.location" || name == "ssl.key.pem"))
         out_.warnings.push_back(
-            fmt::format("warning: property {} has no effect without a client certificate", name));
+            fmt::format("property {} has no effect without a client certificate", name));
     }
     if (const std::string versions = get("ssl.enabled.protocols");
         tls_ && !versions.empty() && !includes_text(versions, "TLSv1.2") &&

@@ -245,7 +245,7 @@ std::optional<std::string> expected_values(std::string_view name, std::string_vi
 std::optional<std::string> invalid_value_warning(std::string_view name, std::string_view value) {
   const auto expected = expected_values(name, value);
   if (!expected) return std::nullopt;
-  return fmt::format("warning: property {} must be {}", name, *expected);
+  return fmt::format("property {} must be {}", name, *expected);
 }
 
 bool is_codec_level(std::string_view name) {

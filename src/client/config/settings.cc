@@ -79,18 +79,15 @@ bool means_the_same(std::string_view given, std::string_view required) {
 Result<void> apply_scheme(const std::string& scheme, Settings& settings) {
   if (scheme != "plaintext" && scheme != "ssl" && scheme != "sasl_plaintext" &&
       scheme != "sasl_ssl")
-    return fail(
-        Errc::kUsage,
-        fmt::format(
-            "unknown protocol '{}://' in '{}': use plaintext, ssl, sasl_plaintext or sasl_ssl",
-            scheme, settings.servers));
+    return fail(Errc::kUsage,
+                fmt::format("unknown protocol '{}://' in '{}'", scheme, settings.servers),
+                {"use plaintext, ssl, sasl_plaintext or sasl_ssl"});
   const std::string* const protocol = settings.find("security.protocol");
   if (protocol != nullptr && lower(*protocol) != scheme)
-    return fail(
-        Errc::kUsage,
-        fmt::format(
-            "'{}://' in '{}' conflicts with security.protocol={}: use one protocol for all brokers",
-            scheme, settings.servers, *protocol));
+    return fail(Errc::kUsage,
+                fmt::format("'{}://' in '{}' conflicts with security.protocol={}", scheme,
+                            settings.servers, *protocol),
+                {"use one protocol for all brokers"});
   settings.set("security.protocol", scheme);
   return {};
 }
@@ -143,8 +140,8 @@ Override isolation_level(bool read_committed) {
 
 Result<void> resolve_servers(Settings& settings) {
   if (settings.servers.find('@') != std::string::npos)
-    return fail(Errc::kUsage,
-                "a broker address cannot contain a login: set sasl.username and sasl.password");
+    return fail(Errc::kUsage, "a broker address cannot contain a login",
+                {"set sasl.username and sasl.password"});
   std::string servers;
   for (std::string_view rest = settings.servers; !rest.empty();) {
     std::string_view server = rest.substr(0, rest.find(','));
@@ -164,8 +161,8 @@ Result<void> resolve_servers(Settings& settings) {
     servers += server;
   }
   if (servers.empty())
-    return fail(Errc::kUsage,
-                fmt::format("'{}' names no broker: give HOST:PORT", settings.servers));
+    return fail(Errc::kUsage, fmt::format("'{}' names no broker", settings.servers),
+                {"give HOST:PORT"});
   settings.servers = std::move(servers);
   return {};
 }

@@ -21,8 +21,8 @@ namespace {
 
 constexpr std::string_view kCsvSeparators = "\t,;|";
 constexpr std::string_view kEndOfDump = "\\.";
-constexpr std::string_view kEscapedAdvice =
-    "; if quotes are ordinary characters, as in a database's dump, use --input tsv-escaped";
+constexpr const char* kEscapedAdvice =
+    "if quotes are ordinary characters, as in a database's dump, use --input tsv-escaped";
 
 bool is_csv_number(std::string_view text) {
   return text.find_first_of("0123456789") != text.npos &&
@@ -42,10 +42,11 @@ std::int64_t count_csv_lines(std::string_view text) {
   return lines;
 }
 
-std::string_view csv_encoding_problem(std::string_view row) {
+std::string_view csv_encoding_problem(std::string_view row, Hints& hints) {
   if (row.find('\0') != row.npos) return "found a NUL byte or invalid UTF-16, so this is not text";
   if (is_utf8(row)) return {};
-  return "invalid UTF-8; name the file's encoding, for example with --encoding WINDOWS-1252";
+  hints = {"name the file's encoding, for example with --encoding WINDOWS-1252"};
+  return "invalid UTF-8";
 }
 
 /// Takes the escape after a backslash, by the rules of PostgreSQL, which include those of MySQL.
@@ -215,8 +216,10 @@ class CsvObjectReader final : public RecordReader {
         std::ranges::any_of(scanned_names(), [&](const auto& name) { return known_.knows(name); }))
       return find_header(buffer, eof);
     const Piece piece = begin_with(separators, header, buffer, eof);
-    warning = fmt::format("storing this line as data, with the columns of the rotated file: {}",
-                          in_quotes(header));
+    guess = Diagnostic{
+        Level::kEvent,
+        fmt::format("storing this line as data, with the columns of the rotated file: {}",
+                    in_quotes(header))};
     return piece;
   }
 
@@ -289,10 +292,9 @@ class CsvObjectReader final : public RecordReader {
     const bool titled = header.line != first.line;
     const auto unclear = [&](std::string_view why) {
       line = first.line;
-      return fatal(fmt::format(
-          "cannot tell whether {} is a title or the header: {}; give the number of lines above the "
-          "header with --skip-lines N",
-          in_quotes(first.text), why));
+      hints = {"give the number of lines above the header with --skip-lines N"};
+      return fatal(fmt::format("cannot tell whether {} is a title or the header: {}",
+                               in_quotes(first.text), why));
     };
     if (titled && (header.text.empty() || header.lone_cell))
       return unclear("no row near it has several cells");
@@ -310,11 +312,11 @@ class CsvObjectReader final : public RecordReader {
         return unclear(fmt::format("line {} looks like data", header.line));
     }
     line = header.line;
-    if (!header.separators.empty() && separators.size() != 1)
-      return fatal(fmt::format(
-          "cannot tell which separator {} uses; give it with --separator, or use --skip-lines {} "
-          "if the line is a title",
-          in_quotes(header.text), line));
+    if (!header.separators.empty() && separators.size() != 1) {
+      hints = {fmt::format(
+          "give it with --separator, or use --skip-lines {} if the line is a title", line)};
+      return fatal(fmt::format("cannot tell which separator {} uses", in_quotes(header.text)));
+    }
     if (const std::string problem = set_header(separators, header.text); !problem.empty())
       return fatal(problem);
     header_line_ = line;
@@ -333,21 +335,22 @@ class CsvObjectReader final : public RecordReader {
     };
     const auto blank = std::ranges::find_if(scanner_.cells(), has_blanks);
     if (!title.empty()) {
-      warn_of_loss(fmt::format(
-          "using this line as the header, and skipping the title {}; --skip-lines {} confirms that",
-          in_quotes(title), line - 1));
+      warn_of_loss(
+          fmt::format("using this line as the header, and skipping the title {}", in_quotes(title)),
+          fmt::format("--skip-lines {} confirms that", line - 1));
     } else if (options_.titles && has_number() && !expected) {
-      warn_of_loss(fmt::format(
-          "using {} as the header, although it looks like data; --skip-lines {} confirms that",
-          in_quotes(header_), line - 1));
+      warn_of_loss(
+          fmt::format("using {} as the header, although it looks like data", in_quotes(header_)),
+          fmt::format("--skip-lines {} confirms that", line - 1));
     } else if (blank != scanner_.cells().end()) {
-      warning = fmt::format("the column name {} keeps its blanks, and so do all values",
-                            in_quotes(blank->text));
+      guess = Diagnostic{Level::kAdvice,
+                         fmt::format("the column name {} keeps its blanks, and so do all values",
+                                     in_quotes(blank->text))};
     }
   }
 
-  void warn_of_loss(std::string text) {
-    warning = std::move(text);
+  void warn_of_loss(std::string text, std::string hint) {
+    guess = Diagnostic{Level::kWarning, std::move(text), {std::move(hint)}};
     may_lose = true;
   }
 
@@ -369,11 +372,16 @@ class CsvObjectReader final : public RecordReader {
     scanner_ = CsvScanner(separators, kCsvInputColumnsMax);
     const bool whole = scan(text) == text.size();
     const auto problem = [&](std::string_view what) {
-      return fmt::format("{}; if this line is not the header, use --skip-lines N", what);
+      hints = {"if this line is not the header, use --skip-lines N"};
+      return std::string(what);
     };
-    if (const auto what = csv_encoding_problem(text); !what.empty()) return std::string(what);
+    if (const auto what = csv_encoding_problem(text, hints); !what.empty())
+      return std::string(what);
     if (scanner_.malformed()) return problem(scanner_.problem());
-    if (!whole) return "cannot tell where the header ends; give the separator with --separator";
+    if (!whole) {
+      hints = {"give the separator with --separator"};
+      return "cannot tell where the header ends";
+    }
     if (std::vector<std::string> names = scanned_names(); known_.respell(names))
       return set_header(separators, respelled_ = header_of(names, separators[0]));
     std::set<std::string> seen;
@@ -394,11 +402,10 @@ class CsvObjectReader final : public RecordReader {
       named_columns_ = names_.size();
     }
     for (const CsvOptions::Column& column : options_.columns)
-      if (!seen.contains(column.name))
-        return fmt::format(
-            "--columns names {}, which the header lacks; for a file without a "
-            "header, add --no-header",
-            in_quotes(column.name));
+      if (!seen.contains(column.name)) {
+        hints = {"for a file without a header, add --no-header"};
+        return fmt::format("--columns names {}, which the header lacks", in_quotes(column.name));
+      }
     separators_ = separators;
     header_ = text;
     return {};
@@ -425,10 +432,10 @@ class CsvObjectReader final : public RecordReader {
   void check_first_row() {
     if (header_line_ == 0 || !options_.titles || has_number()) return;
     if (line > header_line_ + count_csv_lines(header_) + 1)
-      warn_of_loss(
-          fmt::format("storing this row as data; if it is the header and {} is a title, use "
-                      "--skip-lines {}",
-                      in_quotes(header_), line - 1));
+      warn_of_loss("storing this row as data, although it may be the header",
+                   fmt::format("if it is the header and {} is a title, use "
+                               "--skip-lines {}",
+                               in_quotes(header_), line - 1));
   }
 
   /// Warns once of a total, and once of rows of a TSV file that quotes have joined.
@@ -436,8 +443,10 @@ class CsvObjectReader final : public RecordReader {
     const std::vector<CsvCell>& cells = scanner_.cells();
     if (!warned_of_total_ && cells.size() > 1 && is_total_label(cells[0].text)) {
       warned_of_total_ = true;
-      warning = fmt::format("storing this row as data, although {} looks like the label of a total",
-                            in_quotes(cells[0].text));
+      guess = Diagnostic{
+          Level::kEvent,
+          fmt::format("storing this row as data, although {} looks like the label of a total",
+                      in_quotes(cells[0].text))};
     }
     const auto has_rows = [](const CsvCell& cell) {
       return cell.text.find('\t', cell.text.find('\n')) != cell.text.npos;
@@ -445,41 +454,43 @@ class CsvObjectReader final : public RecordReader {
     if (separators_ == "\t" && !options_.escaped && !warned_of_joining_ &&
         text.find('\n') != text.npos && std::ranges::any_of(cells, has_rows)) {
       warned_of_joining_ = true;
-      warn_of_loss(fmt::format("quotes join the next lines to this row{}", kEscapedAdvice));
+      warn_of_loss("quotes join the next lines to this row", kEscapedAdvice);
     }
   }
 
   /// Sets `object_` from the scanned row, or returns false and sets `problem_`.
   bool convert(std::string_view text) {
-    const auto bad = [&](std::string_view why) {
+    const auto bad = [&](std::string_view why, Hints remedies = {}) {
       problem_ = why;
+      hints = std::move(remedies);
       return false;
     };
     const std::vector<CsvCell>& cells = scanner_.cells();
-    if (const auto what = csv_encoding_problem(text); !what.empty()) return bad(what);
+    if (const auto what = csv_encoding_problem(text, hints); !what.empty()) return bad(what, hints);
     if (scanner_.malformed())
-      return bad(
-          fmt::format("{}{}", scanner_.problem(), separators_ == "\t" ? kEscapedAdvice : ""));
+      return bad(scanner_.problem(), separators_ == "\t" ? Hints{kEscapedAdvice} : Hints());
     const auto advice = [&] {
-      if (header_line_ == 0 && names_.size() > 1) return std::string();
-      return fmt::format(
-          "; if this line is the header, use --skip-lines {}; if the separator is "
-          "not {}, use --separator",
-          line - 1, in_quotes({cells.size() > 1 ? &cells[0].separator : separators_.data(), 1}));
+      if (header_line_ == 0 && names_.size() > 1) return Hints();
+      return Hints{
+          fmt::format("if this line is the header, use --skip-lines {}", line - 1),
+          fmt::format("if the separator is not {}, use --separator",
+                      in_quotes({cells.size() > 1 ? &cells[0].separator : separators_.data(), 1}))};
     };
     if (cells.size() < named_columns_ || cells.size() > names_.size())
-      return bad(fmt::format(
-          "the row has {} cell{}, but {} has {}{}", cells.size(), cells.size() == 1 ? "" : "s",
-          options_.has_header ? "the header" : "--columns", names_.size(), advice()));
+      return bad(fmt::format("the row has {} cell{}, but {} has {}", cells.size(),
+                             cells.size() == 1 ? "" : "s",
+                             options_.has_header ? "the header" : "--columns", names_.size()),
+                 advice());
     if (text.starts_with(kUtf8Bom) || (text == header_ && named_columns_ > 1))
-      return bad("the row looks like the header of another file; load each file by its name");
+      return bad("the row looks like the header of another file", {"load each file by its name"});
     object_.clear();
     for (std::size_t i = 0; i < cells.size(); ++i) {
       if (names_[i].empty() && cells[i].text.empty()) continue;
       // pandas and R write row labels in a first column without a name.
       if (names_[i].empty() && i > 0)
-        return bad(fmt::format("column {} has the value {}, but no name in the header{}", i + 1,
-                               in_quotes(cells[i].text), advice()));
+        return bad(fmt::format("column {} has the value {}, but no name in the header", i + 1,
+                               in_quotes(cells[i].text)),
+                   advice());
       const std::string_view name = names_[i].empty() ? std::string_view("\"\":") : names_[i];
       const CellType& type = types_[i];
       const bool null = (type.empty_is_null && cells[i].text.empty()) ||

@@ -3,8 +3,11 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
+
+#include "base/reporter.h"
 
 namespace spool {
 
@@ -51,11 +54,12 @@ class RecordReader {
   [[nodiscard]] virtual InputMark mark() const = 0;
   [[nodiscard]] virtual std::string dialect() const { return {}; }
 
-  std::int64_t line = 1;     ///< on which the last piece starts
-  std::int64_t element = 0;  ///< its position in a top-level array, from 1; else 0
-  bool discarding = false;   ///< within a rejected record, where mark() is not valid
-  std::string warning;       ///< a guess that the user should know of; the caller clears it
-  bool may_lose = false;     ///< if that guess is wrong, text is lost; the caller clears it
+  std::int64_t line = 1;            ///< on which the last piece starts
+  std::int64_t element = 0;         ///< its position in a top-level array, from 1; else 0
+  bool discarding = false;          ///< within a rejected record, where mark() is not valid
+  Hints hints;                      ///< for a piece that is kBad or kFatal; the caller clears them
+  std::optional<Diagnostic> guess;  ///< that the user should know of; the caller clears it
+  bool may_lose = false;            ///< if that guess is wrong, text is lost; the caller clears it
 };
 
 }  // namespace spool

@@ -41,11 +41,11 @@ Result<void> StreamAnswers::check(const InputRecord& record) const {
     return fail(Errc::kUsage, "the format must end with a newline");
   end = std::min(end, record.text.size());
   if (end + delimiter.size() < size)
-    return fail(Errc::kInvalid,
-                "the record contains the delimiter; " + std::string(rules.framing_advice));
+    return fail(Errc::kInvalid, "the record contains the delimiter",
+                {std::string(rules.framing_advice)});
   if (rules.is_blank && rules.is_blank(record))
-    return fail(Errc::kInvalid,
-                "the value is empty or null, which as an answer means no result; use -J");
+    return fail(Errc::kInvalid, "the value is empty or null, which as an answer means no result",
+                {"use -J"});
   return {};
 }
 

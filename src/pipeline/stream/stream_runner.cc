@@ -190,14 +190,12 @@ StreamRunner::StreamRunner(RunnerContext& context)
       launcher_(options_, context.common, context.scratch_dir),
       results_(context),
       crashes_(context),
-      log_(context.account(), context.common.say),
+      log_(context.account(), context.reporter()),
       answers_(context, results_),
       trials_(options_.tagged, context.rules.follows),
       steering_({options_.jobs.value_or(1), options_.tagged, context.rules.is_live,
                  options_.exec_timeout_ms, options_.to ? options_.commit_linger_ms : 0,
-                 [&context](const std::string& text, bool warning) {
-                   if (warning || !context.common.quiet) context.common.say(text);
-                 }}) {
+                 context.reporter()}) {
   reopen();
 }
 
@@ -254,10 +252,12 @@ void StreamRunner::prepare_send(int id, const TopicPartition& at, Offset first,
                                 std::int64_t count) {
   if (!run_) {
     if (has_ended_once_ && !options_.state && !std::exchange(told_forgetting_, true))
-      context_.notice(
-          fmt::format("--stream: the command is started again at {}, and forgets the earlier "
-                      "records; if it keeps a header or a total, use --pipe{}",
-                      context_.place(at, first), context_.rules.follows ? " without -f" : ""));
+      context_.reporter().advice(
+          fmt::format(
+              "--stream: the command is started again at {}, and forgets the earlier records",
+              context_.place(at, first)),
+          {fmt::format("if it keeps a header or a total, use --pipe{}",
+                       context_.rules.follows ? " without -f" : "")});
     begin_run();
   }
   if (sent_ == answered_) steering_.begin_round(steady_ms());
@@ -283,10 +283,11 @@ bool StreamRunner::take(const InputRecord& record) {
     if (const auto refusal = results_.refusal(record)) return set_aside(*refusal);
   if (const auto fits = answers_.check(record); !fits) {
     if (options_.dead_letter && is_bad_record(fits.error()))
-      return set_aside({"--stream: " + fits.error().context});
+      return set_aside({"--stream: " + fits.error().message()});
     refusal_ = fail(
         Errc::kInvalid,
-        fmt::format("--stream: {}: {}", context_.place(record.at, offset), fits.error().context));
+        fmt::format("--stream: {}: {}", context_.place(record.at, offset), fits.error().context),
+        fits.error().hints);
     return false;
   }
   if (record.shown_key) results_.records.warn_if_split(record, false);
@@ -349,12 +350,11 @@ std::string StreamRunner::uncommitted() const {
 }
 
 Error StreamRunner::miscounted(const std::string& what) const {
-  return {Errc::kCancelled, 0,
-          fmt::format("--stream: {}; {}. {}", what, uncommitted(),
-                      options_.tagged
-                          ? "Answer each record with its number and a tab, then the result if any"
-                          : "Print one line for each record, and an empty one for no result. " +
-                                std::string(context_.rules.filter_advice))};
+  const Error error{Errc::kCancelled, 0, fmt::format("--stream: {}; {}", what, uncommitted())};
+  if (options_.tagged)
+    return error.with_hint("answer each record with its number and a tab, then the result if any");
+  return error.with_hint("print one line for each record, and an empty one for no result")
+      .with_hint(std::string(context_.rules.filter_advice));
 }
 
 /// Forgets the run and the window, whose records are read again.
@@ -432,9 +432,9 @@ Result<void> StreamRunner::on_failure(const CommandEnd& end) {
                                            context_.stdout_closed());
   if (outcome == Outcome::kInterrupted || outcome == Outcome::kBrokenWorker ||
       (alone && action == Attempts::Action::kStop))
-    return fail(Errc::kCancelled, fmt::format("--exec: {}; {}", why, uncommitted()));
+    return fail(Errc::kCancelled, fmt::format("--stream: {}; {}", why, uncommitted()));
   if (!alone) {
-    if (!trials_.searching()) context_.notice(why + "; starting it again");
+    if (!trials_.searching()) context_.reporter().event(why + "; starting it again");
     if (sent_ > 0) trials_.failed(sent_, answered_);
     start_over();
     return {};
@@ -443,7 +443,7 @@ Result<void> StreamRunner::on_failure(const CommandEnd& end) {
   std::int64_t delay_ms = shutdown_skew_ms(end);
   if (action == Attempts::Action::kRetry) {
     delay_ms = retry.attempts.delay_ms(outcome, options_);
-    context_.notice(
+    context_.reporter().event(
         fmt::format("{}: {}; retrying in {} ms", context_.place(at, retry.offset), why, delay_ms));
   } else {
     retry.condemned = Failure{why, end, retry.attempts.failures};
@@ -553,15 +553,16 @@ Result<void> StreamRunner::steer(bool delivered) {
   settled_ = steering_.is_settled(seen, steady_ms());
   if (step == Step::kClose && seen.pressed && seen.verified && !seen.must_end &&
       !std::exchange(told_restarts_, true))
-    context_.notice(
-        "--stream: the command holds back or omits answers, so it is restarted for each commit; "
-        "to keep it running, make it flush each line, as jq --unbuffered does");
+    context_.reporter().advice(
+        "--stream: the command holds back or omits answers, so it is restarted for each commit",
+        {"to keep it running, make it flush each line, as jq --unbuffered does"});
   if (step == Step::kClose) run_->close_input();
   if (step == Step::kTimeOut) run_->stop(true);
   if (step == Step::kProbe) {
-    context_.common.say(
-        "warning: --stream: the command does not exit at the end of its input, so spool cannot "
-        "count its answers; checking that it prints nothing unasked. --tagged needs no such check");
+    context_.reporter().advice(
+        "--stream: the command does not exit at the end of its input, so spool cannot count its "
+        "answers",
+        {"spool now checks that it prints nothing without input; --tagged needs no such check"});
     trials_.trust();
     begin_probe();
   }

@@ -53,14 +53,13 @@ void StreamSteering::warn_of_silence(const Sight& s, std::int64_t now) {
   if (!awaits_answers(s)) return;
   const std::int64_t silent_ms = now - heard_ms_;
   if (!s.has_read_all && silent_ms >= kUncommittedCloseMs && !std::exchange(told_unread_, true))
-    rules_.tell("waiting for the command to read its input", false);
+    rules_.reporter.event("waiting for the command to read its input");
   const bool silent = s.has_read_all && rules_.follows && silent_ms >= kSilenceNoticeMs;
   if ((silent || is_overdue(s, now)) && !std::exchange(told_silence_, true))
-    rules_.tell(
-        "--stream: the command has read records and has not answered them. If it buffers its "
-        "output, use jq --unbuffered, sed -u, awk's fflush(), python3 -u or stdbuf -oL; if it "
-        "drops records, print an empty line for them or use --pipe",
-        true);
+    rules_.reporter.warning("--stream: the command has read records and has not answered them",
+                            {"if it buffers its output, use jq --unbuffered, sed -u, awk's "
+                             "fflush(), python3 -u or stdbuf -oL",
+                             "if it drops records, print an empty line for them or use --pipe"});
 }
 
 bool StreamSteering::must_close(const Sight& s, std::int64_t now) const {
@@ -85,7 +84,7 @@ StreamSteering::Step StreamSteering::steer_closed(const Sight& s, std::int64_t n
   if (lingers && !s.verified) return Step::kProbe;
   if (lingers && rules_.follows && s.delivered) return Step::kYield;
   if (lingers && !std::exchange(told_lingering_, true))
-    rules_.tell("waiting for the command to exit at the end of its input", false);
+    rules_.reporter.event("waiting for the command to exit at the end of its input");
   return rules_.tagged ? steer_tagged(s, now) : Step::kWait;
 }
 

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "base/reporter.h"
 #include "pipeline/stream/stream_pace.h"
 
 namespace spool {
@@ -19,8 +20,7 @@ class StreamSteering {
     bool follows = false;
     std::optional<std::int64_t> timeout_ms;
     std::int64_t linger_ms = 0;
-    /// `warning` is false for what -q hides.
-    std::function<void(const std::string&, bool warning)> tell;
+    Reporter reporter;
   };
   enum class State : std::uint8_t {
     kOwing,     ///< records are unanswered; then any other

@@ -30,10 +30,12 @@ std::string encode(const Change& change) {
 
 Result<Change> decode_change(std::string_view text) {
   if (!text.empty() && text.front() > kVersion)
-    return fail(Errc::kUnsupported,
-                fmt::format("the cluster metadata has format version {}, but this spool supports "
-                            "version {}; upgrade this node",
-                            static_cast<int>(text.front()), static_cast<int>(kVersion)));
+    return fail(
+        Errc::kUnsupported,
+        fmt::format(
+            "the cluster metadata has format version {}, but this spool supports version {}",
+            static_cast<int>(text.front()), static_cast<int>(kVersion)),
+        {"upgrade this node"});
   auto change =
       text.empty() || text.front() != kVersion ? std::nullopt : unpack<Change>(text.substr(1));
   if (!change) return fail(Errc::kCorrupt, "cannot decode the cluster metadata");

@@ -161,9 +161,10 @@ Result<void> Tcp::start() {
   if (!tls_ && !options_.plaintext) {
     TRY_ASSIGN(const auto found, resolve(options_.listen, false));
     if (!std::all_of(found.begin(), found.end(), is_loopback))
-      return fail(Errc::kUsage, fmt::format("{} is reachable from other machines; configure TLS "
-                                            "with --peer-cert, or use --peer-plaintext",
-                                            net::format_address(options_.listen)));
+      return fail(
+          Errc::kUsage,
+          fmt::format("{} is reachable from other machines", net::format_address(options_.listen)),
+          {"configure TLS with --peer-cert, or use --peer-plaintext"});
   }
   TRY_ASSIGN(listener_,
              net::Listener::open(*loop_, options_.listen,

@@ -98,10 +98,9 @@ Result<void> Engine::start(std::unique_ptr<VoteFile> vote, const std::string& ad
   consensus_ = consensus_start(&outside, &options);
   stepping_ = false;
   if (consensus_ == nullptr)
-    return fail(Errc::kCorrupt,
-                fmt::format("the quorum files in '{}' are inconsistent; remove all spool.quorum* "
-                            "files there and restart this node to rejoin the cluster",
-                            options_.dir));
+    return fail(
+        Errc::kCorrupt, fmt::format("the quorum files in '{}' are inconsistent", options_.dir),
+        {"remove all spool.quorum* files there and restart this node to rejoin the cluster"});
   step([](consensus*) {});
   return {};
 }

@@ -89,9 +89,8 @@ Result<std::unique_ptr<LogFile>> LogFile::open(Fs& fs, const std::string& dir, s
 }
 
 tl::unexpected<Error> LogFile::damage(const std::string& what) const {
-  return fail(Errc::kCorrupt, fmt::format("'{}' {}; remove all spool.quorum* files there and "
-                                          "restart this node to rejoin the cluster",
-                                          path_, what));
+  return fail(Errc::kCorrupt, fmt::format("'{}' {}", path_, what),
+              {"remove all spool.quorum* files there and restart this node to rejoin the cluster"});
 }
 
 Result<void> LogFile::load(Bytes content) {

@@ -79,11 +79,10 @@ Result<void> Node::recover() {
     return {};
   }
   if (vote->promise().node != channel_.self())
-    return fail(
-        Errc::kConflict,
-        fmt::format(
-            "'{}' belongs to node {} of its cluster, but this is node {}; correct --node-id or -d",
-            options_.dir, vote->promise().node, channel_.self()));
+    return fail(Errc::kConflict,
+                fmt::format("'{}' belongs to node {} of its cluster, but this is node {}",
+                            options_.dir, vote->promise().node, channel_.self()),
+                {"correct --node-id or -d"});
   const bool settled = vote->promise().settled;
   member_of(vote->promise().cluster_id);
   TRY(engine_.start(std::move(vote), own_address()));
@@ -231,8 +230,8 @@ void Node::want(const Order& order, Done done) {
 
 void Node::carry_out(const Order& order, Done done) {
   if (!told_.ready)
-    return done(fail(Errc::kUnreachable,
-                     "the quorum has no leader; check that a majority of the nodes is running"));
+    return done(fail(Errc::kUnreachable, "the quorum has no leader",
+                     {"check that a majority of the nodes is running"}));
   if (order.wish == Wish::kRemove && events_.may_remove)
     if (auto may = events_.may_remove(order.node); !may) return done(fail(may.error()));
   if (order.wish == Wish::kRemove || order.wish == Wish::kForceRemove)
@@ -276,8 +275,8 @@ void Node::describe(std::function<void(Result<Description>)> done) {
     if (closing_) return done(fail(Errc::kCancelled, "this node is shutting down"));
     if (told_.ready) return done(description());
     if (told_.leader == kNobody || told_.leader == channel_.self())
-      return done(fail(Errc::kUnreachable,
-                       "the quorum has no leader; check that a majority of the nodes is running"));
+      return done(fail(Errc::kUnreachable, "the quorum has no leader",
+                       {"check that a majority of the nodes is running"}));
     channel_.call(
         told_.leader, peer::Kind::kRaft, std::string(1, static_cast<char>(kDescribeLog)),
         kDescribeMs, [done, leader = told_.leader](const Result<std::string>& got) {

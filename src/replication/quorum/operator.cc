@@ -30,7 +30,8 @@ Result<void> give(const peer::Options& nodes, const Order& order, std::int64_t t
   while (true) {
     for (const auto& entry : options.peers) {
       const std::int64_t left = duration_cast<milliseconds>(end - steady_clock::now()).count();
-      if (left <= 0) return fail(Errc::kUnreachable, std::move(last.context));
+      if (left <= 0)
+        return fail(Errc::kUnreachable, std::move(last.context), std::move(last.hints));
       std::promise<Result<std::uint64_t>> outcome;
       bool answered = false;
       channel->call(entry.first, peer::Kind::kRaft, encode(order), left,

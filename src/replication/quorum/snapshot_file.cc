@@ -25,9 +25,9 @@ Result<std::optional<Snapshot>> read_snapshot(Fs& fs, const std::string& dir) {
   if (!content) return fail(std::move(content).error());
   const Bytes bytes = as_bytes(*content);
   const auto damaged = [&path] {
-    return fail(Errc::kCorrupt, "'" + path +
-                                    "' is damaged; remove all spool.quorum* files there and "
-                                    "restart this node to rejoin the cluster");
+    return fail(
+        Errc::kCorrupt, "'" + path + "' is damaged",
+        {"remove all spool.quorum* files there and restart this node to rejoin the cluster"});
   };
   if (bytes.size() < kHeadBytes || load_be<std::uint32_t>(bytes.data()) != crc32c(bytes.subspan(4)))
     return damaged();

@@ -71,10 +71,8 @@ Result<std::optional<Decoded>> newest_slot(File& file) {
 }
 
 tl::unexpected<Error> damaged_vote(const std::string& path) {
-  return fail(Errc::kCorrupt,
-              "'" + path +
-                  "' is damaged, so this node's vote is unknown; remove all spool.quorum* files "
-                  "there and restart it to rejoin the cluster");
+  return fail(Errc::kCorrupt, "'" + path + "' is damaged, so this node's vote is unknown",
+              {"remove all spool.quorum* files there and restart it to rejoin the cluster"});
 }
 
 }  // namespace

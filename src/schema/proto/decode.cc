@@ -180,10 +180,8 @@ class JsonWriter {
                         "omitted",
                         field->full_name()));
       else
-        host_.warn(
-            fmt::format("records have field {}, which {} does not define; it is omitted "
-                        "(is the schema outdated, or the message type wrong?)",
-                        number, type.full_name()));
+        host_.warn(fmt::format("records have field {}, which {} does not define; it is omitted",
+                               number, type.full_name()));
     }
   }
 

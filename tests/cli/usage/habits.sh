@@ -11,7 +11,7 @@ says() {
 	run spool "$@" </dev/null
 	[ "$status" -eq "$want" ] || fail "status $status instead of $want: $*"
 	expect_out ''
-	grep -qF -e "$text" err || fail "'$*' lacks: $text"
+	tr '\n' ' ' <err | grep -qF -e "$text" || fail "'$*' lacks: $text"
 }
 spool produce logins --value x
 
@@ -27,18 +27,18 @@ says 2 "use 'spool topics create'" create x
 says 2 "use 'spool reset-offsets -g GROUP'" groups reset-offsets g
 says 2 "use 'spool reset-offsets -g GROUP'" groups reset-offsets g --to-earliest --execute
 says 2 "use 'spool reset-offsets -g GROUP'" reset g
-says 2 'use -b HOST:PORT)' produce logins --broker-list localhost:9092
-says 2 'use -c K=V)' topics alter logins --add-config retention.ms=1
-says 2 'use --at TIME, or start, or end)' topics offsets logins --time -1
+says 2 'use -b HOST:PORT' produce logins --broker-list localhost:9092
+says 2 'use -c K=V' topics alter logins --add-config retention.ms=1
+says 2 'use --at TIME, or start, or end' topics offsets logins --time -1
 says 2 'use --include REGEX' consume --regex 'log.*'
 says 2 'use -K S' consume logins --formatter-property print.key=true
-says 2 "'print.key=true' is not a librdkafka property (use -K S)" consume logins --property print.key=true
-says 2 'use -K S)' produce logins -b localhost:1 --property parse.key=true
+says 2 "'print.key=true' is not a librdkafka property hint: use -K S" consume logins --property print.key=true
+says 2 'use -K S' produce logins -b localhost:1 --property parse.key=true
 # kcat's and rpk's formats.
 says 2 "'%o %s\n' is not a topic name (for a format, use -F FMT)" consume logins -f '%o %s\n'
-says 2 'use -F FMT, or -J for JSON)' produce logins -f '%k %v\n'
-says 3 "-f means --follow, so 'json' was read as a topic; use -J for JSON" consume logins -f json
-says 3 "-f means --follow, so 'json' was read as a topic; use -J for JSON" consume -t logins -f json
+says 2 'use -F FMT, or -J for JSON' produce logins -f '%k %v\n'
+says 3 "-f means --follow, so 'json' was read as a topic hint: use -J for JSON" consume logins -f json
+says 3 "-f means --follow, so 'json' was read as a topic hint: use -J for JSON" consume -t logins -f json
 # Schemas in kcat, rpk and Confluent's console tools.
 says 2 'use --value-schema registry for Avro' consume logins -s avro
 says 2 '--schema-registry URL' consume logins -r URL
@@ -48,22 +48,41 @@ says 2 'use --value-schema FILE.proto:Message' produce logins --schema-type Orde
 says 2 'use --value-schema FILE' produce logins --property value.schema.file=a.avsc
 says 2 'require --value-schema' consume logins --property schema.registry.url=URL
 # Guessed commands.
-says 2 "unknown command 'tail' (use 'spool consume TOPIC -n 10 -f')" tail -f logins
-says 2 "unknown command 'ls' (use 'spool topics list')" ls
+says 2 "unknown command 'tail' hint: use 'spool consume TOPIC -n 10 -f'" tail -f logins
+says 2 "unknown command 'ls' hint: use 'spool topics list'" ls
 says 2 "use 'spool consume TOPIC'" cat logins
 says 2 "use 'spool produce TOPIC'" help publish
 says 2 "use 'spool topics delete TOPIC'" topics rm logins
 says 2 "use 'spool groups describe'" groups lag
-says 2 "unknown action 'rm';" groups rm g
+says 2 "unknown action 'rm' hint: see" groups rm g
+# The mistake is the action, not the options that come with it.
+says 2 "unknown action 'seek' hint: use 'spool reset-offsets" group seek g --to start
+says 2 "unknown action 'alter-config' hint: use 'spool topics alter" topic -q alter-config t --set a=b
+says 2 "use 'spool topics trim" topic trim-prefix t --offset 1 --no-confirm
+says 2 "use 'spool topics backup DIR'" backup nightly
+# Options are named as they were typed.
+says 2 '-n (--tail) and -o (--offset) cannot' consume logins -n 1 -o 1
+says 2 "see 'spool consume -h'" consume logins --nothing
+# Options of kcat, rpk, journalctl and tail.
+says 2 'use --null-marker NULL' consume logins -Z
+says 2 "use -F '%o %s" consume logins -O
+says 2 'which chooses the partitions' produce logins -p -1
+says 2 'to see all partitions' topic describe logins -p
+says 2 'use --state' group describe g -s
+says 2 'starts no pager' consume logins --no-pager
+says 2 'use -J for JSON' consume logins -n 3 -o json
+says 2 'retention.bytes=SIZE' topics trim logins --vacuum-size=1K
+says 2 'use -n N' consume logins -3
+says 2 'use -n N' consume logins --lines=2
 # Typing errors.
-says 2 "unknown command 'cosnume' (did you mean 'consume'?)" cosnume logins
-says 2 "unknown option '--ofset' (did you mean '--offset'?)" consume logins --ofset 1
-says 2 "unknown action 'lsit' (did you mean 'list'?)" topics lsit
-says 2 "unknown action 'descrbe' (did you mean 'describe'?)" groups descrbe
-says 2 "unknown action 'delte' (did you mean 'delete'?)" topics delte
+says 2 "unknown command 'cosnume' hint: did you mean 'consume'?" cosnume logins
+says 2 "unknown option '--ofset' hint: did you mean '--offset'?" consume logins --ofset 1
+says 2 "unknown action 'lsit' hint: did you mean 'list'?" topics lsit
+says 2 "unknown action 'descrbe' hint: did you mean 'describe'?" groups descrbe
+says 2 "unknown action 'delte' hint: did you mean 'delete'?" topics delte
 # What takes something away is for one slip only.
-says 2 "unknown action 'set-offsets';" groups set-offsets
-says 2 "unknown action 'undelete':" topics undelete
+says 2 "unknown action 'set-offsets' hint: see" groups set-offsets
+says 2 "unknown action 'undelete' hint: the action is" topics undelete
 says 3 "topic 'lgoins' does not exist in the directory '$SPOOL_DIR' (did you mean 'logins'?)" consume lgoins
 says 2 "for a pattern: --regex 'log.*'" topics delete -y 'log*'
 run spool topics ls

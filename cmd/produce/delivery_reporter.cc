@@ -1,10 +1,11 @@
-#include "produce/reporter.h"
+#include "produce/delivery_reporter.h"
 
 #include <cerrno>
 #include <unistd.h>
 
 #include <fmt/format.h>
 
+#include "cli/console.h"
 #include "cli/context.h"
 #include "reading/record_decoder.h"
 
@@ -16,18 +17,18 @@ constexpr std::size_t kReportBytes = std::size_t{64} << 10;
 
 }  // namespace
 
-Result<std::unique_ptr<Reporter>> Reporter::make(std::string format,
-                                                 const schema::SerdeOptions& schemas) {
+Result<std::unique_ptr<DeliveryReporter>> DeliveryReporter::make(
+    std::string format, const schema::SerdeOptions& schemas) {
   if (!format.ends_with('\n') && !format.ends_with("\\n")) format += "\\n";
-  auto reporter = std::make_unique<Reporter>();
+  auto reporter = std::make_unique<DeliveryReporter>();
   reporter->simple_ = format == "%p %o\\n";
   TRY_ASSIGN(reporter->format_, OutputFormat::compile(format, ""));
   if (reporter->simple_) return reporter;
-  TRY_ASSIGN(reporter->serdes_, schema::open_serdes(schemas, say));
+  TRY_ASSIGN(reporter->serdes_, schema::open_serdes(schemas, console()));
   return reporter;
 }
 
-void Reporter::on_stored(const StoredRecord* stored) {
+void DeliveryReporter::on_stored(const StoredRecord* stored) {
   if (stored == nullptr) return flush();
   ++in_out_;
   if (failed()) return;  // only counted, so that a signal's grace period suffices
@@ -40,7 +41,8 @@ void Reporter::on_stored(const StoredRecord* stored) {
     if (decoded)
       decoded = decode_in_place(serdes_.value.get(), stored->topic, record, record.value, value_);
     if (!decoded) {
-      say("--report prints encoded keys and values from here on: " + decoded.error().message());
+      console().report(Level::kWarning,
+                       decoded.error().at("--report prints encoded keys and values from here on"));
       serdes_ = {};
     }
     RecordContext context;
@@ -56,7 +58,7 @@ void Reporter::on_stored(const StoredRecord* stored) {
   if (out_.size() >= kReportBytes) flush();
 }
 
-void Reporter::flush() {
+void DeliveryReporter::flush() {
   if (!failed() && !out_.empty() && !write_shown(out_)) problem_ = errno;
   if (failed()) lost_ += in_out_;
   in_out_ = 0;

@@ -14,11 +14,11 @@
 namespace spool {
 
 /// on_stored() is for one thread; the rest for any.
-class Reporter {
+class DeliveryReporter {
  public:
   /// Errc::kUsage for a format that does not compile.
-  [[nodiscard]] static Result<std::unique_ptr<Reporter>> make(std::string format,
-                                                              const schema::SerdeOptions& schemas);
+  [[nodiscard]] static Result<std::unique_ptr<DeliveryReporter>> make(
+      std::string format, const schema::SerdeOptions& schemas);
   /// As ProducerOptions::on_stored.
   void on_stored(const StoredRecord* stored);
 
