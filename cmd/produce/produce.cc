@@ -654,7 +654,7 @@ int ProduceLoop::run() {
   // Do not create a topic for an input that cannot be read.
   if (const auto opened = open_input(); !opened) {
     if (pending_signal() != 0) die_of(pending_signal());
-    return report_failure("produce", opened.error());
+    return report_failure("produce", with_value_hint(options_, opened.error()));
   }
   const auto start = [&]() -> Result<void> {
     if (options_.topic) {

@@ -1,7 +1,10 @@
 #include "produce/produce_hints.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <cstdlib>
+#include <poll.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -54,6 +57,15 @@ void say_topic_first(const std::string& topic, std::string_view what) {
                     "to confirm the topic, write -t " + shell_word(topic)});
 }
 
+/// Whether standard input has data, or is a pipe that may yet bring some. Never reads or waits.
+bool stdin_offers_data() {
+  struct stat input{};
+  if (::fstat(STDIN_FILENO, &input) != 0 || S_ISCHR(input.st_mode)) return false;
+  if (int bytes = 0; ::ioctl(STDIN_FILENO, FIONREAD, &bytes) == 0 && bytes != 0) return true;
+  pollfd event{STDIN_FILENO, POLLIN, 0};
+  return S_ISFIFO(input.st_mode) && (::poll(&event, 1, 0) == 0 || (event.revents & POLLIN) != 0);
+}
+
 /// Whether the first line opens a JSON object or array, and the second line continues it.
 bool is_indented_json(std::string_view text) {
   text = text.substr(0, std::size_t{64} << 10);
@@ -77,6 +89,19 @@ void hint_before_input(const ProduceOptions& options, const Args& args) {
                                                             : "that file is not loaded");
   else if (typed)
     console().advice("reading records from the terminal; Ctrl-D ends the input");
+}
+
+Error with_value_hint(const ProduceOptions& options, const Error& error) {
+  if (options.tracks_files() || (error.sys_errno != ENOENT && error.sys_errno != ENAMETOOLONG))
+    return error;
+  const auto word = std::ranges::find_if(options.files, [](const std::string& name) {
+    return name != "-" && ::access(name.c_str(), F_OK) != 0;
+  });
+  if (word == options.files.end()) return error;
+  const auto has = [&](const char* any) { return word->find_first_of(any) != std::string::npos; };
+  if (has("./*") && !has(" {\"=:,@")) return error;
+  return error.with_hint("the words after the topic are files; to store this text, use --value " +
+                         shell_word(*word));
 }
 
 void hint_if_topic_differs(const ProduceOptions& options, const Args& args,
@@ -132,6 +157,10 @@ void hint_after_input(const ProduceOptions& options, const Args& args, const Fra
   if (taken == 0 && options.files.empty() && ::isatty(STDIN_FILENO) != 1 &&
       topic_may_be_file(options, args) && !has_extension(*options.topic))
     say_topic_first(*options.topic, "standard input was empty");
+  if (options.one_tombstone && stdin_offers_data())
+    console().advice("standard input is ignored, because -k with -Z stores one tombstone",
+                     {"to store the input, omit -Z or name the file '-'",
+                      "to store only the tombstone, add </dev/null"});
   if (framer.lines_in_one() > 0)
     console().advice(
         fmt::format("{} lines became one record because -F '{}' has no final delimiter",

@@ -14,6 +14,9 @@ namespace spool {
 /// the terminal.
 void hint_before_input(const ProduceOptions& options, const Args& args);
 
+/// For an input that cannot be opened: adds a hint if its name looks like the text of a record.
+[[nodiscard]] Error with_value_hint(const ProduceOptions& options, const Error& error);
+
 /// For a topic that exists already: that --config-topic or --partitions do not apply to it.
 void hint_if_topic_differs(const ProduceOptions& options, const Args& args, const TopicInfo& topic);
 
@@ -25,8 +28,8 @@ void hint_at_start(const ProduceOptions& options, std::string_view name,
 /// Likewise: that it is compressed, and was not unpacked.
 void hint_if_packed(std::string_view name, std::string_view first_bytes);
 
-/// When all is stored: that many lines became one record, or that there was no input where the
-/// topic is called like a file. `taken`: records.
+/// When all is stored: that -k with -Z has ignored its input, that many lines became one record, or
+/// that there was no input where the topic is called like a file. `taken`: records.
 void hint_after_input(const ProduceOptions& options, const Args& args, const Framer& framer,
                       std::int64_t taken);
 /// At the end: how many records it has stored.

@@ -1,9 +1,12 @@
 /// ProduceLoop with --exec or --pipe: what the program reads, and how its results become records.
 
 #include <algorithm>
+#include <fnmatch.h>
 
 #include <fmt/format.h>
 
+#include "files/file_names.h"
+#include "files/job_advice.h"
 #include "files/load_notes.h"
 #include "produce/produce_hints.h"
 #include "produce/produce_loop.h"
@@ -48,6 +51,15 @@ std::string_view text_for_program(const FramingOptions& framing, const Framer& f
   return framing.null_marker ? std::string_view(*framing.null_marker) : std::string_view();
 }
 
+/// Also for its rotations and compressed copies.
+bool is_table_name(const std::string& path) {
+  std::vector<std::string> names = rotation_bases(absolute_name(path));
+  names.push_back(path);
+  return std::ranges::any_of(names, [](const std::string& name) {
+    return ::fnmatch("*.[ct]sv", name.c_str(), FNM_CASEFOLD) == 0;
+  });
+}
+
 InputFile& file_at(ProgramStage& program, Offset offset) {
   return *program.input()[0].span_of(offset).source.file;
 }
@@ -71,11 +83,18 @@ void ProduceLoop::tell_of_start(Offset offset) {
       !run_.started_within.insert(*place.file).second)
     return;
   const bool settle_helps = loader_ && !options_.settle_given && !options_.program.batched;
-  console().advice(fmt::format(
-      "--pipe: the command is started in the middle of {}, at line {}, so it sees no "
-      "header or earlier line{}",
-      place.file->empty() ? "the input" : fmt::format("'{}'", *place.file), place.line,
-      settle_helps ? "; for files that are written once, --settle DUR waits for all of each" : ""));
+  std::string text = fmt::format(
+      "--pipe: the command is started in the middle of {}, at line {}, so it sees no header or "
+      "earlier line",
+      place.file->empty() ? "the input" : fmt::format("'{}'", *place.file), place.line);
+  Hints hints;
+  if (settle_helps)
+    hints.emplace_back("for files that are written once, --settle DUR waits for all of each");
+  if (options_.program.batched)
+    hints.emplace_back("without --batch, one command gets all of the new text");
+  if (!place.file->empty() && is_table_name(*place.file))
+    return console().warning(std::move(text), std::move(hints));
+  JobAdvice{console(), program_->resume_file()}.give("mid-file", std::move(text), std::move(hints));
 }
 
 ProgramRules ProduceLoop::program_rules() {

@@ -13,6 +13,13 @@
 namespace spool {
 namespace {
 
+constexpr std::size_t kUsedFoldersMax = 256;
+
+std::string fixed_folder_of(const std::string& glob) {
+  const std::string path = absolute_name(glob.substr(0, glob.find_first_of("*?[\\")) + "x");
+  return path.substr(0, path.rfind('/') + 1);
+}
+
 /// `name` is a match of `glob`.
 std::uint16_t count_wild_folders(std::string_view glob, std::string_view name) {
   const auto folders = [](std::string_view path) {
@@ -61,6 +68,7 @@ FileFinder::FileFinder(Options options)
       state_(options_.state.empty() ? "" : real_name(options_.state)) {
   for (const std::string& text : options_.arguments) {
     arguments_.push_back({text, absolute_name(text), is_file_glob(text)});
+    if (arguments_.back().glob) arguments_.back().folder = fixed_folder_of(text);
     if (!arguments_.back().glob) literals_.insert(arguments_.back().absolute);
   }
   for (const int fd : {STDOUT_FILENO, STDERR_FILENO})
@@ -77,6 +85,35 @@ bool FileFinder::covers(const std::string& origin) const {
 
 void FileFinder::report_once(const Diagnostic& diagnostic) {
   if (warned_.insert(diagnostic.text).second) options_.reporter.report(diagnostic);
+}
+
+void FileFinder::note_used(const Argument& a) {
+  warned_.insert(a.text);  // a follower does not report that it has emptied the folder
+  const std::uint32_t sum = Sample::of(a.folder).crc;
+  std::erase(used_folders_, sum);
+  if (used_folders_.size() >= kUsedFoldersMax) used_folders_.erase(used_folders_.begin());
+  used_folders_.push_back(sum);
+}
+
+/// A job that works elsewhere may name a folder before it exists, such as that of a new day.
+void FileFinder::report_no_match(const Argument& a, const std::vector<TrackedFile>& tracked) {
+  const auto is_needed = [&] {
+    const auto is_there = [&](const TrackedFile& f) { return f.origin.starts_with(a.folder); };
+    return (options_.used_folders.empty() && std::ranges::none_of(tracked, &TrackedFile::begun)) ||
+           std::ranges::any_of(tracked, is_there) ||
+           std::ranges::count(used_folders_, Sample::of(a.folder).crc) > 0;
+  };
+  const bool first = warned_.insert(a.text).second;
+  if (::access(a.folder.c_str(), F_OK) != 0 && (errno == ENOENT || errno == ENOTDIR) &&
+      is_needed()) {
+    report_once({Level::kWarning,
+                 fmt::format("no file matches '{}', because the folder '{}' does not exist", a.text,
+                             a.folder),
+                 {"check the pattern, the working directory, and whether the folder is mounted"}});
+  } else if (first) {
+    options_.reporter.routine(
+        fmt::format("no file matches '{}'{}", a.text, options_.follow ? " yet" : ""));
+  }
 }
 
 /// Null for a file that this command writes.
@@ -107,9 +144,8 @@ Result<void> FileFinder::add_named(const Argument& a, const std::vector<TrackedF
     if (warned_.insert(error.context).second) unreadable_.push_back(error);
   const bool none = std::ranges::all_of(
       matches.names, [&](const std::string& name) { return a.glob && is_state(real_name(name)); });
-  if (a.glob && warned_.insert(a.text).second && none)
-    options_.reporter.routine(
-        fmt::format("no file matches '{}'{}", a.text, options_.follow ? " yet" : ""));
+  if (a.glob && none) report_no_match(a, tracked);
+  if (a.glob && !none) note_used(a);
   const bool wild_folders = a.glob && a.text.find('/', a.text.find_first_of("*?[")) != a.text.npos;
   for (const std::string& name : matches.names) {
     if (is_excluded(options_.excluded, name)) continue;

@@ -52,6 +52,7 @@ class FileFinder {
     std::string state;    ///< never found, as standard output and standard error are not
     bool follow = false;  ///< a file that cannot be read is only a warning
     Reporter reporter;
+    std::vector<std::uint32_t> used_folders = {};  ///< as an earlier run left them
   };
   explicit FileFinder(Options options);
 
@@ -66,17 +67,23 @@ class FileFinder {
   [[nodiscard]] std::vector<Error> take_unreadable() { return std::exchange(unreadable_, {}); }
   /// Those that the last find() depended on.
   [[nodiscard]] const std::set<std::string>& folders() const { return folders_; }
+  /// Checksums of the latest fixed folders of globs that have had a file, oldest first.
+  [[nodiscard]] const std::vector<std::uint32_t>& used_folders() const { return used_folders_; }
 
  private:
   struct Argument {
     std::string text;
     std::string absolute;
     bool glob = false;
+    std::string folder =
+        {};  ///< of a glob: the part before any wildcard, absolute, with a final slash
   };
   [[nodiscard]] Result<FoundFile*> add(const std::string& path, FoundFiles& out);
   [[nodiscard]] Result<void> add_named(const Argument& argument,
                                        const std::vector<TrackedFile>& tracked, FileSnapshot& out);
   void add_neighbours(const std::vector<TrackedFile>& tracked, bool all, FileSnapshot& out);
+  void note_used(const Argument& argument);
+  void report_no_match(const Argument& argument, const std::vector<TrackedFile>& tracked);
   void report_once(const Diagnostic& diagnostic);
 
   const Options options_;
@@ -85,6 +92,7 @@ class FileFinder {
   std::string state_;
   std::vector<FileId> own_output_;
   std::set<std::string> folders_;
+  std::vector<std::uint32_t> used_folders_ = options_.used_folders;
   std::set<std::string> warned_;
   std::vector<Error> unreadable_;
 };

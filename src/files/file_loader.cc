@@ -25,7 +25,7 @@ constexpr std::int64_t kLookRestMs = 10;
 /// with many files so much later for each of them.
 constexpr std::int64_t kWriterPollMs = 200;
 constexpr std::int64_t kWriterPollMsPerFile = 4;
-/// Where its writers cannot be seen, a file that has changed within this time gets a warning.
+/// Where its writers cannot be seen, a file that has changed within this time causes advice.
 constexpr std::int64_t kRecentChangeMs = 60'000;
 /// At most so many files stay open, and at most this fraction of the limit on descriptors.
 constexpr rlim_t kOpenFilesMax = 4096;
@@ -49,11 +49,13 @@ FileLoader::FileLoader(const Parts& parts, LoadNotes::Saved saved)
       memory_(parts.memory),
       reporter_(parts.reporter),
       tracker_({{options_.files, options_.excluded, options_.resume.value_or(""), options_.follow,
-                 reporter_},
+                 reporter_, std::move(saved.used_folders)},
                 parts.decoding,
                 whole_,
                 options_.settle_ms,
-                &parts.account},
+                &parts.account,
+                {reporter_, producer_.resume_file()},
+                options_.deliveries || (options_.piped && options_.settle_ms.has_value())},
                std::move(saved.files), saved.times),
       watch_(tracker_.finder(), options_.follow) {
   if (options_.after) disposal_.emplace(*options_.after, tracker_.finder());
@@ -103,6 +105,7 @@ Result<void> FileLoader::checkpoint(Save save) {
       if (f.begun()) f.cast_doubt(Doubt::kSkippedDoubtful);
     notes_->touch_all();
   }
+  if (disposal_) notes_->set_used_folders(tracker_.finder().used_folders());
   const bool changed = notes_->update(tracker_.files());
   const bool had_work = std::exchange(dirty_, false);
   if (save != Save::kBeside || changed) {
@@ -190,23 +193,22 @@ Finish FileLoader::judge(const TrackedFile& file, const OpenFile& open) {
     if (const auto now = version_of(file.path); !now || now->id != file.version.id)
       return {Finish::State::kRecent, kWriterPollMs, finish.writers_unseen};
   if (!finish.writers_unseen || (options_.deliveries && !options_.settle_given)) return finish;
-  constexpr std::string_view kWhoCanSee =
-      "which only its owner and root can on a local file system";
+  constexpr const char* kWhoCanSee = "only its owner and root can see that, on a local file system";
   if (options_.settle_given && options_.settle_ms > 0) {
-    report_once(TrackedFile(), "writers",
-                {Level::kAdvice,
-                 fmt::format("cannot see whether '{}' is open for writing, {}; time alone decides "
-                             "that it is finished",
-                             file.path, kWhoCanSee)});
-  } else if (finish.finished() && file.last_change.until_idle(kRecentChangeMs) > 0) {
-    report_once(
-        file, "recent",
-        {Level::kAdvice,
-         fmt::format("'{}' counts as finished, although it has changed in the last minute "
-                     "and spool "
-                     "cannot see whether it is open for writing, {}; --settle with more than 0s "
-                     "waits for it",
-                     file.path, kWhoCanSee)});
+    if (is_first(TrackedFile(), "writers"))
+      tracker_.advice().give(
+          "writers",
+          fmt::format(
+              "cannot see whether '{}' is open for writing; time alone decides that it is finished",
+              file.path),
+          {kWhoCanSee});
+  } else if (finish.finished() && file.last_change.until_idle(kRecentChangeMs) > 0 &&
+             is_first(file, "recent")) {
+    tracker_.advice().give("recent",
+                           fmt::format("'{}' counts as finished, although it has changed in the "
+                                       "last minute and may be open for writing",
+                                       file.path),
+                           {kWhoCanSee, "--settle with more than 0s waits for it"});
   }
   return finish;
 }
@@ -254,10 +256,8 @@ Result<FileLoader::Next> FileLoader::read_growing(TrackedFile& f) {
                         '/' + std::string(base_name(f.home)))) {
     f.progress = Progress::kAbandoned;
     dirty_ = true;
-    TRY(tracker_.account().skip_file(
-        {Level::kWarning,
-         next.error().summary() +
-             "; no argument matches that file any more, so the rest of it is not loaded"}));
+    TRY(tracker_.lose(next.error().summary() +
+                      "; no argument matches that file any more, so the rest of it is not loaded"));
     return Next::kOn;
   }
   const bool alone = options_.files.size() == 1 && !is_file_glob(options_.files.front());
@@ -275,9 +275,13 @@ Result<bool> FileLoader::is_deliverable(TrackedFile& f) {
   if (f.gone() || (f.scope != TrackedFile::Scope::kNamed && f.path != f.home &&
                    !FileDisposal::applies_to(f) && !is_rotation_name(f.path, f.home))) {
     if (!f.gone()) f.progress = Progress::kAbandoned;
-    if (f.version.size > 0 && !f.done())
-      reporter_.warning(fmt::format("'{}' was {} before it was stored, and is not loaded", f.home,
-                                    f.gone() ? "deleted" : fmt::format("renamed to '{}'", f.path)));
+    const bool has_text = f.version.size > 0 && !f.done();
+    if (has_text && f.gone())
+      TRY(tracker_.lose(
+          fmt::format("'{}' was deleted before it was stored, and is not loaded", f.home)));
+    if (has_text && !f.gone())
+      reporter_.warning(fmt::format(
+          "'{}' was renamed to '{}' before it was stored, and is not loaded", f.home, f.path));
     f.open.reset();
     dirty_ = true;
     return false;
@@ -366,11 +370,9 @@ Result<std::vector<TrackedFile*>> FileLoader::look_at_all() {
   rotating_ = false;
   for (TrackedFile& f : tracker_.files()) {
     if (std::exchange(f.rewound, false) && ((f.gone() && !f.open) || !f.wanted()))
-      TRY(tracker_.account().skip_file(
-          {Level::kWarning,
-           fmt::format(
-               "the target may lack records of '{}', which is {} and so is not stored again",
-               f.path, f.gone() ? "gone" : "not among the arguments")}));
+      TRY(tracker_.lose(
+          fmt::format("the target may lack records of '{}', which is {} and so is not stored again",
+                      f.path, f.gone() ? "gone" : "not among the arguments")));
     const bool idle = f.done() || f.progress == Progress::kAbandoned;
     if (f.place == TrackedFile::Place::kRotated && f.open && idle && tracker_.is_closed(f, *f.open))
       f.open.reset();
@@ -439,12 +441,14 @@ Result<FileLoader::Next> FileLoader::read_all(const Written& written) {
 
 /// For a file that is all stored. If it stays, says why, or sees to it that it is looked at again.
 Result<bool> FileLoader::may_leave(TrackedFile& f) {
+  Level level = f.doubt == Doubt::kSkippedRecord ? Level::kEvent : Level::kWarning;
+  if (f.doubt == Doubt::kHeaderOnly)
+    level = memory_.header_only.erase(f.version.id) > 0 ? Level::kEvent : Level::kRoutine;
   const auto stays = [&](std::string_view why) -> Result<bool> {
     if (const auto kept = FileDisposal::keep(f); !kept && kept.error().code != Errc::kDeleted)
       TRY(set_aside(kept.error(), &f));
     if (!why.empty())
-      report_once(f, why,
-                  {Level::kWarning, fmt::format("--after: '{}' stays, because {}", f.path, why)});
+      report_once(f, why, {level, fmt::format("--after: '{}' stays, because {}", f.path, why)});
     return false;
   };
   if (!FileDisposal::applies_to(f)) return stays({});

@@ -32,7 +32,8 @@ class FileLoader {
     std::map<std::int32_t, std::shared_ptr<OpenFile>> handles;
     std::map<FileId, FileVersion> rejected;  ///< deliveries
     std::set<std::string> told;
-    std::optional<Errc> failure;  ///< of a file or folder that did not stop the others
+    std::set<FileId> header_only;  ///< with --after: read by this command, and without a row so far
+    std::optional<Errc> failure;   ///< of a file or folder that did not stop the others
   };
   /// Borrows all of it.
   struct Parts {
@@ -96,6 +97,7 @@ class FileLoader {
   [[nodiscard]] Result<void> read_more(Reading& r, std::size_t& got);
   [[nodiscard]] Result<Next> await_packed_rest(Reading& r, const Error& truncated);
   [[nodiscard]] Result<Next> finish_text(Reading& r);
+  void report_held_back(Reading& r);
   void hold_back(Reading& r, const std::optional<Finish>& finish, bool joins);
   /// Whether the file that is being read was finished before that began.
   [[nodiscard]] bool reads_finished() const {

@@ -18,6 +18,8 @@ constexpr std::int64_t kTurnBytes = std::int64_t{16} << 20;
 constexpr std::int64_t kTurnLookMs = 10;
 /// Where its writers cannot be seen, a packed file that has changed since may still be arriving.
 constexpr std::int64_t kArrivingMs = 60'000;
+/// A writer that cannot be seen is taken to have left after a day without a change.
+constexpr std::int64_t kUnseenWriterMs = 86'400'000;
 
 /// Makes the next look check the file's content, even if its size and time are the same.
 tl::unexpected<Error> changed_since_look(TrackedFile& file) {
@@ -103,6 +105,8 @@ void FileLoader::advance(Reading& r, const TextTaker::Taken& taken) {
   if (taken.has_header) f.cast_doubt(Doubt::kHeaderOnly);
   if (taken.has_record && f.doubt == Doubt::kHeaderOnly) f.doubt = Doubt::kNone;
   f.cast_doubt(taken.doubt);
+  if (disposal_ && taken.has_header) memory_.header_only.insert(f.version.id);
+  if (f.doubt != Doubt::kHeaderOnly) memory_.header_only.erase(f.version.id);
   pass(buffer_.text().substr(0, taken.settled));
   if (taken.mark) {
     touch(f);
@@ -204,12 +208,10 @@ Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
   // A sender may delete a broken upload, and send it again.
   if (finished && f.gone() && has_rest && !whole_) {
     f.open.reset();
-    TRY(tracker_.account().skip_file(
-        {Level::kWarning,
-         fmt::format(
-             "'{}' was deleted before it was finished; the unfinished {}-byte record at its "
-             "end is not loaded",
-             f.path, r.text.position() - f.stored.bytes)}));
+    TRY(tracker_.lose(
+        fmt::format("'{}' was deleted before it was finished; the unfinished {}-byte record at its "
+                    "end is not loaded",
+                    f.path, r.text.position() - f.stored.bytes)));
     return Next::kOn;
   }
   const bool closed =
@@ -274,18 +276,31 @@ void FileLoader::hold_back(Reading& r, const std::optional<Finish>& finish, bool
     return;
   }
   if (options_.follow) f.due_ms = TrackedFile::kNever;
-  const std::int64_t bytes = r.text.position() - f.stored.bytes;
-  report_once(
-      f, "held",
-      {finish ? Level::kRoutine : Level::kAdvice,
-       finish ? fmt::format("'{}': the {}-byte tail is held back, because the file is still being "
-                            "written or has not settled",
-                            f.path, bytes)
-              : fmt::format("'{}': an unfinished {}-byte record at the end is held back "
-                            "until it is complete or the file is rotated{}",
-                            f.path, bytes,
-                            options_.follow ? "; --settle DUR stores it once the file is finished"
-                                            : "; use --complete if the file is finished")});
+  if (!finish) return report_held_back(r);
+  report_once(f, "held",
+              {Level::kRoutine, fmt::format("'{}': the {}-byte tail is held back, because the file "
+                                            "is still being written or has not settled",
+                                            f.path, r.text.position() - f.stored.bytes)});
+}
+
+/// Without --settle. A live log often ends within a line, but in a file that its writer has left,
+/// that line would wait forever.
+void FileLoader::report_held_back(Reading& r) {
+  TrackedFile& f = r.file;
+  const std::string text = fmt::format(
+      "'{}': an unfinished {}-byte record at the end is held back until it is complete or the file "
+      "is rotated",
+      f.path, r.text.position() - f.stored.bytes);
+  const Hints hints{options_.follow ? "--settle DUR stores it once the file is finished"
+                                    : "use --complete if the file is finished"};
+  const OpenFile::Writers writers = r.open.writers();
+  if (writers != OpenFile::Writers::kSome) {
+    const std::int64_t wait_ms = f.last_change.until_idle(
+        writers == OpenFile::Writers::kUnknown ? kUnseenWriterMs : kArrivingMs);
+    if (wait_ms == 0) return report_once(f, "stalled", {Level::kWarning, text, hints});
+    look_again(f, wait_ms);
+  }
+  if (is_first(f, "held")) tracker_.advice().give("held", text, hints);
 }
 
 Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {

@@ -112,16 +112,55 @@ Result<void> FileTracker::report(const FileSnapshot& snapshot, const TrackedFile
   if (verdict.kind != Kind::kContinued || verdict.at->version.id == f.version.id) return {};
   const std::string& path = verdict.at->path;
   if (verdict.loss == TrackedVerdict::Loss::kOverwritten && path != f.path) {
-    reporter.advice(
-        fmt::format("'{}' was truncated; finishing it from '{}', but anything written between the "
-                    "copy and the truncation is lost",
-                    f.path, path));
+    advice().give("copytruncate",
+                  fmt::format("'{}' was truncated; finishing it from '{}'", f.path, path),
+                  {"anything written between the copy and the truncation is lost; rotating by "
+                   "rename, without copytruncate, avoids that"});
   } else if (f.stored.bytes > 0 &&
              !(unpacked_name(path) != path && path != f.path && is_named_like(path, f.home))) {
-    reporter.advice(
+    advice().give(
+        f.path == path ? "rewritten" : "continued",
         fmt::format("'{}' begins with the {} bytes that were stored from {}; skipping them", path,
                     f.stored.bytes, f.path == path ? "the file it replaced" : "'" + f.path + "'"));
   }
+  return {};
+}
+
+Result<void> FileTracker::lose(std::string what, Hints hints) const {
+  return account().skip_file({Level::kWarning, std::move(what), std::move(hints)},
+                             {"to accept the loss, run the command once without --strict"});
+}
+
+/// Whether the time of --settle had passed when the job last saw a file with this last change.
+bool FileTracker::had_settled(std::int64_t changed_ms) const {
+  const std::int64_t seen_ms = rules_.first_look
+                                   ? rules_.report_since_ns / 1'000'000 + kFileTimeLagMs
+                                   : SystemClock().now().value();
+  return options_.settle_ms &&
+         (options_.settle_ms == 0 || seen_ms - changed_ms >= *options_.settle_ms);
+}
+
+bool FileTracker::was_loaded_as_finished(const TrackedFile& f) const {
+  return f.done() && (options_.awaits_finish || options_.whole || unpacked_name(f.path) != f.path ||
+                      had_settled(f.last_change.stamped_ms));
+}
+
+/// For a lost file of which nothing is stored.
+Result<void> FileTracker::report_unloaded(const FileSnapshot& snapshot, const TrackedFile& f,
+                                          bool replaced) {
+  if (f.done() || f.version.size == 0 || snapshot.at(f.path + ".gz") != nullptr ||
+      snapshot.at(f.path + ".zst") != nullptr)
+    return {};
+  if (!replaced) return lose(fmt::format("'{}' has left before any of it was loaded", f.path));
+  // Unless it was still settling, it was refused, and this is its correction.
+  if (!options_.settle_ms || had_settled(f.last_change.seen_ms) || snapshot.at(f.home) == nullptr)
+    return {};
+  std::string what = fmt::format("'{}' was replaced before any of it was loaded", f.path);
+  Hints hints{"run the job more often, or shorten --settle"};
+  if (snapshot.at(f.home)->version.size <= f.version.size)
+    return lose(std::move(what), std::move(hints));
+  // A longer file may have all of the old text.
+  options_.finder.reporter.warning(std::move(what), std::move(hints));
   return {};
 }
 
@@ -129,28 +168,29 @@ Result<void> FileTracker::report_loss(const FileSnapshot& snapshot, const Tracke
                                       const TrackedVerdict& verdict) {
   const bool overwritten = verdict.loss == TrackedVerdict::Loss::kOverwritten;
   // A follower finishes a file that it has open.
-  if (f.gone() || f.rewound || !f.wanted() || options_.whole || (f.open && !overwritten) ||
+  if (f.gone() || f.rewound || !f.wanted() || (f.open && !overwritten) ||
       f.progress == TrackedFile::Progress::kAbandoned)
     return {};
   const bool replaced = f.path == f.home && snapshot.at(f.home) != nullptr;
+  if (!f.begun() || options_.whole) return report_unloaded(snapshot, f, replaced || overwritten);
   const std::string_view what = overwritten ? "was truncated or overwritten"
                                 : replaced  ? "was replaced, and its rotation was not found"
                                             : "is gone";
-  if (!f.done() && f.stored.bytes > 0)
-    return account().skip_file(
-        {Level::kWarning,
-         fmt::format(
-             "'{}' {}; the old content's records after byte {} were not stored and are lost{}",
-             f.path, what, f.stored.bytes, replaced ? "; storing all of it as a new file" : "")});
-  if ((replaced || overwritten) && f.begun()) {
-    options_.finder.reporter.warning(
-        fmt::format("'{}' {}; storing all of it as a new file. If the old one had grown beyond "
-                    "byte {}, that part is lost",
-                    f.path, what, f.stored.bytes));
-  } else if (!f.done() && f.version.size > 0 && !replaced &&
-             snapshot.at(f.path + ".gz") == nullptr && snapshot.at(f.path + ".zst") == nullptr) {
-    options_.finder.reporter.warning(
-        fmt::format("'{}' has left before any of it was loaded", f.path));
+  if (!f.done())
+    return lose(
+        fmt::format("'{}' {}; its records after byte {} were not stored and are lost{}", f.path,
+                    what, f.stored.bytes,
+                    replaced && !account().strict() ? "; storing all of it as a new file" : ""));
+  if (!replaced && !overwritten) return {};
+  const Reporter& reporter = options_.finder.reporter;
+  if (was_loaded_as_finished(f)) {
+    reporter.routine(fmt::format("'{}' was replaced; storing all of it as a new file", f.path));
+  } else {
+    reporter.warning(
+        fmt::format("'{}' {}; storing all of it as a new file", f.path, what),
+        {fmt::format("if the old one had grown beyond byte {}, that part is lost", f.stored.bytes),
+         options_.settle_ms ? ""
+                            : "for files that are written once and then replaced, add --complete"});
   }
   return {};
 }
@@ -164,6 +204,13 @@ void FileTracker::report(const FoundVerdict& verdict) {
   if (verdict.reason == Reason::kNone || (verdict.reason == Reason::kCopy && plain != file.path &&
                                           !is_rotation_name(plain, verdict.other)))
     return;
+  // The next edition of a finished export often begins like the last.
+  if (verdict.reason == Reason::kBeginsAlike && verdict.other == file.path &&
+      std::ranges::any_of(homes_.with(file.path), [&](std::size_t i) {
+        return !files_[i].gone() && files_[i].path == file.path &&
+               was_loaded_as_finished(files_[i]);
+      }))
+    return;
   if (reported_.size() >= kReportedMax) reported_.clear();
   const bool again = !reported_.emplace(file.version.id, verdict.reason).second;
   if (again && (verdict.kind == FoundVerdict::Kind::kPassed || verdict.tracked)) return;
@@ -174,8 +221,8 @@ void FileTracker::report(const FoundVerdict& verdict) {
           file.path,
           verdict.other == file.path ? "the file it replaced" : "'" + verdict.other + "'"));
     case Reason::kCopy:
-      return reporter.advice(
-          fmt::format("'{}' is a copy of '{}'; skipping it", file.path, verdict.other));
+      return advice().give(
+          "copy", fmt::format("'{}' is a copy of '{}'; skipping it", file.path, verdict.other));
     case Reason::kSameText:
       return reporter.warning(
           fmt::format("'{}' is a copy of '{}'; skipping it", file.path, verdict.other),
@@ -187,8 +234,8 @@ void FileTracker::report(const FoundVerdict& verdict) {
           {"if that log was truncated "
            "and then began with the same text again, the text is stored only once"});
     case Reason::kBackup:
-      return reporter.advice(
-          fmt::format("'{}' is named like an editor's backup; skipping it", file.path));
+      return advice().give(
+          "backup", fmt::format("'{}' is named like an editor's backup; skipping it", file.path));
     case Reason::kStranger:
       return reporter.warning(fmt::format("'{}' is not loaded, but may be a rotation of '{}'",
                                           file.path, verdict.other),

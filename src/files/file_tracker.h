@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "files/disk_evidence.h"
+#include "files/job_advice.h"
 #include "runtime/account.h"
 
 namespace spool {
@@ -20,6 +21,8 @@ class FileTracker {
     bool whole = false;  ///< each file is one record, so a grown file is a new one
     std::optional<std::int64_t> settle_ms;
     Account* account = nullptr;
+    JobAdvice advice = {};
+    bool awaits_finish = false;  ///< nothing of a file is read until it is finished
   };
   /// When the job and its latest run began, in nanoseconds since 1970.
   struct Times {
@@ -52,6 +55,9 @@ class FileTracker {
     return copied_.contains(file.path);
   }
   [[nodiscard]] Account& account() const { return *options_.account; }
+  [[nodiscard]] const JobAdvice& advice() const { return options_.advice; }
+  /// Tells the account of text that is gone, and was not stored.
+  [[nodiscard]] Result<void> lose(std::string what, Hints hints = {}) const;
   [[nodiscard]] const FileFinder& finder() const { return finder_; }
   [[nodiscard]] Times times() const { return times_; }
 
@@ -70,6 +76,10 @@ class FileTracker {
                                     const TrackedVerdict& verdict);
   [[nodiscard]] Result<void> report_loss(const FileSnapshot& snapshot, const TrackedFile& file,
                                          const TrackedVerdict& verdict);
+  [[nodiscard]] Result<void> report_unloaded(const FileSnapshot& snapshot, const TrackedFile& file,
+                                             bool replaced);
+  [[nodiscard]] bool had_settled(std::int64_t changed_ms) const;
+  [[nodiscard]] bool was_loaded_as_finished(const TrackedFile& file) const;
   void report(const FoundVerdict& verdict);
   void place(TrackedFile& file, const FoundFile& at, const FoundFiles& later);
   [[nodiscard]] TrackedFile make_entry(const FoundVerdict& verdict, const FoundFiles& later);

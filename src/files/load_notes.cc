@@ -7,6 +7,7 @@
 #include "backend/checkpoint.h"
 #include "base/text_file.h"
 #include "format/escapes.h"
+#include "format/values.h"
 
 namespace spool {
 namespace {
@@ -15,6 +16,7 @@ constexpr std::string_view kSettingsNote = "options ";
 constexpr std::string_view kTimesNote = "began ";
 constexpr std::string_view kDoubtNote = "doubt ";
 constexpr std::string_view kDialectNote = "dialect ";
+constexpr std::string_view kFolderField = "folder=";
 constexpr std::size_t kNotesBeforeFiles = 2;
 
 /// The two numbers after the first word.
@@ -22,6 +24,15 @@ std::optional<std::pair<std::int64_t, std::int64_t>> numbers_of_note(std::string
   std::pair<std::int64_t, std::int64_t> out;
   (void)take_field(note);
   if (!number(take_field(note), out.first) || !number(note, out.second)) return std::nullopt;
+  return out;
+}
+
+std::vector<std::uint32_t> folders_of_note(std::string_view note) {
+  std::vector<std::uint32_t> out;
+  for (const std::string_view field : split(note, ' '))
+    if (std::int64_t sum = 0;
+        field.starts_with(kFolderField) && number(field.substr(kFolderField.size()), sum))
+      out.push_back(static_cast<std::uint32_t>(sum));
   return out;
 }
 
@@ -60,7 +71,9 @@ std::optional<LoadNotes::Saved> LoadNotes::parse(const std::vector<std::string>&
     } else if (is_late_note(note)) {
       if (apply_late_note(note, out.files) == nullptr && note.starts_with(kResendNote))
         out.misses_files = true;
-    } else if (!note.starts_with(kSettingsNote)) {
+    } else if (note.starts_with(kSettingsNote)) {
+      out.used_folders = folders_of_note(note);
+    } else {
       auto file = TrackedFile::from_note(note, old_proof);
       if (!file) return std::nullopt;
       out.files.push_back(std::move(*file));
@@ -94,6 +107,12 @@ LoadNotes::LoadNotes(std::vector<std::string>& notes, const LoadSettings& settin
       contents_(fmt::format(" {:08x}", Sample::of(settings.contents).crc)),
       times_(fmt::format("{}{} {}", kTimesNote, times.job_ns, times.run_ns)) {}
 
+void LoadNotes::set_used_folders(const std::vector<std::uint32_t>& sums) {
+  used_folders_.clear();
+  for (const std::uint32_t sum : sums)
+    used_folders_ += fmt::format(" {}{}", kFolderField, sum);
+}
+
 void LoadNotes::take_doubts(std::vector<TrackedFile>& files) {
   const auto late = std::find_if_not(notes_.rbegin(), notes_.rend(), is_late_note).base();
   for (auto note = late; note != notes_.end(); ++note)
@@ -105,7 +124,7 @@ bool LoadNotes::update(std::vector<TrackedFile>& files) {
   take_doubts(files);
   bool changed = notes_.size() != files.size() + kNotesBeforeFiles;
   notes_.resize(files.size() + kNotesBeforeFiles);
-  notes_[0] = records_ + contents_;
+  notes_[0] = records_ + used_folders_ + contents_;
   notes_[1] = times_;
   const auto write = [&](const TrackedFile& f) {
     std::string& note = notes_[static_cast<std::size_t>(&f - files.data()) + kNotesBeforeFiles];

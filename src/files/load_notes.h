@@ -23,6 +23,7 @@ class LoadNotes {
   struct Saved {
     std::vector<TrackedFile> files;
     std::optional<FileTracker::Times> times;  ///< nullopt if no run has saved anything
+    std::vector<std::uint32_t> used_folders;  ///< of the FileFinder
     bool misses_files = false;  ///< files that are to be stored again have been forgotten
   };
   /// nullopt if a note is unknown. For `old_proof` see TrackedFile::from_note().
@@ -41,6 +42,9 @@ class LoadNotes {
   [[nodiscard]] bool has_same_records() const { return notes_.front().starts_with(records_); }
   [[nodiscard]] bool has_same_contents() const { return notes_.front().ends_with(contents_); }
 
+  /// For --after, which forgets the files. Older releases ignore the part of the note that has
+  /// them.
+  void set_used_folders(const std::vector<std::uint32_t>& sums);
   /// The file's note may be out of date.
   void touch(const TrackedFile& file) {
     if (touched_) touched_->insert(&file);
@@ -57,6 +61,7 @@ class LoadNotes {
   const std::string records_;
   const std::string contents_;
   const std::string times_;
+  std::string used_folders_;
   std::optional<std::set<const TrackedFile*>> touched_;  ///< nullopt for all
 };
 

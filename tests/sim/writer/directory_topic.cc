@@ -33,7 +33,6 @@ DirectoryTopic::DirectoryTopic(World& world, std::string dir, std::string name, 
 
 std::unique_ptr<Store> DirectoryTopic::open_store() {
   Store::Options options = base_store_options(world_.disk, world_);
-  options.notice = [](const std::string& /*text*/) {};
   return must(Store::open_for_writing(options, dir_, true));
 }
 

@@ -152,9 +152,9 @@ void FileLoad::note_messages(const std::string& said) {
   for (const std::string_view line : split(said, '\n')) {
     const auto says = [&](std::string_view text) { return line.find(text) != std::string::npos; };
     for (const auto& sender : senders_) {
-      if (!says('/' + sender->name())) continue;
+      if (!line.starts_with("spool: ") || !says('/' + sender->name())) continue;
       if (says("storing all of it as a new file")) told_of_repeat_.insert(sender.get());
-      if (says("were not stored and are lost") || says("is not loaded; if it is a rotation") ||
+      if (says("were not stored and are lost") || says("is not loaded, but may be a rotation") ||
           (says("is a copy of") && says(".log'; skipping it")))
         told_of_loss_.insert(sender.get());
     }

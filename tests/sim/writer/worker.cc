@@ -4,6 +4,7 @@
 
 #include <fmt/ranges.h>
 
+#include "cli/console.h"
 #include "commands.h"
 #include "endpoint/endpoint.h"
 
@@ -176,10 +177,16 @@ std::unique_ptr<Process> make_worker(World& world, const Habits& habits,
 
 int run_spool(World& world, const std::string& name, const std::vector<std::string>& words,
               const std::function<void(Common&)>& prepare) {
-  world.trace("$ spool {} {}", name, fmt::join(words, " "));
+  world.trace("$ spool {} -q {}", name, fmt::join(words, " "));
   static std::map<std::vector<std::string>, Args> parsed;  // parsing is slower than most runs
-  if (!parsed.contains(words)) parsed[words] = must(parse_options(*find_command(name), words));
+  if (!parsed.contains(words)) {
+    // Only warnings and errors are left, so no lesser message can excuse a loss or a duplicate.
+    std::vector<std::string> all{"-q"};
+    all.insert(all.end(), words.begin(), words.end());
+    parsed[words] = must(parse_options(*find_command(name), all));
+  }
   const Args& args = parsed[words];
+  configure_console(name, args);
   Endpoint endpoint = must(read_endpoint(name, args));
   endpoint.common.fs = &world.disk;
   prepare(endpoint.common);
