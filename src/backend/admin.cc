@@ -5,7 +5,33 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "backend/record_limit.h"
+
 namespace spool {
+namespace {
+
+std::optional<EffectiveConfigs> configs_without_broker(const TopicInfo& topic) {
+  if (!topic.config_known) return std::nullopt;
+  EffectiveConfigs out;
+  for (const TopicConfigDef& def : topic_config_defs())
+    out[std::string(def.name)] = {std::string(def.preset), "default"};
+  // Local commands apply only an age limit that is set on the topic, and a size limit of their own.
+  if (topic.ours && !topic.served) {
+    out["retention.ms"].value = "-1";
+    out["max.message.bytes"].value = std::to_string(kRecordBytesMax);
+  }
+  for (const auto& [name, value] : topic.config.values())
+    out[name] = {value, "topic"};
+  return out;
+}
+
+}  // namespace
+
+std::string_view config_source_name(int source) {
+  // Old brokers give no source, 0, for whatever is not a default.
+  constexpr int kOfTopic = 1, kBuiltIn = 5;
+  return source <= kOfTopic ? "topic" : source == kBuiltIn ? "default" : "broker";
+}
 
 void GroupView::add_member(const std::string& id, const std::string& client_id,
                            const std::string& host,
@@ -80,7 +106,8 @@ std::vector<Result<TopicDescription>> Admin::describe_topics(std::vector<TopicIn
     Partitions readable;
     for (const auto& [p, log] : logs)
       if (log) readable.push_back(p);
-    return TopicDescription{std::move(logs), list_transactions(topic, readable, false)};
+    return TopicDescription{std::move(logs), list_transactions(topic, readable, false),
+                            configs_without_broker(topic)};
   };
   std::vector<Result<TopicDescription>> out;
   out.reserve(topics.size());

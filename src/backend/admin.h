@@ -35,10 +35,20 @@ struct PartitionDescription {
   std::int64_t remote_bytes = 0;
 };
 
+struct EffectiveConfig {
+  std::string value;
+  std::string_view source;  ///< "topic", "broker" or "default"
+};
+using EffectiveConfigs = std::map<std::string, EffectiveConfig>;
+/// For a ConfigSource of DescribeConfigs.
+[[nodiscard]] std::string_view config_source_name(int source);
+
 struct TopicDescription {
   PerPartition<PartitionDescription> partitions;
   /// Of the partitions without an error; unset if they are not available.
   Result<std::optional<std::vector<OpenTransaction>>> transactions;
+  /// Unset if they may not be read. For a directory, without a running broker's defaults.
+  std::optional<EffectiveConfigs> configs = {};
 };
 
 struct ClusterDescription {
@@ -163,7 +173,7 @@ class Admin {
       const std::string& group) = 0;
   [[nodiscard]] virtual Result<std::optional<GroupRecord>> fetch_offsets(
       const std::string& group) = 0;
-  /// Sends a notice for offsets that an open transaction commits; for all groups if none is named.
+  /// Reports offsets that an open transaction commits; for all groups if none is named.
   [[nodiscard]] virtual Result<void> report_pending_offsets(std::vector<std::string>) { return {}; }
   /// Where the group's undo point is kept; see UndoPoint. The file's folder may not exist yet.
   [[nodiscard]] virtual Result<UndoFile> undo_file(const std::string& group) = 0;

@@ -102,7 +102,8 @@ Result<Configs> read_configs(const Rdkafka& rd, const rd_kafka_ConfigResource_t&
     const auto source = rd.ConfigEntry_source(entry);
     out[rd.ConfigEntry_name(entry)] = {value == nullptr ? "" : value,
                                        source == RD_KAFKA_CONFIG_SOURCE_DYNAMIC_TOPIC_CONFIG ||
-                                           source == RD_KAFKA_CONFIG_SOURCE_UNKNOWN_CONFIG};
+                                           source == RD_KAFKA_CONFIG_SOURCE_UNKNOWN_CONFIG,
+                                       static_cast<int>(source)};
   }
   return out;
 }

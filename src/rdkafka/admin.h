@@ -19,6 +19,7 @@ namespace spool::remote {
 struct ConfigValue {
   std::string value;
   bool of_topic = false;  ///< set for the topic, and not a default
+  int source = 0;         ///< as DescribeConfigs numbers it
 };
 using Configs = std::map<std::string, ConfigValue, std::less<>>;
 

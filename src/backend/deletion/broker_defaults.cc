@@ -84,4 +84,24 @@ Result<std::optional<TopicConfig>> broker_retention_defaults(Backend& backend,
   });
 }
 
+Result<std::optional<EffectiveConfigs>> served_configs(Backend& backend, const std::string& topic) {
+  const Store* const store = backend.store();
+  if (store == nullptr) return std::nullopt;
+  TRY_ASSIGN(const auto broker,
+             client::connect_local(store->env().fs, store->root(), server_options()));
+  if (!broker) return std::nullopt;
+  kafka::DescribeConfigsRequest request;
+  request.resources.push_back({kafka::kTopicResource, topic, std::nullopt});
+  TRY_ASSIGN(const auto reply, broker->call<kafka::DescribeConfigsResponse>(request));
+  EffectiveConfigs out;
+  for (const auto& result : reply.results) {
+    if (result.error_code != kafka::ErrorCode::kNone)
+      return fail(kafka::error_of(result.error_code, "topic '" + topic + "'"));
+    for (const auto& config : result.configs)
+      out[std::string(config.name)] = {std::string(config.value.value_or("")),
+                                       config_source_name(config.config_source)};
+  }
+  return std::optional(std::move(out));
+}
+
 }  // namespace spool

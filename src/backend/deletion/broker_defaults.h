@@ -1,9 +1,10 @@
 #pragma once
-/// The retention that a broker gives a topic which does not set its own.
+/// The configs that a broker gives a topic which does not set its own.
 
 #include <optional>
 #include <string>
 
+#include "backend/admin.h"
 #include "backend/backend.h"
 #include "store/topic_config.h"
 
@@ -13,5 +14,9 @@ namespace spool {
 /// a directory without a running broker.
 [[nodiscard]] Result<std::optional<TopicConfig>> broker_retention_defaults(
     Backend& backend, const std::string& topic);
+
+/// As the running broker of a directory has them; nullopt if there is none, and for a cluster.
+[[nodiscard]] Result<std::optional<EffectiveConfigs>> served_configs(Backend& backend,
+                                                                     const std::string& topic);
 
 }  // namespace spool

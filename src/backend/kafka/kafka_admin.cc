@@ -431,6 +431,11 @@ class KafkaAdmin final : public Admin {
         if (log->range && stable.at({topics[i].name, p}) < log->range->end) unstable.push_back(p);
       TopicDescription& topic = *out.emplace_back();
       topic.partitions = std::move(logs[i]);
+      if (const auto& described = configs.at(topics[i].name)) {
+        EffectiveConfigs& effective = topic.configs.emplace();
+        for (const auto& [name, config] : *described)
+          effective[name] = {config.value, config_source_name(config.source)};
+      }
       topic.transactions = unstable.empty() ? std::optional(std::vector<OpenTransaction>())
                                             : list_transactions(topics[i], unstable, false);
     }
