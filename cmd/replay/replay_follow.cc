@@ -51,6 +51,11 @@ Result<PartitionReader*> Replayer::next_in_turn() {
 Result<void> Replayer::drop_deleted(const std::string& topic) {
   if (!ends_.finder->survives_deletion(topic)) return fail(topic_deleted(topic));
   consumer_.options.reporter.event(topic_deleted(topic).summary());
+  for (const ReplaySource& s : sources_) {
+    if (s.at().topic != topic) continue;
+    const Offset end = std::min(s.fetcher->high_watermark, s.limit());
+    TRY(consumer_.options.overtaken(s.name(), std::max(s.start, s.done), end));
+  }
   ends_.outdated = true;
   return {};
 }

@@ -271,7 +271,31 @@ Result<PartitionRule> Replayer::rule_for(const TopicInfo& target) {
   return rule;
 }
 
+/// What --skip-doubtful has given up. A partition that has grown again since does not show how many
+/// records it lost, so at least one is counted.
+Result<void> Replayer::count_target_losses(
+    const std::map<TopicPartition, ResumePoint::End>& saved) {
+  for (const auto& [at, end] : saved) {
+    if (!file_->shortened.contains(at) || !target_->topics().contains(at.topic)) continue;
+    TRY_ASSIGN(Admin* const admin, target_admin());
+    TRY_ASSIGN(const auto logs,
+               admin->log_ranges(target_->topics().at(at.topic)->info(), {at.partition}));
+    const Offset last = end.offset - 1;
+    const auto& log = logs.at(at.partition);
+    const std::string name = fmt::format("{}-{} of the target", at.topic, at.partition.value());
+    const auto counted =
+        account().lose(name, log ? std::min(log->end, last) : last, end.offset, "");
+    if (!counted)
+      return fail(counted.error().code, name + " has lost records; stopping here (--strict)",
+                  {"run once with --resend-doubtful to store them again, or without --strict to "
+                   "accept the loss"});
+  }
+  return {};
+}
+
 Result<void> Replayer::add_targets() {
+  std::map<TopicPartition, ResumePoint::End> saved;
+  if (file_ != nullptr && file_->options.skip_doubtful) saved = file_->next.ends;
   for (const TopicInfo& topic : ends_.topics) {
     const std::string name = target_name(topic.name);
     if (rules_.contains(name)) continue;
@@ -302,7 +326,7 @@ Result<void> Replayer::add_targets() {
       s.rule = &kept;
     }
   }
-  return {};
+  return count_target_losses(saved);
 }
 
 /// Making a partition, or repairing its end, takes syncs of the disk: before the pace begins.

@@ -41,9 +41,9 @@ Result<void> VerbatimCopy::check_continues(PartitionReader& source, const TopicI
   const PartitionPlace& place = appender_->place();
   const auto refuse = [&](const std::string& why) {
     return fail(Errc::kConflict,
-                fmt::format("{} in '{}' ends at offset {}, {}: a verbatim copy needs an empty "
-                            "partition or an earlier copy of the same one",
-                            place.name(), store_.root(), end_.value(), why));
+                fmt::format("{} in '{}' ends at offset {}, {}", place.name(), store_.root(),
+                            end_.value(), why),
+                {"a verbatim copy needs an empty partition or an earlier copy of the same one"});
   };
   if (end_ > source.fetcher->high_watermark)
     return refuse(fmt::format("but the source ends at {}", source.fetcher->high_watermark.value()));
