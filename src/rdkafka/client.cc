@@ -298,7 +298,8 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
   if (tunnel_ || kerberos_) rd_.conf_set_socket_cb(conf, on_socket);
   rd_.conf_set_connect_cb(conf, on_connect);
   rd_.conf_set_closesocket_cb(conf, [](int socket, void* opaque) {
-    static_cast<Client*>(opaque)->watchdog_.closing(socket);
+    auto* const self = static_cast<Client*>(opaque);
+    if (self->watchdog_.closing(socket)) self->note_failed_connect(/*tolerated=*/2);
     return ::close(socket);
   });
   watchdog_.configure(conf);
@@ -369,7 +370,7 @@ Client::~Client() {
 void Client::on_error(rd_kafka_t* /*handle*/, int code, const char* reason, void* opaque) {
   auto* const self = static_cast<Client*>(opaque);
   const auto error = static_cast<rd_kafka_resp_err_t>(code);
-  if (error == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) return self->note_down();
+  if (error == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) return self->note_down(false);
   // Of a tunnel it knows only that there is none; we were told why.
   const bool told = self->tunnel_ && error == RD_KAFKA_RESP_ERR__TRANSPORT;
   if (!told && reason != nullptr && *reason != '\0') {
@@ -378,7 +379,8 @@ void Client::on_error(rd_kafka_t* /*handle*/, int code, const char* reason, void
       problem.hints.emplace_back(client::kPasswordHint);
     self->note_problem(problem);
   }
-  if (is_login_failure(error)) self->note_down();  // every broker would fail in the same way
+  if (error == RD_KAFKA_RESP_ERR__RESOLVE) self->note_failed_connect(/*tolerated=*/0);
+  if (is_login_failure(error)) self->note_down(true);  // every broker would fail in the same way
 }
 
 void Client::on_log(const rd_kafka_t* handle, int /*level*/, const char* /*facility*/,
@@ -398,8 +400,8 @@ void Client::note_problem(const Error& problem) {
   if (problem.code == Errc::kLoginRefused) login_ = fail(problem_);
 }
 
-/// No broker can be used: an error if none ever was, else an outage.
-void Client::note_down() {
+/// No broker can be used: an error if none ever was, else perhaps an outage.
+void Client::note_down(bool by_login) {
   std::string told;
   {
     const std::lock_guard guard(mutex_);
@@ -419,8 +421,9 @@ void Client::note_down() {
         refusal_->hints.emplace_back("if it requires TLS or SASL, check security.protocol");
       return;
     }
-    if (std::exchange(told_, true)) return;
-    told = fmt::format("all brokers are unreachable, retrying{}{}", why.empty() ? "" : ": ", why);
+    was_down_ = true;
+    if (!by_login || std::exchange(told_, true)) return;
+    told = "cannot log in, retrying: " + why;
   }
   options_.tell_outage(told);
 }
@@ -442,9 +445,16 @@ std::string Client::last_problem() {
   return problem_.message();
 }
 
-void Client::note_alive() {
+/// librdkafka also calls all brokers down when they have closed its idle connections, so only
+/// failures to connect make an outage.
+void Client::note_failed_connect(int tolerated) {
   const std::lock_guard guard(mutex_);
-  told_ = false;
+  const std::int64_t failures = watchdog_.count_failure();
+  if (failures == 1) outage_ = {};
+  if (failures <= tolerated || !was_down_ || !login_) return;
+  const std::string& why = problem_.context;
+  outage_.note_failure(options_, fmt::format("all brokers are unreachable, retrying{}{}",
+                                             why.empty() ? "" : ": ", why));
 }
 
 namespace {

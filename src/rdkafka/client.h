@@ -110,8 +110,6 @@ class Client {
   void leave_events_to_messages() { takes_events_ = false; }
   /// Another client has reached the cluster, so a failure to connect is an outage, and is told.
   void note_reached() { reached_ = true; }
-  /// Somebody answered: the next outage is told again.
-  void note_alive();
   [[nodiscard]] bool gives_up() const { return options_.give_up && options_.give_up(); }
 
  private:
@@ -132,7 +130,8 @@ class Client {
       const std::vector<std::pair<TopicPartition, std::int64_t>>& wanted, bool& passing);
   static void on_error(rd_kafka_t* handle, int code, const char* reason, void* opaque);
   static void on_log(const rd_kafka_t* handle, int level, const char* facility, const char* text);
-  void note_down();
+  void note_down(bool by_login);
+  void note_failed_connect(int tolerated);
 
   const Rdkafka& rd_;
   const Options options_;
@@ -156,7 +155,9 @@ class Client {
   Result<void> login_;
   std::optional<Error> refusal_;
   std::int64_t refusal_from_ms_ = 0;  ///< until then a reconnect may still succeed
-  bool told_ = false;
+  bool was_down_ = false;  ///< librdkafka has had no connection, if only after an idle close
+  bool told_ = false;      ///< of a login that fails for now
+  Outage outage_;
   std::set<std::string> topics_;  ///< of note_topic()
 };
 

@@ -97,9 +97,18 @@ void Watchdog::connecting(int socket, std::string server) {
   links_[std::this_thread::get_id()] = {socket, std::move(server), 0, false, steady_ms()};
 }
 
-void Watchdog::closing(int socket) {
+std::int64_t Watchdog::count_failure() {
   const std::lock_guard guard(mutex_);
+  return !stopping_ && (links_.empty() || bootstrapping()) ? ++failures_ : 0;
+}
+
+bool Watchdog::closing(int socket) {
+  const std::lock_guard guard(mutex_);
+  const bool failed = std::ranges::any_of(links_, [&](const auto& entry) {
+    return entry.second.socket == socket && !entry.second.answered;
+  });
   std::erase_if(links_, [&](const auto& entry) { return entry.second.socket == socket; });
+  return failed;
 }
 
 void Watchdog::note_request() {
@@ -115,6 +124,7 @@ void Watchdog::note_response() {
   Link& link = at->second;
   link.unanswered = std::max<std::int64_t>(link.unanswered - 1, 0);
   link.answered = true;
+  failures_ = 0;
   link.alive_ms = steady_ms();
 }
 

@@ -51,7 +51,11 @@ class Watchdog {
 
   // From librdkafka's socket callbacks. `server` is "HOST:PORT".
   void connecting(int socket, std::string server);
-  void closing(int socket);
+  /// True if the attempt to connect has failed.
+  [[nodiscard]] bool closing(int socket);
+  /// For a failed attempt: how many have failed since the last response. 0 while a broker is
+  /// connected.
+  [[nodiscard]] std::int64_t count_failure();
 
  private:
   struct Link {
@@ -81,6 +85,7 @@ class Watchdog {
   std::mutex mutex_;  ///< guards all below
   std::condition_variable stopped_;
   bool stopping_ = false;
+  std::int64_t failures_ = 0;
   /// Each broker has a thread with at most one socket. Its name and id may change meanwhile.
   std::map<std::thread::id, Link> links_;
   std::set<std::string> servers_;  ///< all addresses that librdkafka knows
