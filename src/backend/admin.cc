@@ -8,9 +8,9 @@
 #include "backend/record_limit.h"
 
 namespace spool {
-namespace {
 
-std::optional<EffectiveConfigs> configs_without_broker(const TopicInfo& topic) {
+Result<std::optional<EffectiveConfigs>> Admin::describe_configs(TopicInfo& topic) {
+  TRY(load_config(topic));
   if (!topic.config_known) return std::nullopt;
   EffectiveConfigs out;
   for (const TopicConfigDef& def : topic_config_defs())
@@ -22,10 +22,8 @@ std::optional<EffectiveConfigs> configs_without_broker(const TopicInfo& topic) {
   }
   for (const auto& [name, value] : topic.config.values())
     out[name] = {value, "topic"};
-  return out;
+  return std::optional(std::move(out));
 }
-
-}  // namespace
 
 std::string_view config_source_name(int source) {
   // Old brokers give no source, 0, for whatever is not a default.
@@ -101,13 +99,13 @@ std::vector<Result<TopicInfo>> Admin::find_topics(const std::vector<std::string>
 
 std::vector<Result<TopicDescription>> Admin::describe_topics(std::vector<TopicInfo>& topics) {
   const auto describe = [&](TopicInfo& topic) -> Result<TopicDescription> {
-    TRY(load_config(topic));
+    TRY_ASSIGN(auto configs, describe_configs(topic));
     TRY_ASSIGN(auto logs, describe_partitions(topic, topic.partitions, true));
     Partitions readable;
     for (const auto& [p, log] : logs)
       if (log) readable.push_back(p);
     return TopicDescription{std::move(logs), list_transactions(topic, readable, false),
-                            configs_without_broker(topic)};
+                            std::move(configs)};
   };
   std::vector<Result<TopicDescription>> out;
   out.reserve(topics.size());

@@ -204,6 +204,8 @@ class Admin {
       const std::map<std::string, OffsetUpdate>& updates);
 
  protected:
+  /// Also does what load_config() does.
+  [[nodiscard]] virtual Result<std::optional<EffectiveConfigs>> describe_configs(TopicInfo& topic);
   [[nodiscard]] static PerPartition<LogRange> ranges_of(
       const TopicInfo& topic, const PerPartition<PartitionDescription>& described);
   /// Keeps local processes from joining. A coordinator rejects conflicting changes by itself.

@@ -332,6 +332,20 @@ class KafkaAdmin final : public Admin {
     return remote::list_consumer_groups(backend_.options());
   }
 
+  static std::optional<EffectiveConfigs> effective(const Result<remote::Configs>& configs) {
+    if (!configs) return std::nullopt;
+    EffectiveConfigs out;
+    for (const auto& [name, config] : *configs)
+      out[name] = {config.value, config_source_name(config.source)};
+    return out;
+  }
+
+  Result<std::optional<EffectiveConfigs>> describe_configs(TopicInfo& topic) override {
+    const auto configs = requests_.topic_configs(topic.name);
+    TRY(keep_configs(configs, topic));
+    return effective(configs);
+  }
+
   static Result<void> keep_configs(const Result<remote::Configs>& configs, TopicInfo& topic) {
     if (!configs && remote::hides_configs(configs.error())) return {};
     TRY(configs);
@@ -431,11 +445,7 @@ class KafkaAdmin final : public Admin {
         if (log->range && stable.at({topics[i].name, p}) < log->range->end) unstable.push_back(p);
       TopicDescription& topic = *out.emplace_back();
       topic.partitions = std::move(logs[i]);
-      if (const auto& described = configs.at(topics[i].name)) {
-        EffectiveConfigs& effective = topic.configs.emplace();
-        for (const auto& [name, config] : *described)
-          effective[name] = {config.value, config_source_name(config.source)};
-      }
+      topic.configs = effective(configs.at(topics[i].name));
       topic.transactions = unstable.empty() ? std::optional(std::vector<OpenTransaction>())
                                             : list_transactions(topics[i], unstable, false);
     }

@@ -21,7 +21,7 @@ expect_err_has "group 'g' keeps offset 10"
 
 # Records that the source has deleted.
 seq 11 20 | spool produce in
-spool topics trim in --before 15 -y -q >/dev/null
+spool topics trim in -o 15 -y -q >/dev/null
 copy --strict -q
 [ "$status" != 0 ] || fail '--strict passed a loss'
 expect_err_has 'without --strict'
