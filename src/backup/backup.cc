@@ -159,6 +159,8 @@ Result<void> BackupUpdate::stage_topic(const TopicInfo& topic) {
   const bool continues = saved != saved_topics_.end() && saved->second.id == topic.id;
   const SavedPartition none;
   std::vector<std::string> dropped;
+  bool routine =
+      continues && saved->second.config.retention_bytes() == topic.config.retention_bytes();
   for (const PartitionId partition : topic.partitions) {
     if (on_loss_ == OnLoss::kKeepCopy && lost_topics_.contains(topic.name) &&
         topic.name != kOffsetsTopic)
@@ -176,6 +178,8 @@ Result<void> BackupUpdate::stage_topic(const TopicInfo& topic) {
     report_.copied_bytes += staged.copied_bytes;
     for (const auto& [from, to] : staged.dropped)
       dropped.push_back(fmt::format("{} to {} of {}", from.value(), to.value() - 1, name));
+    if (!staged.dropped.empty() && staged.dropped.back().second > staged.over_size_below)
+      routine = false;
     if (staged.lost)
       note_loss(saved->second,
                 fmt::format("has lost records in the source, where offset {} of {} is missing or "
@@ -191,7 +195,7 @@ Result<void> BackupUpdate::stage_topic(const TopicInfo& topic) {
   }
   if (!dropped.empty() && !lost_topics_.contains(topic.name))
     report_.diagnostics.push_back(
-        {Level::kEvent,
+        {routine ? Level::kRoutine : Level::kEvent,
          fmt::format("'{}' drops offsets {}, which the source no longer has", backup_.root(),
                      fmt::join(dropped, ", ")),
          {"a trim, retention or compaction may have deleted them"}});

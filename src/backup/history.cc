@@ -1,9 +1,11 @@
 #include "backup/history.h"
 
 #include <algorithm>
+#include <unordered_set>
 
 #include "log/cursor.h"
 #include "log/lookup.h"
+#include "log/record_stream.h"
 
 namespace spool::backup {
 
@@ -73,6 +75,31 @@ Result<std::optional<Offset>> first_lost_offset(const LogEnv& older_env,
       return std::optional(std::max(from, batch.header.base_offset));
   }
   return std::nullopt;
+}
+
+bool is_superseded(const LogEnv& older_env, const PartitionPlace& older, const LogEnv& newer_env,
+                   const PartitionPlace& newer, Offset from, Offset to) {
+  constexpr std::size_t kKeysMax = 500'000;  // about 20 MB
+  const std::hash<std::string_view> hash;
+  std::unordered_set<std::size_t> keys;
+  for (RecordStream stream(older_env, older, from, {});;) {
+    const auto step = stream.next();
+    if (!step || *step == RecordStream::Step::kUndecided || !older_env.go_on()) return false;
+    if (*step == RecordStream::Step::kEnd || stream.record().offset >= to) break;
+    const RecordView& record = stream.record();
+    if (!record.key || keys.size() == kKeysMax) return false;
+    if (record.value) {
+      keys.insert(hash(*record.key));
+    } else {
+      keys.erase(hash(*record.key));
+    }
+  }
+  for (RecordStream stream(newer_env, newer, to, {}); !keys.empty();) {
+    const auto step = stream.next();
+    if (!step || *step != RecordStream::Step::kRecord || !newer_env.go_on()) return false;
+    if (const auto& key = stream.record().key) keys.erase(hash(*key));
+  }
+  return true;
 }
 
 }  // namespace spool::backup

@@ -26,4 +26,10 @@ enum class Kinship : std::uint8_t {
                                                               const PartitionPlace& newer,
                                                               Offset from, Offset to);
 
+/// Whether `newer` has a later record for every key that has a value in [from, to) of `older`.
+/// False if that cannot be told.
+[[nodiscard]] bool is_superseded(const LogEnv& older_env, const PartitionPlace& older,
+                                 const LogEnv& newer_env, const PartitionPlace& newer, Offset from,
+                                 Offset to);
+
 }  // namespace spool::backup

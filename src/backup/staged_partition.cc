@@ -67,6 +67,7 @@ class PartitionStager {
   Result<void> complete_folder();
   Result<void> sync_source();
   [[nodiscard]] Offset deleted_below(const RemoteLog& remote) const;
+  [[nodiscard]] bool fills_size_limit(const RemoteLog& remote) const;
   [[nodiscard]] bool has_records(Offset from, Offset to) const;
   void note_dropped(const PartitionPlace& older, Offset base, Offset from, Offset to);
   [[nodiscard]] bool follows_untouched_segment(Offset offset) const;
@@ -178,6 +179,21 @@ Offset PartitionStager::deleted_below(const RemoteLog& remote) const {
   return std::min(first, std::max(epochs->front().start, remote.end()));
 }
 
+/// Whether the limit has no room for one more old segment, and for the active one to grow. Large
+/// batches make segments larger than configured.
+bool PartitionStager::fills_size_limit(const RemoteLog& remote) const {
+  const std::int64_t limit = place_.config.retention_bytes;
+  std::int64_t bytes = remote.bytes();
+  std::int64_t largest = place_.config.segment_bytes;
+  for (const auto& [base, segment] : source_.segments) {
+    bytes += segment.bytes;
+    largest = std::max(largest, segment.bytes);
+  }
+  for (const auto& [base, segment] : previous_.segments)
+    largest = std::max(largest, segment.bytes);
+  return limit >= 0 && bytes + 2 * largest >= limit;
+}
+
 /// In the staged partition. Damage counts as records, since it is reported as damage.
 bool PartitionStager::has_records(Offset from, Offset to) const {
   Cursor cursor(env_, place_, from);
@@ -248,6 +264,11 @@ Result<void> PartitionStager::find_loss() {
     }
     if (out_.lost) break;
   }
+  if (fills_size_limit(*remote)) out_.over_size_below = first;
+  if (!place_.dense)
+    std::erase_if(out_.dropped, [&](const auto& range) {
+      return is_superseded(backup_, older, env_, place_, range.first, range.second);
+    });
   return {};
 }
 

@@ -20,6 +20,8 @@ struct StagedPartition {
   /// Ranges [from, to) of whole segments that only the previous backup has. spool may have deleted
   /// them, but so may a user.
   std::vector<std::pair<Offset, Offset>> dropped = {};
+  /// The source's size limit has no room for the offsets below this one.
+  Offset over_size_below = Offset(0);
 };
 
 /// `place` is in `staging`. If the backup is up to date, no folder is made, except for an internal

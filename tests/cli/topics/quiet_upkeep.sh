@@ -1,0 +1,31 @@
+#!/bin/sh
+# Routine retention and having nothing to do are no message without a terminal or -v.
+. "$(dirname "$0")/../common.sh"
+
+quietly() {
+	run spool topics "$@"
+	expect_ok
+}
+spool topics create aged -c retention.ms=1d
+seq 5 | spool produce aged --timestamp 3d 2>/dev/null
+quietly trim aged -o @30d -y
+quietly abort aged -y
+quietly compact aged
+expect_eq 0 "$(records aged)" 'records after retention'
+seq 5 | spool produce aged --timestamp 3d 2>/dev/null
+run spool topics compact aged -v
+expect_err_has 'deleted 5 records'
+
+spool topics create capped -c retention.bytes=300k
+spool topics create keyed -c cleanup.policy=compact
+for count in 1000 300 2000 50 1000 700 1500 1000; do
+	seq -f %0100g "$count" | spool produce capped
+	seq -f "%g:$count" 100 | spool produce keyed -K:
+	spool topics compact keyed -q
+	quietly compact keyed
+	quietly backup nightly
+done
+[ "$(spool consume capped -d nightly | wc -l)" -lt 4000 ] || fail 'the backup dropped nothing'
+
+run spool topics create unused -c preallocate=true -c file.delete.delay.ms=1
+expect_err "spool: configs 'preallocate', 'file.delete.delay.ms' have no effect in spool\n"
