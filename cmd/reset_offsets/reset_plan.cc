@@ -8,6 +8,7 @@
 #include <fmt/ranges.h>
 
 #include "backend/undo_point.h"
+#include "base/shell_words.h"
 #include "cli/hints.h"
 #include "format/values.h"
 #include "group/commit_witness.h"
@@ -183,10 +184,48 @@ class Planner {
       TRY_ASSIGN(ResetRow row, plan_row(at));
       out.push_back(std::move(row));
     }
+    advise_of_markers(out);
     return out;
   }
 
  private:
+  /// The offsets that a relative position passes over; empty for any other.
+  LogRange passed_over(const ResetRow& row) {
+    const auto log = ends_.of(row.at).value_or(std::nullopt);
+    if (!log || !row.after) return {};
+    Offset from = *row.after;
+    if (options_.mode == Mode::kShift) from = std::clamp(*row.before, log->start, log->end);
+    if (options_.bound && options_.bound->kind == Bound::Kind::kFromEnd) from = log->end;
+    if (options_.bound && options_.bound->kind == Bound::Kind::kFromStart) from = log->start;
+    return {std::min(from, *row.after), std::max(from, *row.after)};
+  }
+
+  /// Says nothing about a partition that cannot be read.
+  void advise_of_markers(const std::vector<ResetRow>& rows) {
+    if (!options_.reporter.shows(Level::kAdvice)) return;
+    std::vector<Admin::Probe> probes;
+    for (const ResetRow& row : rows)
+      if (const LogRange range = passed_over(row); range.start < range.end)
+        probes.push_back({*ends_.topic(row.at.topic), row.at.partition, range});
+    if (probes.empty()) return;
+    admin_.probe_first_records(probes);
+    std::erase_if(probes, [](const Admin::Probe& p) { return !p.time || p.time->has_value(); });
+    if (probes.empty()) return;
+    const Admin::Probe& first = probes.front();
+    constexpr std::int64_t kNearby = 10;
+    const Offset from = std::max(first.range.start - kNearby,
+                                 (*ends_.of({first.topic->name, first.partition}))->start);
+    options_.reporter.advice(
+        fmt::format("group '{}', {}-{}{}: {} covers only transaction markers or removed records",
+                    group_, first.topic->name, first.partition.value(),
+                    probes.size() > 1 ? fmt::format(" and {} more", probes.size() - 1) : "",
+                    options_.mode == Mode::kShift ? "--shift-by" : "--to"),
+        {"it counts offsets; to list those of the nearby records, run: " +
+         spool_command(fmt::format("consume {} -p {} -o {} -c {} -F '%o\\n'",
+                                   shell_word(first.topic->name), first.partition.value(),
+                                   from.value(), 2 * kNearby))});
+  }
+
   [[nodiscard]] std::string source_name() const {
     return options_.source == "-" ? "stdin" : fmt::format("'{}'", options_.source);
   }

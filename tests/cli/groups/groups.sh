@@ -36,11 +36,11 @@ run spool groups describe half --max-lag 8
 expect_status 0
 run spool groups describe half --max-lag 7
 expect_status 1
-expect_err_has "group 'half' is 8 records behind, more than 7"
+expect_err_has "group 'half' has a lag of 8, more than 7"
 # A topic that a group never read, and one that nobody has.
 run spool groups describe half -t u --max-lag 3
 expect_status 1
-expect_err_has "group 'half' is 4 records behind"
+expect_err_has "group 'half' has a lag of 4"
 run spool groups describe half -t u --format csv
 expect_out 'group,topic,partition,current_offset,log_start_offset,log_end_offset,lag,consumer_id,host,client_id\nhalf,u,0,,0,4,4,,,\n'
 for wait in '' --until-caught-up; do

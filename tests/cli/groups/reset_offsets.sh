@@ -22,7 +22,7 @@ expect_eq 't,0,4 t,1,1 ' "$(committed)"
 # The plan on stdout, nothing changed, 0.
 run spool reset-offsets -g g -t t --to-earliest
 expect_status 0
-expect_err 'spool: nothing was changed; add --execute to apply this plan\n'
+expect_err 'spool: nothing was changed\nhint: add --execute to apply this plan\n'
 sed 's/  */ /g' out >text
 expect_file text 'GROUP TOPIC PARTITION OLD-OFFSET NEW-OFFSET LOG-END-OFFSET NOTE
 g t 0 4 0 6 -
@@ -51,7 +51,7 @@ reset --to-datetime 2023-11-14T22:13:23Z
 expect_eq '0=2 1=0 2=0 ' "$plan"
 reset --to-datetime 1700000004
 expect_eq '0=3 1=1 2=0 ' "$plan"
-expect_err_has 't-1: no record is so late'
+expect_eq 1 "$(cat out err | grep -c 'no record at or after that time')" notes
 reset --by-duration 1s
 expect_eq '0=6 1=1 2=0 ' "$plan"
 reset --to @1700000002
