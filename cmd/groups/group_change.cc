@@ -27,14 +27,16 @@ Result<std::map<TopicPartition, OffsetValue>> chosen_offsets(
 
 }  // namespace
 
-int delete_groups(Admin& admin, const std::vector<std::string>& names) {
+int delete_groups(Admin& admin, const std::vector<std::string>& names, bool if_exists) {
   const auto delete_one = [&](const std::string& name) -> Result<void> {
     TRY_ASSIGN(const auto lock, admin.lock_idle_group(name));
     return admin.delete_group(name);
   };
   int result = status::kOk;
   for (const std::string& name : names)
-    if (const auto done = delete_one(name); !done) result = report_error(done.error());
+    if (const auto done = delete_one(name);
+        !done && (!if_exists || done.error().code != Errc::kNotFound))
+      result = report_error(done.error());
   return of_several(result, names.size());
 }
 

@@ -5,7 +5,8 @@
 
 namespace spool {
 
-[[nodiscard]] int delete_groups(Admin& admin, const std::vector<std::string>& names);
+[[nodiscard]] int delete_groups(Admin& admin, const std::vector<std::string>& names,
+                                bool if_exists);
 [[nodiscard]] Result<int> delete_offsets(Admin& admin, const std::string& name,
                                          const std::vector<TopicChoice>& topics);
 /// CSV lines `topic,partition,offset`.

@@ -21,6 +21,7 @@
 #include "format/values.h"
 #include "groups/group_change.h"
 #include "groups/offsets_page.h"
+#include "topics/if_exists.h"
 
 namespace spool {
 
@@ -381,6 +382,7 @@ Result<int> run_groups_action(const Args& args) {
   const std::string& action = command.action;
   const std::vector<std::string>& names = command.names;
   const bool reads = action == "list" || action == "describe" || action == "export";
+  if (excuses_missing_directory(args, endpoint)) return status::kOk;
   // Without a login, the node's files may still have the answer.
   if (const auto routed = endpoint.follow_leaders({.reads_any = true, .groups = true});
       action != "list" && action != "export")
@@ -389,7 +391,7 @@ Result<int> run_groups_action(const Args& args) {
   TRY_ASSIGN(const auto admin, backend->admin());
   if (reads) TRY(admin->check_location());
   if (action == "list") return list_groups(*admin, args, command);
-  if (action == "delete") return delete_groups(*admin, names);
+  if (action == "delete") return delete_groups(*admin, names, args.has("if-exists"));
   if (action == "delete-offsets") return delete_offsets(*admin, names[0], command.topics);
   if (action == "export") return export_group(*admin, names[0], command.topics);
   if (action == "copy") return copy_group(*admin, names[0], names[1], command.topics);

@@ -12,6 +12,7 @@
 #include "cli/subcommands.h"
 #include "commands.h"
 #include "format/pattern.h"
+#include "topics/if_exists.h"
 #include "topics/topics_actions.h"
 
 namespace spool {
@@ -141,6 +142,16 @@ Result<void> TopicsCall::open(Intent intent) {
   TRY_ASSIGN(backend, endpoint.open(intent));
   TRY_ASSIGN(admin, backend->admin());
   return {};
+}
+
+Result<std::vector<TopicInfo>> TopicsCall::open_topics(Intent intent) {
+  if (excuses_missing_directory(args, endpoint)) {
+    for (const std::string& word : words)
+      if (args.has("regex")) TRY(Regex::compile_whole(word, "--regex"));
+    return std::vector<TopicInfo>();
+  }
+  TRY(open(intent));
+  return choose_each(*admin, *this, result);
 }
 
 void TopicsCall::failed(const Error& error) {

@@ -24,6 +24,9 @@ struct TopicsCall {
 
   /// Sets `backend` and `admin`. Actions check their arguments first.
   [[nodiscard]] Result<void> open(Intent intent);
+  /// open() and choose_each(). If --if-exists excuses a missing directory, there are no topics, and
+  /// `backend` and `admin` stay null.
+  [[nodiscard]] Result<std::vector<TopicInfo>> open_topics(Intent intent);
   /// Reports the failure of one topic or partition.
   void failed(const Error& error);
   /// The exit status after working on so many topics or partitions.

@@ -161,15 +161,15 @@ Result<int> topics_alter(TopicsCall& call) {
       return fail(Errc::kUsage, "nothing to alter",
                   {"use --config, --delete-config, --partitions or --replication-factor"});
   }
-  TRY(call.open(Intent::kWrite));
-  TRY_ASSIGN(const auto topics, choose_each(*call.admin, call, call.result));
+  TRY_ASSIGN(const auto topics, call.open_topics(Intent::kWrite));
   const bool dry_run = call.args.has("dry-run");
-  TRY_ASSIGN(const bool resizes, plan_resize(moves, topics, change));
   std::vector<TopicInfo> altered;
   std::string text;
   Table table{{"topic", "partitions", "configs"}, {}};
   const bool with_counts = prints_json(call) && RetentionChange::affects_retention(change);
   if (with_counts) table.columns.insert(table.columns.end(), {"records", "bytes", "records_later"});
+  if (!call.backend) return dry_run ? call.print(text, table) : status::kOk;
+  TRY_ASSIGN(const bool resizes, plan_resize(moves, topics, change));
   RecordCounter counter(*call.backend);
   for (const TopicInfo& topic : topics) {
     RetentionChange retention(call, counter, topic);
@@ -203,8 +203,7 @@ Result<int> topics_alter(TopicsCall& call) {
 Result<int> topics_delete(TopicsCall& call) {
   if (call.words.empty()) return fail(Errc::kUsage, "no topic to delete");
   TRY(may_ask(call.args, "delete"));
-  TRY(call.open(Intent::kWrite));
-  TRY_ASSIGN(const auto found, choose_each(*call.admin, call, call.result));
+  TRY_ASSIGN(const auto found, call.open_topics(Intent::kWrite));
   std::vector<TopicInfo> topics;
   for (const TopicInfo& topic : found) {
     if (is_internal_topic(topic.name) && !call.args.has("internal")) {
@@ -218,7 +217,8 @@ Result<int> topics_delete(TopicsCall& call) {
     }
   }
   if (call.args.has("dry-run")) {
-    if (call.format != TableFormat::kText) call.admin->load_ids_and_replicas(topics);
+    if (call.format != TableFormat::kText && !topics.empty())
+      call.admin->load_ids_and_replicas(topics);
     Table table{{"topic", "partitions", "topic_id"}, {}};
     std::string text;
     for (const TopicInfo& t : topics) {

@@ -11,6 +11,7 @@
 #include "cli/console.h"
 #include "cli/progress.h"
 #include "store/internal_topics.h"
+#include "topics/if_exists.h"
 #include "topics/topics_actions.h"
 #include "topics/topics_partitions.h"
 #include "topics/topics_plan.h"
@@ -18,6 +19,19 @@
 namespace spool {
 
 namespace {
+
+Table empty_compaction_plan(const TopicsCall& call) {
+  Table out{{"topic", "partition", "start_offset", "dirty_from", "dirty_to", "end_offset",
+             "clean_bytes", "dirty_bytes", "dirty_percent"},
+            {}};
+  if (call.format == TableFormat::kText)
+    out.columns = {"TOPIC",      "PARTITION",   "START-OFFSET", "DIRTY-FROM", "DIRTY-TO",
+                   "END-OFFSET", "CLEAN-BYTES", "DIRTY-BYTES",  "DIRTY-%"};
+  if (prints_json(call))
+    for (const char* column : {"records", "bytes"})
+      out.columns.emplace_back(column);
+  return out;
+}
 
 /// Partitions of all topics, one after the other.
 class Compactor {
@@ -41,9 +55,7 @@ class Compactor {
   const TopicsCall& call_;
   Store& store_;
   Progress progress_;
-  Table plan_{{"topic", "partition", "start_offset", "dirty_from", "dirty_to", "end_offset",
-               "clean_bytes", "dirty_bytes", "dirty_percent"},
-              {}};
+  Table plan_ = empty_compaction_plan(call_);
 };
 
 Result<void> Compactor::add_plan(const TopicInfo& topic, PartitionId partition) {
@@ -138,16 +150,9 @@ Result<void> Compactor::take(const TopicInfo& found) {
 }
 
 int Compactor::print_plan() const {
-  Table table = plan_;
-  if (call_.format == TableFormat::kText)
-    table.columns = {"TOPIC",      "PARTITION",   "START-OFFSET", "DIRTY-FROM", "DIRTY-TO",
-                     "END-OFFSET", "CLEAN-BYTES", "DIRTY-BYTES",  "DIRTY-%"};
-  if (prints_json(call_))
-    for (const char* column : {"records", "bytes"})
-      table.columns.emplace_back(column);
   if (client::is_served(store_.env().fs, store_.root()).value_or(false))
     console().event("a broker owns the directory, so this plan can run only after it has stopped");
-  return print_out(format_table(table, call_.format));
+  return print_out(format_table(plan_, call_.format));
 }
 
 int Compactor::run(const std::vector<TopicInfo>& topics) {
@@ -171,6 +176,10 @@ int topics_compact(const TopicsCall& call) {
     return usage_error("topics", Error{Errc::kUsage, 0, "no topic to compact"});
   if (const auto checked = check_partitions_option(call); !checked)
     return usage_error("topics", checked.error());
+  if (excuses_missing_directory(call.args, call.endpoint))
+    return call.args.has("dry-run")
+               ? print_out(format_table(empty_compaction_plan(call), call.format))
+               : status::kOk;
   const Store::Options options = store_options(call.common);
   const auto store = call.args.has("dry-run")
                          ? Store::open(options, call.common.dir)

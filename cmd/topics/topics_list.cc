@@ -5,10 +5,12 @@
 #include <fmt/format.h>
 
 #include "backend/consumer.h"
+#include "backend/deletion/broker_defaults.h"
 #include "base/clock.h"
 #include "base/shell_words.h"
 #include "cli/console.h"
 #include "cli/progress.h"
+#include "format/json_record.h"
 #include "topics/topics_actions.h"
 
 namespace spool {
@@ -25,10 +27,34 @@ Cell topic_id_cell(const TopicsCall& call, const TopicInfo& topic) {
   return call.admin->features().segment_files ? Cell(std::string()) : Cell(std::monostate());
 }
 
+/// A JSON object, or null if the configs cannot be read.
+Cell effective_configs_cell(TopicsCall& call, const TopicInfo& topic,
+                            const TopicDescription& described) {
+  const auto served = served_configs(*call.backend, topic.name);
+  if (!served) {
+    console().report(Level::kRoutine, served.error().at("cannot read the broker's configs"));
+    return std::monostate();
+  }
+  const auto& configs = *served ? *served : described.configs;
+  if (!configs) return std::monostate();
+  std::string out = "{";
+  for (const auto& [name, config] : *configs) {
+    if (out.size() > 1) out += ',';
+    append_json_bytes(name, out);
+    out += R"(:{"value":)";
+    append_json_bytes(config.value, out);
+    out += fmt::format(R"(,"source":"{}"}})", config.source);
+  }
+  return out + '}';
+}
+
 void add_description(TopicsCall& call, const TopicInfo& topic, const TopicDescription& described,
                      std::string& text, Table& table) {
   const bool files = call.admin->features().segment_files;
-  const auto& [logs, listed] = described;
+  const auto& logs = described.partitions;
+  const auto& listed = described.transactions;
+  std::vector<Cell> json;
+  if (!table.json_columns.empty()) json.push_back(effective_configs_cell(call, topic, described));
   std::vector<PartitionId> readable;
   for (const auto& [p, log] : logs) {
     if (log) readable.push_back(p);
@@ -64,8 +90,10 @@ void add_description(TopicsCall& call, const TopicInfo& topic, const TopicDescri
          open != nullptr && log.range ? Cell(std::ranges::count_if(*open, here)) : null});
     const std::vector<Cell> tier{log.remote_bytes, log.local_start.value()};
     if (tiered) page.rows.back().insert(page.rows.back().end(), tier.begin(), tier.end());
-    if (std::vector<Cell>& row = table.rows.back(); row.size() < table.columns.size())
+    std::vector<Cell>& row = table.rows.back();
+    if (row.size() + json.size() < table.columns.size())
       row.insert(row.end(), {bytes, tier[0], tier[1]});
+    row.insert(row.end(), json.begin(), json.end());
   }
   const auto factor = replication_factor(topic);
   text += fmt::format("{}TOPIC: {}{}  PARTITIONS: {}  REPLICATION-FACTOR: {}  CONFIGS: {}\n{}",
@@ -194,6 +222,8 @@ Result<int> topics_describe(TopicsCall& call) {
       std::ranges::any_of(topics, [](const TopicInfo& t) { return t.config.uses_store(); }))
     table.columns.insert(table.columns.end(),
                          {"local_bytes", "remote_bytes", "local_start_offset"});
+  if (call.format == TableFormat::kJson || call.format == TableFormat::kJsonLines)
+    table.json_columns.push_back(table.columns.emplace_back("effective_configs"));
   const auto described = call.admin->describe_topics(topics);
   for (std::size_t i = 0; i < topics.size(); ++i) {
     if (described[i]) add_description(call, topics[i], *described[i], text, table);

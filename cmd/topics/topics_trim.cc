@@ -64,6 +64,18 @@ Result<TopicOffsets> find_bound(TopicsCall& call, const TopicInfo& topic, const 
   return out;
 }
 
+Table empty_trim_plan(const TopicsCall& call, bool sizes) {
+  Table out{
+      {"topic", "partition", "start_offset", "new_start_offset", "end_offset", "segments", "bytes"},
+      {}};
+  if (call.format == TableFormat::kText)
+    out.columns = {"TOPIC",      "PARTITION", "START-OFFSET", "NEW-START-OFFSET",
+                   "END-OFFSET", "SEGMENTS",  "BYTES"};
+  if (!sizes) out.columns.resize(out.columns.size() - 2);
+  if (prints_json(call)) out.columns.emplace_back("records");
+  return out;
+}
+
 class Trimmer {
  public:
   Trimmer(TopicsCall& call, const Bound& bound)
@@ -77,13 +89,7 @@ class Trimmer {
                                                   : TrimBelowStart::kNothing) {}
 
   int run(std::vector<TopicInfo>& topics) {
-    table_.columns = {"topic",      "partition", "start_offset", "new_start_offset",
-                      "end_offset", "segments",  "bytes"};
-    if (call_.format == TableFormat::kText)
-      table_.columns = {"TOPIC",      "PARTITION", "START-OFFSET", "NEW-START-OFFSET",
-                        "END-OFFSET", "SEGMENTS",  "BYTES"};
-    if (!sizes_) table_.columns.resize(table_.columns.size() - 2);
-    if (prints_json(call_)) table_.columns.emplace_back("records");
+    table_ = empty_trim_plan(call_, sizes_);
     for (TopicInfo& topic : topics)
       if (const auto planned = plan(topic); !planned) call_.failed(planned.error());
     const std::size_t items = std::max(partitions_, topics.size());
@@ -125,6 +131,13 @@ class Trimmer {
       RecordCount records;
       if (shows_counts(call_) || !call_.args.has("yes")) {
         TRY_ASSIGN(records, counter_.count(topic, p, one->old_start, one->new_start));
+        if (bound_.kind == Bound::Kind::kFromStart && one->new_start > one->old_start &&
+            records.value == 0)
+          console().advice(
+              fmt::format(
+                  "{}-{}: +{} covers no record, only transaction markers or removed records",
+                  topic.name, p.value(), bound_.value),
+              {"+N counts offsets; -o -N keeps the last N records"});
       }
       targets_[topic.name][p] = targets.at(p);
       plans_[{topic.name, p}] = {*one, records};
@@ -192,8 +205,11 @@ Result<int> topics_trim(TopicsCall& call) {
   if (call.words.empty()) return fail(Errc::kUsage, "no topic to trim");
   TRY(check_partitions_option(call));
   TRY(may_ask(call.args, "trim"));
-  TRY(call.open(call.args.has("dry-run") ? Intent::kRead : Intent::kWrite));
-  TRY_ASSIGN(auto topics, choose_each(*call.admin, call, call.result));
+  const bool dry_run = call.args.has("dry-run");
+  TRY_ASSIGN(auto topics, call.open_topics(dry_run ? Intent::kRead : Intent::kWrite));
+  if (!call.backend)
+    return dry_run ? print_out(format_table(empty_trim_plan(call, true), call.format))
+                   : status::kOk;
   report_time(console(), bound, "the trim time");
   return Trimmer(call, bound).run(topics);
 }
@@ -202,8 +218,7 @@ Result<int> topics_offsets(TopicsCall& call) {
   TRY_ASSIGN(const Bound at, read_at(call.args, SystemClock().now()));
   if (call.words.empty()) return fail(Errc::kUsage, "offsets needs a topic");
   TRY(check_partitions_option(call));
-  TRY(call.open(Intent::kRead));
-  TRY_ASSIGN(const auto topics, choose_each(*call.admin, call, call.result));
+  TRY_ASSIGN(const auto topics, call.open_topics(Intent::kRead));
   report_time(console(), at);
   Table table{{"topic", "partition", "offset"}, {}};
   std::string text;
