@@ -1,0 +1,159 @@
+#!/usr/bin/env python3
+"""The documented recipes are silent from their third run on, as cron jobs must be.
+
+Each block is run as written, and its jobs nine more times, with and without new input. -q and
+redirections of stderr are removed first. The tables name a block or a command by some of its text.
+"""
+
+import contextlib
+import os
+import re
+import signal
+import subprocess
+import tempfile
+import textwrap
+from pathlib import Path
+
+import search_path  # noqa: F401
+from ports import free_ports
+
+ROOT = Path(__file__).resolve().parents[3]
+RUNS_WITH_INPUT = {2, 3, 5, 8, 9}
+NEW_INPUT = {
+    "README.md": r"""
+        echo $RUN | spool produce jobs
+        printf 'INFO\tup\nERROR\t%s\n' $RUN >>app.log""",
+    "man/spool-tutorial.7.md": """
+        echo '{"user":"ana","count":1,"price":'$RUN'}' >>orders.jsonl""",
+    "man/spool-pipelines.7.md": r"""
+        printf 'ana:{"n":%s}\nbob:{"n":200}\n' $RUN | spool produce orders -K:""",
+}
+# For the blocks that read something else.
+OTHER_INPUT = {
+    "cat >total.sh": """echo 'ana:{"count":1,"price":2}' | spool produce orders -K:""",
+    "spool consume large -g": """echo 'bob:{"n":200}' | spool produce large -K:""",
+    "-g requeue": "echo 4 | spool produce jobs.dlq",
+    "days.state": "echo 1$RUN | gzip >>day.gz",
+    "mkdir drop": r"printf 'id,eur\n1%s,5\n' $RUN >drop/$RUN.csv",
+}
+NOT_REPEATABLE = {
+    "sh tests/quickstart.sh": "builds spool",
+    "[program]": "is a diagram",
+    "mktemp -d": "prepares the shell",
+    "cat >post.sh": "is a service",
+    "--resume logs.state": "is a service",
+    "systemctl enable": "installs services",
+    "--resume ship.state": "shows two services",
+    "psql -c": "needs PostgreSQL; the same job is run with SQLite",
+    "duckdb -c": "is an interactive query",
+}
+# Blocks without prompts, which get a broker for their directory.
+CLUSTER_SCRIPTS = ["--to-dir cluster-copy"]
+ONLY_ONCE = {"spool produce days day ": "its file is then compressed"}
+# Commands with a bad record or a deletion on request, and the lines that they may print.
+MAY_PRINT = {
+    "test $n -ne 4": r"jobs-0|jobs\.dlq",
+    "topics trim metrics": r"(would delete|deleted) [1-9]\d* records",
+}
+SERVE = """spool serve --listen 127.0.0.1:9092 --print-address >address & echo $! >broker.pid
+until test -s address; do sleep 0.05; done"""
+STOP = "kill $(cat broker.pid)"
+
+unused = {*OTHER_INPUT, *NOT_REPEATABLE, *CLUSTER_SCRIPTS, *ONLY_ONCE, *MAY_PRINT}
+
+
+def listed(table, text):
+    keys = [key for key in table if key in text]
+    unused.difference_update(keys)
+    return keys
+
+
+class Shell(contextlib.ExitStack):
+    """Runs commands in a fresh directory, and ends what they leave running."""
+
+    def __init__(self):
+        super().__init__()
+        self.home = Path(self.enter_context(tempfile.TemporaryDirectory()))
+        (self.home / "bin").mkdir()
+        (self.home / "bin/spool").symlink_to(Path(os.environ["SPOOL"]).resolve())
+        self.env = {k: v for k, v in os.environ.items() if not k.startswith(("SPOOL_", "XDG_"))}
+        self.env.update(HOME=str(self.home), SPOOL_DIR=str(self.home / "log"), TZ="UTC",
+                        PATH=f"{self.home}/bin:{ROOT}/build/venv/bin:{os.environ['PATH']}")
+        self.address = f"127.0.0.1:{free_ports(1)[0]}"
+
+    def stderr_of(self, command):
+        command = re.sub(r"[\w.]+:9092", self.address, command)
+        command = re.sub(r" (-q|--quiet|2>[\w./]+)(?=\s|$)", "", command)
+        with tempfile.TemporaryFile("w+") as err:
+            child = subprocess.Popen(["sh", "-ec", command], cwd=self.home, env=self.env,
+                                     stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
+                                     stderr=err, start_new_session=True)
+            try:
+                child.wait(120)
+            finally:
+                if child.returncode is None or " & " in command:
+                    self.callback(kill_group, child.pid)
+            err.seek(0)
+            said = err.read()
+        assert child.returncode == 0, f"status {child.returncode}: {command}\n{said}"
+        return said
+
+
+def kill_group(group):
+    with contextlib.suppress(ProcessLookupError):
+        os.killpg(group, signal.SIGKILL)
+
+
+def commands_of(language, block):
+    if listed(CLUSTER_SCRIPTS, block):
+        return [SERVE, block, STOP]
+    commands = re.findall(r"^\$ (.*\n(?:>.*\n)*)", block, re.M)
+    assert language == "console" and commands, f"neither run nor listed as not repeatable:\n{block}"
+    return [re.sub(r"\n> ?", "\n", command) for command in commands]
+
+
+def is_job(command):
+    """As opposed to preparing files or starting a service."""
+    return (re.search(r"\bspool |^sh ", command) and not command.startswith("cat >")
+            and " & " not in command and not listed(ONLY_ONCE, command))
+
+
+def noise_of(shell, commands, new_input):
+    stops = [c for c in commands if c.startswith("kill") and "broker.pid" in c]
+    for command in commands:
+        if command not in stops:
+            shell.stderr_of(command)
+    noise = {}
+    for run in range(2, 11):
+        if run in RUNS_WITH_INPUT:
+            shell.stderr_of(f"RUN={run}\n{new_input}")
+        for job in filter(is_job, commands):
+            allowed = [MAY_PRINT[key] for key in listed(MAY_PRINT, job)]
+            for message in re.findall(r".+(?:\nhint: .*)*", shell.stderr_of(job)):
+                if run >= 3 and not any(re.search(pattern, message) for pattern in allowed):
+                    noise.setdefault(job, f"run {run} of {job}{message}")
+    for command in stops:
+        shell.stderr_of(command)
+        shell.stderr_of("while ps -o stat= -p $(cat broker.pid) | grep -v Z; do sleep 0.05; done")
+    return noise.values()
+
+
+def main():
+    noise = []
+    for document, usual_input in NEW_INPUT.items():
+        blocks = re.findall(r"^ *```(\w*)\n(.*?)^ *```$", (ROOT / document).read_text(),
+                            re.M | re.S)
+        assert blocks, document
+        with Shell() as shell:
+            for language, block in blocks:
+                if listed(NOT_REPEATABLE, block):
+                    continue
+                other_input = "\n".join(OTHER_INPUT[key] for key in listed(OTHER_INPUT, block))
+                commands = commands_of(language, textwrap.dedent(block))
+                noise += noise_of(shell, commands, other_input or usual_input)
+    assert not noise, "\n\n".join(noise)
+    assert not unused, f"no longer in the documents: {unused}"
+
+
+if __name__ == "__main__":
+    main()
