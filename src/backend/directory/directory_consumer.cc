@@ -10,6 +10,7 @@
 #include "backend/directory/directory_fetcher.h"
 #include "backend/directory/group_seat.h"
 #include "backend/directory/local_server.h"
+#include "backend/directory/node_view.h"
 #include "backend/directory/server_options.h"
 #include "backend/producer.h"
 #include "base/long_wait.h"
@@ -177,12 +178,25 @@ void DirectoryConsumer::warn_of_missing_replicas(const TopicInfo& topic,
                                                  const std::vector<PartitionId>& partitions) {
   const LogEnv& env = store_.env();
   if (!env.fs.stat(join_path(env.root, "spool.quorum"))) return;
-  const auto missing = std::ranges::find_if(
-      partitions, [&](PartitionId p) { return !env.fs.stat(store_.place(topic, p).dir); });
-  if (missing != partitions.end())
-    options.reporter.warning(fmt::format("'{}' belongs to a cluster node with no replica of {}-{}",
-                                         env.root, topic.name, missing->value()),
-                             {"use -b to read from the cluster"});
+  std::vector<PartitionId> missing = partitions;
+  std::erase_if(missing,
+                [&](PartitionId p) { return env.fs.stat(store_.place(topic, p).dir).has_value(); });
+  if (missing.empty()) return;
+  // A replica has no folder until its first record, and only a running node knows its replicas.
+  NodeNeeds needs;
+  needs.read = {topic.name};
+  const auto node = view_node(env.fs, env.root, needs);
+  if (node)
+    std::erase_if(missing, [&](PartitionId p) {
+      return !node->not_replicated.contains({topic.name, p.value()});
+    });
+  if (missing.empty()) return;
+  options.reporter.warning(
+      fmt::format("'{}' belongs to a cluster node with no {} of {}-{}{}", env.root,
+                  node ? "replica" : "records", topic.name, missing.front().value(),
+                  node ? "" : ", which other nodes may have"),
+      {fmt::format("use -b{} to read from the cluster",
+                   node ? " " + shell_word(net::format_address(node->brokers.front())) : "")});
 }
 
 /// The previous owner of a partition may have died in a transaction that commits its offset.

@@ -36,7 +36,9 @@ void view_topic(const TopicMetadata& topic, std::int32_t node, const NodeNeeds& 
     }
     if ((read || (needs.reads_any && is_users)) && std::ranges::count(p.replica_nodes, node) == 0) {
       out.shared = true;
-      if (read) out.obstacle = fmt::format("it has no replica of {}-{}", name, p.partition_index);
+      if (!read) continue;
+      out.not_replicated.emplace(name, p.partition_index);
+      out.obstacle = fmt::format("it has no replica of {}-{}", name, p.partition_index);
     }
   }
 }

@@ -2,6 +2,7 @@
 /// How much of a command's work the running cluster node of a directory can do by itself.
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,8 @@ struct NodeView {
   bool shared = false;
   /// What this node cannot do at the moment, as a sentence; empty if nothing is known.
   std::string obstacle;
+  /// The partitions of the topics in NodeNeeds::read of which this node is not a replica.
+  std::set<std::pair<std::string, std::int32_t>> not_replicated;
 };
 
 /// nullopt unless a cluster node runs on the directory and answers this user.
