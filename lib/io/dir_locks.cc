@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/long_wait.h"
+#include "io/served_error.h"
 #include "io/write_pause.h"
 
 namespace spool {
@@ -77,7 +78,7 @@ tl::unexpected<Error> DirLocks::owned_by(const LockHolder& holder) const {
     return fail(Errc::kConflict,
                 fmt::format("'{}' is owned by process {} (a Kafka broker?)", dir_, holder.pid),
                 {"stop it first, or connect to it with -b"});
-  return fail(Errc::kServed, fmt::format("'{}' is owned by a spool server", dir_));
+  return fail(served_error(fs_, dir_));
 }
 
 Result<void> DirLocks::drop_clean_shutdown() {
@@ -153,7 +154,11 @@ Result<void> DirLocks::take_alone(std::chrono::milliseconds wait) {
     if (got) return {};
     if (!directory_lock_) continue;
     TRY_ASSIGN(const auto owner, directory_lock_->lock_holder(LockKind::kShared, 0, 0));
-    if (owner) return owned_by(*owner);
+    if (owner) {
+      Error taken = owned_by(*owner).value();
+      taken.hints = {"stop that broker first, or choose another directory with -d"};
+      return fail(std::move(taken));
+    }
     if (std::chrono::steady_clock::now() > give_up)
       return fail(Errc::kConflict,
                   "'" + dir_ + "' is being written to by a process that is not making progress",

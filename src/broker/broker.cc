@@ -27,6 +27,7 @@
 #include "group/membership.h"
 #include "io/atomic_file.h"
 #include "io/disk_watch.h"
+#include "io/served_error.h"
 #include "store/internal_topics.h"
 
 namespace spool::broker {
@@ -40,7 +41,6 @@ constexpr std::chrono::seconds kTakeOver{10};
 constexpr std::int64_t kSweepMs = 5000;
 constexpr std::int64_t kClosedAgainMs = 600'000;
 constexpr std::size_t kClosedMax = 1000;
-constexpr const char* kServerFile = "spool.server";
 /// Of a request by spool.sock: records may be longer there than any client's.
 constexpr std::int64_t kLocalFrameBytesMax = std::int64_t{1} << 30;
 

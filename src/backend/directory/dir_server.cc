@@ -10,6 +10,8 @@
 #include "backend/directory/local_server.h"
 #include "base/clock.h"
 #include "io/fs.h"
+#include "io/posix_fs.h"
+#include "io/served_error.h"
 #include "kafka/messages/producers.h"
 
 namespace spool::client {
@@ -27,7 +29,9 @@ Result<Connection*> Line::get() {
   if (!connection_) {
     auto opened = Connection::open(address_, options_);
     if (!opened && (opened.error().sys_errno == EACCES || opened.error().sys_errno == EPERM))
-      return fail(Error{Errc::kDenied, opened.error().sys_errno, opened.error().context});
+      return fail(unreached_broker_error(
+          posix_fs(), parent_path(address_.host),
+          {Errc::kDenied, opened.error().sys_errno, opened.error().context}));
     if (!opened) return fail(opened.error());
     connection_ = std::move(*opened);
     ++number_;
@@ -36,18 +40,16 @@ Result<Connection*> Line::get() {
 }
 
 Result<void> Turns::next(const Error& why) {
-  if (give_up_ && give_up_())
-    return fail(Error{Errc::kCancelled, 0, "the server of '" + dir_ + "' does not answer",
-                      Cause::kOther, dir_});
+  if (give_up_ && give_up_()) return fail(silent_broker_error(posix_fs(), dir_, Errc::kCancelled));
   const std::int64_t now = steady_ms();
   if (since_ms_ < 0) {
     since_ms_ = now;
     return {};
   }
-  if (now - since_ms_ > kPatienceMs)
-    return fail(Errc::kConflict,
-                fmt::format("'{}' is owned by a spool server that does not answer: {}", dir_,
-                            why.message()));
+  if (now - since_ms_ > kPatienceMs) {
+    const Error silent = silent_broker_error(posix_fs(), dir_, Errc::kConflict);
+    return fail(silent.code, silent.context + ": " + why.summary(), silent.hints);
+  }
   std::this_thread::sleep_for(std::chrono::milliseconds(pauses_.next_ms()));
   return {};
 }

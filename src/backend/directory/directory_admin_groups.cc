@@ -79,8 +79,9 @@ Result<std::vector<client::ToldGroup>> DirectoryAdmin::broker_groups(const std::
   // A user with read-only access still sees what the files record.
   denied_ = asked.error().sys_errno == EACCES;
   if (!denied_) return fail(asked.error());
-  store_.env().reporter.event(asked.error().message() +
-                              ": members connected through the broker are not shown");
+  store_.env().reporter.event(
+      "members connected through the broker are not shown: " + asked.error().summary(),
+      asked.error().hints);
   return out;
 }
 

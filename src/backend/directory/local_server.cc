@@ -6,6 +6,8 @@
 #include <thread>
 #include <utility>
 
+#include "io/served_error.h"
+
 namespace spool::client {
 
 namespace {
@@ -44,10 +46,11 @@ Result<std::unique_ptr<Connection>> connect_local(Fs& fs, const std::string& roo
         error.code == Errc::kUnreachable &&
         (error.sys_errno == ENOENT || error.sys_errno == ECONNREFUSED ||
          error.sys_errno == ECONNRESET || error.sys_errno == EPIPE || error.sys_errno == 0);
-    if (!absent || std::chrono::steady_clock::now() > end) return connection;
+    if (error.code == Errc::kCancelled) return connection;
+    if (!absent || std::chrono::steady_clock::now() > end)
+      return fail(unreached_broker_error(fs, root, error));
     if (options.give_up && options.give_up())
-      return fail(Error{Errc::kCancelled, 0, "the server of '" + root + "' does not answer",
-                        Cause::kOther, root});
+      return fail(silent_broker_error(fs, root, Errc::kCancelled));
     std::this_thread::sleep_for(kPoll);
   }
 }

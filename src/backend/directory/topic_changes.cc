@@ -45,14 +45,15 @@ auto TopicChanges::by_owner(Here here, There there) -> decltype(here()) {
   for (;;) {
     auto done = here();
     if (done || done.error().code != Errc::kServed) return done;
+    const Error served = done.error();
     const auto server = line_.get();
     Error lost;
     if (server) {
       done = there(**server);
       if (done || done.error().code != Errc::kUnreachable) {
         if (done || done.error().code != Errc::kUnsupported) return done;
-        return fail(Errc::kConflict, fmt::format("'{}' is owned by a spool server: {}",
-                                                 store_.root(), done.error().message()));
+        return fail(Errc::kConflict, served.context + ": " + done.error().summary(),
+                    done.error().hints.empty() ? served.hints : done.error().hints);
       }
       lost = done.error();
     } else if (server.error().code != Errc::kUnreachable) {

@@ -114,10 +114,10 @@ def test_same_as_without_a_server(root):
     for command in (["topics", "compact", "keyed"], ["topics", "repair", "b", "-y"],
                     ["replay", "new", "--verbatim", "--to-topic", "other"]):
         status, _, err = run(served, command)
-        assert status == 4 and b"owned by a spool server" in err, (command, status, err)
+        assert status == 4 and b"is in use by the broker at" in err, (command, status, err)
     # Said once, not for each partition.
     status, _, err = run(served, ["topics", "repair", "-y"])
-    equal((status, err.count(b"owned by a spool server")), (4, 1))
+    equal((status, err.count(b"is in use by the broker at")), (4, 1))
     equal(server.end(), (0, b"", b""))
 
 
@@ -143,7 +143,7 @@ def test_into_a_served_directory(root):
     spool(source, "replay", "t", "--to-dir", target, "--speed", "max")
     status, _, err = run(source, ["replay", "t", "--to-dir", target, "--verbatim"])
     equal(status, 4)
-    assert b"owned by a spool server" in err, err
+    assert b"is in use by the broker at" in err, err
     equal(server.end(), (0, b"", b""))
     equal(spool(target, "consume", "t"), LINES)
 
