@@ -40,7 +40,8 @@ OffsetSpec& for_partition(PartitionId partition, ConsumeOptions& out) {
 }
 
 Result<void> read_span(const Args& args, TimestampMs now, ConsumeOptions& out) {
-  TRY(exclusive(args, {"tail", "offset", "from", "from-beginning"}));
+  TRY(exclusive(args, {"tail", "offset", "from-beginning"}));
+  TRY(exclusive(args, {"offset", "from", "from-beginning"}));
   TRY(exclusive(args, {"tail", "until"}));
   if (const auto n = args.value("tail")) {
     const bool from_nth = n->starts_with('+');

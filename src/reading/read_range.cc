@@ -62,6 +62,54 @@ Result<void> set_range(Consumer& consumer, const ConsumeOptions& options, const 
   return {};
 }
 
+struct AnyRecord final : RecordTimes {
+  bool found = false;
+
+  void offer(const RecordTime& /*record*/) override { found = true; }
+  [[nodiscard]] bool wants(TimestampMs /*timestamp*/) const override { return !found; }
+};
+
+/// A relative start counts offsets, and transaction markers have offsets too.
+void advise_of_markers(const Reporter& reporter, const ConsumeOptions& options,
+                       const std::vector<PartitionReader*>& readers, const RangeQuery& query) {
+  // Markers come in short runs, so a longer range is not worth reading twice.
+  constexpr std::int64_t kProbedOffsetsMax = 32;
+  if (!reporter.shows(Level::kAdvice) || options.control || options.skip_damaged) return;
+  struct Probe {
+    Fetcher* log;
+    Offset from;
+    Offset to;
+    std::int64_t step;
+  };
+  std::vector<Probe> probes;
+  for (const PartitionReader* reader : readers) {
+    Fetcher* const log = reader->fetcher.get();
+    const Bound bound = bounds_for(options, reader->at().partition, query).from.value_or(Bound{});
+    const bool back = bound.kind == Bound::Kind::kFromEnd;
+    if (!log->available || (!back && bound.kind != Bound::Kind::kFromStart)) continue;
+    const Probe probe = back ? Probe{log, reader->start, log->last_stable, -bound.value}
+                             : Probe{log, log->log_start, reader->start, bound.value};
+    if (probe.from >= probe.to || probe.to - probe.from > kProbedOffsetsMax) continue;
+    log->expect(probe.from, probe.to, Access::kScan);
+    probes.push_back(probe);
+  }
+  for (const Probe& probe : probes) {
+    AnyRecord any;
+    if (!probe.log->scan(probe.from, probe.to, any)) break;  // reading reports that
+    if (any.found) continue;
+    reporter.advice(
+        fmt::format(
+            "{}: the relative offset {:+} covers only transaction markers or removed records",
+            probe.log->name(), probe.step),
+        {probe.step < 0
+             ? fmt::format("to count records instead of offsets, use consume -n {}", -probe.step)
+             : "to start at record number N, use consume -n +N"});
+    break;
+  }
+  for (const Probe& probe : probes)
+    probe.log->close();
+}
+
 }  // namespace
 
 ConsumerOptions consumer_options(const ConsumeOptions& options, const Common& common,
@@ -139,6 +187,7 @@ Result<void> resolve_ranges(Consumer& consumer, const ConsumeOptions& options,
   }
   for (PartitionReader* reader : readers)
     if (reader->fetcher->available) TRY(set_range(consumer, options, query, by_time, *reader));
+  advise_of_markers(consumer.options.reporter, options, readers, query);
   return {};
 }
 

@@ -545,8 +545,11 @@ Result<void> Subscription::try_start_assigned() {
     }
     p->state = State::kReading;
     p->delivered = p->processed = p->start;
+    const bool passed_loss = reason == Start::Reason::kCommitted && offsets.contains(p->at()) &&
+                             p->start > offsets.at(p->at());
     // These are committed even if no record follows.
-    if (reason == Start::Reason::kChosen || reason == Start::Reason::kLatest || own_offsets)
+    if (reason == Start::Reason::kChosen || reason == Start::Reason::kLatest || passed_loss ||
+        own_offsets)
       committer_.done(p->id, p->start);
     TRY(open(*p, p->start));
   }

@@ -26,18 +26,21 @@ class BackwardReader final : public RecordTimes {
         log_(*reader.fetcher),
         kept_(kept),
         kept_max_(kept * kTailGrowthMax),
-        unscanned_end_(log_.last_stable) {}
+        from_(reader.start),
+        unscanned_end_(log_.last_stable) {
+    reader.start = std::max(from_, unscanned_end_);
+  }
 
   /// Lets the first scans of all partitions share their requests.
   void expect(std::int64_t wanted) {
-    if (unscanned_end_ > log_.log_start)
+    if (wanted > 0 && unscanned_end_ > first())
       log_.expect(block_start(first_step(wanted)), unscanned_end_, Access::kScan);
   }
   /// Whether there is a last(). Up to `wanted` more records will be taken.
   Result<bool> has_record(std::int64_t wanted) {
     if (!block_.empty()) return true;
     // Offsets may have gaps, so it may take several steps back.
-    for (std::int64_t step = first_step(wanted); block_.empty() && unscanned_end_ > log_.log_start;
+    for (std::int64_t step = first_step(wanted); block_.empty() && unscanned_end_ > first();
          step *= 2) {
       if (pending_signal() != 0) return fail(Errc::kCancelled, "cancelled");
       const Offset from = block_start(step);
@@ -48,6 +51,7 @@ class BackwardReader final : public RecordTimes {
     return !block_.empty();
   }
   [[nodiscard]] const RecordTime& last() const { return block_.back(); }
+  void take_all() { reader_.start = first(); }
   void take_last() {
     reader_.start = last().offset;
     block_.pop_back();
@@ -60,14 +64,14 @@ class BackwardReader final : public RecordTimes {
   [[nodiscard]] bool wants(TimestampMs /*timestamp*/) const override { return true; }
 
  private:
+  [[nodiscard]] Offset first() const { return std::max(from_, log_.log_start); }
   [[nodiscard]] std::int64_t first_step(std::int64_t wanted) const {
     return std::min(wanted + std::min(wanted, kTailSlackMax), kept_);
   }
   /// A tiered store is slow and may be down, so it is not read while local records are left.
   [[nodiscard]] Offset block_start(std::int64_t step) const {
-    const Offset floor = unscanned_end_ > log_.local_start
-                             ? std::max(log_.local_start, log_.log_start)
-                             : log_.log_start;
+    const Offset floor =
+        unscanned_end_ > log_.local_start ? std::max(log_.local_start, first()) : first();
     return unscanned_end_ - std::min(step, unscanned_end_ - floor);
   }
 
@@ -75,17 +79,17 @@ class BackwardReader final : public RecordTimes {
   Fetcher& log_;
   std::int64_t kept_;
   const std::int64_t kept_max_;
+  const Offset from_;
   Offset unscanned_end_;
   std::deque<RecordTime> block_;
 };
 
-/// Returns how many records it has found.
-Result<std::int64_t> take_from_ends(const std::vector<PartitionReader*>& readers,
-                                    std::int64_t count) {
+Result<void> take_from_ends(const std::vector<PartitionReader*>& readers, std::int64_t count) {
   std::deque<BackwardReader> partitions;
   for (PartitionReader* reader : readers)
     partitions.emplace_back(*reader, std::max(kTailKept / std::ssize(readers), kTailKeptMin))
         .expect(count);
+  if (count == 0) return {};
   const auto is_older = [](const BackwardReader* a, const BackwardReader* b) {
     return b->last() > a->last();
   };
@@ -99,29 +103,22 @@ Result<std::int64_t> take_from_ends(const std::vector<PartitionReader*>& readers
     BackwardReader* const newest = ends.top();
     ends.pop();
     newest->take_last();
-    if (++taken == count) break;
+    if (++taken == count) return {};
     TRY_ASSIGN(const bool more, newest->has_record(count - taken));
     if (more) ends.push(newest);
   }
-  return taken;
+  for (BackwardReader& partition : partitions)
+    partition.take_all();
+  return {};
 }
 
 }  // namespace
 
 Result<void> start_at_tail(const std::vector<PartitionReader*>& readers, std::int64_t count) {
   std::int64_t offsets = 0;
-  for (PartitionReader* reader : readers) {
-    reader->start = reader->fetcher->last_stable;
-    offsets += reader->start - reader->fetcher->log_start;
-  }
-  std::int64_t found = 0;
-  if (count > 0 && count < offsets) {
-    TRY_ASSIGN(found, take_from_ends(readers, count));
-  }
-  if (found < count)
-    for (PartitionReader* reader : readers)
-      reader->start = reader->fetcher->log_start;
-  return {};
+  for (const PartitionReader* reader : readers)
+    offsets += std::max<std::int64_t>(reader->fetcher->last_stable - reader->start, 0);
+  return count < offsets ? take_from_ends(readers, count) : Result<void>();
 }
 
 }  // namespace spool

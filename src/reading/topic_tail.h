@@ -11,7 +11,7 @@ namespace spool {
 /// Moves the `start` of the closed readers of one topic, so that `count` stable records follow.
 /// They are taken from the ends of the partitions, each time from the one that ends with the
 /// greatest timestamp. So each partition gives its last records, whatever their timestamps. The
-/// memory does not grow with `count`.
+/// memory does not grow with `count`. No `start` moves back, so fewer records may follow.
 [[nodiscard]] Result<void> start_at_tail(const std::vector<PartitionReader*>& readers,
                                          std::int64_t count);
 
