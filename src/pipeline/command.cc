@@ -106,6 +106,10 @@ std::vector<std::string> command_words(const GroupOptions& options, int statuses
 
 namespace {
 
+constexpr const char* kStdinHint =
+    "the command gets the records on its standard input, so a shell command can use \"$(cat)\" "
+    "instead";
+
 /// Whether the command has a `{}` that is neither part of a script nor meant for another program.
 bool has_xargs_placeholder(const GroupOptions& options) {
   std::vector<std::string> words = options.run;
@@ -139,9 +143,7 @@ Result<void> prepare_program(const GroupOptions& options, const Common& common) 
   if (options.grace_ms) set_signal_grace(*options.grace_ms);
   std::signal(SIGPIPE, SIG_IGN);
   if (has_xargs_placeholder(options))
-    common.reporter.advice("spool does not replace {} as xargs does",
-                           {"the command gets the records on its standard input, so a shell "
-                            "command can use \"$(cat)\" instead"});
+    common.reporter.advice("spool does not replace {} as xargs does", {kStdinHint});
   if (!options.run.empty() || common.make_process) return {};
   const std::string& command = *options.exec;
   if (command.find_first_not_of(" \t\n") == std::string::npos)
@@ -153,12 +155,23 @@ Result<void> prepare_program(const GroupOptions& options, const Common& common) 
   if (::waitpid(pid, &status, 0) == pid && WIFEXITED(status) && WEXITSTATUS(status) != 0)
     return fail(Errc::kUsage,
                 fmt::format("{}: the command has a shell syntax error", options.flag()));
+  if (const std::string argument = expanded_shell_argument(command); !argument.empty())
+    common.reporter.advice(
+        fmt::format("{}: the shell gets no arguments, so {} is empty", options.flag(), argument),
+        {kStdinHint,
+         fmt::format("if {} is meant for a program such as awk, put it in single quotes",
+                     argument)});
   if (options.pipe && ShellPipeline::parse(command).has_unchecked_stages())
     common.reporter.advice(
         "--pipe: the command is not one pipeline, so the earlier stages of its pipes are not "
         "checked",
         {"to make the shell check them, begin the command with 'set -eo pipefail;'"});
   return {};
+}
+
+Level level_of_unread_input(const GroupOptions& options) {
+  const std::string& command = options.run.empty() ? *options.exec : options.run.front();
+  return ShellPipeline::parse(command).first_program == "head" ? Level::kRoutine : Level::kWarning;
 }
 
 std::unique_ptr<Process> CommandLauncher::make() {

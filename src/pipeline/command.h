@@ -52,6 +52,9 @@ class CommandLauncher {
 /// Sets up the signals. Errc::kUsage for an empty command or a shell syntax error.
 [[nodiscard]] Result<void> prepare_program(const GroupOptions& options, const Common& common);
 
+/// For input that the command has left unread, which is the very purpose of head(1).
+[[nodiscard]] Level level_of_unread_input(const GroupOptions& options);
+
 class Command final : public Process {
  public:
   explicit Command(CommandLauncher& launcher) : launcher_(launcher) {}

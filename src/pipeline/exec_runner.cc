@@ -262,10 +262,11 @@ void ExecRunner::check_input_was_read(Job& job) {
   if (!options_.pipe && (count == 1 || (read + 1 == count && !exactly))) return;
   if (again) job.limit(read);
   if (again && std::exchange(told_unread_, true)) return;
-  context_.reporter().warning(
-      fmt::format("{}: the command read only {} of the {} records of its batch; {}",
-                  context_.place(job.at, job.first()), read, count,
-                  again ? "the others go to the next command" : "all count as processed"));
+  context_.reporter().report(
+      {level_of_unread_input(options_),
+       fmt::format("{}: the command read only {} of the {} records of its batch; {}",
+                   context_.place(job.at, job.first()), read, count,
+                   again ? "the others go to the next command" : "all count as processed")});
 }
 
 /// `why` is empty if the command's status says it.

@@ -12,6 +12,7 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "format/human_numbers.h"
 #include "pipeline/command.h"
 #include "pipeline/command_output.h"
 #include "pipeline/job_log.h"
@@ -292,10 +293,11 @@ void PipeRunner::complete() {
   const std::int64_t unread =
       run.dropped_bytes + run.feed.unwritten() + static_cast<std::int64_t>(run.command->unread());
   if (unread > 0) {
-    context_.reporter().warning(
-        fmt::format("--pipe: the command left {} of the {} bytes from {} on unread; they "
-                    "count as processed",
-                    unread, run.bytes, context_.place(first.at, first.first)));
+    context_.reporter().report(
+        {level_of_unread_input(options_),
+         fmt::format("--pipe: {}: the command read only {} of {}; the unread {} count as processed",
+                     context_.place(first.at, first.first), human_bytes(run.bytes - unread),
+                     human_bytes(run.bytes), human_bytes(unread))});
     if (rules_.on_gap) rules_.on_gap(ProgramRules::Gap::kUnread, first.first, first.first + 1);
   }
   if (run.keys.overflowed() && !std::exchange(told_of_keys_, true))

@@ -20,6 +20,13 @@ bool is_one_of(std::string_view word, std::initializer_list<std::string_view> wo
   return std::ranges::find(words, word) != words.end();
 }
 
+/// "$1" if the text begins with $1 or ${1, and likewise for the other arguments; else empty.
+std::string argument_at(std::string_view text) {
+  const std::size_t name = text.starts_with("${") ? 2 : 1;
+  if (!text.starts_with('$') || text.find_first_of("123456789@*") != name) return {};
+  return {'$', text[name]};
+}
+
 /// Splits a command into words and operators, as far as finding its stages needs that.
 class ShellLexer {
  public:
@@ -32,6 +39,7 @@ class ShellLexer {
   explicit ShellLexer(std::string_view text) : text_(text) {}
 
   std::optional<Token> next() {
+    argument_.clear();
     while (skip(" ") || skip("\t") || skip("\\\n")) {
     }
     if (rest().starts_with('#')) at_ = std::min(text_.find('\n', at_), text_.size());
@@ -47,8 +55,16 @@ class ShellLexer {
   }
   /// At the end: whether a further line would be a command of its own.
   [[nodiscard]] bool is_closed() const { return !cut_off_ && documents_.empty(); }
+  /// The first argument that the last token expands. A line end includes its here-documents.
+  [[nodiscard]] const std::string& argument() const { return argument_; }
 
  private:
+  struct Document {
+    std::string last_line;
+    bool strips_tabs = false;
+    bool expands = false;
+  };
+
   [[nodiscard]] std::string_view rest() const { return text_.substr(at_); }
   bool skip(std::string_view what) {
     const bool found = rest().starts_with(what);
@@ -66,8 +82,9 @@ class ShellLexer {
       }
       std::string target(word());
       const bool opens_file = !op.starts_with("<<") && !op.ends_with('&') && target != "/dev/null";
-      std::erase_if(target, [](char c) { return c == '\'' || c == '"' || c == '\\'; });
-      if (op == "<<" || op == "<<-") documents_.emplace_back(target, op == "<<-");
+      const std::size_t quotes =
+          std::erase_if(target, [](char c) { return c == '\'' || c == '"' || c == '\\'; });
+      if (op == "<<" || op == "<<-") documents_.push_back({target, op == "<<-", quotes == 0});
       return Token{Token::Kind::kRedirection, text_.substr(begin, at_ - begin), opens_file};
     }
     at_ = begin;
@@ -78,7 +95,11 @@ class ShellLexer {
     while (!documents_.empty() && !rest().empty()) {
       std::string_view line = rest().substr(0, rest().find('\n'));
       at_ = std::min(at_ + line.size() + 1, text_.size());
-      const auto& [end, strips_tabs] = documents_.front();
+      const auto& [end, strips_tabs, expands] = documents_.front();
+      for (ShellLexer body(line); expands && argument_.empty() && !body.rest().empty();) {
+        body.skip_part('"', 0);
+        argument_ = body.argument_;
+      }
       if (strips_tabs) line.remove_prefix(std::min(line.find_first_not_of('\t'), line.size()));
       if (line == end) documents_.erase(documents_.begin());
     }
@@ -103,6 +124,9 @@ class ShellLexer {
   void skip_part(char closer, int depth) {
     const bool nests = closer != '\'' && closer != '`';
     const bool quotes = nests && closer != '"';
+    quoted_in_backticks_ = closer == '`' && quoted_in_backticks_ != rest().starts_with('\'');
+    if (argument_.empty() && closer != '\'' && !quoted_in_backticks_)
+      argument_ = argument_at(rest());
     if (skip("\\")) {
       cut_off_ = cut_off_ || rest().empty();
       at_ = std::min(at_ + 1, text_.size());
@@ -114,7 +138,7 @@ class ShellLexer {
       skip_until(')', depth + 1);
     } else if (nests && skip("${")) {
       skip_until('}', depth + 1);
-    } else {
+    } else if (!skip("$$")) {
       ++at_;
     }
   }
@@ -128,14 +152,16 @@ class ShellLexer {
   const std::string_view text_;
   std::size_t at_ = 0;
   bool cut_off_ = false;
-  /// The last lines of the here-documents that follow this line, and whether tabs may precede them.
-  std::vector<std::pair<std::string, bool>> documents_;
+  std::vector<Document> documents_;  ///< the here-documents that follow this line
+  std::string argument_;
+  bool quoted_in_backticks_ = false;
 };
 
 /// Follows the nesting of compound commands.
 class ShellNesting {
  public:
   [[nodiscard]] bool is_top() const { return closers_.empty(); }
+  [[nodiscard]] std::size_t depth() const { return closers_.size(); }
   [[nodiscard]] bool is_sound() const { return sound_ && is_top(); }
   [[nodiscard]] bool at_command() const { return at_command_; }
   /// Whether `|` separates alternatives here.
@@ -199,15 +225,54 @@ bool precedes_program(std::string_view word) {
          is_one_of(word, {"command", "env", "exec", "nice", "stdbuf", "time", "timeout"});
 }
 
+std::string program_named(std::string_view word) {
+  std::string name(word.substr(word.rfind('/') + 1));
+  std::erase_if(name, [](char c) { return c == '\'' || c == '"' || c == '\\'; });
+  return name;
+}
+
+/// Follows the simple commands, and what `set` does among them.
+class ShellCommands {
+ public:
+  std::string first_program;
+  bool pipefail = false;
+  bool has_set_arguments = false;
+
+  void take(const ShellLexer::Token& token) {
+    using Kind = ShellLexer::Token::Kind;
+    if (token.kind == Kind::kOperator) program_.clear();
+    if (token.kind != Kind::kWord) return;
+    const std::string_view word = token.text;
+    const std::string_view before = std::exchange(last_word_, word);
+    if (program_ == "set") return take_setting(before, word);
+    if (!program_.empty() || precedes_program(word) ||
+        is_one_of(word, {"{", "!", "if", "then", "else", "do", "eval"}))
+      return;
+    program_ = program_named(word);
+    if (first_program.empty() && !is_one_of(program_, {"set", "cd", "export", "umask", "trap"}))
+      first_program = program_;
+  }
+
+ private:
+  void take_setting(std::string_view before, std::string_view word) {
+    if (before.find_first_of("-+") == 0 && before.ends_with('o')) {
+      if (word == "pipefail") pipefail = before.starts_with('-');
+    } else if (word == "--" || word.find_first_of("-+") != 0) {
+      has_set_arguments = true;
+    }
+  }
+
+  std::string program_;
+  std::string_view last_word_;
+};
+
 ShellPipeline::Stage stage_of(std::span<const ShellLexer::Token> tokens) {
   using Token = ShellLexer::Token;
   ShellPipeline::Stage out{std::string(tokens.front().text.begin(), tokens.back().text.end())};
   out.redirects = std::ranges::any_of(tokens, &Token::opens_file);
   for (const Token& token : tokens) {
     if (token.kind == Token::Kind::kRedirection || precedes_program(token.text)) continue;
-    std::string name(token.text.substr(token.text.rfind('/') + 1));
-    std::erase_if(name, [](char c) { return c == '\'' || c == '"' || c == '\\'; });
-    out.searches = is_one_of(name, {"grep", "egrep", "fgrep", "zgrep", "rg"});
+    out.searches = is_one_of(program_named(token.text), {"grep", "egrep", "fgrep", "zgrep", "rg"});
     break;
   }
   return out;
@@ -221,12 +286,14 @@ ShellPipeline ShellPipeline::parse(std::string_view command) {
   ShellLexer lexer(command);
   ShellNesting nesting;
   std::vector<ShellLexer::Token> stage;
+  ShellCommands commands;
   bool is_one = true;
   bool has_ended = false;
   while (const auto token = lexer.next()) {
     const std::string_view op = token->kind == Kind::kOperator ? token->text : "";
     const bool is_pipe = is_one_of(op, {"|", "|&"}) && !nesting.in_pattern();
-    out.has_pipe = out.has_pipe || is_pipe;
+    commands.take(*token);
+    out.has_pipe = out.has_pipe || (is_pipe && !commands.pipefail);
     if (nesting.is_top() && (is_pipe || is_one_of(op, {";", "\n"}))) {
       if (!stage.empty()) {
         out.stages.push_back(stage_of(std::exchange(stage, {})));
@@ -242,9 +309,43 @@ ShellPipeline ShellPipeline::parse(std::string_view command) {
     if (token->kind == Kind::kWord) nesting.take_word(token->text);
   }
   if (!stage.empty()) out.stages.push_back(stage_of(stage));
-  if (!lexer.is_closed()) out.has_pipe = command.find('|') != std::string_view::npos;
+  out.first_program = commands.first_program;
+  if (!lexer.is_closed() && !commands.pipefail)
+    out.has_pipe = command.find('|') != std::string_view::npos;
   if (!is_one || !lexer.is_closed() || !nesting.is_sound()) out.stages.clear();
   return out;
+}
+
+std::string expanded_shell_argument(std::string_view command) {
+  using Kind = ShellLexer::Token::Kind;
+  ShellLexer lexer(command);
+  ShellNesting nesting;
+  ShellCommands commands;
+  std::optional<std::size_t> function_depth;  // of the definition that is being read
+  std::string_view before;
+  while (const auto token = lexer.next()) {
+    // Substitutions and the text of `eval` are not parsed, so they get the benefit of the doubt.
+    const auto has = [&](std::string_view part) {
+      return token->text.find(part) != std::string_view::npos;
+    };
+    if (!function_depth) {
+      if (commands.has_set_arguments || has("set --")) break;
+      if (!lexer.argument().empty() && !(has("$(") && (has("()") || has("set "))))
+        return lexer.argument();
+      commands.take(*token);
+    }
+    const std::size_t depth = nesting.depth();
+    if (token->kind == Kind::kOperator) nesting.take_operator(token->text);
+    if (token->kind == Kind::kWord) nesting.take_word(token->text);
+    if (before == "function" || (before == "(" && token->text == ")")) {
+      function_depth = function_depth.value_or(nesting.depth());
+      nesting.take_operator("\n");  // the body begins like a command
+    } else if (nesting.depth() < depth && function_depth == nesting.depth()) {
+      function_depth.reset();
+    }
+    before = token->text;
+  }
+  return {};
 }
 
 void ShellPipeline::judge(std::span<const int> statuses, bool left_input,

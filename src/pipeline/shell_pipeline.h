@@ -22,7 +22,8 @@ struct ShellPipeline {
         false;  ///< so status 1 may also be the shell's, for a file that it cannot open
   };
   std::vector<Stage> stages;  ///< empty unless the command is one pipeline
-  bool has_pipe = false;      ///< anywhere outside quotes and substitutions
+  bool has_pipe = false;      ///< anywhere outside quotes and substitutions, without pipefail
+  std::string first_program;  ///< without its folder; builtins such as `set` and `cd` do not count
 
   /// For a command whose syntax bash has accepted.
   [[nodiscard]] static ShellPipeline parse(std::string_view command);
@@ -32,5 +33,9 @@ struct ShellPipeline {
   void judge(std::span<const int> statuses, bool left_input, const std::set<int>& preferred,
              CommandEnd& end) const;
 };
+
+/// The first of the shell's own arguments that the command expands, such as "$1" or "$@"; empty if
+/// there is none. Those of a function, and those that `set` has assigned, do not count.
+[[nodiscard]] std::string expanded_shell_argument(std::string_view command);
 
 }  // namespace spool
