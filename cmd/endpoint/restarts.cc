@@ -7,7 +7,7 @@
 #include "backend/consumer.h"
 #include "base/backoff.h"
 #include "base/human_time.h"
-#include "client/config/client_options.h"
+#include "base/long_wait.h"
 
 namespace spool {
 namespace {
@@ -46,8 +46,8 @@ bool Restarts::absorb(const Error& error) {
       if (!std::exchange(stalled_, true)) reporter_.warning(retrying, error.hints);
     } else if (recovery == Recovery::kRetry || failures_ >= kQuietEpochs) {
       begin_outage(retrying);
-      if (steady_ms() - outage_since_ms_ >= remote::kStalledMs && !std::exchange(stalled_, true))
-        reporter_.warning(remote::stalled_text(retrying), error.hints);
+      if (steady_ms() - outage_since_ms_ >= kStalledMs && !std::exchange(stalled_, true))
+        reporter_.warning(stalled_text(retrying), error.hints);
     }
   }
   next_ = Next::kPauseFirst;

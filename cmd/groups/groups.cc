@@ -17,11 +17,11 @@
 #include "cli/table.h"
 #include "commands.h"
 #include "endpoint/endpoint.h"
+#include "endpoint/if_exists.h"
 #include "format/pattern.h"
 #include "format/values.h"
 #include "groups/group_change.h"
 #include "groups/offsets_page.h"
-#include "topics/if_exists.h"
 
 namespace spool {
 

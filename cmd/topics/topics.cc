@@ -11,8 +11,8 @@
 #include "base/shell_words.h"
 #include "cli/subcommands.h"
 #include "commands.h"
+#include "endpoint/if_exists.h"
 #include "format/pattern.h"
-#include "topics/if_exists.h"
 #include "topics/topics_actions.h"
 
 namespace spool {

@@ -8,6 +8,12 @@
 
 namespace spool {
 
+/// An outage that lasts so long is a warning.
+inline constexpr std::int64_t kStalledMs = 30'000;
+[[nodiscard]] inline std::string stalled_text(const std::string& why) {
+  return "no progress for " + std::to_string(kStalledMs / 1000) + " seconds: " + why;
+}
+
 /// Lives as long as the wait. Thread-safe.
 class LongWait {
  public:

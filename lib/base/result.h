@@ -45,8 +45,10 @@ enum class Recovery {
 /// A cause that some callers treat differently from others of the same Errc.
 enum class Cause {
   kOther,
-  kDisconnected,  ///< the peer closed a connection that it had accepted
-  kNameMismatch,  ///< the peer's certificate is for another host
+  kDisconnected,    ///< the peer closed a connection that it had accepted
+  kNameMismatch,    ///< the peer's certificate is for another host
+  kRewound,         ///< the checkpoint was moved back, so the command must open its file again
+  kNoTransactions,  ///< a cluster refuses to give this user transactions
 };
 
 /// Remedies, each printed on a `hint:` line; empty ones are left out. A command to paste ends its

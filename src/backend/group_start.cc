@@ -27,8 +27,8 @@ Result<Start> choose_start(Consumer& consumer, const Fetcher& log, const StartQu
     return Start{offset, chosen ? Reason::kChosen : Reason::kCommitted};
   }
   const std::string why =
-"the committed offset {} was ahead of the log, which was restored or truncated",
-                   "and now has other records below that offset",
+      within ? fmt::format(
+                   "the committed offset {} was ahead of the log, which was restored or truncated",
                    committed->value())
       : committed ? fmt::format("the committed offset {} is beyond the log end offset {}",
                                 committed->value(), log.high_watermark.value())

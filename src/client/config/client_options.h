@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/long_wait.h"
 #include "base/reporter.h"
 #include "client/config/settings.h"
 #include "client/transport.h"
@@ -38,12 +39,6 @@ struct ClientOptions {
     on_outage ? on_outage(text) : reporter.event(text);
   }
 };
-
-/// An outage that lasts so long is a warning.
-inline constexpr std::int64_t kStalledMs = 30'000;
-[[nodiscard]] inline std::string stalled_text(const std::string& why) {
-  return "no progress for " + std::to_string(kStalledMs / 1000) + " seconds: " + why;
-}
 
 /// Reports an outage when it begins, and once more if it lasts. Assign a new one when it ends.
 class Outage {
