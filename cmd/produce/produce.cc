@@ -392,7 +392,8 @@ Result<ProduceLoop::Flow> ProduceLoop::wait_for_text() {
   std::optional<LongWait> waiting;
   if (options_.program.pipes_all() && !options_.live_pipe && run_has_text_)
     waiting.emplace(
-        "the end of the input, before which --pipe stores nothing; -f starts a run each second");
+        "the end of the input, before which --pipe stores nothing; -f starts a run each second",
+        Level::kAdvice);
   return wait_for_input(0, -1);
 }
 
@@ -640,7 +641,6 @@ int ProduceLoop::run() {
   const auto open_input = [&]() -> Result<void> {
     if (!options_.read_input || !options_.command.empty()) return {};
     if (!options_.tracks_files()) return input_.open_next();
-
     TRY_ASSIGN(loader_, FileLoader::open({input_options_,
                                           {unpacks_, decoding(true)},
                                           framer_,

@@ -251,7 +251,7 @@ Result<void> read_json_fields(const Args& args, ProduceOptions& out) {
   TRY(exclusive(args, {"timestamp-from", "timestamp"}));
   if (out.framing.schemas.key && !out.key && !out.framing.key_delimiter && !args.has("key-from") &&
       !args.has("json") && !args.has("format"))
-    return fail(Errc::kUsage, "--key-schema requires keys: use -K, -k, --key-from, -F or -J");
+    return fail(Errc::kUsage, "--key-schema requires keys", {"use -K, -k, --key-from, -F or -J"});
   if (const auto path = args.value("key-from")) {
     TRY_ASSIGN(out.key_from, JsonQuery::path(*path, "--key-from"));
   }

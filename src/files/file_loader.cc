@@ -444,18 +444,19 @@ Result<bool> FileLoader::may_leave(TrackedFile& f) {
   Level level = f.doubt == Doubt::kSkippedRecord ? Level::kEvent : Level::kWarning;
   if (f.doubt == Doubt::kHeaderOnly)
     level = memory_.header_only.erase(f.version.id) > 0 ? Level::kEvent : Level::kRoutine;
-  const auto stays = [&](std::string_view why) -> Result<bool> {
+  const auto stays = [&](std::string_view why, const Hints& hints = {}) -> Result<bool> {
     if (const auto kept = FileDisposal::keep(f); !kept && kept.error().code != Errc::kDeleted)
       TRY(set_aside(kept.error(), &f));
     if (!why.empty())
-      report_once(f, why, {level, fmt::format("--after: '{}' stays, because {}", f.path, why)});
+      report_once(f, why,
+                  {level, fmt::format("--after: '{}' stays, because {}", f.path, why), hints});
     return false;
   };
   if (!FileDisposal::applies_to(f)) return stays({});
   if (const std::string_view why = FileDisposal::missing_proof(f); !why.empty()) return stays(why);
   if (tracker_.has_named_copy(f))
-    return stays(
-        "its compressed or rotated copy would then be loaded as a new file; remove the copy");
+    return stays("its compressed or rotated copy would then be loaded as a new file",
+                 {"remove the copy"});
   TRY_ASSIGN(const auto open, open_file(f));
   if (const Finish finish = judge(f, *open); !finish.finished()) {
     await_finish(f, finish);

@@ -108,7 +108,7 @@ def compare(rng, root):
                                "-F", "%o "], capture_output=True, check=True, timeout=60)
         got = set(map(int, done.stdout.split()))
         assert got == wanted, (text, values[min(got ^ wanted)])
-        assert json.loads(done.stderr)["skipped"] == results.count(None), text
+        assert json.loads(done.stderr.splitlines()[-1])["skipped"] == results.count(None), text
         matches += len(got)
     assert 0.1 < matches / len(values) / len(expressions) < 0.9, matches
 

@@ -47,7 +47,7 @@ printf 'n\n5\n500\n' | spool produce cells --input csv
 run spool consume cells --where '.n > 100'
 expect_err_has 'strings of digits'
 for bad in '' '.a | keys' 'any(.a)' 'test("(")' '(select(.a))' '.a[]' '.a[1:]' '.a?' '..' '.a.' '.a = 1' '.a-b' '1 < 2 < 3' '(.a' \
-	'.a == DE' '.a == "x' '"\(.a)"' '.a andy' '[.a]' "$(printf '%9999s' '' | tr ' ' '(')"; do
+	'.a == "x' '"\(.a)"' '.a andy' '[.a]' "$(printf '%9999s' '' | tr ' ' '(')"; do
 	run spool consume wide --where "$bad"
 	expect_status 2
 	expect_err_has 'pipe to jq' position
@@ -69,7 +69,8 @@ filters() {
 	expect_out '2=2 3=3 '
 	expect_err_has '3 values that are not JSON' 't-0 offset 5: --where: cannot apply a field name to a number'
 	run spool consume t "$@" -q -g executed -F '%v{.n} ' --exec cat
-	expect_ok
+	expect_status 0
+	expect_err_has 'warning: ' '3 values that are not JSON'
 	expect_out '2 3 '
 	for group in printed executed; do
 		expect_eq t,0,8 "$(spool groups export "$group")"

@@ -94,7 +94,7 @@ check_undecodable() {
 	done
 	fails 5 "$place" consume "$t" $V --offsets-file "$t"
 	expect_out ''
-	fails 0 "$place" consume "$t" $V -g "$t" --skip-undecodable -q
+	fails 0 "$place" consume "$t" $V -g "$t" --skip-undecodable
 	expect_out "$ana\n"
 	expect_eq 4 "$(committed "$t")"
 }

@@ -27,7 +27,8 @@ expect_out '1|a|b:c\n0||v\n'
 
 # One tombstone without reading standard input.
 run spool produce one -k gone -Z <in
-expect_ok
+expect_status 0
+expect_err_has 'standard input is ignored'
 run spool consume one -F '%k|%V\n'
 expect_out 'gone|-1\n'
 

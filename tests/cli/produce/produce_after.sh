@@ -90,7 +90,7 @@ expect_eq "$(printf 'h\303\251 h\303\251 ! ')" "$(got wide)"
 mkdir edited
 seq 2 | tee edited/a >edited/a~
 for _ in 1 2; do
-	spool produce edited 'edited/*' --resume edited.state --settle 0s --after delete 2>err
+	spool produce edited 'edited/*' --resume edited.state --settle 0s --after delete -v 2>err
 	expect_err_has "a~' is named like an editor's backup" "a' stays"
 done
 expect_eq '1 2 ' "$(got edited)"

@@ -51,4 +51,4 @@ done
 run env SPOOL_NATIVE_CLIENT=off spool produce -b "$b" zero -J stamped
 expect_status 0
 expect_err_has 'timestamp 0 get the current time'
-lines err 1
+lines err 2

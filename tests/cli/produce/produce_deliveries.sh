@@ -42,7 +42,7 @@ scenes() {
 	mkdir open
 	exec 7>open/a.txt
 	echo 1 >&7
-	deliver open 7>&-
+	deliver open -v 7>&-
 	expect_status 0
 	expect_err_has 'is not loaded yet'
 	expect_eq '' "$(got open)"

@@ -28,7 +28,7 @@ finish "$pid" 30
 mkdir in
 exec 7>in/a.txt
 printf '1\n2' >&7
-spool produce lines 'in/*' --complete --resume lines.state 2>err 7>&-
+spool produce lines 'in/*' --complete --resume lines.state -v 2>err 7>&-
 expect_err_has 'still being written'
 spool produce whole 'in/*' -w --resume whole.state 2>err 7>&-
 printf '5' >&7

@@ -26,7 +26,7 @@ stays() {
 	for _ in 1 2; do
 		[ -e in/a ] || fail "deleted although $why"
 		expect_eq 1 "$(grep -c "stays, because .*$why" "$T/err")" "reasons for '$why'"
-		again "$@"
+		again "$@" -v
 	done
 }
 leaves() {

@@ -293,7 +293,7 @@ mv log log.1
 loaded 'a b c' 'log*'
 
 scene glob
-loaded '' '*'
+loaded '' '*' -v
 expect_err_has "no file matches"
 echo a >one
 loaded a '*'

@@ -115,14 +115,14 @@ done
 load '[\n  {\n    "a": 1\n  }\n]\n'
 expect_err_has '--input json'
 load '[\n  {\n    "a": 1\n  }\n]\n' -q
-expect_ok
+expect_err_has 'warning: ' '--input json'
 load '{"a":1}\n{"a":2}\n'
 expect_ok
 load "$bom"'{"k":1}\r\n\r\n \n{"k":2}\n' --key-from .k
 stored '{"k":1};{"k":2};'
 load '{"value":1,"unit":"C"}\n{"value":2,"site":"roof"}\n' -J
 expect_err_has "'unit' is not stored"
-lines err 1
+lines err 2
 load '{"payload":"v","ts":1769860860123456,"value_schema_id":1}\n{"value":"","ts":1769860860123456789}' -J
 expect_ok
 stored '1769860860123;1769860860123;' '%T;'

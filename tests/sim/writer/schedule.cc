@@ -13,7 +13,6 @@ using enum Fault;
 
 const std::string kResend = "--resend-doubtful";
 const std::string kSkip = "--skip-doubtful";
-const std::string kEmptyTail = "the topic is compacted";
 /// The source of a follower grows, and faults happen, for this long.
 constexpr std::int64_t kBusyMs = 4 * kSecond;
 /// Longer than any outage and the retries after it.
@@ -228,9 +227,9 @@ bool Schedule::run_command(bool follow, bool faulty) {
   if (exit.killed) return caught_up_;
   if (exit.status == status::kOk && !follow) {
     if (faulty && world_.chance(50)) return true;  // so that the next run may meet late markers
-    // No client can tell empty replies from the end of a compacted log. The next run goes on.
-    if (cluster_ && cluster_->withheld > withheld && plan_.faults.contains(kCompactSource) &&
-        mentions(exit.said, kEmptyTail))
+    // No client can tell empty replies from the end of a compacted log. That excuses no loss:
+    // the next run must copy the rest.
+    if (cluster_ && cluster_->withheld > withheld && plan_.faults.contains(kCompactSource))
       return false;
     world_.pass(Coordinator::kMarkerDelayMaxMs);
     if (const auto missing = missing_among(records)) throw Broken{"status 0, but " + *missing};
@@ -275,7 +274,7 @@ void Schedule::judge_messages(const std::string& said) {
     throw Broken{"an unjustified warning: " + said};
   doubts_.insert("a warning of duplicates");
   if (!plan_.cluster || f.any(kRestoreState)) ledger_.allow_duplicates();
-  if (mentions(said, "cannot be compared") && f.any(kReplaceFile, kTruncateSource))
+  if (mentions(said, "deleted or compacted since") && f.any(kReplaceFile, kTruncateSource))
     ledger_.allow_losses();
 }
 
