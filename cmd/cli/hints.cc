@@ -35,7 +35,7 @@ constexpr auto kForeignWords = std::to_array<ForeignWord>({
     {"topics", "--topic-partitions", "-p LIST after the topic"},
     {"topics", "--exclude-internal", "the default, which excludes internal topics"},
     {"topics", "--exclude-internal-topics", "the default, which excludes internal topics"},
-    {"topics", "add-partitions", "'spool topics alter TOPIC -p N'"},
+    {"topics", "add-partitions", "'spool topics alter TOPIC -p N', where N is the new total"},
     {"topics", "alter-config", "'spool topics alter TOPIC -c K=V'"},
     {"topics", "trim-prefix", "'spool topics trim TOPIC -o N'"},
     {"topics", "--set", "-c K=V"},

@@ -25,8 +25,8 @@ Result<void> refuse_format_name(std::string_view format) {
   });
   for (const auto& [name, instead] : kNames)
     if (format == name)
-      return fail(Errc::kUsage,
-                  fmt::format("--format {} is not a format string: {}", name, instead));
+      return fail(Errc::kUsage, fmt::format("--format {} is not a format string", name),
+                  {std::string(instead)});
   if (format.size() < 2 || format.find_first_of("%\\") != std::string_view::npos) return {};
   std::error_code ignored;
   if (format.ends_with(".conf") || format.ends_with(".config") || format.ends_with(".properties") ||

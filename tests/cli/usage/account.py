@@ -21,6 +21,7 @@ def counted(where, *argv, status=0, stdin=b""):
                           timeout=120)
     assert done.returncode == status, (argv, done.returncode, done.stderr)
     *said, summary = done.stderr.decode().splitlines()
+    said = [line for line in said if not line.startswith("hint: ")]
     return tuple(json.loads(summary)[fate] for fate in FATES), said, done.stdout
 
 

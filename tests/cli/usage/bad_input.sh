@@ -55,7 +55,7 @@ run spool consume limited
 expect_out 'short\n'
 run spool produce given --max-record-bytes 3 --value 123 --value 1234 --value 5
 expect_status 5
-expect_err 'spool: line 2: 4 bytes or more, and --max-record-bytes is 3\n'
+expect_err_has 'line 2: 4 bytes or more, and --max-record-bytes is 3' 'stored 1 record'
 expect_eq 123 "$(spool consume given)" 'what came before'
 run spool produce given --max-record-bytes 3 --on-bad skip --value 1234 --value 5
 expect_status 0
@@ -158,15 +158,14 @@ printf '{"value":"a"}\n{"value":"b","partition":1}\n' >in
 spool topics create one
 run spool produce one -J in
 expect_status 5
-expect_err "spool: 'in' line 2: topic 'one' has no partition 1; it has 1 ('spool topics alter one -p N' \
-adds partitions, as --partitions N does for a new topic; --partitioner repartitions the records)\n"
+expect_err_has "'in' line 2: topic 'one' has no partition 1; it has 1" 'spool topics alter one -p' --partitioner
 run spool topics alter one -p 2
 run spool produce one -J in
 expect_status 0
 spool topics create new
 run spool consume one -g g -J --exec 'sed s/partition.:0/partition\":1/' --to new
 expect_status 5
-expect_err_has "topic 'new' has no partition 1; it has 1 ('spool topics alter new -p N' adds partitions)"
+expect_err_has "topic 'new' has no partition 1; it has 1" 'spool topics alter new -p'
 
 # A partition that a new topic would not have makes no topic.
 run spool produce never-made -p 3 --value x

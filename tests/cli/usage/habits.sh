@@ -35,7 +35,7 @@ says 2 'use -K S' consume logins --formatter-property print.key=true
 says 2 "'print.key=true' is not a librdkafka property hint: use -K S" consume logins --property print.key=true
 says 2 'use -K S' produce logins -b localhost:1 --property parse.key=true
 # kcat's and rpk's formats.
-says 2 "'%o %s\n' is not a topic name (for a format, use -F FMT)" consume logins -f '%o %s\n'
+says 2 "'%o %s\n' is not a topic name hint: for a format, use -F FMT" consume logins -f '%o %s\n'
 says 2 'use -F FMT, or -J for JSON' produce logins -f '%k %v\n'
 says 3 "-f means --follow, so 'json' was read as a topic hint: use -J for JSON" consume logins -f json
 says 3 "-f means --follow, so 'json' was read as a topic hint: use -J for JSON" consume -t logins -f json
@@ -84,7 +84,7 @@ says 2 "unknown action 'delte' hint: did you mean 'delete'?" topics delte
 says 2 "unknown action 'set-offsets' hint: see" groups set-offsets
 says 2 "unknown action 'undelete' hint: the action is" topics undelete
 says 3 "topic 'lgoins' does not exist in the directory '$SPOOL_DIR' (did you mean 'logins'?)" consume lgoins
-says 2 "for a pattern: --regex 'log.*'" topics delete -y 'log*'
+says 2 "for a pattern, use --regex 'log.*'" topics delete -y 'log*'
 run spool topics ls
 expect_ok
 expect_out 'logins\n'
@@ -92,8 +92,8 @@ expect_out 'logins\n'
 # What would be taken literally.
 says 2 'POSIX regular expressions do not support \d; write [0-9]' consume logins --grep '\d+'
 says 2 'POSIX regular expressions do not support \d' topics list --regex 'logins\d'
-says 2 '--format json is not a format string: use -J for JSON' consume logins --format json
-says 2 '--format json is not a format string: use -J for JSON' produce logins --format json
+says 2 '--format json is not a format string hint: use -J for JSON' consume logins --format json
+says 2 '--format json is not a format string hint: use -J for JSON' produce logins --format json
 says 0 'offset 1797429600 is beyond the log end offset 1 (for a time write @1797429600)' \
 	consume logins --from 1797429600
 says 2 "'yesterday 14:00'" consume logins --from lunch
@@ -102,7 +102,7 @@ says 2 "'yesterday 14:00'" consume logins --from lunch
 mkdir logs
 printf 'a\nb\n' >logs/access.log
 cp logs/access.log access.log
-says 2 "is a file, and the first word is the topic: spool produce TOPIC 'logs/access.log'" \
+says 2 "name the topic first: spool produce TOPIC logs/access.log" \
 	produce logs/access.log
 says 0 'to append the file of that name: spool produce TOPIC access.log' produce access.log
 run spool produce access.log <logs/access.log
@@ -116,7 +116,7 @@ says 3 "'web'" consume web
 printf '1 a\n2 b\n3 c\n' >three
 run spool produce dated -F '%d %v' three
 expect_status 0
-expect_err "spool: 3 lines became one record because -F '%d %v' has no final delimiter; for one record per line, use -F '%d %v\\\\n'\n"
+expect_err_has '3 lines became one record' "hint: for one record per line, use -F '%d %v\\n'"
 expect_eq 1 "$(records dated)" records
 run spool produce dated -F '%d %v\n' three
 expect_ok
@@ -133,9 +133,9 @@ grep -qF 'retention.bytes=10737418240,retention.ms=604800000,segment.bytes=67108
 	fail 'other values'
 says 2 "topic config 'retention.ms'" topics alter kept -c retention.ms=long
 says 2 "topic config 'cleanup.policy'" topics alter kept -c cleanup.policy=7d
-says 2 "topic config 'retention.ms': '7x' is not a duration; use 500ms, 30s, 5m, 6h, 7d" \
+says 2 "topic config 'retention.ms': '7x' is not a duration hint: use 500ms, 30s, 5m, 6h, 7d" \
 	topics create other -c retention.ms=7x
-says 2 "topic config 'segment.bytes': '1X' is not a size; use a whole number such as 4096, 64k" \
+says 2 "topic config 'segment.bytes': '1X' is not a size hint: use a whole number such as 4096, 64k" \
 	produce other --config-topic segment.bytes=1X
 
 # Help: of the program, of a command, and of an action with its own options only.

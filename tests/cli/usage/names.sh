@@ -18,7 +18,7 @@ for command in 'consume' 'produce --value x' 'topics create' 'topics describe'; 
 	run spool $command "$evil"
 	[ "$status" -ne 0 ] || fail "$command took it"
 	expect_err_has "$escaped"
-	[ "$(wc -l <err)" -eq 1 ] || fail "$command: more than one line"
+	[ "$(grep -vc '^hint: ' err)" -eq 1 ] || fail "$command: more than one line"
 done
 run spool produce --on-bad stop -J <<'X'
 {"topic":"a\u001b[31m","value":"x"}

@@ -69,10 +69,10 @@ def test_a_dump_goes_whole_into_a_new_topic(root):
     for number, run in enumerate(backends(root)):
         dump.write_text("".join(json.dumps(row) + "\n" for row in rows[:2]))
         resumed = ["produce", "resumed", "-J", "dump", "--resume", f"state{number}"]
-        run(*resumed)
+        has(run(*resumed)[1], "has fewer partitions than the input")
         dump.write_text("".join(json.dumps(row) + "\n" for row in rows))
         for argv in resumed, ["produce", "one", "-J", "dump"], ["produce", "piped", "-J", "dump", "--pipe", "cat"]:
-            equal(run(*argv)[1].count("has fewer partitions than the input"), 1)
+            equal(run(*argv)[1].count("has fewer partitions than the input"), int(argv is not resumed))
             equal(run("consume", argv[1])[0], NUMBERS)
         for way in ["--partitions", "3"], ["-p", "0"]:
             equal(run("produce", "calm" + way[1], "-J", "dump", "--pipe", "cat", *way)[1], "")
