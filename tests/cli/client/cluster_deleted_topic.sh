@@ -97,7 +97,7 @@ for n in 6 7 8 9; do echo "$n" | spool produce -b "$b" t; done
 spool topics trim -b "$b" t -o 8 -y 2>trimming
 kill -CONT "$pid"
 eventually 30 grep -qx 9 shown1
-expect_eq 'spool: t-0: N records were deleted before they were read' "$(sed 's/[23] records/N records/; s/, from offset [0-9]*$//' said1)"
+expect_eq 'spool: warning: t-0: N records were deleted before they were read' "$(sed 's/[23] records/N records/; s/, from offset [0-9]*$//' said1)"
 kill -TERM "$pid"
 finish "$pid" 20
 expect_status 143

@@ -24,7 +24,7 @@ from replicas import create, eventually
 from serve import SLOW, SPOOL, equal, main, spool
 
 FETCH_VERSION = 11  # the last one without tagged fields
-TAIL_NOTICE = b"the broker returns no records for offsets 5 to 8; the topic is compacted"
+TAIL_NOTICE = b"the broker returns no records for offsets 5 to 8; assuming that compaction"
 
 
 def with_newest_version(response, version, key, newest):

@@ -60,7 +60,7 @@ member_left() {
 	! grep -q 'spool-' out && [ "$(spool groups export -b "$b" left)" = left,0,2 ]
 }
 eventually 20 member_left
-expect_file left.err ''
+grep -q 'warning: .* committed left-0 up to offset 2' left.err || fail 'the early exit is not reported'
 
 # A file of offsets knows a topic that was made again under its name.
 seq 5 | spool produce -b "$b" n

@@ -127,7 +127,7 @@ seq 6 10 | spool produce -b "$b" trimmed
 spool topics trim -b "$b" trimmed -o 8 -y 2>trimming
 run spool replay -b "$b" trimmed --to-topic rest --resume rest --speed max
 expect_status 0
-expect_err 'spool: trimmed-0: offsets 5 to 7 were deleted; reading starts at 8\n'
+expect_err 'spool: warning: trimmed-0: offsets 5 to 7 were deleted; reading starts at 8\n'
 run spool consume -b "$b" rest
 expect_out '1\n2\n3\n4\n5\n9\n10\n'
 
@@ -146,7 +146,7 @@ cat <&4 >rest
 exec 4<&-
 finish "$reader" 30
 expect_status 0
-missed=$(sed -n 's/^spool: gone-0: \([0-9]*\) records were deleted before they were read, from .*/\1/p' slow.err)
+missed=$(sed -n 's/^spool: warning: gone-0: \([0-9]*\) records were deleted before they were read, from .*/\1/p' slow.err)
 expect_eq "$(wc -l <big)" $(($(cat first rest | wc -l) + missed)) 'read and missed'
 [ "$missed" -gt 0 ] || fail 'nothing was missed'
 

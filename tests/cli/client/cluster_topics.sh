@@ -32,7 +32,7 @@ both 1 delete made nope --dry-run
 expect_out 'made\n'
 both 0 delete made --dry-run --format json
 both 0 list --format jsonl
-run env SPOOL_NATIVE_CLIENT=off spool topics delete made --dry-run --format json -b "$b"
+run env SPOOL_NATIVE_CLIENT=off spool topics delete made --dry-run --format json -b "$b" -v
 expect_status 0
 expect_err_has 'topic ids are not available'
 expect_out '[\n {"topic":"made","partitions":1,"topic_id":null}\n]\n'

@@ -215,6 +215,6 @@ seq 6 10 | spool produce trimmed
 spool topics trim trimmed -o 8 -y 2>trimming
 run spool replay trimmed --to-topic rest --resume rest --speed max
 expect_status 0
-expect_err 'spool: trimmed-0: offsets 5 to 7 were deleted; reading starts at 8\n'
+expect_err 'spool: warning: trimmed-0: offsets 5 to 7 were deleted; reading starts at 8\n'
 run spool consume rest
 expect_out '1\n2\n3\n4\n5\n9\n10\n'

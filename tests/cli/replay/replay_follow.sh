@@ -104,7 +104,7 @@ expect_out 'TOPIC  PARTITION  POSITION  END  BACKLOG  LOST\nkept   0          5 
 forward kept --verbatim --to-dir backup
 eventually 30 has 0,1,2,3,6 kept -d backup -F '%o\n'
 stop
-expect_file said 'spool: kept-0: offsets 5 to 5 were deleted; reading starts at 6\n'
+expect_file said 'spool: warning: kept-0: offsets 5 to 5 were deleted; reading starts at 6\n'
 
 # A topic that was created again does not stop the backup of the others.
 spool topics delete -y kept

@@ -107,7 +107,7 @@ def interrupted(which):
     child.wait(PATIENCE)
     if child.returncode != -which:
         fail(f"{which.name}: status {child.returncode}")
-    if (said := child.stderr.read()).count(b"\n") != said.count(b"--speed max"):
+    if (said := child.stderr.read()).count(b"\n") != 2 * said.count(b"--speed max"):
         fail(f"{which.name} said {said!r}")
     # It goes on with the second one, which is the first of that run.
     spool("replay", "far", "--to-topic", target, "--resume", f"{target}.resume")
