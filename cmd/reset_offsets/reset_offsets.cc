@@ -99,7 +99,7 @@ void report_state(const GroupPlan& plan) {
 }
 
 /// The plan has the notes, unless it is exported. Standard error then only names the partitions
-/// that were not reset as asked.
+/// that were not reset as asked, and the cause of a failure.
 void report_notes(const ResetOptions& options, const GroupPlan& plan) {
   const auto name = [](const ResetRow& row) {
     return fmt::format("{}-{}", row.at.topic, row.at.partition.value());
@@ -121,7 +121,9 @@ void report_notes(const ResetOptions& options, const GroupPlan& plan) {
   };
   summarize(&ResetRow::clamped, Level::kEvent, "used the log start or end offset for");
   summarize(&ResetRow::unverified, Level::kWarning, "may have used another topic's offset for");
-  summarize(&ResetRow::skipped, Level::kError, "did not reset");
+  for (const ResetRow& row : plan.rows)
+    if (row.skipped)
+      console().error(fmt::format("group '{}', {}: {}", plan.group, name(row), row.note));
 }
 
 /// Says that the plan would create its group, because a misspelled name is not an error.

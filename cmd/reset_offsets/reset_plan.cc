@@ -58,6 +58,17 @@ Result<Bound> parse_position(std::string_view text, TimestampMs now) {
   return fail(Errc::kUsage, fmt::format("--to takes a single offset or time, not '{}'", text));
 }
 
+/// Kafka's tool takes a time without a zone as UTC, so the local zone gets advice if it differs.
+void note_local_zone(const std::string& text, TimestampMs now, Bound& bound) {
+  if (bound.kind != Bound::Kind::kTime || !bound.warning.empty()) return;
+  for (const char* zone : {"Z", "T00:00:00Z"}) {
+    const auto utc = parse_time_bound(text + zone, now);
+    if (!utc || utc->value == bound.value) continue;
+    bound.warning = fmt::format("'{}' has no zone, and is taken as local time", text);
+    bound.remedy = fmt::format("add the zone; for UTC, write {}", shell_word(text + zone));
+  }
+}
+
 Result<void> read_mode_value(const Args& args, TimestampMs now, ResetOptions& out) {
   if (const auto n = args.value("to-offset")) {
     TRY_ASSIGN(out.number, read_number("to-offset", *n, 0, kOffsetMax));
@@ -75,6 +86,8 @@ Result<void> read_mode_value(const Args& args, TimestampMs now, ResetOptions& ou
   if (const auto spec = args.value("to")) {
     TRY_ASSIGN(out.bound, parse_position(*spec, now));
   }
+  for (const std::string_view option : {"to-datetime", "by-duration", "to"})
+    if (const auto text = args.value(option)) note_local_zone(*text, now, *out.bound);
   out.source = args.value("from-file").value_or(args.value("to-group").value_or(""));
   return {};
 }
