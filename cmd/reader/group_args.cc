@@ -26,7 +26,8 @@ constexpr std::int64_t kExecDurationMaxMs = std::int64_t{365} * 24 * 3600 * 1000
 Result<std::int64_t> read_exec_duration(std::string_view name, const std::string& text,
                                         std::int64_t min_ms) {
   auto ms = parse_duration_ms(text);
-  if (!ms) return fail(Errc::kUsage, fmt::format("--{}: {}", name, ms.error().context));
+  if (!ms)
+    return fail(Errc::kUsage, fmt::format("--{}: {}", name, ms.error().context), ms.error().hints);
   if (*ms < min_ms || *ms > kExecDurationMaxMs)
     return fail(Errc::kUsage, fmt::format("--{} takes a duration from {}ms to 365d, not '{}'", name,
                                           min_ms, text));

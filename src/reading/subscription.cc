@@ -632,7 +632,11 @@ Result<bool> Subscription::others_finished(const std::vector<ConsumedPartition*>
   // Nothing is committed for a partition that has nothing to read, except by --reset.
   if (group_.reset != ResetPolicy::kEarliest && !consumer_.fully_assigned()) return false;
   TRY(consumer_.load_offsets(fetchers_of(unread), {false, true}));
-  return std::ranges::all_of(unread, [](auto* p) { return p->fetcher->log_start >= p->limit(); });
+  return std::ranges::all_of(unread, [&](const ConsumedPartition* p) {
+    // Records that were deleted after a commit are a loss, which the partition's owner reports.
+    return p->fetcher->log_start >= p->limit() &&
+           (!offsets.contains(p->at()) || consumer_.fully_assigned());
+  });
 }
 
 void Subscription::prepare_wait(WaitSet& wait) {
