@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <set>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -73,7 +74,8 @@ class BackupUpdate {
   Result<void> stage_topic(const TopicInfo& topic);
   Result<void> complete_manifest();
   Result<void> commit();
-  Result<void> report_remote_records();
+  std::set<std::string> topics_with_remote_records();
+  Result<void> report_remote_records(const std::set<std::string>& reported);
 
   Store& source_;
   Store& backup_;
@@ -238,11 +240,22 @@ Result<void> BackupUpdate::commit() {
   return commit_staged_update(env);
 }
 
-Result<void> BackupUpdate::report_remote_records() {
+/// In the previous backup, whose run has said so.
+std::set<std::string> BackupUpdate::topics_with_remote_records() {
+  std::set<std::string> out;
+  for (const auto& [name, topic] : saved_topics_) {
+    if (!topic.config.uses_store()) continue;
+    for (const PartitionId partition : topic.partitions) {
+      const auto view = view_partition(backup_.env(), backup_.place(topic, partition));
+      if (view && view->log_start < view->local_start) out.insert(name);
+    }
+  }
+  return out;
+}
+
+Result<void> BackupUpdate::report_remote_records(const std::set<std::string>& reported) {
   TRY_ASSIGN(const auto tier, read_tier_file(backup_.env()));
   if (!tier) return {};
-  // The backup is this job's saved position.
-  const Level level = previous_ ? Level::kRoutine : Level::kAdvice;
   TRY_ASSIGN(const auto topics, backup_.list_topics());
   for (const TopicInfo& topic : topics) {
     if (!topic.config.uses_store()) continue;
@@ -253,7 +266,7 @@ Result<void> BackupUpdate::report_remote_records() {
         report_.problems.push_back(view.error());
       } else if (view->log_start < view->local_start) {
         report_.diagnostics.push_back(
-            {level,
+            {reported.contains(topic.name) ? Level::kRoutine : Level::kAdvice,
              fmt::format(
                  "{}: offsets {} to {} are only in the tiered store '{}', and not in the backup",
                  place.name(), view->log_start.value(), view->local_start.value() - 1, tier->url)});
@@ -278,8 +291,9 @@ Result<Report> BackupUpdate::run(const Store::Options& options) {
   if (previous_ && on_loss_ == OnLoss::kKeepCopy)
     TRY(keep_topics(backup_, *staging_, lost_topics_, *previous_, next_));
   TRY(complete_manifest());
+  const std::set<std::string> reported = topics_with_remote_records();
   TRY(commit());
-  TRY(report_remote_records());
+  TRY(report_remote_records(reported));
   return std::move(report_);
 }
 
