@@ -24,7 +24,7 @@ spool consume t -g dd 2>"$T/err" | (
 statuses=("${PIPESTATUS[@]}")
 set -e
 expect_eq 141 "${statuses[0]}" 'status'
-expect_err ''
+expect_err_has 'exited early' 'up to offset 10'
 expect_eq 1000 "$(wc -c <taken)" 'bytes taken'
 expect_eq 10 "$(committed dd)" 'committed'
 # Within the eleventh: still ten.

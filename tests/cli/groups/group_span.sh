@@ -69,9 +69,9 @@ check() {
 	sort out >all
 	expect_file all '0 3\n1 2\n1 3\n'
 	printf 'two 0 3\ntwo 1 1\n' >offsets
-	run spool consume two --offsets-file offsets -o 2 -o stored -F '%p %o\n'
+	run spool consume two --offsets-file offsets -o 2 -o stored -v -F '%p %o\n'
 	expect_status 0
-	expect_err 'spool: warning: -o stored replaces the position of an earlier -o\n'
+	expect_err_has '-o stored replaces the position of an earlier -o'
 	sort out >all
 	expect_file all '0 3\n1 1\n1 2\n1 3\n'
 	for spec in stored 1=stored; do

@@ -168,7 +168,7 @@ chmod -R u+w young
 run spool consume -d young made-2 -g cron
 expect_status 4
 expect_out ''
-expect_err "spool: topic '__consumer_offsets' cannot be made here: the topics of 'young' belong to the Kafka broker that wrote it; commit once with any group while the broker runs, or use --offsets-file
+expect_err "spool: topic '__consumer_offsets' cannot be made here: the topics of 'young' belong to the Kafka broker that wrote it\nhint: commit once with any group while the broker runs, or use --offsets-file
 "
 run spool consume -d young made-2 -g cron --commit never
 expect_ok

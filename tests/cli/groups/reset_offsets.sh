@@ -37,7 +37,7 @@ expect_eq '0=6 1=1 2=0 ' "$plan"
 reset --to-offset 2
 expect_status 0
 expect_eq '0=2 1=1 2=0 ' "$plan"
-expect_err_has 't-1: 2 is out of range 0 to 1: 1 instead'
+expect_eq 1 "$(cat out err | grep -c '2 is out of range 0 to 1: 1 instead')" notes
 reset --to-offset 2 --strict
 expect_status 1
 expect_err_has '--strict'
@@ -49,6 +49,10 @@ reset --to-current
 expect_eq '0=4 1=1 2= ' "$plan"
 reset --to-datetime 2023-11-14T22:13:23Z
 expect_eq '0=2 1=0 2=0 ' "$plan"
+run env TZ=EST5 spool reset-offsets -g g -t t --to-datetime 2023-11-14T10:00 --dry-run
+expect_err_has 'local time' 2023-11-14T10:00Z
+run env TZ=EST5 spool reset-offsets -g g -t t --to-datetime 2023-11-14T10:00Z --dry-run
+expect_ok
 reset --to-datetime 1700000004
 expect_eq '0=3 1=1 2=0 ' "$plan"
 expect_eq 1 "$(cat out err | grep -c 'no record at or after that time')" notes
@@ -165,7 +169,7 @@ expect_err_has "'of-other' has no offset for group 'g'" "'other'"
 printf 'g,t,0,2\nother,t,0,1\nmore,t,0,1\n' >of-both
 run spool reset-offsets -g g --from-file of-both -y
 expect_status 0
-expect_err "spool: skipped the file's offsets for 'more', 'other'; use -g or --all-groups to apply them\n"
+expect_err "spool: skipped the file's offsets for 'more', 'other'\nhint: use -g or --all-groups to apply them\n"
 expect_eq 't,0,2 t,1,0 t,2,0 ' "$(committed)"
 spool produce u --value x
 run spool reset-offsets -g g --from-file of-both -t u
@@ -191,7 +195,7 @@ expect_status 3
 run spool reset-offsets -g nobody --undo
 expect_status 3
 run spool reset-offsets -g g -t t --shift-by x
-expect_err "spool: --shift-by takes a number, not 'x'; see 'spool reset-offsets --help'\n"
+expect_err "spool: --shift-by takes a number, not 'x'\nhint: see 'spool reset-offsets -h'\n"
 
 # A topic that was deleted since is not undone, nor is another one of its name.
 seq 20 | spool produce again

@@ -156,7 +156,7 @@ move again 1 again
 on topics delete again -y
 seq 8 | on produce again
 run on reset-offsets -g again --undo
-expect_err_has 'may have been recreated'
+grep -q 'may have been recreated' out
 unset SPOOL_NATIVE_CLIENT
 
 # Each cluster has its own points, under whatever address.

@@ -44,7 +44,7 @@ run spool topics compact t -p x
 expect_status 2
 spool topics create plain
 seq 1 5 | spool produce plain
-run spool topics compact plain
+run spool topics compact plain -v
 expect_status 0
 expect_err_has "topic 'plain' is not compacted"
 expect_eq 5 "$(spool consume plain | wc -l)" 'records of a topic that is not compacted'

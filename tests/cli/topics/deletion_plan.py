@@ -66,6 +66,12 @@ def batch(base, records, attributes=0, producer=-1):
     return data[:17] + struct.pack(">I", crc ^ 0xFFFFFFFF) + data[21:]
 
 
+def deletion_report(stderr):
+    """Routine deletions show with -v, whose other lines differ between a plan and its run."""
+    lines = re.findall(r"^(?:hint: |spool: (?:topic '|\S+-\d+: )).*\n", stderr, re.M)
+    return "".join(line for line in lines if "records were removed" not in line)
+
+
 class Topic:
     def __init__(self, root, name):
         self.root, self.name, self.where = pathlib.Path(root), name, ["-d", root]
@@ -139,10 +145,11 @@ class Topic:
     def change(self, *argv):
         """Compares a dry run, its run and the files. Returns the records that went, and stderr."""
         (before, _, size), files = self.read(), self.files()
-        plan = self.topics(*argv, "--dry-run", "--format", "jsonl")
+        plan = self.topics(*argv, "-v", "--dry-run", "--format", "jsonl")
+        plan.stderr = deletion_report(plan.stderr)
         equal(self.read()[0], before)
         assert (self.root / "spool.sock").exists() or self.files() == files, (self.name, argv)
-        said = self.topics(*argv).stderr
+        said = deletion_report(self.topics(*argv, "-v").stderr)
         context = (self.name, argv, plan.stdout, plan.stderr, said)
         assert re.sub(r"would delete(.*)", lambda m: "deleted" + m[1].replace("free", "freed"),
                       plan.stderr) == said, context

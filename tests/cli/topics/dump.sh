@@ -72,4 +72,4 @@ run spool topics dump nothing
 expect_status 3
 run spool topics dump "$D/t-0"
 expect_status 2
-expect_err_has "'$D/t-0' is a directory: name files such as $D/t-0/*.log, a TOPIC or a TOPIC-PARTITION"
+expect_err_has "'$D/t-0' is a directory" "name files such as $D/t-0/*.log, a TOPIC or a TOPIC-PARTITION"

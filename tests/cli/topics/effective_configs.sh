@@ -9,7 +9,7 @@ configs() {
 		[.["retention.ms", "cleanup.policy", "max.message.bytes"] | .value, .source] | join(" ")'
 }
 spool topics create t -p 2 -c retention.ms=1h
-expect_eq '3600000 topic delete default 1048588 default' "$(configs)"
+expect_eq '3600000 topic delete default 262144000 default' "$(configs)"
 ! spool topics describe t --format csv | grep effective || fail 'CSV has a new column'
 
 start spool serve --listen 127.0.0.1:0 --print-address -c message.max.bytes=5000 >address

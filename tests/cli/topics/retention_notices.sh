@@ -36,7 +36,7 @@ done
 run spool topics alter events -c retention.ms=1d -c retention.bytes=1G
 expect_err_has 'will delete 4000 records' 'topics compact events' '-c retention.ms=-1'
 expect_eq 8000 "$(records events)" 'after alter'
-run spool topics compact events
+run spool topics compact events -v
 expect_err_has 'deleted 4000 records'
 expect_eq 4000 "$(records events)" 'after compact'
 [ "$(cat "$D"/events-0/*.log | wc -c)" -lt 410000 ] || fail 'the space was not freed'

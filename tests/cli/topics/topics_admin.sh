@@ -81,7 +81,7 @@ run spool topics trim t -p 0 -o 199 -y
 expect_status 1
 expect_err_has '200 to 600000'
 before=$(field t 0 bytes)
-run env TZ=EST5 spool topics trim t -p 0,1 -o @2026-01-02T12:00:00Z -y
+run env TZ=EST5 spool topics trim t -p 0,1 -o @2026-01-02T12:00:00Z -y -v
 expect_status 0
 expect_err_has 'spool: the trim time is 2026-01-02 12:00:00.000 UTC (local time 2026-01-02 07:00:00.000 -0500 EST)'
 expect_eq 300000 "$(field t 0 start_offset)" 'trimmed to a time'
