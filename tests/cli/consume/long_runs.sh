@@ -58,7 +58,7 @@ twice() {
 	run spool produce filed "$@" <"$input"
 	expect_status "$piped"
 	sed -i 's/[0-9]* bytes or more/N bytes or more/' err piped.err  # it is said as soon as it is seen
-	cmp err piped.err || fail "$input $*: other words"
+	sed "s/'filed'/'piped'/" err | cmp - piped.err || fail "$input $*: other words"
 	for topic in piped filed; do
 		spool consume "$topic" >"$topic.out"
 	done

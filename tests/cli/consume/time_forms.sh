@@ -8,9 +8,9 @@ for hour in 09 10 11 12; do
 done
 for time in '2024-01-15 10:00:00,250 UTC' '2024-01-15 12:00:00.25 +0200' 1705312800,25 \
 	'2024-01-15 11:00:00.25 +0100 CET' '2024-01-15T10:00:00.25 GMT' @2024-01-15T05:00:00.250; do
-	run spool reset-offsets -g g -t t --to-datetime "$time" --export
+	run spool reset-offsets -g g -t t --to-datetime "$time" --export -v
 	expect_out 't,0,1\n'
-	expect_err 'spool: the reset time is 2024-01-15 10:00:00.250 UTC (local time 2024-01-15 05:00:00.250 -0500 EST)\n'
+	expect_err_has 'spool: the reset time is 2024-01-15 10:00:00.250 UTC (local time 2024-01-15 05:00:00.250 -0500 EST)'
 	run spool consume t -o "@${time#@}:+2h"
 	expect_ok
 	expect_out '10\n11\n'

@@ -10,7 +10,7 @@ stream() {
 	command=$2
 	shift 2
 	run spool consume -g "$group" --stream --exec "$command" "$@"
-	sed -i '/is started again at/d' err # depends on the pace; see exec_notices.sh
+	sed -i '/is started again at/,+1d' err # depends on the pace; see exec_notices.sh
 }
 uncommitted() {
 	expect_eq "$2" "$(spool consume in -g "$1" --commit never | wc -l)" "uncommitted records of $1"

@@ -75,7 +75,7 @@ stored cut ''
 # Unread input is no proof for --after, and ends an endless pipe.
 seq 500000 >many
 run spool produce heads many --resume heads.state --settle 0s --after delete --pipe 'head -n 1'
-expect_err_has unread stays
+expect_err_has 'did not read all' stays
 yes | spool produce heads --pipe 'head -n 2' 2>err
 stored heads '1 y y'
 
