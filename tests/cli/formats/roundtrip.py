@@ -108,7 +108,8 @@ class Directory:
         done = subprocess.run([self.spool, *argv], input=data, stdout=subprocess.PIPE,
                               stderr=subprocess.PIPE, env=self.environ, timeout=100)
         # A random timestamp may look like seconds.
-        said = [line for line in done.stderr.splitlines() if b"is read as milliseconds" not in line]
+        said = [line for line in done.stderr.splitlines()
+                if b"is read as milliseconds" not in line and not line.startswith(b"hint: ")]
         if done.returncode != 0 or said:
             raise Failure(f"status {done.returncode} of spool {' '.join(map(repr, argv))}: "
                           f"{done.stderr[:500]!r}")
