@@ -189,13 +189,17 @@ Result<bool> Replayer::emit(ReplaySource& source, const RecordView& record, Part
     if (const auto refusal = refusals.find({source.number, record.offset});
         refusal != refusals.end())
       return refuse(refusal->second);
-  if (source.needs_key && !record.key) return refuse(missing_key(target_name(source.at().topic)));
   const ProducerRecord out{
       options_.timestamps_now ? clock_.now() : record.timestamp,
       record.key,
       record.value,
       options_.origin_headers ? origin_headers_.with(source, record) : *record.headers,
       {source.number, record.offset, source.batch().codec()}};
+  if (!record.key && source.checks_key && source.target->needs_key()) {
+    // That looks at the config again before it refuses.
+    const auto assigned = source.target->assign(out, partition, {});
+    if (!assigned && source.target->needs_key()) return refuse(assigned.error());
+  }
   const std::size_t bytes = out.bytes();
   if (!source.target->fits(out))
     return refuse(Error{

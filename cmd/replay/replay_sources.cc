@@ -316,13 +316,11 @@ Result<void> Replayer::add_targets() {
                               topic.name, topic.partitions.size(), rule.partitions.size()),
                   {"--partitions keep needs at least as many"});
     const PartitionRule& kept = rules_[name] = std::move(rule);
-    const bool compacts = made.config.compacts();
     for (ReplaySource& s : sources_) {
       if (target_name(s.at().topic) != name) continue;
       s.target = target;
       // In a compacted source its end is near as well; but a cluster does not even take it.
-      s.needs_key = compacts && program_ == nullptr &&
-                    (ends_.writer == nullptr || !s.info->config.compacts());
+      s.checks_key = program_ == nullptr && (ends_.writer == nullptr || !s.info->config.compacts());
       s.rule = &kept;
     }
   }

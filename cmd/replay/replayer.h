@@ -43,7 +43,7 @@ struct ReplaySource : PartitionReader {
 
   const TopicInfo* info = nullptr;
   TopicProducer* target = nullptr;
-  bool needs_key = false;               ///< the target takes no record without one
+  bool checks_key = false;              ///< while the target is compacted, a record must have a key
   const PartitionRule* rule = nullptr;  ///< chooses the target's partition
   Offset* counted = nullptr;            ///< in ReplayRun::counted
   std::int32_t number = -1;             ///< in the resume file, or for a cluster's refusals
