@@ -58,7 +58,8 @@ class Offload {
     }
     TRY(connect());
     // The first revision also tells a later deletion of the topic that there may be objects.
-    if (!view_.remote || is_trimmed()) TRY(commit(next_revision()));
+    // When tiering is disabled, a new revision lets sync_store() delete uncommitted uploads too.
+    if (!view_.remote || is_trimmed() || place_.config.tier.discards) TRY(commit(next_revision()));
     Result<bool> uploaded = true;
     while (uploaded.value_or(false) && next_ends_by(limit))
       uploaded = upload_next();
