@@ -373,6 +373,8 @@ def test_describes_without_leader(cluster):
     """A partition whose only node is away hides nothing of the others."""
     equal(create(cluster.servers[1], "alone", assignment=[3]), 0)
     cluster.leader("alone")
+    unwritten = subprocess.run([serve.SPOOL, "-d", cluster.directory(3), "consume", "alone"],
+                               capture_output=True, text=True, timeout=60 * SLOW)
     cluster.kill(3)
     some = f"127.0.0.1:{cluster.servers[1].port}"
     eventually("no leader", lambda: partitions(cluster.servers[1], "alone")[0][1] == -1)
@@ -381,8 +383,9 @@ def test_describes_without_leader(cluster):
     equal((done.returncode, done.stderr), (0, ""))
     local = subprocess.run([serve.SPOOL, "-d", cluster.directory(1), "consume", "alone"],
                            capture_output=True, text=True, timeout=60 * SLOW)
-    equal((local.returncode, "no replica of alone-0: use -b" in local.stderr or
+    equal((local.returncode, f"no replica of alone-0\nhint: use -b {some} " in local.stderr or
            local.stderr), (0, True))
+    equal((unwritten.returncode, unwritten.stderr), (0, ""))
     rows = [json.loads(line) for line in done.stdout.splitlines()]
     equal([(r["topic"], r["leader"] is None, r["end_offset"] is None) for r in rows],
           [("alone", True, True), ("trimmed", False, False)])

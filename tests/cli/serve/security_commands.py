@@ -160,7 +160,7 @@ def main():
     bad_input()
     local = runner("-d", "data")
     local("users create admin", b"s3cret")
-    local("acls create --allow-principal admin --operation all --cluster", says="--sasl")
+    local("acls create --allow-principal admin --operation all --cluster -v", says="--sasl")
     for check in (users, acls, quotas):
         check(local)
     with Broker("data", *SASL) as broker:

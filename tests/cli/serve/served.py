@@ -114,7 +114,8 @@ def test_same_as_without_a_server(root):
     for command in (["topics", "compact", "keyed"], ["topics", "repair", "b", "-y"],
                     ["replay", "new", "--verbatim", "--to-topic", "other"]):
         status, _, err = run(served, command)
-        assert status == 4 and b"is in use by the broker at" in err, (command, status, err)
+        broker = f"in use by the broker at 127.0.0.1:{server.port} (pid {server.process.pid})\nhint: "
+        assert status == 4 and broker.encode() in err, (command, status, err)
     # Said once, not for each partition.
     status, _, err = run(served, ["topics", "repair", "-y"])
     equal((status, err.count(b"is in use by the broker at")), (4, 1))
@@ -415,9 +416,9 @@ def test_a_member_beside_a_node_that_restarts(root):
 
 
 # What a kill in the middle of a write leaves, and was acknowledged to nobody.
-TORN = re.compile(rb"spool: [a-z]+-[0-9]: truncated the last [0-9]+ bytes, from offset [0-9]+ on, "
+TORN = re.compile(rb"spool: warning: [a-z]+-[0-9]: truncated the last [0-9]+ bytes, from offset [0-9]+ on, "
                   rb"at an incomplete or damaged batch; they are saved in '[^']*'"
-                  rb"; 'spool topics repair' salvages any intact batches in it\n")
+                  rb"\nhint: to salvage any intact batches, run: spool topics repair .*\n")
 
 
 class Writer:

@@ -40,7 +40,8 @@ chmod 3770 "$D"
 chown 65531 "$D"
 run as 65532 produce t <in2
 expect_status 1
-expect_err "spool: '$D' has the sticky bit set, so only its owner can write; remove the bit with 'chmod -t'
+expect_err "spool: '$D' has the sticky bit set, so only its owner can write
+hint: to remove the bit, run: chmod -t $D
 "
 run as 65531 produce v <in1
 expect_ok

@@ -25,7 +25,7 @@ expect_status 3
 expect_err "spool: topic 'numbers' does not exist: 'data' is not a log directory; 'data/log' is one\n"
 run spool topics list -d data/log/numbers-0
 expect_status 3
-expect_err_has "a partition directory; use 'data/log'"
+expect_err_has "a partition directory" "hint: use 'data/log'"
 
 # What Kafka wrote, whole or in part; and a new directory, also one on a disk of its own.
 cp -R "$SPOOL_GOLDEN_DIR/data" kafka

@@ -36,7 +36,7 @@ def test_settings(root):
     log.fails(2, "remote.log.delete.on.disable", "topics", "alter", "t", "--delete-config", "remote.storage.enable")
     log.run("topics", "create", "plain")
     log.fails(4, "is not tiered", "topics", "offload", "plain")
-    assert "remote" not in log.run("topics", "describe", "plain", "--format", "json")
+    assert '"remote_' not in log.run("topics", "describe", "plain", "--format", "json")
 
     log.add_segments(0, 1)
     log.fails(7, "already offloaded", "topics", "tier", f"file://{root}/moved")
