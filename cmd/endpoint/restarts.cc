@@ -28,7 +28,7 @@ void Restarts::attach(Endpoint& endpoint) {
 }
 
 bool Restarts::absorb(const Error& error) {
-  if (error.code == Errc::kProducerLost && error.subject == kRewound) {
+  if (error.cause == Cause::kRewound) {
     again();
     return true;
   }
@@ -58,8 +58,7 @@ bool Restarts::absorb_refusal(Downstream& producer, const Error& error) {
   const auto record = producer.refused();
   if (!record || producer.resume_file() == nullptr) return false;
   // A result that was sealed in a directory cannot be traced to its record.
-  if (record->source >= 0 &&
-      producer.resume_file()->source(record->source).at.topic == kResultsTopic)
+  if (record->source >= 0 && producer.resume_file()->source(record->source).is_results)
     return false;
   if (producer.resume_file()->options.at_least_once)
     reporter().warning(
@@ -75,7 +74,7 @@ bool Restarts::absorb_refusal(Downstream& producer, const Error& error) {
 void Restarts::count_stored(Producer& producer, Account& account) {
   std::int64_t stored = 0;
   if (const ResumeFile* const file = producer.resume_file()) {
-    stored = std::max(file->state.done.count, producer.stored_before());
+    stored = std::max(file->state().done.target.count, producer.stored_before());
     stored_at_start_ = std::min(stored_at_start_.value_or(stored), stored);
   } else {
     for (const auto& [name, topic] : producer.topics())

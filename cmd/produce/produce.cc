@@ -682,9 +682,9 @@ int ProduceLoop::run() {
                     [&](const auto& record) { return !run_.restarts.refusals.contains(record); });
       const std::int64_t letters =
           account_.totals().dead_lettered - std::ssize(run_.unsaved_letters);
-      if (!run_.stored_before) run_.stored_before = file->state.done.count;
-      taken_earlier_ =
-          std::max<std::int64_t>(file->state.done.count - *run_.stored_before - letters, 0);
+      if (!run_.stored_before) run_.stored_before = file->state().done.target.count;
+      taken_earlier_ = std::max<std::int64_t>(
+          file->state().done.target.count - *run_.stored_before - letters, 0);
     }
     return options_.command.empty() ? Result<void>() : command_.start(options_.command);
   };

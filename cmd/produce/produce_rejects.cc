@@ -99,7 +99,7 @@ Result<ProduceLoop::Flow> ProduceLoop::set_aside() {
 
 void ProduceLoop::forget_saved_letters() {
   for (auto& letters = run_.unsaved_letters; !letters.empty(); letters.pop_front()) {
-    const auto& saved = producer_.resume_file()->state.done.sources;
+    const auto& saved = producer_.resume_file()->state().done.input.sources;
     const auto [source, number] = letters.front();
     if (source >= std::ssize(saved) || saved[static_cast<std::size_t>(source)].next <= number)
       break;

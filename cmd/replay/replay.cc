@@ -91,14 +91,15 @@ Result<void> Replayer::checkpoint(Producer::Save save) {
   TRY(sync_source());
   if (file_ != nullptr)
     for (const ReplaySource& s : sources_) {
-      ResumePoint::Source& saved = file_->source(s.number);
+      InputProgress::Source& saved = file_->source(s.number);
       saved.next = std::max(saved.next, s.done);
       saved.last = s.last;
     }
   open_since_ns_ = 0;
   const bool had_work = std::exchange(changed_, false);
   unsettled_ = ends_.writer != nullptr;
-  TRY(downstream_->checkpoint(save));
+  TRY(file_ != nullptr ? downstream_->checkpoint(file_->input(), save)
+                       : downstream_->checkpoint({}, save));
   synced_ns_ = Pacer::now_ns();
   if (had_work) policy_.note_commit(synced_ns_ / kNanosPerMs);
   for (ReplaySource& s : sources_)
@@ -343,7 +344,7 @@ Result<void> Replayer::replay() {
 
 /// Stores what was taken.
 Result<void> Replayer::store_rest() {
-  if (file_ != nullptr) file_->ended = phase_ == Phase::kDone;
+  if (file_ != nullptr) file_->input().ended = phase_ == Phase::kDone;
   const bool good = phase_ != Phase::kOpening;
   auto stored = good ? checkpoint(Producer::Save::kLast) : Result<void>();
   const auto closed = target_->close();

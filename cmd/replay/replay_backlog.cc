@@ -13,11 +13,11 @@ Result<PartitionOffsets> checkpointed_offsets(const ReplayEnds& ends, const std:
   TRY_ASSIGN(auto state, ResumeFile::read(posix_fs(), path, ResumeKind::kReplay));
   PartitionOffsets out;
   if (!state) return out;
-  for (ResumePoint::Source& source : state->done.sources) {
+  for (InputProgress::Source& source : state->done.input.sources) {
     const auto topic = std::ranges::find(ends.topics, source.at.topic, &TopicInfo::name);
     if (topic != ends.topics.end() && is_noted(source.id, topic->id)) out[source.at] = source.next;
   }
-  if (out.empty() && !state->done.sources.empty())
+  if (out.empty() && !state->done.input.sources.empty())
     ends.consumer->options.reporter.event(
         fmt::format("'{}' has no checkpoint for these topics", path));
   return out;

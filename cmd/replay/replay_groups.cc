@@ -28,7 +28,7 @@ std::string note_key(std::string_view kind, const TopicPartition& at) {
 
 /// Before the targets are opened, because that tells what a killed run has stored.
 void Replayer::track_ranges() {
-  for (const std::string& note : file_->next.notes) {
+  for (const std::string& note : file_->input().notes) {
     std::string_view text = note;
     const std::string_view kind = take_field(text);
     const int key_fields = kind == "ranges" || kind == "origin" ? 2 : 1;
@@ -48,8 +48,8 @@ void Replayer::track_ranges() {
     };
     s.ranges = noted("ranges");
     const auto origin = noted("origin");
-    const auto end = file_->next.ends.find({target_name(s.at().topic), s.at().partition});
-    if (s.resumed && !s.ranges && end != file_->next.ends.end())
+    const auto end = file_->target().ends.find({target_name(s.at().topic), s.at().partition});
+    if (s.resumed && !s.ranges && end != file_->target().ends.end())
       s.ranges.emplace(origin ? origin->begin() : OffsetPair{},
                        OffsetPair{file_->source(s.number).next, end->second.offset},
                        options_.filter);
@@ -68,7 +68,7 @@ void Replayer::track_ranges() {
 }
 
 void Replayer::note_ranges() {
-  std::vector<std::string>& notes = file_->next.notes;
+  std::vector<std::string>& notes = file_->input().notes;
   notes.clear();
   for (const auto& [key, text] : notes_)
     notes.push_back(fmt::format("{} {}", key, text));
@@ -80,7 +80,7 @@ void Replayer::note_ranges() {
     }
     const TopicPartition at{s.target->name(), s.at().partition};
     if (!s.ranges || (phase_ == Phase::kOpening && file_->shortened.contains(at)))
-      s.ranges.emplace(OffsetPair{s.start, file_->next.ends[at].offset});
+      s.ranges.emplace(OffsetPair{s.start, file_->target().ends[at].offset});
     // What was passed over before this run began was deleted, whatever the filter.
     s.ranges->skip_to(s.done, phase_ == Phase::kOpening ? 0 : options_.filter);
     s.after_commit = s.ranges->end().target > s.ranges->begin().target;

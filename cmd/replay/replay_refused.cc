@@ -44,7 +44,7 @@ Result<void> Replayer::set_aside(ReplaySource& source, const RecordView& record,
   const auto written = [&]() -> Result<void> {
     TRY_ASSIGN(const PartitionId partition, topic.assign(letter.record, std::nullopt, {}));
     const bool sent = topic.send(partition, letter.record);
-    TRY(dead_letters_->checkpoint(Producer::Save::kNow));
+    TRY(dead_letters_->checkpoint({}, Producer::Save::kNow));
     return sent ? Result<void>() : fail(Errc::kCancelled, "cancelled");
   }();
   if (!written) {

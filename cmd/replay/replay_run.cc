@@ -313,7 +313,7 @@ Result<Replayer::Outcome> ReplayCommand::attempt() {
   if (ends.outdated) run_.restarts.again();
   if (outcome.errors.size() != 1 || !options_.resume) return outcome;
   // Only --resume promises anything that needs transactions.
-  if (outcome.errors.front().subject == kNoTransactions && !options_.resume->is_users &&
+  if (outcome.errors.front().cause == Cause::kNoTransactions && !options_.resume->is_users &&
       !std::exchange(options_.resume->at_least_once, true)) {
     from_.common.reporter.advice(
         "the target allows no transactions, so an outage may duplicate records",

@@ -43,7 +43,7 @@ Result<void> Replayer::add_sources() {
   std::map<TopicPartition, std::optional<Uuid>> noted;
   std::set<std::string> noted_topics;
   if (file_ != nullptr)
-    for (const ResumePoint::Source& source : file_->next.sources) {
+    for (const InputProgress::Source& source : file_->input().sources) {
       noted[source.at] = source.id;
       noted_topics.insert(source.at.topic);
     }
@@ -117,7 +117,7 @@ Result<std::optional<Witness>> witness_at(ReplaySource& s, Offset offset) {
 }  // namespace
 
 /// The evidence that a source no longer has what was copied from it; empty if there is none.
-Result<std::string> Replayer::change_in(ReplaySource& s, const ResumePoint::Source& saved) {
+Result<std::string> Replayer::change_in(ReplaySource& s, const InputProgress::Source& saved) {
   Fetcher& log = *s.fetcher;
   if (saved.next > log.high_watermark)
     return fmt::format("now ends at {}", log.high_watermark.value());
@@ -136,7 +136,7 @@ Result<std::string> Replayer::change_in(ReplaySource& s, const ResumePoint::Sour
 
 /// Sets the start of a source that the file knows.
 Result<void> Replayer::resume_source(ReplaySource& s) {
-  ResumePoint::Source& saved = file_->source(s.number);
+  InputProgress::Source& saved = file_->source(s.number);
   TRY_ASSIGN(const std::string change, change_in(s, saved));
   if (!change.empty()) {
     const Offset later = std::min(saved.next, s.fetcher->high_watermark);
@@ -212,8 +212,8 @@ Result<Admin*> Replayer::target_admin() {
 /// A target that has the partitions of its source gets those that the source has gained.
 Result<TopicInfo> Replayer::grow(TopicInfo topic, std::int32_t partitions) {
   bool follows_source = options_.verbatim;
-  if (file_ != nullptr && file_->next.targets.contains(topic.name))
-    if (const ResumePoint::Target& t = file_->next.targets.at(topic.name); t.keep)
+  if (file_ != nullptr && file_->target().targets.contains(topic.name))
+    if (const TargetProgress::Target& t = file_->target().targets.at(topic.name); t.keep)
       follows_source =
           follows_source || options_.read.follow || !options_.groups.empty() || t.partitions != 0;
   if (const auto& chosen = options_.read.partitions; chosen && !options_.verbatim)
@@ -274,7 +274,7 @@ Result<PartitionRule> Replayer::rule_for(const TopicInfo& target) {
 /// What --skip-doubtful has given up. A partition that has grown again since does not show how many
 /// records it lost, so at least one is counted.
 Result<void> Replayer::count_target_losses(
-    const std::map<TopicPartition, ResumePoint::End>& saved) {
+    const std::map<TopicPartition, TargetProgress::End>& saved) {
   for (const auto& [at, end] : saved) {
     if (!file_->shortened.contains(at) || !target_->topics().contains(at.topic)) continue;
     TRY_ASSIGN(Admin* const admin, target_admin());
@@ -294,8 +294,8 @@ Result<void> Replayer::count_target_losses(
 }
 
 Result<void> Replayer::add_targets() {
-  std::map<TopicPartition, ResumePoint::End> saved;
-  if (file_ != nullptr && file_->options.skip_doubtful) saved = file_->next.ends;
+  std::map<TopicPartition, TargetProgress::End> saved;
+  if (file_ != nullptr && file_->options.skip_doubtful) saved = file_->target().ends;
   for (const TopicInfo& topic : ends_.topics) {
     const std::string name = target_name(topic.name);
     if (rules_.contains(name)) continue;

@@ -156,11 +156,11 @@ class Replayer {
   [[nodiscard]] Result<void> work();
   [[nodiscard]] Result<void> add_sources();
   [[nodiscard]] Result<std::string> change_in(ReplaySource& source,
-                                              const ResumePoint::Source& saved);
+                                              const InputProgress::Source& saved);
   [[nodiscard]] Result<void> resume_source(ReplaySource& source);
   [[nodiscard]] Result<void> add_targets();
   [[nodiscard]] Result<void> count_target_losses(
-      const std::map<TopicPartition, ResumePoint::End>& saved);
+      const std::map<TopicPartition, TargetProgress::End>& saved);
   [[nodiscard]] Result<TopicInfo> find_or_create(const std::string& name);
   [[nodiscard]] Result<TopicInfo> grow(TopicInfo topic, std::int32_t partitions);
   [[nodiscard]] Result<PartitionRule> rule_for(const TopicInfo& target);

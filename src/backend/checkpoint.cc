@@ -21,6 +21,8 @@ constexpr std::string_view kPendingPrefix = "pending ";
 constexpr std::string_view kUpdateLine = "update\n";
 /// Older releases of both commands accept a note that begins like this.
 constexpr std::string_view kAdvisedPrefix = "note options advised ";
+/// A program's results are saved as a source and a mark of this name, which no topic can have.
+constexpr std::string_view kResultsTopic = "@results";
 
 std::string_view command_of(ResumeKind kind) {
   return kind == ResumeKind::kReplay ? "replay" : "produce";
@@ -88,37 +90,42 @@ bool copy_same(ResumeFields& f, const std::vector<Item>& base, std::vector<Item>
 
 bool parse_point_line(std::string_view what, ResumeFields& f, ResumePoint& out,
                       const ResumePoint& base = {}) {
-  if (what == "same-sources") return copy_same(f, base.sources, out.sources);
-  if (what == "same-notes") return copy_same(f, base.notes, out.notes);
+  if (what == "same-sources") return copy_same(f, base.input.sources, out.input.sources);
+  if (what == "same-notes") return copy_same(f, base.input.notes, out.input.notes);
   if (what == "source") {
-    auto& s = out.sources.emplace_back();
-    s.at.topic = f.text();
+    auto& s = out.input.sources.emplace_back();
+    const std::string_view topic = f.text();
+    s.is_results = topic == kResultsTopic;
+    if (!s.is_results) s.at.topic = topic;
     s.id = f.id();
     s.at.partition = PartitionId(f.natural<std::int32_t>());
     s.producer_id = f.natural();
     s.next = f.offset();
     s.last = f.witness();
   } else if (what == "target") {
-    auto& t = out.targets[std::string(f.text())];
+    auto& t = out.target.targets[std::string(f.text())];
     t = {f.id(), f.keep(), f.natural<std::int32_t>()};
   } else if (what == "end") {
-    auto& e = out.ends[f.at()];
+    auto& e = out.target.ends[f.at()];
     e = {f.offset(), f.witness(), Epoch(f.none() ? -1 : f.natural<std::int32_t>())};
   } else if (what == "unsaved") {
-    Offset& from = out.unsaved[f.at()];
+    Offset& from = out.target.unsaved[f.at()];
     from = f.offset();
   } else if (what == "program") {
-    out.program.emplace();
-  } else if (what == "processed" && out.program) {
-    Witness& last = out.program->processed[f.natural<std::int32_t>()];
+    out.input.program.emplace();
+  } else if (what == "processed" && out.input.program) {
+    Witness& last = out.input.program->processed[f.natural<std::int32_t>()];
     last = {f.offset(), f.natural<std::uint64_t>()};
-  } else if (what == "mark" && out.program) {
-    std::string& mark = out.program->marks[f.at()];
-    mark = f.rest();
+  } else if (what == "mark" && out.input.program) {
+    if (const TopicPartition at = f.at(); at.topic == kResultsTopic) {
+      out.input.program->held = InputProgress::Held{f.natural(), f.natural<std::uint32_t>()};
+    } else {
+      out.input.program->marks[at] = f.rest();
+    }
   } else if (what == "count") {
-    out.count = f.natural();
+    out.target.count = f.natural();
   } else if (what == "note") {
-    out.notes.emplace_back(f.rest());
+    out.input.notes.emplace_back(f.rest());
   } else {
     return false;
   }
@@ -130,16 +137,17 @@ bool parse_legacy_line(std::string_view what, ResumeFields& f, ResumeState& out)
   if (what == "open") {
     ResumePoint& pending = out.pending.emplace(out.done);
     const TopicPartition at = f.at();
-    pending.ends[at] = {std::min(f.offset(), Offset(INT64_MAX - 1)) + 1};
-    pending.count = f.natural();
-    pending.notes.clear();
+    pending.target.ends[at] = {std::min(f.offset(), Offset(INT64_MAX - 1)) + 1};
+    pending.target.count = f.natural();
+    pending.input.notes.clear();
     return true;
   }
   if (!out.pending) return false;
   if (what != "then")
     return what.starts_with("then-") && parse_point_line(what.substr(5), f, *out.pending);
-  const auto source = std::ranges::find(out.pending->sources, f.at(), &ResumePoint::Source::at);
-  if (source == out.pending->sources.end()) return false;
+  const auto source =
+      std::ranges::find(out.pending->input.sources, f.at(), &InputProgress::Source::at);
+  if (source == out.pending->input.sources.end()) return false;
   source->next = f.offset();
   return true;
 }
@@ -175,7 +183,7 @@ std::uint64_t item_hash(const std::string& note) {
   return XXH3_64bits(note.data(), note.size());
 }
 
-std::uint64_t item_hash(const ResumePoint::Source& s) {
+std::uint64_t item_hash(const InputProgress::Source& s) {
   const Witness last = s.last.value_or(Witness{Offset(-1)});
   const std::array<std::int64_t, 4> numbers{s.at.partition.value(), s.producer_id, s.next.value(),
                                             last.offset.value()};
@@ -202,29 +210,35 @@ void format_point(const ResumePoint& point, const ResumeDigest& base, const std:
     return w ? fmt::format("{} {}", w->offset.value(), w->value) : "-";
   };
   const auto out = std::back_inserter(text);
-  format_changed(point.sources, base.sources, prefix + "same-sources", text, [&](const auto& s) {
-    fmt::format_to(out, "{}source {} {} {} {} {} {}\n", prefix, s.at.topic, id(s.id),
-                   s.at.partition.value(), s.producer_id, s.next.value(), witness(s.last));
-  });
-  for (const auto& [name, t] : point.targets)
+  format_changed(
+      point.input.sources, base.sources, prefix + "same-sources", text, [&](const auto& s) {
+        fmt::format_to(out, "{}source {} {} {} {} {} {}\n", prefix,
+                       s.is_results ? kResultsTopic : std::string_view(s.at.topic), id(s.id),
+                       s.at.partition.value(), s.producer_id, s.next.value(), witness(s.last));
+      });
+  for (const auto& [name, t] : point.target.targets)
     fmt::format_to(out, "{}target {} {} {} {}\n", prefix, name, id(t.id), t.keep ? "keep" : "hash",
                    t.partitions);
-  for (const auto& [at, e] : point.ends)
+  for (const auto& [at, e] : point.target.ends)
     fmt::format_to(out, "{}end {} {} {} {} {}\n", prefix, at.topic, at.partition.value(),
                    e.offset.value(), witness(e.last),
                    e.leader_epoch < Epoch(0) ? "-" : std::to_string(e.leader_epoch.value()));
-  for (const auto& [at, from] : point.unsaved)
+  for (const auto& [at, from] : point.target.unsaved)
     fmt::format_to(out, "{}unsaved {} {} {}\n", prefix, at.topic, at.partition.value(),
                    from.value());
-  if (point.program) {
+  if (point.input.program) {
     fmt::format_to(out, "{}program\n", prefix);
-    for (const auto& [source, last] : point.program->processed)
+    for (const auto& [source, last] : point.input.program->processed)
       fmt::format_to(out, "{}processed {} {}\n", prefix, source, witness(last));
-    for (const auto& [at, mark] : point.program->marks)
+    auto marks = point.input.program->marks;
+    if (const auto& held = point.input.program->held)
+      marks[{std::string(kResultsTopic), PartitionId(0)}] =
+          fmt::format("{} {}", held->stored, held->seal);
+    for (const auto& [at, mark] : marks)
       fmt::format_to(out, "{}mark {} {} {}\n", prefix, at.topic, at.partition.value(), mark);
   }
-  fmt::format_to(out, "{}count {}\n", prefix, point.count);
-  format_changed(point.notes, base.notes, prefix + "same-notes", text,
+  fmt::format_to(out, "{}count {}\n", prefix, point.target.count);
+  format_changed(point.input.notes, base.notes, prefix + "same-notes", text,
                  [&](const auto& note) { fmt::format_to(out, "{}note {}\n", prefix, note); });
 }
 
@@ -238,14 +252,24 @@ std::string_view take_checksummed(std::string_view& text) {
 
 }  // namespace
 
-ResumeDigest::ResumeDigest(const ResumePoint& point) {
-  for (const auto& source : point.sources)
+ResumeDigest::ResumeDigest(const InputProgress& input) {
+  for (const auto& source : input.sources)
     sources.push_back(item_hash(source));
-  for (const auto& note : point.notes)
+  for (const auto& note : input.notes)
     notes.push_back(item_hash(note));
 }
 
-bool ResumePoint::unfinished() const {
+std::int32_t InputProgress::results_source() const {
+  const auto found = std::ranges::find_if(sources, &Source::is_results);
+  return found == sources.end() ? -1 : static_cast<std::int32_t>(found - sources.begin());
+}
+
+void TargetProgress::finish() {
+  for (auto& [name, target] : targets)
+    target.partitions = 0;
+}
+
+bool TargetProgress::unfinished() const {
   return std::ranges::any_of(targets, [](const auto& t) { return t.second.partitions != 0; });
 }
 
@@ -266,7 +290,7 @@ std::string format_resume_state(const ResumeState& state, const ResumeDigest* ba
                                                   version_of(state.kind));
   // Unused pages cost nothing, but growing would hold the text twice.
   constexpr std::size_t kBytesPerSource = 512;
-  if (base == nullptr) out.reserve(state.done.sources.size() * kBytesPerSource);
+  if (base == nullptr) out.reserve(state.done.input.sources.size() * kBytesPerSource);
   if (base == nullptr) base = &none;
   format_point(state.done, *base, "", out);
   if (!advised.empty()) out += fmt::format("{}{}\n", kAdvisedPrefix, fmt::join(advised, " "));

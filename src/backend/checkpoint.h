@@ -31,19 +31,47 @@ struct Witness {
   bool operator==(const Witness&) const = default;
 };
 
-/// The source that numbers a program's results in a directory. No topic can have this name.
-inline constexpr std::string_view kResultsTopic = "@results";
 /// A note of produce. The number of a file follows, which is to be read again from its start.
 inline constexpr std::string_view kResendNote = "resend ";
 
-struct ResumePoint {
+/// The command's half of a checkpoint.
+struct InputProgress {
   struct Source {
     TopicPartition at;
     std::optional<Uuid> id;
     std::int64_t producer_id = 0;  ///< marks its batches in a directory
     Offset next;                   ///< everything below is in the target
     std::optional<Witness> last = {};
+    bool is_results = false;  ///< it numbers a program's results in a directory, and has no topic
   };
+  /// Sealed results of which the target has only a part.
+  struct Held {
+    std::int64_t stored = 0;  ///< entries of the results file
+    std::uint32_t seal = 0;   ///< identifies the contents of that file
+  };
+  /// Of a run with --exec that has not ended at a checkpoint.
+  struct Program {
+    /// By the place in `sources`: the last record whose results are stored, if `next` is below it.
+    std::map<std::int32_t, Witness> processed;
+    std::map<TopicPartition, std::string> marks;  ///< as a group's offsets have metadata
+    std::optional<Held> held;
+  };
+  std::vector<Source> sources;
+  std::optional<Program> program;
+  std::vector<std::string> notes;  ///< the command's own; lines of printable ASCII
+  /// The run has done all that it was asked for, so the next one may choose partitions anew.
+  /// The file shows this only through TargetProgress::unfinished().
+  bool ended = false;
+
+  [[nodiscard]] const Source& source(std::int32_t number) const {
+    return sources[static_cast<std::size_t>(number)];
+  }
+  /// The place in `sources` of the one that numbers results, or -1.
+  [[nodiscard]] std::int32_t results_source() const;
+};
+
+/// The Producer's half of a checkpoint.
+struct TargetProgress {
   struct Target {
     std::optional<Uuid> id;
     bool keep = false;            ///< records keep the partition of their source
@@ -56,24 +84,22 @@ struct ResumePoint {
     Epoch leader_epoch{-1};  ///< of a broker whose log reached `offset`
     bool operator==(const End&) const = default;
   };
-  /// Of a run with --exec that has not ended at a checkpoint.
-  struct Program {
-    /// By the place in `sources`: the last record whose results are stored, if `next` is below it.
-    std::map<std::int32_t, Witness> processed;
-    std::map<TopicPartition, std::string> marks;  ///< as a group's offsets have metadata
-  };
-  std::vector<Source> sources;
-  std::optional<Program> program;
   std::map<std::string, Target> targets;
   std::map<TopicPartition, End> ends;
   /// On a cluster: the ends of an interrupted run in a directory, until a checkpoint has passed
   /// the records that this run stored beyond them.
   std::map<TopicPartition, Offset> unsaved;
-  std::int64_t count = 0;          ///< records that all runs stored below the ends
-  std::vector<std::string> notes;  ///< the command's own; lines of printable ASCII
+  std::int64_t count = 0;  ///< records that all runs stored below the ends
 
   /// Whether the run that saved this was killed, or failed.
   [[nodiscard]] bool unfinished() const;
+  /// Lets the next run choose partitions anew.
+  void finish();
+};
+
+struct ResumePoint {
+  InputProgress input;
+  TargetProgress target;
 };
 
 struct ResumeState {
@@ -105,7 +131,7 @@ struct ResumeState {
 
 /// Hashes of the sources and notes of a checkpoint, by their places.
 struct ResumeDigest {
-  explicit ResumeDigest(const ResumePoint& point);
+  explicit ResumeDigest(const InputProgress& input);
   std::vector<std::uint64_t> sources;
   std::vector<std::uint64_t> notes;
 };

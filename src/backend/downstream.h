@@ -34,10 +34,10 @@ class Downstream {
     kNow,
     kLast,  ///< no record follows
   };
-  /// Saves ResumeFile::next once all that was sent is durable; it must describe exactly that. The
+  /// Saves `input` once all that was sent is durable; it must describe exactly that. The
   /// first one comes after the topics are open, and before the first record. After an error no
-  /// other one succeeds.
-  [[nodiscard]] virtual Result<void> checkpoint(Save save) = 0;
+  /// other one succeeds. Without a resume file, `input` is not used.
+  [[nodiscard]] virtual Result<void> checkpoint(const InputProgress& input, Save save) = 0;
   /// Whether to call it now. `timed`: the caller's interval is over.
   [[nodiscard]] virtual bool checkpoint_due(bool timed) { return timed; }
   /// Whether consumers see a record before its checkpoint.

@@ -284,7 +284,7 @@ void Producer::follow_partitions() {
 
 /// Whether an interrupted run has stored records that this one has yet to send and compare.
 bool Producer::has_unpassed_records() const {
-  for (std::int32_t source = 0; source < std::ssize(resume_->next.sources); ++source)
+  for (std::int32_t source = 0; source < std::ssize(resume_->input().sources); ++source)
     for (const auto& [name, topic] : topics_)
       if (topic->stored_ahead(source, std::nullopt) >= resume_->source(source).next) return true;
   return false;
@@ -302,7 +302,7 @@ bool Producer::must_reopen() {
     const TopicInfo& now = grown.contains(topic) ? grown.at(topic) : topic->info();
     const auto count = static_cast<std::int32_t>(now.partitions.size());
     // An interrupted run may have chosen from fewer partitions than this one found at its start.
-    ResumePoint::Target& saved = resume_->next.targets.at(name);
+    TargetProgress::Target& saved = resume_->target().targets.at(name);
     const bool saved_fewer = !saved.keep && saved.partitions != 0 && saved.partitions < count;
     if (!grown.contains(topic) && !saved_fewer) continue;
     if (has_unpassed_records()) return false;
@@ -313,7 +313,7 @@ bool Producer::must_reopen() {
   return must_reopen_;
 }
 
-Result<void> Producer::checkpoint(Save save) {
+Result<void> Producer::checkpoint(const InputProgress& /*input*/, Save save) {
   if (save == Save::kBeside) (void)flush();
   return save == Save::kBeside && !failed() ? Result<void>() : finish();
 }

@@ -298,12 +298,14 @@ class Producer : public Downstream {
 
   [[nodiscard]] bool is_transactional() const { return options_.transactional; }
   ResumeFile* resume_file() const override { return resume_.get(); }
-  Result<void> checkpoint(Save save) override;
+  Result<void> checkpoint(const InputProgress& input, Save save) override;
   bool shows_records_at_once() override { return directory() != nullptr; }
   /// Waits for a checkpoint in the background.
   [[nodiscard]] virtual Result<void> await_checkpoint() { return {}; }
   /// Records that all runs with the resume file have stored, as known when the topics were opened.
-  [[nodiscard]] virtual std::int64_t stored_before() const { return resume_->state.done.count; }
+  [[nodiscard]] virtual std::int64_t stored_before() const {
+    return resume_->state().done.target.count;
+  }
   /// For copying stored batches; null unless this appends to a directory without transactions.
   [[nodiscard]] virtual ReplayWriter* directory() { return nullptr; }
 

@@ -104,19 +104,20 @@ Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool
   const ResumeKind kind = out->options.kind;
   TRY(out->lock());
   TRY_ASSIGN(auto saved, read(out->fs_, out->options.path, kind));
-  ResumeState& state = out->state;
+  ResumeState& state = out->state_;
   out->loaded_ = saved.has_value();
   if (saved) state = std::move(*saved);
   out->advised_.swap(state.advised);
-  const auto has_moved = [](const ResumePoint::Source& s) { return s.next > Offset(0); };
-  if (state.pending || state.done.count > 0 || std::ranges::any_of(state.done.sources, has_moved))
+  const auto has_moved = [](const InputProgress::Source& s) { return s.next > Offset(0); };
+  if (state.pending || state.done.target.count > 0 ||
+      std::ranges::any_of(state.done.input.sources, has_moved))
     reporter.note(JobFact::kHasSavedPosition);
   // A run may have died before its sync, and this one is about to act on the file.
   if (saved) TRY(out->locked_->sync());
   if (saved) TRY(out->fs_.sync_dir(parent_path(out->real_path_)));
   if (saved) to_cluster = to_cluster && out->is_for_cluster();
   if (!out->options.has_program &&
-      (state.done.program || (state.pending && state.pending->program)))
+      (state.done.input.program || (state.pending && state.pending->input.program)))
     return fail(Errc::kConflict,
                 fmt::format("the {} with '{}' was interrupted, and had --exec or --pipe",
                             job_of(kind), out->options.path),
@@ -138,7 +139,7 @@ Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool
         fmt::format("'{}' is empty, so this run starts from the beginning", out->options.path));
   if (!out->is_for_cluster() && state.next_producer_id == 0)
     state.next_producer_id = first_source_id();
-  out->next = state.done;
+  out->start_from_done();
   return out;
 }
 
@@ -150,15 +151,79 @@ void ResumeFile::advise_once(std::string_view key, std::string text, Hints hints
   reporter_.report({level, std::move(text), std::move(hints)});
 }
 
+void ResumeFile::start_from_done() {
+  input_ = state_.done.input;
+  target_ = state_.done.target;
+}
+
+void ResumeFile::check_follows(const InputProgress& input) {
+  const std::vector<InputProgress::Source>& saved = state_.done.input.sources;
+  CHECK(!state_.pending && input.sources.size() >= saved.size());
+  for (std::size_t i = 0; i < saved.size(); ++i)
+    CHECK(input.sources[i].next >= saved[i].next || restarted_.contains(i));
+}
+
+Result<void> ResumeFile::save(const InputProgress& input) {
+  return save_later(input, true)();
+}
+
+std::function<Result<void>()> ResumeFile::save_later(const InputProgress& input, bool waits) {
+  check_follows(input);
+  state_.done.input = input;
+  state_.done.target = target_;
+  if (waits) return [this] { return flush(); };
+  return [this, copy = state_] { return write(copy); };
+}
+
+Result<void> ResumeFile::prepare(const InputProgress& input, std::int64_t producer_id,
+                                 std::int16_t epoch) {
+  check_follows(input);
+  state_.pending = ResumePoint{input, target_};
+  set_producer(producer_id, epoch);
+  return flush();
+}
+
+void ResumeFile::promote_pending() {
+  CHECK(state_.pending);
+  state_.done = *std::exchange(state_.pending, std::nullopt);
+  if (state_.commits || !is_for_cluster()) state_.commits = state_.commits.value_or(0) + 1;
+}
+
+Result<void> ResumeFile::confirm() {
+  promote_pending();
+  return flush();
+}
+
+void ResumeFile::abandon() {
+  CHECK(state_.pending);
+  state_.pending.reset();
+}
+
+void ResumeFile::settle(bool committed) {
+  committed ? promote_pending() : abandon();
+  start_from_done();
+}
+
+Result<void> ResumeFile::rewind(ResumePoint earlier) {
+  state_.done = std::move(earlier);
+  state_.pending.reset();
+  return flush();
+}
+
+void ResumeFile::set_producer(std::int64_t id, std::int16_t epoch) {
+  state_.producer_id = id;
+  state_.producer_epoch = epoch;
+}
+
 /// An append takes one sync, and a replacement two. Each run begins with a replacement, so nothing
 /// is appended to a torn update. A finished run ends with one, so that damage to a file at rest is
 /// not taken for a torn update.
-Result<void> ResumeFile::save(const ResumeState& saved) {
+Result<void> ResumeFile::write(const ResumeState& saved) {
   const auto formatted = [&](const ResumeDigest* base) {
     const std::lock_guard guard(advice_mutex_);
     return format_resume_state(saved, base, advised_);
   };
-  if (base_ && (saved.pending || saved.done.unfinished())) {
+  if (base_ && (saved.pending || saved.done.target.unfinished())) {
     const std::string update = formatted(&*base_);
     const auto held = locked_->stat();
     const auto named = fs_.stat(real_path_);
@@ -193,16 +258,16 @@ Result<void> ResumeFile::save(const ResumeState& saved) {
                 fmt::format("cannot replace '{}', because the file is a mount point", options.path),
                 {"mount the folder that has it instead"});
   if (done) done = fs_.sync_dir(parent_path(real_path_));
-  if (done) base_.emplace(saved.done);
+  if (done) base_.emplace(saved.done.input);
   return done;
 }
 
 Result<std::int32_t> ResumeFile::add_source(const TopicPartition& at, const std::optional<Uuid>& id,
                                             Offset start) {
-  auto known = std::ranges::find(next.sources, at, &ResumePoint::Source::at);
-  const auto number = static_cast<std::int32_t>(known - next.sources.begin());
-  if (known == next.sources.end()) {
-    known = next.sources.emplace(known);
+  auto known = std::ranges::find(input_.sources, at, &InputProgress::Source::at);
+  const auto number = static_cast<std::int32_t>(known - input_.sources.begin());
+  if (known == input_.sources.end()) {
+    known = input_.sources.emplace(known);
   } else if (is_noted(known->id, id)) {
     return number;
   } else if (!options.accepts_new_topics) {
@@ -217,28 +282,43 @@ Result<std::int32_t> ResumeFile::add_source(const TopicPartition& at, const std:
   return number;
 }
 
+std::int32_t ResumeFile::add_results_source() {
+  CHECK(input_.results_source() < 0);
+  const auto number = static_cast<std::int32_t>(input_.sources.size());
+  input_.sources.push_back({{"", PartitionId(0)}, std::nullopt, new_source_id(), Offset(0)});
+  input_.sources.back().is_results = true;
+  return number;
+}
+
+std::int64_t ResumeFile::new_source_id() {
+  return is_for_cluster() ? 0 : state_.next_producer_id++;
+}
+
 void ResumeFile::restart_source(std::int32_t number, Offset start) {
-  ResumePoint::Source& s = source(number);
-  s.producer_id = state.transactional_id.empty() ? state.next_producer_id++ : 0;
+  InputProgress::Source& s = source(number);
+  s.producer_id = new_source_id();
+  if (number < std::ssize(state_.done.input.sources))
+    restarted_.insert(static_cast<std::size_t>(number));
   s.next = start;
   s.last.reset();
 }
 
 Result<void> ResumeFile::check_target(const std::string& name, const TopicInfo* found) {
-  const auto target = next.targets.find(name);
-  if (target == next.targets.end()) {
-    if (!state.done.targets.empty() && !options.accepts_new_topics && name != options.side_target)
+  const auto target = target_.targets.find(name);
+  if (target == target_.targets.end()) {
+    if (!state_.done.target.targets.empty() && !options.accepts_new_topics &&
+        name != options.side_target)
       return fail(Errc::kConflict,
                   fmt::format("'{}' belongs to a {} into topic '{}', not '{}'", options.path,
-                              job_of(options.kind), next.targets.begin()->first, name),
+                              job_of(options.kind), target_.targets.begin()->first, name),
                   {"use another file"});
-    if (found != nullptr) next.targets[name].id = found->id;
+    if (found != nullptr) target_.targets[name].id = found->id;
     return {};
   }
   if (found != nullptr && is_noted(target->second.id, found->id)) return {};
   const auto is_its_end = [&](const auto& end) { return end.first.topic == name; };
   // As rewind_job() leaves a topic that is to be created again.
-  if (!target->second.id && std::ranges::none_of(next.ends, is_its_end)) return {};
+  if (!target->second.id && std::ranges::none_of(target_.ends, is_its_end)) return {};
   const std::string doubt = fmt::format("topic '{}' was deleted{} after '{}' was saved", name,
                                         found == nullptr ? "" : " and created again", options.path);
   if (!options.resend_doubtful)
@@ -253,7 +333,7 @@ Result<void> ResumeFile::check_target(const std::string& name, const TopicInfo* 
 Result<std::vector<TopicInfo>> ResumeFile::check_moved(
     const std::function<Result<TopicInfo>(const std::string&)>& find) const {
   std::vector<TopicInfo> out;
-  for (const auto& [name, target] : state.done.targets) {
+  for (const auto& [name, target] : state_.done.target.targets) {
     auto topic = find(name);
     if (!topic && topic.error().code != Errc::kNotFound) return fail(topic.error());
     if (!topic || !topic->id || topic->id != target.id)
@@ -270,21 +350,31 @@ Result<std::vector<TopicInfo>> ResumeFile::check_moved(
 }
 
 void ResumeFile::move_to_directory() {
-  CHECK(is_for_cluster() && !state.pending);
-  state.transactional_id.clear();
-  state.commits.reset();
-  state.producer_id = -1;
-  state.next_producer_id = first_source_id();
+  CHECK(is_for_cluster() && !state_.pending);
+  state_.transactional_id.clear();
+  state_.commits.reset();
+  state_.producer_id = -1;
+  state_.next_producer_id = first_source_id();
   // A source keeps its producer id only while batches with that id remain to be found.
-  for (ResumePoint::Source& s : state.done.sources)
-    if (s.producer_id == 0 || state.done.unsaved.empty()) s.producer_id = state.next_producer_id++;
-  for (const auto& [at, from] : std::exchange(state.done.unsaved, {}))
-    state.done.ends[at].offset = from;
-  next = state.done;
+  for (InputProgress::Source& s : state_.done.input.sources)
+    if (s.producer_id == 0 || state_.done.target.unsaved.empty())
+      s.producer_id = state_.next_producer_id++;
+  for (const auto& [at, from] : std::exchange(state_.done.target.unsaved, {}))
+    state_.done.target.ends[at].offset = from;
+  start_from_done();
+}
+
+void ResumeFile::move_to_cluster(std::string transactional_id) {
+  CHECK(!is_for_cluster() && !state_.pending);
+  state_ = {};
+  state_.kind = options.kind;
+  state_.done = {input_, target_};
+  state_.transactional_id = std::move(transactional_id);
+  state_.commits = 0;
 }
 
 PartitionRule ResumeFile::pin_rule(const std::string& name, PartitionRule wanted) {
-  ResumePoint::Target& target = next.targets.at(name);
+  TargetProgress::Target& target = target_.targets.at(name);
   const auto count = static_cast<std::int32_t>(wanted.partitions.size());
   if (target.partitions == 0) target = {target.id, wanted.keep, count};
   wanted.keep = target.keep;

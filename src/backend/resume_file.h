@@ -1,6 +1,11 @@
 #pragma once
 /// The file of --resume while a command uses it: its lock, the checkpoint that is being prepared,
 /// and the user's answers for what cannot be established.
+///
+/// Only this class changes what is saved. The command builds an InputProgress, and the Producer a
+/// TargetProgress; save() makes a checkpoint of the two. With a transaction, prepare() does, and
+/// confirm() or abandon() follows. At most one checkpoint is pending, and a position moves back
+/// only by rewind() or restart_source().
 
 #include <functional>
 #include <memory>
@@ -38,12 +43,6 @@ struct ResumeOptions {
 /// With a program, a file of this name beside the resume file has the results of the last commit.
 inline constexpr const char* kResultsSuffix = ".results";
 
-/// The Error::subject of a cluster's refusal to give this user transactions.
-inline constexpr std::string_view kNoTransactions = "no transactions";
-
-/// The Error::subject after the checkpoint was moved back. The command must open the file again.
-inline constexpr std::string_view kRewound = "rewound";
-
 /// Which partition of the target a record goes to: always the same one for the same record.
 struct PartitionRule {
   bool keep = false;                    ///< that of the source, else by key
@@ -64,7 +63,7 @@ struct StoredRun {
   std::int64_t records = 0;
 };
 
-/// For one thread, but for save().
+/// For one thread, but for the result of save_later().
 class ResumeFile {
  public:
   /// Waits while another process uses the file. Errc::kConflict if it belongs to another job.
@@ -81,12 +80,6 @@ class ResumeFile {
   ResumeFile& operator=(const ResumeFile&) = delete;
 
   const ResumeOptions options;
-  /// What the file has, or is about to get. Only the Producer changes it.
-  ResumeState state;
-  /// The next checkpoint. The command keeps its sources and notes, and the Producer the rest.
-  ResumePoint next;
-  /// The run has done all that it was asked for, so the next one may choose partitions anew.
-  bool ended = false;
   /// The partitions of the target whose loss of records the user has accepted in this run.
   std::set<TopicPartition> shortened;
   /// The user has chosen in this run to go on without records that the target may lack.
@@ -95,30 +88,46 @@ class ResumeFile {
   /// Those that a killed run left in a directory are told when the topic is opened, by each run
   /// until a checkpoint has passed them.
   std::function<void(const StoredRun&)> on_stored;
-  /// Called once all records of a checkpoint were told; it may still change the notes.
+  /// Called once all records of a checkpoint were told; the command may still change the notes
+  /// of the InputProgress that it has passed.
   std::function<void()> before_checkpoint;
+
+  /// What the file has, or is about to get.
+  [[nodiscard]] const ResumeState& state() const { return state_; }
+  /// How far the command has read. It begins as the saved one, and only the command changes it.
+  [[nodiscard]] InputProgress& input() { return input_; }
+  [[nodiscard]] const InputProgress& input() const { return input_; }
+  /// Of the next checkpoint. Only the Producer changes it.
+  [[nodiscard]] TargetProgress& target() { return target_; }
+  [[nodiscard]] const TargetProgress& target() const { return target_; }
 
   /// Whether an earlier run saved the file.
   [[nodiscard]] bool loaded() const { return loaded_; }
-  /// The source's place in ResumePoint::sources. A checkpoint must come between this and its first
-  /// record. Errc::kConflict if the file knows another topic of that name.
+  /// The source's place in InputProgress::sources. A checkpoint must come between this and its
+  /// first record. Errc::kConflict if the file knows another topic of that name.
   [[nodiscard]] Result<std::int32_t> add_source(const TopicPartition& at,
                                                 const std::optional<Uuid>& id, Offset start);
-  [[nodiscard]] ResumePoint::Source& source(std::int32_t number) {
-    return next.sources[static_cast<std::size_t>(number)];
+  /// The same for the source that numbers a program's results, which must be missing.
+  [[nodiscard]] std::int32_t add_results_source();
+  /// A producer id that no batch has; 0 on a cluster.
+  [[nodiscard]] std::int64_t new_source_id();
+  [[nodiscard]] InputProgress::Source& source(std::int32_t number) {
+    return input_.sources[static_cast<std::size_t>(number)];
   }
   /// Other records may have the source's offsets now: those stored under them no longer count.
   void restart_source(std::int32_t number, Offset start);
   /// Errc::kConflict if the file belongs to another topic. `found` is null for a missing one.
   [[nodiscard]] Result<void> check_target(const std::string& name, const TopicInfo* found);
   /// Whether the file was last used with a cluster.
-  [[nodiscard]] bool is_for_cluster() const { return !state.transactional_id.empty(); }
+  [[nodiscard]] bool is_for_cluster() const { return !state_.transactional_id.empty(); }
   /// Before a file changes between a directory and a cluster: returns its targets as `find` has
   /// them. Errc::kConflict unless each has the topic ID that the file has noted.
   [[nodiscard]] Result<std::vector<TopicInfo>> check_moved(
       const std::function<Result<TopicInfo>(const std::string&)>& find) const;
   /// Makes a cluster's file, which must have no pending checkpoint, that of a directory.
   void move_to_directory();
+  /// The reverse, once target() describes the cluster.
+  void move_to_cluster(std::string transactional_id);
   /// The rule for a target: while a run is to be finished, the one that it began with.
   [[nodiscard]] PartitionRule pin_rule(const std::string& target, PartitionRule wanted);
 
@@ -138,13 +147,41 @@ class ResumeFile {
   /// the next checkpoint remembers `key`, which is one word. Any thread.
   void advise_once(std::string_view key, std::string text, Hints hints = {});
 
-  /// Appends to the file, or replaces it; durable on return. Any thread, one call at a time.
-  [[nodiscard]] Result<void> save(const ResumeState& saved);
+  // Each of these that returns a Result is durable on return.
+  /// Saves `input` and target() as done.
+  [[nodiscard]] Result<void> save(const InputProgress& input);
+  /// The same, but the returned function writes the file: on any thread, one at a time. If the
+  /// caller `waits` for that, no copy is made.
+  [[nodiscard]] std::function<Result<void>()> save_later(const InputProgress& input, bool waits);
+  /// Saves them as pending, before this producer commits its transaction.
+  [[nodiscard]] Result<void> prepare(const InputProgress& input, std::int64_t producer_id,
+                                     std::int16_t epoch);
+  /// The transaction was committed: saves the pending checkpoint as done.
+  [[nodiscard]] Result<void> confirm();
+  /// It was aborted: forgets the pending checkpoint.
+  void abandon();
+  /// One of the two for an earlier run's transaction, without saving. input() and target() start
+  /// over from the outcome.
+  void settle(bool committed);
+  /// Saves an earlier checkpoint as done, and drops a pending one. The file must be opened again.
+  [[nodiscard]] Result<void> rewind(ResumePoint earlier);
+  void set_producer(std::int64_t id, std::int16_t epoch);
+  void set_commits(std::optional<std::int64_t> commits) { state_.commits = commits; }
+  /// Saves the changes of the functions above that return nothing.
+  [[nodiscard]] Result<void> flush() { return write(state_); }
 
  private:
   ResumeFile(ResumeOptions given, Reporter reporter);
   [[nodiscard]] Result<void> lock();
+  void check_follows(const InputProgress& input);
+  void promote_pending();
+  void start_from_done();
+  [[nodiscard]] Result<void> write(const ResumeState& saved);
 
+  ResumeState state_;
+  InputProgress input_;
+  TargetProgress target_;
+  std::set<std::size_t> restarted_;  ///< saved sources that this run may move back
   Fs& fs_;
   const std::string real_path_;
   const Reporter reporter_;

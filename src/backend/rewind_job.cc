@@ -8,11 +8,11 @@ namespace spool {
 namespace {
 
 /// The offset below which the source has lost nothing; nullopt if the loss does not concern it.
-std::optional<Offset> intact_below(const ResumeFile& file, const ResumePoint::Source& source,
+std::optional<Offset> intact_below(const ResumeFile& file, const InputProgress::Source& source,
                                    const TargetLoss& loss) {
-  const auto& targets = file.state.done.targets;
+  const auto& targets = file.state().done.target.targets;
   // An older file's other ends cannot be checked once it is saved.
-  if (source.at.topic == kResultsTopic || file.state.legacy) return Offset(0);
+  if (source.is_results || file.state().legacy) return Offset(0);
   const bool replays = file.options.kind == ResumeKind::kReplay;
   if (replays && source.at.topic != loss.topic && targets.contains(source.at.topic))
     return std::nullopt;
@@ -33,30 +33,30 @@ std::optional<Offset> intact_below(const ResumeFile& file, const ResumePoint::So
   return replays || below == source.next ? below : Offset(0);
 }
 
-void rewind_sources(ResumeFile& file, const TargetLoss& loss) {
-  ResumePoint& point = file.state.done;
-  for (std::int32_t number = 0; ResumePoint::Source & source : point.sources) {
+void rewind_sources(ResumeFile& file, const TargetLoss& loss, ResumePoint& point) {
+  for (std::int32_t number = 0; InputProgress::Source & source : point.input.sources) {
     // This run has found that the source has lost records too, so its offsets prove nothing.
-    const ResumePoint::Source& now = file.source(number++);
+    const InputProgress::Source& now = file.source(number++);
     const bool restarted = now.producer_id != source.producer_id;
     auto below = intact_below(file, source, loss);
     if (!below) continue;
     if (restarted) below = Offset(0);
-    if (*below < source.next && source.at.topic != kResultsTopic) {
+    if (*below < source.next && !source.is_results) {
       if (file.options.kind == ResumeKind::kProduce) {
-        point.notes.push_back(fmt::format("{}{}", kResendNote, source.at.partition.value()));
+        point.input.notes.push_back(fmt::format("{}{}", kResendNote, source.at.partition.value()));
       } else {
-        point.count -= std::min(point.count, source.next - *below);  // for -c
+        point.target.count -= std::min(point.target.count, source.next - *below);  // for -c
       }
     }
     if (file.options.kind == ResumeKind::kReplay) {  // --groups must not use the lost offsets
       const std::string ranges =
           fmt::format("ranges {} {} ", source.at.topic, source.at.partition.value());
-      std::erase_if(point.notes, [&](const std::string& note) { return note.starts_with(ranges); });
+      std::erase_if(point.input.notes,
+                    [&](const std::string& note) { return note.starts_with(ranges); });
     }
     if (*below == source.next && *below > Offset(0)) continue;
     // With another producer id, no batch that is left counts as a record that was sent again.
-    source.producer_id = file.is_for_cluster() ? 0 : file.state.next_producer_id++;
+    source.producer_id = file.new_source_id();
     source.next = *below;
     if (*below == Offset(0)) source.last.reset();
   }
@@ -65,28 +65,28 @@ void rewind_sources(ResumeFile& file, const TargetLoss& loss) {
 }  // namespace
 
 Result<void> rewind_job(ResumeFile& file, const TargetLoss& loss) {
-  ResumePoint& point = file.state.done;
-  rewind_sources(file, loss);
-  if (point.program) point.program = ResumePoint::Program();
-  file.state.pending.reset();
-  if (loss.extent != TargetLoss::Extent::kEnds) point.targets[loss.topic].partitions = 0;
+  ResumePoint point = file.state().done;
+  rewind_sources(file, loss, point);
+  if (point.input.program) point.input.program = InputProgress::Program();
+  if (loss.extent != TargetLoss::Extent::kEnds) point.target.targets[loss.topic].partitions = 0;
   if (loss.extent == TargetLoss::Extent::kTopic) {
-    point.targets[loss.topic].id.reset();
-    std::erase_if(point.ends, [&](const auto& end) { return end.first.topic == loss.topic; });
+    point.target.targets[loss.topic].id.reset();
+    std::erase_if(point.target.ends,
+                  [&](const auto& end) { return end.first.topic == loss.topic; });
   }
   for (const auto& [partition, end] : loss.ends) {
     const TopicPartition at{loss.topic, partition};
     // A cluster is searched for later runs from the noted end, or else from the log start.
     if (file.is_for_cluster()) {
-      point.ends[at] = {end};
+      point.target.ends[at] = {end};
     } else {
-      point.ends.erase(at);
+      point.target.ends.erase(at);
     }
   }
-  TRY(file.save(file.state));
+  TRY(file.rewind(std::move(point)));
   return fail(Error{Errc::kProducerLost, 0,
                     fmt::format("the checkpoint in '{}' was moved back", file.options.path),
-                    Cause::kOther, std::string(kRewound)});
+                    Cause::kRewound});
 }
 
 }  // namespace spool

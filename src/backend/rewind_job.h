@@ -26,10 +26,10 @@ struct TargetLoss {
   std::string topic;
   Extent extent = Extent::kEnds;
   std::map<PartitionId, Offset> ends = {};       ///< the present ones, where records are lost
-  std::map<std::int64_t, Remains> remains = {};  ///< by ResumePoint::Source::producer_id
+  std::map<std::int64_t, Remains> remains = {};  ///< by InputProgress::Source::producer_id
 };
 
-/// Always returns an error, which has the subject kRewound if the file was saved.
+/// Always returns an error, which has Cause::kRewound if the file was saved.
 [[nodiscard]] Result<void> rewind_job(ResumeFile& file, const TargetLoss& loss);
 
 }  // namespace spool

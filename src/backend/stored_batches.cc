@@ -47,9 +47,10 @@ Result<TransactionEnd> read_transaction_end(StoredBatches& log, const TopicInfo&
 Result<TransactionEnd> read_pending_end(StoredBatches& log, const ResumeState& state,
                                         const std::vector<TopicInfo>& targets) {
   TransactionEnd out = TransactionEnd::kUnknown;
-  for (const auto& [at, end] : state.pending->ends) {
-    const auto before = state.done.ends.find(at);
-    if (!end.last || (before != state.done.ends.end() && before->second.last == end.last)) continue;
+  for (const auto& [at, end] : state.pending->target.ends) {
+    const auto before = state.done.target.ends.find(at);
+    if (!end.last || (before != state.done.target.ends.end() && before->second.last == end.last))
+      continue;
     const auto topic = std::ranges::find(targets, at.topic, &TopicInfo::name);
     if (topic == targets.end()) continue;
     TRY_ASSIGN(const TransactionEnd found,
@@ -78,7 +79,7 @@ Result<bool> was_committed(StoredBatches& log, ResumeFile& file,
   const LongWait waiting("the transaction of an interrupted run to end");
   for (const std::int64_t until = steady_ms() + kMarkerWaitMs;;) {
     TRY(log.end_abandoned());
-    TRY_ASSIGN(const TransactionEnd end, read_pending_end(log, file.state, targets));
+    TRY_ASSIGN(const TransactionEnd end, read_pending_end(log, file.state(), targets));
     if (end == TransactionEnd::kCommitted || end == TransactionEnd::kAborted)
       return end == TransactionEnd::kCommitted;
     if (end == TransactionEnd::kUnknown || steady_ms() >= until) break;
@@ -93,16 +94,15 @@ Result<bool> was_committed(StoredBatches& log, ResumeFile& file,
 
 Result<void> settle_by_markers(StoredBatches& log, ResumeFile& file,
                                const std::vector<TopicInfo>& targets) {
-  if (!file.state.pending) return {};
+  if (!file.state().pending) return {};
   TRY_ASSIGN(const bool committed, was_committed(log, file, targets));
-  if (committed) file.next = file.state.done = *file.state.pending;
-  file.state.pending.reset();
+  file.settle(committed);
   return {};
 }
 
 Result<std::string> evidence_of_loss(StoredBatches& log, const TopicInfo& topic,
                                      PartitionId partition, const StoredBatches::Bounds& bounds,
-                                     const ResumePoint::End& end) {
+                                     const TargetProgress::End& end) {
   const Offset witnessed = end.last ? end.last->offset : Offset(-1);
   if (bounds.end < std::max(end.offset, witnessed + 1))
     return fmt::format("now ends at {}", bounds.end.value());

@@ -42,6 +42,6 @@ class StoredBatches {
 [[nodiscard]] Result<std::string> evidence_of_loss(StoredBatches& log, const TopicInfo& topic,
                                                    PartitionId partition,
                                                    const StoredBatches::Bounds& bounds,
-                                                   const ResumePoint::End& end);
+                                                   const TargetProgress::End& end);
 
 }  // namespace spool

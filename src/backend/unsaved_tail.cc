@@ -39,11 +39,11 @@ UnsavedTail::UnsavedTail(StoredBatches& log, ResumeFile& file, bool marked)
     : log_(log),
       file_(file),
       marked_(marked),
-      interrupted_(file.state.done.unfinished()),
-      unused_id_(file.state.next_producer_id),
-      count_(file.state.done.count) {
+      interrupted_(file.state().done.target.unfinished()),
+      unused_id_(file.state().next_producer_id),
+      count_(file.state().done.target.count) {
   std::int32_t number = 0;
-  for (const ResumePoint::Source& source : file.state.done.sources)
+  for (const InputProgress::Source& source : file.state().done.input.sources)
     by_producer_.emplace(source.producer_id, number++);
   if (file.is_for_cluster()) by_producer_.erase(0);  // sources that began there mark no batches
 }
@@ -59,8 +59,8 @@ Result<std::vector<PartitionId>> UnsavedTail::add_target(const TopicInfo& topic)
   TRY(check_ends(topic, bounds));
   for (const auto& [partition, log] : bounds) {
     const TopicPartition at{topic.name, partition};
-    const auto [saved, is_new] = file_.next.ends.try_emplace(at, ResumePoint::End{log.end});
-    const ResumePoint::End& end = saved->second;
+    const auto [saved, is_new] = file_.target().ends.try_emplace(at, TargetProgress::End{log.end});
+    const TargetProgress::End& end = saved->second;
     widened = widened || is_new;
     partitions_[at].end = end;
     if (log.end > (is_new ? log.start : end.offset)) grown.push_back(partition);
@@ -76,7 +76,7 @@ Result<std::vector<PartitionId>> UnsavedTail::add_target(const TopicInfo& topic)
 }
 
 Result<void> UnsavedTail::add_moved_target(const TopicInfo& topic) {
-  for (const auto& [at, from] : file_.next.unsaved) {
+  for (const auto& [at, from] : file_.target().unsaved) {
     if (at.topic != topic.name) continue;
     TRY_ASSIGN(const auto log, log_.bounds(topic, at.partition));
     if (log.end > from) TRY(scan(topic, at.partition, from, log.start));
@@ -85,7 +85,7 @@ Result<void> UnsavedTail::add_moved_target(const TopicInfo& topic) {
 }
 
 Result<void> UnsavedTail::check_for_transactions() const {
-  if (!has_unpassed()) return {};
+  if (!has_unpassed(file_.input())) return {};
   return fail(Errc::kConflict,
               fmt::format("the load with '{}' was interrupted, and had no --transaction",
                           file_.options.path),
@@ -96,7 +96,7 @@ Result<void> UnsavedTail::check_for_transactions() const {
 /// the ends become what it has now.
 Result<void> UnsavedTail::check_ends(const TopicInfo& topic, const Bounds& bounds) {
   TargetLoss loss{topic.name};
-  auto& ends = file_.next.ends;
+  auto& ends = file_.target().ends;
   for (auto next = ends.lower_bound({topic.name, PartitionId(0)});
        next != ends.end() && next->first.topic == topic.name;) {
     const auto entry = next++;
@@ -115,7 +115,7 @@ Result<void> UnsavedTail::check_ends(const TopicInfo& topic, const Bounds& bound
     end = {std::min(end.offset, now)};
     if (exists) continue;
     loss.extent = TargetLoss::Extent::kPartitions;
-    file_.next.targets.at(topic.name).partitions = 0;
+    file_.target().targets.at(topic.name).partitions = 0;
     ends.erase(entry);
   }
   if (loss.ends.empty()) return {};
@@ -269,19 +269,19 @@ void UnsavedTail::note_transaction(const TopicPartition& at, Witness last, std::
   count_ += records;
 }
 
-bool UnsavedTail::has_unpassed() const {
+bool UnsavedTail::has_unpassed(const InputProgress& input) const {
   return std::ranges::any_of(
-      ahead_, [&](const auto& a) { return a.second.last >= file_.source(a.first).next; });
+      ahead_, [&](const auto& a) { return a.second.last >= input.source(a.first).next; });
 }
 
-const ResumeState& UnsavedTail::snapshot() {
+void UnsavedTail::update_target(const InputProgress& input) {
   if (file_.before_checkpoint) file_.before_checkpoint();
-  ResumePoint& next = file_.next;
+  TargetProgress& next = file_.target();
   std::set<TopicPartition> unpassed;  // what was found there must be found again
-  std::erase_if(ahead_, [&](const auto& a) { return a.second.last < file_.source(a.first).next; });
+  std::erase_if(ahead_, [&](const auto& a) { return a.second.last < input.source(a.first).next; });
   for (const auto& [source, ahead] : ahead_)
     for (const auto& [at, found] : ahead.partitions)
-      if (found.last >= file_.source(source).next) unpassed.insert(at);
+      if (found.last >= input.source(source).next) unpassed.insert(at);
   next.count = count_;
   for (auto& [at, partition] : partitions_) {
     // Even where the end stays, the checkpoint covers records that were found beyond it.
@@ -293,11 +293,7 @@ const ResumeState& UnsavedTail::snapshot() {
     next.count -= partition.records;
   }
   CHECK(next.count >= 0);
-  if (file_.ended && ahead_.empty())
-    for (auto& [name, target] : next.targets)
-      target.partitions = 0;
-  file_.state.done = next;
-  return file_.state;
+  if (input.ended && ahead_.empty()) next.finish();
 }
 
 }  // namespace spool

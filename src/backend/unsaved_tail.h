@@ -30,12 +30,12 @@ class UnsavedTail {
   /// Checks the topic against the checkpoint, and searches what follows that. Returns the
   /// partitions that must be synced before the next checkpoint is saved.
   [[nodiscard]] Result<std::vector<PartitionId>> add_target(const TopicInfo& topic);
-  /// Instead of that on a cluster: searches what follows ResumePoint::unsaved.
+  /// Instead of that on a cluster: searches what follows TargetProgress::unsaved.
   [[nodiscard]] Result<void> add_moved_target(const TopicInfo& topic);
   /// Errc::kConflict if a part of a file was found, which no transaction can take back.
   [[nodiscard]] Result<void> check_for_transactions() const;
   /// As add_target() has found it.
-  [[nodiscard]] const ResumePoint::End& end_of(const TopicPartition& at) const {
+  [[nodiscard]] const TargetProgress::End& end_of(const TopicPartition& at) const {
     return partitions_.at(at).end;
   }
 
@@ -56,13 +56,13 @@ class UnsavedTail {
   void note_stored(const StoredRun& run);
   /// A transaction has written so many records to the partition, up to `last`.
   void note_transaction(const TopicPartition& at, Witness last, std::int64_t records);
-  /// Whether any record was found that a checkpoint has yet to pass.
-  [[nodiscard]] bool has_unpassed() const;
+  /// Whether any record was found that `input` has yet to pass.
+  [[nodiscard]] bool has_unpassed(const InputProgress& input) const;
   void note_end(const TopicPartition& at, Offset end) { partitions_[at].end = {end}; }
   /// Records that all runs have stored.
   [[nodiscard]] std::int64_t count() const { return count_; }
-  /// When no batch is open: what to save once the partitions are synced.
-  [[nodiscard]] const ResumeState& snapshot();
+  /// When no batch is open: makes ResumeFile::target() fit a checkpoint of `input`.
+  void update_target(const InputProgress& input);
 
  private:
   struct FoundBatch {
@@ -82,7 +82,7 @@ class UnsavedTail {
     bool trusted = false;  ///< the user has chosen to skip records that differ
   };
   struct Partition {
-    ResumePoint::End end;      ///< as it is now
+    TargetProgress::End end;   ///< as it is now
     std::int64_t records = 0;  ///< of ours beyond the checkpoint's end
     bool thinned = false;      ///< retention or compaction has removed records there
   };

@@ -63,9 +63,9 @@ FileLoader::FileLoader(const Parts& parts, LoadNotes::Saved saved)
 
 Result<std::unique_ptr<FileLoader>> FileLoader::open(const Parts& parts) {
   const ResumeFile* const resume = parts.producer.resume_file();
-  auto saved = resume != nullptr
-                   ? LoadNotes::parse(resume->next.notes, had_sound_proof(parts.options, *resume))
-                   : LoadNotes::Saved();
+  auto saved = resume != nullptr ? LoadNotes::parse(resume->input().notes,
+                                                    had_sound_proof(parts.options, *resume))
+                                 : LoadNotes::Saved();
   if (!saved)
     return fail(Errc::kConflict, fmt::format("'{}' was written by a newer spool, or is damaged",
                                              *parts.options.resume));
@@ -80,7 +80,7 @@ Result<std::unique_ptr<FileLoader>> FileLoader::open(const Parts& parts) {
         "the target may lack records of files that were deleted or moved after loading",
         {"put them back to store them again"});
   std::unique_ptr<FileLoader> out(new FileLoader(parts, std::move(*saved)));
-  if (parts.options.skip_existing && (resume == nullptr || resume->next.notes.empty()))
+  if (parts.options.skip_existing && (resume == nullptr || resume->input().notes.empty()))
     out->skipped_.emplace();
   TRY(out->tracker_.check());
   return out;
@@ -109,10 +109,11 @@ Result<void> FileLoader::checkpoint(Save save) {
   const bool changed = notes_->update(tracker_.files());
   const bool had_work = std::exchange(dirty_, false);
   if (save != Save::kBeside || changed) {
-    file.ended = save == Save::kLast;
-    const std::int64_t before = file.state.done.count;
-    TRY(producer_.checkpoint(options_.deliveries && save == Save::kBeside ? Save::kNow : save));
-    if (file.state.done.count > before) taker_.note_working();
+    file.input().ended = save == Save::kLast;
+    const std::int64_t before = file.state().done.target.count;
+    TRY(producer_.checkpoint(file.input(),
+                             options_.deliveries && save == Save::kBeside ? Save::kNow : save));
+    if (file.state().done.target.count > before) taker_.note_working();
   }
   checkpointed_ms_ = steady_ms();
   if (had_work) policy_.note_commit(checkpointed_ms_);
@@ -572,7 +573,7 @@ Result<void> FileLoader::check_settings() {
 Result<void> FileLoader::run(const LoadSettings& settings, RecordNumbers* numbers) {
   numbers_ = numbers;
   if (numbers_ == nullptr) return load();
-  notes_.emplace(producer_.resume_file()->next.notes, settings, tracker_.times());
+  notes_.emplace(producer_.resume_file()->input().notes, settings, tracker_.times());
   TRY(check_settings());
   // Marks the run as unfinished before its first record.
   unsaved_start_ = true;

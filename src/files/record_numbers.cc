@@ -13,8 +13,8 @@ std::size_t partitions_to_use(ResumeFile& file, const TopicProducer& topic) {
   const auto rule = file.pin_rule(topic.name(), {false, topic.info().partitions});
   // On a cluster an interrupted run has left nothing that a rerun must match, unless it wrote to a
   // directory.
-  return !file.is_for_cluster() || !file.next.unsaved.empty() ? rule.partitions.size()
-                                                              : topic.partition_count();
+  return !file.is_for_cluster() || !file.target().unsaved.empty() ? rule.partitions.size()
+                                                                  : topic.partition_count();
 }
 
 }  // namespace
@@ -25,7 +25,7 @@ RecordNumbers::RecordNumbers(ResumeFile& file, TopicProducer& topic, Processed p
       processed_(std::move(processed)),
       partitions_(partitions_to_use(file, topic)) {
   std::int32_t source = 0;
-  for (const ResumePoint::Source& known : file.next.sources) {
+  for (const InputProgress::Source& known : file.input().sources) {
     if (known.at.topic != kFilesTopic) {
       ++source;
       continue;
@@ -40,8 +40,8 @@ void RecordNumbers::add(std::int32_t file) {
   const auto number = static_cast<std::size_t>(file);
   sources_.resize(std::max(sources_.size(), number + 1), -1);
   if (sources_[number] >= 0) return;
-  sources_[number] = static_cast<std::int32_t>(file_.next.sources.size());
-  file_.next.sources.emplace_back().at = {std::string(kFilesTopic), PartitionId(file)};
+  sources_[number] = static_cast<std::int32_t>(file_.input().sources.size());
+  file_.input().sources.emplace_back().at = {std::string(kFilesTopic), PartitionId(file)};
   file_.restart_source(sources_[number], Offset(0));
 }
 

@@ -180,10 +180,11 @@ void ProgramStage::end_run(bool waits) {
   if (waits || passes()) press_until([&] { return runner_->idle(); });
 }
 
-Result<void> ProgramStage::checkpoint(Save save) {
-  if (phase_ == Phase::kOpening) return commits_.note(target_.checkpoint(save));
+Result<void> ProgramStage::checkpoint(const InputProgress& input, Save save) {
+  if (phase_ == Phase::kOpening) return commits_.note(target_.checkpoint(input, save));
   checkpointed_ = true;
-  if (status()) commits_.defer_checkpoint();
+  input_ended_ = input.ended;
+  if (status()) commits_.defer_checkpoint(input);
   if (save == Save::kLast) return finish();
   if (save == Save::kNow) press_until([&] { return queue_.uncommitted() == 0; });
   TRY(status());
@@ -206,7 +207,7 @@ Result<void> ProgramStage::finish() {
   }
   if (phase_ == Phase::kRunning) stop();
   if (std::exchange(phase_, Phase::kSaved) == Phase::kStopped && checkpointed_ && commits_.status())
-    commits_.note(commits_.save(Save::kLast));
+    commits_.note(commits_.save(Save::kLast, input_ended_));
   commits_.note(target_.finish());
   Result<void> done = status();
   if (!commits_.status() && target_.refused() && !refused())

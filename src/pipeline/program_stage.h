@@ -60,7 +60,7 @@ class ProgramStage final : public Downstream {
   [[nodiscard]] std::optional<Offset> processed(std::int32_t source) const {
     return commits_.processed(source);
   }
-  /// Appends a note to ResumeFile::next. It is saved before any further results are stored.
+  /// Appends a note to ResumeFile::input(). It is saved before any further results are stored.
   void add_note(const std::string& text) { commits_.add_note(text); }
   [[nodiscard]] bool program_failed() const { return !program_status_ && commits_.status(); }
   [[nodiscard]] const Error& failure() const { return program_status_.error(); }
@@ -73,7 +73,7 @@ class ProgramStage final : public Downstream {
 
   ResumeFile* resume_file() const override { return target_.resume_file(); }
   /// Save::kNow waits for the results of all records, and Save::kLast for the program's end.
-  Result<void> checkpoint(Save save) override;
+  Result<void> checkpoint(const InputProgress& input, Save save) override;
   void prepare_wait(WaitSet& wait) override;
   void poll() override;
   bool flush() override;
@@ -118,6 +118,7 @@ class ProgramStage final : public Downstream {
   bool flowing_ = false;                        ///< the caller has not paused since its last record
   std::int64_t turned_away_ = 0;                ///< records, after the program has stopped
   bool checkpointed_ = false;
+  bool input_ended_ = false;  ///< as the last checkpoint has it
   Result<void> program_status_;
 };
 

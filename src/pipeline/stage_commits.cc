@@ -7,14 +7,11 @@
 
 #include "backend/user_file.h"
 #include "base/check.h"
-#include "base/text_file.h"
 #include "io/posix_fs.h"
 
 namespace spool {
 namespace {
 
-/// Its mark has Parts::stored, and the seal of those results.
-const TopicPartition kResultsSource{std::string(kResultsTopic), PartitionId(0)};
 /// A later checkpoint replaces the last of so many.
 constexpr std::size_t kDeferredMax = 3;
 constexpr std::size_t kWindowMax = std::size_t{24} << 20;
@@ -46,15 +43,14 @@ bool always_seals(Producer& target) {
 
 /// Whether the results of an earlier run are numbered, as they are in a directory.
 bool has_numbered_results(const ResumeFile& file) {
-  return !file.is_for_cluster() || !file.next.unsaved.empty();
+  return !file.is_for_cluster() || !file.target().unsaved.empty();
 }
 
 HeldResults held_results_for(Producer& target, Backend& backend, bool piped) {
   const ResumeFile* const file = target.resume_file();
   const bool named = always_seals(target) ||
-                     (file != nullptr &&
-                      (piped || !file->next.unsaved.empty() ||
-                       (file->next.program && file->next.program->marks.contains(kResultsSource))));
+                     (file != nullptr && (piped || !file->target().unsaved.empty() ||
+                                          (file->input().program && file->input().program->held)));
   HeldResults out(named && file->options.fs != nullptr ? *file->options.fs : posix_fs(),
                   named ? behind_links(file->options.path) + kResultsSuffix : "",
                   backend.scratch_dir(), [&target] { return target.await_checkpoint(); });
@@ -74,18 +70,17 @@ StageCommits::StageCommits(Producer& target, InputQueue& queue, Backend& backend
       held_(held_results_for(target, backend, piped)) {}
 
 Result<void> StageCommits::load_sealed() {
-  const auto mark = program_.marks.extract(kResultsSource);
+  const auto mark = std::exchange(program_.held, std::nullopt);
   if (held_.path().empty() || (results_ < 0 && !mark)) return {};
   TRY_ASSIGN(const auto note, held_.load());
   const auto sealed = parse_resume_state(note.value_or(""), held_.path(), file_->options.kind);
-  Parts parts{{file_->next.sources, file_->next.notes}, program_};
+  Parts parts{file_->input()};
+  parts.before.program = program_;
   // Otherwise a checkpoint has passed them, or they belong to another job.
-  bool pending = sealed && sealed->done.program;
+  bool pending = sealed && sealed->done.input.program;
   if (mark) {
-    std::string_view fields = mark.mapped();
-    std::uint32_t seal = 0;
-    pending = pending && number(take_field(fields), parts.stored) && number(fields, seal) &&
-              seal == held_.seal_id();
+    parts.stored = mark->stored;
+    pending = pending && mark->seal == held_.seal_id();
     if (!pending)
       TRY(file_->decide(
           fmt::format("the target has only a part of the output of --pipe, and '{}' with the rest "
@@ -93,9 +88,10 @@ Result<void> StageCommits::load_sealed() {
                       held_.path()),
           "run the command again, so that this part is repeated", ""));
   } else {
-    pending = pending && sealed->done.sources.size() == 1 &&
-              sealed->done.sources.front().producer_id == file_->source(results_).producer_id &&
-              sealed->done.sources.front().next == file_->source(results_).next;
+    pending =
+        pending && sealed->done.input.sources.size() == 1 &&
+        sealed->done.input.sources.front().producer_id == file_->source(results_).producer_id &&
+        sealed->done.input.sources.front().next == file_->source(results_).next;
   }
   if (!pending) {
     held_.clear();
@@ -103,18 +99,16 @@ Result<void> StageCommits::load_sealed() {
     return {};
   }
   parts_ = std::move(parts);
-  program_ = *sealed->done.program;
-  sealed_topics_ = sealed->done.notes;
+  program_ = *sealed->done.input.program;
+  sealed_topics_ = sealed->done.input.notes;
   return {};
 }
 
 Result<void> StageCommits::load() {
   if (file_ == nullptr) return {};
-  std::vector<ResumePoint::Source>& sources = file_->next.sources;
-  program_ = file_->next.program.value_or(ResumePoint::Program());
-  const auto results = std::ranges::find(sources, kResultsSource, &ResumePoint::Source::at);
-  if (results != sources.end() && has_numbered_results(*file_))
-    results_ = static_cast<std::int32_t>(results - sources.begin());
+  std::vector<InputProgress::Source>& sources = file_->input().sources;
+  program_ = file_->input().program.value_or(InputProgress::Program());
+  if (has_numbered_results(*file_)) results_ = file_->input().results_source();
   TRY(load_sealed());
   for (const auto& [source, last] : program_.processed) {
     if (source >= std::ssize(sources))
@@ -143,10 +137,8 @@ Result<void> StageCommits::start(Targets targets) {
 }
 
 Result<void> StageCommits::store_sealed() {
-  if (always_seals(target_) && results_ < 0) {
-    TRY_ASSIGN(results_, file_->add_source(kResultsSource, std::nullopt, Offset(0)));
-  }
-  saved_ = {file_->next.sources, file_->next.notes};
+  if (always_seals(target_) && results_ < 0) results_ = file_->add_results_source();
+  saved_ = file_->input();
   const auto unsaved = [&](std::int32_t source) {
     const auto last = topics_.front()->stored_ahead(source, std::nullopt);
     return last.value_or(Offset(-1)) + 1 - file_->source(source).next;
@@ -184,7 +176,7 @@ std::optional<Offset> StageCommits::processed(std::int32_t source) const {
 std::int64_t StageCommits::count_processed() const {
   std::int64_t sum = 0;
   for (std::int32_t source = 0; source < std::ssize(saved_.sources); ++source)
-    if (file_->source(source).at != kResultsSource)
+    if (!file_->source(source).is_results)
       sum +=
           std::max(file_->source(source).next, processed(source).value_or(Offset(-1)) + 1).value();
   return sum;
@@ -243,10 +235,10 @@ void StageCommits::discard() {
 Result<void> StageCommits::seal() {
   ResumeState note;
   note.kind = file_->options.kind;
-  if (results_ >= 0) note.done.sources = {file_->source(results_)};
-  note.done.program = program_;
+  if (results_ >= 0) note.done.input.sources = {file_->source(results_)};
+  note.done.input.program = program_;
   for (const TopicProducer* topic : topics_)
-    note.done.notes.push_back(
+    note.done.input.notes.push_back(
         targets_.aside != nullptr && topic == targets_.dead_letters ? "-" : topic->name());
   return held_.seal(format_resume_state(note));
 }
@@ -259,15 +251,15 @@ Result<void> StageCommits::send_aside() {
     (void)topics_.back()->send(PartitionId(head.partition), record);  // the checkpoint fails too
     return {};
   }));
-  return any ? targets_.aside->checkpoint(Producer::Save::kNow) : Result<void>();
+  return any ? targets_.aside->checkpoint({}, Producer::Save::kNow) : Result<void>();
 }
 
 Result<void> StageCommits::save_part(Producer::Save save) {
   if (!held_.seal_id()) TRY(seal());
-  ResumePoint::Program& program = file_->next.program.emplace(parts_->program);
+  InputProgress::Program& program = *parts_->before.program;
   if (is_replay()) program.processed.clear();
-  program.marks[kResultsSource] = fmt::format("{} {}", parts_->stored, *held_.seal_id());
-  return save_as(parts_->before, false, save);
+  program.held = InputProgress::Held{parts_->stored, *held_.seal_id()};
+  return save_as(parts_->before, save);
 }
 
 /// Leaves out the results whose topic is null.
@@ -332,8 +324,10 @@ Result<void> StageCommits::pass(const InputPositions& positions) {
 
 Result<void> StageCommits::store(const InputPositions& positions) {
   const std::int64_t bytes = held_.bytes();
-  if (piped_ && file_ != nullptr && bytes > 0 && !target_.is_transactional())
-    parts_ = Parts{saved_, program_};
+  if (piped_ && file_ != nullptr && bytes > 0 && !target_.is_transactional()) {
+    parts_ = Parts{saved_};
+    parts_->before.program = program_;
+  }
   TRY(advance(positions, {}));
   if (bytes > 0) {
     std::vector<TopicProducer*> to = topics_;
@@ -377,9 +371,8 @@ Result<std::optional<std::string>> StageCommits::mark(int id) {
   return std::optional(found == program_.marks.end() ? std::string() : found->second);
 }
 
-void StageCommits::defer_checkpoint() {
-  Checkpoint now;
-  if (file_ != nullptr) now = {file_->next.sources, file_->next.notes};
+void StageCommits::defer_checkpoint(const InputProgress& input) {
+  Deferred now{input};
   for (const InputQueue::Partition& p : queue_.partitions)
     now.ends.push_back(p.end);
   if (!deferred_.empty() && (deferred_.size() >= kDeferredMax || deferred_.back().ends == now.ends))
@@ -389,12 +382,12 @@ void StageCommits::defer_checkpoint() {
 
 void StageCommits::add_note(const std::string& text) {
   if (!status_ || file_ == nullptr ||
-      (!file_->next.notes.empty() && file_->next.notes.back() == text))
+      (!file_->input().notes.empty() && file_->input().notes.back() == text))
     return;
-  file_->next.notes.push_back(text);
+  file_->input().notes.push_back(text);
   saved_.notes.push_back(text);
-  for (Checkpoint& checkpoint : deferred_)
-    checkpoint.notes.push_back(text);
+  for (Deferred& checkpoint : deferred_)
+    checkpoint.input.notes.push_back(text);
   if (note(save(Producer::Save::kBeside))) note(target_.await_checkpoint());
 }
 
@@ -405,9 +398,9 @@ bool StageCommits::has_due_checkpoint() const {
 }
 
 /// A replay can start at any offset, so its checkpoint says all.
-void StageCommits::advance_sources(std::vector<ResumePoint::Source>& sources) const {
+void StageCommits::advance_sources(std::vector<InputProgress::Source>& sources) const {
   for (const auto& [number, last] : program_.processed)
-    if (ResumePoint::Source& source = sources.at(static_cast<std::size_t>(number));
+    if (InputProgress::Source& source = sources.at(static_cast<std::size_t>(number));
         source.next <= last.offset) {
       source.next = last.offset + 1;
       source.last = last;
@@ -427,36 +420,31 @@ void StageCommits::forget_passed() {
   });
 }
 
-Result<void> StageCommits::save(Producer::Save save) {
+Result<void> StageCommits::save(Producer::Save save, bool input_ended) {
   for (; has_due_checkpoint(); deferred_.pop_front())
-    saved_ = std::move(deferred_.front());
-  if (file_ == nullptr) return target_.checkpoint(save);
-  ResumePoint& next = file_->next;
+    saved_ = std::move(deferred_.front().input);
+  if (file_ == nullptr) return target_.checkpoint(saved_, save);
   if (is_replay()) advance_sources(saved_.sources);
   if (!is_replay()) forget_passed();
-  next.program = program_;
-  if (is_replay()) next.program->processed.clear();
+  saved_.program = program_;
+  if (is_replay()) saved_.program->processed.clear();
   const bool last = save == Producer::Save::kLast;
   const bool settled =
       last && !is_ahead() && program_.marks.empty() && queue_.uncommitted() == 0 && !unfinished;
-  if (settled) next.program.reset();
-  TRY(save_as(saved_, file_->ended && last && deferred_.empty(), save));
+  if (settled) saved_.program.reset();
+  saved_.ended = input_ended && deferred_.empty();
+  TRY(save_as(saved_, save));
   if (last) held_.remove();
   return {};
 }
 
-/// The command has read on, so ResumeFile::next describes `point` only for the call.
-Result<void> StageCommits::save_as(Checkpoint& point, bool ended, Producer::Save save) {
-  if (results_ >= 0) point.sources.at(static_cast<std::size_t>(results_)) = file_->source(results_);
-  const auto exchange = [&] {
-    std::swap(file_->next.sources, point.sources);
-    std::swap(file_->next.notes, point.notes);
-    std::swap(file_->ended, ended);
-  };
-  exchange();
-  auto done = target_.checkpoint(save);
-  exchange();
-  return done;
+/// Saves `input` with the present count of results.
+Result<void> StageCommits::save_as(InputProgress& input, Producer::Save save) {
+  // A job that has moved from a cluster gains the source of its results while it stores them.
+  for (auto added = static_cast<std::int32_t>(input.sources.size()); added <= results_; ++added)
+    input.sources.push_back(file_->source(added));
+  if (results_ >= 0) input.sources[static_cast<std::size_t>(results_)] = file_->source(results_);
+  return target_.checkpoint(input, save);
 }
 
 }  // namespace spool

@@ -61,12 +61,12 @@ class StageCommits final : public ProgramOutput {
   /// At the last of them. Errc::kConflict if it was another record.
   [[nodiscard]] Result<void> verify(const InputSource& source, std::uint64_t checksum);
 
-  /// Keeps ResumeFile::next as it is now, until all that is queued by now is committed.
-  void defer_checkpoint();
+  /// Keeps a copy of `input` until all that is queued by now is committed.
+  void defer_checkpoint(const InputProgress& input);
   /// Adds the note to the saved checkpoint too, and to those that wait.
   void add_note(const std::string& text);
   [[nodiscard]] bool has_due_checkpoint() const;
-  [[nodiscard]] Result<void> save(Producer::Save save);
+  [[nodiscard]] Result<void> save(Producer::Save save, bool input_ended = false);
   /// Whether the last checkpoint is before a record whose results are stored.
   [[nodiscard]] bool is_ahead() const { return !is_replay() && !program_.processed.empty(); }
 
@@ -86,9 +86,8 @@ class StageCommits final : public ProgramOutput {
   Result<std::optional<std::string>> mark(int id) override;
 
  private:
-  struct Checkpoint {
-    std::vector<ResumePoint::Source> sources;
-    std::vector<std::string> notes;
+  struct Deferred {
+    InputProgress input;
     std::vector<Offset> ends = {};  ///< of the input partitions
   };
 
@@ -103,11 +102,11 @@ class StageCommits final : public ProgramOutput {
   [[nodiscard]] Result<void> store(const InputPositions& positions);
   [[nodiscard]] Result<void> pass(const InputPositions& positions);
   [[nodiscard]] Result<void> save_part(Producer::Save save);
-  [[nodiscard]] Result<void> save_as(Checkpoint& point, bool ended, Producer::Save save);
+  [[nodiscard]] Result<void> save_as(InputProgress& input, Producer::Save save);
   [[nodiscard]] Result<void> seal();
   [[nodiscard]] Result<void> send_aside();
   [[nodiscard]] Result<void> send(const std::vector<TopicProducer*>& to);
-  void advance_sources(std::vector<ResumePoint::Source>& sources) const;
+  void advance_sources(std::vector<InputProgress::Source>& sources) const;
   void forget_passed();
 
   Producer& target_;
@@ -123,17 +122,16 @@ class StageCommits final : public ProgramOutput {
   bool flushed_ = true;
   Result<void> status_;
 
-  ResumePoint::Program program_;
+  InputProgress::Program program_;
   std::set<std::int32_t> unverified_;  ///< sources whose processed record has yet to come again
-  Checkpoint saved_;
-  std::deque<Checkpoint> deferred_;
+  InputProgress saved_;
+  std::deque<Deferred> deferred_;
   /// In a directory the results are a source of their own, which numbers them; else -1.
   std::int32_t results_ = -1;
   std::optional<std::vector<std::string>> sealed_topics_;  ///< until start()
   /// While results are stored that may need several checkpoints.
   struct Parts {
-    Checkpoint before;
-    ResumePoint::Program program;
+    InputProgress before;
     std::int64_t stored = 0;  ///< entries of `held_`
   };
   std::optional<Parts> parts_;

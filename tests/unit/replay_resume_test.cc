@@ -41,7 +41,7 @@ class ReplayResumeTest : public LogTest {
         EXPECT_EQ(must(file.add_source({"s", PartitionId(p)}, source.id, Offset(0))), p);
       target = must(writer->open_topic("t"));
       rule = file.pin_rule("t", wanted);
-      must(writer->checkpoint(Producer::Save::kNow));
+      must(writer->checkpoint(file.input(), Producer::Save::kNow));
     }
     /// Replays offsets [from, to) of a source partition.
     bool replay(int partition, std::int64_t from, std::int64_t to, const char* suffix = "") {
@@ -57,8 +57,8 @@ class ReplayResumeTest : public LogTest {
     void save(std::int64_t next0, std::int64_t next1, bool ended = false) {
       file.source(0).next = Offset(next0);
       file.source(1).next = Offset(next1);
-      file.ended = ended;
-      must(writer->checkpoint(Producer::Save::kNow));
+      file.input().ended = ended;
+      must(writer->checkpoint(file.input(), Producer::Save::kNow));
     }
 
     std::unique_ptr<Process> process;

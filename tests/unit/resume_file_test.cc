@@ -23,37 +23,37 @@ Result<ResumeState> parse(std::string_view text, ResumeKind kind = ResumeKind::k
 ResumeState example() {
   ResumeState s;
   ResumePoint& p = s.done;
-  p.sources.push_back({{"clicks", PartitionId(0)},
-                       Uuid::random(),
-                       4611686018427387905,
-                       Offset(17),
-                       Witness{Offset(15), UINT64_MAX}});
-  p.sources.push_back(
+  p.input.sources.push_back({{"clicks", PartitionId(0)},
+                             Uuid::random(),
+                             4611686018427387905,
+                             Offset(17),
+                             Witness{Offset(15), UINT64_MAX}});
+  p.input.sources.push_back(
       {{"-", PartitionId(3)}, std::nullopt, 7, Offset(std::numeric_limits<std::int64_t>::max())});
-  p.targets["copy"] = {Uuid::random(), true, 6};
-  p.targets["other"] = {std::nullopt, false, 0};
-  p.ends[kCopy] = {Offset(99), Witness{Offset(90), 1}, Epoch(4)};
-  p.ends[{"other", PartitionId(0)}] = {Offset(0)};
-  p.count = 12;
-  p.notes = {"a b", "pending count 1"};
+  p.target.targets["copy"] = {Uuid::random(), true, 6};
+  p.target.targets["other"] = {std::nullopt, false, 0};
+  p.target.ends[kCopy] = {Offset(99), Witness{Offset(90), 1}, Epoch(4)};
+  p.target.ends[{"other", PartitionId(0)}] = {Offset(0)};
+  p.target.count = 12;
+  p.input.notes = {"a b", "pending count 1"};
   s.transactional_id = "spool-replay-x";
   s.producer_id = 8;
   s.producer_epoch = 3;
   s.commits = 2;
   s.pending = p;
-  s.pending->count = 34;
+  s.pending->target.count = 34;
   return s;
 }
 
 TEST(ResumeFile, TheLastWholeUpdateCounts) {
   ResumeState state = example();
-  const ResumeDigest base(state.done);
+  const ResumeDigest base(state.done.input);
   std::string text = format_resume_state(state);
   for (const char* note : {"first", "second"}) {
     const std::string before = format_resume_state(state);
-    state.done.notes[1] = note;
-    state.done.notes.emplace_back(note);
-    state.pending->sources[0].next = state.pending->sources[0].next + 1;
+    state.done.input.notes[1] = note;
+    state.done.input.notes.emplace_back(note);
+    state.pending->input.sources[0].next = state.pending->input.sources[0].next + 1;
     const std::string update = format_resume_state(state, &base);
     EXPECT_EQ(update.find("a b"), std::string::npos);
     for (std::size_t torn = 0; torn < update.size(); ++torn)
@@ -71,12 +71,12 @@ TEST(ResumeFile, ReadsWhatItWrote) {
   const ResumeState back = must(parse(text));
   EXPECT_EQ(format_resume_state(back), text);
   EXPECT_FALSE(back.legacy);
-  EXPECT_EQ(back.done.sources[0].last, state.done.sources[0].last);
-  EXPECT_EQ(back.done.sources[1].at.topic, "-");
-  EXPECT_EQ(back.done.ends, state.done.ends);
-  EXPECT_EQ(back.done.notes, state.done.notes);
-  EXPECT_EQ(back.done.count, 12);
-  EXPECT_EQ(back.pending->count, 34);
+  EXPECT_EQ(back.done.input.sources[0].last, state.done.input.sources[0].last);
+  EXPECT_EQ(back.done.input.sources[1].at.topic, "-");
+  EXPECT_EQ(back.done.target.ends, state.done.target.ends);
+  EXPECT_EQ(back.done.input.notes, state.done.input.notes);
+  EXPECT_EQ(back.done.target.count, 12);
+  EXPECT_EQ(back.pending->target.count, 34);
   EXPECT_EQ(back.commits, 2);
 }
 
@@ -89,9 +89,9 @@ TEST(ResumeFile, ReadsVersion3OfReplayAndVersion2OfProduce) {
                                    std::pair(ResumeKind::kProduce, "spool produce 2\n")}) {
     const std::string text = with_checksum(head + lines);
     const ResumeState state = must(parse(text, kind));
-    EXPECT_EQ(state.done.sources[0].last, (Witness{Offset(19), 77}));
-    EXPECT_EQ(state.pending->ends.begin()->second,
-              (ResumePoint::End{Offset(36), Witness{Offset(35), 99}, Epoch(5)}));
+    EXPECT_EQ(state.done.input.sources[0].last, (Witness{Offset(19), 77}));
+    EXPECT_EQ(state.pending->target.ends.begin()->second,
+              (TargetProgress::End{Offset(36), Witness{Offset(35), 99}, Epoch(5)}));
     EXPECT_EQ(state.producer_epoch, 4);
     EXPECT_EQ(format_resume_state(state), text);
   }
@@ -105,9 +105,9 @@ TEST(ResumeFile, ReadsAppendedUpdates) {
                     "pending source s - 1 0 25 -\npending count 25\npending same-notes 1\n") +
       "update\nsource s - 1 0 2";
   const ResumeState state = must(parse(text, ResumeKind::kProduce));
-  EXPECT_EQ(state.done.sources.at(0).next, Offset(20));
-  EXPECT_EQ(state.pending->sources.at(0).next, Offset(25));
-  EXPECT_EQ(state.pending->notes, std::vector<std::string>{"n"});
+  EXPECT_EQ(state.done.input.sources.at(0).next, Offset(20));
+  EXPECT_EQ(state.pending->input.sources.at(0).next, Offset(25));
+  EXPECT_EQ(state.pending->input.notes, std::vector<std::string>{"n"});
 }
 
 TEST(ResumeFile, AppendsAndIsReplacedNowAndThen) {
@@ -116,24 +116,29 @@ TEST(ResumeFile, AppendsAndIsReplacedNowAndThen) {
   const auto file = must(ResumeFile::open({path}, true, {}));
   ResumeState state = example();
   int replacements = 0;
-  for (std::uintmax_t size = 0; state.done.count < 200; ++state.done.count) {
-    state.done.notes = {std::string(4000, 'x') + std::to_string(state.done.count)};
-    must(file->save(state));
+  for (std::uintmax_t size = 0; state.done.target.count < 200; ++state.done.target.count) {
+    state.done.input.notes = {std::string(4000, 'x') + std::to_string(state.done.target.count)};
+    file->target() = state.done.target;
+    must(file->save(state.done.input));
     const std::uintmax_t before = std::exchange(size, std::filesystem::file_size(path));
     replacements += size < before ? 1 : 0;
     ASSERT_LT(size, 300'000U);
-    ASSERT_EQ(must(ResumeFile::read(posix_fs(), path, state.kind))->done.count, state.done.count);
+    ASSERT_EQ(must(ResumeFile::read(posix_fs(), path, state.kind))->done.target.count,
+              state.done.target.count);
   }
   EXPECT_EQ(replacements, 3);
 }
 
 TEST(ResumeFile, ReadsTheLinesOfAProgram) {
   const std::string text = with_checksum(
-      "spool produce 2\nsource @results - 1 0 20 19 77\nprogram\nprocessed 0 7 66\nmark t 1 m\n"
-      "count 20\nnext-producer 2\n");
+      "spool produce 2\nsource @results - 1 0 20 19 77\nprogram\nprocessed 0 7 66\nmark 1 0 n\n"
+      "mark @results 0 3 4\nmark t 1 m\ncount 20\nnext-producer 2\n");
   const ResumeState state = must(parse(text, ResumeKind::kProduce));
-  EXPECT_EQ(state.done.program->processed.at(0), (Witness{Offset(7), 66}));
-  EXPECT_EQ(state.done.program->marks.at({"t", PartitionId(1)}), "m");
+  EXPECT_EQ(state.done.input.program->processed.at(0), (Witness{Offset(7), 66}));
+  EXPECT_EQ(state.done.input.program->marks.at({"t", PartitionId(1)}), "m");
+  EXPECT_EQ(state.done.input.results_source(), 0);
+  EXPECT_EQ(state.done.input.program->held->stored, 3);
+  EXPECT_EQ(state.done.input.program->marks.size(), 2U);
   EXPECT_EQ(format_resume_state(state), text);
 }
 
@@ -162,13 +167,13 @@ TEST(ResumeFile, ReadsTheOpenTransactionOfOlderVersions) {
       "count 13\nnote old\ntransactions id\nopen copy 5 7 34\nthen s 0 20\nthen-end copy 5 8\n"
       "then-note new\n")));
   EXPECT_TRUE(state.legacy);
-  EXPECT_EQ(state.done.ends.at(kCopy).offset, Offset(4));
-  EXPECT_EQ(state.done.sources[0].next, Offset(10));
-  EXPECT_EQ(state.pending->ends.at(kCopy).offset, Offset(8));
-  EXPECT_EQ(state.pending->sources[0].next, Offset(20));
-  EXPECT_EQ(state.pending->sources[1].next, Offset(3));
-  EXPECT_EQ(state.pending->count, 34);
-  EXPECT_EQ(state.pending->notes, std::vector<std::string>{"new"});
+  EXPECT_EQ(state.done.target.ends.at(kCopy).offset, Offset(4));
+  EXPECT_EQ(state.done.input.sources[0].next, Offset(10));
+  EXPECT_EQ(state.pending->target.ends.at(kCopy).offset, Offset(8));
+  EXPECT_EQ(state.pending->input.sources[0].next, Offset(20));
+  EXPECT_EQ(state.pending->input.sources[1].next, Offset(3));
+  EXPECT_EQ(state.pending->target.count, 34);
+  EXPECT_EQ(state.pending->input.notes, std::vector<std::string>{"new"});
   EXPECT_FALSE(parse(with_checksum("spool replay 1\nthen t 0 1\n")));
 }
 
@@ -210,7 +215,7 @@ TEST(ResumeFile, MissingAndEmptyAreNone) {
   EXPECT_FALSE(std::filesystem::exists(path));
   spew(path, "");
   EXPECT_FALSE(read());
-  must(must(ResumeFile::open({path}, true, {}))->save(example()));
+  must(must(ResumeFile::open({path}, true, {}))->save(example().done.input));
   EXPECT_TRUE(read());
 }
 

@@ -137,7 +137,7 @@ Result<std::unique_ptr<Producer>> ReplayWriter::open(Store& store, const Produce
                store.env().locks.lock_byte(
                    (resume->kind == ResumeKind::kReplay ? "replay " : "produce --resume ") + file));
     TRY_ASSIGN(out->resume_, ResumeFile::open(*resume, false, options.reporter));
-    const std::int64_t job = out->resume_->state.next_producer_id & ~kSourceIdBits;
+    const std::int64_t job = out->resume_->state().next_producer_id & ~kSourceIdBits;
     const std::string name = "resume " + std::to_string(job);
     const LongWait waiting("another process that uses a copy of '" + resume->path + "'");
     TRY_ASSIGN(out->job_lock_, store.env().locks.lock_byte(name));
@@ -311,19 +311,18 @@ Result<void> ReplayWriter::wait_for_sync() {
   return {};
 }
 
-Result<void> ReplayWriter::checkpoint(Save save) {
+Result<void> ReplayWriter::checkpoint(const InputProgress& input, Save save) {
   if (transactions_ && (save == Save::kBeside || discarded_)) return status_;
   (void)flush();
   if (!status_) return status_;
   if (transactions_ && transactions_->holds_records()) {
-    note(transactions_->commit());
+    note(transactions_->commit(input));
     return status_;
   }
   Then then;
-  if (tail_ && save == Save::kBeside) {
-    then = [this, state = tail_->snapshot()] { return resume_->save(state); };
-  } else if (tail_) {  // this thread waits, so the other one needs no copy
-    then = [this, &state = tail_->snapshot()] { return resume_->save(state); };
+  if (tail_) {
+    tail_->update_target(input);
+    then = resume_->save_later(input, save != Save::kBeside);
   }
   note(begin_sync(std::move(then)));
   return save == Save::kBeside ? status_ : await_checkpoint();

@@ -51,7 +51,7 @@ class ReplayWriter final : public Producer {
   /// Appends what is open. Written on return, not synced.
   bool flush() override;
   bool failed() override { return !status_; }
-  Result<void> checkpoint(Save save) override;
+  Result<void> checkpoint(const InputProgress& input, Save save) override;
   bool checkpoint_due(bool timed) override;
   Result<void> await_checkpoint() override;
   void discard() override { discarded_ = true; }

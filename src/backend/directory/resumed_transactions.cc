@@ -16,7 +16,7 @@ constexpr std::size_t kCommitCountBytesMax = 4096;
 
 std::string commit_count_path(Store& store, const ResumeFile& file) {
   return fmt::format("{}/spool.commits-{:016x}", store.root(),
-                     file.state.next_producer_id & ~kSourceIdBits);
+                     file.state().next_producer_id & ~kSourceIdBits);
 }
 
 /// 0 if the file is missing or damaged: the count is only evidence, and may lag.
@@ -28,33 +28,29 @@ std::int64_t read_commit_count(Store& store, const ResumeFile& file) {
   return number(next_line(body), count) ? count : 0;
 }
 
-/// Step 4.
-Result<void> save_as_done(Store& store, ResumeFile& file) {
-  ResumeState& state = file.state;
-  state.done = *std::exchange(state.pending, std::nullopt);
-  state.commits = state.commits.value_or(0) + 1;
-  TRY(file.save(state));
+/// After step 4.
+void write_commit_count(Store& store, const ResumeFile& file) {
   const auto counted =
       replace_file(store.env().fs, commit_count_path(store, file),
-                   with_checksum(fmt::format("spool commits 1\n{}\n", *state.commits)),
+                   with_checksum(fmt::format("spool commits 1\n{}\n", *file.state().commits)),
                    store.env().file_mode, Durability::kSynced);
   if (!counted)
     file.reporter().warning("an outdated resume file may go unnoticed: " +
                             counted.error().message());
-  return {};
 }
 
 /// The topics of the pending checkpoint.
 Result<std::vector<TopicInfo>> pending_targets(Store& store, ResumeFile& file) {
   std::vector<TopicInfo> out;
-  const auto targets = file.state.pending->targets;  // check_target() may drop the checkpoint
+  const auto targets =
+      file.state().pending->target.targets;  // check_target() may drop the checkpoint
   for (const auto& [name, target] : targets) {
     auto topic = store.find_topic(name);
     if (!topic && topic.error().code != Errc::kNotFound) return fail(topic.error());
     const auto was_written = [&](const auto& end) {
       return end.first.topic == name && end.second.last;
     };
-    if (std::ranges::none_of(file.state.pending->ends, was_written)) continue;
+    if (std::ranges::none_of(file.state().pending->target.ends, was_written)) continue;
     TRY(file.check_target(name, topic ? &*topic : nullptr));
     if (topic) out.push_back(std::move(*topic));
   }
@@ -64,7 +60,7 @@ Result<std::vector<TopicInfo>> pending_targets(Store& store, ResumeFile& file) {
 }  // namespace
 
 Result<void> settle_transactions(Store& store, ResumeFile& file) {
-  ResumeState& state = file.state;
+  const ResumeState& state = file.state();
   if (!file.loaded()) return {};
   DirectoryBatches log(store);
   if (file.is_for_cluster()) {
@@ -79,25 +75,19 @@ Result<void> settle_transactions(Store& store, ResumeFile& file) {
   if (counted > known) {
     TRY(file.accept_outdated(
         fmt::format("the load has made {} commits, and the file knows {}", counted, known)));
-    state.commits = counted;
+    file.set_commits(counted);
   }
   if (!state.pending) return {};
   TRY_ASSIGN(const auto targets, pending_targets(store, file));
   TRY_ASSIGN(const bool committed, was_committed(log, file, targets));
-  if (committed) {
-    TRY(save_as_done(store, file));
-  } else {
-    state.pending.reset();
-    TRY(file.save(state));
-  }
-  file.next = state.done;
+  file.settle(committed);
+  TRY(file.flush());
+  if (committed) write_commit_count(store, file);
   return {};
 }
 
 ResumedTransactions::ResumedTransactions(Store& store, ResumeFile& file, UnsavedTail& tail)
-    : store_(store), file_(file), tail_(tail), transaction_(store, server_options(), true) {
-  transaction_.before_decision = std::bind_front(&ResumedTransactions::save_pending, this);
-}
+    : store_(store), file_(file), tail_(tail), transaction_(store, server_options(), true) {}
 
 Result<void> ResumedTransactions::hold(const TopicInfo& topic, PartitionId partition, Bytes batch) {
   uncounted_[{topic.name, partition}] += BatchHeader::decode(batch.data()).count;
@@ -106,7 +96,8 @@ Result<void> ResumedTransactions::hold(const TopicInfo& topic, PartitionId parti
 
 /// Step 2. If a broker starts or stops meanwhile, the transaction is aborted and written again, and
 /// this is called once more.
-Result<void> ResumedTransactions::save_pending(const kafka::TxnProducer& producer,
+Result<void> ResumedTransactions::save_pending(const InputProgress& input,
+                                               const kafka::TxnProducer& producer,
                                                const PartitionOffsets& last) {
   for (const auto& [at, offset] : last) {
     // Commands share the producer ids of transactions, so the record is the better witness.
@@ -116,19 +107,19 @@ Result<void> ResumedTransactions::save_pending(const kafka::TxnProducer& produce
         at, Witness{offset, record ? record->checksum : static_cast<std::uint64_t>(producer.id)},
         std::exchange(uncounted_[at], 0));
   }
-  ResumeState& state = file_.state;
-  ResumePoint done = std::move(state.done);
-  state.pending = tail_.snapshot().done;
-  state.done = std::move(done);
-  state.producer_id = producer.id;
-  state.producer_epoch = producer.epoch;
-  return file_.save(state);
+  if (file_.state().pending) file_.abandon();
+  tail_.update_target(input);
+  return file_.prepare(input, producer.id, producer.epoch);
 }
 
-Result<void> ResumedTransactions::commit() {
-  CHECK(holds_records() && !file_.state.pending);
+Result<void> ResumedTransactions::commit(const InputProgress& input) {
+  CHECK(holds_records() && !file_.state().pending);
+  transaction_.before_decision =
+      std::bind_front(&ResumedTransactions::save_pending, this, std::cref(input));
   TRY(transaction_.commit());
-  return save_as_done(store_, file_);
+  TRY(file_.confirm());
+  write_commit_count(store_, file_);
+  return {};
 }
 
 }  // namespace spool

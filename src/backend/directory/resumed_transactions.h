@@ -29,13 +29,14 @@ class ResumedTransactions {
 
   [[nodiscard]] Result<void> hold(const TopicInfo& topic, PartitionId partition, Bytes batch);
   [[nodiscard]] bool holds_records() const { return !transaction_.empty(); }
-  /// Commits the held records together with ResumeFile::next. After an error only another run can
+  /// Commits the held records together with `input`. After an error only another run can
   /// tell the outcome.
-  [[nodiscard]] Result<void> commit();
+  [[nodiscard]] Result<void> commit(const InputProgress& input);
   [[nodiscard]] Result<void> close() { return transaction_.close(); }
 
  private:
-  [[nodiscard]] Result<void> save_pending(const kafka::TxnProducer& producer,
+  [[nodiscard]] Result<void> save_pending(const InputProgress& input,
+                                          const kafka::TxnProducer& producer,
                                           const PartitionOffsets& last);
 
   Store& store_;

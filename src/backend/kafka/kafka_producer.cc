@@ -218,7 +218,7 @@ Result<void> KafkaProducer::open() {
 /// How long the topic may be unknown to a broker although it exists.
 std::int64_t KafkaProducer::propagation_ms(const std::string& topic) const {
   if (created_.contains(topic)) return kTopicPropagationMs;
-  return resume_ && resume_->next.targets.contains(topic) ? kKnownTopicMs : 0;
+  return resume_ && resume_->target().targets.contains(topic) ? kKnownTopicMs : 0;
 }
 
 Result<TopicInfo> KafkaProducer::find_topic(const std::string& name) {

@@ -51,7 +51,7 @@ class KafkaProducer : public Producer {
   KafkaBackend& backend_;
   std::unique_ptr<Sender> sender_;
   Result<void> status_;  ///< the first failure
-  /// What an interrupted run in a directory has stored already; see ResumePoint::unsaved.
+  /// What an interrupted run in a directory has stored already; see TargetProgress::unsaved.
   std::optional<UnsavedTail> tail_;
 
  private:

@@ -9,7 +9,7 @@ namespace spool {
 std::string moved_transactional_id(const ResumeFile& file) {
   return fmt::format("{}spool-{}{:016x}", file.options.transactional_prefix,
                      file.options.kind == ResumeKind::kReplay ? "replay-" : "",
-                     file.state.next_producer_id & ~kSourceIdBits);
+                     file.state().next_producer_id & ~kSourceIdBits);
 }
 
 Result<void> move_to_cluster(ResumeFile& file, TargetLog& log,
@@ -18,9 +18,9 @@ Result<void> move_to_cluster(ResumeFile& file, TargetLog& log,
   UnsavedTail tail(log, file, true);
   for (const TopicInfo& topic : targets)
     TRY(tail.add_target(topic));
-  ResumePoint& point = file.next;
+  TargetProgress& point = file.target();
   // A program's results may be sealed, although none of them is stored.
-  const bool interrupted = tail.has_unpassed() || point.program;
+  const bool interrupted = tail.has_unpassed(file.input()) || file.input().program;
   for (auto& [at, end] : point.ends) {
     if (interrupted) point.unsaved[at] = end.offset;
     end = tail.end_of(at);
@@ -30,12 +30,7 @@ Result<void> move_to_cluster(ResumeFile& file, TargetLog& log,
     }
   }
   point.count = tail.count();
-  ResumeState moved;
-  moved.kind = file.options.kind;
-  moved.done = point;
-  moved.transactional_id = moved_transactional_id(file);
-  moved.commits = 0;
-  file.state = std::move(moved);
+  file.move_to_cluster(moved_transactional_id(file));
   return {};
 }
 

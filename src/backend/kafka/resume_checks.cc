@@ -38,7 +38,7 @@ Result<std::optional<ResumeChecks::Latest>> ResumeChecks::describe() {
 
 /// How many more commits the coordinator has counted than the file; nullopt if it proves nothing.
 std::optional<std::int64_t> ResumeChecks::unknown_commits(const Latest& latest) const {
-  const ResumeState& state = file_.state;
+  const ResumeState& state = file_.state();
   const std::int64_t before = latest.timeout_ms - kCountingTimeoutMs;
   const bool same_id = latest.producer.id == state.producer_id;
   if (!state.commits || before < 0 || before >= kCommitsModulus ||
@@ -54,7 +54,7 @@ std::optional<std::int64_t> ResumeChecks::unknown_commits(const Latest& latest) 
 }
 
 Result<std::optional<bool>> ResumeChecks::ask_coordinator() {
-  const ResumeState& state = file_.state;
+  const ResumeState& state = file_.state();
   CHECK(state.pending);
   if (coordinator_ == nullptr || state.producer_id < 0 || state.producer_epoch == kUnknownEpoch)
     return std::nullopt;
@@ -76,12 +76,12 @@ Result<std::optional<bool>> ResumeChecks::ask_coordinator() {
 }
 
 Result<bool> ResumeChecks::read_outcome() {
-  const ResumeState& state = file_.state;
+  const ResumeState& state = file_.state();
   std::string why = "its last records are no longer in the target";
   bool aborted = false;
-  for (const auto& [at, end] : state.pending->ends) {
-    if (const auto before = state.done.ends.find(at);
-        before != state.done.ends.end() && before->second == end)
+  for (const auto& [at, end] : state.pending->target.ends) {
+    if (const auto before = state.done.target.ends.find(at);
+        before != state.done.target.ends.end() && before->second == end)
       continue;
     const Offset offset = end.offset - 1;
     TRY_ASSIGN(const auto starts, log_.offsets({at}, Edge::kStart));
@@ -105,15 +105,15 @@ Result<bool> ResumeChecks::read_outcome() {
   TRY_ASSIGN(const ResumeFile::Answer answer,
              file_.decide(fmt::format("it is unknown whether the last {} records were committed, "
                                       "because the coordinator no longer says and {}",
-                                      state.pending->count - state.done.count, why),
+                                      state.pending->target.count - state.done.target.count, why),
                           "send them again, which may duplicate them",
                           "leave them out, which may lose them"));
   return answer == ResumeFile::Answer::kSkip;
 }
 
 /// The evidence that a partition has lost the last committed record; empty if there is none.
-Result<std::string> ResumeChecks::loss_in(const TopicPartition& at, const ResumePoint::End& end,
-                                          Offset start, const ResumePoint::End& now) {
+Result<std::string> ResumeChecks::loss_in(const TopicPartition& at, const TargetProgress::End& end,
+                                          Offset start, const TargetProgress::End& now) {
   const Offset last = end.last ? end.last->offset : end.offset - 1;
   if (now.offset <= last) return fmt::format("now ends at {}", now.offset.value());
   if (may_read_ && end.last && last >= start) {
@@ -144,17 +144,18 @@ Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
     starts_.merge(starts);
   }
   may_read_ = true;
-  for (const auto& [at, end] : file_.next.ends)
+  for (const auto& [at, end] : file_.target().ends)
     if (ends.contains(at) && end.last && end.last->offset >= starts_.at(at) &&
         end.last->offset < ends.at(at))
       log_.expect(at, end.last->offset);
   TargetLoss loss{topic.name};
   for (const auto& [at, offset] : ends) {
-    ResumePoint::End& now = ends_[at] = {offset};
+    TargetProgress::End& now = ends_[at] = {offset};
     if (epochs.contains(at)) now.leader_epoch = epochs.at(at);
-    const auto saved = file_.next.ends.find(at);
-    if (saved == file_.next.ends.end() || (!saved->second.last && !file_.state.legacy)) continue;
-    const ResumePoint::End& end = saved->second;
+    const auto saved = file_.target().ends.find(at);
+    if (saved == file_.target().ends.end() || (!saved->second.last && !file_.state().legacy))
+      continue;
+    const TargetProgress::End& end = saved->second;
     TRY_ASSIGN(const std::string how, loss_in(at, end, starts_.at(at), now));
     if (how.empty()) {
       now.last = end.last;
@@ -168,8 +169,8 @@ Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
   return loss.ends.empty() ? Result<void>() : rewind_job(file_, loss);
 }
 
-Result<bool> ResumeChecks::survived(const TopicPartition& at, const ResumePoint::End& committed,
-                                    const ResumePoint::End& sent, Epoch sent_under) {
+Result<bool> ResumeChecks::survived(const TopicPartition& at, const TargetProgress::End& committed,
+                                    const TargetProgress::End& sent, Epoch sent_under) {
   if (committed.last) {
     TRY_ASSIGN(const std::string how, loss_in(at, committed, Offset(0), sent));
     if (!how.empty()) return false;
@@ -189,12 +190,12 @@ std::vector<TopicPartition> ResumeChecks::partitions() const {
 
 /// Looks for committed records of ours that the file lacks. If `thorough`, warns where it cannot.
 Result<void> ResumeChecks::search_later_commits(bool thorough) {
-  const bool same_producer = latest_ && latest_->producer.id == file_.state.producer_id;
+  const bool same_producer = latest_ && latest_->producer.id == file_.state().producer_id;
   TRY_ASSIGN(const auto ends, log_.offsets(partitions(), Edge::kEnd));
   std::map<TopicPartition, Offset> from;
   std::vector<TopicPartition> grown;
   for (const auto& [at, end] : ends) {
-    from[at] = std::max(file_.next.ends[at].offset, checked_[at]);
+    from[at] = std::max(file_.target().ends[at].offset, checked_[at]);
     if (end > from[at] + 1)
       grown.push_back(at);  // a transaction takes an offset for its marker too
   }
@@ -210,7 +211,7 @@ Result<void> ResumeChecks::search_later_commits(bool thorough) {
   for (const TopicPartition& at : grown) {
     const Offset start = std::max(from.at(at), starts_.at(at));
     TRY_ASSIGN(const TargetLog::Search search,
-               log_.find_producer(at, start, stable.at(at), file_.state.producer_id, budget));
+               log_.find_producer(at, start, stable.at(at), file_.state().producer_id, budget));
     if (search.found)
       return file_.accept_outdated(fmt::format("offset {} of {} is from a later run",
                                                search.found->value(), remote::name_of(at)));
@@ -237,7 +238,7 @@ Result<void> ResumeChecks::check_newest() {
   TRY_ASSIGN(latest_, describe());
   const auto more = latest_ ? unknown_commits(*latest_) : std::nullopt;
   if (more > 0) TRY(file_.accept_outdated("a later run has used its transactional id"));
-  if (!more && !file_.state.legacy) {
+  if (!more && !file_.state().legacy) {
     // An open transaction of ours would hide what follows it.
     if (coordinator_ != nullptr && (!latest_ || latest_->state == kafka::TxnState::kOngoing)) {
       TRY(coordinator_->fence());
@@ -259,14 +260,14 @@ Result<void> ResumeChecks::prepare_to_count() {
 }
 
 Result<void> ResumeChecks::check_overtaken(const kafka::TxnProducer& taken) {
-  if (latest_ && !file_.state.legacy) {
+  if (latest_ && !file_.state().legacy) {
     // Aborting a transaction takes an epoch too.
     const int steps = latest_->state == kafka::TxnState::kOngoing ? 2 : 1;
     TRY(search_later_commits(taken.id == latest_->producer.id &&
                              taken.epoch > latest_->producer.epoch + steps));
   }
   for (const auto& [at, now] : ends_)
-    file_.next.ends[at] = now;
+    file_.target().ends[at] = now;
   return {};
 }
 

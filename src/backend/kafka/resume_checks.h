@@ -40,8 +40,9 @@ class ResumeChecks {
   [[nodiscard]] Result<void> check_overtaken(const kafka::TxnProducer& taken);
   /// Whether a partition has kept what was committed and what was sent since, although its leader
   /// epoch has changed. `sent_under` is the oldest epoch that may have taken the latter.
-  [[nodiscard]] Result<bool> survived(const TopicPartition& at, const ResumePoint::End& committed,
-                                      const ResumePoint::End& sent, Epoch sent_under);
+  [[nodiscard]] Result<bool> survived(const TopicPartition& at,
+                                      const TargetProgress::End& committed,
+                                      const TargetProgress::End& sent, Epoch sent_under);
   /// Before a first count of commits: makes sure that its timeout differs from the coordinator's.
   [[nodiscard]] Result<void> prepare_to_count();
   /// Whether a later check_newest() can detect another process with a copy of the file.
@@ -52,15 +53,16 @@ class ResumeChecks {
   using Latest = remote::NativeTransactions::Latest;
 
   [[nodiscard]] std::optional<std::int64_t> unknown_commits(const Latest& latest) const;
-  [[nodiscard]] Result<std::string> loss_in(const TopicPartition& at, const ResumePoint::End& end,
-                                            Offset start, const ResumePoint::End& now);
+  [[nodiscard]] Result<std::string> loss_in(const TopicPartition& at,
+                                            const TargetProgress::End& end, Offset start,
+                                            const TargetProgress::End& now);
   [[nodiscard]] std::vector<TopicPartition> partitions() const;
   [[nodiscard]] Result<void> search_later_commits(bool thorough);
 
   ResumeFile& file_;
   TargetLog& log_;
   remote::NativeTransactions* const coordinator_;
-  std::map<TopicPartition, ResumePoint::End> ends_;  ///< as check_topic() found them
+  std::map<TopicPartition, TargetProgress::End> ends_;  ///< as check_topic() found them
   std::map<TopicPartition, Offset> starts_;
   std::map<TopicPartition, Offset> checked_;  ///< no commit below these is unknown
   std::optional<Latest> latest_;              ///< as check_newest() found it

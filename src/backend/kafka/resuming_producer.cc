@@ -37,7 +37,7 @@ class ResumingProducer final : public KafkaProducer {
   bool checkpoint_due(bool timed) override {
     return timed || (phase_ == Phase::kOpen && SystemClock().now() - opened_ > kOpenDueMs);
   }
-  Result<void> checkpoint(Save save) override;
+  Result<void> checkpoint(const InputProgress& input, Save save) override;
   void discard() override { discarded_ = true; }
   Result<void> finish() override;
   std::string_view doubt() const override { return {}; }
@@ -60,7 +60,7 @@ class ResumingProducer final : public KafkaProducer {
     return sender_->has_epoch_per_transaction() && !given_timeout_ms_;
   }
   [[nodiscard]] std::int32_t next_timeout_ms() const {
-    const auto& commits = resume_->state.commits;
+    const auto& commits = resume_->state().commits;
     return given_timeout_ms_.value_or(commits ? timeout_after(*commits)
                                               : remote::kTransactionTimeoutMs);
   }
@@ -68,9 +68,9 @@ class ResumingProducer final : public KafkaProducer {
   Result<void> take_first_epoch();
   Result<void> take_next_epoch();
   Result<void> note_stored();
-  Result<void> commit(Save save);
-  Result<void> save_checkpoint(Save save);
-  void prepare_checkpoint();
+  Result<void> commit(const InputProgress& input, Save save);
+  Result<void> save_checkpoint(const InputProgress& input, Save save);
+  void update_target(const InputProgress& input);
   Result<void> classified(Result<void> done);
 
   std::optional<TargetLog> log_;
@@ -91,11 +91,12 @@ Result<void> ResumingProducer::open() {
   options.transactional_prefix = transactional_prefix();
   TRY_ASSIGN(resume_, ResumeFile::open(options, true, options_.reporter));
   const bool moves = !resume_->is_for_cluster();
-  if (options.at_least_once && resume_->state.pending && !moves)
+  if (options.at_least_once && resume_->state().pending && !moves)
     return fail(Errc::kConflict, fmt::format("'{}' has an unfinished transaction", options.path),
                 {"run once without --at-least-once"});
   std::string id;
-  if (transacts()) id = moves ? moved_transactional_id(*resume_) : resume_->state.transactional_id;
+  if (transacts())
+    id = moves ? moved_transactional_id(*resume_) : resume_->state().transactional_id;
   TRY_ASSIGN(sender_, backend_.sender(options_, std::move(id)));
   const auto given = remote::number_property(backend_.options().settings, "transaction.timeout.ms");
   const std::int64_t timeout_ms = given && transacts() ? *given : remote::kTransactionTimeoutMs;
@@ -106,7 +107,7 @@ Result<void> ResumingProducer::open() {
     options_.reporter.advice(fmt::format("--resume lowers transaction.timeout.ms to at most {}",
                                          remote::kTransactionTimeoutMs));
   // Older releases counted no commits, so any that the coordinator has counted are later ones.
-  if (resume_->state.legacy && may_count_commits()) resume_->state.commits = 0;
+  if (resume_->state().legacy && may_count_commits()) resume_->set_commits(0);
   log_.emplace(backend_, sender_->session());
   checks_.emplace(*resume_, *log_, transacts() ? sender_->coordinator() : nullptr);
   if (moves) {
@@ -114,8 +115,8 @@ Result<void> ResumingProducer::open() {
                resume_->check_moved([this](const std::string& name) { return find_topic(name); }));
     TRY(move_to_cluster(*resume_, *log_, targets));
   }
-  if (resume_->state.pending) TRY(settle_pending());
-  if (resume_->next.unsaved.empty()) return {};
+  if (resume_->state().pending) TRY(settle_pending());
+  if (resume_->target().unsaved.empty()) return {};
   TRY(backend_.require_native("finishing a job that was interrupted in a directory"));
   TRY_ASSIGN(auto session, remote::Session::open(backend_.options()));
   tail_.emplace(tail_log_.emplace(backend_, std::move(session)), *resume_, true);
@@ -123,12 +124,13 @@ Result<void> ResumingProducer::open() {
 }
 
 Result<void> ResumingProducer::settle_pending() {
-  ResumeState& state = resume_->state;
+  const ResumeState& state = resume_->state();
   TRY_ASSIGN(std::optional<bool> committed, checks_->ask_coordinator());
   if (!committed) {
     std::set<std::string> written;
-    for (const auto& [at, end] : state.pending->ends)
-      if (!state.done.ends.contains(at) || state.done.ends.at(at) != end) written.insert(at.topic);
+    for (const auto& [at, end] : state.pending->target.ends)
+      if (!state.done.target.ends.contains(at) || state.done.target.ends.at(at) != end)
+        written.insert(at.topic);
     for (const std::string& name : written) {
       const auto topic = find_topic(name);
       if (!topic && topic.error().code != Errc::kNotFound) return fail(topic.error());
@@ -138,12 +140,9 @@ Result<void> ResumingProducer::settle_pending() {
       TRY(sender_->fence());
     TRY_ASSIGN(committed, checks_->read_outcome());
   }
-  if (*committed) state.done = std::move(*state.pending);
-  if (*committed && state.commits) ++*state.commits;
-  state.pending.reset();
-  resume_->next = state.done;
+  resume_->settle(*committed);
   // An older file is converted only after its ends were checked; its outcome can be read again.
-  return state.legacy ? Result<void>() : resume_->save(state);
+  return state.legacy ? Result<void>() : resume_->flush();
 }
 
 Result<TopicProducer*> ResumingProducer::add_topic(const TopicInfo& topic) {
@@ -156,23 +155,27 @@ Result<TopicProducer*> ResumingProducer::add_topic(const TopicInfo& topic) {
 
 /// Also aborts what an earlier run left open, and fences that run if it still lives.
 Result<void> ResumingProducer::take_first_epoch() {
-  ResumeState& state = resume_->state;
+  const ResumeState& state = resume_->state();
   CHECK(phase_ == Phase::kChecking && !state.pending);
   if (!transacts()) {
     phase_ = Phase::kIdle;
     return checks_->check_overtaken(producer_);
   }
   TRY(checks_->check_newest());
-  if (!may_count_commits() && std::exchange(state.commits, std::nullopt)) TRY(resume_->save(state));
+  if (!may_count_commits() && state.commits) {
+    resume_->set_commits(std::nullopt);
+    TRY(resume_->flush());
+  }
   const bool begins_counting = may_count_commits() && !state.commits;
   if (begins_counting) {
     TRY(checks_->prepare_to_count());
-    state.commits = 0;
+    resume_->set_commits(0);
   }
   TRY(take_next_epoch());
   if (begins_counting || !checks_->detects_copies()) {
     TRY_ASSIGN(const auto latest, checks_->describe());
-    if (begins_counting && latest && latest->timeout_ms != next_timeout_ms()) state.commits.reset();
+    if (begins_counting && latest && latest->timeout_ms != next_timeout_ms())
+      resume_->set_commits(std::nullopt);
   }
   if (auto newest = checks_->check_overtaken(producer_); !newest) {
     // Restores the evidence for the next run with this file.
@@ -180,14 +183,13 @@ Result<void> ResumingProducer::take_first_epoch() {
       (void)sender_->coordinator()->init(timeout_after(*state.commits + 1));
     return newest;
   }
-  state.producer_id = producer_.id;
-  state.producer_epoch = producer_.epoch;
+  resume_->set_producer(producer_.id, producer_.epoch);
   phase_ = Phase::kIdle;
   return {};
 }
 
 Result<void> ResumingProducer::take_next_epoch() {
-  CHECK(!resume_->state.pending);
+  CHECK(!resume_->state().pending);
   TRY_ASSIGN(producer_, sender_->take_epoch(next_timeout_ms()));
   return {};
 }
@@ -210,10 +212,10 @@ Result<void> ResumingProducer::note_stored() {
   };
   const std::vector<remote::Stored> stored = sender_->take_stored();
   CHECK(!stored.empty());
-  ResumePoint& next = resume_->next;
+  TargetProgress& next = resume_->target();
   std::map<TopicPartition, Epoch> sent_under;  // the oldest leader epoch that was known then
   for (const remote::Stored& s : stored) {
-    ResumePoint::End& end = next.ends.at(s.at);
+    TargetProgress::End& end = next.ends.at(s.at);
     if (s.base < Offset(0)) return lost(s.at, "the broker did not report an offset");
     if (s.base < end.offset) return lost(s.at, "the log has become shorter");
     end.offset = s.base + s.records;
@@ -228,50 +230,42 @@ Result<void> ResumingProducer::note_stored() {
   std::map<TopicPartition, Epoch> epochs;
   TRY_ASSIGN(const auto ends, log_->offsets(written, TargetLog::Edge::kEnd, &epochs));
   for (const TopicPartition& at : written) {
-    ResumePoint::End& end = next.ends.at(at);
+    TargetProgress::End& end = next.ends.at(at);
     if (ends.at(at) < end.offset) return lost(at, "the log has become shorter");
     end.last = Witness{end.offset - 1, last_checksum(at)};
     if (!epochs.contains(at) || std::exchange(end.leader_epoch, epochs.at(at)) == epochs.at(at))
       continue;
-    TRY_ASSIGN(const bool kept,
-               checks_->survived(at, resume_->state.done.ends.at(at), end, sent_under.at(at)));
+    TRY_ASSIGN(const bool kept, checks_->survived(at, resume_->state().done.target.ends.at(at), end,
+                                                  sent_under.at(at)));
     if (!kept) return lost(at, "the leader has changed");
   }
   return {};
 }
 
-void ResumingProducer::prepare_checkpoint() {
+void ResumingProducer::update_target(const InputProgress& input) {
   if (resume_->before_checkpoint) resume_->before_checkpoint();
-  const bool unpassed = tail_ && tail_->has_unpassed();
+  const bool unpassed = tail_ && tail_->has_unpassed(input);
   if (!unpassed)
-    std::erase_if(resume_->next.unsaved,
+    std::erase_if(resume_->target().unsaved,
                   [&](const auto& entry) { return topics().contains(entry.first.topic); });
-  if (resume_->ended && !unpassed)
-    for (auto& [name, target] : resume_->next.targets)
-      target.partitions = 0;
+  if (input.ended && !unpassed) resume_->target().finish();
 }
 
-Result<void> ResumingProducer::commit(Save save) {
-  ResumeState& state = resume_->state;
+Result<void> ResumingProducer::commit(const InputProgress& input, Save save) {
   TRY(KafkaProducer::finish());
   TRY(note_stored());
   if (!transacts()) {
     phase_ = Phase::kIdle;
-    return save_checkpoint(save);
+    return save_checkpoint(input, save);
   }
-  prepare_checkpoint();
+  update_target(input);
   phase_ = Phase::kPrepared;
-  state.pending = resume_->next;
-  state.producer_id = producer_.id;
-  state.producer_epoch = producer_.epoch;
-  TRY(resume_->save(state));
+  TRY(resume_->prepare(input, producer_.id, producer_.epoch));
   phase_ = Phase::kCommitting;
   // The commit point.
   TRY(sender_->commit());
   committed_ = true;
-  state.done = *std::exchange(state.pending, std::nullopt);
-  if (state.commits) ++*state.commits;
-  TRY(resume_->save(state));
+  TRY(resume_->confirm());
   phase_ = Phase::kEnded;
   if (save == Save::kLast) return {};
   TRY(take_next_epoch());
@@ -279,7 +273,7 @@ Result<void> ResumingProducer::commit(Save save) {
   return {};
 }
 
-Result<void> ResumingProducer::save_checkpoint(Save save) {
+Result<void> ResumingProducer::save_checkpoint(const InputProgress& input, Save save) {
   if (phase_ == Phase::kChecking) {
     auto taken = take_first_epoch();
     const Errc code = taken ? Errc::kCancelled : taken.error().code;
@@ -288,22 +282,21 @@ Result<void> ResumingProducer::save_checkpoint(Save save) {
         (code == Errc::kDenied || code == Errc::kUnsupported || code == Errc::kInvalid)) {
       taken.error().hints.emplace_back(
           "-X transactional.id=PREFIX chooses the id, and --at-least-once needs no transactions");
-      taken.error().subject = kNoTransactions;
+      taken.error().cause = Cause::kNoTransactions;
     }
     TRY(taken);
   }
   if (options_.transactional) TRY(send_and_drop_held());
-  if (phase_ == Phase::kOpen) return commit(save);
+  if (phase_ == Phase::kOpen) return commit(input, save);
   CHECK(phase_ == Phase::kIdle);
-  prepare_checkpoint();
-  resume_->state.done = resume_->next;
-  return resume_->save(resume_->state);
+  update_target(input);
+  return resume_->save(input);
 }
 
-Result<void> ResumingProducer::checkpoint(Save save) {
+Result<void> ResumingProducer::checkpoint(const InputProgress& input, Save save) {
   if (failed()) return finish();
   if (options_.transactional && (save == Save::kBeside || discarded_)) return {};
-  status_ = save_checkpoint(save);
+  status_ = save_checkpoint(input, save);
   return classified(status_);
 }
 

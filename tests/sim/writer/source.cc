@@ -162,7 +162,7 @@ class ClusterSource final : public SourceTopic {
   void judge_checkpoint() override {
     const auto state = must(ResumeFile::read(world_.disk, kStateFile, ResumeKind::kReplay));
     if (!state) return;
-    for (const ResumePoint::Source& s : state->pending.value_or(state->done).sources) {
+    for (const InputProgress::Source& s : state->pending.value_or(state->done).input.sources) {
       if (s.at.topic != kSourceTopic) continue;
       const ClusterTopic::Partition& p = logs_.at(s.at.partition.value());
       if (s.next > std::max(p.served, p.start))
