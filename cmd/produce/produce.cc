@@ -51,6 +51,11 @@ LoadSettings load_settings(const Args& args) {
   // Positions then count lines, whatever the form of the program's text.
   if (args.has("pipe") || args.has("record-start")) out.framing.clear();
   if (args.has("pipe")) out.records = text({"skip-lines", "encoding"});
+  // A stray quote may show only after some rows that a table needs --input tsv-escaped.
+  constexpr std::string_view kEscaped = "-escaped";
+  out.earlier_framing = out.framing;
+  if (args.value("input") == "tsv-escaped" && !out.framing.empty())
+    out.earlier_framing.erase(out.framing.find(kEscaped), kEscaped.size());
   return out;
 }
 
@@ -308,6 +313,14 @@ bool ProduceLoop::feed() {
   return flow;
 }
 
+/// With --pipe: passes over a line that exceeds the limit, or as much of it as `text` has.
+Result<ProduceLoop::Flow> ProduceLoop::reject_long_line(std::string_view text, bool eof,
+                                                        Taken& taken) {
+  ParsedRecord none;
+  TRY_ASSIGN(const Framer::Step step, framer_.next(text, eof, none));
+  return take_step(step, text.substr(0, step.consumed), none, taken);
+}
+
 /// Takes the records that `text` holds. JsonRecordParser::kPadding bytes behind it must be
 /// readable.
 Result<ProduceLoop::Flow> ProduceLoop::take_records(std::string_view text, bool eof, Taken& taken) {
@@ -365,6 +378,18 @@ void ProduceLoop::begin_file(const std::string& path, const std::string& name, b
   source_name_ = name;
   if (program_ != nullptr) input_file_ = std::make_shared<InputFile>(InputFile{name, {}});
   long_line_bytes_ = 0;
+  joined_ = {};
+}
+
+void ProduceLoop::begin_file(const TrackedFile& file, Purpose purpose) {
+  begin_file(file.path, file.name, purpose == Purpose::kSkip);
+  purpose_ = purpose;
+  if (program_ == nullptr) return;
+  input_file_->log = file.home;
+  input_file_->locate = [id = file.version.id, name = file.name, path = file.path,
+                         open = std::weak_ptr(file.open)] {
+    return present_name(id, name, path, open.lock().get());
+  };
 }
 
 std::optional<Error> ProduceLoop::program_failure() {
@@ -389,11 +414,6 @@ Result<ProduceLoop::Flow> ProduceLoop::wait_for_text() {
     TRY_ASSIGN(const Flow flow, take_buffer(lines, true));
     if (flow == Flow::kStop) return flow;
   }
-  std::optional<LongWait> waiting;
-  if (options_.program.pipes_all() && !options_.live_pipe && run_has_text_)
-    waiting.emplace(
-        "the end of the input, before which --pipe stores nothing; -f starts a run each second",
-        Level::kAdvice);
   return wait_for_input(0, -1);
 }
 
@@ -427,6 +447,11 @@ Result<void> ProduceLoop::pump() {
     buffer_.reserve(
         std::min(static_cast<std::size_t>(input_.size_hint()), options_.framing.record_bytes_max) +
         (std::size_t{1} << 19));
+  std::optional<LongWait> waiting;
+  if (pipes_open_input() && options_.program.pipes_all())
+    waiting.emplace(
+        "the end of standard input, before which --pipe stores nothing; " + following_hint(),
+        Level::kRoutine);
   for (bool inspected = false;;) {
     if (!input_.readable_now()) {
       TRY_ASSIGN(const Flow waited, wait_for_text());
@@ -438,6 +463,7 @@ Result<void> ProduceLoop::pump() {
     TRY_ASSIGN(const Input::Got got,
                input_.read(buffer_, options_.rate ? Input::kRatedReadBytes : Input::kReadBytes));
     if (got == Input::Got::kEnd) return {};
+    if (got == Input::Got::kFileEnd) waiting.reset();
     if (common_.timeout_ms) last_input_ms_ = steady_ms();
     TRY(drop_cut_line(before));
     const std::string_view fresh = buffer_.text().substr(before);
@@ -519,6 +545,10 @@ bool ProduceLoop::check(const Result<void>& done) {
   if (done) return true;
   progress_.clear();
   Error error = done.error();
+  if (holds_back_log_ && program_->program_failed()) {
+    run_.restarts.again();
+    return false;
+  }
   if (run_.restarts.absorb_refusal(downstream_, error) ||
       ((options_.resume || (options_.follow && taken_ == 0)) && run_.restarts.absorb(error)))
     return false;
@@ -642,7 +672,7 @@ int ProduceLoop::run() {
     if (!options_.read_input || !options_.command.empty()) return {};
     if (!options_.tracks_files()) return input_.open_next();
     TRY_ASSIGN(loader_, FileLoader::open({input_options_,
-                                          {unpacks_, decoding(true)},
+                                          {unpacks_, decoding(true), options_.pipes_archives},
                                           framer_,
                                           *this,
                                           downstream_,
@@ -706,6 +736,8 @@ int ProduceLoop::run() {
     return status_;
   }
   fields_.report();
+  if (run_.failed_file && (status_ == status::kOk || status_ == status::kBadInput))
+    return report_error({*run_.failed_file, 0, "the command has failed on at least one file"});
   if (status_ != status::kOk && !interrupted_) return status_;
   if (pending_signal() != 0) die_of(pending_signal());
   if (output_problem_ != 0) return report_unwritten(output_problem_);

@@ -173,10 +173,13 @@ void say_stored(Level level, const ProduceOptions& options, const Args& args,
                 const Account& account) {
   if (args.has("summary")) return;
   const std::int64_t stored = account.totals().written;
-  console().report(
-      {level, fmt::format("stored {} {}record{}{}", human_count(stored),
-                          options.resume ? "new " : "", stored == 1 ? "" : "s",
-                          options.topic ? fmt::format(" in topic '{}'", *options.topic) : "")});
+  console().report({level,
+                    fmt::format("stored {} {}record{}{}", human_count(stored),
+                                options.resume ? "new " : "", stored == 1 ? "" : "s",
+                                options.topic ? fmt::format(" in topic '{}'", *options.topic) : ""),
+                    {level == Level::kError && !options.resume
+                         ? "another run would store them again, so first remove them from the input"
+                         : ""}});
 }
 
 void say_counts(Producer& producer, std::int64_t read, bool closing_failed) {

@@ -13,6 +13,7 @@
 #include "endpoint/restarts.h"
 #include "files/file_loader.h"
 #include "files/input.h"
+#include "format/pattern.h"
 #include "format/text_decoder.h"
 #include "pipeline/program_stage.h"
 #include "produce/delivery_reporter.h"
@@ -44,6 +45,7 @@ struct ProduceRun {
   /// Of the program. The last attempt reads up to its record, so that the checkpoint is exactly
   /// there, and the file may be corrected from there on.
   std::optional<Error> failure = {};
+  std::optional<Errc> failed_file = {};  ///< how the program failed on one, while others went on
   std::set<std::string> started_within = {};  ///< the files of which the user knows that
   std::set<std::string> topics = {};  ///< created, or compared with the options for a new one
 };
@@ -85,7 +87,7 @@ class ProduceLoop final : private TextTaker {
   /// Whether the next records need no parsing or validation beyond finding the delimiter.
   [[nodiscard]] bool at_plain_lines() const {
     return options_.plain_lines() && (program_ != nullptr || !topic_->needs_key()) &&
-           framer_.at_record() && run_.restarts.refusals.empty() && !skips_ && !run_.failure;
+           framer_.at_record() && run_.restarts.refusals.empty() && !skips_ && !catches_up();
   }
   [[nodiscard]] std::size_t line_bytes_max() const {
     if (program_ != nullptr) return input_options_.framing.record_bytes_max;
@@ -118,8 +120,9 @@ class ProduceLoop final : private TextTaker {
     return reject(why.code, why.context, why.hints);
   }
 
+  [[nodiscard]] bool catches_up() const { return run_.failure || purpose_ == Purpose::kCatchUp; }
   [[nodiscard]] Result<void> stop_if_failed_here() const {
-    return run_.failure && !numbers_->is_ahead() ? fail(Errc::kCancelled, "") : Result<void>();
+    return catches_up() && !numbers_->is_ahead() ? fail(Errc::kCancelled, "") : Result<void>();
   }
   [[nodiscard]] Result<void> open_topic(std::string_view name);
   [[nodiscard]] Result<void> on_skip(Error why);
@@ -134,7 +137,8 @@ class ProduceLoop final : private TextTaker {
   [[nodiscard]] Result<void> drop_cut_line(std::size_t from);
   [[nodiscard]] bool any_failed();
   [[nodiscard]] Flow wait_for_input(std::int64_t until_ms, int watch_fd);
-  void begin_file(const std::string& path, const std::string& name, bool skips) override;
+  void begin_file(const std::string& path, const std::string& name, bool skips);
+  void begin_file(const TrackedFile& file, Purpose purpose) override;
   std::optional<Error> program_failure() override;
   void inspect(const std::string& path, std::string_view start) override;
   Result<bool> take(std::string_view text, bool eof, Taken& taken) override;
@@ -163,10 +167,16 @@ class ProduceLoop final : private TextTaker {
   [[nodiscard]] Flow feed_program(const ProducerRecord& record,
                                   std::optional<PartitionId> partition, const Failure* rejected);
   [[nodiscard]] std::optional<LineSpan> feed_lines(std::string_view text, std::size_t line_max);
-  [[nodiscard]] Result<Flow> take_piped(std::string_view text, bool eof, Taken& taken);
+  [[nodiscard]] bool on_failed_file(const InputFile& file, const Error& why);
   void begin_run(const std::string& dialect) override { input_file_->dialect = dialect; }
   bool end_run(const Result<void>& read, std::string& dialect) override;
   void say_program_counts(std::int64_t rest, bool closing_failed);
+
+  // In produce_piped.cc.
+  [[nodiscard]] bool pipes_open_input() const;
+  [[nodiscard]] std::string following_hint() const;
+  [[nodiscard]] std::optional<LineSpan> feed_joined(std::string_view text, bool eof);
+  [[nodiscard]] Result<Flow> take_piped(std::string_view text, bool eof, Taken& taken);
 
   [[nodiscard]] std::optional<LineSpan> send_plain_lines(std::string_view text);
   [[nodiscard]] Flow pace();
@@ -176,6 +186,7 @@ class ProduceLoop final : private TextTaker {
   [[nodiscard]] bool feed();
   [[nodiscard]] Result<Flow> take_step(const Framer::Step& step, std::string_view text,
                                        const ParsedRecord& record, Taken& taken);
+  [[nodiscard]] Result<Flow> reject_long_line(std::string_view text, bool eof, Taken& taken);
   [[nodiscard]] Result<Flow> take_records(std::string_view text, bool eof, Taken& taken);
   [[nodiscard]] Result<Flow> take_buffer(std::size_t bytes, bool eof);
   [[nodiscard]] Result<Flow> wait_for_text();
@@ -228,6 +239,10 @@ class ProduceLoop final : private TextTaker {
   std::vector<HeaderView> program_headers_;
   std::shared_ptr<InputFile> input_file_ = std::make_shared<InputFile>();  ///< of the next record
   bool run_has_text_ = false;
+  Purpose purpose_ = Purpose::kLoad;
+  bool holds_back_log_ = false;  ///< the next attempt does, because the program has failed on it
+  std::optional<Regex> record_start_;  ///< with --pipe
+  LineSpan joined_;  ///< the lines that are known to belong to the record that waits for its end
   std::size_t long_line_bytes_ = 0;  ///< that the command of --pipe has had of an unfinished line
   std::int64_t filtered_ = 0;
   std::string source_name_;

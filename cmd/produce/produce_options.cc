@@ -426,6 +426,8 @@ Result<void> read_piped(const Args& args, ProduceOptions& out) {
     return fail(Errc::kUsage, "--pipe cannot be used with --value, or with -Z and -k");
   TRY(exclusive(args, {"pipe", "count"}));
   out.piped = true;
+  out.pipes_records = out.framing.record_start.has_value();
+  out.pipes_archives = out.deliveries && out.program.pipes_all();
   out.rest_ms = out.program.linger_ms;
   out.producer.linger_ms.reset();
   out.program_delimiter = "\n";
@@ -513,6 +515,11 @@ Result<ProduceOptions> read_produce_options(const Args& args, TimestampMs now,
   apply_linger(args, out);
   TRY(exclusive(args, {"transaction", "report"}));
   out.producer.transactional = args.has("transaction");
+  // Any other load would store the earlier records again.
+  if ((out.resume || out.producer.transactional) &&
+      out.framing.on_bad == FramingOptions::OnBad::kStop)
+    out.framing.bad_hint =
+        "fix the cause and run the command again, or leave out bad records with --on-bad skip";
   if (!out.command.empty() && !out.read_input)
     return fail(Errc::kUsage, "an input command cannot be used with --value, or with -Z and -k");
   return out;

@@ -70,6 +70,11 @@ struct ProduceOptions : FileOptions {
     if (!piped) return out;
     out.framing = {};
     out.framing.skip_lines = framing.skip_lines;
+    out.framing.on_bad = framing.on_bad;
+    out.framing.bad_hint =
+        program.batched || live_pipe
+            ? "raise --max-record-bytes, or leave out such lines with --on-bad skip"
+            : "for a finished file add --complete, or leave out such lines with --on-bad skip";
     out.framing.record_bytes_max = std::max(out.framing.record_bytes_max, framing.record_bytes_max);
     return out;
   }

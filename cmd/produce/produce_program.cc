@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "base/shell_words.h"
 #include "files/file_names.h"
 #include "files/job_advice.h"
 #include "files/load_notes.h"
@@ -86,7 +87,9 @@ void ProduceLoop::tell_of_start(Offset offset) {
   std::string text = fmt::format(
       "--pipe: the command is started in the middle of {}, at line {}, so it sees no header or "
       "earlier line",
-      place.file->empty() ? "the input" : fmt::format("'{}'", *place.file), place.line);
+      place.file->empty() ? "the input"
+                          : fmt::format("'{}'", place.path.empty() ? *place.file : place.path),
+      place.line);
   Hints hints;
   if (settle_helps)
     hints.emplace_back("for files that are written once, --settle DUR waits for all of each");
@@ -105,6 +108,8 @@ ProgramRules ProduceLoop::program_rules() {
                      .cuts_runs = options_.live_pipe,
                      .delimiter = options_.program_delimiter};
   rules.options.to = options_.topic;
+  rules.rerun_repeats = !options_.resume && !options_.producer.transactional;
+  rules.has_on_bad = options_.framing.on_bad != FramingOptions::OnBad::kStop;
   rules.json = options_.framing.mode == FramingOptions::Mode::kJson;
   rules.framing_advice = options_.framing.record_start
                              ? "with -0, a NUL byte ends each record and each result"
@@ -141,6 +146,13 @@ ProgramRules ProduceLoop::program_rules() {
   if (!options_.piped) return rules;
 
   rules.on_start = std::bind_front(&ProduceLoop::tell_of_start, this);
+  rules.on_no_results = [this]() -> Result<void> {
+    if (purpose_ != Purpose::kArchive) return {};
+    return fail(Errc::kInvalid,
+                "--pipe: the command gave no result for a file that spool cannot unpack",
+                {"make the command unpack it, or leave it out with --exclude " +
+                 shell_word(base_name(input_file_->locate()))});
+  };
   rules.on_skip = [this](Offset offset, Error why) {
     if (!account_.strict()) doubt_input(offset, Doubt::kSkippedRecord);
     account_.take();
@@ -160,7 +172,32 @@ ProgramRules ProduceLoop::program_rules() {
   return rules;
 }
 
+/// With a resume file the reader's position has to go back, which takes another attempt.
+bool ProduceLoop::on_failed_file(const InputFile& file, const Error& why) {
+  if (run_.failed_file != Errc::kCancelled) run_.failed_file = why.code;
+  holds_back_log_ = options_.resume.has_value();
+  if (holds_back_log_ &&
+      !loader_->note_failure(file_number_at(*program_, program_->input()[0].committed), why))
+    return false;
+  progress_.clear();
+  Diagnostic told{Level::kWarning, why.summary(), why.hints};
+  told.hints.push_back(
+      options_.resume
+          ? fmt::format("other logs go on; the rest of '{}' waits for {}the next run", file.name,
+                        options_.follow ? "a change to the failed file, or " : "")
+          : fmt::format("other files go on, so give another run only the rest of '{}'", file.name));
+  return account_.skip_file(std::move(told), {}) && !holds_back_log_;
+}
+
 Result<void> ProduceLoop::start_program() {
+  if (options_.pipes_records) {
+    TRY_ASSIGN(record_start_, Regex::compile(*options_.framing.record_start, "--record-start"));
+  }
+  // With --dead-letter, a failure that stops the program is not that of one record or file.
+  if ((options_.follow || options_.framing.on_bad == FramingOptions::OnBad::kSkip) &&
+      !options_.files.empty() && !options_.names_one_file() && !options_.dead_letter &&
+      !options_.producer.transactional && !account_.strict() && !run_.failure)
+    program_->on_failed_file = std::bind_front(&ProduceLoop::on_failed_file, this);
   program_->input().has_any_topic = true;
   const ProgramStage::Partition all{{*options_.topic, PartitionId(0)},
                                     std::nullopt,
@@ -209,53 +246,6 @@ std::optional<LineSpan> ProduceLoop::feed_lines(std::string_view text, std::size
   return lines;
 }
 
-/// The command gets the text byte for byte. Lines matter only as places where a run may end.
-Result<ProduceLoop::Flow> ProduceLoop::take_piped(std::string_view text, bool eof, Taken& taken) {
-  for (ParsedRecord none; framer_.position().first < options_.framing.skip_lines;) {
-    TRY_ASSIGN(const Framer::Step step, framer_.next(text.substr(taken.used), eof, none));
-    if (step.got != Framer::Got::kSkipped) return Flow::kOn;
-    taken.used += step.consumed;
-    taken.accounted += step.consumed;
-    taken.has_header = true;
-    taken.settle(framer_);
-  }
-  const bool gets_all =
-      !options_.program.batched && (loader_ ? options_.settle_ms.has_value() : !options_.live_pipe);
-  while (taken.used < text.size() || (eof && long_line_bytes_ > 0)) {
-    TRY(stop_if_failed_here());
-    const std::string_view rest = text.substr(taken.used);
-    const bool is_new = !numbers_ || !numbers_->is_ahead();
-    auto lines = feed_lines(rest, SIZE_MAX);
-    if (!lines) return Flow::kStop;
-    if (lines->count == 0) {
-      const bool goes_on = !eof;
-      if (goes_on && !gets_all && rest.size() > line_bytes_max()) {
-        framer_.count_lines(1);
-        return fail(
-            Errc::kTooLarge,
-            fmt::format("{}: longer than --max-record-bytes, which is {}", framer_.place(),
-                        line_bytes_max()),
-            {"a line may have any length with --complete or --settle, and without --batch"});
-      }
-      if (goes_on && (!gets_all || long_line_bytes_ + rest.size() <= kWitnessedLineMax)) break;
-      if (!program_->add_unended(rest, goes_on, next_source(framer_.position().first + 1)))
-        return Flow::kStop;
-      lines = {rest.size(), goes_on ? 0 : 1};
-      if (numbers_) numbers_->advance(lines->count);
-    }
-    run_has_text_ = run_has_text_ || is_new;
-    taken.used += lines->bytes;
-    long_line_bytes_ += lines->bytes;
-    if (lines->count == 0) break;
-    note_taken(lines->count);
-    framer_.count_lines(lines->count);
-    taken.accounted += std::exchange(long_line_bytes_, 0);
-    taken.has_record = true;
-    taken.settle(framer_);
-  }
-  return Flow::kOn;
-}
-
 bool ProduceLoop::end_run(const Result<void>& read, std::string& dialect) {
   if (!std::exchange(run_has_text_, false)) return true;
   if (!read && !options_.program.batched) program_->abandon(read.error());
@@ -271,7 +261,11 @@ void ProduceLoop::say_program_counts(std::int64_t rest, bool closing_failed) {
   for (const auto& [name, topic] : producer_.topics())
     results += topic->sent();
   say_counts(producer_, results, closing_failed);
-  if (const std::int64_t n = program_->unprocessed() + rest; n > 0)
+  const std::int64_t n = program_->unprocessed() + rest;
+  if (n > 0 && pending_signal() != 0 && pipes_open_input())
+    console().warning(fmt::format("--pipe: the signal discards {} record{} of standard input; {}",
+                                  n, n == 1 ? "" : "s", following_hint()));
+  else if (n > 0)
     console().error(n == 1
                         ? "the last record that was read is not processed"
                         : fmt::format("the last {} records that were read are not processed", n));

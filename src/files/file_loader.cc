@@ -246,22 +246,30 @@ Result<FileLoader::Next> FileLoader::read_growing(TrackedFile& f) {
     TRY_ASSIGN(const bool ready, is_deliverable(f));
     if (!ready) return Next::kOn;
   }
+  const bool had_no_record = f.stored.bytes == 0 || f.doubt == Doubt::kHeaderOnly;
+  has_record_ = false;
   const auto next = read(f);
   const bool moved = !next && next.error().code == Errc::kDeleted;
   // Text that is not stored may still be corrected.
   const bool ahead = numbers_ != nullptr && numbers_->is_ahead(f.source);
   if (!ahead && f.stored.bytes < f.head.bytes && !moved) f.head = f.stored;
+  if (!next && next.error().code == Errc::kCancelled && is_held(f) && !ahead) return Next::kOn;
   if (next || !is_its_own(next.error())) return next;
-  if (f.scope != TrackedFile::Scope::kNamed && f.path != f.home &&
-      !is_rotation_name('/' + std::string(base_name(f.path)),
-                        '/' + std::string(base_name(f.home)))) {
+  // The remedy may be another header or separator, so the next attempt reads the header again.
+  if (had_no_record && !has_record_ && !ahead &&
+      options_.framing.on_bad != FramingOptions::OnBad::kSkip) {
+    f.rewind();
+    f.rewound = false;
+    f.head = {};
+  }
+  if (is_withdrawn(f)) {
     f.progress = Progress::kAbandoned;
     dirty_ = true;
     TRY(tracker_.lose(next.error().summary() +
                       "; no argument matches that file any more, so the rest of it is not loaded"));
     return Next::kOn;
   }
-  const bool alone = options_.files.size() == 1 && !is_file_glob(options_.files.front());
+  const bool alone = options_.names_one_file();
   if (tracker_.account().strict() ||
       (options_.framing.on_bad != FramingOptions::OnBad::kSkip && (!options_.follow || alone)))
     return next;
@@ -404,7 +412,8 @@ Result<std::vector<TrackedFile*>> FileLoader::look(const Written& written) {
 
 /// Errc::kDeleted if a file changed since the look.
 Result<FileLoader::Next> FileLoader::read_all(const Written& written) {
-  TRY_ASSIGN(const std::vector<TrackedFile*> files, look(written));
+  TRY_ASSIGN(std::vector<TrackedFile*> files, look(written));
+  TRY(hold_back_failed(files));
   needs_last_pass_ = false;
   bytes_total_ = bytes_done_;
   const std::int64_t now = steady_ms();

@@ -5,6 +5,7 @@
 /// With FileOptions::deliveries the producer holds its records, and a checkpoint is saved only
 /// between two files. If one fails or changes while it is read, the held records are dropped and
 /// the command starts over from its last checkpoint, as after a kill, and leaves out a bad file.
+/// It also starts over when a program fails on a log, and then holds that log back.
 
 #include <map>
 #include <memory>
@@ -26,11 +27,20 @@ inline constexpr std::int64_t kRecordIdleMs = 1000;
 
 class FileLoader {
  public:
+  /// A file on which the program has failed.
+  struct Failed {
+    std::string home;
+    FileVersion version;
+    bool is_held = false;  ///< false once it has changed and is tried again
+    int failures = 0;
+    std::int64_t retry_ms = 0;  ///< by the steady clock
+  };
   /// What outlasts a restart of the command.
   struct Memory {
     /// The open files by TrackedFile::source, in case they were deleted.
     std::map<std::int32_t, std::shared_ptr<OpenFile>> handles;
     std::map<FileId, FileVersion> rejected;  ///< deliveries
+    std::map<std::int32_t, Failed> failed;   ///< by TrackedFile::source
     std::set<std::string> told;
     std::set<FileId> header_only;  ///< with --after: read by this command, and without a row so far
     std::optional<Errc> failure;   ///< of a file or folder that did not stop the others
@@ -53,6 +63,9 @@ class FileLoader {
   [[nodiscard]] Result<void> run(const LoadSettings& settings, RecordNumbers* numbers);
   /// The source of the delivery that run() has given up, so that the command must start over.
   [[nodiscard]] std::optional<std::int32_t> dropped_delivery() const { return dropped_; }
+  /// The program has failed on this file. After a restart, its log is held back from there on.
+  /// False if the user has been told of that error already.
+  [[nodiscard]] bool note_failure(std::int32_t source, const Error& why);
   /// Before a restart.
   void remember_handles();
 
@@ -90,6 +103,16 @@ class FileLoader {
   void look_again(TrackedFile& file, std::int64_t in_ms);
   void await_finish(TrackedFile& file, const Finish& finish);
 
+  // In file_refusals.cc.
+  [[nodiscard]] static bool is_withdrawn(const TrackedFile& file);
+  [[nodiscard]] bool is_held(const TrackedFile& file) const;
+  [[nodiscard]] Result<void> review_failure(TrackedFile& file);
+  [[nodiscard]] Result<void> hold_back_failed(std::vector<TrackedFile*>& files);
+  [[nodiscard]] std::optional<Error> archive_refusal(const TrackedFile& file,
+                                                     std::string_view packing) const;
+
+  [[nodiscard]] Result<TextTaker::Purpose> purpose_of(const TrackedFile& file,
+                                                      const OpenFile& open);
   [[nodiscard]] Result<bool> fingerprint(TrackedFile& file);
   [[nodiscard]] bool plan_cut(TrackedFile& file);
   void advance(Reading& r, const TextTaker::Taken& taken);
@@ -142,6 +165,7 @@ class FileLoader {
   std::multimap<std::int64_t, std::string> timers_;
   bool needs_last_pass_ = false;  ///< without -f: a record will be complete in a moment
   bool last_pass_ = false;
+  bool has_record_ = false;  ///< the present reading has found one
   bool looked_ = false;
   bool rotating_ = false;  ///< a rotated file is still open
   bool dirty_ = false;

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "files/file_names.h"
 #include "format/framing.h"
 
 namespace spool {
@@ -27,10 +28,16 @@ struct FileOptions {
   std::optional<double> rate;  ///< records a second
   /// With --pipe, each reading of a file is one run of a command, and so must not be divided.
   bool piped = false;
+  bool pipes_records = false;   ///< with `piped`: a run ends only between records of --record-start
+  bool pipes_archives = false;  ///< the command gets a delivery that spool cannot unpack, whole
   /// With -f and `piped`: between the starts of two passes that find new text. Without `piped`:
   /// after a transaction that has caught up, so that the next one does not stay open for long.
   std::int64_t rest_ms = 0;
   std::int64_t commit_linger_ms = 0;  ///< for the CommitPolicy
+
+  [[nodiscard]] bool names_one_file() const {
+    return files.size() == 1 && !is_file_glob(files.front());
+  }
 };
 
 }  // namespace spool

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "base/clock.h"
 #include "files/file_loader.h"
 #include "files/input.h"
 
@@ -55,14 +56,12 @@ Result<bool> FileLoader::fingerprint(TrackedFile& file) {
   Buffer magic;
   if (!text.plain() && !text.packed()) TRY(open->read(0, TrackedFile::kLeadBytes, magic));
   if (const auto packing = packing_of(magic.empty() ? start : magic.text());
-      !packing.empty() && unpacks_) {
-    file.progress = Progress::kRefused;
-    TRY(set_aside(
-        {Errc::kInvalid, 0,
-         fmt::format("cannot load '{}', because {} files cannot be unpacked", file.path, packing)},
-        &file));
-    return false;
-  }
+      !packing.empty() && unpacks_)
+    if (const auto why = archive_refusal(file, packing)) {
+      file.progress = Progress::kRefused;
+      TRY(set_aside(*why, &file));
+      return false;
+    }
   if (!options_.deliveries && tracker_.may_be_draft(file, start)) {
     look_again(file, kLookTimedMs);
     return false;
@@ -102,6 +101,7 @@ void FileLoader::advance(Reading& r, const TextTaker::Taken& taken) {
     r.recent = last_bytes(r.recent + std::string(last_bytes(text)));
   };
   TrackedFile& f = r.file;
+  has_record_ = has_record_ || taken.has_record;
   if (taken.has_header) f.cast_doubt(Doubt::kHeaderOnly);
   if (taken.has_record && f.doubt == Doubt::kHeaderOnly) f.doubt = Doubt::kNone;
   f.cast_doubt(taken.doubt);
@@ -225,7 +225,16 @@ Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
     report_once(f, "encoding",
                 {Level::kWarning, fmt::format("'{}' ends within a character", f.path)});
   }
-  const std::size_t lines = framer_.joins_lines() ? buffer_.text().rfind('\n') + 1 : 0;
+  const bool joins = framer_.joins_lines() || options_.pipes_records;
+  const std::size_t lines = joins ? buffer_.text().rfind('\n') + 1 : 0;
+  if (options_.pipes_records && lines > 0 && !closed && !resumed) {
+    // Another pass would give the last record a run of its own.
+    if (const std::int64_t ms = f.last_change.until_idle(kRecordIdleMs);
+        !options_.follow && ms > 0 && !taker_.pause(steady_ms() + ms + 2, -1))
+      return Next::kStop;
+    // The record may have gone on while the command was reading.
+    if (r.open.version().value_or(f.version).size > f.version.size) return Next::kOn;
+  }
   const bool idle = skipped_ || f.last_change.until_idle(kRecordIdleMs) == 0;
   if (closed || resumed || (idle && lines > 0)) {
     const std::size_t bytes = closed || resumed ? buffer_.size() : lines;
@@ -303,6 +312,21 @@ void FileLoader::report_held_back(Reading& r) {
   if (is_first(f, "held")) tracker_.advice().give("held", text, hints);
 }
 
+Result<TextTaker::Purpose> FileLoader::purpose_of(const TrackedFile& f, const OpenFile& open) {
+  using Purpose = TextTaker::Purpose;
+  if (skipped_) return Purpose::kSkip;
+  if (is_held(f)) return Purpose::kCatchUp;
+  if (!options_.pipes_archives) return Purpose::kLoad;
+  TRY_ASSIGN(FileText text, FileText::open(open, tracker_.decoding(f), f.version.size));
+  TRY_ASSIGN(const std::string start, text.start(TrackedFile::kLeadBytes));
+  if (packing_of(start).empty()) return Purpose::kLoad;
+  if (options_.framing.skip_lines > 0 || !options_.encoding.empty())
+    tracker_.advice().give(
+        "archive",
+        fmt::format("'{}' goes to the command whole, without --skip-lines or --encoding", f.path));
+  return Purpose::kArchive;
+}
+
 Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
   TRY_ASSIGN(const auto open, open_file(f));
   TRY_ASSIGN(FileText text, FileText::open(*open, tracker_.decoding(f), f.version.size));
@@ -323,7 +347,8 @@ Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
   framer_.csv().inherited = before != nullptr && before->path != f.home ? before->dialect : "";
   // After copytruncate, a writer without O_APPEND goes on at its old position and leaves a hole.
   bool in_hole = before != nullptr && r.text.plain() && unpacks_;
-  taker_.begin_file(f.path, f.name, skipped_.has_value());
+  TRY_ASSIGN(const TextTaker::Purpose purpose, purpose_of(f, *open));
+  taker_.begin_file(f, purpose);
   if (options_.piped) taker_.begin_run(f.dialect.empty() ? framer_.csv().inherited : f.dialect);
   // Reaching the position in a compressed file again costs as much as the turn.
   const std::int64_t turn_end =
@@ -343,7 +368,7 @@ Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
       advance(r, {.used = zeros, .settled = zeros, .mark = framer_.mark(), .accounted = zeros});
       in_hole = buffer_.empty();
     }
-    if (std::exchange(was_ended, false) &&
+    if (std::exchange(was_ended, false) && purpose != TextTaker::Purpose::kArchive &&
         splits_record(options_.framing, r.recent, buffer_.text())) {
       f.cast_doubt(Doubt::kSplitRecord);
       report_once(f, "grew",

@@ -13,6 +13,7 @@
 
 #include "backend/signals.h"
 #include "base/crc32c.h"
+#include "files/file_names.h"
 #include "io/owner.h"
 #include "io/posix_fs.h"
 
@@ -111,6 +112,22 @@ std::string OpenFile::present_path() const {
   return there && here && there->id == here->id ? path : std::string();
 }
 
+std::string present_name(FileId id, const std::string& name, const std::string& path,
+                         const OpenFile* open) {
+  const auto has_it = [&](const std::string& place) {
+    const auto version = version_of(place);
+    return version && version->id == id;
+  };
+  if (has_it(name)) return name;
+  if (has_it(path)) return path;
+  std::string found = open != nullptr ? open->present_path() : "";
+  if (found.empty())
+    list_folder(folder_name(path), [&](const std::string& other, std::uint64_t inode) {
+      if (inode == id.inode && has_it(other)) found = other;
+    });
+  return found.empty() ? path : found;
+}
+
 Sample Sample::of(std::string_view text) {
   return {std::ssize(text), crc32c(as_bytes(text))};
 }
@@ -129,6 +146,7 @@ Result<FileText> FileText::open(const OpenFile& file, const Decoding& decoding, 
   Buffer magic;
   TRY(file.read(0, kMagicBytes, magic));
   if (decoding.unpack) text.unpacker_ = Unpacker::open(magic.text(), file.path());
+  if (decoding.keeps_archives && !text.unpacker_ && !packing_of(magic.text()).empty()) return text;
   if (text.unpacker_ || TextDecoder::converts(decoding.text, magic.text()))
     text.decoder_.emplace(decoding.text);
   return text;

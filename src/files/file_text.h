@@ -63,6 +63,11 @@ class OpenFile {
   const std::string path_;
 };
 
+/// For messages: where the file `id` is now. That is `name` if it still leads there. `path` is
+/// where it was last seen, and `open` may be null.
+[[nodiscard]] std::string present_name(FileId id, const std::string& name, const std::string& path,
+                                       const OpenFile* open);
+
 /// The CRC-32C of so many bytes.
 struct Sample {
   std::int64_t bytes = 0;
@@ -79,6 +84,7 @@ class FileText {
   struct Decoding {
     bool unpack = false;
     TextDecoder::Options text = {};
+    bool keeps_archives = false;  ///< a packed file that is not unpacked is not converted either
   };
   static constexpr std::size_t kTailBytes = 1024;
 

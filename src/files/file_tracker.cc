@@ -494,6 +494,17 @@ const TrackedFile* FileTracker::predecessor(const TrackedFile& file) const {
   return out;
 }
 
+std::optional<std::string> FileTracker::log_of_archive(const TrackedFile& file) const {
+  const std::string& path = file.path;
+  std::vector<std::string> homes = rotation_homes(stem_of(path));
+  for (std::size_t at = path.rfind('/'); (at = path.find_first_of(".-_", at + 1)) != path.npos;)
+    homes.push_back(path.substr(0, at));
+  for (const std::string& home : homes)
+    for (const std::size_t i : homes_.with(home))
+      if (&files_[i] != &file) return home;
+  return std::nullopt;
+}
+
 bool FileTracker::is_closed(const TrackedFile& file, const OpenFile& open) const {
   if (!file.rotated()) return false;
   const auto succeeds = [&](std::size_t i) {

@@ -50,6 +50,8 @@ class FileTracker {
   [[nodiscard]] std::vector<Error> take_unreadable() { return finder_.take_unreadable(); }
   /// The file that was rotated away from the home of this one, if there is one.
   [[nodiscard]] const TrackedFile* predecessor(const TrackedFile& file) const;
+  /// The home of a tracked log that this packed file may be a rotation of, by its name alone.
+  [[nodiscard]] std::optional<std::string> log_of_archive(const TrackedFile& file) const;
   /// Whether the last look has passed over a named copy of it, which would be new without it.
   [[nodiscard]] bool has_named_copy(const TrackedFile& file) const {
     return copied_.contains(file.path);

@@ -103,6 +103,8 @@ LoadNotes::LoadNotes(std::vector<std::string>& notes, const LoadSettings& settin
                      FileTracker::Times times)
     : notes_(notes),
       framing_(fmt::format("{}{:08x} ", kSettingsNote, Sample::of(settings.framing).crc)),
+      earlier_framing_(
+          fmt::format("{}{:08x} ", kSettingsNote, Sample::of(settings.earlier_framing).crc)),
       records_(fmt::format("{}{:08x}", framing_, Sample::of(settings.records).crc)),
       contents_(fmt::format(" {:08x}", Sample::of(settings.contents).crc)),
       times_(fmt::format("{}{} {}", kTimesNote, times.job_ns, times.run_ns)) {}

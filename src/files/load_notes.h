@@ -16,6 +16,7 @@ struct LoadSettings {
   std::string framing;   ///< must never change, because positions depend on them
   std::string records;   ///< must not change after a kill: which records, and their partitions
   std::string contents;  ///< a change is probably a mistake
+  std::string earlier_framing = {};  ///< has the same positions, so the job may change from it
 };
 
 class LoadNotes {
@@ -38,7 +39,9 @@ class LoadNotes {
             FileTracker::Times times);
 
   // Whether the last run had the same settings. Only before the first update().
-  [[nodiscard]] bool has_same_framing() const { return notes_.front().starts_with(framing_); }
+  [[nodiscard]] bool has_same_framing() const {
+    return notes_.front().starts_with(framing_) || notes_.front().starts_with(earlier_framing_);
+  }
   [[nodiscard]] bool has_same_records() const { return notes_.front().starts_with(records_); }
   [[nodiscard]] bool has_same_contents() const { return notes_.front().ends_with(contents_); }
 
@@ -58,6 +61,7 @@ class LoadNotes {
  private:
   std::vector<std::string>& notes_;
   const std::string framing_;
+  const std::string earlier_framing_;
   const std::string records_;
   const std::string contents_;
   const std::string times_;

@@ -35,8 +35,13 @@ class TextTaker {
   };
   virtual ~TextTaker() = default;
 
-  /// `path` is for messages, and `name` for --source-header. With `skips`, no record is stored.
-  virtual void begin_file(const std::string& path, const std::string& name, bool skips) = 0;
+  enum class Purpose : std::uint8_t {
+    kLoad,
+    kSkip,     ///< no record is stored
+    kArchive,  ///< for FileOptions::pipes_archives
+    kCatchUp,  ///< take() fails with Errc::kCancelled at the first record that is not processed yet
+  };
+  virtual void begin_file(const TrackedFile& file, Purpose purpose) = 0;
   /// Looks for mistakes in the first bytes of a file.
   virtual void inspect(const std::string& path, std::string_view start) = 0;
   /// False to stop. `taken` is valid even after an error.

@@ -90,7 +90,10 @@ std::string Framer::place() const {
 Result<void> Framer::bad(Errc code, const std::string& what, Hints hints) {
   Error error{
       .code = code, .context = fmt::format("{}: {}", place(), what), .hints = std::move(hints)};
-  if (options_.on_bad != FramingOptions::OnBad::kSkip) return fail(std::move(error));
+  if (options_.on_bad != FramingOptions::OnBad::kSkip) {
+    if (!options_.bad_hint.empty()) error.hints.emplace_back(options_.bad_hint);
+    return fail(std::move(error));
+  }
   return on_skip ? on_skip(std::move(error)) : Result<void>();
 }
 

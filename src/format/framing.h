@@ -42,6 +42,7 @@ struct FramingOptions {
   OnBad on_bad = OnBad::kStop;
   std::size_t record_bytes_max = std::size_t{64} << 20;  ///< of key, value and headers
   std::string_view limit_name = "--max-record-bytes";    ///< what messages call it
+  std::string_view bad_hint = {};                        ///< for a bad record that stops the input
   bool padded = false;  ///< JsonRecordParser::kPadding bytes behind each buffer may be read
 };
 

@@ -11,16 +11,19 @@ namespace {
 /// All partitions together keep so much memory while they are empty: what a full window grows to.
 constexpr std::size_t kQueueKeptBytes = std::size_t{40} << 20;
 
-std::uint64_t checksum_of(const RecordView& record, const InputSource& source) {
-  return source.file ? record_checksum(record.key, record.value) : source_checksum(record);
-}
-
 }  // namespace
 
 std::uint64_t last_line_checksum(std::string_view text, char delimiter) {
   if (text.ends_with(delimiter)) text.remove_suffix(1);
   text.remove_prefix(text.rfind(delimiter) + 1);
   return text.size() > kWitnessedLineMax ? kAnyRecord : record_checksum(std::nullopt, text);
+}
+
+std::uint64_t InputQueue::checksum_of(const RecordView& record, const InputSource& source) const {
+  if (!source.file) return source_checksum(record);
+  if (!rules_.options.pipe) return record_checksum(record.key, record.value);
+  // The positions of --pipe count lines, even if --record-start joins them.
+  return last_line_checksum(record.value->substr(record.value->rfind('\n') + 1), '\n');
 }
 
 /// A queued record. QueuedHead::topic is its Kind, and QueuedHead::source the number of records.
@@ -194,19 +197,20 @@ bool InputQueue::deliver_lines(Runner& runner, int id, const Entry& entry) {
 bool InputQueue::deliver(Runner& runner, bool expects_more) {
   for (int id = 0; id < std::ssize(partitions); ++id) {
     Partition& p = (*this)[id];
-    while (p.cursor < p.entries.size() && runner.accepts(id)) {
+    while (p.cursor < p.entries.size() && runner.accepts(id) && !awaits_earlier_file()) {
       const Entry entry(p, p.cursor);
       if (!(entry.head.topic == Entry::kLines ? deliver_lines(runner, id, entry)
                                               : deliver_record(runner, id, entry)))
         return false;
     }
+    if (separated_end_ && p.cursor < p.entries.size()) p.caught_up = awaits_earlier_file();
     if (p.cursor == p.entries.size() && !expects_more) p.caught_up = true;
   }
   return true;
 }
 
 bool InputQueue::can_deliver(const Runner& runner) const {
-  return undelivered_bytes() > 0 && has_records([&](int id) {
+  return undelivered_bytes() > 0 && !awaits_earlier_file() && has_records([&](int id) {
            return (*this)[id].cursor < (*this)[id].entries.size() && runner.accepts(id);
          });
 }
@@ -252,6 +256,56 @@ void InputQueue::drop(int id, Offset next) {
   p.rejected.erase(p.rejected.begin(), p.rejected.lower_bound(next));
   while (p.spans.size() > 1 && p.spans[1].first <= next)
     p.spans.pop_front();
+  if (!separated_end_) return;
+  if (p.cursor < p.entries.size()) p.caught_up = awaits_earlier_file();
+  if (p.committed >= *separated_end_) separated_end_.reset();
+}
+
+std::shared_ptr<InputFile> InputQueue::first_uncommitted_file() const {
+  const Partition& p = partitions.front();
+  if (p.committed == p.end && !in_long_line_) return nullptr;
+  return p.span_of(p.committed).source.file;
+}
+
+bool InputQueue::awaits_earlier_file() const {
+  if (!separated_end_) return false;
+  const Partition& p = partitions.front();
+  return p.span_of(p.delivered).source.file != p.span_of(p.committed).source.file;
+}
+
+bool InputQueue::separate_files() {
+  const Partition& p = partitions.front();
+  if (p.delivered <= p.committed ||
+      p.span_of(p.delivered - 1).source.file == first_uncommitted_file())
+    return false;
+  separated_end_ = p.delivered;
+  rewind(0, p.committed);
+  return true;
+}
+
+void InputQueue::hold_back(const std::string& log) {
+  held_logs_.insert(log);
+  Partition& p = partitions.front();
+  // The records that stay get new offsets, so that those have no gaps.
+  const Partition old = std::exchange(p, Partition{p.at, p.start, p.end, p.end, p.end});
+  for (std::size_t at = 0; at < old.entries.size(); at = Entry(old, at).end) {
+    const Entry entry(old, at);
+    const Span& span = old.span_of(entry.first());
+    if (is_held(span.source)) continue;
+    QueuedHead head = entry.head;
+    head.offset = p.end.value();
+    if (const auto rejected = old.rejected.find(entry.first()); rejected != old.rejected.end())
+      p.rejected[p.end] = rejected->second;
+    extend(0, p.end, head.source,
+           {old.origin_of(entry.first()), span.source.file,
+            span.source.line + (entry.first() - span.first)});
+    p.entries.append(std::as_bytes(std::span(&head, 1)));
+    p.entries.append(old.entries.bytes().first(entry.end).subspan(at + sizeof head));
+  }
+  bytes_ = p.entries.size();
+  delivered_bytes_ = 0;
+  in_long_line_ = false;
+  separated_end_.reset();
 }
 
 std::int64_t InputQueue::uncommitted() const {
@@ -291,8 +345,13 @@ InputPlace InputQueue::place(const TopicPartition& at, Offset offset) const {
   const Partition& p = partitions.front();
   if (p.spans.empty() || !p.spans.front().source.file) return {at, offset};
   const Span& span = p.span_of(offset);
-  return {at, offset, span.source.file->name, span.source.line + (offset - span.first),
-          rules_.delimiter == "\n" ? "line" : "record"};
+  const InputFile& file = *span.source.file;
+  return {at,
+          offset,
+          file.name,
+          span.source.line + (offset - span.first),
+          rules_.delimiter == "\n" ? "line" : "record",
+          file.locate ? file.locate() : ""};
 }
 
 }  // namespace spool

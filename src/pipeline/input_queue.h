@@ -17,8 +17,10 @@ namespace spool {
 
 /// What the results of a file's records need to know of it.
 struct InputFile {
-  std::string name;     ///< empty for standard input
-  std::string dialect;  ///< as ProgramRules::Dialect::text
+  std::string name;                          ///< empty for standard input
+  std::string dialect;                       ///< as ProgramRules::Dialect::text
+  std::string log = name;                    ///< the same for a file and its rotations
+  std::function<std::string()> locate = {};  ///< for InputPlace::path
 };
 
 /// Where a record or a block is from.
@@ -102,10 +104,23 @@ class InputQueue final : public ProgramInput {
     return partitions[static_cast<std::size_t>(id)];
   }
 
+  // For the files of produce, after the runner has failed.
+  /// The file of the first uncommitted record; null if there is none.
+  [[nodiscard]] std::shared_ptr<InputFile> first_uncommitted_file() const;
+  /// If the runner had records of several files: rewinds, and delivers each of those files only
+  /// after the one before it is committed, so that the next failure belongs to one.
+  [[nodiscard]] bool separate_files();
+  /// Drops the uncommitted records of this InputFile::log, and rewinds the others.
+  void hold_back(const std::string& log);
+  /// Whether the caller must not add this record, because its log is held back.
+  [[nodiscard]] bool is_held(const InputSource& source) const {
+    return !held_logs_.empty() && held_logs_.contains(source.file->log);
+  }
+
   std::optional<Status> find(int id) const override;
   bool has_records(const Among& among) const override;
   bool ended() const override { return is_ended && undelivered_bytes() == 0; }
-  bool pressed() const override { return is_pressed; }
+  bool pressed() const override { return is_pressed || awaits_earlier_file(); }
   void give_back(std::int64_t records) override { account_.give_back(records); }
   void rewind(int id, Offset offset) override;
   InputPlace place(const TopicPartition& at, Offset offset) const override;
@@ -116,6 +131,9 @@ class InputQueue final : public ProgramInput {
  private:
   struct Entry;
   Partition& extend(int id, Offset first, std::int64_t count, const InputSource& source);
+  [[nodiscard]] std::uint64_t checksum_of(const RecordView& record,
+                                          const InputSource& source) const;
+  [[nodiscard]] bool awaits_earlier_file() const;
   void move_cursor(Partition& partition, std::size_t cursor);
   [[nodiscard]] bool deliver_record(Runner& runner, int id, const Entry& entry);
   [[nodiscard]] bool deliver_lines(Runner& runner, int id, const Entry& entry);
@@ -123,6 +141,8 @@ class InputQueue final : public ProgramInput {
   Account& account_;
   const ProgramRules& rules_;
   std::vector<HeaderView> headers_;
+  std::set<std::string> held_logs_;
+  std::optional<Offset> separated_end_;  ///< of the records that separate_files() applies to
   std::size_t bytes_ = 0;
   std::size_t delivered_bytes_ = 0;  ///< the sum of the cursors
   bool in_long_line_ = false;        ///< pass() has had the start of one

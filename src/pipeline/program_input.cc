@@ -6,7 +6,8 @@ namespace spool {
 
 std::string InputPlace::text() const {
   if (!file) return fmt::format("{}-{} offset {}", at.topic, at.partition.value(), offset.value());
-  return fmt::format("{}{} {}", file->empty() ? "" : fmt::format("'{}' ", *file), unit, line);
+  const std::string& name = path.empty() ? *file : path;
+  return fmt::format("{}{} {}", name.empty() ? "" : fmt::format("'{}' ", name), unit, line);
 }
 
 std::string InputPlace::uncommitted() const {

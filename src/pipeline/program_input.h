@@ -45,6 +45,7 @@ struct InputPlace {
   std::optional<std::string> file = {};  ///< unless it is in a topic; empty for standard input
   std::int64_t line = 0;
   std::string_view unit = "line";
+  std::string path = {};  ///< for messages: where `file` is now, if it may have been rotated
 
   /// As "t-0 offset 5" or "'orders.log' line 6".
   [[nodiscard]] std::string text() const;

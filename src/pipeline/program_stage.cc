@@ -55,9 +55,14 @@ void ProgramStage::step() {
     const bool expects_more =
         flowing_ && !queue_.is_pressed &&
         (queue_.partitions.size() == 1 || queue_.undelivered_bytes() < kUndeliveredMax);
-    if (!queue_.deliver(*runner_, expects_more)) return stop();
-    if (const auto polled = runner_->poll(); !polled) return abandon(polled.error());
-    if (!queue_.can_deliver(*runner_)) return;
+    if (!queue_.deliver(*runner_, expects_more)) {
+      stop();
+      recover();
+    } else if (const auto polled = runner_->poll(); !polled) {
+      abandon(polled.error());
+    } else if (!queue_.can_deliver(*runner_)) {
+      return;
+    }
   }
 }
 
@@ -73,6 +78,30 @@ void ProgramStage::abandon(const Error& why) {
   if (phase_ != Phase::kRunning) return;
   program_status_ = fail(why);
   stop();
+  recover();
+}
+
+/// After a failure: starts another runner, if on_failed_file lets the other files go on.
+void ProgramStage::recover() {
+  if (!on_failed_file || !program_failed() || pending_signal() != 0) return;
+  const auto file = queue_.first_uncommitted_file();
+  if (!file || (failure().code != Errc::kCancelled && !is_bad_record(failure()))) return;
+  const GroupOptions& options = rules_.options;
+  const bool mixes_files = options.stream || (options.batch > 1 && !options.pipe);
+  if (mixes_files && queue_.separate_files()) {
+    wiring_.reporter().event(
+        "the command has failed on the records of several files; trying each file alone");
+  } else if (on_failed_file(*file, failure())) {
+    queue_.hold_back(file->log);
+  } else {
+    return;
+  }
+  runner_.reset();
+  commits_.discard();
+  wiring_.account().give_back_pending();
+  runner_ = make_runner(wiring_);
+  program_status_ = runner_->settle();
+  if (program_status_) phase_ = Phase::kRunning;
 }
 
 void ProgramStage::run_until(const std::function<bool()>& done) {
@@ -140,6 +169,14 @@ bool ProgramStage::add(const InputRecord& record, const InputSource& source,
     ++turned_away_;
     return false;
   }
+  if (queue_.is_held(source)) return true;
+  if (source.file && record.stored.offset != queue_[0].end) {  // recover() has renumbered the queue
+    RecordView stored = record.stored;
+    stored.offset = queue_[0].end;
+    return add(
+        {0, record.at, stored, record.text, record.ending, record.shown_key, record.partition},
+        source, rejected);
+  }
   passes() ? queue_.pass(*runner_, record, source) : queue_.add(record, source, rejected);
   return true;
 }
@@ -149,6 +186,7 @@ bool ProgramStage::add_block(std::string_view text, std::int64_t count, Timestam
   if (commits_.count_repeated(source.origin) > 0)
     return skip(source, count, last_line_checksum(text, rules_.delimiter.front()));
   if (!make_room(0)) return false;
+  if (queue_.is_held(source)) return true;
   const InputLines lines{0, queue_[0].at, queue_[0].end, count, timestamp, text, std::nullopt};
   passes() ? queue_.pass(*runner_, lines, source) : queue_.add(lines, source);
   return true;

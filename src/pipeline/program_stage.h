@@ -37,6 +37,10 @@ class ProgramStage final : public Downstream {
   /// After the topics are open, and before the first checkpoint.
   [[nodiscard]] Result<void> start(Job job);
 
+  /// If set, it is told on which file the program has failed. If it returns true, the rest of that
+  /// log is dropped and the others go on, which a job with a resume file must not allow.
+  std::function<bool(const InputFile&, const Error&)> on_failed_file;
+
   // These wait while too much is under way, and drop what an earlier run has processed.
   /// `rejected` says why the record is not for the program. False if the stage has stopped.
   [[nodiscard]] bool add(const InputRecord& record, const InputSource& source,
@@ -106,6 +110,7 @@ class ProgramStage final : public Downstream {
   void run_until(const std::function<bool()>& done);
   void press_until(const std::function<bool()>& done);
   void stop();
+  void recover();
 
   Producer& target_;
   ProgramRules rules_;

@@ -38,10 +38,9 @@ class JoinedLineReader final : public RecordReader {
     while (at_ < buffer.size()) {
       const std::size_t end = buffer.find('\n', at_);
       if (!in_line_) {
-        std::string_view text = buffer.substr(at_, end - at_).substr(0, kRecordStartBytesMax);
+        const std::string_view text = buffer.substr(at_, end - at_);
         if (end == buffer.npos && !eof && text.size() < kRecordStartBytesMax) return false;
-        if (text.ends_with('\r')) text.remove_suffix(1);
-        if (start_->matches(text)) return true;
+        if (starts_record(*start_, text)) return true;
       }
       in_line_ = end == buffer.npos;
       at_ = in_line_ ? buffer.size() : end + 1;

@@ -11,6 +11,13 @@ namespace spool {
 /// The pattern is matched against at most this many bytes of a line.
 inline constexpr std::size_t kRecordStartBytesMax = std::size_t{64} << 10;
 
+/// `line` is without its newline.
+[[nodiscard]] inline bool starts_record(const Regex& start, std::string_view line) {
+  line = line.substr(0, kRecordStartBytesMax);
+  if (line.ends_with('\r')) line.remove_suffix(1);
+  return start.matches(line);
+}
+
 /// More input may follow `eof`; it starts a new record.
 [[nodiscard]] std::unique_ptr<RecordReader> read_joined_lines(std::shared_ptr<const Regex> start,
                                                               std::size_t bytes_max,
