@@ -308,7 +308,7 @@ Result<void> ConsumeLoop::run(Backend& backend) {
     subscription_.undo.emplace(backend, *group_.name, console());
   TRY(subscription_.discover());
   if (!subscription_.partitions().empty()) TRY(sink_->settle());
-  output_.text() += context_.printer.heading();
+  if (!group_.exec) output_.text() += context_.printer.heading();
   if (options_.last_per_key && (options_.until || options_.before)) {
     TRY_ASSIGN(const auto topics, subscription_.topics_with_configs());
     for (const TopicInfo& topic : topics)
@@ -499,6 +499,7 @@ int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
     if (committed && error.sys_errno == EPIPE) die_of(SIGPIPE);
     if (error.code == Errc::kCorrupt && !subscription_.partitions().empty())
       error.hints.push_back(way_past_damage(options_, context_.common));
+    if (committed && sink_) error.hints.push_back(sink_->way_past_failure());
     const int result = cancelled ? report_error(error) : report_failure("consume", error);
     if (result == status::kDamaged) report_damages(damages, true);
     if (cancelled) die_of(signal);

@@ -143,6 +143,13 @@ ProgramRules ProduceLoop::program_rules() {
         doubt_input(offset, Doubt::kExpired);
       return true;
     };
+  rules.on_skip = [this](Offset offset, Error why) {
+    if (!account_.strict()) doubt_input(offset, Doubt::kSkippedRecord);
+    account_.take();
+    return account_.skip(Account::Cause::kBadInput, std::move(why));
+  };
+  rules.skips_refused =
+      options_.framing.on_bad == FramingOptions::OnBad::kSkip && !options_.dead_letter;
   if (!options_.piped) return rules;
 
   rules.on_start = std::bind_front(&ProduceLoop::tell_of_start, this);
@@ -152,11 +159,6 @@ ProgramRules ProduceLoop::program_rules() {
                 "--pipe: the command gave no result for a file that spool cannot unpack",
                 {"make the command unpack it, or leave it out with --exclude " +
                  shell_word(base_name(input_file_->locate()))});
-  };
-  rules.on_skip = [this](Offset offset, Error why) {
-    if (!account_.strict()) doubt_input(offset, Doubt::kSkippedRecord);
-    account_.take();
-    return account_.skip(Account::Cause::kBadInput, std::move(why));
   };
   if (rules.framing.mode != FramingOptions::Mode::kCsv) return rules;
   rules.dialect = [this](Offset offset) {
@@ -202,7 +204,13 @@ Result<void> ProduceLoop::start_program() {
   const ProgramStage::Partition all{{*options_.topic, PartitionId(0)},
                                     std::nullopt,
                                     {topic_, ResultRoute::Copies::kKeepPartition}};
-  return program_->start({program_rules(), {all}, dead_letters_});
+  ProgramStage::Job job{program_rules(), {all}, dead_letters_};
+  if (job.rules.skips_refused)
+    job.skip_note = [file = program_->resume_file()](std::int32_t source) {
+      return LoadNotes::doubt_note(file->source(source).at.partition.value(),
+                                   Doubt::kSkippedRecord);
+    };
+  return program_->start(std::move(job));
 }
 
 InputSource ProduceLoop::next_source(std::int64_t line) {

@@ -115,9 +115,13 @@ Result<void> read_shape(const Args& args, ConsumeOptions& out) {
   out.json = args.has("json");
   out.embed_json = args.has("embed-json");
   if (out.embed_json && !out.json) return fail(Errc::kUsage, "--embed-json requires -J");
-  for (const std::string_view name : {"format", "json", "delimiter", "null", "key-delimiter",
-                                      "null-marker", "pipe", "exec", "to"})
+  for (const std::string_view name :
+       {"format", "json", "delimiter", "null", "key-delimiter", "null-marker"})
     TRY(exclusive(args, {"pretty", "csv", name}));
+  for (const std::string_view name : {"pipe", "exec", "to"}) {
+    TRY(exclusive(args, {"pretty", name}));
+    if (!args.has("pipe")) TRY(exclusive(args, {"csv", name}));
+  }
   TRY(exclusive(args, {"pretty", "raw"}));
   out.pretty = args.has("pretty");
   out.color = wants_color(args.value("color").value_or("auto"), STDOUT_FILENO);

@@ -98,7 +98,12 @@ Result<void> read_pipe(const Args& args, GroupOptions& out) {
           fmt::format("with --pipe, {} requires --batch N, because one command otherwise gets all "
                       "the input",
                       name == "jobs" ? "-j" : args.typed(name)),
-          {"with --batch, totals are per batch, and only the first batch has a file's header"});
+          {"add it only if the command treats each line alone: totals are per batch, and only the "
+           "first batch has a file's header",
+           name == "dead-letter"
+               ? "for a command that needs a header, as a CSV reader does, leave out "
+                 "--dead-letter, and fix the bad row or let the command skip it"
+               : ""});
   return {};
 }
 

@@ -24,6 +24,7 @@ Result<void> Replayer::start_program() {
   }
   TRY(open_result_encoder(result_schemas, options.json, options.group));
   job.rules = rules_for_topics(options);
+  job.rules.rerun_repeats = !options_.resume;
   job.rules.options.other_outputs.clear();  // a result cannot choose among them
   if (options_.timestamps_now)
     job.rules.shape = [this](Offset /*offset*/, ProducerRecord& record) -> Result<bool> {

@@ -19,6 +19,7 @@
 #include "endpoint/endpoint.h"
 #include "io/posix_fs.h"
 #include "reset_offsets/reset_plan.h"
+#include "runtime/state_hint.h"
 
 namespace spool {
 
@@ -88,14 +89,16 @@ std::string format_export(const std::vector<GroupPlan>& plans, bool with_group) 
 
 void report_state(const GroupPlan& plan) {
   const auto row = std::ranges::find_if(plan.rows, [](const ResetRow& r) {
-    return r.before != r.after && r.metadata.starts_with(kStateMetadata);
+    return !r.skipped && r.after < r.before && r.metadata.starts_with(kStateMetadata);
   });
   if (row != plan.rows.end())
     console().warning(
         fmt::format(
             "group '{}' keeps its state in topic '{}', so records that are read again count twice",
             plan.group, row->metadata.substr(kStateMetadata.size())),
-        {"to start afresh, delete that topic and the job's output topics"});
+        {"the state fits only the offsets from before this reset, which --undo restores",
+         rebuild_state_hint(plan.group, row->at.topic,
+                            row->metadata.substr(kStateMetadata.size()))});
 }
 
 /// The plan has the notes, unless it is exported. Standard error then only names the partitions

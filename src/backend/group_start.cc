@@ -35,7 +35,8 @@ Result<Start> choose_start(Consumer& consumer, const Fetcher& log, const StartQu
                   : query.holder + " has no offset for this partition";
   if (query.reset == ResetPolicy::kError)
     return fail(Errc::kOutOfRange, fmt::format("{}: {} (--reset error)", log.name(), why),
-                {"set an offset with 'spool reset-offsets'"});
+                {"to start at the oldest record, run once with --reset earliest",
+                 "for another start, use -o once, or 'spool reset-offsets' for a group"});
   Start start{log.log_start, Reason::kEarliest};
   if (query.reset == ResetPolicy::kLatest)
     start = {std::max(query.latest.value_or(log.last_stable), log.log_start), Reason::kLatest};

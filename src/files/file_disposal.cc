@@ -130,7 +130,7 @@ std::string_view FileDisposal::missing_proof(const TrackedFile& file) {
     case Doubt::kSplitRecord:
       return "a record of it was stored in two parts";
     case Doubt::kVanishedFailure:
-      return "the command failed on a batch of it, but on none of that batch's parts";
+      return "a stage or a batch of the command failed on it, and no record was set aside";
     case Doubt::kOlderRelease:
       return "an older release of spool loaded it, and kept no proof that all of it is stored";
   }

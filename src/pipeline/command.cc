@@ -15,7 +15,6 @@
 
 #include "backend/signals.h"
 #include "base/clock.h"
-#include "base/text_file.h"
 #include "base/uuid.h"
 #include "format/utf8.h"
 #include "io/nameless_file.h"
@@ -89,13 +88,13 @@ std::vector<std::string> assignments(const JobVariables& job, const std::string&
   return out;
 }
 
-std::vector<std::string> command_words(const GroupOptions& options, int statuses_fd) {
+std::vector<std::string> command_words(const GroupOptions& options, const ShellPipeline& pipeline,
+                                       int statuses_fd) {
   const std::string trap = options.grace_ms ? "trap '' INT; " : "";
   if (options.pipe)
-    return {"bash", "--norc", "-c",
-            trap + *options.exec +
-                (statuses_fd < 0 ? ""
-                                 : fmt::format("\necho \"${{PIPESTATUS[*]}}\" >&{}", statuses_fd))};
+    return {
+        "bash", "--norc", "-c",
+        trap + (statuses_fd < 0 ? *options.exec : pipeline.reporting(*options.exec, statuses_fd))};
   if (options.run.empty()) return {"sh", "-c", trap + *options.exec};
   std::vector<std::string> words = options.run;
   if (!trap.empty()) words.insert(words.begin(), {"sh", "-c", trap + "exec \"$@\"", "sh"});
@@ -161,11 +160,10 @@ Result<void> prepare_program(const GroupOptions& options, const Common& common) 
         {kStdinHint,
          fmt::format("if {} is meant for a program such as awk, put it in single quotes",
                      argument)});
-  if (options.pipe && ShellPipeline::parse(command).has_unchecked_stages())
+  if (options.pipe && ShellPipeline::parse(command).has_unchecked_pipe)
     common.reporter.advice(
-        "--pipe: the command is not one pipeline, so the earlier stages of its pipes are not "
-        "checked",
-        {"to make the shell check them, begin the command with 'set -eo pipefail;'"});
+        "--pipe: the command has an inner pipe, whose earlier stages are not checked",
+        {kPipefailHint});
   return {};
 }
 
@@ -182,8 +180,11 @@ CommandLauncher::CommandLauncher(const GroupOptions& options, const Common& comm
                                  std::string scratch_dir)
     : options_(options),
       common_(common),
-      scratch_dir_(std::move(scratch_dir)),
-      pipeline_(options.pipe ? ShellPipeline::parse(*options.exec) : ShellPipeline()) {
+      // A consumer may have no right to write to the log directory.
+      scratch_dir_(::access(scratch_dir.c_str(), W_OK) == 0
+                       ? std::move(scratch_dir)
+                       : environment("TMPDIR").value_or("/tmp")),
+      pipeline_(options.run.empty() ? ShellPipeline::parse(*options.exec) : ShellPipeline()) {
   for (char** entry = environ; *entry != nullptr; ++entry) {
     const std::string_view text = *entry;
     if (std::ranges::count(kJobVariables, text.substr(0, text.find('='))) == 0)
@@ -218,6 +219,7 @@ void CommandLauncher::prepare_wait(WaitSet& wait) const {
 
 Command::~Command() {
   if (pid_ > 0 && !end_) {
+    processes_.freeze();
     processes_.signal(SIGKILL);
     if (!status_) ::waitpid(pid_, nullptr, 0);
     launcher_.guard_->forget(processes_.id);
@@ -231,6 +233,14 @@ Result<void> Command::give_whole(std::string_view input) {
   if (unread_fd_ >= 0 && write_all(unread_fd_, input) && ::lseek(unread_fd_, 0, SEEK_SET) == 0)
     return {};
   return fail(system_error(errno, "cannot buffer the command's input"));
+}
+
+/// Spares most jobs the wait for the guard's copy of the pipe to close.
+Result<std::size_t> Command::write_ahead(std::string_view input) {
+  TRY(open_pipe(input_fd_, unread_fd_, true));
+  const std::size_t taken = write(input);
+  if (taken == input.size()) close_fd(input_fd_);
+  return taken;
 }
 
 Result<void> Command::start(Output output, const JobVariables& variables) {
@@ -258,13 +268,14 @@ Result<void> Command::start(Output output, const JobVariables& variables) {
     SpawnOptions how{{unread_fd_, their_output, their_errors},
                      options.exec_timeout_ms.has_value(),
                      environment.data()};
-    if (launcher_.pipeline_.stages.size() > 1) {
+    if (options.pipe && launcher_.pipeline_.stages.size() > 1) {
       statuses_ = UniqueFd(how.extra = ::memfd_create("spool-statuses", MFD_CLOEXEC));
       if (how.extra < 0) return fail(system_error(errno, "cannot create a file in memory"));
       how.extra_as = spare_descriptor();
     }
-    launcher_.guard_->watch(processes_.id, 0);
-    return spawn(command_words(options, how.extra < 0 ? -1 : how.extra_as), how);
+    launcher_.guard_->watch(processes_.id, 0, input_fd_);
+    return spawn(command_words(options, launcher_.pipeline_, how.extra < 0 ? -1 : how.extra_as),
+                 how);
   }();
   close_fd(their_output);
   close_fd(their_errors);
@@ -283,6 +294,7 @@ std::size_t Command::write(std::string_view input) {
 }
 
 void Command::close_input() {
+  if (input_fd_ >= 0) launcher_.guard_->close_input(processes_.id);
   close_fd(input_fd_);
 }
 
@@ -394,17 +406,21 @@ bool Command::awaits_late_output() {
   return false;
 }
 
-/// Replaces the shell's status by that of the stage that has failed, if any.
+/// For a lone pipeline of --pipe, replaces the shell's status by that of the stage that has failed,
+/// if any.
 void Command::judge_stages() {
   const ShellPipeline& pipeline = launcher_.pipeline_;
-  std::vector<int> statuses;
-  if (pipeline.stages.size() == 1) statuses.push_back(*status_);
-  std::string text(pipeline.stages.size() * sizeof "255 ", '\0');
+  if (*status_ == 0 && statuses_.get() < 0) return;
+  std::string text((pipeline.stages.size() + 1) * sizeof "255 ", '\0');
   const ssize_t n = statuses_.get() < 0 ? 0 : ::pread(statuses_.get(), text.data(), text.size(), 0);
   statuses_ = UniqueFd();
-  text.resize(static_cast<std::size_t>(std::max<ssize_t>(n, 1) - 1));  // without the line end
-  for (std::string_view rest = text; !rest.empty();)
-    if (!number(take_field(rest), statuses.emplace_back())) statuses.back() = status::kFailure;
+  text.resize(static_cast<std::size_t>(std::max<ssize_t>(n, 0)));
+  const std::vector<int> statuses =
+      pipeline.stages.size() == 1 ? std::vector{*status_} : pipeline.statuses_in(text);
+  if (!pipeline.is_lone || !launcher_.options_.pipe) {
+    ending_.status = *status_;
+    return pipeline.explain(statuses, unread() > 0, ending_);
+  }
   if (statuses.size() != pipeline.stages.size()) {
     // The shell was killed, or has other stages than were found. Nothing can be excused then.
     for (const int status : statuses)

@@ -40,7 +40,7 @@ class CommandLauncher {
   const GroupOptions& options_;
   const Common& common_;
   const std::string scratch_dir_;
-  const ShellPipeline pipeline_;    ///< with --pipe
+  const ShellPipeline pipeline_;    ///< unless --run
   std::vector<char*> environment_;  ///< ours, without the variables of a job
   std::optional<JobGuard> guard_;
   SignalWitness witness_;
@@ -63,6 +63,7 @@ class Command final : public Process {
   Command& operator=(const Command&) = delete;
 
   Result<void> give_whole(std::string_view input) override;
+  Result<std::size_t> write_ahead(std::string_view input) override;
   Result<void> start(Output output, const JobVariables& variables) override;
   std::size_t write(std::string_view input) override;
   void close_input() override;

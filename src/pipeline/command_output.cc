@@ -62,12 +62,19 @@ Result<void> CommandOutput::take(Buffer& text, bool eof) {
   return {};
 }
 
-Result<void> print_kept_output(Process& command, bool raw) {
-  for (Buffer text;; text.clear()) {
+Result<void> print_kept_output(Process& command, bool raw, bool cut_off) {
+  for (Buffer text;;) {
     TRY_ASSIGN(const std::size_t got, command.read(text));
     if (got == 0) return {};
-    if (!(raw ? write_all(STDOUT_FILENO, text.text()) : write_shown(text.text())))
+    std::string_view piece = text.text();
+    if (cut_off) {
+      const std::size_t end = piece.substr(piece.size() - got).rfind('\n');
+      if (end == std::string_view::npos) continue;
+      piece.remove_suffix(got - end - 1);
+    }
+    if (!(raw ? write_all(STDOUT_FILENO, piece) : write_shown(piece)))
       return fail(system_error(errno, "cannot write to stdout"));
+    text.consume_front(piece.size());
   }
 }
 

@@ -32,7 +32,8 @@ class CommandOutput {
   bool mid_record_ = false;       ///< the framer has searched the start of the text already
 };
 
-/// Prints what a command with Process::Output::kKept has written.
-[[nodiscard]] Result<void> print_kept_output(Process& command, bool raw);
+/// Prints what a command with Process::Output::kKept has written. Of a `cut_off` one, a last
+/// line without its end is left out, since the output of another would continue it.
+[[nodiscard]] Result<void> print_kept_output(Process& command, bool raw, bool cut_off = false);
 
 }  // namespace spool

@@ -13,6 +13,8 @@ class CopyRunner final : public Runner {
   bool take(const InputRecord& record) override {
     status_ = results_.records.copy(record);
     if (status_) results_.complete(record.id, record.at, record.stored.offset + 1, 1);
+    if (!status_ && is_bad_record(status_.error()))
+      context_.failed_record = context_.input.place(record.at, record.stored.offset);
     return status_.has_value();
   }
   bool accepts(int /*id*/) const override { return results_.accepts() && !results_.full(); }
@@ -25,6 +27,7 @@ class CopyRunner final : public Runner {
   void prepare_wait(WaitSet& wait) override { results_.prepare_wait(wait, caught_up()); }
   Result<void> finish(bool /*clean*/) override {
     const auto finished = results_.finish();
+    if (!finished || !results_.accepts()) context_.failed_record.reset();
     return status_ ? finished : status_;
   }
 

@@ -10,6 +10,7 @@
 
 #include "pipeline/command_output.h"
 #include "pipeline/crash_count.h"
+#include "pipeline/failure_hints.h"
 #include "pipeline/job_lane.h"
 #include "pipeline/job_log.h"
 #include "pipeline/own_offsets.h"
@@ -92,9 +93,6 @@ class ExecRunner final : public Runner {
   bool awaits_commit(int id) const;
   Result<void> validate_output(int id, JobLane& lane, Job& job);
   Result<void> add_output(int id, Job& job, Pass pass);
-  Result<void> print_output(Job& job) {
-    return print_kept_output(*job.command, context_.rules.raw);
-  }
 
   RunnerContext& context_;
   const GroupOptions& options_;
@@ -197,10 +195,13 @@ void ExecRunner::find_runnable(int id, JobLane& lane, std::vector<std::pair<Job*
 }
 
 Result<void> ExecRunner::start(JobLane& lane, Job& job) {
-  const bool captured = options_.to || options_.jobs > 1;
+  const bool captured = options_.to || options_.pipe || options_.jobs > 1;
   job.command = launcher_.make();
   const bool whole = options_.commits_each || own_offsets_;
-  if (whole) TRY(job.command->give_whole(job.input()));
+  if (context_.rules.heading) job.headed = context_.rules.heading().append(job.input());
+  const std::string_view text = job.text();
+  if (whole) TRY(job.command->give_whole(text));
+  TRY_ASSIGN(job.written, whole ? text.size() : job.command->write_ahead(text));
   JobVariables variables = job.variables();
   if (state_) variables.state = state_->path();
   if (context_.rules.on_start) context_.rules.on_start(job.first());
@@ -215,8 +216,8 @@ Result<void> ExecRunner::start(JobLane& lane, Job& job) {
   job.schedule(Stage::kRunning);
   lane.last_begun = std::max(lane.last_begun, job.serial);
   log_.running(job.serial, job.variables(), job.count(), job.due_ms);
-  job.written = whole ? job.input().size() : job.command->write(job.input());
-  if (job.written == job.input().size()) job.command->close_input();
+  job.written += job.command->write(text.substr(job.written));
+  if (job.written == text.size()) job.command->close_input();
   return {};
 }
 
@@ -254,7 +255,9 @@ Result<void> ExecRunner::start_jobs() {
 /// A command need not read its input. But `read` in place of `while read` must not lose a batch.
 void ExecRunner::check_input_was_read(Job& job) {
   const std::int64_t count = job.count();
-  const auto [read, exactly] = job.records_within(job.written - job.command->unread());
+  const std::size_t heading = job.text().size() - job.input().size();
+  const auto [read, exactly] =
+      job.records_within(std::max(job.written - job.command->unread(), heading) - heading);
   if (read == count) return;
   const bool again = read > 0 && exactly && !options_.pipe;
   if (!again && context_.rules.on_gap)
@@ -301,15 +304,16 @@ Result<void> ExecRunner::on_failure(Job& job, Outcome outcome, const CommandEnd&
       break;
   }
   job.schedule(Stage::kFailed);
+  job.fails_alone = job.count() == 1 && outcome == Outcome::kBadRecord;
   return fail(
       Errc::kCancelled,
       fmt::format("{}: {}; {}", options_.flag(), why, context_.uncommitted(job.at, job.first())),
-      end.hints);
+      hints_for_failure(context_.rules, context_.input.place(job.at, job.first()), outcome, end));
 }
 
 Result<void> ExecRunner::poll_command(int id, JobLane& lane, Job& job) {
   Process& command = *job.command;
-  const std::string_view input = job.input();
+  const std::string_view input = job.text();
   job.written += command.write(input.substr(job.written));
   if (job.written == input.size()) command.close_input();
   const auto& end = command.poll();
@@ -330,9 +334,14 @@ Result<void> ExecRunner::poll_command(int id, JobLane& lane, Job& job) {
   }
   const Outcome outcome = outcome_of(*end, options_, context_.stopping());
   if (outcome == Outcome::kDone) check_input_was_read(job);
+  context_.report_ignored_failure(*end, job.at, job.first());
+  std::string().swap(job.headed);
   lane.recount(job, command.shed());
   if (outcome != Outcome::kDone) {
-    const auto printed = options_.to ? Result<void>() : print_output(job);
+    const bool discards =
+        options_.to || (options_.pipe && (options_.may_retry() || options_.dead_letter));
+    const auto printed =
+        discards ? Result<void>() : print_kept_output(command, context_.rules.raw, options_.pipe);
     TRY(on_failure(job, outcome, *end, {}));
     return printed;
   }
@@ -350,7 +359,9 @@ Result<void> ExecRunner::validate_output(int id, JobLane& lane, Job& job) {
     return on_failure(job, Outcome::kRejected, *job.command->poll(), valid.error().message());
   job.stage = Stage::kFailed;
   valid.error().context += "; " + context_.uncommitted(job.at, job.first());
-  return valid;
+  if (!is_bad_record(valid.error())) return valid;
+  job.fails_alone = job.count() == 1;
+  return fail(valid.error().with_hint(dead_letter_hint(context_.rules, job.at)));
 }
 
 Result<void> ExecRunner::add_output(int id, Job& job, Pass pass) {
@@ -393,7 +404,7 @@ Result<void> ExecRunner::complete_front(int id, JobLane& lane) {
   } else {
     TRY(results_.end_failures());
     if (job.failure_unexplained && job.is_last()) warn_of_vanished_failure(job);
-    if (!options_.to) TRY(print_output(job));
+    if (!options_.to) TRY(print_kept_output(*job.command, context_.rules.raw));
     if (options_.to)
       if (const auto added = add_output(id, job, Pass::kAdd); !added)
         return results_.spoil(added.error());
@@ -525,7 +536,12 @@ Result<void> ExecRunner::finish(bool clean) {
     in_group = polled.has_value();
     if (result) result = polled;
   }
-  if (auto finished = results_.finish(); result) result = finished;
+  const auto finished = results_.finish();
+  if (result) result = finished;
+  for (const auto& [id, lane] : lanes_)
+    if (const Job& job = lane.jobs.front(); job.fails_alone && finished && results_.accepts() &&
+                                            context_.input.find(id) && !context_.failed_record)
+      context_.failed_record = context_.input.place(job.at, job.first());
   if (!results_.in_doubt()) crashes_.finish();
   if (clean && result && pending_signal() == 0)
     for (const auto& [id, lane] : lanes_)

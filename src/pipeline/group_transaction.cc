@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "pipeline/dead_letter.h"
 
 namespace spool {
 namespace {
@@ -53,8 +54,8 @@ Result<void> GroupTransaction::open() {
   };
   if (group.dead_letter) {
     TRY_ASSIGN(TopicSpec spec, topic_like(sources, {}));
-    TRY(spec.config.set("retention.ms", "-1"));
-    TRY_ASSIGN(dead_letters_, open_like(*group.dead_letter, std::move(spec)));
+    TRY_ASSIGN(dead_letters_,
+               open_dead_letter_topic(*producer, *group.dead_letter, std::move(spec)));
   }
   if (group.to) {
     const Likeness likeness{.partitions = keeps_partition,
@@ -62,10 +63,8 @@ Result<void> GroupTransaction::open() {
     TRY_ASSIGN(TopicSpec spec, topic_like(sources, likeness));
     if (backend_.store() != nullptr) spec.config.erase("retention.ms");  // it keeps all by default
     TRY_ASSIGN(topic_, open_like(*group.to, spec));
-    record_bytes_max_ = topic_->record_bytes_max();
     for (const std::string& name : group.other_outputs) {
       TRY_ASSIGN(other_outputs_[name], open_like(name, spec));
-      record_bytes_max_ = std::max(record_bytes_max_, other_outputs_[name]->record_bytes_max());
     }
   }
   if (program_state_) TRY(program_state_->open(*producer, sources));

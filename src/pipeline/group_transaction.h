@@ -23,7 +23,6 @@ class GroupTransaction final : public ProgramOutput {
   Result<bool> settle() override;
   ResultRoute route(int id) override;
   std::optional<ResultRoute> route_to(std::string_view topic, int id) override;
-  std::size_t record_bytes_max() const override { return record_bytes_max_; }
   TopicProducer* dead_letters() override { return dead_letters_; }
   ProgramState* program_state() override { return program_state_ ? &*program_state_ : nullptr; }
 
@@ -71,7 +70,6 @@ class GroupTransaction final : public ProgramOutput {
   TopicProducer* topic_ = nullptr;
   std::map<std::string, TopicProducer*, std::less<>> other_outputs_;
   TopicProducer* dead_letters_ = nullptr;
-  std::size_t record_bytes_max_ = SIZE_MAX;
   bool holds_records_ = false;
 };
 

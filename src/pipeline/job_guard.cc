@@ -3,10 +3,12 @@
 #include <array>
 #include <cerrno>
 #include <csignal>
-#include <cstdio>
+#include <cstring>
 #include <fcntl.h>
 #include <map>
+#include <poll.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -15,11 +17,57 @@
 #include "backend/signals.h"
 #include "base/text_file.h"
 #include "io/posix_fs.h"
+#include "io/unique_fd.h"
 #include "runtime/child.h"
 #include "runtime/status.h"
 
 namespace spool {
 namespace {
+
+constexpr int kKillRounds = 20;
+constexpr int kKillRoundMs = 50;
+
+/// A message to the guard, with room for one descriptor.
+struct GuardMessage {
+  explicit GuardMessage(std::string& text) : part{text.data(), text.size()} {
+    header.msg_iov = &part;
+    header.msg_iovlen = 1;
+    header.msg_control = control.data();
+    header.msg_controllen = control.size();
+  }
+  iovec part;
+  msghdr header{};
+  alignas(cmsghdr) std::array<char, CMSG_SPACE(sizeof(int))> control{};
+};
+
+struct GuardedJob {
+  JobProcesses processes;
+  UniqueFd input;
+};
+
+/// Returns the jobs that are running when spool ends.
+std::map<std::string, GuardedJob> follow_jobs() {
+  std::map<std::string, GuardedJob> jobs;
+  for (std::string text(128, '\0');;) {
+    GuardMessage message(text);
+    const ssize_t n = ::recvmsg(STDIN_FILENO, &message.header, 0);
+    if (n < 0 && errno == EINTR) continue;
+    if (n <= 0) return jobs;
+    std::string_view fields(text.data(), static_cast<std::size_t>(n));
+    const std::string id(take_field(fields));
+    int pid = 0;
+    if (!number(fields, pid)) continue;
+    GuardedJob& job = jobs[id];
+    if (cmsghdr* const rights = CMSG_FIRSTHDR(&message.header)) {
+      int fd = -1;
+      std::memcpy(&fd, CMSG_DATA(rights), sizeof fd);
+      job.input = UniqueFd(fd);
+    }
+    if (pid >= 0) job.processes = {id, pid > 0 ? std::set{pid} : std::set<int>(), pid};
+    if (pid == JobGuard::kInputClosed) job.input = UniqueFd();
+    if (pid == JobGuard::kEnded) jobs.erase(id);
+  }
+}
 
 /// The parent of each living process of our session.
 std::map<int, int> session_processes() {
@@ -58,6 +106,11 @@ bool JobProcesses::signal(int number) {
   return !pids.empty();
 }
 
+void JobProcesses::freeze() {
+  for (std::set<int> before; signal(SIGSTOP) && std::exchange(before, pids) != pids;) {
+  }
+}
+
 JobGuard::~JobGuard() {
   if (fd_ >= 0) ::close(fd_);
   if (pid_ > 0) ::waitpid(pid_, nullptr, 0);
@@ -65,8 +118,8 @@ JobGuard::~JobGuard() {
 
 Result<void> JobGuard::start() {
   std::array<int, 2> ends{};
-  if (::pipe2(ends.data(), O_CLOEXEC) != 0)
-    return fail(system_error(errno, "cannot create a pipe"));
+  if (::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0)
+    return fail(system_error(errno, "cannot create a socket pair"));
   // In a group of its own, so that it survives a signal to ours.
   const auto pid = spawn({"/proc/self/exe", kJobGuardWord}, {{ends[0], ends[0], ends[0]}, true});
   ::close(ends[0]);
@@ -75,9 +128,16 @@ Result<void> JobGuard::start() {
   return {};
 }
 
-void JobGuard::watch(const std::string& id, int pid) const {
-  const std::string line = fmt::format("{} {}\n", id, pid);
-  while (::write(fd_, line.data(), line.size()) < 0 && errno == EINTR) {
+void JobGuard::watch(const std::string& id, int pid, int input) const {
+  std::string text = fmt::format("{} {}", id, pid);
+  GuardMessage message(text);
+  cmsghdr* const rights = CMSG_FIRSTHDR(&message.header);
+  rights->cmsg_level = SOL_SOCKET;
+  rights->cmsg_type = SCM_RIGHTS;
+  rights->cmsg_len = CMSG_LEN(sizeof input);
+  std::memcpy(CMSG_DATA(rights), &input, sizeof input);
+  if (input < 0) message.header.msg_controllen = 0;
+  while (::sendmsg(fd_, &message.header, MSG_NOSIGNAL) < 0 && errno == EINTR) {
   }
 }
 
@@ -108,25 +168,24 @@ void run_job_guard() {
   close_descriptors(STDERR_FILENO + 1);
   for (const int signal : {SIGINT, SIGTERM, SIGHUP})
     std::signal(signal, SIG_IGN);
-  std::map<std::string, JobProcesses> jobs;
-  for (std::array<char, 128> raw{}; std::fgets(raw.data(), raw.size(), stdin) != nullptr;) {
-    std::string_view line = raw.data();
-    const std::string id(take_field(line));
-    int pid = 0;
-    if (!number(next_line(line), pid)) continue;
-    jobs[id] = {id, pid > 0 ? std::set{pid} : std::set<int>(), pid};
-    if (pid < 0) jobs.erase(id);
-  }
-  // Stopped first, so that none takes another step or starts a process that would be missed.
-  for (const auto& [name, job] : jobs)
-    for (const int pid : job.pids)
+  raise_file_limit();
+  auto jobs = follow_jobs();
+  for (const auto& [id, job] : jobs)
+    for (const int pid : job.processes.pids)
       ::kill(pid, SIGSTOP);
-  for (auto& [name, job] : jobs)
-    for (std::set<int> before;
-         job.signal(SIGSTOP) && std::exchange(before, job.pids) != job.pids;) {
+  // A pipe that still has a reader reveals a process that was only just starting.
+  for (int round = 0; round < kKillRounds && !jobs.empty(); ++round) {
+    for (auto& [id, job] : jobs)
+      job.processes.freeze();
+    for (auto& [id, job] : jobs) {
+      job.processes.signal(SIGKILL);
+      job.processes.shell = 0;
     }
-  for (auto& [name, job] : jobs)
-    job.signal(SIGKILL);
+    std::erase_if(jobs, [](const auto& job) {
+      pollfd pipe{job.second.input.get(), 0, 0};
+      return pipe.fd < 0 || ::poll(&pipe, 1, kKillRoundMs) > 0;
+    });
+  }
   ::_exit(status::kOk);
 }
 

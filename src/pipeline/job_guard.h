@@ -21,6 +21,9 @@ struct JobProcesses {
 
   /// Updates `pids` and sends them the signal, which may be 0. False if there are none.
   bool signal(int number);
+  /// Stops them all, so that none sees the end of another, or starts a process that would be
+  /// missed.
+  void freeze();
 };
 
 /// A process that outlives spool by a moment. Not thread-safe.
@@ -32,9 +35,15 @@ class JobGuard {
   JobGuard& operator=(const JobGuard&) = delete;
 
   [[nodiscard]] Result<void> start();
-  /// Before the job starts with a pid of 0, and again afterwards.
-  void watch(const std::string& id, int pid) const;
-  void forget(const std::string& id) const { watch(id, -1); }
+  /// Before the job starts with a pid of 0, and again afterwards. The guard keeps a copy of
+  /// `input`, the write end of the job's pipe, so that spool's death is no end of input.
+  void watch(const std::string& id, int pid, int input = -1) const;
+  void close_input(const std::string& id) const { watch(id, kInputClosed); }
+  void forget(const std::string& id) const { watch(id, kEnded); }
+
+  // In place of a pid.
+  static constexpr int kEnded = -1;
+  static constexpr int kInputClosed = -2;
 
  private:
   int fd_ = -1;

@@ -33,14 +33,18 @@ struct LaneJob : ExecJob {
     due_ms = steady_ms() + delay_ms;
   }
   [[nodiscard]] bool running() const { return stage == Stage::kRunning; }
+  /// What the running command reads.
+  [[nodiscard]] std::string_view text() const { return headed.empty() ? input() : headed; }
 
   const std::int64_t serial;
   Stage stage = Stage::kNew;
   std::int64_t due_ms = steady_ms();  ///< while it runs: when it started
   std::unique_ptr<Process> command;   ///< of the latest run
   std::size_t written = 0;
-  bool doubtful = false;             ///< it has failed, but its own store may have its records
-  std::optional<Failure> failure;    ///< of a range that is set aside
+  std::string headed;              ///< while it runs with a ProgramRules::heading: that and input()
+  bool fails_alone = false;        ///< it has stopped the consumer at a single bad record
+  bool doubtful = false;           ///< it has failed, but its own store may have its records
+  std::optional<Failure> failure;  ///< of a range that is set aside
   bool failure_unexplained = false;  ///< it was bisected, and no record has been set aside since
 
   // The lane's.

@@ -73,14 +73,15 @@ std::string describe_failure(const CommandEnd& end, const GroupOptions& options,
 
 Error with_batch_advice(Error error, std::string_view condition) {
   if (recovery_of(error.code) == Recovery::kStop && error.code != Errc::kConflict) return error;
-  const bool no_space = error.code == Errc::kNoSpace;
+  if (error.code == Errc::kNoSpace)
+    return error.with_hint(
+        "make room there and run again; the output of --pipe waits on disk, so it needs its space "
+        "twice");
   error.hints.push_back(
-      fmt::format("{}, --batch N{} stores it in parts, but totals are then per batch",
-                  no_space ? "to use less disk space for the output of --pipe"
-                           : "if the output of --pipe is too large for one transaction",
+      fmt::format("if the output is too large for one transaction, and the command treats each "
+                  "line alone, --batch N{} stores it in parts",
                   condition));
-  if (!no_space)
-    error.hints.emplace_back("on a cluster, -X transaction.timeout.ms=900000 gives it more time");
+  error.hints.emplace_back("on a cluster, -X transaction.timeout.ms=900000 gives it more time");
   return error;
 }
 

@@ -15,6 +15,7 @@
 #include "format/human_numbers.h"
 #include "pipeline/command.h"
 #include "pipeline/command_output.h"
+#include "pipeline/failure_hints.h"
 #include "pipeline/job_log.h"
 #include "pipeline/pipe_feed.h"
 #include "pipeline/results.h"
@@ -97,9 +98,7 @@ class PipeRunner final : public Runner {
   };
 
   /// The command then starts once all its input is kept.
-  [[nodiscard]] bool may_retry() const {
-    return options_.retries > 0 || !options_.retry_on.empty();
-  }
+  [[nodiscard]] bool may_retry() const { return options_.may_retry(); }
   [[nodiscard]] bool lingers() const { return steady_ms() < next_run_ms_; }
   /// Leaves room for two more pieces, which one call of accepts() may let in.
   [[nodiscard]] bool is_full() const {
@@ -179,6 +178,7 @@ bool PipeRunner::take(const InputRecord& record) {
   results_.records.warn_if_split(record, true);
   run_->keys.add(record.partition, run_->traces_keys ? record.shown_key : std::nullopt);
   run_->origin.had_keys = run_->origin.had_keys || record.stored.key;
+  if (run_->bytes == 0 && rules_.heading) add_text(rules_.heading());
   add_text(record.text);
   add_text(record.ending);
   return true;
@@ -233,10 +233,14 @@ Result<void> PipeRunner::start() {
 
 Result<void> PipeRunner::parse_output(bool eof) {
   const auto taken = run_->output->take(output_, eof);
+  if (taken && eof && rules_.on_no_results && results_.records.added.results == 0)
+    return rules_.on_no_results();
   if (taken || taken.error().code == Errc::kCancelled) return taken;
   const Error error{.code = taken.error().code,
                     .context = taken.error().summary() + "; " + uncommitted(),
                     .hints = taken.error().hints};
+  if (is_bad_record(error))
+    return fail(error.with_hint(dead_letter_hint(rules_, run_->first().at)));
   return fail(with_batch_advice(error));
 }
 
@@ -267,14 +271,20 @@ Result<void> PipeRunner::on_end(CommandEnd end) {
   TRY(log_.flush());
   TRY(run.command->kept_whole());
   const Outcome outcome = outcome_of(end, options_, context_.stopping());
+  context_.report_ignored_failure(end, run.first().at, run.first().first);
   run.succeeded = outcome == Outcome::kDone;
   if (run.succeeded)
     return options_.to ? parse_output(true) : print_kept_output(*run.command, rules_.raw);
   const Attempts::Action action = run.attempts.count(outcome, options_);
   const std::string why =
       describe_failure(end, options_, run.attempts.failures, context_.stdout_closed());
-  if (action != Attempts::Action::kRetry)
-    return fail(Errc::kCancelled, fmt::format("--pipe: {}; {}", why, uncommitted()), end.hints);
+  if (action != Attempts::Action::kRetry) {
+    const InputPlace first = context_.input.place(run.first().at, run.first().first);
+    if (run.records == 1 && phase_ == Phase::kClosed && outcome == Outcome::kBadRecord)
+      context_.failed_record = first;
+    return fail(Errc::kCancelled, fmt::format("--pipe: {}; {}", why, uncommitted()),
+                hints_for_failure(rules_, first, outcome, end));
+  }
   const std::int64_t delay_ms = run.attempts.delay_ms(outcome, options_);
   context_.reporter().event(fmt::format("{}: {}; retrying in {} ms",
                                         context_.place(run.first().at, run.first().first), why,

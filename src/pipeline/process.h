@@ -29,8 +29,9 @@ struct CommandEnd {
   bool interrupted = false;  ///< it got spool's signal too, or spool had to stop it
   std::string errors = {};   ///< the end of its standard error, with --dead-letter
   // With --pipe.
-  std::string stage = {};  ///< names the stage that `status` is from
-  Hints hints = {};        ///< for the error
+  std::string stage = {};            ///< names the stage that `status` is from
+  Hints hints = {};                  ///< for the error
+  std::string ignored_failure = {};  ///< of a stage whose status the shell does not pass on
 };
 
 /// Never blocks, except that destroying a running one kills it and waits for that.
@@ -42,6 +43,8 @@ class Process {
   /// Before start(): makes its input a file, which a kill of spool cannot cut short as it can a
   /// pipe.
   [[nodiscard]] virtual Result<void> give_whole(std::string_view input) = 0;
+  /// Before start(): as write(), for all of its input, which is closed if the pipe takes it whole.
+  [[nodiscard]] virtual Result<std::size_t> write_ahead(std::string_view /*input*/) { return 0; }
   [[nodiscard]] virtual Result<void> start(Output output, const JobVariables& variables) = 0;
   /// Returns how much of `input` the pipe took.
   [[nodiscard]] virtual std::size_t write(std::string_view input) = 0;

@@ -48,8 +48,6 @@ class ProgramOutput {
                                                             int /*id*/) {
     return std::nullopt;
   }
-  /// The greatest TopicProducer::record_bytes_max() of the routes.
-  [[nodiscard]] virtual std::size_t record_bytes_max() const = 0;
   /// Null without --dead-letter.
   [[nodiscard]] virtual TopicProducer* dead_letters() = 0;
   /// Null without --state.

@@ -12,6 +12,7 @@
 #include "format/values.h"
 #include "io/nameless_file.h"
 #include "reading/last_per_key.h"
+#include "runtime/state_hint.h"
 #include "runtime/write_all.h"
 
 namespace spool {
@@ -157,7 +158,7 @@ Result<void> ProgramState::each_current(
         return fail(Errc::kConflict,
                     fmt::format("--state: topic '{}' has the state of group {}", name_,
                                 in_quotes(header.value.value_or(""))),
-                    {"each group needs its own"});
+                    {"each group needs its own, so give --state another topic"});
     TRY(call(record));
   }
   reader.close();
@@ -193,10 +194,11 @@ Result<void> ProgramState::check_without_offsets(const std::vector<TopicPartitio
                   fmt::format("--state: group '{}' has state in '{}' but no offset for {}-{}, so "
                               "records would be counted twice",
                               *owner_.value, name_, at.topic, at.partition.value()),
-                  {"to continue, set the offsets that the job had reached with " +
-                       spool_command(fmt::format("reset-offsets -g {} -t {}",
-                                                 shell_word(*owner_.value), shell_word(at.topic))),
-                   "to start afresh, run: " + spool_command("topics delete " + shell_word(name_))});
+                  {"to continue, with the offset that the job had reached as N, run: " +
+                       spool_command(
+                           fmt::format("reset-offsets -g {} -t {}:{} --to-offset N --execute",
+                                       shell_word(*owner_.value), at.topic, at.partition.value())),
+                   rebuild_state_hint(*owner_.value, at.topic, name_)});
     }));
   }
   if (seeded > 0)

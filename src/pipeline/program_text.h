@@ -13,7 +13,8 @@ class ProgramText {
   ProgramText(const Printer& printer, const ConsumeOptions& options)
       : printer_(printer),
         delimiter_(options.delimiter),
-        is_value_(printer.value_as_it_stands() && !options.key_delimiter) {}
+        is_value_(printer.value_as_it_stands() && !options.key_delimiter),
+        awaits_heading_(options.csv && printer.heading().empty()) {}
 
   /// Sets the text of the reader's `number`th record, which is `shown` after decoding. It is valid
   /// until the next call.
@@ -28,12 +29,17 @@ class ProgramText {
     text_.clear();
     printer_.print(record_context(reader, shown, number), text_);
     out.text = text_;
+    if (awaits_heading_ && !text_.empty()) {
+      out.text.remove_prefix(printer_.heading().size());
+      awaits_heading_ = false;
+    }
   }
 
  private:
   const Printer& printer_;
   const std::string delimiter_;
   const bool is_value_;
+  bool awaits_heading_;  ///< --csv '*' prints it with the first row, but each run adds its own
   std::string text_;
 };
 

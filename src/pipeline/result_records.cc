@@ -26,17 +26,19 @@ ResultKinship kinship_of(const std::optional<std::string_view>& key,
 
 }  // namespace
 
+Hints refusal_hints(const ProgramRules& rules) {
+  if (rules.options.dead_letter || rules.skips_refused) return {};
+  Hints out{rules.options.pipes_all() ? "if the command treats each line alone, --batch 1000 "
+                                        "--dead-letter TOPIC sets such records aside"
+                                      : "--dead-letter TOPIC sets such records aside"};
+  if (rules.on_skip) out.emplace_back("--on-bad skip leaves such results out");
+  return out;
+}
+
 Result<void> ResultRecords::open() {
   forget_route();
   if (!rules_.options.to) return {};
   framing_ = rules_.framing;
-  // The topic applies max.message.bytes itself, because that can change while a framer is in use.
-  if (framing_.record_bytes_max == SIZE_MAX) {
-    const std::size_t allowed = output_.record_bytes_max();
-    framing_.record_bytes_max =
-        std::max(FramingOptions().record_bytes_max, allowed == SIZE_MAX ? 0 : allowed);
-    if (framing_.record_bytes_max == allowed) framing_.limit_name = "max.message.bytes";
-  }
   is_plain_ = framing_.mode == FramingOptions::Mode::kDelimiter && !framing_.key_delimiter &&
               !framing_.null_marker && !framing_.record_start && !rules_.options.encoder &&
               !rules_.shape;
@@ -86,13 +88,15 @@ void ResultRecords::warn_of_lost_key() {
   if (!is_first(Warning::kLostKey)) return;
   const GroupOptions& options = rules_.options;
   const bool single = options.batch == 1 && !options.pipe;
+  Hints hints{single ? "--keep-metadata keeps them" : "to keep them, print the field \"key\" too"};
+  if (!single && !rules_.json)
+    hints = {
+        "to keep them, rewrite the command for the whole records of -J: in jq, select(TEST) "
+        "becomes select(.value | fromjson | TEST)"};
   // The results of --pipe are often totals, which have no key to keep.
   context_.reporter().report({options.pipe ? Level::kAdvice : Level::kEvent,
                               "the input has keys, but results are stored without them",
-                              {single        ? "--keep-metadata keeps them"
-                               : rules_.json ? "to keep them, print the field \"key\" too"
-                                             : "with -J the command reads and prints whole records "
-                                               "as JSON, with the text in .value"}});
+                              std::move(hints)});
 }
 
 void ResultRecords::warn_about(const ParsedRecord& parsed, const Framer& framer) {
@@ -100,7 +104,8 @@ void ResultRecords::warn_about(const ParsedRecord& parsed, const Framer& framer)
   if (rules_.decodes_keys && parsed.key && is_first(Warning::kKeySchema))
     context_.reporter().warning("the key of a result is stored as text, without --key-schema",
                                 {rules_.options.pipe || rules_.options.batch > 1
-                                     ? "to keep the original key, use -J and leave out --key-schema"
+                                     ? "to keep the original key, leave out --key-schema, and let "
+                                       "the command pass on the field \"key\" of -J"
                                      : "to keep the original key, leave it out of the result and "
                                        "use --stream or --keep-metadata"});
   if (json == nullptr && (parsed.value == "{" || parsed.value == "[") &&
@@ -110,6 +115,16 @@ void ResultRecords::warn_about(const ParsedRecord& parsed, const Framer& framer)
         {"make it print one line for each value, as with jq -c"});
   if (json != nullptr && !json->warning().empty())
     context_.reporter().report(json->diagnostic(framer.place()));
+}
+
+/// For a result that its topic does not accept.
+Result<void> ResultRecords::refuse(Error why, Framer& framer, Offset offset, Pass pass) {
+  if (rules_.skips_refused)
+    return pass == Pass::kAdd ? rules_.on_skip(offset, why.at(framer.place())) : Result<void>();
+  if (!rules_.options.dead_letter)
+    why.hints.emplace_back("correct the command or the topic's config, and run again");
+  std::ranges::copy(refusal_hints(rules_), std::back_inserter(why.hints));
+  return framer.bad(why.code, why.context, std::move(why.hints));
 }
 
 Result<void> ResultRecords::add(const ParsedRecord& parsed, Framer& framer,
@@ -151,7 +166,11 @@ Result<void> ResultRecords::add(const ParsedRecord& parsed, Framer& framer,
   }
   const ResultKinship kinship = kinship_of(record.key, parsed.partition, origin);
   const auto partition = topic.assign(record, result_partition(route, kinship), {});
-  if (!partition) return bad(partition.error());
+  if (!partition) return refuse(partition.error(), framer, origin.offset, pass);
+  // Time passes between the two passes of a job, and the second must not fail.
+  if (pass == Pass::kValidate || options.stream || options.pipes_all() || rules_.skips_refused)
+    if (const auto timely = topic.check_timestamp(record.timestamp); !timely)
+      return refuse(timely.error(), framer, origin.offset, pass);
   if (pass == Pass::kValidate) return {};
 
   warn_about(parsed, framer);
@@ -231,6 +250,7 @@ bool ResultRecords::needs_keys(int id) {
 }
 
 void ResultRecords::warn_of_split(const TopicPartition& at, Offset offset) {
+  if (framing_.record_start) return;  // it joins the lines again
   if (is_first(Warning::kSplit))
     context_.reporter().warning(
         fmt::format("{}: the value contains its delimiter, so results may be split there",
@@ -238,15 +258,31 @@ void ResultRecords::warn_of_split(const TopicPartition& at, Offset offset) {
         {std::string(rules_.framing_advice)});
 }
 
+void ResultRecords::warn_of_nulls(const InputRecord& record) {
+  const auto report = [&](Level level, std::string_view what) {
+    context_.reporter().report(
+        {level,
+         fmt::format("{}: -K turns {}", context_.place(record.at, record.stored.offset), what),
+         {"with --null-marker NULL, the command reads and prints a null as that word"}});
+  };
+  if (!record.stored.value && is_first(Warning::kTombstone))
+    report(Level::kWarning, "a tombstone into an empty value, which does not delete its key");
+  if (!record.stored.key && is_first(Warning::kNullKey))
+    report(Level::kAdvice, "a null key into an empty key");
+}
+
 void ResultRecords::warn_if_split(const InputRecord& record, bool among_others) {
   if (!rules_.options.to || rules_.json) return;
+  if (rules_.key_delimiter && (!record.stored.key || !record.stored.value) &&
+      !rules_.framing.null_marker)
+    warn_of_nulls(record);
   if (rules_.key_delimiter && !rules_.key_delimiter->empty() && record.shown_key &&
       record.shown_key->find(*rules_.key_delimiter) != std::string_view::npos &&
       is_first(Warning::kSplit))
     context_.reporter().warning(
         fmt::format("{}: the key contains its delimiter, so results may be split there",
                     context_.place(record.at, record.stored.offset)),
-        {"use -J"});
+        {"choose a -K that no key contains, or rewrite the command for -J"});
   if (!among_others || rules_.delimiter.empty()) return;
   const std::size_t end = record.text.find(rules_.delimiter);
   if (end != std::string_view::npos &&

@@ -22,6 +22,9 @@ struct ResultOrigin {
   bool had_keys = false;
 };
 
+/// The options that get past a result which the target refuses; none if one of them is given.
+[[nodiscard]] Hints refusal_hints(const ProgramRules& rules);
+
 /// Not thread-safe.
 class ResultRecords {
  public:
@@ -70,6 +73,8 @@ class ResultRecords {
     kSplit,
     kFragments,
     kLostKey,
+    kNullKey,
+    kTombstone,
     kSpreadKey,
     kKeySchema,
     kStateKey,
@@ -87,8 +92,10 @@ class ResultRecords {
   [[nodiscard]] ResultRoute route_for(const ParsedRecord& parsed, int id);
   [[nodiscard]] Result<void> update_state(const ParsedRecord& parsed, Framer& framer,
                                           const ResultOrigin& origin, Pass pass);
+  [[nodiscard]] Result<void> refuse(Error why, Framer& framer, Offset offset, Pass pass);
   void warn_about(const ParsedRecord& parsed, const Framer& framer);
   void warn_of_lost_key();
+  void warn_of_nulls(const InputRecord& record);
 
   RunnerContext& context_;
   const ProgramRules& rules_;

@@ -50,7 +50,9 @@ Result<void> Results::set_aside(Failed letter) {
                   "or dead-lettered; the first is {}: {}",
                   failures_, failures_ == 1 ? "" : "s",
                   context_.place(held.front().at, held.front().record.offset),
-                  held.front().failure.text));
+                  held.front().failure.text),
+      {"fix the command or what made it fail, and run again",
+       "if those records are bad, run once without --max-failures"});
 }
 
 Result<void> Results::end_failures() {
@@ -102,11 +104,9 @@ Result<void> Results::add_dead_letter(const Failed& failed) {
       {.place = place, .failure = failed.failure, .has_program = true, .group = options_.name},
       topic);
   letter.record.origin = {failed.id, offset};
-  const auto partition = topic.assign(letter.record, std::nullopt, {});
+  const auto partition = letter.assign(topic);
   if (!partition)
-    return fail(partition.error().code,
-                fmt::format("--dead-letter: cannot write to '{}': {}; {}", topic.name(),
-                            partition.error().context, place.uncommitted()),
+    return fail(partition.error().code, partition.error().context + "; " + place.uncommitted(),
                 partition.error().hints);
   notices_.push_back(
       fmt::format("{}: {}; sent to '{}'", place.text(), failed.failure.text, topic.name()));
@@ -216,6 +216,8 @@ Result<void> Results::try_commit() {
   auto outcome = output_.commit(staged_);
   if (!outcome && trace_refusal(outcome.error()) && output_.abandon(staged_))
     outcome = Commit::kAbandoned;
+  if (!outcome && is_bad_record(outcome.error()) && options_.exec)
+    std::ranges::copy(refusal_hints(context_.rules), std::back_inserter(outcome.error().hints));
   TRY(outcome);
   if (outcome == Commit::kDone) committed();
   if (outcome == Commit::kAbandoned) discard();

@@ -1,5 +1,10 @@
 #include "pipeline/runner.h"
 
+#include <fmt/format.h>
+
+#include "backend/record_limit.h"
+#include "pipeline/shell_pipeline.h"
+
 namespace spool {
 
 ProgramRules rules_for_topics(const ConsumeOptions& options) {
@@ -22,8 +27,20 @@ ProgramRules rules_for_topics(const ConsumeOptions& options) {
       return record.stored.value ? record.stored.value->empty() && !decodes : !marks_null;
     };
   }
-  out.framing.record_bytes_max = SIZE_MAX;  // the target decides
+  // The target applies max.message.bytes itself, after compression.
+  out.framing.record_bytes_max = kRecordBytesMax;
+  out.framing.limit_name = "the limit for any record";
   return out;
+}
+
+void RunnerContext::report_ignored_failure(const CommandEnd& end, const TopicPartition& at,
+                                           Offset first) const {
+  if (end.ignored_failure.empty() || end.interrupted) return;
+  const std::string text = fmt::format("--pipe: {}: {}", place(at, first), end.ignored_failure);
+  if (end.status != 0) return reporter().warning(text);
+  reporter().warning(text + ", but the run counts as successful",
+                     end.hints.empty() ? Hints{kPipefailHint} : end.hints);
+  if (rules.on_gap) rules.on_gap(ProgramRules::Gap::kVanishedFailure, first, first + 1);
 }
 
 std::unique_ptr<Runner> make_runner(RunnerContext& context) {

@@ -26,19 +26,24 @@ class OwnOffsets;
 /// What a command's options say about the program, its text and its results.
 struct ProgramRules {
   GroupOptions options;
-  bool follows = false;      ///< -f
-  bool is_live = false;      ///< the input may pause for long: -f, or standard input
-  bool cuts_runs = follows;  ///< a run of --pipe ends once it has caught up, or has grown large
+  bool follows = false;        ///< -f
+  bool is_live = false;        ///< the input may pause for long: -f, or standard input
+  bool cuts_runs = follows;    ///< a run of --pipe ends once it has caught up, or has grown large
+  bool rerun_repeats = false;  ///< results are stored without a saved position
+  bool has_on_bad = false;     ///< which conflicts with --dead-letter
 
   // The text that the program reads.
   std::string delimiter = "\n";  ///< ends a record, and an answer of --stream
   std::optional<std::string> key_delimiter = {};
   bool json = false;
   bool decodes_keys = false;
+  /// With --csv: what precedes the records of each run. Known once one of them is formatted.
+  std::function<std::string()> heading = {};
   /// Whether --stream must refuse the record, because its text could not come back as an answer.
   std::function<bool(const InputRecord&)> is_blank = {};
   /// For a record that contains the delimiter.
-  std::string_view framing_advice = "use -J, or -0 if no record contains a NUL byte";
+  std::string_view framing_advice =
+      "adapt the command and use -J, or -0 if no record contains a NUL byte";
   /// For a command of --stream that does not answer each record.
   std::string_view filter_advice =
       "for a filter such as grep, jq's select() or a CSV reader, use --pipe CMD in place of "
@@ -52,6 +57,7 @@ struct ProgramRules {
   std::function<Result<bool>(Offset, ProducerRecord&)> shape = {};
   /// For FramingOptions::OnBad::kSkip.
   std::function<Result<void>(Offset, Error)> on_skip = {};
+  bool skips_refused = false;  ///< that also takes the results which the target would refuse
   /// The Framer::dialect() of CSV output, if an earlier run or file has shown it.
   struct Dialect {
     std::string text = {};
@@ -62,6 +68,8 @@ struct ProgramRules {
 
   /// A command is started on the records from this one on.
   std::function<void(Offset)> on_start = {};
+  /// A run of --pipe without --batch has succeeded without a result. An error keeps it uncommitted.
+  std::function<Result<void>()> on_no_results = {};
   enum class Gap : std::uint8_t { kUnread, kGuessedForm, kDroppedField, kVanishedFailure };
   /// The results of the records [from, to) may not have all that those say.
   std::function<void(Gap, Offset from, Offset to)> on_gap = {};
@@ -81,6 +89,11 @@ struct RunnerContext {
   Output* printed = nullptr;
   const Delivery* delivery = nullptr;
   OwnOffsets* own_offsets = nullptr;  ///< with --offsets-from
+  /// After Runner::finish(): a record that has failed alone, if all before it are processed.
+  std::optional<InputPlace> failed_record = {};
+
+  /// Warns of CommandEnd::ignored_failure, for the run that began at `first`.
+  void report_ignored_failure(const CommandEnd& end, const TopicPartition& at, Offset first) const;
 
   [[nodiscard]] Account& account() const { return *common.account; }
   [[nodiscard]] const Reporter& reporter() const { return common.reporter; }

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "pipeline/failure_hints.h"
 #include "pipeline/group_transaction.h"
 #include "pipeline/own_offsets.h"
 #include "pipeline/program_text.h"
@@ -33,6 +34,9 @@ class RunnerSink final : public Sink {
   Result<void> poll() override { return runner_->poll(); }
   void prepare_wait(WaitSet& wait) override { runner_->prepare_wait(wait); }
   Result<void> finish(bool clean) override;
+  std::string way_past_failure() const override {
+    return wiring_.failed_record ? skip_hint(context_.options, *wiring_.failed_record) : "";
+  }
 
  private:
   void note_delivered(ConsumedPartition& p, Offset first, std::int64_t count) {
@@ -49,7 +53,7 @@ class RunnerSink final : public Sink {
   [[nodiscard]] bool deliver_lines(ConsumedPartition& p, std::int64_t wanted);
 
   SinkContext& context_;
-  const ProgramRules rules_;
+  ProgramRules rules_;
   SubscribedInput input_;
   GroupTransaction output_;
   std::optional<OwnOffsets> own_offsets_;
@@ -67,6 +71,7 @@ RunnerSink::RunnerSink(SinkContext& context, Backend& backend)
       output_(context, backend),
       wiring_{rules_, context.common, input_, output_, backend.scratch_dir()},
       text_(context.printer, context.options) {
+  if (context.options.csv) rules_.heading = [this] { return context_.printer.heading(); };
   if (!rules_.options.to) {
     wiring_.printed = &context.output;
     wiring_.delivery = &context.delivery;

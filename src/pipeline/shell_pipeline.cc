@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "base/text_file.h"
 #include "runtime/status.h"
 
 namespace spool {
@@ -40,6 +41,7 @@ class ShellLexer {
 
   std::optional<Token> next() {
     argument_.clear();
+    substitutes_pipe_ = false;
     while (skip(" ") || skip("\t") || skip("\\\n")) {
     }
     if (rest().starts_with('#')) at_ = std::min(text_.find('\n', at_), text_.size());
@@ -57,6 +59,8 @@ class ShellLexer {
   [[nodiscard]] bool is_closed() const { return !cut_off_ && documents_.empty(); }
   /// The first argument that the last token expands. A line end includes its here-documents.
   [[nodiscard]] const std::string& argument() const { return argument_; }
+  /// Whether the last token has a pipe in a command or process substitution.
+  [[nodiscard]] bool substitutes_pipe() const { return substitutes_pipe_; }
 
  private:
   struct Document {
@@ -138,15 +142,21 @@ class ShellLexer {
       skip_until(')', depth + 1);
     } else if (nests && skip("${")) {
       skip_until('}', depth + 1);
-    } else if (!skip("$$")) {
+    } else if (!skip("$$") && !skip("||") && !skip(">|")) {
+      if (text_[at_] == '|' && (closer == ')' || closer == '`') && !quoted_in_backticks_ &&
+          !in_arithmetic_)
+        substitutes_pipe_ = true;
       ++at_;
     }
   }
 
   void skip_until(char closer, int depth) {
+    const bool outer = in_arithmetic_;
+    in_arithmetic_ = outer || (closer == ')' && rest().starts_with('('));
     while (!rest().empty() && text_[at_] != closer && depth < kShellNestingMax)
       skip_part(closer, depth);
     if (!skip({&closer, 1})) cut_off_ = true;
+    in_arithmetic_ = outer;
   }
 
   const std::string_view text_;
@@ -155,6 +165,8 @@ class ShellLexer {
   std::vector<Document> documents_;  ///< the here-documents that follow this line
   std::string argument_;
   bool quoted_in_backticks_ = false;
+  bool in_arithmetic_ = false;
+  bool substitutes_pipe_ = false;
 };
 
 /// Follows the nesting of compound commands.
@@ -273,47 +285,140 @@ ShellPipeline::Stage stage_of(std::span<const ShellLexer::Token> tokens) {
   for (const Token& token : tokens) {
     if (token.kind == Token::Kind::kRedirection || precedes_program(token.text)) continue;
     out.searches = is_one_of(program_named(token.text), {"grep", "egrep", "fgrep", "zgrep", "rg"});
+    out.compares = is_one_of(program_named(token.text), {"diff", "cmp", "sdiff", "zdiff", "zcmp"});
     break;
   }
   return out;
 }
+
+/// The stages of a pipeline that has run.
+struct StageEnds {
+  std::span<const ShellPipeline::Stage> stages;
+  std::span<const int> statuses;
+  bool left_input = false;
+
+  [[nodiscard]] bool may_not_have_run(std::size_t i) const {
+    return stages[i].redirects && (i == 0 ? left_input : statuses[i - 1] == kBrokenPipeStatus);
+  }
+  [[nodiscard]] bool failed(std::size_t i) const {
+    return statuses[i] != 0 && (statuses[i] != kBrokenPipeStatus || i + 1 == stages.size()) &&
+           (statuses[i] != 1 || !stages[i].searches || may_not_have_run(i));
+  }
+  [[nodiscard]] bool is_shown(std::size_t i) const {
+    return stages[i].text.size() <= kShownStageBytes &&
+           stages[i].text.find('\n') == std::string::npos;
+  }
+  [[nodiscard]] std::string name(std::size_t i) const {
+    return fmt::format("stage {} of {}{}", i + 1, stages.size(),
+                       is_shown(i) ? fmt::format(" ({})", stages[i].text) : "");
+  }
+  /// Only for a program whose errors have another status. The group would hide a SIGPIPE from
+  /// failed(), so it allows that itself.
+  void offer_status_1(std::size_t i, Hints& hints) const {
+    if (statuses[i] != 1 || (!stages[i].searches && !stages[i].compares) || may_not_have_run(i))
+      return;
+    hints.push_back(fmt::format(
+        "if finding {} is no failure, write that stage as {{ {} || [ $? = 1{} ]; }}",
+        stages[i].searches ? "no match" : "a difference", is_shown(i) ? stages[i].text : "STAGE",
+        i + 1 < stages.size() ? fmt::format(" -o $? = {}", kBrokenPipeStatus) : ""));
+  }
+};
 
 }  // namespace
 
 ShellPipeline ShellPipeline::parse(std::string_view command) {
   using Kind = ShellLexer::Token::Kind;
   ShellPipeline out;
+  out.is_lone = true;
   ShellLexer lexer(command);
   ShellNesting nesting;
   std::vector<ShellLexer::Token> stage;
   ShellCommands commands;
-  bool is_one = true;
-  bool has_ended = false;
+  std::string_view separator;  // that has ended the pipeline in `out.stages`
+  bool has_pipe = false;
+  bool hides_status = false;
+  const auto drop_pipeline = [&] {
+    if (out.stages.size() > 1 && !commands.pipefail) out.has_unchecked_pipe = true;
+    out.stages.clear();
+    out.is_lone = hides_status = false;
+  };
   while (const auto token = lexer.next()) {
     const std::string_view op = token->kind == Kind::kOperator ? token->text : "";
     const bool is_pipe = is_one_of(op, {"|", "|&"}) && !nesting.in_pattern();
-    commands.take(*token);
-    out.has_pipe = out.has_pipe || (is_pipe && !commands.pipefail);
-    if (nesting.is_top() && (is_pipe || is_one_of(op, {";", "\n"}))) {
+    if (nesting.is_top() && (is_pipe || is_one_of(op, {";", "\n", "&&", "||", "&"}))) {
       if (!stage.empty()) {
         out.stages.push_back(stage_of(std::exchange(stage, {})));
-        has_ended = !is_pipe;
+        if (!is_pipe) separator = op;
       }
     } else {
-      const bool changes_status = is_one_of(op, {"&&", "||", "&"}) ||
-                                  (nesting.at_command() && is_one_of(token->text, {"!", "coproc"}));
-      if (has_ended || (nesting.is_top() && changes_status)) is_one = false;
+      if (!separator.empty()) {
+        drop_pipeline();
+        out.condition_at = has_pipe && is_one_of(separator, {"&&", "||"})
+                               ? static_cast<std::size_t>(separator.data() - command.data())
+                               : std::string::npos;
+        separator = {};
+      }
+      if (nesting.is_top() && nesting.at_command() && is_one_of(token->text, {"!", "coproc"}))
+        hides_status = true;
+      if ((is_pipe || lexer.substitutes_pipe()) && !commands.pipefail &&
+          token->text.find("pipefail") == std::string_view::npos)
+        out.has_unchecked_pipe = true;
       stage.push_back(*token);
     }
+    has_pipe = has_pipe || is_pipe;
+    commands.take(*token);
     if (token->kind == Kind::kOperator) nesting.take_operator(op);
     if (token->kind == Kind::kWord) nesting.take_word(token->text);
   }
   if (!stage.empty()) out.stages.push_back(stage_of(stage));
   out.first_program = commands.first_program;
+  out.pipefail = commands.pipefail;
   if (!lexer.is_closed() && !commands.pipefail)
-    out.has_pipe = command.find('|') != std::string_view::npos;
-  if (!is_one || !lexer.is_closed() || !nesting.is_sound()) out.stages.clear();
+    out.has_unchecked_pipe = command.find('|') != std::string_view::npos;
+  if (hides_status || separator == "&" || !lexer.is_closed() || !nesting.is_sound())
+    drop_pipeline();
   return out;
+}
+
+std::string ShellPipeline::reporting(std::string command, int fd) const {
+  if (is_lone) return command + fmt::format("\necho \"${{PIPESTATUS[*]}}\" >&{}", fd);
+  // This runs exactly if the pipeline does, and passes $? on.
+  if (condition_at != std::string::npos)
+    command.insert(
+        condition_at,
+        fmt::format("{} (set -- \"$?\"; builtin printf + >&{}; exit \"$1\") 2>/dev/null ",
+                    command.substr(condition_at, 2), fd));
+  return command + fmt::format(R"(
+{{ spool_ends=("$?" "${{PIPESTATUS[@]}}"); builtin echo "${{spool_ends[@]:1}}" >&{}; }} 2>/dev/null
+builtin exit "$spool_ends")",
+                               fd);
+}
+
+std::vector<int> ShellPipeline::statuses_in(std::string_view report) const {
+  std::vector<int> out;
+  if (condition_at != std::string::npos) {
+    if (!report.starts_with('+')) return out;
+    report.remove_prefix(1);
+  }
+  for (report = report.substr(0, report.find('\n')); !report.empty();)
+    if (!number(take_field(report), out.emplace_back())) out.back() = status::kFailure;
+  return out;
+}
+
+void ShellPipeline::explain(std::span<const int> statuses, bool left_input, CommandEnd& end) const {
+  // Under `set -e`, a failure ends the shell before its report.
+  const std::vector<int> assumed(stages.size(), end.status);
+  const StageEnds ends{stages, statuses.empty() ? std::span(assumed) : statuses, left_input};
+  if (ends.statuses.size() != stages.size()) return;
+  for (std::size_t i = 0; i < stages.size(); ++i) {
+    if (end.status != 0 && (pipefail || i + 1 == stages.size())) {
+      ends.offer_status_1(i, end.hints);
+    } else if (!statuses.empty() && ends.failed(i) && end.ignored_failure.empty()) {
+      end.ignored_failure = fmt::format("{} exited with status {}", ends.name(i), statuses[i]);
+      if (end.status != 0) return;  // that may be why a later grep has found nothing
+      ends.offer_status_1(i, end.hints);
+    }
+  }
 }
 
 std::string expanded_shell_argument(std::string_view command) {
@@ -352,30 +457,17 @@ void ShellPipeline::judge(std::span<const int> statuses, bool left_input,
                           const std::set<int>& preferred, CommandEnd& end) const {
   CHECK(statuses.size() == stages.size());
   std::vector<std::size_t> failed;
-  for (std::size_t i = 0; i < stages.size(); ++i) {
-    const bool may_not_have_run =
-        stages[i].redirects && (i == 0 ? left_input : statuses[i - 1] == kBrokenPipeStatus);
-    const bool excused = statuses[i] == 0 ||
-                         (statuses[i] == kBrokenPipeStatus && i + 1 < stages.size()) ||
-                         (statuses[i] == 1 && stages[i].searches && !may_not_have_run);
-    if (!excused) failed.push_back(i);
-  }
+  const StageEnds ends{stages, statuses, left_input};
+  for (std::size_t i = 0; i < stages.size(); ++i)
+    if (ends.failed(i)) failed.push_back(i);
   end.status = 0;
   if (failed.empty()) return;
   const auto found =
       std::ranges::find_if(failed, [&](std::size_t i) { return preferred.contains(statuses[i]); });
   const std::size_t at = found != failed.end() ? *found : failed.front();
-  const std::string& text = stages[at].text;
-  const bool shown = text.size() <= kShownStageBytes && text.find('\n') == std::string::npos;
   end.status = statuses[at];
-  if (stages.size() > 1)
-    end.stage = fmt::format("stage {} of {}{}", at + 1, stages.size(),
-                            shown ? fmt::format(" ({})", text) : "");
-  if (end.status == 1 && failed.size() == 1 && !stages[at].searches)
-    end.hints.push_back(
-        fmt::format("if that status is no failure, write the stage as {{ {} || [ $? = 1 ]; }}, "
-                    "which hides a crash or a write error too",
-                    shown ? text : "STAGE"));
+  if (stages.size() > 1) end.stage = ends.name(at);
+  ends.offer_status_1(at, end.hints);
   for (const std::size_t i : failed)
     if (i != at)
       end.hints.push_back(fmt::format("stage {} exited with status {}", i + 1, statuses[i]));

@@ -1,8 +1,9 @@
 #pragma once
 /// The stages of the command of --pipe, and what their exit statuses mean.
 ///
-/// bash runs the command unchanged: pipefail would change what it prints. If the command is one
-/// pipeline, a line after it reports PIPESTATUS, and each stage is checked afterwards.
+/// bash runs the command without pipefail, which would change what it prints. If the command ends
+/// in a pipeline, a line after it reports PIPESTATUS. The stages of a lone pipeline decide whether
+/// the run has failed; in any other command, only the shell's status does.
 
 #include <set>
 #include <span>
@@ -14,20 +15,34 @@
 
 namespace spool {
 
+inline constexpr const char* kPipefailHint =
+    "to stop at a failed stage, begin the command with 'set -e; set -o pipefail;', but head, or a "
+    "grep without a match, then fails the run too";
+
 struct ShellPipeline {
   struct Stage {
     std::string text;
     bool searches = false;  ///< it is a grep, whose status 1 means that nothing was found
+    bool compares = false;  ///< it is a diff, whose status 1 means that something differs
     bool redirects =
         false;  ///< so status 1 may also be the shell's, for a file that it cannot open
   };
-  std::vector<Stage> stages;  ///< empty unless the command is one pipeline
-  bool has_pipe = false;      ///< anywhere outside quotes and substitutions, without pipefail
+  std::vector<Stage> stages;  ///< of the top-level pipeline that ends the command, if any
+  bool is_lone = false;       ///< that pipeline is the whole command
+  bool pipefail = false;      ///< is set for it
+  /// Where the && or || before it is, if PIPESTATUS could also be that of an earlier pipeline.
+  std::size_t condition_at = std::string::npos;
+  bool has_unchecked_pipe = false;  ///< any other, without pipefail
   std::string first_program;  ///< without its folder; builtins such as `set` and `cd` do not count
 
   /// For a command whose syntax bash has accepted.
   [[nodiscard]] static ShellPipeline parse(std::string_view command);
-  [[nodiscard]] bool has_unchecked_stages() const { return has_pipe && stages.size() < 2; }
+  /// The command, extended to write the statuses of `stages` to that descriptor.
+  [[nodiscard]] std::string reporting(std::string command, int fd) const;
+  /// Of what it has written. Not one for each stage unless the pipeline ran.
+  [[nodiscard]] std::vector<int> statuses_in(std::string_view report) const;
+  /// Where the shell's status counts, which `end` has: adds what the stages show beyond that.
+  void explain(std::span<const int> statuses, bool left_input, CommandEnd& end) const;
   /// Sets the status, the stage and the advice of `end`. Requires one status for each stage. Among
   /// several failures, one of `preferred` counts, or else the first.
   void judge(std::span<const int> statuses, bool left_input, const std::set<int>& preferred,

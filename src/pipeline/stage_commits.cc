@@ -46,10 +46,10 @@ bool has_numbered_results(const ResumeFile& file) {
   return !file.is_for_cluster() || !file.target().unsaved.empty();
 }
 
-HeldResults held_results_for(Producer& target, Backend& backend, bool piped) {
+HeldResults held_results_for(Producer& target, Backend& backend, bool in_parts) {
   const ResumeFile* const file = target.resume_file();
   const bool named = always_seals(target) ||
-                     (file != nullptr && (piped || !file->target().unsaved.empty() ||
+                     (file != nullptr && (in_parts || !file->target().unsaved.empty() ||
                                           (file->input().program && file->input().program->held)));
   HeldResults out(named && file->options.fs != nullptr ? *file->options.fs : posix_fs(),
                   named ? behind_links(file->options.path) + kResultsSuffix : "",
@@ -60,14 +60,17 @@ HeldResults held_results_for(Producer& target, Backend& backend, bool piped) {
 
 }  // namespace
 
-StageCommits::StageCommits(Producer& target, InputQueue& queue, Backend& backend, bool piped)
+StageCommits::StageCommits(Producer& target, InputQueue& queue, Backend& backend, bool piped,
+                           const Common& common, ResultRefusal& refusal)
     : target_(target),
       queue_(queue),
+      common_(common),
+      refusal_(refusal),
       file_(target.resume_file()),
       piped_(piped),
       follows_link_(file_ != nullptr && backend.store() == nullptr && !piped),
       window_bytes_(follows_link_ ? kWindowFirst : window_for_disk(file_)),
-      held_(held_results_for(target, backend, piped)) {}
+      held_(held_results_for(target, backend, piped || refusal.seals_first)) {}
 
 Result<void> StageCommits::load_sealed() {
   const auto mark = std::exchange(program_.held, std::nullopt);
@@ -78,9 +81,13 @@ Result<void> StageCommits::load_sealed() {
   parts.before.program = program_;
   // Otherwise a checkpoint has passed them, or they belong to another job.
   bool pending = sealed && sealed->done.input.program;
+  if (pending) {
+    const auto& original = sealed->done.input.program->held;
+    parts.seal = original ? original->seal : held_.seal_id();
+  }
   if (mark) {
     parts.stored = mark->stored;
-    pending = pending && mark->seal == held_.seal_id();
+    pending = pending && mark->seal == parts.seal;
     if (!pending)
       TRY(file_->decide(
           fmt::format("the target has only a part of the output of --pipe, and '{}' with the rest "
@@ -100,6 +107,7 @@ Result<void> StageCommits::load_sealed() {
   }
   parts_ = std::move(parts);
   program_ = *sealed->done.input.program;
+  program_.held.reset();
   sealed_topics_ = sealed->done.input.notes;
   return {};
 }
@@ -129,10 +137,7 @@ Result<void> StageCommits::start(Targets targets) {
   if (file_ == nullptr) return {};
   auto stored = store_sealed();
   if (!stored && target_.refused())
-    stored.error().hints.push_back(
-        fmt::format("this result of an earlier run is buffered in '{}', and the job cannot "
-                    "continue until the topic's config accepts it",
-                    held_.path()));
+    stored = fail(stored.error().at(fmt::format("a result that is held in '{}'", held_.path())));
   return note(stored);
 }
 
@@ -156,6 +161,8 @@ Result<void> StageCommits::store_sealed() {
     }
     if (results_ < 0 || file_->is_for_cluster())
       TRY(save_part(Producer::Save::kNow));  // a cluster's first epoch
+    if (passes_refusals()) TRY(remove_refused(to));
+    numbers_held_ = true;
     TRY(send(to));
   }
   if (const std::int64_t count = results_ < 0 ? 0 : unsaved(results_); count > 0) {
@@ -200,13 +207,6 @@ void StageCommits::poll() {
   if (status_ && target_.failed()) note(target_.finish());
 }
 
-std::size_t StageCommits::record_bytes_max() const {
-  std::size_t most = 0;
-  for (const ResultRoute& route : targets_.routes)
-    most = std::max(most, route.topic->record_bytes_max());
-  return most;
-}
-
 QueuedHead StageCommits::head_for(TopicProducer& topic, PartitionId partition,
                                   const RecordOrigin& origin, std::size_t bytes) {
   if ((unrotated_bytes_ += bytes) >= kRotateBytes) {
@@ -232,15 +232,19 @@ void StageCommits::discard() {
   if (piped_ && status_ && note(target_.await_checkpoint())) held_.remove();
 }
 
-Result<void> StageCommits::seal() {
+/// `replaces` is the seal by which a checkpoint may know an earlier form of the results.
+std::string StageCommits::seal_note(const std::vector<TopicProducer*>& to,
+                                    std::optional<std::uint32_t> replaces) const {
   ResumeState note;
   note.kind = file_->options.kind;
   if (results_ >= 0) note.done.input.sources = {file_->source(results_)};
   note.done.input.program = program_;
-  for (const TopicProducer* topic : topics_)
-    note.done.input.notes.push_back(
-        targets_.aside != nullptr && topic == targets_.dead_letters ? "-" : topic->name());
-  return held_.seal(format_resume_state(note));
+  if (replaces) note.done.input.program->held = InputProgress::Held{0, *replaces};
+  for (const TopicProducer* topic : to) {
+    const bool is_aside = targets_.aside != nullptr && topic == targets_.dead_letters;
+    note.done.input.notes.push_back(topic == nullptr || is_aside ? "-" : topic->name());
+  }
+  return format_resume_state(note);
 }
 
 Result<void> StageCommits::send_aside() {
@@ -258,20 +262,23 @@ Result<void> StageCommits::save_part(Producer::Save save) {
   if (!held_.seal_id()) TRY(seal());
   InputProgress::Program& program = *parts_->before.program;
   if (is_replay()) program.processed.clear();
-  program.held = InputProgress::Held{parts_->stored, *held_.seal_id()};
+  program.held = InputProgress::Held{parts_->stored, parts_->seal.value_or(*held_.seal_id())};
   return save_as(parts_->before, save);
 }
 
 /// Leaves out the results whose topic is null.
 Result<void> StageCommits::send(const std::vector<TopicProducer*>& to) {
-  const bool traces = results_ < 0 && target_.directory() == nullptr && !piped_ && !parts_;
+  traces_input_ = results_ < 0 && target_.directory() == nullptr && !piped_ && !parts_;
   std::int64_t stored_before = parts_ ? parts_->stored : 0;
+  std::int64_t position = 0;  // a block has fewer lines than bytes, so this can number them
   std::int64_t part_ms = steady_ms();
   std::size_t unchecked_bytes = 0;
   const auto send_one = [&](const QueuedHead& head, ProducerRecord& record) -> Result<void> {
+    if (numbers_held_) record.origin.offset = Offset(position);
+    position += static_cast<std::int64_t>(head.bytes());
     if (stored_before-- > 0) return {};
-    if (parts_ && unchecked_bytes >= std::min(kPartCheckBytes, part_bytes)) {
-      if (std::exchange(unchecked_bytes, 0) >= part_bytes ||
+    if (parts_ && unchecked_bytes >= std::min(kPartCheckBytes, common_.part_bytes)) {
+      if (std::exchange(unchecked_bytes, 0) >= common_.part_bytes ||
           target_.checkpoint_due(steady_ms() - part_ms >= kPartMs)) {
         TRY(save_part(Producer::Save::kBeside));
         part_ms = steady_ms();
@@ -280,9 +287,11 @@ Result<void> StageCommits::send(const std::vector<TopicProducer*>& to) {
     unchecked_bytes += head.bytes();
     if (parts_) ++parts_->stored;
     TopicProducer* const topic = to.at(static_cast<std::size_t>(head.topic));
+    if (head.partition == kGap && results_ >= 0)
+      file_->source(results_).next = file_->source(results_).next + 1;
     if (topic == nullptr) return {};
     if (results_ >= 0) record.origin = {results_, file_->source(results_).next};
-    if (traces) record.origin = queue_[head.source].origin_of(Offset(head.offset));
+    if (traces_input_) record.origin = queue_[head.source].origin_of(Offset(head.offset));
     const PartitionId partition(head.partition);
     const std::int64_t before = results_ >= 0 ? topic->sent() : 0;
     const bool sent =
@@ -324,7 +333,8 @@ Result<void> StageCommits::pass(const InputPositions& positions) {
 
 Result<void> StageCommits::store(const InputPositions& positions) {
   const std::int64_t bytes = held_.bytes();
-  if (piped_ && file_ != nullptr && bytes > 0 && !target_.is_transactional()) {
+  if ((piped_ || refusal_.seals_first) && file_ != nullptr && bytes > 0 &&
+      !target_.is_transactional()) {
     parts_ = Parts{saved_};
     parts_->before.program = program_;
   }
@@ -336,6 +346,8 @@ Result<void> StageCommits::store(const InputPositions& positions) {
     // The commit point in a directory. It must precede forget_passed(), because a rerun starts
     // from the checkpoint that the file has now.
     if (always_seals(target_)) TRY(seal());
+    numbers_held_ = parts_ && refusal_.seals_first;
+    if (numbers_held_) TRY(save_part(Producer::Save::kNow));
     TRY(send(to));
   }
   TRY(pass(positions));

@@ -26,19 +26,22 @@ namespace spool {
 /// For one thread. Nothing may be stored or saved after an error.
 class StageCommits final : public ProgramOutput {
  public:
-  /// Borrows `target` and `queue`. `piped`: a commit may have any size.
-  StageCommits(Producer& target, InputQueue& queue, Backend& backend, bool piped);
+  /// Borrows everything. `piped`: a commit may have any size.
+  StageCommits(Producer& target, InputQueue& queue, Backend& backend, bool piped,
+               const Common& common, ResultRefusal& refusal);
 
-  bool unfinished = false;            ///< records are left for a program, although none is queued
-  std::size_t part_bytes = SIZE_MAX;  ///< as in Common
+  bool unfinished = false;  ///< records are left for a program, although none is queued
 
   /// Takes up what a killed run has sealed.
   [[nodiscard]] Result<void> load();
+  /// With --on-bad skip: the note which says that a result of this source was skipped.
+  using SkipNote = std::function<std::string(std::int32_t source)>;
   struct Targets {
     std::vector<ResultRoute> routes;  ///< by input partition
     TopicProducer* dead_letters = nullptr;
     Producer* aside = nullptr;  ///< another producer that gets those, at least once
     std::function<Result<void>()> before_commit = {};
+    SkipNote skip_note = {};
   };
   /// Once the topics are open: stores the rest of what was sealed.
   [[nodiscard]] Result<void> start(Targets targets);
@@ -46,6 +49,14 @@ class StageCommits final : public ProgramOutput {
   [[nodiscard]] const Result<void>& status() const { return status_; }
   const Result<void>& note(const Result<void>& done) { return status_ ? status_ = done : status_; }
   void poll();
+  /// Whether the last results were sent with the origins of their input.
+  [[nodiscard]] bool traces_input() const { return traces_input_; }
+  /// Whether the options let the job go on without a held result that the target refuses.
+  [[nodiscard]] bool passes_refusals() const {
+    return file_ != nullptr && (targets_.dead_letters != nullptr || targets_.skip_note);
+  }
+  /// As Downstream::retries_refusal().
+  [[nodiscard]] bool retries_refusal();
   /// How much input may wait for a commit.
   [[nodiscard]] std::size_t window_bytes() const { return window_bytes_; }
 
@@ -71,7 +82,6 @@ class StageCommits final : public ProgramOutput {
   [[nodiscard]] bool is_ahead() const { return !is_replay() && !program_.processed.empty(); }
 
   ResultRoute route(int id) override { return targets_.routes[static_cast<std::size_t>(id)]; }
-  std::size_t record_bytes_max() const override;
   TopicProducer* dead_letters() override { return targets_.dead_letters; }
   Result<void> add(TopicProducer& topic, PartitionId partition,
                    const ProducerRecord& record) override {
@@ -86,6 +96,9 @@ class StageCommits final : public ProgramOutput {
   Result<std::optional<std::string>> mark(int id) override;
 
  private:
+  /// As QueuedHead::partition: a result was removed, and its number stays unused.
+  static constexpr std::int32_t kGap = -1;
+
   struct Deferred {
     InputProgress input;
     std::vector<Offset> ends = {};  ///< of the input partitions
@@ -103,14 +116,28 @@ class StageCommits final : public ProgramOutput {
   [[nodiscard]] Result<void> pass(const InputPositions& positions);
   [[nodiscard]] Result<void> save_part(Producer::Save save);
   [[nodiscard]] Result<void> save_as(InputProgress& input, Producer::Save save);
-  [[nodiscard]] Result<void> seal();
+  [[nodiscard]] std::string seal_note(const std::vector<TopicProducer*>& to,
+                                      std::optional<std::uint32_t> replaces) const;
+  [[nodiscard]] Result<void> seal() { return held_.seal(seal_note(topics_, std::nullopt)); }
   [[nodiscard]] Result<void> send_aside();
   [[nodiscard]] Result<void> send(const std::vector<TopicProducer*>& to);
   void advance_sources(std::vector<InputProgress::Source>& sources) const;
   void forget_passed();
 
+  // In held_refusals.cc.
+  using OnRefused =
+      std::function<Result<void>(const TopicProducer&, const ProducerRecord&, const Error&)>;
+  [[nodiscard]] Result<void> judge_sealed(const std::vector<TopicProducer*>& to,
+                                          const HeldResults::Each& kept, const OnRefused& refused);
+  [[nodiscard]] Result<void> pass_refused(const TopicProducer& topic, const ProducerRecord& record,
+                                          const Error& why, QueuedHead head, HeldResults& letters);
+  [[nodiscard]] Result<void> note_skipped();
+  [[nodiscard]] Result<void> remove_refused(std::vector<TopicProducer*>& to);
+
   Producer& target_;
   InputQueue& queue_;
+  const Common& common_;
+  ResultRefusal& refusal_;
   ResumeFile* const file_;
   const bool piped_;
   const bool follows_link_;  ///< the window is one transaction on a cluster
@@ -120,6 +147,9 @@ class StageCommits final : public ProgramOutput {
   std::vector<TopicProducer*> topics_;  ///< by QueuedHead::topic
   std::size_t unrotated_bytes_ = 0;
   bool flushed_ = true;
+  bool traces_input_ = false;
+  bool numbers_held_ = false;  ///< the origins of the last results are their numbers in `held_`
+  bool retries_ = false;
   Result<void> status_;
 
   InputProgress::Program program_;
@@ -132,7 +162,8 @@ class StageCommits final : public ProgramOutput {
   /// While results are stored that may need several checkpoints.
   struct Parts {
     InputProgress before;
-    std::int64_t stored = 0;  ///< entries of `held_`
+    std::int64_t stored = 0;                 ///< entries of `held_`
+    std::optional<std::uint32_t> seal = {};  ///< before any refused result was removed
   };
   std::optional<Parts> parts_;
 };

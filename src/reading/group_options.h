@@ -59,6 +59,7 @@ struct GroupOptions {
   }
   /// Whether one command gets all that is new.
   [[nodiscard]] bool pipes_all() const { return pipe && !batched; }
+  [[nodiscard]] bool may_retry() const { return retries > 0 || !retry_on.empty(); }
   /// Whether offsets are kept anywhere.
   [[nodiscard]] bool commits() const { return name || offsets_file; }
   /// `commit`, where offsets are kept.

@@ -64,6 +64,8 @@ class Sink {
   virtual void prepare_wait(WaitSet& wait) = 0;
   /// Completes what was delivered. `clean`: the loop ended without an error.
   [[nodiscard]] virtual Result<void> finish(bool clean) = 0;
+  /// After finish() and the last commit: the hint that skips the record at which it has stopped.
+  [[nodiscard]] virtual std::string way_past_failure() const { return {}; }
 };
 
 [[nodiscard]] std::unique_ptr<Sink> make_stdout_sink(SinkContext& context);

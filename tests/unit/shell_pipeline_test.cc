@@ -25,11 +25,11 @@ TEST(ShellPipeline, FindsTheStagesOfOnePipeline) {
   };
   for (const auto& [command, stages] : commands) {
     const ShellPipeline pipeline = ShellPipeline::parse(command);
-    EXPECT_EQ(pipeline.stages.size(), stages) << command;
-    EXPECT_EQ(pipeline.has_unchecked_stages(), stages == 0) << command;
+    EXPECT_EQ(pipeline.is_lone ? pipeline.stages.size() : 0, stages) << command;
+    EXPECT_TRUE(pipeline.is_lone || pipeline.has_unchecked_pipe) << command;
   }
-  EXPECT_TRUE(ShellPipeline::parse("{ a | b; }").has_unchecked_stages());
-  EXPECT_FALSE(ShellPipeline::parse("a '|' || b").has_unchecked_stages());
+  EXPECT_TRUE(ShellPipeline::parse("{ a | b; }").has_unchecked_pipe);
+  EXPECT_FALSE(ShellPipeline::parse("a '|' || b").has_unchecked_pipe);
 }
 
 TEST(ShellPipeline, ExcusesOnlyAnEarlyBrokenPipeAndAnEmptySearch) {

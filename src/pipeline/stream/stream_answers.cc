@@ -45,7 +45,7 @@ Result<void> StreamAnswers::check(const InputRecord& record) const {
                 {std::string(rules.framing_advice)});
   if (rules.is_blank && rules.is_blank(record))
     return fail(Errc::kInvalid, "the value is empty or null, which as an answer means no result",
-                {"use -J"});
+                {"rewrite the command for -J, which passes whole records as JSON"});
   return {};
 }
 

@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "pipeline/command.h"
 #include "pipeline/crash_count.h"
+#include "pipeline/failure_hints.h"
 #include "pipeline/job_log.h"
 #include "pipeline/program_state.h"
 #include "pipeline/results.h"
@@ -287,10 +288,13 @@ bool StreamRunner::take(const InputRecord& record) {
     refusal_ = fail(
         Errc::kInvalid,
         fmt::format("--stream: {}: {}", context_.place(record.at, offset), fits.error().context),
-        fits.error().hints);
+        fits.error()
+            .with_hint(is_bad_record(fits.error()) ? dead_letter_hint(context_.rules, record.at)
+                                                   : "")
+            .hints);
     return false;
   }
-  if (record.shown_key) results_.records.warn_if_split(record, false);
+  if (context_.rules.key_delimiter) results_.records.warn_if_split(record, false);
   if (sent_ == 0) first_.emplace(First{record.id, {record.stored, false}, steady_ms()});
   prepare_send(record.id, record.at, offset, 1);
   run_->add(record);
@@ -334,6 +338,8 @@ Result<void> StreamRunner::take_answer(const StreamRun::Sent& sent, std::string_
       taken.error().context = fmt::format("--stream: the answer to {}: {}; {}",
                                           context_.place(lane.at, sent.record.offset),
                                           taken.error().context, uncommitted());
+    if (is_bad_record(taken.error()) && options_.to)
+      taken.error().hints.push_back(dead_letter_hint(context_.rules, lane.at));
     return taken;
   }
   ++answered_;
@@ -431,8 +437,14 @@ Result<void> StreamRunner::on_failure(const CommandEnd& end) {
   const std::string why = describe_failure(end, options_, alone ? retry.attempts.failures : 0,
                                            context_.stdout_closed());
   if (outcome == Outcome::kInterrupted || outcome == Outcome::kBrokenWorker ||
-      (alone && action == Attempts::Action::kStop))
-    return fail(Errc::kCancelled, fmt::format("--stream: {}; {}", why, uncommitted()));
+      (alone && action == Attempts::Action::kStop)) {
+    const bool is_bad = outcome == Outcome::kBadRecord;
+    const auto place =
+        is_bad ? context_.input.place(lanes_.at(first_->lane).at, retry.offset) : InputPlace();
+    if (is_bad && results_.empty()) context_.failed_record = place;
+    return fail(Errc::kCancelled, fmt::format("--stream: {}; {}", why, uncommitted()),
+                hints_for_failure(context_.rules, place, outcome, end));
+  }
   if (!alone) {
     if (!trials_.searching()) context_.reporter().event(why + "; starting it again");
     if (sent_ > 0) trials_.failed(sent_, answered_);

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
 # ctest: long
 """--pipe stores what bash's own pipe prints: for unchanged filters, in all three commands, in a
-directory and on a broker, undisturbed and with kills.
+directory and on a broker, undisturbed and with kills. Without --to, consume prints the same bytes.
 
 SPOOL_SEED chooses the input, the kills, and which of those twelve ways each filter gets. ALL=1 gives each
-filter all of them.
+filter all of them, and all ways of printing.
 """
 
 import itertools
@@ -31,6 +31,8 @@ FILTERS = (
     "python3 -c 'import csv, sys; [print(len(row)) for row in csv.DictReader(sys.stdin)]'",
 )
 WAYS = list(itertools.product(("produce", "consume", "replay"), ("directory", "broker"), ("calm", "killed")))
+BATCH = 4000
+PRINTING = ("", "--retries 1", f"--batch {BATCH}", f"--batch {BATCH} -j 3", f"--batch {BATCH} --dead-letter dead")
 
 
 def spool(*argv, text=None):
@@ -39,9 +41,13 @@ def spool(*argv, text=None):
     return done.stdout
 
 
+def shell_output(command, text):
+    return subprocess.run(["bash", "--norc", "-c", command], env=ENVIRON, input=text, capture_output=True,
+                          check=False).stdout
+
+
 def shell_prints(command, text):
-    out = subprocess.run(["bash", "--norc", "-c", command], env=ENVIRON, input=text, capture_output=True,
-                         check=False).stdout
+    out = shell_output(command, text)
     return out if out.endswith(b"\n") or not out else out + b"\n"
 
 
@@ -83,6 +89,15 @@ def check(rng, name, command, way, address):
     assert got == wanted, f"seed {SEED}, {way}, {command}: {got[:300]} instead of {wanted[:300]}"
 
 
+def check_printed(rng, name, command, options, where):
+    lines = rows(rng).splitlines(keepends=True)
+    spool(*where, "produce", name, text=b"".join(lines))
+    size = BATCH if "--batch" in options else len(lines)
+    wanted = b"".join(shell_output(command, b"".join(lines[at:at + size])) for at in range(0, len(lines), size))
+    got = spool(*where, "consume", name, "-g", name, *options.split(), "--pipe", command)
+    assert got == wanted, f"seed {SEED}, {where} {options}, {command}: printed {got[:300]} instead of {wanted[:300]}"
+
+
 def main():
     rng = random.Random(SEED)
     with subprocess.Popen([SPOOL, "serve", "-d", "served", "--listen", "127.0.0.1:0", "--print-address"],
@@ -93,6 +108,9 @@ def main():
                 ways = WAYS if os.environ.get("ALL") else [rng.choice(WAYS[i:i + 4]) for i in (0, 4, 8)]
                 for way in ways:
                     check(rng, f"f{number}-{'-'.join(way)}", command, way, address)
+                printing = list(itertools.product(PRINTING, (["-d", "log"], ["-b", address])))
+                for n, (options, where) in enumerate(printing if os.environ.get("ALL") else [rng.choice(printing)]):
+                    check_printed(rng, f"f{number}-printed-{n}", command, options, where)
         finally:
             broker.kill()
 

@@ -50,7 +50,7 @@ for job in 'produce failed a.log --resume p.state' 'consume in -g g --to failed'
 	set -- spool $job --pipe
 	run "$@" 'cat | diff /dev/null - | wc -l'
 	expect_status 1
-	expect_err_has 'stage 2 of 3' '{ diff /dev/null - || [ $? = 1 ]; }' 'hides a crash'
+	expect_err_has 'stage 2 of 3' '{ diff /dev/null - || [ $? = 1 -o $? = 141 ]; }'
 	for command in 'no-such-program | cat' 'grep -E "(" | cat' 'grep 1 <missing' 'cat; kill -PIPE $$'; do
 		run "$@" "$command"
 		expect_status 1

@@ -1,0 +1,78 @@
+#include "pipeline/failure_hints.h"
+
+#include <fmt/format.h>
+
+#include "base/shell_words.h"
+
+namespace spool {
+namespace {
+
+bool runs_for_each_record(const GroupOptions& options) {
+  return options.batch == 1 && !options.stream && !options.pipes_all();
+}
+
+std::string mend_hint(const ProgramRules& rules, const InputPlace& first, Outcome outcome,
+                      const CommandEnd& end) {
+  std::string_view cure = "fix the command or what made it fail";
+  if (first.file) cure = "fix the command, or the input from that line on";
+  if (end.timed_out) cure = "fix the command or raise --exec-timeout";
+  if (outcome == Outcome::kBrokenWorker) cure = "check the command's name, permissions and PATH";
+  return fmt::format(
+      "{}, and run again{}", cure,
+      rules.rerun_repeats ? "; without --resume, any results so far are then stored twice" : "");
+}
+
+/// Where no command can move the job's position, the shell can pass over the record.
+std::string bypass_hint(const GroupOptions& options, const InputPlace& record) {
+  if (record.file || !runs_for_each_record(options) || options.pipe || !options.run.empty() ||
+      (options.commits() && !options.offsets_from))
+    return {};
+  return fmt::format(
+      "to skip only that record, begin the command with: "
+      "[ $SPOOL_TOPIC:$SPOOL_PARTITION:$SPOOL_OFFSET = {}:{}:{} ] && exit;",
+      record.at.topic, record.at.partition.value(), record.offset.value());
+}
+
+}  // namespace
+
+std::string dead_letter_hint(const ProgramRules& rules, const TopicPartition& at) {
+  const GroupOptions& options = rules.options;
+  if (options.dead_letter || options.offsets_file || (!options.name && !options.to)) return {};
+  return fmt::format("{}{}--dead-letter {}.dlq{} sets aside the records that fail",
+                     runs_for_each_record(options)
+                         ? ""
+                         : "only if the command treats each line alone, with no header or total: ",
+                     options.pipes_all() ? "--batch 1000 " : "", at.topic,
+                     rules.has_on_bad ? " in place of --on-bad" : "");
+}
+
+Hints hints_for_failure(const ProgramRules& rules, const InputPlace& first, Outcome outcome,
+                        const CommandEnd& end) {
+  if (outcome == Outcome::kInterrupted) return {};
+  Hints out{mend_hint(rules, first, outcome, end)};
+  if (outcome != Outcome::kBrokenWorker) {
+    out.push_back(dead_letter_hint(rules, first.at));
+    out.push_back(bypass_hint(rules.options, first));
+  }
+  // A filter that may exit with status 1 still owes --stream its answers.
+  if (rules.options.stream && !end.hints.empty()) return {std::string(rules.filter_advice)};
+  out.insert(out.end(), end.hints.begin(), end.hints.end());
+  return out;
+}
+
+std::string skip_hint(const ConsumeOptions& options, const InputPlace& record) {
+  const GroupOptions& group = options.group;
+  if (!group.commits() || group.offsets_from || start_is_given(options, record.at.partition))
+    return {};
+  const int partition = record.at.partition.value();
+  const std::int64_t next = record.offset.value() + 1;
+  const std::string arguments =
+      group.offsets_file
+          ? fmt::format("consume -t {} -p {} -o {} -c 0 --offsets-file {}", record.at.topic,
+                        partition, next, shell_word(*group.offsets_file))
+          : fmt::format("reset-offsets -g {} -t {}:{} --to-offset {} --execute",
+                        shell_word(*group.name), record.at.topic, partition, next);
+  return fmt::format("to skip only {}, run: {}", record.text(), spool_command(arguments));
+}
+
+}  // namespace spool

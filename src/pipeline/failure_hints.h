@@ -1,0 +1,19 @@
+#pragma once
+/// The ways on after a program has stopped its job. Those that lose nothing come first.
+
+#include <string>
+
+#include "pipeline/runner.h"
+
+namespace spool {
+
+/// After a run on the records from `first` on has failed for good.
+[[nodiscard]] Hints hints_for_failure(const ProgramRules& rules, const InputPlace& first,
+                                      Outcome outcome, const CommandEnd& end);
+/// The options that set failing records aside. Empty if the job has them, or cannot take them.
+[[nodiscard]] std::string dead_letter_hint(const ProgramRules& rules, const TopicPartition& at);
+/// For consume, once all records before this one are committed. Empty if the next run would not
+/// start at the committed offset.
+[[nodiscard]] std::string skip_hint(const ConsumeOptions& options, const InputPlace& record);
+
+}  // namespace spool
