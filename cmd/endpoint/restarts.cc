@@ -56,16 +56,13 @@ bool Restarts::absorb(const Error& error) {
 
 bool Restarts::absorb_refusal(Downstream& producer, const Error& error) {
   const auto record = producer.refused();
-  if (!record || producer.resume_file() == nullptr) return false;
-  // A result that was sealed in a directory cannot be traced to its record.
-  if (record->source >= 0 && producer.resume_file()->source(record->source).is_results)
-    return false;
+  if (producer.resume_file() == nullptr || (!record && !producer.retries_refusal())) return false;
   if (producer.resume_file()->options.at_least_once)
     reporter().warning(
         "without transactions, the records around a refused one may be stored twice");
-  if (record->source == RecordOrigin::kUntraced)
+  if (record && record->source == RecordOrigin::kUntraced)
     traces_refusal_ = true;
-  else
+  else if (record)
     refusals.try_emplace({record->source, record->offset}, error);
   again();
   return true;

@@ -45,6 +45,7 @@ class Restarts {
   [[nodiscard]] bool absorb_refusal(Downstream& producer, const Error& error);
   /// By source and offset. An attempt erases those that a checkpoint has passed.
   std::map<std::pair<std::int32_t, Offset>, Error> refusals;
+  ResultRefusal result_refusal;
   /// Asks for another attempt, without a pause.
   void again() { next_ = std::max(next_, Next::kAgain); }
   [[nodiscard]] bool wanted() const { return next_ != Next::kExit; }

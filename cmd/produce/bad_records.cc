@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "pipeline/dead_letter.h"
+
 namespace spool {
 namespace {
 
@@ -14,9 +16,7 @@ Result<TopicProducer*> open_dead_letters(Producer& producer, const std::string& 
                                          const ProducerOptions& options) {
   TopicSpec spec;
   spec.partitions = options.partition.value_or(PartitionId(0)).value() + 1;
-  TRY(spec.config.set("retention.ms", "-1"));
-  TRY_ASSIGN(const TopicInfo info, producer.find_or_create(name, std::move(spec)));
-  TRY_ASSIGN(TopicProducer* const topic, producer.open_topic(info));
+  TRY_ASSIGN(TopicProducer* const topic, open_dead_letter_topic(producer, name, std::move(spec)));
   if (!topic->needs_key()) return topic;
   return fail(Errc::kUsage,
               "--dead-letter: topic '" + name + "' is compacted, but bad records have no key");

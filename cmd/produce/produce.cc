@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/long_wait.h"
 #include "endpoint/endpoint.h"
+#include "pipeline/result_records.h"
 #include "produce/bad_records.h"
 #include "produce/feed_run.h"
 #include "produce/produce_hints.h"
@@ -31,11 +32,13 @@ constexpr TopicProducer::Remedies kProduceRemedies{
     "-K DELIM or -k KEY gives keys",
     "--partitions N sets the count for a new topic; --partitioner repartitions the records"};
 
-LoadSettings load_settings(const Args& args) {
+/// `stopping`: as they would be without the options that get past bad records.
+LoadSettings load_settings(const Args& args, bool stopping) {
   const auto text = [&](std::initializer_list<std::string_view> names) {
     std::string out;
     for (const std::string_view name : names)
-      if (args.has(name)) out += fmt::format("{}={}\n", name, args.value(name).value_or(""));
+      if (args.has(name) && !(stopping && (name == "on-bad" || name == "dead-letter")))
+        out += fmt::format("{}={}\n", name, args.value(name).value_or(""));
     return out;
   };
   LoadSettings out{
@@ -56,6 +59,12 @@ LoadSettings load_settings(const Args& args) {
   out.earlier_framing = out.framing;
   if (args.value("input") == "tsv-escaped" && !out.framing.empty())
     out.earlier_framing.erase(out.framing.find(kEscaped), kEscaped.size());
+  return out;
+}
+
+LoadSettings load_settings(const Args& args) {
+  LoadSettings out = load_settings(args, false);
+  out.stopping_records = load_settings(args, true).records;
   return out;
 }
 
@@ -217,7 +226,10 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
   if (const auto& refusals = run_.restarts.refusals; !refusals.empty())
     if (const auto refusal = refusals.find(numbers_->upcoming()); refusal != refusals.end()) {
       at_refusal_ = true;
-      TRY(reject(refusal->second));
+      Error why = refusal->second;
+      if (program_ != nullptr)
+        std::ranges::copy(refusal_hints(program_rules()), std::back_inserter(why.hints));
+      TRY(reject(why));
       chose_partition_ = bad_.has_value();
       if (!bad_) numbers_->advance(1);
       return Flow::kOn;
@@ -563,7 +575,8 @@ bool ProduceLoop::check(const Result<void>& done) {
     if (options_.dead_letter || options_.framing.on_bad == FramingOptions::OnBad::kSkip)
       error.hints.emplace_back("going on after a broker's refusal needs --resume");
   }
-  if (options_.piped && taken_ > 0 && error.code == Errc::kTooLarge && producer_.refused())
+  if (options_.piped && (!options_.resume || options_.deliveries) && taken_ > 0 &&
+      error.code == Errc::kTooLarge && producer_.refused())
     error.hints.emplace_back(
         "with the topic's limit as --max-record-bytes, spool finds it before that");
   if (options_.piped && options_.producer.transactional && taken_ > 0 &&

@@ -87,9 +87,10 @@ int produce_at(const Endpoint& given, const Args& args) {
     run.restarts.prepare(options->producer.resume);
     auto producer = (*backend)->producer(options->producer);
     if (!producer) return not_opened(producer.error());
-    const auto program = options->program.exec ? ProgramStage::open(**producer, options->program,
-                                                                    **backend, endpoint.common)
-                                               : nullptr;
+    const auto program = options->program.exec
+                             ? ProgramStage::open(**producer, options->program, **backend,
+                                                  endpoint.common, run.restarts.result_refusal)
+                             : nullptr;
     if (!program) return not_opened(program.error());
     if (std::exchange(used, true)) {
       framer = Framer::make(options->of_input().framing);

@@ -398,6 +398,9 @@ Replayer::Outcome Replayer::run() {
                                                n == 1 ? "" : "s",
                                                *options_.read.group.dead_letter));
   if (!stored && run_.restarts.absorb_refusal(*downstream_, stored.error())) return out;
+  if (!done && phase_ == Phase::kOpening && program_ != nullptr &&
+      run_.restarts.absorb_refusal(*program_, done.error()))
+    return out;
   if (!done && (stored || !target_failed)) out.errors.push_back(done.error());
   if (!options_.read.follow)
     for (const auto& [topic, error] : ends_.refused)

@@ -22,10 +22,9 @@ Result<void> Replayer::open_dead_letters() {
   ProducerOptions producing;
   producing.copy = ProducerOptions::Copy::kRecords;
   producing.beside_resume = options_.resume.has_value();
-  TRY_ASSIGN(producing.new_topic, topic_like(ends_.topics, {}));
-  TRY(producing.new_topic.config.set("retention.ms", "-1"));
+  TRY_ASSIGN(TopicSpec spec, topic_like(ends_.topics, {}));
   TRY_ASSIGN(dead_letters_, ends_.from->producer(producing));
-  TRY(dead_letters_->open_topic(*options_.read.group.dead_letter));
+  TRY(open_dead_letter_topic(*dead_letters_, *options_.read.group.dead_letter, std::move(spec)));
   return {};
 }
 
@@ -41,9 +40,10 @@ Result<void> Replayer::set_aside(ReplaySource& source, const RecordView& record,
   TopicProducer& topic = *dead_letters_->topics().begin()->second;
   const DeadLetter letter({record.timestamp, record.key, record.value, *record.headers},
                           {{source.at(), record.offset}, {why.message()}}, topic);
+  const auto partition = letter.assign(topic);
+  if (!partition) return fail(at_offset(source, record.offset, partition.error()));
   const auto written = [&]() -> Result<void> {
-    TRY_ASSIGN(const PartitionId partition, topic.assign(letter.record, std::nullopt, {}));
-    const bool sent = topic.send(partition, letter.record);
+    const bool sent = topic.send(*partition, letter.record);
     TRY(dead_letters_->checkpoint({}, Producer::Save::kNow));
     return sent ? Result<void>() : fail(Errc::kCancelled, "cancelled");
   }();
@@ -63,6 +63,8 @@ Result<void> Replayer::set_aside(ReplaySource& source, const RecordView& record,
 
 /// Names the record that the target has refused, or else the first that it has not stored.
 Error Replayer::with_first_unstored(Error error) const {
+  if (error.code == Errc::kNoSpace && file_ != nullptr && file_->options.is_users)
+    error.hints.emplace_back("once there is space, run the same command again to store the rest");
   const auto refused = downstream_->refused();
   const ReplaySource* first = nullptr;
   for (const ReplaySource& s : sources_) {

@@ -297,7 +297,8 @@ Result<Replayer::Outcome> ReplayCommand::attempt() {
     writing.reporter = run_.restarts.reporter();
     TRY_ASSIGN(target, ends.to->producer(writing));
     if (read.group.exec) {
-      TRY_ASSIGN(program, ProgramStage::open(*target, read.group, *ends.to, from_.common));
+      TRY_ASSIGN(program, ProgramStage::open(*target, read.group, *ends.to, from_.common,
+                                             run_.restarts.result_refusal));
     }
     ends.target = target.get();
     ends.store = ends.to->store();

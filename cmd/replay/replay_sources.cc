@@ -265,9 +265,13 @@ Result<PartitionRule> Replayer::rule_for(const TopicInfo& target) {
   for (const ReplaySource& s : sources_)
     if (target_name(s.at().topic) == target.name &&
         !std::binary_search(all.begin(), all.end(), s.at().partition))
-      return fail(Errc::kNotFound,
-                  fmt::format("topic '{}' has no partition {} to receive {}; it has {}",
-                              target.name, s.at().partition.value(), s.name(), all.size()));
+      return fail(
+          Errc::kNotFound,
+          fmt::format("topic '{}' has no partition {} to receive {}; it has {}", target.name,
+                      s.at().partition.value(), s.name(), all.size()),
+          {"to add partitions, run: " +
+           target_->options().command(fmt::format("topics alter {} -p {}", shell_word(target.name),
+                                                  s.info->partitions.back().value() + 1))});
   return rule;
 }
 

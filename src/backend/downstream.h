@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <utility>
 
 #include "backend/resume_file.h"
 #include "record/batch.h"
@@ -20,6 +21,14 @@ struct RecordOrigin {
   std::int32_t source = -1;  ///< as ResumeFile::add_source() numbers it
   Offset offset;
   Codec codec = Codec::kNone;  ///< of its batch, which a copy in a directory keeps
+};
+
+/// What the attempts of a command have learnt of a program's result that a broker refuses, and that
+/// cannot be traced to one input record.
+struct ResultRefusal {
+  bool seals_first =
+      false;  ///< results must outlive the attempt, so that the next can leave one out
+  std::optional<std::pair<Offset, Error>> found;  ///< its number among the sealed results
 };
 
 /// For one thread.
@@ -56,6 +65,8 @@ class Downstream {
   [[nodiscard]] virtual Result<void> finish() = 0;
   /// The record that finish() or checkpoint() has failed for, if a broker has refused one.
   [[nodiscard]] virtual std::optional<RecordOrigin> refused() { return std::nullopt; }
+  /// After an error without such a record: whether another attempt may get past a refused result.
+  [[nodiscard]] virtual bool retries_refusal() { return false; }
   /// Drops the records that a transaction holds. With a resume file, no later checkpoint is saved.
   virtual void discard() {}
 };

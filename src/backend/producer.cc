@@ -71,6 +71,14 @@ void TopicProducer::derive_settings() {
   if (const auto limit = info_.config.max_message_bytes())
     record_bytes_max_ =
         std::max(static_cast<std::size_t>(*limit), kRecordOverhead) - kRecordOverhead;
+  const TopicConfig& c = info_.config;
+  const auto applies = [&](std::string_view name) {
+    return c.is_set(name) && !c.log_append_time();
+  };
+  before_max_ms_ =
+      applies("message.timestamp.before.max.ms") ? c.message_timestamp_before_max_ms() : INT64_MAX;
+  after_max_ms_ =
+      applies("message.timestamp.after.max.ms") ? c.message_timestamp_after_max_ms() : INT64_MAX;
   retention_ms_ = expiry_ms(info_);
   expired_before_ = TimestampMs(INT64_MAX);
 }
@@ -114,10 +122,7 @@ void TopicProducer::warn_if_expired(TimestampMs timestamp) {
                   human_seconds((now - timestamp.value()) / 1000), info_.name, reason);
   const std::string alter =
       fmt::format("topics alter {} -c retention.ms=-1", shell_word(info_.name));
-  const std::string hint =
-      "to keep it, run: " + (options_.location.empty()
-                                 ? spool_command(alter)
-                                 : fmt::format("spool {} {}", alter, options_.location));
+  const std::string hint = "to keep it, run: " + options_.command(alter);
   if (needs_broker)
     advise("expires", text, {hint});
   else
@@ -154,15 +159,34 @@ PartitionId TopicProducer::fold(PartitionId named) {
   return instead;
 }
 
-Result<PartitionId> TopicProducer::assign(const ProducerRecord& record,
-                                          std::optional<PartitionId> named,
-                                          const Remedies& remedies) {
+Result<void> TopicProducer::check(const ProducerRecord& record, std::string_view key_hint) {
   if (!record.key && needs_key_ && (!renew_before_refusing() || needs_key_))
-    return fail(missing_key(info_.name, remedies.key));
+    return fail(missing_key(info_.name, key_hint));
   if (!fits(record))
     return fail(Errc::kTooLarge,
                 fmt::format("{} bytes exceed the topic's max.message.bytes={}", record.bytes(),
                             info_.config.max_message_bytes().value_or(0)));
+  return {};
+}
+
+Result<void> TopicProducer::check_timestamp(TimestampMs timestamp) {
+  if (std::min(before_max_ms_, after_max_ms_) == INT64_MAX || timestamp < TimestampMs(0) ||
+      !limits_timestamps())
+    return {};
+  const std::int64_t age = SystemClock().now() - timestamp;
+  const auto allowed = [&] { return age <= before_max_ms_ && -age <= after_max_ms_; };
+  if (allowed() || (renew_before_refusing() && allowed())) return {};
+  return fail(Errc::kInvalid,
+              fmt::format("the timestamp {} is outside the topic's message.timestamp.{}.max.ms={}",
+                          timestamp.value(), age > 0 ? "before" : "after",
+                          age > 0 ? before_max_ms_ : after_max_ms_));
+}
+
+Result<PartitionId> TopicProducer::assign(const ProducerRecord& record,
+                                          std::optional<PartitionId> named,
+                                          const Remedies& remedies) {
+  if ((!record.key && needs_key_) || record.bytes() > record_bytes_max_)
+    TRY(check(record, remedies.key));
   if (!named || options_.partition || options_.partitioner) return partition_for(record.key);
   if (folds_ != Folds::kNo && std::cmp_greater_equal(named->value(), folded_into()))
     return fold(*named);

@@ -86,6 +86,10 @@ struct ProducerOptions {
   Reporter reporter;
   /// For hints: the options that select the target, unless spool_command() has them.
   std::string location;
+  /// For hints: the spool command with these arguments, on the target.
+  [[nodiscard]] std::string command(const std::string& arguments) const {
+    return location.empty() ? spool_command(arguments) : "spool " + arguments + " " + location;
+  }
 
   std::optional<ResumeOptions> resume;
   bool beside_resume = false;  ///< another producer of the command has that, and its properties
@@ -174,6 +178,10 @@ class TopicProducer {
     std::string_view key;
     std::string_view partition;
   };
+  /// Validates the key and the size of a record.
+  [[nodiscard]] Result<void> check(const ProducerRecord& record, std::string_view key_hint = {});
+  /// Errc::kInvalid if a broker whose clock agrees with ours would refuse the timestamp.
+  [[nodiscard]] Result<void> check_timestamp(TimestampMs timestamp);
   /// Validates a record and chooses its partition; `named` is the one that the input asks for.
   /// Errc::kInvalid or Errc::kTooLarge.
   [[nodiscard]] Result<PartitionId> assign(const ProducerRecord& record,
@@ -242,6 +250,8 @@ class TopicProducer {
     return options_.transactional ? partition_count() : chosen_from_;
   }
   [[nodiscard]] PartitionId fold(PartitionId named);
+  /// A directory takes any timestamp.
+  [[nodiscard]] virtual bool limits_timestamps() const { return false; }
   void derive_settings();
   [[nodiscard]] bool renew_before_refusing();
   [[nodiscard]] bool fits_large(const ProducerRecord& record);
@@ -263,6 +273,8 @@ class TopicProducer {
   Producer* producer_ = nullptr;
   std::int64_t next_renewal_ms_ = 0;  ///< of renew_before_refusing()
   bool needs_key_ = false;
+  std::int64_t before_max_ms_ = INT64_MAX;  ///< message.timestamp.before.max.ms
+  std::int64_t after_max_ms_ = INT64_MAX;
   std::size_t record_bytes_max_ = SIZE_MAX;
   Partitioner partitioner_;
   std::size_t chosen_from_ = info_.partitions.size();  ///< the partitions that it knows
@@ -296,6 +308,7 @@ class Producer : public Downstream {
   /// Makes the next follow_partitions() look at the configs, even within the same millisecond.
   void expire_configs() { next_configs_ms_ = 0; }
 
+  [[nodiscard]] const ProducerOptions& options() const { return options_; }
   [[nodiscard]] bool is_transactional() const { return options_.transactional; }
   ResumeFile* resume_file() const override { return resume_.get(); }
   Result<void> checkpoint(const InputProgress& input, Save save) override;

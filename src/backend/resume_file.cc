@@ -21,7 +21,6 @@ namespace spool {
 namespace {
 
 constexpr std::uint32_t kResumeMode = 0644;
-constexpr const char* kTempSuffix = ".tmp";
 /// Updates are appended until they are larger than this, and than the state that they follow.
 constexpr std::int64_t kUpdatesBytes = std::int64_t{256} << 10;
 
@@ -116,12 +115,11 @@ Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool
   if (saved) TRY(out->locked_->sync());
   if (saved) TRY(out->fs_.sync_dir(parent_path(out->real_path_)));
   if (saved) to_cluster = to_cluster && out->is_for_cluster();
-  if (!out->options.has_program &&
-      (state.done.input.program || (state.pending && state.pending->input.program)))
-    return fail(Errc::kConflict,
-                fmt::format("the {} with '{}' was interrupted, and had --exec or --pipe",
-                            job_of(kind), out->options.path),
-                {"finish it with a program"});
+  for (const ResumePoint* point : {&state.done, state.pending ? &*state.pending : &state.done})
+    if (const auto& program = point->input.program) {
+      if (program->held || !program->processed.empty()) TRY(out->require_program());
+      out->drops_program_ = !out->options.has_program;
+    }
   state.kind = kind;
   const std::string& prefix = out->options.transactional_prefix;
   // Runs without transactions have not used the id.
@@ -154,6 +152,26 @@ void ResumeFile::advise_once(std::string_view key, std::string text, Hints hints
 void ResumeFile::start_from_done() {
   input_ = state_.done.input;
   target_ = state_.done.target;
+  if (drops_program_) input_.program.reset();
+}
+
+Result<void> ResumeFile::require_program() const {
+  if (options.has_program) return {};
+  return fail(Errc::kConflict,
+              fmt::format("the {} with '{}' had --exec or --pipe, and its results are half stored",
+                          job_of(options.kind), options.path),
+              {"run it once more with the program; it can be dropped after that run has ended"});
+}
+
+/// The input of sealed results is read again, so a later run with a program must not find them.
+Result<void> ResumeFile::drop_results() {
+  const auto removed = fs_.unlink(real_path_ + kResultsSuffix);
+  if (!removed && removed.error().code != Errc::kNotFound) return removed;
+  if (removed) TRY(fs_.sync_dir(parent_path(real_path_)));
+  drops_program_ = false;
+  reporter_.warning(fmt::format(
+      "the last run with '{}' had a program; the rest is stored without one", options.path));
+  return {};
 }
 
 void ResumeFile::check_follows(const InputProgress& input) {
@@ -219,6 +237,7 @@ void ResumeFile::set_producer(std::int64_t id, std::int16_t epoch) {
 /// is appended to a torn update. A finished run ends with one, so that damage to a file at rest is
 /// not taken for a torn update.
 Result<void> ResumeFile::write(const ResumeState& saved) {
+  if (drops_program_ && !saved.done.input.program) TRY(drop_results());
   const auto formatted = [&](const ResumeDigest* base) {
     const std::lock_guard guard(advice_mutex_);
     return format_resume_state(saved, base, advised_);

@@ -42,6 +42,8 @@ struct ResumeOptions {
 
 /// With a program, a file of this name beside the resume file has the results of the last commit.
 inline constexpr const char* kResultsSuffix = ".results";
+/// Of the file that is about to replace either.
+inline constexpr const char* kTempSuffix = ".tmp";
 
 /// Which partition of the target a record goes to: always the same one for the same record.
 struct PartitionRule {
@@ -140,6 +142,8 @@ class ResumeFile {
   /// After Answer::kResend the caller must call rewind_job().
   [[nodiscard]] Result<Answer> accept_loss(const TopicPartition& at, Offset end,
                                            const std::string& how);
+  /// Some results of an interrupted program are stored. Errc::kConflict unless this run has one.
+  [[nodiscard]] Result<void> require_program() const;
   /// The target has records of a later run than the file knows.
   [[nodiscard]] Result<void> accept_outdated(const std::string& evidence);
   [[nodiscard]] const Reporter& reporter() const { return reporter_; }
@@ -176,6 +180,7 @@ class ResumeFile {
   void check_follows(const InputProgress& input);
   void promote_pending();
   void start_from_done();
+  [[nodiscard]] Result<void> drop_results();
   [[nodiscard]] Result<void> write(const ResumeState& saved);
 
   ResumeState state_;
@@ -194,8 +199,9 @@ class ResumeFile {
   std::int64_t bytes_ = 0;
   std::uint32_t mode_ = 0;
   bool loaded_ = false;
-  bool created_ = false;   ///< by open(), and still empty
-  bool outdated_ = false;  ///< and the user has accepted that
+  bool drops_program_ = false;  ///< until the first checkpoint without it
+  bool created_ = false;        ///< by open(), and still empty
+  bool outdated_ = false;       ///< and the user has accepted that
 };
 
 /// A source's record must be less than this far from its last checkpoint.

@@ -160,7 +160,9 @@ Result<void> UnsavedTail::scan(const TopicInfo& topic, PartitionId number, Offse
     const auto known = by_producer_.find(h.producer_id);
     if (known == by_producer_.end() || file_.source(known->second).producer_id != h.producer_id)
       return true;
-    const Offset last = offset_of(last_sequence_in(h), file_.source(known->second).next);
+    const InputProgress::Source& source = file_.source(known->second);
+    const Offset last = offset_of(last_sequence_in(h), source.next);
+    if (source.is_results && last >= source.next) TRY(file_.require_program());
     Ahead& ahead = ahead_[known->second];
     Found& found = ahead.partitions[at];
     found.batches.push_back({std::max(h.base_offset, log_start), last});

@@ -61,7 +61,8 @@ class FileFinder {
   /// `all`: also look for the tracked files that the arguments do not cover.
   [[nodiscard]] Result<FileSnapshot> find(const std::vector<TrackedFile>& tracked, bool all);
   [[nodiscard]] bool is_state(const std::string& path) const {
-    return path == state_ || path == state_ + ".tmp" || path == state_ + kResultsSuffix;
+    return path == state_ || path == state_ + kTempSuffix || path == state_ + kResultsSuffix ||
+           path == state_ + kResultsSuffix + kTempSuffix;
   }
   /// The folders and files of globs that could not be read, each once.
   [[nodiscard]] std::vector<Error> take_unreadable() { return std::exchange(unreadable_, {}); }

@@ -106,6 +106,8 @@ LoadNotes::LoadNotes(std::vector<std::string>& notes, const LoadSettings& settin
       earlier_framing_(
           fmt::format("{}{:08x} ", kSettingsNote, Sample::of(settings.earlier_framing).crc)),
       records_(fmt::format("{}{:08x}", framing_, Sample::of(settings.records).crc)),
+      stopping_records_(
+          fmt::format("{}{:08x}", framing_, Sample::of(settings.stopping_records).crc)),
       contents_(fmt::format(" {:08x}", Sample::of(settings.contents).crc)),
       times_(fmt::format("{}{} {}", kTimesNote, times.job_ns, times.run_ns)) {}
 

@@ -16,6 +16,8 @@ struct LoadSettings {
   std::string framing;   ///< must never change, because positions depend on them
   std::string records;   ///< must not change after a kill: which records, and their partitions
   std::string contents;  ///< a change is probably a mistake
+  /// `records` of a run that stops at a bad record. It has numbered those before that alike.
+  std::string stopping_records = {};
   std::string earlier_framing = {};  ///< has the same positions, so the job may change from it
 };
 
@@ -42,7 +44,9 @@ class LoadNotes {
   [[nodiscard]] bool has_same_framing() const {
     return notes_.front().starts_with(framing_) || notes_.front().starts_with(earlier_framing_);
   }
-  [[nodiscard]] bool has_same_records() const { return notes_.front().starts_with(records_); }
+  [[nodiscard]] bool has_same_records() const {
+    return notes_.front().starts_with(records_) || notes_.front().starts_with(stopping_records_);
+  }
   [[nodiscard]] bool has_same_contents() const { return notes_.front().ends_with(contents_); }
 
   /// For --after, which forgets the files. Older releases ignore the part of the note that has
@@ -63,6 +67,7 @@ class LoadNotes {
   const std::string framing_;
   const std::string earlier_framing_;
   const std::string records_;
+  const std::string stopping_records_;
   const std::string contents_;
   const std::string times_;
   std::string used_folders_;

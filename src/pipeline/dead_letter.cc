@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include <fmt/format.h>
+
+#include "backend/record_limit.h"
 #include "base/clock.h"
 
 namespace spool {
@@ -9,6 +12,9 @@ namespace {
 
 constexpr std::string_view kDeadLetterPrefix = "spool.dlq.";
 constexpr std::size_t kDeadLetterErrorBytes = 2048;
+constexpr std::size_t kDeadLetterBytesMax = kRecordBytesMax + (std::size_t{1} << 20);
+/// For a cluster whose policy refuses that.
+constexpr std::size_t kModestDeadLetterBytes = std::size_t{8} << 20;
 
 /// Retention counts from the timestamp, so an old one could expire the dead letter on arrival.
 /// Brokers also reject timestamps far from their clock; half of each limit leaves room for skew.
@@ -24,11 +30,44 @@ TimestampMs dead_letter_timestamp(TimestampMs original, const TopicConfig& confi
 
 }  // namespace
 
+Result<TopicProducer*> open_dead_letter_topic(Producer& producer, const std::string& name,
+                                              TopicSpec spec) {
+  TRY(spec.config.set("retention.ms", "-1"));
+  for (const std::size_t bytes : {kDeadLetterBytesMax, kModestDeadLetterBytes}) {
+    if (std::cmp_greater_equal(spec.config.max_message_bytes().value_or(0), bytes)) break;
+    TopicSpec wider = spec;
+    TRY(wider.config.set("max.message.bytes", std::to_string(bytes)));
+    const auto topic = producer.find_or_create(name, std::move(wider));
+    if (topic) return producer.open_topic(*topic);
+    const Errc code = topic.error().code;
+    if (code != Errc::kInvalid && code != Errc::kUsage && code != Errc::kDenied)
+      return fail(topic.error());
+  }
+  TRY_ASSIGN(const TopicInfo topic, producer.find_or_create(name, std::move(spec)));
+  return producer.open_topic(topic);
+}
+
+Result<PartitionId> DeadLetter::assign(TopicProducer& topic) const {
+  auto partition = topic.assign(record, std::nullopt, {});
+  if (partition) return partition;
+  const Error error =
+      partition.error().at(fmt::format("--dead-letter: cannot write to '{}'", topic.name()));
+  if (error.code != Errc::kTooLarge)
+    return fail(error.with_hint("name a new topic for --dead-letter"));
+  return fail(error.with_hint(
+      "to raise the limit, run: " +
+      spool_command(fmt::format("topics alter {} -c max.message.bytes={}", shell_word(topic.name()),
+                                2 * (record.bytes() + kRecordOverhead)))));
+}
+
 DeadLetter::DeadLetter(const ProducerRecord& original, const Facts& facts,
                        const TopicProducer& topic) {
   const InputPlace& place = facts.place;
   const Failure& failure = facts.failure;
-  if (place.file) {
+  if (facts.target) {
+    added_ = {{"spool.dlq.target", *facts.target},
+              {"spool.dlq.timestamp", std::to_string(original.timestamp.value())}};
+  } else if (place.file) {
     if (!place.file->empty()) added_.emplace_back("spool.dlq.file", *place.file);
     added_.emplace_back("spool.dlq.line", std::to_string(place.line));
   } else {

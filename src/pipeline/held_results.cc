@@ -169,6 +169,14 @@ Result<std::optional<std::string>> HeldResults::load() {
   return std::optional(std::string(piece.text()));
 }
 
+Result<void> HeldResults::replace_by(const HeldResults& sealed) {
+  TRY(fs_.rename(sealed.path_, path_));
+  clear();
+  TRY_ASSIGN(const auto note, load());
+  if (note) return {};
+  return fail(Errc::kCorrupt, fmt::format("'{}' differs from what was written", path_));
+}
+
 void HeldResults::remove() {
   if (file_ && !path_.empty()) (void)fs_.unlink(path_);
   file_.reset();

@@ -48,6 +48,12 @@ class HeldResults {
   [[nodiscard]] std::optional<std::uint32_t> seal_id() const { return seal_id_; }
   [[nodiscard]] std::int64_t bytes() const { return spilled_ + std::ssize(memory_); }
   void remove();
+  /// Empty results with another path.
+  [[nodiscard]] HeldResults sibling(std::string path) const {
+    return {fs_, std::move(path), scratch_dir_, before_write_};
+  }
+  /// Atomically takes over the sealed results of a sibling.
+  [[nodiscard]] Result<void> replace_by(const HeldResults& sealed);
   [[nodiscard]] const std::string& path() const { return path_; }
 
  private:

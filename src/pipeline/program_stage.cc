@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "pipeline/result_records.h"
 
 namespace spool {
 namespace {
@@ -14,18 +15,18 @@ constexpr std::size_t kBlocksPerWindow = 8;
 }  // namespace
 
 ProgramStage::ProgramStage(Producer& target, const GroupOptions& options, Backend& backend,
-                           const Common& common)
+                           const Common& common, ResultRefusal& refusal)
     : target_(target),
       rules_{options},
       queue_(*common.account, rules_),
-      commits_(target, queue_, backend, options.pipe),
+      commits_(target, queue_, backend, options.pipe, common, refusal),
       wiring_{rules_, common, queue_, commits_, backend.scratch_dir()} {}
 
 Result<std::unique_ptr<ProgramStage>> ProgramStage::open(Producer& target,
                                                          const GroupOptions& options,
-                                                         Backend& backend, const Common& common) {
-  std::unique_ptr<ProgramStage> out(new ProgramStage(target, options, backend, common));
-  out->commits_.part_bytes = common.part_bytes;
+                                                         Backend& backend, const Common& common,
+                                                         ResultRefusal& refusal) {
+  std::unique_ptr<ProgramStage> out(new ProgramStage(target, options, backend, common, refusal));
   TRY(out->commits_.load());
   return out;
 }
@@ -35,10 +36,11 @@ Result<void> ProgramStage::start(Job job) {
   // No topic has matched yet, and another attempt follows once one has.
   if (job.partitions.empty()) return {};
   rules_ = std::move(job.rules);
-  StageCommits::Targets targets{{}, job.dead_letters, job.aside, std::move(job.before_commit)};
+  StageCommits::Targets targets{
+      {}, job.dead_letters, job.aside, std::move(job.before_commit), std::move(job.skip_note)};
   for (const Partition& p : job.partitions)
     targets.routes.push_back(p.route);
-  TRY(commits_.start(std::move(targets)));
+  TRY(with_refusal_hints(commits_.start(std::move(targets))));
   for (const Partition& p : job.partitions) {
     queue_.partitions.push_back({p.at, p.start ? *p.start : Offset(commits_.count_processed())});
     queue_.topics.insert(p.at.topic);
@@ -247,18 +249,23 @@ Result<void> ProgramStage::finish() {
   if (std::exchange(phase_, Phase::kSaved) == Phase::kStopped && checkpointed_ && commits_.status())
     commits_.note(commits_.save(Save::kLast, input_ended_));
   commits_.note(target_.finish());
-  Result<void> done = status();
-  if (!commits_.status() && target_.refused() && !refused())
-    done.error().hints.emplace_back(
-        rules_.options.pipe
-            ? "it is a result of --pipe, which cannot be skipped once it is sent"
-            : "it is a result of a batch, and a run with --batch 1 finds its record");
+  return with_refusal_hints(status());
+}
+
+Result<void> ProgramStage::with_refusal_hints(Result<void> done) {
+  if (done || commits_.status() || !target_.refused() || refused()) return done;
+  Hints& hints = done.error().hints;
+  hints.emplace_back("if the topic should accept this result, change its config and run again");
+  if (resume_file() != nullptr && !target_.is_transactional())
+    std::ranges::copy(refusal_hints(rules_), std::back_inserter(hints));
   return done;
 }
 
 std::optional<RecordOrigin> ProgramStage::refused() {
-  const bool traces = runner_ && rules_.options.batch == 1 && !rules_.options.pipe;
-  return traces ? target_.refused() : std::nullopt;
+  const auto origin = target_.refused();
+  if (origin && origin->source == RecordOrigin::kUntraced && commits_.passes_refusals())
+    return origin;
+  return rules_.options.batch == 1 && commits_.traces_input() ? origin : std::nullopt;
 }
 
 }  // namespace spool

@@ -18,7 +18,8 @@ class ProgramStage final : public Downstream {
   [[nodiscard]] static Result<std::unique_ptr<ProgramStage>> open(Producer& target,
                                                                   const GroupOptions& options,
                                                                   Backend& backend,
-                                                                  const Common& common);
+                                                                  const Common& common,
+                                                                  ResultRefusal& refusal);
 
   struct Partition {
     TopicPartition at;
@@ -33,6 +34,7 @@ class ProgramStage final : public Downstream {
     Producer* aside = nullptr;  ///< has `dead_letters`, unless the target has
     /// Makes the records that were read durable at their source.
     std::function<Result<void>()> before_commit = {};
+    StageCommits::SkipNote skip_note = {};
   };
   /// After the topics are open, and before the first checkpoint.
   [[nodiscard]] Result<void> start(Job job);
@@ -84,6 +86,7 @@ class ProgramStage final : public Downstream {
   bool failed() override { return !status() || target_.failed(); }
   Result<void> finish() override;
   std::optional<RecordOrigin> refused() override;
+  bool retries_refusal() override { return commits_.retries_refusal(); }
   /// Also ends the program.
   void discard() override;
 
@@ -96,7 +99,7 @@ class ProgramStage final : public Downstream {
   };
 
   ProgramStage(Producer& target, const GroupOptions& options, Backend& backend,
-               const Common& common);
+               const Common& common, ResultRefusal& refusal);
   [[nodiscard]] const Result<void>& status() const {
     return commits_.status() ? program_status_ : commits_.status();
   }
@@ -106,6 +109,7 @@ class ProgramStage final : public Downstream {
   [[nodiscard]] bool make_room(int id);
   [[nodiscard]] bool add_block(std::string_view text, std::int64_t count, TimestampMs timestamp,
                                const InputSource& source);
+  [[nodiscard]] Result<void> with_refusal_hints(Result<void> done);
   void step();
   void run_until(const std::function<bool()>& done);
   void press_until(const std::function<bool()>& done);

@@ -125,6 +125,7 @@ class KafkaProducer::Topic final : public TopicProducer {
   std::int64_t acknowledged() override { return found_records_ + out_.acknowledged(); }
 
  private:
+  bool limits_timestamps() const override { return true; }
   Codec codec_for(const ProducerRecord& /*record*/) const override {
     return info_.config.compression_type().value_or(owner_.sender_->codec());
   }

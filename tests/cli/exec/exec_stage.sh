@@ -70,24 +70,22 @@ check() {
 		"$(got out --key k -F '%p%v\n') $(got out --key k2 -F '%p%v\n')"
 	expect_eq bad "$(got in.dead)"
 
-	# What the program has failed on is not stored raw by mistake.
+	# What the program has failed on is not stored raw in silence.
 	printf 'a\nb\n' >secret
 	run spool produce masked secret --resume secret.state --exec 'grep a'
 	expect_status 1
-	run spool produce masked secret --resume secret.state
-	expect_status 4
+	run spool produce masked secret --resume secret.state -q
+	expect_status 0
+	expect_err_has 'had a program'
 	rm secret.state*
 
-	# A follower's results appear while it runs. After a kill it cannot go on without a program.
+	# A follower's results appear while it runs.
 	echo 1 >d.log
 	start spool produce live d.log -f --resume d.state --stream --exec cat
 	echo 2 >>d.log
 	eventually 60 sh -c 'test "$(spool consume live 2>/dev/null | wc -l)" = 2'
 	kill -9 "$pid"
 	finish "$pid" 30
-	run spool produce live d.log --resume d.state
-	expect_status 4
-	expect_err_has 'had --exec'
 	echo 3 >>d.log
 	spool produce live d.log --resume d.state --exec cat
 	echo 4 >>d.log

@@ -221,6 +221,12 @@ ErrorCode Cluster::store(int partition, std::string batch, std::int64_t& base_of
     if (h.codec() == Codec::kZstd) return ErrorCode::kUnsupportedCompressionType;
     if (h.count > 2 + 3 * partition) return ErrorCode::kMessageTooLarge;
   }
+  if (bool too_long = false; plan_.refuses_results) {
+    each_record(batch, [&](const RecordView& r) {
+      too_long = too_long || r.value->find(kPadding) != std::string_view::npos;
+    });
+    if (too_long) return ErrorCode::kMessageTooLarge;
+  }
   const TxnRecord* const txn = coordinator.find();
   const auto judged = p.producers.judge(h);
   using enum Producers::Verdict;

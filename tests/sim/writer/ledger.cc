@@ -15,7 +15,8 @@ Record Ledger::add(int stream, bool aborted) {
   const Record record{plan_.keyed ? random_key() : "",
                       fmt::format("{} {}{}", size(), selected ? kSelected : "other", padding)};
   const int copies = selected && !aborted ? 1 : 0;
-  entries_.push_back({record, stream, copies, copies});
+  entries_.push_back(
+      {record, stream, plan_.refuses_results && !padding.empty() ? 0 : copies, copies});
   return record;
 }
 
@@ -104,6 +105,23 @@ std::optional<std::string> Ledger::check(Topic& target, std::size_t count) {
     if (copies[i] > 0) begun.insert(entry.stream);
   }
   return std::nullopt;
+}
+
+void Ledger::check_dead_letters(Topic& target, Topic& dead) const {
+  std::vector<int> copies(size());
+  for (Record record : dead.history(0)) {
+    if (const std::size_t colon = record.value.find(':'); colon != std::string::npos)
+      record = {record.value.substr(0, colon), record.value.substr(colon + 1)};  // a line of a file
+    const std::size_t index = index_of(record);
+    if (entries_[index].least > 0) throw Broken{fmt::format("record {} is a dead letter", index)};
+    copies[index] = plan_.job == Job::kReplay ? 1 : copies[index] + 1;
+  }
+  for (int partition = 0; partition < target.size(); ++partition)
+    for (const Record& record : target.history(partition))
+      if (record.value != kForeign) ++copies[index_of(record)];
+  for (std::size_t i = 0; i < size(); ++i)
+    if (copies[i] != entries_[i].most)
+      throw Broken{fmt::format("record {} is stored or set aside {} times", i, copies[i])};
 }
 
 void Ledger::check_hashed(Topic& target, std::size_t first) const {

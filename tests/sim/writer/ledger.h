@@ -45,6 +45,9 @@ class Ledger {
   [[nodiscard]] std::optional<std::string> check(Topic& target, std::size_t count);
   /// Throws unless the records from index `first` on were hashed into all partitions of the target.
   void check_hashed(Topic& target, std::size_t first) const;
+  /// Throws unless each long record is either in the target or a dead letter, and no other one is a
+  /// dead letter. Only those of a replay may repeat.
+  void check_dead_letters(Topic& target, Topic& dead) const;
 
  private:
   [[nodiscard]] std::size_t index_of(const Record& record) const;

@@ -5,7 +5,7 @@
 ///     spool_writer_sim --trace SEED            what happens in one schedule
 ///
 /// With --workers, --memories or --files first, the schedules are those of the header of that name.
-/// schedule.h describes those of --sources, --targets and --transactions.
+/// schedule.h describes those of --sources, --targets, --refusals and --transactions.
 
 #include <charconv>
 #include <chrono>
@@ -71,6 +71,7 @@ int main(int argc, char** argv) {
                    : kind == "--files"        ? run_files
                    : kind == "--sources"      ? run_sources
                    : kind == "--targets"      ? run_targets
+                   : kind == "--refusals"     ? run_refusals
                    : kind == "--transactions" ? run_transactions
                                               : run_schedule;
   argc -= run != run_schedule ? 1 : 0;

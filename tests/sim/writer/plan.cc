@@ -39,6 +39,9 @@ Faults draw_faults(World& world, const Plan& plan, Focus focus) {
       if (plan.cluster) maybe(75, {kLoseUncommitted});
       if (plan.cluster) maybe(25, {kLose, kMove, kWriteOnly, kRefuse, kCompactTarget});
       break;
+    case Focus::kRefusal:
+      if (plan.cluster) maybe(25, {kLose, kMove, kWriteOnly, kRefuse});
+      break;
     case Focus::kTransaction:
       maybe(40, {kLose, kDelay, kRepeat, kMove});
       maybe(15, {kStall, kOutage, kFreeze, kFence, kRefuse});
@@ -108,6 +111,13 @@ Plan Plan::draw(World& world, Focus focus) {
   out.short_timeout = out.cluster && world.chance(25) &&
                       !out.faults.any(Fault::kWriteOnly, Fault::kTrimTarget, Fault::kCompactTarget);
   if (focus == Focus::kNone) return out;
+  if (focus == Focus::kRefusal) {
+    out.refuses_results = true;
+    out.trickle = false;
+    if (out.program == Program::kNone)
+      out.program = world.chance(30) ? Program::kBatches : Program::kPipe;
+    return out;
+  }
   out.in_place = out.source_cluster && out.cluster && world.chance(30);
   out.transactional = out.job == Job::kProduce && (!out.resumes || world.chance(30));
   out.tuned = (out.cluster || out.source_cluster) && world.chance(30);

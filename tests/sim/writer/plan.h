@@ -19,6 +19,7 @@ enum class Focus : std::uint8_t {
   kSource,       ///< a topic of the cluster
   kTarget,       ///< its leaders and its partitions change, but it loses nothing that was committed
   kTransaction,  ///< the one transaction of a produce without a resume file
+  kRefusal,      ///< the target refuses the long results of a program
 };
 
 enum class Fault : std::uint8_t {
@@ -70,6 +71,8 @@ inline const std::string kBrokerHost = "127.0.0.1";
 /// The values that a filter selects contain this.
 inline const std::string kSelected = "selected";
 
+/// Long values contain this.
+inline const std::string kPadding(100, '.');
 inline const std::string kNonce = " #";
 
 struct Plan {
@@ -91,7 +94,8 @@ struct Plan {
   bool short_timeout = false;  ///< of transactions, too short to count the commits
   bool transactional = false;  ///< produce --transaction
   bool resumes = true;
-  bool tuned = false;  ///< with everyday client properties
+  bool refuses_results = false;  ///< those with kPadding; a directory only from some run on
+  bool tuned = false;            ///< with everyday client properties
   Faults faults;
 
   [[nodiscard]] static Plan draw(World& world, Focus focus);

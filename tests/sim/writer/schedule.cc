@@ -46,6 +46,7 @@ class Schedule {
   void judge_account(std::int64_t stored_before, bool alone);
   void run_until_done();
   std::string run_transaction();
+  std::string run_with_refusals();
   void judge_messages(const std::string& said);
   void judge_conflict(const std::string& said);
   [[nodiscard]] bool conflict_is_justified() const;
@@ -64,9 +65,10 @@ class Schedule {
   bool caught_up_ = false;        ///< the follower was stopped with everything copied
   std::set<std::string> advice_;  ///< the options for the next run
   std::set<std::string> doubts_;
-  int truncations_ = 0;               ///< before the running command started
-  std::shared_ptr<Account> account_;  ///< of the last command
-  bool settled_ = true;               ///< no earlier command has a commit under way
+  std::vector<std::string> past_refusals_;  ///< the options that get past a refused result
+  int truncations_ = 0;                     ///< before the running command started
+  std::shared_ptr<Account> account_;        ///< of the last command
+  bool settled_ = true;                     ///< no earlier command has a commit under way
 };
 
 Schedule::Schedule(World& world, const Plan& plan, const std::string& folder)
@@ -152,6 +154,10 @@ int Schedule::execute(std::vector<std::string> words) {
     habits_.slowest_ms = std::min(habits_.slowest_ms, 200);  // a run has all records
   if (plan_.program != Plan::Program::kNone)
     std::ranges::copy(habits_.options(false), std::back_inserter(words));
+  std::ranges::copy(past_refusals_, std::back_inserter(words));
+  if (habits_.piped &&
+      std::ranges::count(words, "--dead-letter") > std::ranges::count(words, "--batch"))
+    words.insert(words.end(), {"--batch", "7"});
   const auto add_nonce = [this](std::string line) -> std::optional<std::string> {
     constexpr std::string_view kValue = R"("value":")";
     const std::size_t value = line.find(kValue);
@@ -233,10 +239,12 @@ bool Schedule::run_command(bool follow, bool faulty) {
       return false;
     world_.pass(Coordinator::kMarkerDelayMaxMs);
     if (const auto missing = missing_among(records)) throw Broken{"status 0, but " + *missing};
-    judge_account(stored_before, alone);
+    if (!plan_.refuses_results) judge_account(stored_before, alone);
     settled_ = true;
     return true;
   }
+  if (exit.status == status::kBadInput && plan_.refuses_results && past_refusals_.empty())
+    return false;
   const bool gave_up =
       (exit.status == status::kUnreachable || exit.status == status::kTimeout) && faulty &&
       (world_.injected.any(kLose, kDelay, kOutage, kFreeze, kMove, kStall, kTruncateTarget,
@@ -322,7 +330,33 @@ std::string Schedule::run_transaction() {
   return missing ? "failed, nothing stored" : "in doubt, all stored";
 }
 
+std::string Schedule::run_with_refusals() {
+  constexpr int kLimitBytes = 300;
+  std::optional<DirectoryTopic> dead;  // the simulated cluster has no topic for them
+  if (plan_.job == Job::kReplay || (!plan_.cluster && world_.chance(60)))
+    dead.emplace(world_, kSourceDir, kDeadTopic, 1, false);
+  const int rounds = world_.pick(2, 4);
+  const int limited_from = world_.pick(0, 1);
+  const int passed_from = world_.pick(0, rounds - 1);
+  for (int round = 0; round < rounds; ++round) {
+    if (round == limited_from && directory_) directory_->limit_batches(kLimitBytes);
+    if (round == passed_from) {
+      past_refusals_.emplace_back(dead ? "--dead-letter" : "--on-bad");
+      past_refusals_.emplace_back(dead ? kDeadTopic : "skip");
+    }
+    grow_all();
+    run_command(world_.chance(plan_.follow_percent), true);
+    nemesis_->strike_between_runs();
+  }
+  if (network_) network_->heal();
+  run_until_done();
+  if (caught_up_ && !run_command(false, false)) throw Broken{"the last run has failed"};
+  if (dead) ledger_.check_dead_letters(*target_, *dead);
+  return "exactly once, with " + past_refusals_.front();
+}
+
 std::string Schedule::run() {
+  if (plan_.refuses_results) return run_with_refusals();
   if (!plan_.resumes) return run_transaction();
   for (int rounds = world_.pick(1, 3); rounds > 0; --rounds) {
     grow_all();
@@ -382,6 +416,10 @@ Outcome run_sources(std::uint64_t seed, bool trace, const std::string& folder) {
 
 Outcome run_targets(std::uint64_t seed, bool trace, const std::string& folder) {
   return run_focused(Focus::kTarget, seed, trace, folder);
+}
+
+Outcome run_refusals(std::uint64_t seed, bool trace, const std::string& folder) {
+  return run_focused(Focus::kRefusal, seed, trace, folder);
 }
 
 Outcome run_transactions(std::uint64_t seed, bool trace, const std::string& folder) {

@@ -23,6 +23,9 @@ struct Outcome {
 /// Into a target that gains partitions, and loses records of open transactions in unclean
 /// elections. Each record is stored once, without a question to the user.
 [[nodiscard]] Outcome run_targets(std::uint64_t seed, bool trace, const std::string& folder);
+/// A program whose long results the target refuses, also when they are held already. The user adds
+/// --dead-letter or --on-bad skip at some time, and all other results are stored once.
+[[nodiscard]] Outcome run_refusals(std::uint64_t seed, bool trace, const std::string& folder);
 /// One `produce --transaction -b`. It stores all or nothing, and says nothing else.
 [[nodiscard]] Outcome run_transactions(std::uint64_t seed, bool trace, const std::string& folder);
 
