@@ -185,7 +185,7 @@ spool consume t -g left --commit end 2>"$T/err" | (
 statuses=("${PIPESTATUS[@]}")
 set -e
 expect_eq 141 "${statuses[0]}" 'status'
-expect_err ''
+expect_err_has 'exited early' 'up to offset 10'
 expect_eq 10 "$(committed left)" 'committed'
 # A failure: nothing.
 run sh -c 'spool consume t -g full --commit end >/dev/full'
