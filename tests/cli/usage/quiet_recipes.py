@@ -50,10 +50,9 @@ NOT_REPEATABLE = {
 # Blocks without prompts, which get a broker for their directory.
 CLUSTER_SCRIPTS = ["--to-dir cluster-copy"]
 ONLY_ONCE = {"spool produce days day ": "its file is then compressed"}
-# Commands with a bad record or a deletion on request, and the lines that they may print.
+# Commands with a bad record, and the lines that they may print.
 MAY_PRINT = {
     "test $n -ne 4": r"jobs-0|jobs\.dlq",
-    "topics trim metrics": r"(would delete|deleted) [1-9]\d* records",
 }
 SERVE = """spool serve --listen 127.0.0.1:9092 --print-address >address & echo $! >broker.pid
 until test -s address; do sleep 0.05; done"""
