@@ -1,7 +1,7 @@
 #!/bin/sh
 # The options of --help and those of the manual are the same: letters, long names, aliases, values.
 # Common ones stand in spool(1), those of a command in its own page; and each command has a page.
-# spool-pipelines(7) explains some of consume's options at length, and must spell them the same.
+# spool-programs(7) explains some of consume's options at length, and must spell them the same.
 set -eu
 . tests/lint/common.sh
 : "${SPOOL:?the path of the program}"
@@ -105,8 +105,8 @@ compare() {
 		compare man/spool.1.md
 	done
 	"$SPOOL" consume --help | of_help own >"$dir/help"
-	of_manual man/spool-pipelines.7.md | comm -23 - "$dir/help" |
-		sed 's|^|man/spool-pipelines.7.md: not in --help: |'
+	of_manual man/spool-programs.7.md | comm -23 - "$dir/help" |
+		sed 's|^|man/spool-programs.7.md: not in --help: |'
 	for command in $("$SPOOL" serve --help | sed -n 's/^  \([a-z]*\) ACTION .*/\1/p'); do
 		"$SPOOL" serve "$command" --help | of_help own >"$dir/help"
 		of_manual "man/spool-serve-$command.8.md" >"$dir/manual"

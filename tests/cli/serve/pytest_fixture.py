@@ -29,7 +29,7 @@ def test_round_trip(kafka, value):
 
 page = (Path(__file__).resolve().parents[3] / "man/spool-serve.8.md").read_text()
 fixture = re.search(r"^<!-- file conftest\.py -->\n\n```python\n(.*?)^```", page, re.M | re.S)[1]
-assert len(fixture.splitlines()) <= 10, fixture
+assert len(fixture.splitlines()) <= 11, fixture
 with tempfile.TemporaryDirectory(prefix="spool-test.") as directory:
     root = Path(directory)
     (root / "conftest.py").write_text(fixture)

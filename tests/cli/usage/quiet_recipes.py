@@ -43,7 +43,6 @@ NOT_REPEATABLE = {
     "cat >post.sh": "is a service",
     "--resume logs.state": "is a service",
     "systemctl enable": "installs services",
-    "--resume ship.state": "shows two services",
     "psql -c": "needs PostgreSQL; the same job is run with SQLite",
     "duckdb -c": "is an interactive query",
 }
