@@ -26,7 +26,7 @@ expect_eq "$(seq 100 | grep 7)" "$(spool consume sevens)"
 # Lost keys, with a tombstone that the remedy keeps.
 printf 'a:1\nb:\n' | spool produce keyed -K: -Z
 run spool consume keyed -g batch --to lost --batch 9 --exec cat
-says_once 'with -J'
+says_once 'records of -J'
 run spool replay keyed --speed max --to-topic lost --exec cat
 says_once --keep-metadata
 run spool consume keyed -g json --to kept --batch 9 -J --exec cat

@@ -30,7 +30,7 @@ def jobs(lines=LINES, kinds=("produce", "consume", "replay")):
 def fixed_command():
     for mode, (bad, hint) in itertools.product(MODES, ((CRASH, "fix the command"), ("./missing", "PATH"))):
         for name, job in jobs():
-            stopped = stops(f"{job} {mode} '{bad}'", status=1)
+            stopped = stops(f"{job} -q {mode} '{bad}'", status=1)
             assert hint in stopped.hints[0], stopped
             stopped.lacks(r"\$\?" if bad == CRASH else "dead-letter|skip")
             run(f"{job} {mode} cat")
