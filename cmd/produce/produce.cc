@@ -12,7 +12,6 @@
 #include "base/clock.h"
 #include "base/long_wait.h"
 #include "endpoint/endpoint.h"
-#include "pipeline/result_records.h"
 #include "produce/bad_records.h"
 #include "produce/feed_run.h"
 #include "produce/produce_hints.h"
@@ -226,10 +225,7 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
   if (const auto& refusals = run_.restarts.refusals; !refusals.empty())
     if (const auto refusal = refusals.find(numbers_->upcoming()); refusal != refusals.end()) {
       at_refusal_ = true;
-      Error why = refusal->second;
-      if (program_ != nullptr)
-        std::ranges::copy(refusal_hints(program_rules()), std::back_inserter(why.hints));
-      TRY(reject(why));
+      TRY(reject(refusal->second));
       chose_partition_ = bad_.has_value();
       if (!bad_) numbers_->advance(1);
       return Flow::kOn;
@@ -750,7 +746,7 @@ int ProduceLoop::run() {
   }
   fields_.report();
   if (run_.failed_file && (status_ == status::kOk || status_ == status::kBadInput))
-    return report_error({*run_.failed_file, 0, "the command has failed on at least one file"});
+    return report_error({*run_.failed_file, 0, "not every file could be loaded"});
   if (status_ != status::kOk && !interrupted_) return status_;
   if (pending_signal() != 0) die_of(pending_signal());
   if (output_problem_ != 0) return report_unwritten(output_problem_);

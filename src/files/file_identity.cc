@@ -105,6 +105,7 @@ class IdentityDecision {
   /// out to be another file.
   std::vector<const FoundFile*> unknown_;
   std::set<const TrackedFile*> moved_away_;  ///< out of sight, so that no other file continues them
+  std::set<const FoundFile*> unpacked_;      ///< by find_unpacked()
   std::vector<LostFile> lost_;
   /// Places in `lost_`: by the unpacked home and path, by the base name of the home, by the head.
   std::multimap<std::string, std::size_t, std::less<>> lost_by_path_;
@@ -186,6 +187,7 @@ void IdentityDecision::index_lost_files() {
   if (unknown_.empty()) return;
   std::optional<RestoredHomes> restored;
   for (const TrackedFile& f : files_) {
+    if (const FoundFile* const unpacked = find_unpacked(f, snapshot_)) unpacked_.insert(unpacked);
     if (!f.begun() || f.progress == TrackedFile::Progress::kLeaving) continue;
     // If the job was copied and not moved, nothing continues its files, but the user is told.
     if (const FoundFile* const at = verdict_of(f).at;
@@ -267,7 +269,7 @@ TrackedVerdict::Reason IdentityDecision::may_continue(const LostFile& lost, cons
                    found.version.modified_ns >= lost.file->since_ns
                ? wanted
                : Reason::kNone;
-  const Reason reason = kinship(lost, found);
+  const Reason reason = kinship(lost, found, unpacked_.contains(&found));
   return reason == wanted || (reason == Reason::kPacked && wanted == Reason::kRotation)
              ? reason
              : Reason::kNone;

@@ -58,7 +58,7 @@ bool has_same_time(const FileVersion& copy, const FileVersion& original) {
          copy.modified_ns == original.modified_ns / kNanosPerSecond * kNanosPerSecond;
 }
 
-TrackedVerdict::Reason kinship(const LostFile& lost, const FoundFile& found) {
+TrackedVerdict::Reason kinship(const LostFile& lost, const FoundFile& found, bool was_archive) {
   using Reason = TrackedVerdict::Reason;
   const std::string_view plain = unpacked_name(found.path);
   if (plain == unpacked_name(lost.path))
@@ -69,8 +69,10 @@ TrackedVerdict::Reason kinship(const LostFile& lost, const FoundFile& found) {
   const FileVersion& was = lost.file->version;
   const bool same_time = has_same_time(found.version, was);
   // A rotation is no older than what was seen of the file, and is made before the file goes.
-  if (!same_time && (found.version.modified_ns < was.modified_ns || lost.file->gone()))
-    return Reason::kNone;
+  const bool in_time =
+      !lost.file->gone() ||
+      (was_archive && found.version.modified_ns <= lost.succeeded_ns.value_or(INT64_MAX));
+  if (!same_time && (found.version.modified_ns < was.modified_ns || !in_time)) return Reason::kNone;
   const bool rotation =
       is_rotation_name(found.path, lost.home) || is_rotation_elsewhere(found, lost.home);
   if (lost.was_at_home()) return rotation ? Reason::kRotation : Reason::kNone;
@@ -87,6 +89,15 @@ TrackedVerdict::Reason kinship(const LostFile& lost, const FoundFile& found) {
                   (lost.succeeded_ns && found.version.modified_ns < *lost.succeeded_ns))
              ? Reason::kRotation
              : Reason::kNone;
+}
+
+const FoundFile* find_unpacked(const TrackedFile& archive, const FileSnapshot& snapshot) {
+  const std::string& path = archive.path;
+  if (archive.begun() ||
+      !(path.ends_with(".xz") || path.ends_with(".bz2") || path.ends_with(".lz4")))
+    return nullptr;
+  const FoundFile* const found = snapshot.at(std::string(stem_of(path)));
+  return found != nullptr && has_same_time(found->version, archive.version) ? found : nullptr;
 }
 
 RestoredHomes::RestoredHomes(const std::vector<TrackedFile>& files, const FileSnapshot& snapshot) {

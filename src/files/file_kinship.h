@@ -25,7 +25,9 @@ struct LostFile {
 };
 
 /// Reason::kNone if `found` cannot continue it. Never Reason::kShortCopy or Reason::kBackup.
-[[nodiscard]] TrackedVerdict::Reason kinship(const LostFile& lost, const FoundFile& found);
+/// `was_archive`: the user has unpacked `found` from a file that spool had refused.
+[[nodiscard]] TrackedVerdict::Reason kinship(const LostFile& lost, const FoundFile& found,
+                                             bool was_archive = false);
 /// Whether the name is that of a rotation of `home`, with the suffix or the extension last.
 [[nodiscard]] bool is_rotation_name(std::string_view path, std::string_view home);
 /// A packer may keep only the seconds of a file's time.
@@ -48,5 +50,10 @@ class RestoredHomes {
   };
   std::map<std::string_view, Namesakes> by_name_;
 };
+
+/// What the user has unpacked from a file that spool could not load, such as `a.log` for
+/// `a.log.xz`. Null if there is none.
+[[nodiscard]] const FoundFile* find_unpacked(const TrackedFile& archive,
+                                             const FileSnapshot& snapshot);
 
 }  // namespace spool

@@ -256,8 +256,8 @@ Result<FileLoader::Next> FileLoader::read_growing(TrackedFile& f) {
   if (!next && next.error().code == Errc::kCancelled && is_held(f) && !ahead) return Next::kOn;
   if (next || !is_its_own(next.error())) return next;
   // The remedy may be another header or separator, so the next attempt reads the header again.
-  if (had_no_record && !has_record_ && !ahead &&
-      options_.framing.on_bad != FramingOptions::OnBad::kSkip) {
+  if (options_.framing.mode == FramingOptions::Mode::kCsv && had_no_record && !has_record_ &&
+      !ahead && options_.framing.on_bad != FramingOptions::OnBad::kSkip) {
     f.rewind();
     f.rewound = false;
     f.head = {};

@@ -165,7 +165,7 @@ class FileLoader {
   std::multimap<std::int64_t, std::string> timers_;
   bool needs_last_pass_ = false;  ///< without -f: a record will be complete in a moment
   bool last_pass_ = false;
-  bool has_record_ = false;  ///< the present reading has found one
+  bool has_record_ = false;  ///< the present reading of a table has found one
   bool looked_ = false;
   bool rotating_ = false;  ///< a rotated file is still open
   bool dirty_ = false;

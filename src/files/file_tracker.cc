@@ -149,7 +149,7 @@ bool FileTracker::was_loaded_as_finished(const TrackedFile& f) const {
 Result<void> FileTracker::report_unloaded(const FileSnapshot& snapshot, const TrackedFile& f,
                                           bool replaced) {
   if (f.done() || f.version.size == 0 || snapshot.at(f.path + ".gz") != nullptr ||
-      snapshot.at(f.path + ".zst") != nullptr)
+      snapshot.at(f.path + ".zst") != nullptr || find_unpacked(f, snapshot) != nullptr)
     return {};
   if (!replaced) return lose(fmt::format("'{}' has left before any of it was loaded", f.path));
   // Unless it was still settling, it was refused, and this is its correction.

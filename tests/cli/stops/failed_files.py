@@ -1,3 +1,4 @@
+#!/usr/bin/env python3
 """produce with a program: a failure holds back only its own log, and runs end only between records."""
 
 import contextlib

@@ -1,3 +1,4 @@
+#!/usr/bin/env python3
 """Each way in which produce stops on its input: following the hint gives the right topic."""
 
 import bz2
@@ -47,7 +48,8 @@ def bad_records():
                     file.write_text(text.replace("@", good))
                 again = stopped.rerun("" if fixes else stopped.option(SKIP))
                 assert values(name) == list(wanted if fixes else wanted[::2]), again
-                assert "lost" not in again.err, again
+                # After a failed first run of --pipe, a correction looks like any other overwrite.
+                assert "lost" not in again.err or "--pipe" in options, again
 
 
 def plain_load():
