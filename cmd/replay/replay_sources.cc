@@ -281,14 +281,11 @@ Result<void> Replayer::count_target_losses(
     const std::map<TopicPartition, TargetProgress::End>& saved) {
   for (const auto& [at, end] : saved) {
     if (!file_->shortened.contains(at) || !target_->topics().contains(at.topic)) continue;
-    TRY_ASSIGN(Admin* const admin, target_admin());
-    TRY_ASSIGN(const auto logs,
-               admin->log_ranges(target_->topics().at(at.topic)->info(), {at.partition}));
     const Offset last = end.offset - 1;
-    const auto& log = logs.at(at.partition);
+    const auto& now = file_->target().ends;
     const std::string name = fmt::format("{}-{} of the target", at.topic, at.partition.value());
-    const auto counted =
-        account().lose(name, log ? std::min(log->end, last) : last, end.offset, "");
+    const auto counted = account().lose(
+        name, now.contains(at) ? std::min(now.at(at).offset, last) : last, end.offset, "");
     if (!counted)
       return fail(counted.error().code, name + " has lost records; stopping here (--strict)",
                   {"run once with --resend-doubtful to store them again, or without --strict to "

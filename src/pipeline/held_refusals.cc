@@ -133,7 +133,7 @@ Result<void> StageCommits::remove_refused(std::vector<TopicProducer*>& to) {
     TRY(letters.each(keep));
     if (targets_.aside != nullptr) TRY(targets_.aside->checkpoint({}, Producer::Save::kNow));
     if (targets_.dead_letters == nullptr) TRY(note_skipped());
-    TRY(copy.seal(seal_note(to, parts_->seal)));
+    TRY(copy.seal(seal_note(to, parts_->sealed)));
     return held_.replace_by(copy);
   }();
   if (replaced) refusal_ = {};

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "format/escapes.h"
+#include "pipeline/failure_hints.h"
 #include "pipeline/program_state.h"
 
 namespace spool {
@@ -15,6 +16,7 @@ namespace {
 constexpr std::size_t kRecordFraming = 8;
 /// A shorter line may be no result, a tombstone, or the start of indented JSON.
 constexpr std::size_t kPlainValueMin = 2;
+constexpr std::string_view kSkipResultHint = "--on-bad skip leaves such results out";
 
 ResultKinship kinship_of(const std::optional<std::string_view>& key,
                          std::optional<PartitionId> named, const ResultOrigin& origin) {
@@ -27,11 +29,9 @@ ResultKinship kinship_of(const std::optional<std::string_view>& key,
 }  // namespace
 
 Hints refusal_hints(const ProgramRules& rules) {
-  if (rules.options.dead_letter || rules.skips_refused) return {};
-  Hints out{rules.options.pipes_all() ? "if the command treats each line alone, --batch 1000 "
-                                        "--dead-letter TOPIC sets such records aside"
-                                      : "--dead-letter TOPIC sets such records aside"};
-  if (rules.on_skip) out.emplace_back("--on-bad skip leaves such results out");
+  if (rules.options.dead_letter || rules.skips_refused || !rules.options.to) return {};
+  Hints out{dead_letter_hint(rules, {*rules.options.to, PartitionId(0)})};
+  if (rules.on_skip) out.emplace_back(kSkipResultHint);
   return out;
 }
 
@@ -121,9 +121,11 @@ void ResultRecords::warn_about(const ParsedRecord& parsed, const Framer& framer)
 Result<void> ResultRecords::refuse(Error why, Framer& framer, Offset offset, Pass pass) {
   if (rules_.skips_refused)
     return pass == Pass::kAdd ? rules_.on_skip(offset, why.at(framer.place())) : Result<void>();
-  if (!rules_.options.dead_letter)
-    why.hints.emplace_back("correct the command or the topic's config, and run again");
-  std::ranges::copy(refusal_hints(rules_), std::back_inserter(why.hints));
+  // The runner adds the hint for --dead-letter.
+  if (!rules_.options.dead_letter && framing_.bad_hint.empty()) {
+    why.hints.emplace_back("correct the command or the topic's config");
+    if (rules_.on_skip) why.hints.emplace_back(kSkipResultHint);
+  }
   return framer.bad(why.code, why.context, std::move(why.hints));
 }
 

@@ -82,12 +82,12 @@ Result<void> StageCommits::load_sealed() {
   // Otherwise a checkpoint has passed them, or they belong to another job.
   bool pending = sealed && sealed->done.input.program;
   if (pending) {
-    const auto& original = sealed->done.input.program->held;
-    parts.seal = original ? original->seal : held_.seal_id();
+    parts.sealed = *sealed->done.input.program;
+    if (!parts.sealed.held) parts.sealed.held = InputProgress::Held{0, *held_.seal_id()};
   }
   if (mark) {
     parts.stored = mark->stored;
-    pending = pending && mark->seal == parts.seal;
+    pending = pending && mark->seal == parts.sealed.held->seal;
     if (!pending)
       TRY(file_->decide(
           fmt::format("the target has only a part of the output of --pipe, and '{}' with the rest "
@@ -232,14 +232,12 @@ void StageCommits::discard() {
   if (piped_ && status_ && note(target_.await_checkpoint())) held_.remove();
 }
 
-/// `replaces` is the seal by which a checkpoint may know an earlier form of the results.
 std::string StageCommits::seal_note(const std::vector<TopicProducer*>& to,
-                                    std::optional<std::uint32_t> replaces) const {
+                                    const InputProgress::Program& program) const {
   ResumeState note;
   note.kind = file_->options.kind;
   if (results_ >= 0) note.done.input.sources = {file_->source(results_)};
-  note.done.input.program = program_;
-  if (replaces) note.done.input.program->held = InputProgress::Held{0, *replaces};
+  note.done.input.program = program;
   for (const TopicProducer* topic : to) {
     const bool is_aside = targets_.aside != nullptr && topic == targets_.dead_letters;
     note.done.input.notes.push_back(topic == nullptr || is_aside ? "-" : topic->name());
@@ -262,7 +260,8 @@ Result<void> StageCommits::save_part(Producer::Save save) {
   if (!held_.seal_id()) TRY(seal());
   InputProgress::Program& program = *parts_->before.program;
   if (is_replay()) program.processed.clear();
-  program.held = InputProgress::Held{parts_->stored, parts_->seal.value_or(*held_.seal_id())};
+  program.held = parts_->sealed.held.value_or(InputProgress::Held{0, *held_.seal_id()});
+  program.held->stored = parts_->stored;
   return save_as(parts_->before, save);
 }
 

@@ -117,8 +117,8 @@ class StageCommits final : public ProgramOutput {
   [[nodiscard]] Result<void> save_part(Producer::Save save);
   [[nodiscard]] Result<void> save_as(InputProgress& input, Producer::Save save);
   [[nodiscard]] std::string seal_note(const std::vector<TopicProducer*>& to,
-                                      std::optional<std::uint32_t> replaces) const;
-  [[nodiscard]] Result<void> seal() { return held_.seal(seal_note(topics_, std::nullopt)); }
+                                      const InputProgress::Program& program) const;
+  [[nodiscard]] Result<void> seal() { return held_.seal(seal_note(topics_, program_)); }
   [[nodiscard]] Result<void> send_aside();
   [[nodiscard]] Result<void> send(const std::vector<TopicProducer*>& to);
   void advance_sources(std::vector<InputProgress::Source>& sources) const;
@@ -162,8 +162,9 @@ class StageCommits final : public ProgramOutput {
   /// While results are stored that may need several checkpoints.
   struct Parts {
     InputProgress before;
-    std::int64_t stored = 0;                 ///< entries of `held_`
-    std::optional<std::uint32_t> seal = {};  ///< before any refused result was removed
+    std::int64_t stored = 0;  ///< entries of `held_`
+    /// As an earlier run has sealed it. `held` has the seal before any refused result was removed.
+    InputProgress::Program sealed = {};
   };
   std::optional<Parts> parts_;
 };

@@ -164,6 +164,7 @@ Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
     TRY_ASSIGN(const ResumeFile::Answer answer,
                file_.accept_loss(at, end.last ? end.last->offset + 1 : end.offset, how));
     if (answer == ResumeFile::Answer::kResend) loss.ends[at.partition] = offset;
+    saved->second.offset = std::min(end.offset, offset);
   }
   log_.expect_nothing();
   return loss.ends.empty() ? Result<void>() : rewind_job(file_, loss);

@@ -116,22 +116,22 @@ def test_the_advice_for_a_refused_result_of_a_pipe_works(root):
     spool(hub, "topics", "create", "t")
     address = broker(root, "--operation write --topic *", "--operation write --transactional-id *")
     text.write_bytes(lines(5) + base64.b64encode(random.Random(0).randbytes(1_500_000)) + b"\n" + lines(5, 8))
-    load = ["produce", "t", text, "--resume", f"{root}/state", "--pipe", "cat", "--on-bad", "skip"]
+    load = ["produce", "t", text, "--resume", f"{root}/state", "--pipe", "cat"]
     status, _, err = run(address, *load)
-    assert status == 5 and b"--max-record-bytes" in err and b"same command again" not in err, err
-    equal(run(address, *load, "--max-record-bytes", "1M")[0], 0)
+    assert status == 5 and b"--on-bad skip" in err and b"same command again" not in err, err
+    equal(run(address, *load, "--on-bad", "skip")[0], 0)
     equal(spool(hub, "consume", "t"), lines(8))
 
 
-def test_a_refused_result_waits_after_the_part_that_is_stored(root):
+def test_a_refused_result_is_stored_once_the_topic_accepts_it(root):
     hub, text, count = f"{root}/hub", pathlib.Path(root, "input"), 200_000
     proxy, _ = serve(hub)
-    proxy.fault = faults.First(faults.delay(1), [faults.PRODUCE])  # long enough for a part to be committed
     text.write_bytes(with_wrong_clocks(random.Random(0), count, [count - 1]))
     load = ["produce", "t", "-J", text, "--resume", f"{root}/state", "--pipe", "cat"]
     equal(run(proxy.address, *load)[0], 5)
     status, _, err = run(proxy.address, *load)
-    assert status == 5 and b"state.results', and the job cannot continue" in err, err
+    assert status == 5 and b"message.timestamp.after.max.ms" in err, err
+    equal(spool(hub, "consume", "t"), b"")
     spool(hub, "topics", "alter", "t", "-c", "message.timestamp.after.max.ms=100000000")
     equal(run(proxy.address, *load)[0], 0)
     assert numbers(hub, "t") == list(range(count))

@@ -4,13 +4,14 @@
 import itertools
 import json
 import random
+import re
 import time
 from pathlib import Path
 
 import search_path  # noqa: F401
 from hints import broker, main, run, stops, values
 
-ASIDE = r"(?:--batch \d+ )?--dead-letter TOPIC"
+ASIDE = r"(?:--batch \d+ )?--dead-letter \S+"
 SKIP = "--on-bad skip"
 LONG = random.Random(1).randbytes(3000).hex()
 FAULTS = {"max.message.bytes=2000": {"headers": {"h": LONG}}, "cleanup.policy=compact": {"key": None},
@@ -32,7 +33,7 @@ def get_past(place, configs, programs):
             out, dead = f"out{i}-{j}", f"dead{i}-{j}"
             run(f"spool topics create {out} {place} -c {config}")
             stopped = stops(f"spool {job.format(src=f'src{i}', out=out)} {place} -J {program}", status=5)
-            done = stopped.rerun(stopped.option(way).replace("TOPIC", dead))
+            done = stopped.rerun(re.sub(r"\S+\.dlq|TOPIC", dead, stopped.option(way)))
             assert values(out, place) == ["one", "two", "three"], done
             if way == ASIDE:
                 letters = values(dead, place)
@@ -71,8 +72,18 @@ def held_result_is_set_aside():
         stopped = stops(f"spool produce out in -b {address} --resume job --pipe false", status=5)
         stopped.rerun(stopped.option(ASIDE)).rerun()
     assert values("out", "-d served") == good
-    assert values("TOPIC", "-d served") == [LONG + "x"]
-    assert "spool.dlq.target" in values("TOPIC", "-d served -J")[0]
+    assert values("out.dlq", "-d served") == [LONG + "x"]
+    assert "spool.dlq.target" in values("out.dlq", "-d served -J")[0]
+
+
+def held_result_is_accepted_later():
+    good = hold_results()
+    with broker() as address:
+        stopped = stops(f"spool produce out in -b {address} --resume job --pipe false", status=5)
+        stopped.hint("change its config and run again")
+        run(f"spool topics alter out -b {address} -c max.message.bytes=100000")
+        stopped.rerun()
+    assert values("out", "-d served") == [*good[:-1], LONG + "x", "last"]
 
 
 def skipped_held_result_keeps_its_file():
@@ -105,5 +116,5 @@ def dead_letter_does_not_fit_an_old_topic():
     assert values("dead") == [LONG]
 
 
-main(in_a_directory, on_a_cluster, with_hidden_configs, held_result_is_set_aside, skipped_held_result_keeps_its_file,
-     dead_letter_fits_its_new_topic, dead_letter_does_not_fit_an_old_topic)
+main(in_a_directory, on_a_cluster, with_hidden_configs, held_result_is_set_aside, held_result_is_accepted_later,
+     skipped_held_result_keeps_its_file, dead_letter_fits_its_new_topic, dead_letter_does_not_fit_an_old_topic)

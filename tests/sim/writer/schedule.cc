@@ -193,7 +193,7 @@ void Schedule::judge_account(std::int64_t stored_before, bool alone) {
   if (t.read != (plan_.program == Plan::Program::kNone ? t.written : t.processed) + t.filtered ||
       (t.filtered > 0 && !plan_.filtered))
     throw Broken{fmt::format("the account has {} read and {} filtered", t.read, t.filtered)};
-  if (t.lost > 0 && !world_.injected.any(kTrimSource, kCompactSource))
+  if (t.lost > 0 && !world_.injected.any(kTrimSource, kCompactSource, kTruncateTarget))
     throw Broken{fmt::format("the account has {} lost, but none was deleted", t.lost)};
 }
 
@@ -345,7 +345,8 @@ std::string Schedule::run_with_refusals() {
       past_refusals_.emplace_back(dead ? kDeadTopic : "skip");
     }
     grow_all();
-    run_command(world_.chance(plan_.follow_percent), true);
+    // Without those options, a follower holds back a file instead of stopping.
+    run_command(round >= passed_from && world_.chance(plan_.follow_percent), true);
     nemesis_->strike_between_runs();
   }
   if (network_) network_->heal();
