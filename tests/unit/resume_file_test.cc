@@ -116,7 +116,7 @@ TEST(ResumeFile, AppendsAndIsReplacedNowAndThen) {
   const auto file = must(ResumeFile::open({path}, true, {}));
   ResumeState state = example();
   int replacements = 0;
-  for (std::uintmax_t size = 0; state.done.target.count < 200; ++state.done.target.count) {
+  for (std::uintmax_t size = 0; state.done.target.count < 220; ++state.done.target.count) {
     state.done.input.notes = {std::string(4000, 'x') + std::to_string(state.done.target.count)};
     file->target() = state.done.target;
     must(file->save(state.done.input));

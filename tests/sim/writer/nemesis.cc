@@ -175,7 +175,8 @@ void Nemesis::write_as_another(int partition) {
   const std::int64_t producer_id = world_.chance(40) ? ++producers_ : -1;
   target_.append(partition, make_batch(records, world_.now(), 0, producer_id));
   // Unless the target may have to be read, no progress depends on the transaction's end.
-  const bool may_be_read = plan_.faults.any(kExpire, kFence, kDelay, kRepeat, kRestoreState);
+  const bool may_be_read = plan_.faults.any(kExpire, kFence, kDelay, kRepeat, kRestoreState) ||
+                           (plan_.short_timeout && plan_.faults.contains(kLose));
   if (producer_id < 0 || (!may_be_read && world_.chance(50))) return;
   world_.after(world_.pick<std::int64_t>(1, 20 * kSecond), [this, partition, producer_id] {
     target_.append(partition, make_marker(producer_id, 0, world_.chance(50), world_.now()));
