@@ -10,11 +10,13 @@ import contextlib
 import dataclasses
 import os
 import random
+import shutil
 import subprocess
 import sys
 import tempfile
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import search_path  # noqa: F401
@@ -25,6 +27,9 @@ from serve import SPOOL, equal, spool
 
 WRITERS = (Produce, Replay, Copy, Stream, Library, Broker)
 CODEC, APPEND_TIME, DELETE_HORIZON = 0x07, 0x08, 0x40
+# Nothing here needs a disk, and the runs mostly wait for timers.
+SCRATCH = "/dev/shm" if os.access("/dev/shm", os.W_OK) and shutil.disk_usage("/dev/shm").free > 2**29 else None
+RUNS_AT_ONCE = 8
 TEXT = " ".join(random.Random(1).choices([f"word{n}" for n in range(300)], k=60_000))
 
 
@@ -151,7 +156,7 @@ def close(writer):
 
 
 def run(row, kind, alter=True, restart=False):
-    with tempfile.TemporaryDirectory(prefix="spool-live.", ignore_cleanup_errors=True) as name:
+    with tempfile.TemporaryDirectory(prefix="spool-live.", dir=SCRATCH, ignore_cleanup_errors=True) as name:
         root, directory = Path(name), f"{name}/log"
         spool(directory, "topics", "create", "source")
         if "remote" in row.start + row.change:
@@ -194,21 +199,26 @@ def check_every_config_has_a_row():
             assert "has no effect" in "".join(said), f"{config} has an effect, but no row"
 
 
+def passes(row, kind):
+    try:
+        equal(run(row, kind, restart=True), run(row, kind))
+        if kind in row.affects:
+            run(row, kind, alter=False)
+    except AssertionError as error:
+        print(f"FAIL: {kind.__name__}, {row.change}: {error}", flush=True)
+        return False
+    return True
+
+
 def main():
     check_every_config_has_a_row()
-    failures = 0
-    for row in [row for row in ROWS if row.config in sys.argv] or ROWS:
-        for kind in [kind for kind in WRITERS if kind.__name__ in sys.argv] or WRITERS:
-            if kind is Library and os.environ.get("SPOOL_SANITIZE"):
-                continue  # Python cannot load a sanitized library
-            try:
-                equal(run(row, kind, restart=True), run(row, kind))
-                if kind in row.affects:
-                    run(row, kind, alter=False)
-            except AssertionError as error:
-                failures += 1
-                print(f"FAIL: {kind.__name__}, {row.change}: {error}", flush=True)
-    return failures > 0
+    rows = [row for row in ROWS if row.config in sys.argv] or ROWS
+    kinds = [kind for kind in WRITERS if kind.__name__ in sys.argv] or WRITERS
+    if os.environ.get("SPOOL_SANITIZE"):  # Python cannot load a sanitized library
+        kinds = [kind for kind in kinds if kind is not Library]
+    with ThreadPoolExecutor(RUNS_AT_ONCE) as pool:
+        checks = [pool.submit(passes, row, kind) for row in rows for kind in kinds]
+    return not all(check.result() for check in checks)
 
 
 if __name__ == "__main__":
