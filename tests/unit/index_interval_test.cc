@@ -20,7 +20,7 @@ TEST_F(IndexIntervalTest, EntriesStayOrderedWhenAnotherProcessOpensWithASmallerI
     must(other->appender("t")->open());
   }
   const auto expect_ordered = [](const auto& index) {
-    ASSERT_EQ(index.count(), 11);
+    ASSERT_EQ(index.count(), 29);  // the running appender takes the new interval too
     for (std::int64_t i = 1; i < index.count(); ++i)
       EXPECT_LT(must(index.at(i - 1)).offset, must(index.at(i)).offset);
   };

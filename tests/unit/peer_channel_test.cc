@@ -313,7 +313,7 @@ TEST_F(PeerThreads, OtherMachinesNeedCertificatesOrAWord) {
   auto channel = TcpChannel::open(options);
   ASSERT_FALSE(channel);
   EXPECT_EQ(channel.error().code, Errc::kUsage);
-  EXPECT_EQ(channel.error().context,
+  EXPECT_EQ(channel.error().message(),
             "0.0.0.0:0 is reachable from other machines; configure TLS with --peer-cert, or use "
             "--peer-plaintext");
   options.plaintext = true;
