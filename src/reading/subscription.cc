@@ -634,8 +634,9 @@ Result<bool> Subscription::others_finished(const std::vector<ConsumedPartition*>
   TRY(consumer_.load_offsets(fetchers_of(unread), {false, true}));
   return std::ranges::all_of(unread, [&](const ConsumedPartition* p) {
     // Records that were deleted after a commit are a loss, which the partition's owner reports.
+    // A cluster shows no commits until this member has joined.
     return p->fetcher->log_start >= p->limit() &&
-           (!offsets.contains(p->at()) || consumer_.fully_assigned());
+           (p->fetcher->log_start == Offset(0) || consumer_.fully_assigned());
   });
 }
 
