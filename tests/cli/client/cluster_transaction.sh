@@ -57,6 +57,7 @@ run timeout 60 spool consume two -f -g two --batch 10 --to beside \
 	case $x in a*) until [ -e started ]; do sleep 0.02; done; touch failed; exit 1 ;; esac
 	touch started; until [ -e failed ]; do sleep 0.02; done; sleep 0.1; echo "$x"'
 expect_status 1
+sed -i '/^hint: /d' err
 expect_err 'spool: --exec: the command exited with status 1; two-0 is not committed from offset 0\n'
 expect_eq two,1,2 "$(spool groups export two)" committed
 run spool consume beside

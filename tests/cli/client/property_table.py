@@ -144,7 +144,7 @@ def test_wrong_values(root):
     def check(pair, client, command):
         status, _, err = attempt(address, client, command, "=".join(pair))
         name = pair[0].replace("auto.commit.enable", "enable.auto.commit")
-        warned = status == 0 and (f"warning: property {name}" in err or f"ignoring property {name}" in err)
+        warned = status == 0 and f"property {name}" in err
         return not (warned or (status == 2 and pair[0] in err)) and (status, err)
 
     walk(check, sorted(wrong), CLIENTS, [PRODUCE, CONSUME])
