@@ -77,8 +77,11 @@ std::string location_options_of(const Args& args) {
        {"command-config", "--command-config"}});
   std::vector<std::string> words;
   for (const auto& [name, spelling] : kSpellings)
-    if (const auto value = args.value(name))
-      words.push_back(fmt::format("{} {}", spelling, shell_word(*value)));
+    if (const auto value = args.value(name)) {
+      // The file of a shell's <(COMMAND) ends with this command.
+      const bool lasts = !value->starts_with("/dev/fd/") && !value->starts_with("/proc/self/fd/");
+      words.push_back(fmt::format("{} {}", spelling, lasts ? shell_word(*value) : "..."));
+    }
   for (const std::string& route : args.list("connect-to"))
     words.push_back("--connect-to " + shell_word(route));
   for (const std::string& property : args.list("property"))
@@ -105,10 +108,11 @@ const Reporter& console() {
 
 void configure_console(std::string_view command, const Args& args) {
   const bool commits = command == "consume" && (args.has("group") || args.has("offsets-file"));
+  const bool resumes = args.has("resume") || args.has("verbatim");
   the_console().policy->configure({.quiet = args.has("quiet"),
                                    .verbose = args.has("verbose"),
                                    .terminal = ::isatty(STDERR_FILENO) == 1,
-                                   .saves_position = commits || args.has("resume")});
+                                   .saves_position = commits || resumes});
   set_location_options(location_options_of(args));
 }
 

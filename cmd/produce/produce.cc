@@ -203,10 +203,7 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
     TRY(encoder_.prepare(*parsed.topic));
     TRY(open_topic(*parsed.topic));
   }
-  if (!parsed.value_given && !options_.framing.tombstones)
-    return framer_.json() != nullptr
-               ? reject(Errc::kInvalid, framer_.json()->missing_value())
-               : reject(Errc::kInvalid, "the record has no value", {"add %v to the format"});
+  if (!parsed.value_given && !options_.framing.tombstones) return reject(framer_.missing_value());
   ProducerRecord record{parsed.timestamp.value_or(now_), parsed.key, parsed.value, parsed.headers};
   if (record.timestamp == kNoTimestamp) record.timestamp = now_;
   Result<PartitionId> partition;
@@ -644,10 +641,13 @@ void ProduceLoop::finish(const Result<void>& pumped) {
   if (good) hint_after_input(options_, args_, framer_, taken_);
   if (pending_signal() != 0) say_lost_output();
   const std::size_t unended = buffer_.size();
-  if ((pending_signal() != 0 || timed_out_) && good && unended > 0)
-    console().warning(
+  if ((pending_signal() != 0 || timed_out_) && good && unended > 0) {
+    const Diagnostic lost{
+        Level::kWarning,
         fmt::format("the last {} byte{} read had no final delimiter and {} not stored", unended,
-                    unended == 1 ? "" : "s", unended == 1 ? "is" : "are"));
+                    unended == 1 ? "" : "s", unended == 1 ? "is" : "are")};
+    if (!account_.skip_file(lost)) console().report(lost);  // the command fails anyway
+  }
   if (stuck) Account::end();
   if (stuck) _exit(status::kSignal + pending_signal());
 }

@@ -7,10 +7,10 @@
 
 #include "base/shell_words.h"
 #include "files/file_names.h"
-#include "files/job_advice.h"
 #include "files/load_notes.h"
 #include "produce/produce_hints.h"
 #include "produce/produce_loop.h"
+#include "runtime/job_advice.h"
 
 namespace spool {
 namespace {

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/crc32c.h"
 #include "group/commit_witness.h"
+#include "runtime/job_advice.h"
 
 namespace spool {
 namespace {
@@ -91,10 +92,16 @@ Result<bool> GroupMover::move(const GroupOffsets& offsets,
     auto done = commit(name, group, due, notes);
     if (!done && done.error().code != Errc::kConflict) return done;
     changed = changed || done.value_or(false);
-    if (!std::exchange(group.active, !done) && !done)
-      reporter_.event(
-          fmt::format("group '{}' is active on the target, so its offsets are left alone{}", name,
-                      options_.read.follow ? " until its members have left" : ""));
+    if (!std::exchange(group.active, !done) && !done) {
+      const std::string text =
+          fmt::format("group '{}' is active on the target, so its offsets are left alone", name);
+      if (options_.read.follow)
+        reporter_.event(text + " until its members have left");
+      else
+        JobAdvice{reporter_, file_}.give(
+            fmt::format("active-{:08x}", crc32c(as_bytes(name))), text,
+            {"if the group has moved for good, remove it from --groups"});
+    }
     if (!done) group.retry_ms = steady_ms() + kActiveGroupRetryMs;
   }
   return changed;
@@ -160,10 +167,10 @@ Result<bool> GroupMover::replaces(const std::string& name, const CopiedPartition
   const auto leave = [&](std::string_view why) {
     const std::string text = fmt::format("group '{}' keeps offset {} of {}, because {}", name,
                                          present.value(), target_place(copy), why);
-    if (file_ == nullptr)
+    if (file_ == nullptr && options_.read.follow)
       reporter_.event(text);
     else
-      file_->advise_once(
+      JobAdvice{reporter_, file_}.give(
           fmt::format("keeps-{:08x}", crc32c(as_bytes(moved_key(name, copy).append(why)))), text);
     return false;
   };

@@ -18,6 +18,7 @@
 #include "commands.h"
 #include "endpoint/endpoint.h"
 #include "io/posix_fs.h"
+#include "reading/start_undo.h"
 #include "reset_offsets/reset_plan.h"
 #include "runtime/state_hint.h"
 
@@ -161,8 +162,7 @@ Result<void> prepare_undo(Admin& admin, LogEnds& ends, const GroupPlan& plan, Un
   if (prepared || prepared.error().code == Errc::kCancelled || admin.features().stores_undo)
     return prepared;
   // A cluster can be administered without a writable home, as from a container.
-  const std::string warning = unrecorded_undo_warning(plan.group, before, prepared.error());
-  if (!warning.empty()) console().warning(warning);
+  report_unrecorded_undo(console(), Level::kWarning, plan.group, before, prepared.error());
   return {};
 }
 

@@ -28,16 +28,16 @@ bool has_grown(const TopicInfo& known, const TopicInfo& now) {
          std::equal(known.partitions.begin(), known.partitions.end(), now.partitions.begin());
 }
 
-Result<void> check_partition(const TopicInfo& topic, PartitionId partition, Errc code,
-                             std::string_view hint) {
+Result<void> check_partition(const ProducerOptions& options, const TopicInfo& topic,
+                             PartitionId partition, Errc code, std::string_view hint) {
   if (std::binary_search(topic.partitions.begin(), topic.partitions.end(), partition)) return {};
   return fail(code,
               fmt::format("topic '{}' has no partition {}; it has {}", topic.name,
                           partition.value(), topic.partitions.size()),
               {std::string(hint),
                "to add partitions, run: " +
-                   spool_command(fmt::format("topics alter {} -p {}", shell_word(topic.name),
-                                             std::int64_t{partition.value()} + 1))});
+                   options.command(fmt::format("topics alter {} -p {}", shell_word(topic.name),
+                                               std::int64_t{partition.value()} + 1))});
 }
 
 }  // namespace
@@ -190,7 +190,7 @@ Result<PartitionId> TopicProducer::assign(const ProducerRecord& record,
   if (!named || options_.partition || options_.partitioner) return partition_for(record.key);
   if (folds_ != Folds::kNo && std::cmp_greater_equal(named->value(), folded_into()))
     return fold(*named);
-  TRY(check_partition(info_, *named, Errc::kInvalid, remedies.partition));
+  TRY(check_partition(options_, info_, *named, Errc::kInvalid, remedies.partition));
   return *named;
 }
 
@@ -232,7 +232,8 @@ Result<TopicProducer*> Producer::open_topic(std::string_view name) {
 }
 
 Result<TopicProducer*> Producer::open_topic(const TopicInfo& info) {
-  if (options_.partition) TRY(check_partition(info, *options_.partition, Errc::kNotFound, {}));
+  if (options_.partition)
+    TRY(check_partition(options_, info, *options_.partition, Errc::kNotFound, {}));
   if (resume_) TRY(resume_->check_target(info.name, &info));
   TRY_ASSIGN(TopicProducer* const topic, add_topic(info));
   topic->producer_ = this;

@@ -109,15 +109,9 @@ Result<void> UndoPoint::settle(bool moved) {
 
 std::string unrecorded_undo_warning(const std::string& group, const OffsetsBefore& before,
                                     const Error& error) {
-  std::string rows;
-  for (const auto& [at, entry] : before)
-    if (entry.offset)
-      rows += fmt::format(" {},{},{}", at.topic, at.partition.value(), entry.offset->value());
-  if (rows.empty()) return {};
-  return fmt::format(
-      "cannot record an undo point for group '{}': {}; to go back, give these rows to "
-      "'reset-offsets --from-file':{}",
-      group, error.message(), rows);
+  if (std::ranges::none_of(before, [](const auto& row) { return row.second.offset.has_value(); }))
+    return {};
+  return fmt::format("cannot record an undo point for group '{}': {}", group, error.summary());
 }
 
 }  // namespace spool

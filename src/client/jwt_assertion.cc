@@ -21,8 +21,9 @@ constexpr std::size_t kEs256NumberBytes = 32;
 /// The JSON text of each value, by the text of its name without the quotes.
 using JwtMembers = std::map<std::string, std::string>;
 
-tl::unexpected<Error> bad_assertion(std::string_view why) {
-  return fail(Errc::kUsage, fmt::format("cannot create the JWT assertion: {}", why));
+tl::unexpected<Error> bad_assertion(std::string_view why, Hints hints = {}) {
+  return fail(Errc::kUsage, fmt::format("cannot create the JWT assertion: {}", why),
+              std::move(hints));
 }
 
 std::string_view jwt_trim(std::string_view text) {
@@ -120,7 +121,10 @@ Result<std::string> sign_jwt(const JwtAssertion& settings, const std::string& te
   TRY_ASSIGN(const net::OpenSsl* const o, net::load_openssl());
   std::string pem = settings.key_pem;
   if (!settings.key_file.empty()) {
-    TRY_ASSIGN(pem, read_jwt_file(settings.key_file));
+    auto contents = read_jwt_file(settings.key_file);
+    if (!contents)
+      return fail(contents.error().with_hint("check sasl.oauthbearer.assertion.private.key.file"));
+    pem = std::move(*contents);
   }
   pem = pem_blocks(pem, "PRIVATE KEY");
   std::string passphrase = settings.passphrase;  // even if empty, or OpenSSL prompts
@@ -129,11 +133,15 @@ Result<std::string> sign_jwt(const JwtAssertion& settings, const std::string& te
   const std::unique_ptr<EVP_PKEY, decltype(o->EVP_PKEY_free)> key(
       o->PEM_read_bio_PrivateKey(in.get(), nullptr, nullptr, passphrase.data()), o->EVP_PKEY_free);
   o->ERR_clear_error();
-  if (!key) return bad_assertion("the private key is not PEM, or its passphrase is wrong");
+  if (!key)
+    return bad_assertion(
+        "the private key is not PEM, or its passphrase is wrong",
+        {fmt::format("check {0}.{1} and {0}.passphrase", "sasl.oauthbearer.assertion.private.key",
+                     settings.key_file.empty() ? "pem" : "file")});
   if (o->EVP_PKEY_is_a(key.get(), settings.es256 ? "EC" : "RSA") != 1 ||
       (settings.es256 && o->EVP_PKEY_get_bits(key.get()) != 256))
-    return bad_assertion(
-        "RS256 needs an RSA key and ES256 a P-256 key; set sasl.oauthbearer.assertion.algorithm");
+    return bad_assertion("RS256 needs an RSA key and ES256 a P-256 key",
+                         {"set sasl.oauthbearer.assertion.algorithm"});
   const std::unique_ptr<EVP_MD_CTX, decltype(o->EVP_MD_CTX_free)> context(o->EVP_MD_CTX_new(),
                                                                           o->EVP_MD_CTX_free);
   CHECK(context != nullptr);

@@ -116,7 +116,8 @@ Result<std::string> ask_issuer(const TokenSource& source, std::int64_t retries_e
                                ? std::string()
                                : source.assertion.token();
     if (!assertion)
-      return fail(Errc::kUnreachable, "was not asked: " + assertion.error().message());
+      return fail(Errc::kUnreachable, "was not asked: " + assertion.error().summary(),
+                  assertion.error().hints);
     auto response = post_grant(http, source, *assertion);
     if (response && response->status / 100 == 2) return std::move(response->body);
     const bool passing =
@@ -168,7 +169,8 @@ Result<FetchedToken> fetch_token(const TokenSource& source, std::int64_t retries
   auto token = text ? read_token(std::move(*text)) : fail(text.error());
   if (token || token.error().code == Errc::kCancelled) return token;
   return fail(token.error().code == Errc::kLoginRefused ? Errc::kLoginRefused : Errc::kUnreachable,
-              fmt::format("cannot get an OAuth token: {} {}", who, token.error().message()));
+              fmt::format("cannot get an OAuth token: {} {}", who, token.error().summary()),
+              token.error().hints);
 }
 
 }  // namespace

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "files/disk_evidence.h"
-#include "files/job_advice.h"
 #include "runtime/account.h"
+#include "runtime/job_advice.h"
 
 namespace spool {
 

@@ -48,8 +48,8 @@ Result<> read_escape(std::string_view text, std::size_t& at, std::string& out) {
   const std::size_t start = at;
   const char kind = at + 1 < text.size() ? text[at + 1] : '\0';
   if (at + 1 >= text.size())
-    return fail(Errc::kUsage,
-                fmt::format("{} ends in a lone backslash; write \\\\ for one", in_quotes(text)));
+    return fail(Errc::kUsage, fmt::format("{} ends in a lone backslash", in_quotes(text)),
+                {R"(write \\ for one)"});
   at += 2;
   switch (kind) {
     case 'n':

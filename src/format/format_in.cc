@@ -240,9 +240,10 @@ Result<InputParser::Op> InputParser::compile_text(FormatToken token, Target targ
   if (token.has_modifier) {
     const std::optional<std::int64_t> n = constant(token.text);
     if (token.text == "json" || token.text == "re")
-      return format_error(token, fmt::format("{{{}}} of rpk is not supported (expected {}); "
-                                             "produce -J reads records as JSON,",
-                                             token.text, kReadModifiers));
+      return format_error(
+          token,
+          fmt::format("{{{}}} of rpk is not supported (expected {})", token.text, kReadModifiers),
+          {"produce -J reads records as JSON"});
     if (token.text == "hex")
       op.encoding = Encoding::kHex;
     else if (token.text == "base64")

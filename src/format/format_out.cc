@@ -245,7 +245,7 @@ Result<> OutputFormat::compile_number(const FormatToken& token, Kind kind, std::
 Result<> OutputFormat::compile_timestamp(const FormatToken& token, std::vector<Op>& out) {
   if (token.text == "strftime") return compile_strftime(token, out);
   if (token.text == "go")
-    return format_error(token, "{go[...]} is not supported; use {iso} or {strftime[...]} instead,");
+    return format_error(token, "{go[...]} is not supported", {"use {iso} or {strftime[...]}"});
   if (token.text == "iso" && token.argument.empty()) {
     out.emplace_back().kind = Kind::kTimestampIso;
     return {};

@@ -244,8 +244,8 @@ Result<std::vector<FormatToken>> tokenize_format(std::string_view format,
       literal += c;
       ++at;
     } else if (at + 1 >= format.size()) {
-      return fail(Errc::kUsage,
-                  fmt::format("format {} ends in a lone %; write %% for one", in_quotes(format)));
+      return fail(Errc::kUsage, fmt::format("format {} ends in a lone %", in_quotes(format)),
+                  {"write %% for one"});
     } else if (const char next = format[at + 1]; next == '%' || next == '{' || next == '}') {
       literal += next;
       at += 2;
@@ -259,8 +259,9 @@ Result<std::vector<FormatToken>> tokenize_format(std::string_view format,
   return out;
 }
 
-tl::unexpected<Error> format_error(const FormatToken& token, std::string_view what) {
-  return fail(Errc::kUsage, fmt::format("format: {} at position {}", what, token.position));
+tl::unexpected<Error> format_error(const FormatToken& token, std::string_view what, Hints hints) {
+  return fail(Errc::kUsage, fmt::format("format: {} at position {}", what, token.position),
+              std::move(hints));
 }
 
 }  // namespace spool

@@ -68,6 +68,7 @@ struct FormatToken {
 inline constexpr std::size_t kNestedFormatOffset = 3;
 
 /// The error for a token: "format: WHAT at position N".
-[[nodiscard]] tl::unexpected<Error> format_error(const FormatToken& token, std::string_view what);
+[[nodiscard]] tl::unexpected<Error> format_error(const FormatToken& token, std::string_view what,
+                                                 Hints hints = {});
 
 }  // namespace spool

@@ -228,6 +228,11 @@ Result<Framer::Step> Framer::next_whole(std::string_view buffer, bool eof, Parse
   return shape(buffer, buffer.size(), out);
 }
 
+Error Framer::missing_value() const {
+  if (json() != nullptr) return json()->missing_value();
+  return Error{Errc::kInvalid, 0, "the record has no value"}.with_hint("add %v to the format");
+}
+
 Result<Framer::Step> Framer::next_formatted(std::string_view buffer, bool eof, ParsedRecord& out) {
   auto step = parser_->next(buffer, eof, out);
   if (!step) return pass_over(step.error().code, step.error().context, buffer, eof);

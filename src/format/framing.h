@@ -78,6 +78,8 @@ class Framer {
   [[nodiscard]] std::string_view text() const { return text_; }
   /// Null unless the input is JSON.
   [[nodiscard]] const JsonRecordParser* json() const { return json_ ? &*json_ : nullptr; }
+  /// The error for the last record, if it has no value.
+  [[nodiscard]] Error missing_value() const;
 
   using Mark = InputMark;
   /// The position after all that next() has consumed. Valid while at_record().

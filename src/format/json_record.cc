@@ -120,8 +120,10 @@ struct JsonRecordParser::Impl {
 
 namespace {
 
-tl::unexpected<Error> bad_field(std::string_view field, std::string_view expected) {
-  return fail(Errc::kInvalid, fmt::format("JSON field '{}' must be {}", field, expected));
+tl::unexpected<Error> bad_field(std::string_view field, std::string_view expected,
+                                Hints hints = {}) {
+  return fail(Errc::kInvalid, fmt::format("JSON field '{}' must be {}", field, expected),
+              std::move(hints));
 }
 
 /// An integer from `least` to `most`, or nullopt for null.
@@ -228,12 +230,12 @@ Diagnostic JsonRecordParser::diagnostic(std::string_view place) const {
   return {Level::kWarning, fmt::format("{}: {}", place, impl_->warning), {impl_->warning_hint}};
 }
 
-std::string JsonRecordParser::missing_value() const {
-  if (impl_->unknown.empty()) return "the record has no 'value' or 'payload' field";
-  return fmt::format(
-      "the record has no 'value' or 'payload' field, and {} is not a known field; "
-      "rename the field that holds the value, or omit -J to store each line as it is",
-      in_quotes(impl_->unknown));
+Error JsonRecordParser::missing_value() const {
+  Error out{Errc::kInvalid, 0, "the record has no 'value' or 'payload' field"};
+  if (impl_->unknown.empty()) return out;
+  out.context += fmt::format(", and {} is not a known field", in_quotes(impl_->unknown));
+  return out.with_hint(
+      "rename the field that holds the value, or omit -J to store each line as it is");
 }
 
 /// Ignores a field, unless it shows that part of the record would be lost.
@@ -443,8 +445,8 @@ Result<> JsonRecordParser::Impl::header_object(dom::object object, ParsedRecord&
   std::string_view text;
   std::string& content = scratch();
   if (value.get(text) != simdjson::SUCCESS || !decode_base64(text, Padding::kPadded, content))
-    return bad_field("Value",
-                     "base64 in a header, as kaf prints it; use 'key' and 'value' for text");
+    return bad_field("Value", "base64 in a header, as kaf prints it",
+                     {"use 'key' and 'value' for text"});
   out.headers.push_back(HeaderView{name, content});
   return {};
 }

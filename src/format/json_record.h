@@ -51,8 +51,8 @@ class JsonRecordParser {
   [[nodiscard]] Diagnostic diagnostic(std::string_view place) const;
   /// Whether that record has a field that is neither stored nor a tool's own metadata.
   [[nodiscard]] bool drops_field() const { return drops_field_; }
-  /// The error message for the record last parsed, if it has no value.
-  [[nodiscard]] std::string missing_value() const;
+  /// The error for the record last parsed, if it has no value.
+  [[nodiscard]] Error missing_value() const;
 
  private:
   struct Impl;

@@ -76,6 +76,7 @@ Result<bool> VerbatimCopy::copy(PartitionReader& source, const TopicInfo& topic,
   source.start = std::max(source.start, source.fetcher->log_start);
   // What a copy had may have expired there: it goes on where that ended.
   empty_ = view.log_start == view.log_end && end_ <= source.start;
+  if (view.log_end > Offset(0)) consumer_.options.reporter.note(JobFact::kHasSavedPosition);
   Offset from = source.start;
   if (!empty_) {
     if (proof == Proof::kNeeded) {

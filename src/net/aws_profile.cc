@@ -197,9 +197,8 @@ Result<AwsCredentials> AwsProfile::select(const Request& request) const {
     AwsCredentials keys{variable_("AWS_ACCESS_KEY_ID"), variable_("AWS_SECRET_ACCESS_KEY"),
                         variable_("AWS_SESSION_TOKEN")};
     if (keys.access_key_id.empty() != keys.secret_access_key.empty())
-      return fail(
-          Errc::kUnreachable,
-          "incomplete AWS credentials: set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+      return fail(Errc::kUnreachable, "incomplete AWS credentials",
+                  {"set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"});
     if (!keys.access_key_id.empty()) return keys;
   }
   const std::optional<AwsCredentials> file_keys = aws_keys(credentials_);
@@ -207,10 +206,11 @@ Result<AwsCredentials> AwsProfile::select(const Request& request) const {
 
   const auto unsupported = [&](const char* key) {
     return fail(Errc::kUnreachable,
-                fmt::format("AWS profile '{0}' sets {1}, which spool does not support; use another "
-                            "profile with 'credential_process = aws configure export-credentials "
-                            "--format process --profile {0}'",
-                            printable(name_), key));
+                fmt::format("AWS profile '{0}' sets {1}, which spool does not support",
+                            printable(name_), key),
+                {fmt::format("use another profile with 'credential_process = aws configure "
+                             "export-credentials --format process --profile {}'",
+                             printable(name_))});
   };
   if (!setting("role_arn").empty() && setting("web_identity_token_file").empty())
     return unsupported("role_arn");

@@ -61,7 +61,8 @@ Result<AwsCredentials> aws_cached(const std::string& key, const std::string& sou
     if (!keys && keys.error().code == Errc::kCancelled) return fail(keys.error());
     if (!keys)
       return fail(Errc::kUnreachable,
-                  fmt::format("cannot get AWS credentials: {} {}", source, keys.error().message()));
+                  fmt::format("cannot get AWS credentials: {} {}", source, keys.error().summary()),
+                  keys.error().hints);
     const std::int64_t now = SystemClock().now().value();
     const std::int64_t left = keys->expires_ms - now;
     return Lease<AwsCredentials>{*keys, now, now + std::max(left / 2, left - kAwsRenewAheadMs),

@@ -92,9 +92,8 @@ Result<Keystore> read_jks_key(std::string_view bytes, const std::string& key_pas
   // A salt, the key XORed with a chain of digests, and a digest of the key.
   const std::string_view data = entries.encrypted_key;
   if (data.size() <= 2 * kJksDigestBytes)
-    return fail(Errc::kUsage,
-                "the key's encryption is not supported; convert the file with "
-                "'keytool -importkeystore -deststoretype PKCS12'");
+    return fail(Errc::kUsage, "the key's encryption is not supported",
+                {"convert the file with 'keytool -importkeystore -deststoretype PKCS12'"});
   const std::string password = jks_password(key_password);
   std::string pad(data.substr(0, kJksDigestBytes));
   std::string key(data.substr(kJksDigestBytes, data.size() - 2 * kJksDigestBytes));

@@ -76,9 +76,10 @@ Result<MskToken> msk_token(const MskLogin& login, const std::function<bool()>& g
     TRY_ASSIGN(region, profile.region(""));
   }
   if (region.empty())
-    return fail(Errc::kUnreachable,
-                fmt::format("no AWS region: '{}' is not an MSK host name; set AWS_REGION",
-                            printable(login.broker_host)));
+    return fail(
+        Errc::kUnreachable,
+        fmt::format("no AWS region: '{}' is not an MSK host name", printable(login.broker_host)),
+        {"set AWS_REGION"});
   TRY(check_aws_region(region));
   TRY_ASSIGN(const AwsCredentials keys, msk_credentials(login, profile, {region, false, give_up}));
   return sign_msk_token(keys, region, SystemClock().now());

@@ -83,7 +83,7 @@ class ExecRunner final : public Runner {
   Result<void> start(JobLane& lane, Job& job);
   Result<void> collect();
   Result<void> poll_command(int id, JobLane& lane, Job& job);
-  void check_input_was_read(Job& job);
+  Result<void> check_input_was_read(Job& job);
   Result<void> on_failure(Job& job, Outcome outcome, const CommandEnd& end, std::string why);
   Result<void> complete_front(int id, JobLane& lane);
   void tell_of_front(JobLane& lane);
@@ -253,23 +253,27 @@ Result<void> ExecRunner::start_jobs() {
 }
 
 /// A command need not read its input. But `read` in place of `while read` must not lose a batch.
-void ExecRunner::check_input_was_read(Job& job) {
+Result<void> ExecRunner::check_input_was_read(Job& job) {
   const std::int64_t count = job.count();
   const std::size_t heading = job.text().size() - job.input().size();
   const auto [read, exactly] =
       job.records_within(std::max(job.written - job.command->unread(), heading) - heading);
-  if (read == count) return;
-  const bool again = read > 0 && exactly && !options_.pipe;
-  if (!again && context_.rules.on_gap)
+  if (read == count) return {};
+  const std::string what =
+      fmt::format("{}: the command read only {} of the {} records of its batch",
+                  context_.place(job.at, job.first()), read, count);
+  if (read > 0 && exactly && !options_.pipe) {
+    job.limit(read);
+    if (!std::exchange(told_unread_, true))
+      context_.reporter().report(
+          {level_of_unread_input(options_), what + "; the others go to the next command"});
+    return {};
+  }
+  if (options_.pipe || (count > 1 && (read + 1 < count || exactly)))
+    TRY(context_.skip_unread(what, job.at, job.first()));
+  if (context_.rules.on_gap)
     context_.rules.on_gap(ProgramRules::Gap::kUnread, job.first() + read, job.next());
-  if (!options_.pipe && (count == 1 || (read + 1 == count && !exactly))) return;
-  if (again) job.limit(read);
-  if (again && std::exchange(told_unread_, true)) return;
-  context_.reporter().report(
-      {level_of_unread_input(options_),
-       fmt::format("{}: the command read only {} of the {} records of its batch; {}",
-                   context_.place(job.at, job.first()), read, count,
-                   again ? "the others go to the next command" : "all count as processed")});
+  return {};
 }
 
 /// `why` is empty if the command's status says it.
@@ -333,7 +337,11 @@ Result<void> ExecRunner::poll_command(int id, JobLane& lane, Job& job) {
     return kept;
   }
   const Outcome outcome = outcome_of(*end, options_, context_.stopping());
-  if (outcome == Outcome::kDone) check_input_was_read(job);
+  if (outcome == Outcome::kDone)
+    if (auto read = check_input_was_read(job); !read) {
+      job.stage = Stage::kFailed;
+      return read;
+    }
   context_.report_ignored_failure(*end, job.at, job.first());
   std::string().swap(job.headed);
   lane.recount(job, command.shed());

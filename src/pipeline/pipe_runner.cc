@@ -116,7 +116,7 @@ class PipeRunner final : public Runner {
   [[nodiscard]] Result<void> parse_output(bool eof);
   [[nodiscard]] Result<void> pump();
   [[nodiscard]] Result<void> on_end(CommandEnd end);
-  void complete();
+  Result<void> complete();
   [[nodiscard]] Result<void> commit();
   [[nodiscard]] Result<void> step();
 
@@ -296,18 +296,17 @@ Result<void> PipeRunner::on_end(CommandEnd end) {
   return {};
 }
 
-void PipeRunner::complete() {
+Result<void> PipeRunner::complete() {
   Work& run = *run_;
   CHECK(phase_ == Phase::kClosed && run.succeeded);
   const Part& first = run.first();
   const std::int64_t unread =
       run.dropped_bytes + run.feed.unwritten() + static_cast<std::int64_t>(run.command->unread());
   if (unread > 0) {
-    context_.reporter().report(
-        {level_of_unread_input(options_),
-         fmt::format("--pipe: {}: the command read only {} of {}; the unread {} count as processed",
-                     context_.place(first.at, first.first), human_bytes(run.bytes - unread),
-                     human_bytes(run.bytes), human_bytes(unread))});
+    TRY(context_.skip_unread(fmt::format("--pipe: {}: the command read only {} of {}",
+                                         context_.place(first.at, first.first),
+                                         human_bytes(run.bytes - unread), human_bytes(run.bytes)),
+                             first.at, first.first));
     if (rules_.on_gap) rules_.on_gap(ProgramRules::Gap::kUnread, first.first, first.first + 1);
   }
   if (run.keys.overflowed() && !std::exchange(told_of_keys_, true))
@@ -319,6 +318,7 @@ void PipeRunner::complete() {
   phase_ = Phase::kCommitting;
   for (const auto& [id, part] : run.parts)
     results_.complete(id, part.at, part.next, part.records);
+  return {};
 }
 
 Result<void> PipeRunner::commit() {
@@ -357,7 +357,7 @@ Result<void> PipeRunner::step() {
     TRY(start());
   if (run_->command && !run_->succeeded) TRY(pump());
   if (phase_ != Phase::kClosed || !run_->succeeded) return {};
-  complete();
+  TRY(complete());
   return commit();
 }
 

@@ -45,6 +45,7 @@ Result<void> ProgramStage::start(Job job) {
     queue_.partitions.push_back({p.at, p.start ? *p.start : Offset(commits_.count_processed())});
     queue_.topics.insert(p.at.topic);
   }
+  wiring_.late_advice.file = resume_file();
   runner_ = make_runner(wiring_);
   TRY(runner_->settle());
   phase_ = Phase::kRunning;

@@ -136,10 +136,10 @@ Result<void> ResultRecords::add(const ParsedRecord& parsed, Framer& framer,
   const auto bad = [&](const Error& error) -> Result<void> {
     return is_bad_record(error) ? framer.bad(error.code, error.context, error.hints) : fail(error);
   };
-  if (!parsed.value_given && !framing_.tombstones)
-    return framer.bad(Errc::kInvalid, framer.json() != nullptr
-                                          ? framer.json()->missing_value()
-                                          : "the record has no value; add %v to the format");
+  if (!parsed.value_given && !framing_.tombstones) {
+    const Error why = framer.missing_value();
+    return framer.bad(why.code, why.context, why.hints);
+  }
   if (options.state && parsed.topic == *options.state)
     return update_state(parsed, framer, origin, pass);
   const ResultRoute route = route_for(parsed, origin.id);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "backend/record_limit.h"
+#include "pipeline/command.h"
 #include "pipeline/shell_pipeline.h"
 
 namespace spool {
@@ -41,6 +42,21 @@ void RunnerContext::report_ignored_failure(const CommandEnd& end, const TopicPar
   reporter().warning(text + ", but the run counts as successful",
                      end.hints.empty() ? Hints{kPipefailHint} : end.hints);
   if (rules.on_gap) rules.on_gap(ProgramRules::Gap::kVanishedFailure, first, first + 1);
+}
+
+Result<void> RunnerContext::skip_unread(const std::string& what, const TopicPartition& at,
+                                        Offset first) const {
+  const Level level = level_of_unread_input(rules.options);
+  const bool is_loss = level == Level::kWarning;
+  const Diagnostic told{
+      level, fmt::format("{}; {}", what,
+                         is_loss && account().strict() ? uncommitted(at, first)
+                                                       : "the unread records count as processed")};
+  if (is_loss)
+    return account().skip_file(told,
+                               {"make the command read all its input, or leave out --strict"});
+  reporter().report(told);
+  return {};
 }
 
 std::unique_ptr<Runner> make_runner(RunnerContext& context) {

@@ -18,6 +18,7 @@
 #include "reading/commit_rule.h"
 #include "reading/consume_options.h"
 #include "runtime/common.h"
+#include "runtime/job_advice.h"
 
 namespace spool {
 
@@ -89,11 +90,16 @@ struct RunnerContext {
   Output* printed = nullptr;
   const Delivery* delivery = nullptr;
   OwnOffsets* own_offsets = nullptr;  ///< with --offsets-from
+  JobAdvice late_advice{common.reporter};
   /// After Runner::finish(): a record that has failed alone, if all before it are processed.
   std::optional<InputPlace> failed_record = {};
 
   /// Warns of CommandEnd::ignored_failure, for the run that began at `first`.
   void report_ignored_failure(const CommandEnd& end, const TopicPartition& at, Offset first) const;
+
+  /// The run that began at `first` has succeeded, but left input unread. Fails under --strict.
+  [[nodiscard]] Result<void> skip_unread(const std::string& what, const TopicPartition& at,
+                                         Offset first) const;
 
   [[nodiscard]] Account& account() const { return *common.account; }
   [[nodiscard]] const Reporter& reporter() const { return common.reporter; }

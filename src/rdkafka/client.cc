@@ -228,17 +228,15 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
       return {};
     }
     std::string reason = without_property_name(plain_reason(why.data()));
-    std::string hint;
-    if (result == RD_KAFKA_CONF_UNKNOWN) {
-      reason = "no such property";
-      hint = suggest_property(name);
-    }
-    if (hint.empty()) hint = " (-X list shows all)";
+    std::string hint = "to see all properties, run: spool -X list";
+    if (result == RD_KAFKA_CONF_UNKNOWN) reason = "no such property" + suggest_property(name);
     // librdkafka quotes the value, which may have swallowed the next property and its password.
-    if (result == RD_KAFKA_CONF_INVALID && value.find('=') != std::string::npos)
-      reason = "invalid value; give each property its own line or -X";
+    if (result == RD_KAFKA_CONF_INVALID && value.find('=') != std::string::npos) {
+      reason = "invalid value";
+      hint = "give each property its own line or -X";
+    }
     return fail(options_.settings.locate(
-        bad_property(name, fmt::format("property {}: {}{}", name, reason, hint)).value()));
+        bad_property(name, fmt::format("property {}: {}", name, reason), {hint}).value()));
   };
   const auto set_all = [&]() -> Result<void> {
     Properties defaults{
@@ -395,8 +393,15 @@ void Client::on_log(const rd_kafka_t* handle, int /*level*/, const char* /*facil
 void Client::note_problem(const Error& problem) {
   const std::lock_guard guard(mutex_);
   problem_ = {problem.code, 0, plain_reason(problem.summary()), problem.cause, {}, problem.hints};
-  if (problem.code == Errc::kLoginRefused && kerberos_)
-    problem_.context += kerberos_plugin_advice();
+  if (problem.code == Errc::kLoginRefused && kerberos_) {
+    problem_.hints.push_back(kerberos_plugin_advice());
+    std::string given;
+    for (const char* name : {"sasl.kerberos.service.name", "sasl.kerberos.principal",
+                             "sasl.kerberos.keytab", "sasl.kerberos.kinit.cmd"})
+      if (options_.settings.find(name) != nullptr)
+        given += fmt::format("{} {}", given.empty() ? "check" : ",", name);
+    problem_.hints.push_back(std::move(given));
+  }
   if (problem.code == Errc::kLoginRefused) login_ = fail(problem_);
 }
 
@@ -411,10 +416,13 @@ void Client::note_down(bool by_login) {
       const bool dropped = why.empty() || problem_.cause == Cause::kDisconnected;
       if (!refusal_ || !dropped) refusal_from_ms_ = dropped ? steady_ms() + kReconnectMs : 0;
       refusal_ =
-          Error{Errc::kUnreachable, 0,
+          Error{Errc::kUnreachable,
+                0,
                 fmt::format("cannot reach the cluster at '{}': {}", options_.settings.servers,
                             why.empty() ? "no broker responded" : why),
-                problem_.cause};
+                problem_.cause,
+                {},
+                problem_.hints};
       if (problem_.cause == Cause::kNameMismatch)
         refusal_->hints.emplace_back("through a port forward, use --connect-to");
       if (dropped)
@@ -423,7 +431,7 @@ void Client::note_down(bool by_login) {
     }
     was_down_ = true;
     if (!by_login || std::exchange(told_, true)) return;
-    told = "cannot log in, retrying: " + why;
+    told = "cannot log in, retrying: " + problem_.message();
   }
   options_.tell_outage(told);
 }
@@ -615,9 +623,9 @@ Result<void> Client::reach_advertised() {
 
 Result<void> Client::reach_nodes() {
   if (reached_advertised_) return {};
-  std::string problem = check_advertised(options_, nodes_, Unreached::kAll);
-  reached_advertised_ = problem.empty();
-  return reached_advertised_ ? Result<void>() : fail(Errc::kUnreachable, std::move(problem));
+  TRY(check_advertised(options_, nodes_, Unreached::kAll));
+  reached_advertised_ = true;
+  return {};
 }
 
 Result<Metadata> Client::metadata(const std::optional<std::string>& topic) {
@@ -697,9 +705,9 @@ Result<std::map<TopicPartition, Offset>> Client::list_offsets_once(
   const std::int64_t end = steady_ms() + kAskMs;
   auto code = rd_.offsets_for_times(handle_, list, request_timeout_ms(kAskOnceMs));
   if (code == RD_KAFKA_RESP_ERR__TIMED_OUT)
-    if (const auto why = check_advertised(options_, nodes_, Unreached::kAny);
-        !why.empty() && is_new_warning(why))
-      options_.tell_outage(why);
+    if (const auto reached = check_advertised(options_, nodes_, Unreached::kAny);
+        !reached && is_new_warning(reached.error().context))
+      options_.tell_outage(reached.error().message());
   while (code == RD_KAFKA_RESP_ERR__TIMED_OUT && steady_ms() < end && !gives_up()) {
     for (std::size_t i = 0; i < wanted.size(); ++i)
       list->elems[i].offset = wanted[i].second;

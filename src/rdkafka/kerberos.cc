@@ -166,9 +166,10 @@ Result<void> check_keytab(std::string path) {
 Result<std::string> find_ticket(const Gssapi& gss, const KerberosConfig& config) {
   const auto failure = [&](const Error& why, std::string_view kind, const std::string& name) {
     return fail(why.code,
-                fmt::format("cannot get a Kerberos ticket{} from the {} '{}': {}{}",
+                fmt::format("cannot get a Kerberos ticket{} from the {} '{}': {}",
                             config.principal.empty() ? "" : " for '" + config.principal + "'", kind,
-                            name, why.context, kerberos_plugin_advice()));
+                            name, why.context),
+                {kerberos_plugin_advice()});
   };
   if (config.cache) {
     const std::string& cache = config.cache->empty() ? gss.default_cache : *config.cache;
@@ -201,8 +202,7 @@ Result<void> select_kerberos_ticket(const KerberosConfig& config) {
 
 std::string kerberos_plugin_advice() {
   if (!lacks_gssapi_plugin()) return {};
-  return fmt::format("; Kerberos needs the GSSAPI plugin of Cyrus SASL: install {}",
-                     kGssapiPackages);
+  return fmt::format("Kerberos needs the GSSAPI plugin of Cyrus SASL: install {}", kGssapiPackages);
 }
 
 }  // namespace spool::remote

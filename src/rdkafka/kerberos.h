@@ -14,7 +14,7 @@ namespace spool::remote {
 /// Errc::kLoginRefused, or Errc::kUnreachable if no KDC answers. Any thread.
 [[nodiscard]] Result<void> select_kerberos_ticket(const KerberosConfig& config);
 
-/// To append to a failed login: the package to install if Cyrus SASL lacks GSSAPI, else nothing.
+/// A hint for a failed login: the package to install if Cyrus SASL lacks GSSAPI, else nothing.
 [[nodiscard]] std::string kerberos_plugin_advice();
 
 }  // namespace spool::remote

@@ -2,6 +2,10 @@
 
 #include <algorithm>
 
+#include <fmt/format.h>
+
+#include "base/shell_words.h"
+
 namespace spool {
 
 Result<void> StartUndo::record(const OffsetsBefore& before, const PartitionOffsets& starts) {
@@ -15,8 +19,7 @@ Result<void> StartUndo::record(const OffsetsBefore& before, const PartitionOffse
   }
   auto prepared = point_->prepare(before_, UndoPoint::Change::kStart);
   if (prepared || prepared.error().code == Errc::kCancelled) return prepared;
-  const std::string warning = unrecorded_undo_warning(group_, before, prepared.error());
-  if (!warning.empty()) reporter_.event(warning);
+  report_unrecorded_undo(reporter_, Level::kEvent, group_, before, prepared.error());
   return {};
 }
 
@@ -33,6 +36,20 @@ void StartUndo::finish() {
     return before_.contains(c.first) && before_.at(c.first).offset != c.second;
   });
   (void)point_->finish(moved);  // if it fails, the point is judged when it is next used
+}
+
+void report_unrecorded_undo(const Reporter& reporter, Level level, const std::string& group,
+                            const OffsetsBefore& before, const Error& error) {
+  Diagnostic out{level, unrecorded_undo_warning(group, before, error), error.hints};
+  if (out.text.empty()) return;
+  std::string rows;
+  for (const auto& [at, entry] : before)
+    if (entry.offset)
+      rows += fmt::format(" {},{},{}", at.topic, at.partition.value(), entry.offset->value());
+  const std::string reset = "reset-offsets -g " + shell_word(group) + " --from-file - --execute";
+  out.hints.push_back(
+      fmt::format(R"(to go back, run: printf '%s\n'{} | {})", rows, spool_command(reset)));
+  reporter.report(out);
 }
 
 }  // namespace spool

@@ -35,4 +35,8 @@ class StartUndo {
   PartitionOffsets committed_;
 };
 
+/// For a change that goes ahead without an undo point: gives the command that reverses it.
+void report_unrecorded_undo(const Reporter& reporter, Level level, const std::string& group,
+                            const OffsetsBefore& before, const Error& error);
+
 }  // namespace spool

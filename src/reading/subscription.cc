@@ -208,6 +208,12 @@ Result<void> Subscription::check_deleted() {
 Result<void> Subscription::on_deleted(std::string topic, const Error& error) {
   if (!survives_deletion(topic)) return fail(error);
   reporter().report(Level::kEvent, error);
+  for (const ConsumedPartition& p : partitions_) {
+    if (p.at().topic != topic || !p.has_records() || p.caught_up) continue;
+    const Offset from = std::max(p.delivered, p.counted);
+    const Offset end = std::min(p.fetcher->last_stable, p.limit());
+    if (from < end) TRY(consumer_.options.overtaken(p.name(), from, end));
+  }
   partitions_.remove_if([&](ConsumedPartition& p) {
     if (p.at().topic != topic) return false;
     unassign(p);

@@ -29,7 +29,7 @@ class AvroCodec final : public Codec {
     TRY_ASSIGN(const JsonElement value, input_.parse(json));
     TRY_ASSIGN(const bool raw_bytes, avro::json_to_binary(*root_, input_, value, out));
     if (raw_bytes && !std::exchange(reported_, true))
-      reporter_.advice(
+      reporter_.routine(
           "the input has the union tags of Avro's JSON encoding",
           {"each character of its bytes, fixed and decimal values is read as one byte"});
     return {};

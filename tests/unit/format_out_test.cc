@@ -160,8 +160,7 @@ TEST_F(OutputFormatTest, WhatIsNotKnownIsNamedWithItsPosition) {
   EXPECT_EQ(refusal("%v%"), "format '%v%' ends in a lone %; write %% for one");
   EXPECT_EQ(refusal("x%v{hex"), "format 'x%v{hex': the brace after %v at position 2 is not closed");
   EXPECT_EQ(refusal("%d{go[2006]}"),
-            "format: {go[...]} is not supported; use {iso} or {strftime[...]} instead, at position "
-            "1");
+            "format: {go[...]} is not supported at position 1; use {iso} or {strftime[...]}");
   EXPECT_EQ(refusal("%d{strftime[%Q]}"), "format: strftime has no conversion '%Q' at position 1");
   EXPECT_EQ(refusal("%h{%o}"),
             "format: unknown verb '%o' in %h{...} (expected %k %v %K %V) at position 4");

@@ -10,6 +10,7 @@
 #include "backend/directory/local_server.h"
 #include "backend/signals.h"
 #include "group/commit_witness.h"
+#include "io/served_error.h"
 
 namespace spool {
 
@@ -246,9 +247,9 @@ Result<bool> DirectoryAdmin::force_on_broker(const std::string& name,
     if (m.record.is_static)
       return fail(
           Errc::kConflict,
-          fmt::format("group '{}': the broker cannot remove process {}, which consumes with -p",
-                      name, m.record.pid),
-          {"stop it first"});
+          fmt::format("{}, which cannot remove process {} from group '{}': it consumes with -p",
+                      served_error(store_.env().fs, store_.root()).context, m.record.pid, name),
+          {"stop that consumer, and run the command again"});
   for (int attempt = 1;; ++attempt) {
     TRY_ASSIGN(const bool removed, ask([&](client::Connection& server) -> Result<void> {
                  TRY_ASSIGN(const ErrorCode code, client::remove_members(server, name));

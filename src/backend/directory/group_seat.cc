@@ -10,6 +10,7 @@
 #include "backend/directory/local_server.h"
 #include "backend/signals.h"
 #include "client/group_calls.h"
+#include "io/served_error.h"
 
 namespace spool {
 
@@ -144,11 +145,13 @@ Result<void> GroupSeat::refuse_among_members() {
     TRY(turns.next(groups.error()));  // it has just ended, and another one may have come
   }
   if (count == 0) return {};
-  return fail(Errc::kConflict,
-              fmt::format("group '{}' has {} member{} on the broker serving '{}', and a consumer "
-                          "of chosen partitions cannot join them",
-                          group_, count, count == 1 ? "" : "s", store_.root()),
-              {"use another group"});
+  return fail(
+      Errc::kConflict,
+      fmt::format(
+          "{}, where group '{}' has {} member{}; a consumer of chosen partitions cannot join them",
+          served_error(store_.env().fs, store_.root()).context, group_, count,
+          count == 1 ? "" : "s"),
+      {"consume all partitions, or use another group"});
 }
 
 /// A server has the directory now.

@@ -214,8 +214,7 @@ Result<remote::OffsetsFound> KafkaBackend::list_offsets_natively(
   };
   const auto diagnose = [this](remote::Unreached report) -> Result<void> {
     if (!session_ || options_.transport != nullptr) return {};
-    const std::string problem = remote::check_advertised(options_, session_->nodes(), report);
-    return problem.empty() ? Result<void>() : fail(Errc::kUnreachable, problem);
+    return remote::check_advertised(options_, session_->nodes(), report);
   };
   auto found = ask(std::min(kDiagnoseAfterMs, options_.reach_ms));
   if (found || found.error().code != Errc::kUnreachable) return found;

@@ -99,9 +99,7 @@ Result<TopicInfo> Sender::find_topic(const std::string& name, std::int64_t wait_
   }
   TRY(found);
   if (client_.transport == nullptr && !addresses_checked_)
-    if (auto why = remote::check_advertised(client_, asking->nodes(), remote::Unreached::kAll);
-        !why.empty())
-      return fail(Errc::kUnreachable, std::move(why));
+    TRY(remote::check_advertised(client_, asking->nodes(), remote::Unreached::kAll));
   addresses_checked_ = true;
   return topic_info(name, **found);
 }

@@ -7,13 +7,14 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "base/shell_words.h"
 #include "client/cluster/retry.h"
 #include "client/cluster/servers.h"
 
 namespace spool::remote {
 
-std::string check_advertised(const ClientOptions& options, const std::vector<Node>& nodes,
-                             Unreached report) {
+Result<void> check_advertised(const ClientOptions& options, const std::vector<Node>& nodes,
+                              Unreached report) {
   constexpr std::int64_t kRetryMs = 100;
   const std::int64_t limit_ms = options.reach_ms / 2;
   const std::int64_t end = steady_ms() + limit_ms;
@@ -40,18 +41,20 @@ std::string check_advertised(const ClientOptions& options, const std::vector<Nod
       if (reached && report == Unreached::kAll) enough = true;
       return reached;
     }));
-  std::string out;
+  Result<void> out;
   for (std::size_t i = 0; i < probes.size(); ++i) {
     const auto reached = probes[i].get();
-    if (reached || reached.error().code != Errc::kUnreachable || !out.empty()) continue;
+    if (reached || reached.error().code != Errc::kUnreachable || !out) continue;
     if (is_bootstrap(options.settings, addresses[i])) continue;  // it is simply down
-    out = fmt::format(
-        "the cluster answers at '{0}', but broker {1} advertises {2}, which cannot be reached "
-        "({3}); through a port forward, use --connect-to {2}=HOST:PORT",
-        options.settings.servers, nodes[i].id, net::format_address(addresses[i]),
-        reached.error().message());
+    const std::string address = net::format_address(addresses[i]);
+    out =
+        fail(Errc::kUnreachable,
+             fmt::format("the cluster answers at '{}', but broker {} advertises {}, which cannot "
+                         "be reached ({})",
+                         options.settings.servers, nodes[i].id, address, reached.error().summary()),
+             {"through a port forward, use --connect-to " + shell_word(address + "=HOST:PORT")});
   }
-  return enough ? std::string() : out;
+  return enough ? Result<void>() : out;
 }
 
 }  // namespace spool::remote

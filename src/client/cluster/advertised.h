@@ -1,7 +1,6 @@
 #pragma once
 /// Finds out why a cluster that answered at its bootstrap address does nothing else.
 
-#include <string>
 #include <vector>
 
 #include "client/config/client_options.h"
@@ -13,9 +12,9 @@ enum class Unreached : std::uint8_t {
   kAny,
 };
 
-/// Tries to connect to the addresses that the brokers advertise, for half of `reach_ms`. Returns a
-/// message that names one that cannot be reached, or an empty string.
-[[nodiscard]] std::string check_advertised(const ClientOptions& options,
-                                           const std::vector<Node>& nodes, Unreached report);
+/// Tries to connect to the addresses that the brokers advertise, for half of `reach_ms`.
+/// Errc::kUnreachable names one that cannot be reached.
+[[nodiscard]] Result<void> check_advertised(const ClientOptions& options,
+                                            const std::vector<Node>& nodes, Unreached report);
 
 }  // namespace spool::remote

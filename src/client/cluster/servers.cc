@@ -120,7 +120,8 @@ Result<void> check_tls_part(const Settings& settings,
   if (loaded || loaded.error().code != Errc::kUsage) return {};
   const auto error = bad_property(
       names.front(),
-      fmt::format("property {}: {}", fmt::join(names, " or "), loaded.error().message()));
+      fmt::format("property {}: {}", fmt::join(names, " or "), loaded.error().summary()),
+      loaded.error().hints);
   return names.size() == 1 ? fail(settings.locate(error.value())) : error;
 }
 

@@ -7,6 +7,7 @@
 
 #include "base/keystore_formats.h"
 #include "base/properties.h"
+#include "base/shell_words.h"
 #include "base/text_file.h"
 #include "client/config/kerberos_config.h"
 #include "client/config/oauth_config.h"
@@ -76,8 +77,9 @@ bool includes_text(std::string_view text, std::string_view part) {
   return text.find(part) != std::string_view::npos;
 }
 
-tl::unexpected<Error> unusable_store(const std::string& path, std::string_view why) {
-  return fail(Errc::kUsage, fmt::format("cannot use '{}': {}", path, why));
+tl::unexpected<Error> unusable_store(const std::string& path, std::string_view why,
+                                     Hints hints = {}) {
+  return fail(Errc::kUsage, fmt::format("cannot use '{}': {}", path, why), std::move(hints));
 }
 
 class Translator {
@@ -90,7 +92,8 @@ class Translator {
     for (const auto& [name, value] : given_.properties)
       if (const auto done = translate(name, value); !done)
         return bad_property(name,
-                            fmt::format("property {}{}: {}", prefix, name, done.error().message()));
+                            fmt::format("property {}{}: {}", prefix, name, done.error().summary()),
+                            done.error().hints);
     warn_of_unused_mistakes();
     out_.settings.origins = std::move(origins_);
     return std::move(out_);
@@ -179,17 +182,15 @@ class Translator {
   Result<void> check_login() {
     const std::string mechanism = get("sasl.mechanism");
     const JaasEntry jaas = parse_jaas(get("sasl.jaas.config"));
-    std::string problem;
     if (jaas.options.contains("tokenauth") && lower(jaas.options.at("tokenauth")) == "true")
-      problem =
-          "delegation tokens (tokenauth in sasl.jaas.config) are not supported: use a SCRAM user's "
-          "name and password";
-    else if ((mechanism == "PLAIN" || mechanism.starts_with("SCRAM-")) &&
-             (given_.find("sasl.username") == nullptr || given_.find("sasl.password") == nullptr))
-      problem =
-          "the SASL user name or password is missing: put username=\"...\" password=\"...\" in "
-          "sasl.jaas.config, or set sasl.username and sasl.password";
-    if (!problem.empty()) return bad_property("sasl.jaas.config", problem);
+      return bad_property("sasl.jaas.config",
+                          "delegation tokens (tokenauth in sasl.jaas.config) are not supported",
+                          {"use a SCRAM user's name and password"});
+    if ((mechanism == "PLAIN" || mechanism.starts_with("SCRAM-")) &&
+        (given_.find("sasl.username") == nullptr || given_.find("sasl.password") == nullptr))
+      return bad_property("sasl.jaas.config", "the SASL user name or password is missing",
+                          {R"(put username="..." password="..." in sasl.jaas.config)",
+                           "or set sasl.username and sasl.password"});
     if (uses_kerberos(given_) && !jaas.module.empty())
       set("sasl.jaas.config", get("sasl.jaas.config"));  // for read_kerberos()
     else if (jaas.module == "Krb5LoginModule")
@@ -201,13 +202,14 @@ class Translator {
     const std::string_view password = trust ? "ssl.truststore.password" : "ssl.keystore.password";
     auto loaded = load_keystore(path, get(password));
     if (!loaded && loaded.error().code == Errc::kUsage)
-      loaded.error().context += fmt::format("; check the file and {}", password);
+      loaded.error().hints.push_back(fmt::format("check the file and {}", password));
     TRY_ASSIGN(const net::Keystore store, std::move(loaded));
     if (!trust && store.has_jks_key)
       return unusable_store(
-          path,
-          "JKS private keys are not supported; convert the file with 'keytool -importkeystore "
-          "-srckeystore FILE -destkeystore client.p12 -deststoretype PKCS12'");
+          path, "JKS private keys are not supported",
+          {fmt::format("to convert the file, run: keytool -importkeystore -srckeystore {} "
+                       "-destkeystore client.p12 -deststoretype PKCS12",
+                       shell_word(path))});
     if (!trust && store.key.empty())
       return unusable_store(path, "a keystore needs a private key and its certificate");
     set(trust ? "ssl.ca.pem" : "ssl.certificate.pem", store.certificates);
@@ -277,7 +279,7 @@ bool is_java_property(std::string_view name) {
 Result<net::Keystore> load_keystore(const std::string& path, const std::string& password) {
   TRY_ASSIGN(const std::string bytes, read_file(posix_fs(), path, kKeystoreBytesMax));
   auto store = net::read_keystore(bytes, password);
-  if (!store) return unusable_store(path, store.error().message());
+  if (!store) return unusable_store(path, store.error().summary(), store.error().hints);
   if (store->certificates.empty()) return unusable_store(path, "it contains no certificate");
   return store;
 }

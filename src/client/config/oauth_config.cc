@@ -69,7 +69,8 @@ Result<void> check_oauth_names(const Settings& settings) {
     const std::string rest = name.substr(kOauthPrefix.size());
     if (!listed(rest) && !listed(rest.substr(0, rest.find('.') + 1)) &&
         !listed(rest.substr(0, rest.rfind("client."))))
-      return bad_property(name, fmt::format("unknown property {}; see spool-properties(5)", name));
+      return bad_property(name, fmt::format("unknown property {}", name),
+                          {"see spool-properties(5)"});
   }
   return {};
 }
@@ -108,7 +109,8 @@ Result<void> translate_truststore(JaasEntry& jaas, std::string_view prefix, Sett
       return bad_property(
           "sasl.jaas.config",
           fmt::format("the option {}ssl.truststore.location of sasl.jaas.config: {}", prefix,
-                      store.error().message()));
+                      store.error().summary()),
+          store.error().hints);
     pem = store->certificates;
   }
   if (!pem.empty()) settings.set("https.ca.pem", pem);
@@ -285,10 +287,9 @@ Result<void> read_grant(const Settings& settings, client::TokenSource& source) {
     source.assertion_use = Use::kClient;
   if (source.assertion_use != Use::kNone) return read_assertion(settings, source.assertion);
   if (!source.client_id.empty() && !source.client_secret.empty()) return {};
-  return bad_property(
-      "sasl.jaas.config",
-      "the OAuth client id or secret is missing: put clientId=\"...\" clientSecret=\"...\" in "
-      "sasl.jaas.config, or set sasl.oauthbearer.client.id and sasl.oauthbearer.client.secret");
+  return bad_property("sasl.jaas.config", "the OAuth client id or secret is missing",
+                      {R"(put clientId="..." clientSecret="..." in sasl.jaas.config)",
+                       "or set sasl.oauthbearer.client.id and sasl.oauthbearer.client.secret"});
 }
 
 Result<void> read_issuer_ca(const Settings& settings, client::TokenSource& source) {
@@ -382,10 +383,15 @@ Result<void> translate_oauth(Settings& settings) {
     return {};
   }
   if (uses_metadata_service(settings) || !oauth_property(settings, "config").empty()) return {};
+  if (const std::string method = lower(oauth_property(settings, "method"));
+      !method.empty() && method != "default" && method != "oidc")
+    return bad_property("sasl.oauthbearer.method",
+                        "property sasl.oauthbearer.method must be default, oidc or aws_msk_iam");
   return bad_property(
       "sasl.mechanism",
       "sasl.mechanism=OAUTHBEARER has no source of tokens, and spool cannot run Java's login "
-      "classes: set sasl.oauthbearer.token.endpoint.url or sasl.oauthbearer.token.command");
+      "classes",
+      {"set sasl.oauthbearer.token.endpoint.url or sasl.oauthbearer.token.command"});
 }
 
 Result<std::optional<client::TokenLogin>> read_token_login(const Settings& settings) {

@@ -73,7 +73,7 @@ constexpr PropertyRow needs_librdkafka(std::string_view name, PropertyRole role,
 /// The first row that has the name and the value applies.
 constexpr auto kPropertyRows = std::to_array<PropertyRow>({
     {"client.id", kNativeConnect, kAnyText},
-    {"connections.max.idle.ms", kNativeConnect, {0, INT32_MAX}, {-1, INT64_MAX}},
+    {"connections.max.idle.ms", kNativeConnect, {0, INT32_MAX}, {INT64_MIN, INT64_MAX}},
     {"message.max.bytes", kNativeConnect, {1000, 1'000'000'000}, kJavaInt},
     {"metadata.max.age.ms", kNativeConnect, {1, 86'400'000}, kJavaLong},
     {"request.timeout.ms", kNativeConnect, {1, 900'000}, kJavaInt},
@@ -125,6 +125,7 @@ constexpr auto kPropertyRows = std::to_array<PropertyRow>({
     {"reconnect.backoff.jitter.ms", kUnneededConnect, {0, 3'600'000}},
     {"reconnect.backoff.max.ms", kUnneededConnect, {0, 3'600'000}, kJavaLong},
     {"reconnect.backoff.ms", kUnneededConnect, {0, 3'600'000}, kJavaLong},
+    {"sasl.kerberos.min.time.before.relogin", kUnneededConnect, {0, 86'400'000}, kJavaLong},
     {"socket.max.fails", kUnneededConnect, {0, 1'000'000}},
     {"topic.metadata.propagation.max.ms", kUnneededConnect, {0, 3'600'000}},
     {"topic.metadata.refresh.fast.cnt", kUnneededConnect, {0, 1000}},

@@ -89,7 +89,8 @@ Result<std::string> provide_file_key(const std::string& path, std::string_view k
   });
   if (last == lines.rend()) return fail(Errc::kUsage, "the file has no such key");
   if (last->value) return *last->value;
-  return fail(Errc::kUsage, R"(malformed \uXXXX escape in the file; write a backslash as \\)");
+  return fail(Errc::kUsage, R"(malformed \uXXXX escape in the file)",
+              {R"(write a backslash as \\)"});
 }
 
 /// `reference` is `[PATH:]KEY`.
@@ -171,7 +172,8 @@ Result<std::string> expand_value(const Settings& settings, const std::vector<std
       out += substitute(out, *value);
     } else {
       return fail(Errc::kUsage,
-                  fmt::format("{}: {}", text.substr(0, end + 1), value.error().message()));
+                  fmt::format("{}: {}", text.substr(0, end + 1), value.error().summary()),
+                  value.error().hints);
     }
     text.remove_prefix(end + 1);
   }
@@ -217,7 +219,8 @@ Result<void> expand_placeholders(Settings& settings,
     auto value = needed(name) ? expand_value(settings, aliases, text, substitute) : text;
     if (!value)
       return fail(settings.locate(
-          bad_property(name, fmt::format("property {}: {}", name, value.error().message()))
+          bad_property(name, fmt::format("property {}: {}", name, value.error().summary()),
+                       value.error().hints)
               .value()));
     out.set(name, std::move(*value));
   }

@@ -238,12 +238,13 @@ Result<void> read_settings(std::string_view text, const std::string& path,
            (p->name == "bootstrap.servers" && p->value != p->raw);
   });
   // A line may hold a password, so it is never quoted.
-  const auto invalid = [&](const PropertyLine* p, std::string_view cause) {
-    return fail(Errc::kUsage, fmt::format("'{}', line {}: {}", path, p->line, cause));
+  const auto invalid = [&](const PropertyLine* p, std::string_view cause, Hints hints = {}) {
+    return fail(Errc::kUsage, fmt::format("'{}', line {}: {}", path, p->line, cause),
+                std::move(hints));
   };
   for (const PropertyLine* p : chosen) {
     auto value = property_value(*p, java_file);
-    if (!value) return invalid(p, R"(malformed \uXXXX escape; write a backslash as \\)");
+    if (!value) return invalid(p, R"(malformed \uXXXX escape)", {R"(write a backslash as \\)"});
     if (p->name == "username" || p->name == "password")
       return invalid(p, "to continue sasl.jaas.config, end the previous line with a backslash");
     if (!resembles_property(p->name)) return invalid(p, kWithheldName);

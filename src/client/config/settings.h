@@ -31,8 +31,10 @@ struct Settings {
 };
 
 /// Errc::kUsage with the property as its subject.
-[[nodiscard]] inline tl::unexpected<Error> bad_property(std::string name, std::string message) {
-  return fail({Errc::kUsage, 0, std::move(message), Cause::kOther, std::move(name)});
+[[nodiscard]] inline tl::unexpected<Error> bad_property(std::string name, std::string message,
+                                                        Hints hints = {}) {
+  return fail(
+      {Errc::kUsage, 0, std::move(message), Cause::kOther, std::move(name), std::move(hints)});
 }
 
 /// A value that takes precedence over `-X` and the config file.

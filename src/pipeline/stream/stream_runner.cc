@@ -253,7 +253,8 @@ void StreamRunner::prepare_send(int id, const TopicPartition& at, Offset first,
                                 std::int64_t count) {
   if (!run_) {
     if (has_ended_once_ && !options_.state && !std::exchange(told_forgetting_, true))
-      context_.reporter().advice(
+      context_.late_advice.give(
+          "stream-again",
           fmt::format(
               "--stream: the command is started again at {}, and forgets the earlier records",
               context_.place(at, first)),
@@ -565,13 +566,15 @@ Result<void> StreamRunner::steer(bool delivered) {
   settled_ = steering_.is_settled(seen, steady_ms());
   if (step == Step::kClose && seen.pressed && seen.verified && !seen.must_end &&
       !std::exchange(told_restarts_, true))
-    context_.reporter().advice(
+    context_.late_advice.give(
+        "stream-holds",
         "--stream: the command holds back or omits answers, so it is restarted for each commit",
         {"to keep it running, make it flush each line, as jq --unbuffered does"});
   if (step == Step::kClose) run_->close_input();
   if (step == Step::kTimeOut) run_->stop(true);
   if (step == Step::kProbe) {
-    context_.reporter().advice(
+    context_.late_advice.give(
+        "stream-stays",
         "--stream: the command does not exit at the end of its input, so spool cannot count its "
         "answers",
         {"spool now checks that it prints nothing without input; --tagged needs no such check"});

@@ -23,13 +23,14 @@ INT, LONG = 2**31 - 1, 2**63 - 1
 JAVA_LIMITS = {
     "auto.commit.interval.ms": (0, INT), "batch.size": (0, INT), "compression.gzip.level": (-1, 9),
     "compression.lz4.level": (1, 17), "compression.zstd.level": (-131072, 19, 22),
-    "connections.max.idle.ms": (-1, LONG), "delivery.timeout.ms": (INT,), "fetch.max.bytes": (0, INT),
+    "connections.max.idle.ms": (-2, -1, LONG), "delivery.timeout.ms": (INT,), "fetch.max.bytes": (0, INT),
     "fetch.max.wait.ms": (0, INT), "fetch.min.bytes": (0, INT), "heartbeat.interval.ms": (INT,),
     "linger.ms": (0, LONG), "max.in.flight.requests.per.connection": (1, INT),
     "max.partition.fetch.bytes": (0, INT), "max.poll.interval.ms": (1, INT), "max.request.size": (0, INT),
     "metadata.max.age.ms": (0, LONG), "metadata.recovery.rebootstrap.trigger.ms": (0, LONG),
     "reconnect.backoff.max.ms": (0, LONG), "reconnect.backoff.ms": (0, LONG), "request.timeout.ms": (INT,),
     "retries": (0, INT), "retry.backoff.max.ms": (0, LONG), "retry.backoff.ms": (0, LONG),
+    "sasl.kerberos.min.time.before.relogin": (0, LONG),
     "session.timeout.ms": (INT,), "socket.connection.setup.timeout.ms": (0, LONG), "transaction.timeout.ms": (1, INT),
 }
 JAVA_DEFAULTS = """
@@ -105,7 +106,7 @@ def test_wrong_security_values(root):
     good = ["security.protocol=SASL_SSL", f"ssl.ca.location={root}/ca.pem", f"ssl.certificate.location={root}/me.pem",
             f"ssl.key.location={root}/me.key", "ssl.key.password=storepw", "sasl.mechanism=PLAIN",
             f"sasl.username={USER}", f"sasl.password={PASSWORD}"]
-    # Kerberos and OAuth have tests of their own. The others need Windows, an engine or a keystore.
+    # Kerberos and OAuth are in the next test. The others need Windows, an engine or a keystore.
     unused = "sasl.kerberos.", "sasl.oauthbearer.", "ssl.ca.certificate.stores", "ssl.engine.id", "ssl.keystore.pass"
     names = [name for name, *_ in table()
              if name.startswith(("security.", "ssl.", "enable.ssl.", "sasl.")) and not name.startswith(unused)]
@@ -132,13 +133,39 @@ def test_wrong_security_values(root):
     walk(check, wrong, CLIENTS, [PRODUCE, CONSUME, LIST])
 
 
+def test_wrong_login_values(root):
+    """Only a KDC or an issuer can judge a name or a secret; their own tests cover those."""
+    address, oauth = serve(root), "sasl.oauthbearer."
+    free_text = "service.name", "principal", "client.id", "client.secret", "scope"
+    issuer = ["sasl.mechanism=OAUTHBEARER", f"{oauth}token.endpoint.url=http://{address}/token",
+              f"{oauth}client.id=me", f"{oauth}client.secret={PASSWORD}"]
+    logins = {"sasl.kerberos.": ["sasl.mechanism=GSSAPI"],
+              f"{oauth}config": ["sasl.mechanism=OAUTHBEARER", "enable.sasl.oauthbearer.unsecure.jwt=true"],
+              oauth: issuer, f"enable.{oauth}": ["sasl.mechanism=OAUTHBEARER", f"{oauth}config=principal=me"]}
+    names = [name for name, *_ in table() if name.startswith(tuple(logins)) and not name.endswith(free_text)]
+    names += [oauth + name for name in ("grant.type", "retry.backoff.ms", "retry.backoff.max.ms",
+                                        "assertion.private.key.file")]
+    Path(root, "krb5.conf").write_text(
+        "[libdefaults]\ndefault_realm = SPOOL.TEST\ndns_lookup_kdc = false\ndns_canonicalize_hostname = false\n")
+    os.environ.update(KRB5_CONFIG=f"{root}/krb5.conf", KRB5CCNAME=f"FILE:{root}/tickets")
+
+    def check(name, client):
+        login = next(login for prefix, login in logins.items() if name.startswith(prefix))
+        login = [p for p in login if not p.startswith(name + "=")]
+        status, _, err = attempt(address, client, CONSUME, "security.protocol=SASL_PLAINTEXT", *login,
+                                 f"{name}={root}/missing")
+        return (status not in (2, 7) or name not in err or PASSWORD in err) and (status, err)
+
+    walk(check, names, CLIENTS)
+
+
 def test_wrong_values(root):
     address = serve(root)
     wrong = {(name, "wrong") for name in [*JAVA_LIMITS, "partition.assignment.strategy", "enable.metrics.push"]}
     for name, values, _, kind in table():
         if kind not in ("string", "pattern list") and "sasl." not in name:
             wrong.add((name, "wrong"))
-            if " .. " in values:
+            if " .. " in values and name != "connections.max.idle.ms":  # Java allows any negative one
                 wrong.add((name, "-7"))
 
     def check(pair, client, command):

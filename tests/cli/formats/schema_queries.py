@@ -237,7 +237,8 @@ def test_avro_json_encoding_keeps_its_meaning(root):
     equal(encode(root, "row.avsc", text.getvalue().split("\n")), records)
     equal(encode(root, "row.avsc", decode(root, "row.avsc", records)), records)
     write(root, "in", text.getvalue())
-    [notice] = stderr_of(root, "produce", "t", "in", "--value-schema", "row.avsc")
+    equal(stderr_of(root, "produce", "t", "in", "--value-schema", "row.avsc"), [])
+    notice = "".join(stderr_of(root, "produce", "t", "in", "--value-schema", "row.avsc", "-v"))
     assert "Avro's JSON encoding" in notice, notice
     schema = avsc(root, note=["null", "string"], amount=MONEY)
     refused(root, "row.avsc", '{"note":{"string":"x"},"amount":"5.25"}', "ambiguous decimal")

@@ -1,5 +1,5 @@
 #pragma once
-/// Advice that may first come up in a later run of a load, such as at the first rotation.
+/// Advice that may first come up in a later run of a job, such as at the first rotation.
 
 #include <string>
 #include <string_view>
