@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <numeric>
+#include <tuple>
 #include <vector>
 
 #include <fmt/format.h>
@@ -91,10 +92,15 @@ Result<Offset> confirm_expiry(const LogEnv& env, const PartitionPlace& place,
     if (view.remote_segment(bases[i]) == nullptr && !stat_segment_log(env.fs, place.dir, bases[i]))
       return bases[i];
     if (!expired) return fail(expired.error());
-    env.reporter.event(
-        fmt::format("{0}: keeping the segment at offset {1}, which retention was about to delete: "
-                    "it is within the topic's current {2}retention.ms and {2}retention.bytes",
-                    place.name(), bases[i].value(), plan.local_copies ? "local." : ""));
+    // An alter since the plan explains the difference. Otherwise the plan was wrong.
+    const auto limits = [](const LogConfig& c) {
+      return std::tuple(c.retention_ms, c.retention_bytes, c.tier.local_ms, c.tier.local_bytes);
+    };
+    env.reporter.report(
+        {limits(config) == limits(place.config) ? Level::kWarning : Level::kEvent,
+         fmt::format("{0}: keeping the segment at offset {1}, which retention was about to delete: "
+                     "it is within the topic's current {2}retention.ms and {2}retention.bytes",
+                     place.name(), bases[i].value(), plan.local_copies ? "local." : "")});
     return bases[i];
   }
   return plan.start;

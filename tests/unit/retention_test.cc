@@ -224,7 +224,9 @@ TEST_F(RetentionTest, APlanThatTheCurrentConfigDoesNotJustifyDeletesNothing) {
   (void)p->create(
       "t", 1, {{"retention.bytes", "100000000"}, {"retention.ms", "3600000"}, {"segment.ms", "1"}});
   fill(*p, *p->appender("t"), 0, 50);
-  const LogEnv& env = p->store->env();
+  LogEnv env = p->store->env();
+  std::vector<Level> levels;
+  env.reporter = Reporter::to([&](const Diagnostic& d) { levels.push_back(d.level); });
   PartitionPlace large_segments = p->place("t");
   large_segments.config.segment_bytes = LogConfig().segment_bytes;
   EXPECT_EQ(must(expire(env, large_segments)).segments, 0);
@@ -233,7 +235,7 @@ TEST_F(RetentionTest, APlanThatTheCurrentConfigDoesNotJustifyDeletesNothing) {
   short_lived.config.retention_ms = 1;
   EXPECT_EQ(must(expire(env, short_lived)).segments, 0);
   EXPECT_EQ(view(*p).log_start, Offset(0));
-  EXPECT_EQ(p->notices.size(), 3U);
+  EXPECT_EQ(levels, (std::vector{Level::kWarning, Level::kWarning, Level::kEvent}));
 
   clock.set(clock.now() + 57 * kMinute);
   EXPECT_EQ(must(expire(env, short_lived)).segments, 2) << "those older than an hour";
