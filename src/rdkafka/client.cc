@@ -21,6 +21,7 @@
 #include "client/cluster/retry.h"
 #include "client/cluster/servers.h"
 #include "client/config/delivery.h"
+#include "client/config/java_config.h"
 #include "client/config/secrets.h"
 #include "kafka/errors.h"
 #include "net/bundled.h"
@@ -112,8 +113,8 @@ std::optional<std::int64_t> misread_number(const std::string& name, const std::s
   return expected_values(name, value) ? number_property(digits, name) : std::nullopt;
 }
 
-/// Suggests a property that librdkafka knows, if one is near. Each row of its table begins with
-/// one.
+/// Suggests a property of librdkafka or Java, if one is near. Each row of librdkafka's table begins
+/// with one.
 std::string suggest_property(std::string_view name) {
   const std::string table = describe_properties().value_or("");
   Nearest nearest(name);
@@ -121,6 +122,8 @@ std::string suggest_property(std::string_view name) {
     ++at;
     nearest.offer(std::string_view(table).substr(at, table.find_first_of(" |\n", at) - at));
   }
+  for (const std::string_view java : java_property_names())
+    nearest.offer(java);
   return nearest.question();
 }
 

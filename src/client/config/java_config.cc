@@ -276,6 +276,17 @@ bool is_java_property(std::string_view name) {
   return listed(name) || renamed(kJavaNames, name) != name;
 }
 
+std::vector<std::string_view> java_property_names() {
+  std::vector<std::string_view> out;
+  for (std::string_view rest = kJavaOnly.substr(1); !rest.empty();)
+    if (const std::string_view name = take_field(rest); !name.empty() && !name.ends_with('.'))
+      out.push_back(name);
+  for (const NamePair& names : kJavaNames)
+    out.push_back(names.first);
+  out.emplace_back("sasl.jaas.config");
+  return out;
+}
+
 Result<net::Keystore> load_keystore(const std::string& path, const std::string& password) {
   TRY_ASSIGN(const std::string bytes, read_file(posix_fs(), path, kKeystoreBytesMax));
   auto store = net::read_keystore(bytes, password);

@@ -9,6 +9,8 @@ namespace spool::remote {
 
 /// Whether the Java client or its serializers know the property and librdkafka does not.
 [[nodiscard]] bool is_java_property(std::string_view name);
+/// Those of them that are known by their whole names.
+[[nodiscard]] std::vector<std::string_view> java_property_names();
 
 struct Translation {
   Settings settings;

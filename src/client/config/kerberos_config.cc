@@ -1,5 +1,6 @@
 #include "client/config/kerberos_config.h"
 
+#include <cctype>
 #include <ctime>
 #include <unistd.h>
 
@@ -13,10 +14,6 @@ namespace {
 constexpr const char* kKerberosJaas = "sasl.jaas.config";
 constexpr const char* kKinitProperty = "sasl.kerberos.kinit.cmd";
 constexpr const char* kKerberosService = "sasl.kerberos.service.name";
-/// What librdkafka runs by default.
-constexpr const char* kKcatKinit =
-    R"(kinit -R -t "%{sasl.kerberos.keytab}" -k %{sasl.kerberos.principal} || )"
-    R"(kinit -t "%{sasl.kerberos.keytab}" -k %{sasl.kerberos.principal})";
 constexpr std::time_t kFirstRenewalSeconds = 3;
 
 /// Quotes text for the shell, and keeps librdkafka from expanding a %{property} in it.
@@ -28,6 +25,34 @@ std::string kinit_word(std::string_view text) {
     if (c == '%') out += "''";
   }
   return out + "'";
+}
+
+/// As kinit_word(), but the shell expands $NAME and ${NAME}.
+std::string kinit_word_with_variables(std::string_view text) {
+  std::string out;
+  for (std::size_t at = 0; (at = text.find('$', at)) != std::string_view::npos;) {
+    const bool braced = text.substr(at).starts_with("${");
+    const std::size_t name = at + (braced ? 2 : 1);
+    std::size_t end = name;
+    while (end < text.size() &&
+           (std::isalnum(static_cast<unsigned char>(text[end])) != 0 || text[end] == '_'))
+      ++end;
+    if (end == name || (braced && !text.substr(end).starts_with('}'))) {
+      ++at;
+      continue;
+    }
+    if (braced) ++end;
+    out += fmt::format("{}\"{}\"", kinit_word(text.substr(0, at)), text.substr(at, end - at));
+    text.remove_prefix(end);
+    at = 0;
+  }
+  return out + kinit_word(text);
+}
+
+/// A kcat file may rely on the shell for a path such as $HOME/app.keytab. So $NAME and ${NAME} are
+/// expanded, unless a file has this very name.
+std::string kinit_path(const std::string& path) {
+  return ::access(path.c_str(), F_OK) == 0 ? kinit_word(path) : kinit_word_with_variables(path);
 }
 
 /// Java takes a path, with or without "file:". MIT Kerberos reads up to a colon as a type.
@@ -87,9 +112,17 @@ class KerberosReader {
                                           kKerberosJaas, kKerberosService));
   }
 
+  /// As librdkafka's default, which leaves the keytab and the principal to the shell's expansions.
+  std::string default_command() const {
+    const std::string principal = get("sasl.kerberos.principal");
+    return fmt::format(
+        "kinit -R -t {0} -k {1} || kinit -t {0} -k {1}", kinit_path(keytab_),
+        principal.empty() ? "%{sasl.kerberos.principal}" : kinit_word_with_variables(principal));
+  }
+
   /// Empty if the properties have Java's meaning, in which kinit.cmd is only a program's path.
   std::string kcat_command() const {
-    if (kinit_.empty()) return has_jaas_ || keytab_.empty() ? "" : kKcatKinit;
+    if (kinit_.empty()) return has_jaas_ || keytab_.empty() ? "" : default_command();
     const bool path =
         kinit_.find_first_of(" \t") == std::string::npos || ::access(kinit_.c_str(), X_OK) == 0;
     return path && (has_jaas_ || ("/" + kinit_).ends_with("/kinit")) ? "" : kinit_;

@@ -238,6 +238,11 @@ expect_err_has no.such.property
 run on consume t -X lingr.ms=1
 expect_status 2
 expect_err_has "did you mean 'linger.ms'?"
+for name in ssl.truststore.location ssl.truststore.password max.poll.records; do
+	run on consume t -X "${name%?}=1"
+	expect_status 2
+	expect_err_has "did you mean '$name'?"
+done
 for value in soon -5; do
 	run on produce t -X linger.ms=$value </dev/null
 	expect_status 2

@@ -44,6 +44,13 @@ echo "$*" >>"$T/calls"
 END
 chmod +x bin/kinit
 refused 7 'kinit -R -t app.keytab -k app' sasl.kerberos.keytab=app.keytab sasl.kerberos.principal=app
+keytab="a \"b\" \`c\` it's \$HOME %{x}"
+: >"$keytab"
+refused 7 "kinit -R -t $keytab -k o'neil;host\$@SPOOL.TEST" "sasl.kerberos.keytab=$keytab" \
+	"sasl.kerberos.principal=o'neil;host\$@SPOOL.TEST"
+export APP=shop
+refused 7 "kinit -R -t $HOME/(a).keytab -k shop/a" "sasl.kerberos.keytab=\$HOME/(a).keytab" \
+	"sasl.kerberos.principal=\${APP}/a"
 refused 7 'kinit second' 'sasl.kerberos.kinit.cmd=kinit first && kinit second # comment'
 expect_file taken ''
 
