@@ -42,6 +42,13 @@ printf 'x\000y\n' | spool produce nul
 run spool consume nul --grep '^x.y$'
 expect_out 'x\0000y\n'
 
+# Values may have newlines, so one in a pattern is an ordinary character.
+printf 'a\000b\000a\nb\000' | spool produce multiline -0
+for option in --fixed-strings -i -q; do
+	run spool consume multiline --grep "$(printf 'a\nb')" "$option" -0
+	expect_out 'a\nb\0000'
+done
+
 # Without a locale each byte is a character.
 run env LC_ALL=C spool consume u --grep '^..$'
 expect_out '\0303\0250\n\0303\0251\nab\n\0377b\n'
