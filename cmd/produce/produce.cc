@@ -212,21 +212,18 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
       if (status_of(done.error()) != status::kBadInput) return fail(done.error());
       return reject(done.error());
     }
-    partition = topic_->assign(record, parsed.partition, kProduceRemedies);
-    if (!partition) return reject(partition.error());
+    partition = numbers_ ? topic_->choose(record, parsed.partition, kProduceRemedies.partition)
+                         : topic_->assign(record, parsed.partition, kProduceRemedies);
+    if (!partition) return numbers_ ? refuse(partition.error(), false) : reject(partition.error());
+  }
+  if (numbers_) {
+    TRY_ASSIGN(const bool admitted, admit(record, *partition, kProduceRemedies.key));
+    if (!admitted) return Flow::kOn;
   }
   if (parsed.timestamp || framer_.json() != nullptr) fields_.warn_about(parsed);
   if (framer_.json() != nullptr && program_ == nullptr && framer_.json()->drops_field())
     cast_doubt(Doubt::kDroppedField);
   if (expiry_ms_ && now_ - record.timestamp > *expiry_ms_) cast_doubt(Doubt::kExpired);
-  if (const auto& refusals = run_.restarts.refusals; !refusals.empty())
-    if (const auto refusal = refusals.find(numbers_->upcoming()); refusal != refusals.end()) {
-      at_refusal_ = true;
-      TRY(reject(refusal->second));
-      chose_partition_ = bad_.has_value();
-      if (!bad_) numbers_->advance(1);
-      return Flow::kOn;
-    }
   if (program_ != nullptr) return feed_program(parsed, record);
   record.origin.offset = Offset(taken_);
   note_taken(1);
@@ -340,7 +337,8 @@ Result<ProduceLoop::Flow> ProduceLoop::take_records(std::string_view text, bool 
     TRY_ASSIGN(const Flow flow,
                take_step(step, text.substr(taken.used, step.consumed), record, taken));
     if (step.got == Framer::Got::kEnd) return flow;
-    taken.passed_refusal = std::exchange(at_refusal_, false) && program_ == nullptr;
+    at_refusal_ = false;
+    taken.passed_refusal = std::exchange(saves_refusal_, false) && program_ == nullptr;
     taken.partial =
         numbers_ && step.got == Framer::Got::kRecord &&
         (options_.rate || taken.passed_refusal || topic_->folds_as_before() ||
@@ -592,6 +590,8 @@ void ProduceLoop::start_over(std::int32_t dropped_source) {
   account_.dead_letter(-static_cast<std::int64_t>(std::erase_if(
       run_.unsaved_letters, [&](const auto& letter) { return letter.first == dropped_source; })));
   run_.skipped.erase(dropped_source);
+  std::erase_if(run_.counted_refusals,
+                [&](const auto& record) { return record.first == dropped_source; });
   std::erase_if(run_.restarts.refusals,
                 [&](const auto& refusal) { return refusal.first.first == dropped_source; });
   count_stored(true);
@@ -717,8 +717,10 @@ int ProduceLoop::run() {
         return refusal.first.second < file->source(refusal.first.first).next;
       });
       count_stored(true);
-      std::erase_if(run_.counted_refusals,
-                    [&](const auto& record) { return !run_.restarts.refusals.contains(record); });
+      std::erase_if(run_.counted_refusals, [&](const auto& record) {
+        return record.first >= std::ssize(file->input().sources) ||
+               record.second < file->source(record.first).next;
+      });
       const std::int64_t letters =
           account_.totals().dead_lettered - std::ssize(run_.unsaved_letters);
       if (!run_.stored_before) run_.stored_before = file->state().done.target.count;

@@ -126,6 +126,9 @@ class ProduceLoop final : private TextTaker {
   }
   [[nodiscard]] Result<void> open_topic(std::string_view name);
   [[nodiscard]] Result<void> on_skip(Error why);
+  [[nodiscard]] Result<bool> admit(ProducerRecord& record, PartitionId partition,
+                                   std::string_view key_hint);
+  [[nodiscard]] Result<Flow> refuse(const Error& why, bool chose_partition);
   [[nodiscard]] bool is_counted();
   void forget_saved_letters();
   void count_stored(bool goes_on);
@@ -228,7 +231,8 @@ class ProduceLoop final : private TextTaker {
   TopicProducer* dead_letters_ = nullptr;
   std::optional<Error> bad_;      ///< why the last record is to go there
   bool chose_partition_ = false;  ///< for that record
-  bool at_refusal_ = false;       ///< a broker has refused the present record
+  bool at_refusal_ = false;       ///< the topic has refused the present record
+  bool saves_refusal_ = false;    ///< a checkpoint must follow it
   bool skips_ = false;            ///< the present file's text existed before --skip-existing
   /// Its text so far, which may come in several pieces. Beyond a limit only `bad_bytes_` grows.
   std::string bad_text_;

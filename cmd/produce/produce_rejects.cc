@@ -13,8 +13,56 @@ namespace {
 
 /// Attempts that may send a dead letter in place of a record that a broker has refused.
 constexpr int kRefusedLettersMax = 20;
+/// In the resume file before any record is stored that follows a refused one.
+constexpr std::string_view kRefusedFact = "refused";
 
 }  // namespace
+
+/// With --resume: whether to send the record, which is otherwise rejected. The topic's configs may
+/// have changed since an earlier attempt or run, so what happened to the record then comes first.
+Result<bool> ProduceLoop::admit(ProducerRecord& record, PartitionId partition,
+                                std::string_view key_hint) {
+  const auto number = numbers_->upcoming();
+  const auto& refusals = run_.restarts.refusals;
+  if (const auto refusal = refusals.find(number); refusal != refusals.end()) {
+    saves_refusal_ = true;
+    TRY(refuse(refusal->second, true));
+    return false;
+  }
+  if (program_ != nullptr) return true;
+  record.origin = {number.first, number.second};
+  TRY_ASSIGN(const EarlierFate fate, topic_->earlier_fate(partition, record));
+  if (fate == EarlierFate::kStored) return true;
+  ResumeFile& file = *producer_.resume_file();
+  Result<void> allowed = topic_->check(record, key_hint);
+  if (allowed && fate == EarlierFate::kLeftOut && !file.options.resend_doubtful &&
+      file.remembers(kRefusedFact))
+    allowed = fail(Errc::kInvalid, "the record was left out before the load was interrupted");
+  if (allowed) return true;
+  // The run that left it out without noting that was of an older release, and gave it no number.
+  const bool unnumbered =
+      fate != EarlierFate::kUnknown && dead_letters_ == nullptr && !file.remembers(kRefusedFact);
+  TRY(unnumbered ? reject(allowed.error()) : refuse(allowed.error(), true));
+  return false;
+}
+
+/// Rejects a record that the topic may take at another time. It gets a number all the same.
+Result<ProduceLoop::Flow> ProduceLoop::refuse(const Error& why, bool chose_partition) {
+  ResumeFile& file = *producer_.resume_file();
+  const auto& saved = file.state().done.input.sources;
+  if (const std::int32_t source = numbers_->upcoming().first; source < std::ssize(saved)) {
+    auto& counted = run_.counted_refusals;
+    counted.erase(counted.lower_bound({source, Offset(0)}),
+                  counted.lower_bound({source, saved[static_cast<std::size_t>(source)].next}));
+  }
+  at_refusal_ = true;
+  TRY(reject(why));
+  if (!file.is_for_cluster() && file.remember(kRefusedFact)) saves_refusal_ = true;
+  if (!chose_partition) (void)topic_->partition_for(std::nullopt);
+  chose_partition_ = bad_.has_value();
+  if (!bad_) numbers_->advance(1);
+  return Flow::kOn;
+}
 
 /// Whether an earlier attempt has counted this bad record.
 bool ProduceLoop::is_counted() {

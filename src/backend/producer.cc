@@ -187,10 +187,15 @@ Result<PartitionId> TopicProducer::assign(const ProducerRecord& record,
                                           const Remedies& remedies) {
   if ((!record.key && needs_key_) || record.bytes() > record_bytes_max_)
     TRY(check(record, remedies.key));
+  return choose(record, named, remedies.partition);
+}
+
+Result<PartitionId> TopicProducer::choose(const ProducerRecord& record,
+                                          std::optional<PartitionId> named, std::string_view hint) {
   if (!named || options_.partition || options_.partitioner) return partition_for(record.key);
   if (folds_ != Folds::kNo && std::cmp_greater_equal(named->value(), folded_into()))
     return fold(*named);
-  TRY(check_partition(options_, info_, *named, Errc::kInvalid, remedies.partition));
+  TRY(check_partition(options_, info_, *named, Errc::kInvalid, hint));
   return *named;
 }
 

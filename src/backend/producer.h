@@ -151,6 +151,14 @@ class BulkWriter {
 /// The age at which a topic may delete a record at once, if its timestamps are the producer's.
 [[nodiscard]] std::optional<std::int64_t> expiry_ms(const TopicInfo& topic);
 
+/// What a killed run did with a record, by what it stored beyond the checkpoint.
+enum class EarlierFate : std::uint8_t {
+  kUnknown,
+  kStored,
+  kLeftOut,   ///< it stored a later one in that partition
+  kReplaced,  ///< it stored another record of that origin
+};
+
 /// One topic of a Producer, which owns it.
 class TopicProducer {
  public:
@@ -187,6 +195,9 @@ class TopicProducer {
   [[nodiscard]] Result<PartitionId> assign(const ProducerRecord& record,
                                            std::optional<PartitionId> named,
                                            const Remedies& remedies);
+  /// As assign(), without check().
+  [[nodiscard]] Result<PartitionId> choose(const ProducerRecord& record,
+                                           std::optional<PartitionId> named, std::string_view hint);
   [[nodiscard]] PartitionId partition_for(const std::optional<std::string_view>& key) {
     if (options_.partition) return *options_.partition;
     return info_.partitions[static_cast<std::size_t>(partitioner_.choose(key).value())];
@@ -227,6 +238,11 @@ class TopicProducer {
   [[nodiscard]] virtual std::optional<Offset> stored_ahead(
       std::int32_t /*source*/, std::optional<PartitionId> /*partition*/) const {
     return std::nullopt;
+  }
+  /// Ask in the order of the source, and before sending the record.
+  [[nodiscard]] virtual Result<EarlierFate> earlier_fate(PartitionId /*partition*/,
+                                                         const ProducerRecord& /*record*/) {
+    return EarlierFate::kUnknown;
   }
   /// Calls `run` with a writer for each of two threads, if the backend and the options allow it.
   using BulkRun = std::function<void(BulkWriter&, BulkWriter&)>;

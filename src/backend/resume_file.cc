@@ -149,6 +149,16 @@ void ResumeFile::advise_once(std::string_view key, std::string text, Hints hints
   reporter_.report({level, std::move(text), std::move(hints)});
 }
 
+bool ResumeFile::remember(std::string_view key) {
+  const std::lock_guard guard(advice_mutex_);
+  return advised_.emplace(key).second;
+}
+
+bool ResumeFile::remembers(std::string_view key) {
+  const std::lock_guard guard(advice_mutex_);
+  return advised_.contains(std::string(key));
+}
+
 void ResumeFile::start_from_done() {
   input_ = state_.done.input;
   target_ = state_.done.target;

@@ -150,6 +150,9 @@ class ResumeFile {
   /// For advice that may first come up after a job's first run. It is an event the first time, and
   /// the next checkpoint remembers `key`, which is one word. Any thread.
   void advise_once(std::string_view key, std::string text, Hints hints = {});
+  /// Keeps a fact about the job among those keys, from the next save on. True if it is new.
+  bool remember(std::string_view key);
+  [[nodiscard]] bool remembers(std::string_view key);
 
   // Each of these that returns a Result is durable on return.
   /// Saves `input` and target() as done.

@@ -210,21 +210,45 @@ Result<void> UnsavedTail::load(const TopicInfo& topic, PartitionId partition, Fo
   return {};
 }
 
-Result<bool> UnsavedTail::has(const TopicInfo& topic, PartitionId partition,
-                              const ProducerRecord& record) {
+/// Moves to the batch that would hold the record; null if there is none. Its checksums are loaded
+/// only if they are to be compared.
+Result<UnsavedTail::Found*> UnsavedTail::seek(const TopicInfo& topic, PartitionId partition,
+                                              const RecordOrigin& origin) {
   const TopicPartition at{topic.name, partition};
-  const RecordOrigin& origin = record.origin;
   Ahead& ahead = ahead_.at(origin.source);
   const auto in_partition = ahead.partitions.find(at);
-  if (in_partition == ahead.partitions.end()) return false;
+  if (in_partition == ahead.partitions.end()) return nullptr;
   Found& found = in_partition->second;
   for (; !found.batches.empty() && found.batches.front().source_last < origin.offset;
        found.loaded = false)
     found.batches.pop_front();
-  if (found.batches.empty()) return false;
+  if (found.batches.empty()) return nullptr;
   const bool& thinned = partitions_.at(at).thinned;
   if (!ahead.trusted && !thinned && !found.loaded) TRY(load(topic, partition, found));
-  if (ahead.trusted || thinned) return true;
+  if (ahead.trusted || thinned) found.loaded = false;
+  return &found;
+}
+
+Result<EarlierFate> UnsavedTail::fate_of(const TopicInfo& topic, PartitionId partition,
+                                         const ProducerRecord& record) {
+  if (!is_ahead(record.origin)) return EarlierFate::kUnknown;
+  TRY_ASSIGN(const Found* const found, seek(topic, partition, record.origin));
+  if (found == nullptr || !found->loaded) return EarlierFate::kUnknown;
+  if (std::ranges::find(found->checksums, record_checksum(record.key, record.value)) !=
+      found->checksums.end())
+    return EarlierFate::kStored;
+  return record.origin.offset < found->batches.front().source_last ? EarlierFate::kLeftOut
+                                                                   : EarlierFate::kReplaced;
+}
+
+Result<bool> UnsavedTail::has(const TopicInfo& topic, PartitionId partition,
+                              const ProducerRecord& record) {
+  const RecordOrigin& origin = record.origin;
+  TRY_ASSIGN(Found* const covering, seek(topic, partition, origin));
+  if (covering == nullptr) return false;
+  Found& found = *covering;
+  if (!found.loaded) return true;
+  Ahead& ahead = ahead_.at(origin.source);
   // Stored records may be passed over: they precede the checkpoint, or have left the source since.
   const auto equal = std::ranges::find(found.checksums, record_checksum(record.key, record.value));
   if (equal != found.checksums.end()) {

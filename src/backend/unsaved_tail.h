@@ -47,6 +47,8 @@ class UnsavedTail {
   }
   [[nodiscard]] std::optional<Offset> last_stored(std::int32_t source, const std::string& topic,
                                                   std::optional<PartitionId> partition) const;
+  [[nodiscard]] Result<EarlierFate> fate_of(const TopicInfo& topic, PartitionId partition,
+                                            const ProducerRecord& record);
   /// Whether to drop the record. Errc::kConflict if another one was stored in its place.
   [[nodiscard]] Result<bool> has(const TopicInfo& topic, PartitionId partition,
                                  const ProducerRecord& record);
@@ -94,6 +96,8 @@ class UnsavedTail {
   [[nodiscard]] Result<void> scan(const TopicInfo& topic, PartitionId number, Offset from,
                                   Offset log_start);
   [[nodiscard]] Result<void> load(const TopicInfo& topic, PartitionId partition, Found& found);
+  [[nodiscard]] Result<Found*> seek(const TopicInfo& topic, PartitionId partition,
+                                    const RecordOrigin& origin);
 
   StoredBatches& log_;
   ResumeFile& file_;

@@ -65,6 +65,9 @@ class ReplayWriter::Topic final : public TopicProducer {
                                      std::optional<PartitionId> partition) const override {
     return owner_.tail_ ? owner_.tail_->last_stored(source, name(), partition) : std::nullopt;
   }
+  Result<EarlierFate> earlier_fate(PartitionId partition, const ProducerRecord& record) override {
+    return owner_.tail_ ? owner_.tail_->fate_of(info_, partition, record) : EarlierFate::kUnknown;
+  }
   std::int64_t sent() override { return sent_; }
   std::int64_t acknowledged() override { return owner_.status_ ? sent_ : 0; }
 

@@ -49,6 +49,9 @@ class KafkaProducer::Topic final : public TopicProducer {
                                      std::optional<PartitionId> partition) const override {
     return owner_.tail_ ? owner_.tail_->last_stored(source, name(), partition) : std::nullopt;
   }
+  Result<EarlierFate> earlier_fate(PartitionId partition, const ProducerRecord& record) override {
+    return owner_.tail_ ? owner_.tail_->fate_of(info_, partition, record) : EarlierFate::kUnknown;
+  }
 
   bool write(PartitionId partition, const ProducerRecord& record) override {
     if (is_ahead(record.origin)) {
