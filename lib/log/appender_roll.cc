@@ -209,8 +209,11 @@ void Appender::keep_up() {
   if (compact_due && env_.compact_later) env_.compact_later(env_, place_);
   if (!expire_due) return;
   const auto expired = expire(env_, place_, agreed_);
-  if (place_.config.tier.enabled && env_.compact_later && offload_due(env_, place_).value_or(false))
-    env_.compact_later(env_, place_);
+  if (place_.config.tier.enabled && env_.compact_later) {
+    // A signal cancels the check, and no later append would make up for it.
+    const auto due = offload_due(env_, place_);
+    if (due ? *due : due.error().code == Errc::kCancelled) env_.compact_later(env_, place_);
+  }
   if (expired || told_expire_failed_) return;
   // A server that has come does it itself.
   const Errc code = expired.error().code;

@@ -242,6 +242,25 @@ TEST_F(RetentionTest, APlanThatTheCurrentConfigDoesNotJustifyDeletesNothing) {
   EXPECT_EQ(view(*p).log_start, Offset(20));
 }
 
+TEST_F(RetentionTest, AWriterThatIsToldToStopStillAsksForTheOffload) {
+  keep(-1, -1);
+  auto p = new_process();
+  (void)p->create("t");
+  PartitionPlace place = p->place("t");
+  place.config.tier = {.enabled = true, .uploads = true};
+  bool stops = false;
+  int asked = 0;
+  LogEnv env = p->store->env();
+  env.stop = [&] { return stops; };
+  env.compact_later = [&](const LogEnv&, const PartitionPlace&) { ++asked; };
+  Appender appender(env, place);
+  fill(*p, appender, 0, 10);
+  EXPECT_EQ(asked, 0);
+  stops = true;
+  fill(*p, appender, 10, 20);
+  EXPECT_EQ(asked, 1);
+}
+
 TEST_F(RetentionTest, WithoutATimeIndexTheHeadersTellTheSame) {
   for (const bool garbled : {false, true}) {
     keep(10 * kMinute, -1);
