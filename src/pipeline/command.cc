@@ -32,7 +32,9 @@ constexpr int kEndPollMs = 20;
 constexpr std::size_t kErrorsKeptBytes = 2048;
 constexpr std::size_t kKeyVariableBytesMax = std::size_t{32} << 10;
 constexpr std::size_t kCommandReadBytes = std::size_t{256} << 10;
-constexpr std::size_t kKeptBytesMax = std::size_t{32} << 10;
+constexpr std::size_t kKeptBlockBytes = std::size_t{64} << 10;
+/// For all runs together. Further output goes to scratch files.
+constexpr std::size_t kKeptBytesMax = std::size_t{4} << 20;
 constexpr int kWidePipeBytes = 1 << 20;
 /// A slow command would wake spool for every page. Wide pipes let spool rest instead.
 constexpr std::size_t kTrickleBytes = std::size_t{32} << 10;
@@ -206,6 +208,18 @@ bool CommandLauncher::shares_signal() {
   return signal != 0 && !shielded && witness_.was_signalled();
 }
 
+std::optional<Buffer> CommandLauncher::lend_block() {
+  if (spare_blocks_.empty()) {
+    if (blocks_made_ * kKeptBlockBytes >= kKeptBytesMax) return std::nullopt;
+    spare_blocks_.reserve(++blocks_made_);  // a destructor returns it
+    return Buffer(kKeptBlockBytes);
+  }
+  Buffer block = std::move(spare_blocks_.back());
+  spare_blocks_.pop_back();
+  block.clear();
+  return block;
+}
+
 void CommandLauncher::relay_daemons() {
   for (int& fd : daemon_fds_)
     (void)relay(fd);
@@ -226,6 +240,8 @@ Command::~Command() {
   }
   for (int* fd : {&pid_fd_, &input_fd_, &unread_fd_, &output_fd_, &errors_fd_, &spill_fd_})
     close_fd(*fd);
+  for (Buffer& block : blocks_)
+    launcher_.spare_blocks_.push_back(std::move(block));
 }
 
 Result<void> Command::give_whole(std::string_view input) {
@@ -325,11 +341,15 @@ Result<std::size_t> Command::read_pipe(Buffer& into, std::size_t most) {
 /// spool writes the file itself, since a command may hide that the disk is full.
 Result<void> Command::keep_output() {
   for (std::size_t total = 0; total < kWidePipeBytes;) {
-    TRY_ASSIGN(const std::size_t got, read_pipe(kept_, kKeptBytesMax));
+    TRY_ASSIGN(const std::size_t got, read_pipe(kept_, kKeptBlockBytes - kept_.size()));
     if (got == 0) break;
     total += got;
-    if (kept_.size() < kKeptBytesMax) continue;
+    if (kept_.size() < kKeptBlockBytes) continue;
     if (spill_fd_ < 0) {
+      if (auto block = launcher_.lend_block()) {
+        blocks_.push_back(std::exchange(kept_, std::move(*block)));
+        continue;
+      }
       TRY_ASSIGN(spill_fd_, open_nameless(launcher_.scratch_dir_));
     }
     if (!write_all(spill_fd_, kept_.text()))
@@ -344,12 +364,18 @@ Result<void> Command::keep_output() {
 Result<std::size_t> Command::read(Buffer& into) {
   if (output_ != Output::kKept) return read_pipe(into, kCommandReadBytes);
   const std::size_t before = into.size();
-  if (read_bytes_ >= spilled_bytes_) {
-    into.append(kept_.bytes().subspan(read_bytes_ - spilled_bytes_));
+  const std::size_t in_blocks = blocks_.size() * kKeptBlockBytes;
+  if (read_bytes_ < in_blocks) {
+    const std::size_t end = std::min(in_blocks, read_bytes_ + kCommandReadBytes);
+    into.make_room(end - read_bytes_);
+    for (std::size_t at = read_bytes_; at < end; at += kKeptBlockBytes)
+      into.append(blocks_[at / kKeptBlockBytes].bytes());
+  } else if (read_bytes_ >= in_blocks + spilled_bytes_) {
+    into.append(kept_.bytes().subspan(read_bytes_ - in_blocks - spilled_bytes_));
   } else {
     into.make_room(kCommandReadBytes);
-    const ssize_t n =
-        ::pread(spill_fd_, into.end(), kCommandReadBytes, static_cast<off_t>(read_bytes_));
+    const ssize_t n = ::pread(spill_fd_, into.end(), kCommandReadBytes,
+                              static_cast<off_t>(read_bytes_ - in_blocks));
     if (n <= 0) return fail(system_error(n < 0 ? errno : EIO, "cannot read the command's output"));
     into.set_end(into.end() + n);
   }

@@ -36,6 +36,8 @@ class CommandLauncher {
   friend class Command;
   /// Whether the signal that spool got has reached the commands too.
   [[nodiscard]] bool shares_signal();
+  /// An empty block for kept output; nullopt while the runs hold all that they may.
+  [[nodiscard]] std::optional<Buffer> lend_block();
 
   const GroupOptions& options_;
   const Common& common_;
@@ -46,6 +48,8 @@ class CommandLauncher {
   SignalWitness witness_;
   std::int64_t started_ = 0;
   std::vector<int> daemon_fds_;
+  std::vector<Buffer> spare_blocks_;
+  std::size_t blocks_made_ = 0;
   bool leaves_daemons_ = false;  ///< on a standard output
 };
 
@@ -102,7 +106,8 @@ class Command final : public Process {
   mutable std::size_t moved_bytes_ = 0;  ///< through its pipes since the last wait
   std::optional<LongWait> waiting_;
   Output output_ = Output::kOurs;
-  int spill_fd_ = -1;  ///< the beginning of a long output
+  std::vector<Buffer> blocks_;  ///< the beginning of a long output; each is full
+  int spill_fd_ = -1;           ///< what follows them
   std::size_t spilled_bytes_ = 0;
   Buffer kept_;  ///< the rest of it
   Result<void> kept_whole_;
