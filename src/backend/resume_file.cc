@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "backend/rewind_job.h"
+#include "backend/transactional_id.h"
 #include "backend/user_file.h"
 #include "base/check.h"
 #include "base/decode_text.h"
@@ -122,8 +123,7 @@ Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool
     }
   state.kind = kind;
   const std::string& prefix = out->options.transactional_prefix;
-  // Runs without transactions have not used the id.
-  const bool unused = !state.legacy && !state.pending && !state.commits && state.producer_id < 0;
+  const bool unused = !has_used_transactional_id(state);
   if (to_cluster && (!saved || (unused && !state.transactional_id.starts_with(prefix))))
     state.transactional_id =
         prefix + (kind == ResumeKind::kReplay ? "spool-replay-" : "spool-") + Uuid::random().text();

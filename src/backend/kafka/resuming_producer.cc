@@ -19,6 +19,7 @@
 #include "backend/kafka/kafka_producer.h"
 #include "backend/kafka/moved_job.h"
 #include "backend/kafka/resume_checks.h"
+#include "backend/transactional_id.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "client/config/property_roles.h"
@@ -64,6 +65,7 @@ class ResumingProducer final : public KafkaProducer {
     return given_timeout_ms_.value_or(commits ? timeout_after(*commits)
                                               : remote::kTransactionTimeoutMs);
   }
+  [[nodiscard]] std::string denied_id_hint() const;
   Result<void> settle_pending();
   Result<void> take_first_epoch();
   Result<void> take_next_epoch();
@@ -81,6 +83,7 @@ class ResumingProducer final : public KafkaProducer {
   TimestampMs opened_;           ///< the last transaction; by a clock that runs during a suspend
   bool committed_ = false;       ///< by this run
   bool discarded_ = false;
+  bool id_is_fixed_ = false;  ///< by an earlier run
   /// A transaction.timeout.ms that cannot count the commits: a short one, or a long one for files
   /// that must fit into one transaction.
   std::optional<std::int32_t> given_timeout_ms_;
@@ -115,6 +118,7 @@ Result<void> ResumingProducer::open() {
                resume_->check_moved([this](const std::string& name) { return find_topic(name); }));
     TRY(move_to_cluster(*resume_, *log_, targets));
   }
+  id_is_fixed_ = has_used_transactional_id(resume_->state());
   if (resume_->state().pending) TRY(settle_pending());
   if (resume_->target().unsaved.empty()) return {};
   TRY(backend_.require_native("finishing a job that was interrupted in a directory"));
@@ -123,9 +127,18 @@ Result<void> ResumingProducer::open() {
   return {};
 }
 
+std::string ResumingProducer::denied_id_hint() const {
+  if (!id_is_fixed_) return "-X transactional.id=PREFIX chooses the id";
+  return fmt::format("'{}' cannot change its id, so ask for WRITE on the transactional id '{}'",
+                     resume_->options.path, resume_->state().transactional_id);
+}
+
 Result<void> ResumingProducer::settle_pending() {
   const ResumeState& state = resume_->state();
-  TRY_ASSIGN(std::optional<bool> committed, checks_->ask_coordinator());
+  auto asked = checks_->ask_coordinator();
+  if (!asked && asked.error().code == Errc::kDenied)
+    asked.error().hints.push_back(denied_id_hint());
+  TRY_ASSIGN(std::optional<bool> committed, std::move(asked));
   if (!committed) {
     std::set<std::string> written;
     for (const auto& [at, end] : state.pending->target.ends)
@@ -280,8 +293,11 @@ Result<void> ResumingProducer::save_checkpoint(const InputProgress& input, Save 
     // Brokers without transactions do not agree on an error.
     if (transacts() &&
         (code == Errc::kDenied || code == Errc::kUnsupported || code == Errc::kInvalid)) {
-      taken.error().hints.emplace_back(
-          "-X transactional.id=PREFIX chooses the id, and --at-least-once needs no transactions");
+      Hints& hints = taken.error().hints;
+      if (code == Errc::kDenied) hints.push_back(denied_id_hint());
+      hints.push_back(fmt::format(
+          "--at-least-once{} needs no transactions, but a failure may then repeat records",
+          options_.transactional ? " in place of --transaction" : ""));
       taken.error().cause = Cause::kNoTransactions;
     }
     TRY(taken);
