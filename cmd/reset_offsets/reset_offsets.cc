@@ -88,18 +88,18 @@ std::string format_export(const std::vector<GroupPlan>& plans, bool with_group) 
   return out;
 }
 
-void report_state(const GroupPlan& plan) {
+void report_state(Admin& admin, const GroupPlan& plan) {
   const auto row = std::ranges::find_if(plan.rows, [](const ResetRow& r) {
     return !r.skipped && r.after < r.before && r.metadata.starts_with(kStateMetadata);
   });
-  if (row != plan.rows.end())
-    console().warning(
-        fmt::format(
-            "group '{}' keeps its state in topic '{}', so records that are read again count twice",
-            plan.group, row->metadata.substr(kStateMetadata.size())),
-        {"the state fits only the offsets from before this reset, which --undo restores",
-         rebuild_state_hint(plan.group, row->at.topic,
-                            row->metadata.substr(kStateMetadata.size()))});
+  if (row == plan.rows.end()) return;
+  const std::string state = row->metadata.substr(kStateMetadata.size());
+  if (const auto found = admin.find_topic(state); !found && found.error().code == Errc::kNotFound)
+    return;
+  console().warning(
+      state_is_ahead(plan.group, state),
+      {"the state fits only the offsets from before this reset, which --undo restores",
+       rebuild_state_hint(plan.group, row->at.topic, state)});
 }
 
 /// The plan has the notes, unless it is exported. Standard error then only names the partitions
@@ -251,7 +251,7 @@ class Resets {
     TRY_ASSIGN(plan.rows, plan_reset(admin_, ends_, options_, plan.group, file_, known_));
     if (options_.export_csv) return {};
     report_new_group(admin_, options_, plan);
-    report_state(plan);
+    report_state(admin_, plan);
     if (known_idle(plan.group) || !console().shows(Level::kEvent)) return {};
     TRY_ASSIGN(const auto group, known_.contains(plan.group)
                                      ? Result<std::optional<GroupView>>(known_.at(plan.group))
@@ -273,7 +273,7 @@ class Resets {
     }
     TRY_ASSIGN(plan.rows, plan_reset(admin_, ends_, options_, plan.group, file_, known_));
     report_new_group(admin_, options_, plan);
-    report_state(plan);
+    report_state(admin_, plan);
     OffsetUpdate update{{}, {}, true, options_.force};
     for (const ResetRow& row : plan.rows) {
       if (row.skipped) continue;

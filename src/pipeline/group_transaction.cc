@@ -27,9 +27,10 @@ GroupTransaction::GroupTransaction(SinkContext& context, Backend& backend)
       subscription_(context.subscription),
       committer_(context.committer),
       backend_(backend) {
-  if (context.options.group.state)
-    subscription_.check_without_offsets = std::bind_front(
-        &ProgramState::check_without_offsets, &program_state_.emplace(context, backend));
+  if (!context.options.group.state) return;
+  subscription_.check_without_offsets = std::bind_front(&ProgramState::check_without_offsets,
+                                                        &program_state_.emplace(context, backend));
+  subscription_.on_rewind = std::bind_front(&ProgramState::warn_of_rewind, &*program_state_);
 }
 
 Result<void> GroupTransaction::open() {

@@ -207,6 +207,13 @@ Result<void> ProgramState::check_without_offsets(const std::vector<TopicPartitio
   return {};
 }
 
+void ProgramState::warn_of_rewind(const std::string& input) const {
+  if (created_) return;
+  context_.reporter().warning(
+      state_is_ahead(*owner_.value, name_),
+      {"give later runs no start position", rebuild_state_hint(*owner_.value, input, name_)});
+}
+
 Result<bool> ProgramState::restore(Writer& out) {
   TRY_ASSIGN(const TopicInfo topic, find_topic());
   std::list<PartitionReader> readers;

@@ -33,6 +33,7 @@ class ProgramState {
   /// For partitions in which the group has no offset. Errc::kConflict if it has committed state
   /// there, to which their records would be applied again.
   [[nodiscard]] Result<void> check_without_offsets(const std::vector<TopicPartition>& partitions);
+  void warn_of_rewind(const std::string& input) const;
   /// Errc::kInvalid or Errc::kTooLarge.
   [[nodiscard]] Result<void> check(PartitionId partition, ProducerRecord record);
   void update(PartitionId partition, const ProducerRecord& record);

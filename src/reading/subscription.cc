@@ -370,6 +370,7 @@ void Subscription::report_move(const Starts& starts, const PartitionOffsets& com
     const Offset from =
         std::min(std::max(before->second, p->fetcher->log_start), p->fetcher->high_watermark);
     const Offset to = std::min(p->start, p->fetcher->high_watermark);
+    if (to < from && repeated == 0 && on_rewind) on_rewind(p->at().topic);
     (to > from ? skipped : repeated) += std::abs(to - from);
   }
   std::vector<std::string> effects;
@@ -384,10 +385,11 @@ void Subscription::report_move(const Starts& starts, const PartitionOffsets& com
                        : fmt::format("the offsets in '{}'", group_.offsets_file.value_or("")),
                   fmt::join(effects, " and ")),
       {"to start there only when nothing is committed, use --reset",
-       undo ? "to move it back, run: " +
-                  spool_command(
-                      fmt::format("reset-offsets -g {} --undo --execute", shell_word(*group_.name)))
-            : ""});
+       // Results that this run commits change the state, which no undo restores.
+       undo && !group_.state ? "to move it back, run: " +
+                                   spool_command(fmt::format("reset-offsets -g {} --undo --execute",
+                                                             shell_word(*group_.name)))
+                             : ""});
 }
 
 /// --reset is meant for a new group. In a topic that the group has begun, a partition without a

@@ -76,6 +76,8 @@ class Subscription {
   std::function<Result<std::optional<PartitionOffsets>>()> own_offsets;
   /// For --state: is asked before partitions start that have no committed offset.
   std::function<Result<void>(const std::vector<TopicPartition>&)> check_without_offsets;
+  /// For --state: is told of a topic that the options start before its committed offsets.
+  std::function<void(const std::string&)> on_rewind;
 
   [[nodiscard]] std::list<ConsumedPartition>& partitions() { return partitions_; }
   [[nodiscard]] std::vector<PartitionReader*> readers(const std::string& topic);

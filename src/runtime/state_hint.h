@@ -10,6 +10,12 @@
 
 namespace spool {
 
+[[nodiscard]] inline std::string state_is_ahead(std::string_view group, std::string_view state) {
+  return fmt::format(
+      "group '{}' keeps its state in topic '{}', so records that are read again count twice", group,
+      state);
+}
+
 /// An empty state is right only at the start of every partition. The reset comes first, because it
 /// is refused while the job runs.
 [[nodiscard]] inline std::string rebuild_state_hint(std::string_view group, std::string_view input,

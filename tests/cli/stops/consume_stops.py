@@ -99,6 +99,24 @@ def state_after_rewind():
     assert counts() == ["5", "5"]
 
 
+def state_after_a_given_start():
+    clicks()
+    run(COUNT)
+    assert "twice" not in run(f"{COUNT} -o 5").err
+    run(f"{COUNT} -q -o 2").follow("afresh")
+    run(COUNT)
+    assert counts() == ["5", "5"]
+
+
+def rewind_without_state():
+    clicks()
+    for rewind in ("spool groups reset-offsets -g g -t in --to-earliest --execute", f"{COUNT} -o 0"):
+        run(f"{COUNT} && spool topics delete state --yes")
+        assert "twice" not in run(rewind).err
+        run(COUNT)
+        assert counts() == ["5", "5"]
+
+
 def state_without_offsets():
     clicks()
     run(f"{COUNT} && spool groups delete g --yes")
@@ -136,4 +154,4 @@ def unfit_state_topic():
 
 
 main(undecodable, damaged, strict, refused_copy, no_offset, stored_offsets, idle_reader, state_after_rewind,
-     state_without_offsets, state_and_a_bad_record, unfit_state_topic)
+     state_after_a_given_start, rewind_without_state, state_without_offsets, state_and_a_bad_record, unfit_state_topic)
