@@ -110,6 +110,8 @@ ProgramRules ProduceLoop::program_rules() {
   rules.options.to = options_.topic;
   rules.rerun_repeats = !options_.resume && !options_.producer.transactional;
   rules.has_on_bad = options_.framing.on_bad != FramingOptions::OnBad::kStop;
+  rules.rerun_keeps_offsets =
+      options_.names_one_file() && !options_.producer.transactional && !rules.has_on_bad;
   rules.json = options_.framing.mode == FramingOptions::Mode::kJson;
   rules.framing_advice = options_.framing.record_start
                              ? "with -0, a NUL byte ends each record and each result"

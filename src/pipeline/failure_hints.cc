@@ -1,5 +1,7 @@
 #include "pipeline/failure_hints.h"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "base/shell_words.h"
@@ -73,6 +75,27 @@ std::string skip_hint(const ConsumeOptions& options, const InputPlace& record) {
           : fmt::format("reset-offsets -g {} -t {}:{} --to-offset {} --execute",
                         shell_word(*group.name), record.at.topic, partition, next);
   return fmt::format("to skip only {}, run: {}", record.text(), spool_command(arguments));
+}
+
+/// No command moves the position in a resume file. A program can that prints nothing, and succeeds
+/// only for this record.
+void add_resumed_skip_hint(const ProgramRules& rules, const InputPlace& record, Hints& hints) {
+  const std::string bypass = bypass_hint(rules.options, record);
+  if (!bypass.empty() && std::ranges::count(hints, bypass) > 0) return;
+  const std::int64_t offset = record.offset.value();
+  std::string how = "delete that record while nothing writes to the file, and run again";
+  if (!record.file) {
+    how = fmt::format(
+        "replay just that topic once, with this in place of the program: "
+        "-p {} --until {} --exec '[ $SPOOL_OFFSET = {} ]'",
+        record.at.partition.value(), offset + 1, offset);
+  } else if (rules.rerun_keeps_offsets) {
+    how = fmt::format(
+        "load once, which stops at the next record, with this in place of the program: "
+        "--batch 1 {}[ $SPOOL_OFFSET = {} ]'",
+        rules.options.pipe ? "--pipe 'cat >/dev/null; " : "--exec '", offset);
+  }
+  hints.push_back(fmt::format("to skip only {}, {}", record.text(), how));
 }
 
 }  // namespace spool

@@ -15,5 +15,7 @@ namespace spool {
 /// For consume, once all records before this one are committed. Empty if the next run would not
 /// start at the committed offset.
 [[nodiscard]] std::string skip_hint(const ConsumeOptions& options, const InputPlace& record);
+/// The same for produce and replay with a resume file, unless `hints` has a way to skip it.
+void add_resumed_skip_hint(const ProgramRules& rules, const InputPlace& record, Hints& hints);
 
 }  // namespace spool

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "pipeline/failure_hints.h"
 #include "pipeline/result_records.h"
 
 namespace spool {
@@ -75,6 +76,9 @@ void ProgramStage::stop() {
   phase_ = Phase::kStopped;
   const auto finished = runner_->finish(program_status_.has_value());
   if (program_status_) program_status_ = finished;
+  const auto failed = std::exchange(wiring_.failed_record, std::nullopt);
+  if (failed && !program_status_ && resume_file() != nullptr && resume_file()->options.is_users)
+    add_resumed_skip_hint(rules_, *failed, program_status_.error().hints);
 }
 
 void ProgramStage::abandon(const Error& why) {

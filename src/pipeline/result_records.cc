@@ -93,6 +93,9 @@ void ResultRecords::warn_of_lost_key() {
     hints = {
         "to keep them, rewrite the command for the whole records of -J: in jq, select(TEST) "
         "becomes select(.value | fromjson | TEST)"};
+  if (!single && !rules_.json && !rules_.key_delimiter)
+    hints.emplace_back(
+        R"(or add -K '\t', if the command can pass on a key and a tab before each value)");
   // The results of --pipe are often totals, which have no key to keep.
   context_.reporter().report({options.pipe ? Level::kAdvice : Level::kEvent,
                               "the input has keys, but results are stored without them",

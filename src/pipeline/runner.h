@@ -31,7 +31,9 @@ struct ProgramRules {
   bool is_live = false;        ///< the input may pause for long: -f, or standard input
   bool cuts_runs = follows;    ///< a run of --pipe ends once it has caught up, or has grown large
   bool rerun_repeats = false;  ///< results are stored without a saved position
-  bool has_on_bad = false;     ///< which conflicts with --dead-letter
+  /// produce: a rerun begins with the record that has failed, and gives it the same offset.
+  bool rerun_keeps_offsets = false;
+  bool has_on_bad = false;  ///< which conflicts with --dead-letter
 
   // The text that the program reads.
   std::string delimiter = "\n";  ///< ends a record, and an answer of --stream

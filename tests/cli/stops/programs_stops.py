@@ -100,6 +100,32 @@ def skipped_record():
         assert values(f"{name}.out") == GOOD
 
 
+def skipped_record_of_a_resumed_job():
+    instead = "in place of the program: (.*)"
+    for program in (f"--exec '{CRASH}'", f"-j 3 --run {CRASH}", f"--batch 1 --pipe '{CRASH}'",
+                    f"--stream --exec '{CRASH}'"):
+        for name, job in jobs(LINES * 2, ["produce"] if program.startswith("--exec") else ["produce", "replay"]):
+            for _ in range(2):
+                skip = f"{job} {stops(f'{job} {program}').option(instead)}"
+                for _ in range(2):  # a second time skips nothing more
+                    run(skip, status=int("produce" in job))
+            run(f"{job} {program}")
+            assert values(f"{name}.out") == GOOD * 2, (job, program)
+    for n, option in enumerate(("--grep '[x03]'", "--skip-lines 1", "--input csv")):
+        for name, job in jobs(kinds=["produce"]):
+            stopped = stops(f"{job} {option} --exec '{CRASH}'")
+            stops(f"{job} {option} {stopped.option(instead)}")
+            stopped.rerun()
+            run(f"grep -v x {name} | spool produce wanted{n} {option}")
+            assert values(f"{name}.out") == values(f"wanted{n}"), stopped
+    run("echo 1 >a.in; printf '2\\nx\\n3\\n' >b.in")
+    stopped = stops(f"spool produce both '*.in' --resume job --exec '{CRASH}'")
+    path, line = stopped.option(r"skip only (\S+ line \d+), delete").split(" line ")
+    run(f"sed -i {line}d {path}")
+    stopped.rerun()
+    assert sorted(values("both")) == ["1", "2", "3"]
+
+
 def skip_passes_no_earlier_failure():
     run("seq 2 | spool produce in")
     stopped = stops("spool consume in -g g -j 2 --joblog ended --exec "
@@ -175,6 +201,8 @@ def lost_keys():
     program = done.option("becomes (.*)").replace("TEST", ".n > 1")
     run(f"""spool consume in -g h --to out {done.option("-J")} --pipe "jq -c '{program}'" """)
     assert values("out", "-K:") == ['b:{"n":2}']
+    run(f"spool consume in -g i --to lines {done.option('-K [^,]+')} --pipe 'grep 2'")
+    assert values("lines", "-K:") == ['b:{"n":2}']
 
 
 def avro_keys():
@@ -198,4 +226,4 @@ def nulls():
 
 main(fixed_command, fixed_input, dead_letters, dead_letters_with_other_options, unreadable_result, skipped_record,
      skip_passes_no_earlier_failure, status_1, timeout, max_failures, stream_protocol, ragged_table, no_space,
-     lost_keys, avro_keys, nulls)
+     lost_keys, avro_keys, nulls, skipped_record_of_a_resumed_job)
