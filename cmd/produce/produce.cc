@@ -555,7 +555,9 @@ bool ProduceLoop::check(const Result<void>& done) {
   if (run_.restarts.absorb_refusal(downstream_, error) ||
       ((options_.resume || (options_.follow && taken_ == 0)) && run_.restarts.absorb(error)))
     return false;
-  if (program_ != nullptr && !options_.deliveries && program_->stopped_within_file() &&
+  if (program_ != nullptr && !options_.deliveries &&
+      (program_->stopped_within_file() ||
+       (options_.resume && program_->program_failed() && program_->unprocessed() > 0)) &&
       !run_.failure && pending_signal() == 0) {
     run_.failure = error;
     run_.restarts.again();
@@ -742,6 +744,7 @@ int ProduceLoop::run() {
       finish(pumped);
     }
   }
+  run_.program_failed = program_ != nullptr && program_->program_failed();
   if (run_.restarts.wanted() && status_ == status::kOk) {
     if (loader_) loader_->remember_handles();
     return status_;

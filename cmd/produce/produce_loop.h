@@ -46,6 +46,7 @@ struct ProduceRun {
   /// there, and the file may be corrected from there on.
   std::optional<Error> failure = {};
   std::optional<Errc> failed_file = {};  ///< how the program failed on one, while others went on
+  bool program_failed = false;           ///< in the last attempt
   std::set<std::string> started_within = {};  ///< the files of which the user knows that
   std::set<std::string> topics = {};  ///< created, or compared with the options for a new one
 };

@@ -31,8 +31,14 @@ int produce_at(const Endpoint& given, const Args& args) {
   if (options->topic)
     if (const auto legal = check_topic_name(*options->topic); !legal)
       return usage_error("produce", legal.error());
-  if (const auto routed = endpoint.follow_leaders(node_needs_of(*options)); !routed)
+  const auto note_unloaded = [&] {
+    // The failure that has led here is the one to report.
+    if (options->resume) (void)SeenFiles::note_failure(*options, *options->producer.resume);
+  };
+  if (const auto routed = endpoint.follow_leaders(node_needs_of(*options)); !routed) {
+    note_unloaded();
     return report_failure("produce", routed.error());
+  }
   // A directory ignores --acks, and syncs instead.
   if (endpoint.through_node) options->producer.acks.reset();
   if (args.has("at-least-once") && !endpoint.cluster)
@@ -77,11 +83,11 @@ int produce_at(const Endpoint& given, const Args& args) {
   options->producer.reporter = run.restarts.reporter();
   options->producer.outlasts_outages = options->follow || options->live_pipe;
   const auto not_opened = [&](const Error& error) {
-    if (pending_signal() != 0) die_of(pending_signal());
+    if (pending_signal() != 0) return status::kOk;
     return run.restarts.absorb(error) ? status::kOk : report_failure("produce", error);
   };
   bool used = false;  // the framer and the schemas
-  const int result = run.restarts.run([&] {
+  const auto attempt = [&] {
     const auto backend = endpoint.open(options->producer.create ? Intent::kCreate : Intent::kWrite);
     if (!backend) return not_opened(backend.error());
     run.restarts.prepare(options->producer.resume);
@@ -100,7 +106,12 @@ int produce_at(const Endpoint& given, const Args& args) {
     return ProduceLoop(**producer, program->get(), run, *options, endpoint.common, args,
                        std::move(*framer), std::move(*serdes), reporter.get())
         .run();
-  });
+  };
+  const int result = run.restarts.run(attempt, note_unloaded);
+  // Text on which the program has failed may be corrected, which is no loss.
+  if ((result != status::kOk || pending_signal() != 0) && result != status::kUsage &&
+      !run.program_failed)
+    note_unloaded();
   if (result == status::kOk && pending_signal() != 0) die_of(pending_signal());
   // A bad record ends the load, and those before it stay.
   if (result == status::kOk ||

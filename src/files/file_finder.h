@@ -13,6 +13,9 @@
 
 namespace spool {
 
+/// Of the file of SeenFiles, beside the resume file.
+inline constexpr const char* kSeenSuffix = ".seen";
+
 struct FoundFile {
   enum class Naming : std::uint8_t {
     kNone,      ///< it is beside a named or tracked file, and may be that file's rotation
@@ -62,7 +65,8 @@ class FileFinder {
   [[nodiscard]] Result<FileSnapshot> find(const std::vector<TrackedFile>& tracked, bool all);
   [[nodiscard]] bool is_state(const std::string& path) const {
     return path == state_ || path == state_ + kTempSuffix || path == state_ + kResultsSuffix ||
-           path == state_ + kResultsSuffix + kTempSuffix;
+           path == state_ + kResultsSuffix + kTempSuffix || path == state_ + kSeenSuffix ||
+           path == state_ + kSeenSuffix + kTempSuffix;
   }
   /// The folders and files of globs that could not be read, each once.
   [[nodiscard]] std::vector<Error> take_unreadable() { return std::exchange(unreadable_, {}); }

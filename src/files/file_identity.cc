@@ -42,6 +42,7 @@ class IdentityDecision {
 
   Result<Identities> run() && {
     TRY(match_identities());
+    TRY(leave_unpacking());
     index_lost_files();
     for (const Reason reason :
          {Reason::kRotation, Reason::kShortCopy, Reason::kNewcomer, Reason::kBackup})
@@ -71,6 +72,7 @@ class IdentityDecision {
   [[nodiscard]] bool is_backup(const FoundFile& found) const;
   [[nodiscard]] bool may_be_renamed(const TrackedFile& file, const FoundFile& found) const;
   [[nodiscard]] Result<void> match_identities();
+  [[nodiscard]] Result<void> leave_unpacking();
   void index_lost_files();
   void add_lost_file(const TrackedFile& file, const FoundFile* restored_home);
   [[nodiscard]] std::vector<const LostFile*> lost_relatives(const FoundFile& found) const;
@@ -183,6 +185,20 @@ Result<void> IdentityDecision::match_identities() {
   return {};
 }
 
+/// Leaves a rotation that is being unpacked to a later look, which can compare all of it.
+Result<void> IdentityDecision::leave_unpacking() {
+  const auto is_log = [&](const std::string& home) { return !homes_.with(home).empty(); };
+  for (const FoundFile*& found : unknown_) {
+    if (find_archive(*found, snapshot_) == nullptr ||
+        std::ranges::none_of(rotation_homes(found->path), is_log))
+      continue;
+    TRY_ASSIGN(const bool written, evidence_.is_being_written(*found));
+    if (written) disown(*std::exchange(found, nullptr));
+  }
+  std::erase(unknown_, nullptr);
+  return {};
+}
+
 void IdentityDecision::index_lost_files() {
   if (unknown_.empty()) return;
   std::optional<RestoredHomes> restored;
@@ -269,7 +285,14 @@ TrackedVerdict::Reason IdentityDecision::may_continue(const LostFile& lost, cons
                    found.version.modified_ns >= lost.file->since_ns
                ? wanted
                : Reason::kNone;
-  const Reason reason = kinship(lost, found, unpacked_.contains(&found));
+  Reason reason = kinship(lost, found, unpacked_.contains(&found));
+  // An unpacked file gets the time of its archive last, if at all.
+  if (const FoundFile* const archive = find_archive(found, snapshot_);
+      archive != nullptr && reason == Reason::kNone) {
+    FoundFile dated = found;
+    dated.version.modified_ns = archive->version.modified_ns;
+    reason = kinship(lost, dated, true);
+  }
   return reason == wanted || (reason == Reason::kPacked && wanted == Reason::kRotation)
              ? reason
              : Reason::kNone;
@@ -284,6 +307,9 @@ Result<bool> IdentityDecision::is_same_generation(const LostFile& lost, const Fo
   const bool job_moved = lost.path != file.path;
   // After copytruncate, logrotate gives the compressed file an earlier mtime than the plain copy.
   if (!numbered || job_moved || found.version.modified_ns <= file.version.modified_ns) return true;
+  if (const FoundFile* const archive = find_archive(found, snapshot_);
+      archive != nullptr && has_same_time(archive->version, file.version))
+    return true;
   const TrackedFile& active = files_[homes_.with(file.home).back()];
   const FoundFile* const at_home = snapshot_.at(file.home);
   if (file.gone() || active.rotated() || at_home == nullptr) return false;

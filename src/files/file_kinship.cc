@@ -1,6 +1,7 @@
 #include "files/file_kinship.h"
 
 #include <algorithm>
+#include <array>
 #include <set>
 
 #include "files/file_names.h"
@@ -8,6 +9,8 @@
 
 namespace spool {
 namespace {
+
+constexpr std::array kArchiveSuffixes{".xz", ".bz2", ".lz4"};
 
 constexpr std::int64_t kNanosPerSecond = 1'000'000'000;
 constexpr std::ptrdiff_t kDateDigitsMin = 6;
@@ -91,11 +94,22 @@ TrackedVerdict::Reason kinship(const LostFile& lost, const FoundFile& found, boo
              : Reason::kNone;
 }
 
+bool is_archive_name(std::string_view path) {
+  return std::ranges::any_of(kArchiveSuffixes,
+                             [&](const char* end) { return path.ends_with(end); });
+}
+
+const FoundFile* find_archive(const FoundFile& file, const FileSnapshot& snapshot) {
+  for (const char* const suffix : kArchiveSuffixes)
+    if (const FoundFile* const archive = snapshot.at(file.path + suffix);
+        archive != nullptr && archive->version.id.birth <= file.version.id.birth)
+      return archive;
+  return nullptr;
+}
+
 const FoundFile* find_unpacked(const TrackedFile& archive, const FileSnapshot& snapshot) {
   const std::string& path = archive.path;
-  if (archive.begun() ||
-      !(path.ends_with(".xz") || path.ends_with(".bz2") || path.ends_with(".lz4")))
-    return nullptr;
+  if (archive.stored.bytes > 0 || !is_archive_name(path)) return nullptr;
   const FoundFile* const found = snapshot.at(std::string(stem_of(path)));
   return found != nullptr && has_same_time(found->version, archive.version) ? found : nullptr;
 }

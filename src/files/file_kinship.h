@@ -51,6 +51,10 @@ class RestoredHomes {
   std::map<std::string_view, Namesakes> by_name_;
 };
 
+/// Whether it is named as a compressed file that spool cannot unpack.
+[[nodiscard]] bool is_archive_name(std::string_view path);
+/// Such a file that `file` may have been unpacked from. Null if there is none.
+[[nodiscard]] const FoundFile* find_archive(const FoundFile& file, const FileSnapshot& snapshot);
 /// What the user has unpacked from a file that spool could not load, such as `a.log` for
 /// `a.log.xz`. Null if there is none.
 [[nodiscard]] const FoundFile* find_unpacked(const TrackedFile& archive,

@@ -82,7 +82,12 @@ Result<std::unique_ptr<FileLoader>> FileLoader::open(const Parts& parts) {
   std::unique_ptr<FileLoader> out(new FileLoader(parts, std::move(*saved)));
   if (parts.options.skip_existing && (resume == nullptr || resume->input().notes.empty()))
     out->skipped_.emplace();
-  TRY(out->tracker_.check());
+  if (resume != nullptr) {
+    TRY_ASSIGN(out->seen_, SeenFiles::read(resume->options, out->tracker_.files()));
+  }
+  const auto checked = out->tracker_.check();
+  if (!checked && out->seen_) TRY(out->seen_->review_missing(out->tracker_));
+  TRY(checked);
   return out;
 }
 
@@ -372,6 +377,7 @@ Result<std::vector<TrackedFile*>> FileLoader::look_at_all() {
   if (notes_) notes_->touch_all();
   TRY_ASSIGN(std::vector<TrackedFile*> files, tracker_.look());
   watch_.looked(began);
+  if (seen_) TRY(seen_->review(tracker_));
   for (const Error& error : tracker_.take_unreadable())
     TRY(set_aside(error));
   if (disposal_) TRY(disposal_->prepare(files));
@@ -431,7 +437,11 @@ Result<FileLoader::Next> FileLoader::read_all(const Written& written) {
     TRY_ASSIGN(const bool changed, fingerprint(*f));
     unsaved_start_ = plan_cut(*f) || changed || unsaved_start_;
   }
-  if (!skipped_ && std::exchange(unsaved_start_, false)) TRY(checkpoint(Save::kNow));
+  // A file leaves `seen_` only once a checkpoint has it.
+  if (!skipped_ && (std::exchange(unsaved_start_, false) || (seen_ && seen_->changed()))) {
+    TRY(checkpoint(Save::kNow));
+    if (seen_) TRY(seen_->save());
+  }
   std::set<std::string_view> behind;  // the homes of files with a backlog
   for (TrackedFile* f : files) {
     if (!has_text(f) || (skipped_ && !skipped_->contains(f->source)) || behind.contains(f->home))

@@ -17,6 +17,7 @@
 #include "files/file_watch.h"
 #include "files/load_notes.h"
 #include "files/record_numbers.h"
+#include "files/seen_files.h"
 #include "files/text_taker.h"
 #include "runtime/commit_policy.h"
 
@@ -158,6 +159,7 @@ class FileLoader {
   // With --resume.
   RecordNumbers* numbers_ = nullptr;
   std::optional<LoadNotes> notes_;
+  std::optional<SeenFiles> seen_;
   CommitPolicy policy_ = CommitPolicy::for_checkpoints(options_.follow, options_.commit_linger_ms);
 
   Buffer buffer_;

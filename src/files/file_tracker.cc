@@ -103,6 +103,7 @@ Result<void> FileTracker::report(const FileSnapshot& snapshot, const TrackedFile
   const Reporter& reporter = options_.finder.reporter;
   if (f.progress == TrackedFile::Progress::kLeaving) return {};
   if (verdict.kind == Kind::kLost) return report_loss(snapshot, f, verdict);
+  if (verdict.kind == Kind::kSame && !f.begun()) return report_shrunk(snapshot, f, *verdict.at);
   if (verdict.kind == Kind::kReplaced && f.wanted() &&
       (rules_.first_look || f.place != TrackedFile::Place::kReplaced))
     reporter.routine(
@@ -145,16 +146,42 @@ bool FileTracker::was_loaded_as_finished(const TrackedFile& f) const {
                       had_settled(f.last_change.stamped_ms));
 }
 
+/// For a file of which nothing is stored, and which may therefore be corrected in any way.
+Result<void> FileTracker::report_shrunk(const FileSnapshot& snapshot, const TrackedFile& f,
+                                        const FoundFile& now) {
+  const bool emptied = now.version.size == 0 && f.version.size > 0;
+  // A correction keeps most of what follows the first line.
+  const bool halved = f.lead.bytes > 0 && f.lead.bytes < std::int64_t{TrackedFile::kLeadBytes} &&
+                      now.version.size < (f.version.size - f.lead.bytes) / 2;
+  const auto is_copy = [&](const auto& entry) {
+    return entry.first != now.path && is_rotation_name(entry.first, f.home) &&
+           (entry.second.version.modified_ns >= f.version.modified_ns ||
+            has_same_time(entry.second.version, f.version));
+  };
+  if ((!emptied && !halved) || f.done() || !f.wanted() ||
+      f.progress == TrackedFile::Progress::kAbandoned ||
+      f.progress == TrackedFile::Progress::kWaiting || std::ranges::any_of(snapshot.found, is_copy))
+    return {};
+  std::string what = fmt::format("'{}' was truncated before any of it was loaded", f.path);
+  // A follower may see a file that is just being written again.
+  if (emptied && (rules_.first_look || !evidence_.is_being_written(now).value_or(true)))
+    return lose(std::move(what));
+  options_.finder.reporter.warning(std::move(what),
+                                   {"unless that was a correction, its old text is lost"});
+  return {};
+}
+
 /// For a lost file of which nothing is stored.
 Result<void> FileTracker::report_unloaded(const FileSnapshot& snapshot, const TrackedFile& f,
                                           bool replaced) {
   if (f.done() || f.version.size == 0 || snapshot.at(f.path + ".gz") != nullptr ||
-      snapshot.at(f.path + ".zst") != nullptr || find_unpacked(f, snapshot) != nullptr)
+      snapshot.at(f.path + ".zst") != nullptr)
     return {};
   if (!replaced) return lose(fmt::format("'{}' has left before any of it was loaded", f.path));
   // Unless it was still settling, it was refused, and this is its correction.
-  if (!options_.settle_ms || had_settled(f.last_change.seen_ms) || snapshot.at(f.home) == nullptr)
-    return {};
+  if (snapshot.at(f.home) == nullptr) return {};
+  if (!options_.settle_ms || had_settled(f.last_change.seen_ms))
+    return report_shrunk(snapshot, f, *snapshot.at(f.home));
   std::string what = fmt::format("'{}' was replaced before any of it was loaded", f.path);
   Hints hints{"run the job more often, or shorten --settle"};
   if (snapshot.at(f.home)->version.size <= f.version.size)
@@ -169,8 +196,13 @@ Result<void> FileTracker::report_loss(const FileSnapshot& snapshot, const Tracke
   const bool overwritten = verdict.loss == TrackedVerdict::Loss::kOverwritten;
   // A follower finishes a file that it has open.
   if (f.gone() || f.rewound || !f.wanted() || (f.open && !overwritten) ||
-      f.progress == TrackedFile::Progress::kAbandoned)
+      f.progress == TrackedFile::Progress::kAbandoned || find_unpacked(f, snapshot) != nullptr)
     return {};
+  // It has only become unreadable.
+  if (snapshot.absent.contains(f.path))
+    if (const auto now = version_of(f.path);
+        now && now->id == f.version.id && now->size >= f.version.size)
+      return {};
   const bool replaced = f.path == f.home && snapshot.at(f.home) != nullptr;
   if (!f.begun() || options_.whole) return report_unloaded(snapshot, f, replaced || overwritten);
   const std::string_view what = overwritten ? "was truncated or overwritten"
@@ -289,6 +321,7 @@ void FileTracker::apply(TrackedFile& f, const TrackedVerdict& verdict, const Fil
       f.version.id = {};
       f.open.reset();
     }
+    if (find_unpacked(f, snapshot) != nullptr) f.open.reset();
     auto place =
         verdict.kind == Kind::kReplaced ? TrackedFile::Place::kReplaced : TrackedFile::Place::kGone;
     // The next look finds it there, so that it is not taken for deleted.
@@ -444,6 +477,9 @@ Result<std::vector<TrackedFile*>> FileTracker::look() {
       apply(*identities, snapshot, later.found);
     }
     evidence_.end_look();
+    unreadable_paths_.clear();
+    for (const auto& [path, file] : snapshot.absent)
+      unreadable_paths_.insert(path);
     rules_.first_look = false;
     rules_.since_ns = times_.job_ns;
     return in_reading_order(snapshot);

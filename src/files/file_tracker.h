@@ -48,6 +48,8 @@ class FileTracker {
   /// the same.
   [[nodiscard]] std::vector<std::int32_t> take_added() { return std::exchange(added_, {}); }
   [[nodiscard]] std::vector<Error> take_unreadable() { return finder_.take_unreadable(); }
+  /// The named paths that led to no readable file in the last look.
+  [[nodiscard]] const std::set<std::string>& unreadable_paths() const { return unreadable_paths_; }
   /// The file that was rotated away from the home of this one, if there is one.
   [[nodiscard]] const TrackedFile* predecessor(const TrackedFile& file) const;
   /// The home of a tracked log that this packed file may be a rotation of, by its name alone.
@@ -80,6 +82,8 @@ class FileTracker {
                                          const TrackedVerdict& verdict);
   [[nodiscard]] Result<void> report_unloaded(const FileSnapshot& snapshot, const TrackedFile& file,
                                              bool replaced);
+  [[nodiscard]] Result<void> report_shrunk(const FileSnapshot& snapshot, const TrackedFile& file,
+                                           const FoundFile& now);
   [[nodiscard]] bool had_settled(std::int64_t changed_ms) const;
   [[nodiscard]] bool was_loaded_as_finished(const TrackedFile& file) const;
   void report(const FoundVerdict& verdict);
@@ -101,6 +105,7 @@ class FileTracker {
   std::vector<std::size_t> seen_;  ///< hashes of the last look's paths, sorted
   std::vector<std::int32_t> added_;
   std::set<std::string> copied_;
+  std::set<std::string> unreadable_paths_;
   std::set<std::pair<FileId, FoundVerdict::Reason>> reported_;
 };
 

@@ -7,14 +7,14 @@ import time
 from pathlib import Path
 
 import search_path  # noqa: F401
-from hints import Run, environment, main, run, stops, values
+from hints import Run, broker, environment, main, run, stops, values
 
 MODES = ("--pipe", "--batch 2 --pipe", "--exec", "-j 3 --exec", "--batch 50 --exec", "--stream --exec")
 PROGRAM = """'while read -r l; do case $l in *x) [ -e fixed ] || exit 3;; esac; echo "$l"; done'"""
 
 
-def stored(prefix=""):
-    return [value for value in Run("spool consume t").out.split() if value.startswith(prefix)]
+def stored(prefix="", where=""):
+    return [value for value in Run(f"spool consume t {where}").out.split() if value.startswith(prefix)]
 
 
 def wait_for(condition):
@@ -96,6 +96,38 @@ def follower_without_resume(program):
     assert stored() == ["a1", "c1", "c2"]
 
 
+def hold_back_across_kills(program, where):
+    load = f"spool produce t '*.log*' --resume job {where} {program}"
+    run("printf '%s\\n' b2 bx b3 >>b.log")
+    moments = (lambda: Path("job").exists(), lambda: "other logs go on" in Path("err").read_text(),
+               lambda: stored("c3", where))
+    for n, moment in enumerate(moments, 2):
+        Path("err").write_text("")
+        with started(f"{load} -f", -9) as job:
+            wait_for(moment)
+            job.kill()
+        run(f"echo c{n} >>c.log")
+        if n == 3:
+            run("mv b.log b.log.1; echo b4 >b.log")
+    stopped = stops(f"{load} --on-bad skip", status=1)
+    others = ["a1", "c1", "c2", "c3", "c4"]
+    assert stored(("a", "c"), where) == others and stored("b", where) in ([], ["b1"], ["b1", "b2"]), stopped
+    run("touch fixed")
+    again = stopped.rerun("--strict")
+    assert stored(("a", "c"), where) == others and stored("b", where) == ["b1", "b2", "bx", "b3", "b4"], again
+
+
+@in_each_mode
+def killed(program):
+    hold_back_across_kills(program, "")
+
+
+@in_each_mode
+def killed_with_broker(program):
+    with broker() as address:
+        hold_back_across_kills(program, f"-b {address}")
+
+
 def rotation_during_run():
     run("seq 3 >a.log")
     stopped = stops("spool produce t a.log --resume job --pipe 'mv a.log a.log.1; exit 3'", status=1)
@@ -132,4 +164,4 @@ def discarded_input():
 
 
 main(rotated_log, without_resume, follower, follower_without_resume, rotation_during_run, joined_records,
-     discarded_input)
+     discarded_input, killed, killed_with_broker)

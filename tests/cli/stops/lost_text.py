@@ -1,0 +1,139 @@
+#!/usr/bin/env python3
+"""produce --resume reports the loss of text that it could not load, and no loss where there is none."""
+
+import os
+import shutil
+import socket
+import subprocess
+import time
+from pathlib import Path
+
+import search_path  # noqa: F401
+from hints import Run, broker, environment, main, run, stops, values
+
+PROGRAM = """'while read -r l; do case $l in *x) exit 3;; esac; echo "$l"; done'"""
+# Root can read any file, unless it gives up its capabilities.
+AS_USER = "setpriv --bounding-set=-all --inh-caps=-all " if os.geteuid() == 0 else ""
+FIXTURE = Path(__file__).resolve().with_name("lost_text.state")
+
+
+def expect_loss(line):
+    for _ in range(2):
+        stops(f"{line} --strict", status=5).hint("once without --strict")
+    told = run(f"{line} -q --summary")
+    assert "warning: " in told.err and '"files_skipped":1' in told.err, told
+    expect_none(line)
+
+
+def expect_none(line):
+    done = run(f"{line} -q --strict")
+    assert not done.err and not list(Path().glob("*.seen")), done
+
+
+def broker_down():
+    with broker() as address, socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        for n, (loaded, change, lost) in enumerate((
+                (False, "rm a", True), (False, "seq 5 9 >a", True), (True, "rm a", True), (True, ": >a", True),
+                (True, "true", False), (True, "mv a a.1; gzip a.1; touch a", False),
+                (False, "cp a a.1; : >a", False))):
+            load = f"spool produce t{n} 'a*' --resume job{n}"
+            run("rm -f a*; echo 1 >a")
+            if loaded:
+                run(f"{load} -b {address}")
+            run("echo 2 >>a")
+            stops(f"{load} -b 127.0.0.1:{closed.getsockname()[1]} --timeout 200ms")
+            run(change)
+            (expect_loss if lost else expect_none)(f"{load} -b {address}")
+            assert lost or values(f"t{n}", f"-b {address}") == ["1", "2"], change
+
+
+def unreadable():
+    for n, (name, loaded) in enumerate((("'a*'", False), ("'a*'", True), ("a", True))):
+        for kind, change in (("gone", "rm a"), ("empty", "chmod 600 a; : >a"), ("kept", "chmod 600 a")):
+            load = f"{AS_USER}spool produce {kind}{n} {name} --resume {kind}{n}"
+            run("rm -f a; echo 1 >a")
+            if loaded:
+                run(load)
+            run("echo 2 >>a; chmod 0 a")
+            stops(load, status=1).rerun(status=1)
+            run(change)
+            (expect_none if kind == "kept" else expect_loss)(load)
+        assert values(f"kept{n}") == ["1", "2"]
+
+
+def named_file_never_loaded():
+    run("echo 1 >a; chmod 0 a")
+    stopped = stops(f"{AS_USER}spool produce t a --resume job --summary", status=1)
+    run("rm -f a")
+    assert '"files_skipped":1' in stopped.rerun(status=1).err
+    assert '"files_skipped":0' in stopped.rerun(status=1).err
+    run("echo 1 >a; echo damaged >job.seen")
+    stops(stopped.line).follow()
+    expect_none("spool produce t a --resume job")
+
+
+def failed_first_run():
+    modes = ("--pipe", "--batch 2 --pipe", "--exec", "--stream --exec", "--transaction --pipe", "--on-bad skip --pipe")
+    for m, mode in enumerate(modes):
+        for n, (text, change) in enumerate((("x 2 3", "sed -i s/x/1/ a"), ("1 2 x", "seq 3 >a"),
+                                            ("x 2 3", ": >a"), ("x 2 3", "rm a"))):
+            load = f"spool produce t{m}{n} 'a*' --resume job{m}{n} {mode} {PROGRAM}"
+            run(f"printf '%s\\n' {text} >a")
+            stops(load, status=1)
+            run(change)
+            (expect_none if n < 2 else expect_loss)(load)
+            assert values(f"t{m}{n}") == (list("123") if n < 2 else []), load
+
+
+def unpacked_delivery():
+    for n, program in enumerate(("", "--pipe 'grep -ax [0-9]'", "--pipe 'iconv -f ascii'")):
+        load = f"spool produce t{n} 'in{n}/*' --resume job{n} --transaction {program}"
+        run(f"mkdir in{n}; printf 1 | xz >in{n}/a.xz")
+        stops(f"{load} --strict")
+        run(f"xz -d in{n}/a.xz")
+        expect_none(load)
+        assert values(f"t{n}") == ["1"]
+
+
+def unpacked_under_follower():
+    def wait_for(value):
+        end = time.monotonic() + 60
+        while value not in Run("spool consume t").out.split():
+            assert time.monotonic() < end, f"{value}: {Path('err').read_text()}"
+            time.sleep(0.02)
+
+    load = "spool produce t '*.log*' --resume job"
+    run(f"seq 2 >a.log; {load}; echo 3 >>a.log; mv a.log a.log.1; xz a.log.1; echo 4 >a.log")
+    with subprocess.Popen(["sh", "-c", f"exec {load} -f 2>err"], env=environment()) as job:
+        try:
+            wait_for("4")
+            # The steps of xz -d. Each new log shows that the follower has looked.
+            with Path("a.log.1").open("wb", buffering=0) as unpacked:
+                for text, other in ((b"", "b"), (b"1\n", "c"), (b"2\n3\n", "d")):
+                    unpacked.write(text)
+                    run(f"echo {other} >{other}.log")
+                    wait_for(other)
+                shutil.copystat("a.log.1.xz", "a.log.1")
+            run("rm a.log.1.xz; echo e >e.log")
+            wait_for("3")
+            wait_for("e")
+        finally:
+            job.terminate()
+    assert sorted(values("t")) == list("1234bcde"), values("t")
+    assert "a.log.1.xz' has left" not in Path("err").read_text()
+
+
+def saved_notes():
+    """The fixture has advised of a backup file, and has emptied the folder /nonexistent/used."""
+    shutil.copy(FIXTURE, "job")
+    run("spool topics create t; echo 1 >a; echo 1 >a~")
+    for _ in range(2):
+        done = run("spool produce t 'a*' '/nonexistent/used/*' '/nonexistent/new/*' --resume job --settle 1h "
+                   "--after delete --transaction")
+        assert "used/' does not exist" in done.err and "new/" not in done.err and "backup" not in done.err, done
+    assert "backup" in done.rerun("-v").err
+
+
+main(broker_down, unreadable, named_file_never_loaded, failed_first_run, unpacked_delivery, unpacked_under_follower,
+     saved_notes)
