@@ -177,6 +177,13 @@ Result<void> FileTracker::report_unloaded(const FileSnapshot& snapshot, const Tr
   if (f.done() || f.version.size == 0 || snapshot.at(f.path + ".gz") != nullptr ||
       snapshot.at(f.path + ".zst") != nullptr)
     return {};
+  if (const FoundFile* const plain = snapshot.at(stem_of(f.path));
+      !replaced && is_archive_name(f.path) && plain != nullptr && plain->version.size > 0 &&
+      plain->version.modified_ns >= f.version.modified_ns) {
+    options_.finder.reporter.warning(fmt::format(
+        "'{}' has left unloaded; its text is lost unless it is in '{}'", f.path, plain->path));
+    return {};
+  }
   if (!replaced) return lose(fmt::format("'{}' has left before any of it was loaded", f.path));
   // Unless it was still settling, it was refused, and this is its correction.
   if (snapshot.at(f.home) == nullptr) return {};

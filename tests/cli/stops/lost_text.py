@@ -94,6 +94,25 @@ def unpacked_delivery():
         run(f"xz -d in{n}/a.xz")
         expect_none(load)
         assert values(f"t{n}") == ["1"]
+    load = "spool produce t 'b*' --resume job --transaction --strict"
+    stops(f"echo 1 | xz >b.xz; touch -d @1700000000 b.xz; {load}", status=5)
+    assert "lost unless" in run(f"xz -dc b.xz >b; rm b.xz; {load}").err
+
+
+def unpacked_while_settling():
+    run("mkdir in; echo 1 | xz >in/a.xz; touch job")
+    line = "exec spool produce t 'in/*' -f --resume job --transaction --settle 1h --strict"
+    with subprocess.Popen(["sh", "-c", f"{line} 2>err"], env=environment()) as job:
+        try:
+            for change, name in (("true", "in/a.xz"), ("xz -d in/a.xz; echo 2 >in/b", "in/b"), ("echo 3 >in/c", "in/c")):
+                run(change)
+                end = time.monotonic() + 60
+                while name not in Path("job").read_text():
+                    assert job.poll() is None and time.monotonic() < end, Path("err").read_text()
+                    time.sleep(0.02)
+        finally:
+            job.terminate()
+    assert "a.xz" not in Path("err").read_text()
 
 
 def unpacked_under_follower():
@@ -136,4 +155,4 @@ def saved_notes():
 
 
 main(broker_down, unreadable, named_file_never_loaded, failed_first_run, unpacked_delivery, unpacked_under_follower,
-     saved_notes)
+     unpacked_while_settling, saved_notes)
