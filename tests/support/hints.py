@@ -75,7 +75,7 @@ def stops(line, text="", status=None):
     done = Run(line, text)
     assert done.status != 0 and status in (None, done.status), f"expected a stop with status {status}: {done}"
     for message in re.split(r"^spool: ", done.err, flags=re.M):
-        hints = re.findall(r"^hint: (.*)", re.sub(r"\S+\.dlq", "", message), re.M)
+        hints = re.findall(r"^hint: (.*)", message, re.M)
         assert len(set(hints)) == len(hints), f"a hint comes twice: {done}"
     return done
 

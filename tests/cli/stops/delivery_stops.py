@@ -40,12 +40,12 @@ def missing_partition():
     Path("in").write_text("".join(f'{{"partition":{p},"value":"{p}"}}\n' for p in (0, 2)))
     with broker() as address:
         for place in ("", f"-b {address}"):
-            run(f"rm -f *.job; spool topics create grown hashed {place}")
-            stopped = stops(f"spool produce grown in -J {place} --resume grown.job")
+            run(f"spool topics create grown hashed {place}")
+            stopped = stops(f"spool produce grown in -J {place} --transaction")
             stopped.follow("add partitions")
             stopped.rerun()
             assert sorted(values("grown", rf"{place} -F '%p %v\n'")) == ["0 0", "2 2"]
-            stopped = stops(f"spool produce hashed in -J {place} --resume hashed.job")
+            stopped = stops(f"spool produce hashed in -J {place} --transaction")
             stopped.rerun(stopped.option("--partitioner") + " murmur2")
             assert values("hashed", place) == ["0", "2"]
 

@@ -33,6 +33,7 @@ def get_past(place, configs, programs):
             out, dead = f"out{i}-{j}", f"dead{i}-{j}"
             run(f"spool topics create {out} {place} -c {config}")
             stopped = stops(f"spool {job.format(src=f'src{i}', out=out)} {place} -J {program}", status=5)
+            assert sum(bool(re.search(way, hint)) for hint in stopped.hints) == 1, stopped
             done = stopped.rerun(re.sub(r"\S+\.dlq|TOPIC", dead, stopped.option(way)))
             assert values(out, place) == ["one", "two", "three"], done
             if way == ASIDE:
