@@ -19,6 +19,7 @@
 #include "cli/upkeep_process.h"
 #include "format/values.h"
 #include "io/posix_fs.h"
+#include "log/lost_offsets.h"
 #include "runtime/output.h"
 
 namespace spool {
@@ -103,6 +104,10 @@ void begin_account(Account& account, const Args& args) {
   const std::function<void(std::string_view)> print_summary = [](std::string_view line) {
     show_status("");
     (void)write_all(STDERR_FILENO, line);
+  };
+  loss_observer = [](const PartitionPlace& place, Offset from, Offset to) {
+    return is_internal_topic(place.topic) ? Result<void>()
+                                          : Account::lose_stored(place.name(), from, to);
   };
   account.begin({.strict = args.has("strict"),
                  .verbose = args.has("verbose"),

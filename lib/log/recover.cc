@@ -8,6 +8,7 @@
 #include "log/batch_reader.h"
 #include "log/cluster_member.h"
 #include "log/find_batch.h"
+#include "log/lost_offsets.h"
 #include "log/remove_segments.h"
 #include "log/repair_hint.h"
 #include "log/state_file.h"
@@ -63,20 +64,33 @@ Result<bool> walk(const LogEnv& env, const PartitionPlace& place, const WalkRule
                   std::optional<Offset> expected, SegmentIndexes& indexes, Tail& tail,
                   Meter* meter) {
   BatchReader reader(tail.file, tail.size, kScanChunk);
-  const auto on_batch = [&](std::int64_t position, const BatchView& batch) {
+  const auto remedy = [&] {
+    return in_cluster(env, place) ? std::string() : repair_hint(place, "to remove the damage");
+  };
+  Result<void> accepted;
+  const auto on_batch = [&](std::int64_t position, const BatchView& batch) -> Result<void> {
+    // An index entry after the damage would hide it from the next appender.
+    if (!accepted) return {};
     if (meter != nullptr) meter->add(batch.header.size());
     return take_batch(tail, indexes, position, batch.header);
   };
   const auto on_rot = [&](const Rot& rot) {
     tail.rot = true;
+    if (accepted) accepted = note_lost_offsets(place, rot.first, rot.behind.header.base_offset);
+    if (!accepted) return;
     env.reporter.warning(
         fmt::format("'{}' is damaged at byte {}: offsets {} to {} are unreadable; new records are "
                     "appended after them",
                     segment_path(place.dir, tail.base, kLogSuffix), rot.position, rot.first.value(),
-                    rot.behind.header.base_offset.value() - 1));
+                    rot.behind.header.base_offset.value() - 1),
+        {remedy()});
   };
   TRY_ASSIGN(const WalkEnd end,
              walk_segment(reader, expected, tail.next_offset, rules, on_batch, on_rot));
+  if (!accepted) {
+    accepted.error().hints = {remedy()};  // appending alone does not get past it
+    return fail(accepted.error());
+  }
   tail.size = end.size;
   tail.next_offset = end.next_offset;
   return end.bytes_left;

@@ -110,6 +110,19 @@ Result<void> Account::lose(const std::string& partition, Offset from, Offset to,
   return {};
 }
 
+Result<void> Account::lose_stored(const std::string& partition, Offset from, Offset to) {
+  const std::lock_guard guard(running_account_mutex);
+  if (!running_account) return {};
+  if (running_account->strict())
+    return strictly({Errc::kOutOfRange, 0,
+                     fmt::format("{}: the stored offsets {} to {} are damaged or missing",
+                                 partition, from.value(), to.value() - 1)});
+  // Each appender of the partition may find the same damage.
+  if (running_account->stored_losses_.emplace(partition, from).second)
+    running_account->stored_lost_.add(to - from);
+  return {};
+}
+
 Result<void> Account::skip_file(Diagnostic what, Hints way_past) {
   if (options_.strict)
     return strictly(
@@ -153,7 +166,7 @@ Account::Totals Account::totals() const {
   t.filtered = filtered_.get();
   t.skipped = skipped_.get();
   t.dead_lettered = dead_lettered_.get();
-  t.lost = lost_.get();
+  t.lost = lost_.get() + stored_lost_.get();
   t.files_skipped = files_.get();
   t.read = copied + t.processed + t.filtered + t.skipped + t.dead_lettered;
   t.pending = taken_.get() - t.read;

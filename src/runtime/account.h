@@ -12,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -91,12 +92,15 @@ class Account : public std::enable_shared_from_this<Account> {
   void filter(std::int64_t records = 1) { filtered_.add(records); }
   void dead_letter(std::int64_t records = 1) { dead_lettered_.add(records); }
 
-  // Under --strict these three count nothing and return the error.
+  // Under --strict these count nothing and return the error.
   /// `why` names the record's place.
   [[nodiscard]] Result<void> skip(Cause cause, Error why);
   /// The offsets [from, to) of a partition are gone. An empty `message` was said by the caller.
   [[nodiscard]] Result<void> lose(const std::string& partition, Offset from, Offset to,
                                   const std::string& message);
+  /// The same for a target's stored records, in the account that has begun. For any thread.
+  [[nodiscard]] static Result<void> lose_stored(const std::string& partition, Offset from,
+                                                Offset to);
   /// A file, or an unknown number of its records, will not be read. `way_past` replaces the usual
   /// hint of a strict stop.
   [[nodiscard]] Result<void> skip_file(Diagnostic what, Hints way_past = {});
@@ -139,6 +143,8 @@ class Account : public std::enable_shared_from_this<Account> {
   std::map<std::string, std::pair<Offset, Offset>> last_losses_;  ///< by partition
   std::mutex mutex_;                                              ///< guards `tallies_`
   std::array<Tally, static_cast<std::size_t>(Cause::kLost) + 1> tallies_;
+  Counter stored_lost_;  ///< this and the next change under the lock of the account that has begun
+  std::set<std::pair<std::string, Offset>> stored_losses_;
   std::thread thread_;
   int stop_fd_ = -1;
 };
