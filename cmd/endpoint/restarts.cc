@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "backend/consumer.h"
+#include "backend/resume_lock.h"
 #include "base/backoff.h"
 #include "base/human_time.h"
 #include "base/long_wait.h"
@@ -32,6 +33,7 @@ bool Restarts::absorb(const Error& error) {
     again();
     return true;
   }
+  if (error.subject == kResumeLockSubject) return false;
   const Recovery recovery = recovery_of(error.code);
   if (recovery == Recovery::kStop || (strict_ && error.code == Errc::kOutOfRange)) return false;
   if (!follows_ && (recovery == Recovery::kRetry || failures_ >= kEpochsMax)) return false;

@@ -54,6 +54,7 @@ class Restarts {
   /// Before an attempt: the user's answers were for the doubts at the start, not for later ones.
   /// Also passes on what the last attempt has learnt.
   void prepare(std::optional<ResumeOptions>& resume) const {
+    if (resume) resume->timeout_ms = timeout_ms_;
     if (resume) resume->traces_refusal = traces_refusal_;
     if (resume && worked_) resume->resend_doubtful = resume->skip_doubtful = false;
   }

@@ -8,12 +8,12 @@
 
 #include <fmt/format.h>
 
+#include "backend/resume_lock.h"
 #include "backend/rewind_job.h"
 #include "backend/transactional_id.h"
 #include "backend/user_file.h"
 #include "base/check.h"
 #include "base/decode_text.h"
-#include "base/long_wait.h"
 #include "io/posix_fs.h"
 #include "log/producers.h"
 #include "store/partitioner.h"
@@ -81,21 +81,21 @@ Result<std::optional<ResumeState>> ResumeFile::read(Fs& fs, const std::string& p
 /// The lock is on the file itself, and save() takes that of its successor before the rename.
 Result<void> ResumeFile::lock() {
   TRY(check_replaceable(options.path));
-  const LongWait waiting(fmt::format("another process that uses '{}'", options.path));
-  for (;;) {
+  return await_resume_lock(options, reporter_, [this]() -> Result<bool> {
     created_ = !fs_.stat(real_path_);
     // Tells the empty file of a run that is killed now from one that has lost its contents.
     if (created_) (void)fs_.open(real_path_ + kTempSuffix, OpenMode::kCreate, kResumeMode);
     TRY_ASSIGN(auto file, fs_.open(real_path_, OpenMode::kCreate, kResumeMode));
-    TRY(file->lock(LockKind::kExclusive, 0, 0));
+    TRY_ASSIGN(const bool is_free, file->try_lock(LockKind::kExclusive, 0, 0));
+    if (!is_free) return false;
     TRY_ASSIGN(const FileStat held, file->stat());
     const auto named = fs_.stat(real_path_);
-    if (!named || !named->same_file(held)) continue;
+    if (!named || !named->same_file(held)) return false;
     created_ = created_ && held.size == 0;
     mode_ = held.mode;
     locked_ = std::move(file);
-    return {};
-  }
+    return true;
+  });
 }
 
 Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool to_cluster,

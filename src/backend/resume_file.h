@@ -38,6 +38,7 @@ struct ResumeOptions {
   std::string side_target = {};           ///< may be added to a file that has another target
   bool traces_refusal = false;            ///< an earlier attempt met RecordOrigin::kUntraced
   bool has_program = false;
+  std::optional<std::int64_t> timeout_ms = {};  ///< of the wait for another run with the file
 };
 
 /// With a program, a file of this name beside the resume file has the results of the last commit.

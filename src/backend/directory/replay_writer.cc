@@ -8,10 +8,10 @@
 #include "backend/directory/node_view.h"
 #include "backend/directory/server_options.h"
 #include "backend/directory/topic_changes.h"
+#include "backend/resume_lock.h"
 #include "backend/user_file.h"
 #include "base/check.h"
 #include "base/clock.h"
-#include "base/long_wait.h"
 #include "io/posix_fs.h"
 #include "record/builder.h"
 #include "store/upkeep.h"
@@ -133,17 +133,22 @@ ReplayWriter::~ReplayWriter() = default;
 Result<std::unique_ptr<Producer>> ReplayWriter::open(Store& store, const ProducerOptions& options) {
   std::unique_ptr<ReplayWriter> out(new ReplayWriter(store, options));
   if (const auto& resume = options.resume) {
+    const auto take = [&](const std::string& name, auto& held) {
+      return await_resume_lock(*resume, options.reporter, [&]() -> Result<bool> {
+        TRY_ASSIGN(auto lock, store.env().locks.try_byte(name));
+        if (!lock) return false;
+        held = std::move(*lock);
+        return true;
+      });
+    };
     // Older releases take only this lock.
     TRY_ASSIGN(const std::string file,
                name_of_file(resume->fs != nullptr ? *resume->fs : posix_fs(), resume->path));
-    TRY_ASSIGN(out->resume_lock_,
-               store.env().locks.lock_byte(
-                   (resume->kind == ResumeKind::kReplay ? "replay " : "produce --resume ") + file));
+    TRY(take((resume->kind == ResumeKind::kReplay ? "replay " : "produce --resume ") + file,
+             out->resume_lock_));
     TRY_ASSIGN(out->resume_, ResumeFile::open(*resume, false, options.reporter));
     const std::int64_t job = out->resume_->state().next_producer_id & ~kSourceIdBits;
-    const std::string name = "resume " + std::to_string(job);
-    const LongWait waiting("another process that uses a copy of '" + resume->path + "'");
-    TRY_ASSIGN(out->job_lock_, store.env().locks.lock_byte(name));
+    TRY(take("resume " + std::to_string(job), out->job_lock_));  // a copy of the file has it too
     TRY(settle_transactions(store, *out->resume_));
     out->tail_.emplace(out->batches_, *out->resume_,
                        options.copy != ProducerOptions::Copy::kBatches);
