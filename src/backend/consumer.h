@@ -100,6 +100,8 @@ class Fetcher {
   bool available = true;  ///< false: the partition has no leader, and the offsets are unknown
   /// Whether next() may have something new. The backend sets it and the caller clears it.
   bool ready = true;
+  /// From then on, by the steady clock, a follower's fetcher becomes ready even without news.
+  std::int64_t recheck_ms = INT64_MAX;
 
   /// A hint that seek() or scan() follows, to read from `from` up to `until`. Where fetching takes
   /// round trips, the partitions that are expected or open share them.

@@ -4,7 +4,15 @@
 
 #include <fmt/format.h>
 
+#include "base/clock.h"
+
 namespace spool {
+namespace {
+
+/// A healthy producer commits sooner.
+constexpr std::int64_t kHeldUpMs = 5000;
+
+}  // namespace
 
 Result<void> PartitionReader::open(Offset from, Access access, std::size_t peers) {
   close();
@@ -58,6 +66,25 @@ void PartitionReader::report_open_transaction(Offset first) {
                   first.value(), options_.follow ? " until it ends" : ""));
 }
 
+void PartitionReader::note_open_transaction(Offset first) {
+  if (!options_.follow) return report_open_transaction(first);
+  if (reported_transaction_ || (transaction_ && transaction_->first == first)) return;
+  transaction_ = {first, std::max({first, start, position()})};
+  fetcher->recheck_ms = steady_ms() + kHeldUpMs;
+}
+
+/// After a fetch without records.
+void PartitionReader::check_held_up() {
+  if (!transaction_) return;
+  if (position() <= transaction_->stops_at && fetcher->last_stable <= transaction_->first) {
+    if (!caught_up) fetcher->recheck_ms = steady_ms() + kHeldUpMs;
+    if (steady_ms() < fetcher->recheck_ms) return;
+    report_open_transaction(transaction_->first);
+  }
+  transaction_.reset();
+  fetcher->recheck_ms = INT64_MAX;
+}
+
 Result<bool> PartitionReader::next_batch() {
   using Status = Fetcher::Status;
   if (position() < limit()) {
@@ -68,9 +95,10 @@ Result<bool> PartitionReader::next_batch() {
       record_ = batch_.first;
       return accept();
     }
-    if (batch_.status == Status::kOpenTransaction) report_open_transaction(batch().base_offset);
+    if (batch_.status == Status::kOpenTransaction) note_open_transaction(batch().base_offset);
     fetcher->ready = false;
     caught_up = batch_.status != Status::kPending;
+    check_held_up();
     // The offsets that are left may have no records, as at the end of a compacted topic.
     const bool range_is_stable =
         end != kNoLimit || (batch_.status == Status::kEnd && fetcher->last_stable >= limit());

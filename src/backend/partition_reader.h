@@ -69,10 +69,13 @@ class PartitionReader {
   [[nodiscard]] std::int64_t bytes() const { return bytes_; }
 
   void finish();
-  /// Tells the user, once, that an open transaction hides records.
-  void report_open_transaction(Offset first);
+  /// Tells the user, once, that an open transaction hides records. A follower does so only once
+  /// that has held it up for a while.
+  void note_open_transaction(Offset first);
 
  private:
+  void report_open_transaction(Offset first);
+  void check_held_up();
   [[nodiscard]] Result<bool> next_batch();
   [[nodiscard]] bool accept() {
     position_ = record_->offset + 1;
@@ -91,6 +94,11 @@ class PartitionReader {
   std::int64_t bytes_ = 0;
   bool open_ = false;
   bool reported_transaction_ = false;
+  struct OpenTransaction {
+    Offset first;
+    Offset stops_at;  ///< the reader cannot pass this while it is open
+  };
+  std::optional<OpenTransaction> transaction_;
 };
 
 /// The fetchers of any range of pointers to readers.

@@ -58,7 +58,7 @@ Result<void> set_range(Consumer& consumer, const ConsumeOptions& options, const 
   if (!options.follow) reader.end = log.last_stable;
   const bool enough = options.count && log.last_stable - reader.start >= *options.count;
   if (log.last_stable < std::min(log.high_watermark, reader.until) && !enough)
-    reader.report_open_transaction(log.last_stable);
+    reader.note_open_transaction(log.last_stable);
   return {};
 }
 

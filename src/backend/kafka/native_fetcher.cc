@@ -133,7 +133,7 @@ Result<void> NativeReads::poll() {
   limit_polling();
   polled->fetches().poll();
   for (NativeFetcher* f : open)
-    if (f->has_news()) f->ready = true;
+    if (f->has_news() || steady_ms() >= f->recheck_ms) f->ready = true;
   return {};
 }
 

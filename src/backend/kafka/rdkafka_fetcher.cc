@@ -265,7 +265,7 @@ void RdkafkaReads::check_truncations() {
 Result<void> RdkafkaReads::poll() {
   if (truncations_ && truncations_->due()) check_truncations();
   for (const auto& [number, f] : open_)
-    if (f->log_is_short() || f->probe_due()) f->ready = true;
+    if (f->log_is_short() || f->probe_due() || steady_ms() >= f->recheck_ms) f->ready = true;
   if (!shared_ || !make_room()) return {};
   shared_->clear_wake();
   auto last = open_.end();
