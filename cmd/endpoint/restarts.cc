@@ -84,6 +84,14 @@ void Restarts::count_stored(Producer& producer, Account& account) {
   account.set_written(stored);
 }
 
+Result<void> Restarts::counting(Producer& producer, Account& account,
+                                const std::function<Result<void>()>& work) {
+  count_stored(producer, account);
+  auto done = work();
+  count_stored(producer, account);
+  return done;
+}
+
 int Restarts::run(const std::function<int()>& attempt, const std::function<void()>& waiting) {
   for (;;) {
     next_ = Next::kExit;

@@ -61,6 +61,9 @@ class Restarts {
   /// Sets the account's written records to what the target has from this command. Call it once the
   /// topics are open, and again when the producer has finished.
   void count_stored(Producer& producer, Account& account);
+  /// Counts what `work` stores, as the start of a program does with held results.
+  [[nodiscard]] Result<void> counting(Producer& producer, Account& account,
+                                      const std::function<Result<void>()>& work);
   bool dead_letters_in_target = false;  ///< which count_stored() then leaves out
   [[nodiscard]] bool in_outage() const { return outage_since_ms_ >= 0; }
   /// Reports what an earlier attempt has not reported already. It borrows this object.

@@ -212,7 +212,8 @@ Result<void> ProduceLoop::start_program() {
       return LoadNotes::doubt_note(file->source(source).at.partition.value(),
                                    Doubt::kSkippedRecord);
     };
-  return program_->start(std::move(job));
+  return run_.restarts.counting(producer_, account_,
+                                [&] { return program_->start(std::move(job)); });
 }
 
 InputSource ProduceLoop::next_source(std::int64_t line) {

@@ -36,7 +36,8 @@ Result<void> Replayer::work() {
   if (file_ != nullptr && !options_.verbatim && program_ == nullptr) track_ranges();
   if (target_ != nullptr) TRY(add_targets());
   if (options_.read.group.dead_letter) TRY(open_dead_letters());
-  if (program_ != nullptr) TRY(start_program());
+  if (program_ != nullptr)
+    TRY(run_.restarts.counting(*target_, account(), [this] { return start_program(); }));
   if (!options_.groups.empty()) {
     const auto selects = std::bind_front(&RecordDecoder::selects, &decoder_);
     TRY_ASSIGN(groups_, GroupMover::open(*ends_.from, *ends_.to, options_, consumer_.options,

@@ -80,13 +80,17 @@ Result<void> StageCommits::pass_refused(const TopicProducer& topic, const Produc
                                         const Error& why, QueuedHead head, HeldResults& letters) {
   const Error error = why.at("a held result");
   Account& account = *common_.account;
-  account.take();
+  // A letter that joins the sealed results is counted with them.
+  if (targets_.dead_letters == nullptr || targets_.aside != nullptr) {
+    account.take();
+    held_records_ = std::max<std::int64_t>(held_records_ - 1, 0);
+  }
   if (targets_.dead_letters == nullptr) return account.skip(Account::Cause::kBadInput, error);
   TopicProducer& dead = *targets_.dead_letters;
   const DeadLetter letter(record, {.place = {}, .failure = {why.summary()}, .target = topic.name()},
                           dead);
   TRY_ASSIGN(const PartitionId partition, letter.assign(dead));
-  account.dead_letter();
+  if (targets_.aside != nullptr) account.dead_letter();
   common_.reporter.event(fmt::format("{}; sent to '{}'", error.summary(), dead.name()));
   head.partition = partition.value();
   if (targets_.aside == nullptr) return letters.add(head, letter.record);

@@ -68,6 +68,8 @@ class ProgramOutput {
     kAbandoned,  ///< the results are dropped, and their records come again under new ids
   };
   [[nodiscard]] virtual Result<Commit> commit(const InputPositions& positions) = 0;
+  /// Before commit(): how many input records it settles, dead letters included.
+  virtual void note_records(std::int64_t /*count*/) {}
   /// After an error of settle() or commit(): whether to try again later.
   [[nodiscard]] virtual bool outlasts(const Error& /*error*/) { return false; }
   /// After an error of commit(): turns it into Commit::kAbandoned, if that is possible.

@@ -253,7 +253,7 @@ Result<void> ProgramStage::finish() {
   if (phase_ == Phase::kRunning) stop();
   if (std::exchange(phase_, Phase::kSaved) == Phase::kStopped && checkpointed_ && commits_.status())
     commits_.note(commits_.save(Save::kLast, input_ended_));
-  commits_.note(target_.finish());
+  if (!commits_.note(target_.finish())) commits_.uncount_unsaved();
   return with_refusal_hints(status());
 }
 

@@ -213,6 +213,7 @@ Result<void> Results::try_commit() {
   if (output_.state() != ProgramOutput::State::kReady) TRY(settle());
   if (staged_.empty()) return {};
   state_ = State::kRefused;
+  output_.note_records(staged_records_ + std::ssize(notices_));
   auto outcome = output_.commit(staged_);
   if (!outcome && trace_refusal(outcome.error()) && output_.abandon(staged_))
     outcome = Commit::kAbandoned;

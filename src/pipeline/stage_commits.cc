@@ -108,6 +108,7 @@ Result<void> StageCommits::load_sealed() {
   parts_ = std::move(parts);
   program_ = *sealed->done.input.program;
   program_.held.reset();
+  held_records_ = sealed->done.target.count;
   sealed_topics_ = sealed->done.input.notes;
   return {};
 }
@@ -154,6 +155,7 @@ Result<void> StageCommits::store_sealed() {
                   fmt::format("the {} with '{}' was interrupted, and had no program",
                               job_of(file_->options.kind), file_->options.path),
                   {"finish it without a program"});
+  std::int64_t letters = 0;
   if (sealed_topics_) {
     std::vector<TopicProducer*> to;
     for (const std::string& name : *sealed_topics_) {
@@ -162,6 +164,7 @@ Result<void> StageCommits::store_sealed() {
     if (results_ < 0 || file_->is_for_cluster())
       TRY(save_part(Producer::Save::kNow));  // a cluster's first epoch
     if (passes_refusals()) TRY(remove_refused(to));
+    TRY_ASSIGN(letters, count_letters(to));
     numbers_held_ = true;
     TRY(send(to));
   }
@@ -172,7 +175,10 @@ Result<void> StageCommits::store_sealed() {
                       "process their records again, so that those results may be repeated", ""));
     file_->source(results_).next = file_->source(results_).next + count;
   }
-  return sealed_topics_ ? save(Producer::Save::kNow) : Result<void>();
+  if (!sealed_topics_) return {};
+  TRY(save(Producer::Save::kNow));
+  count_sealed(letters);
+  return {};
 }
 
 std::optional<Offset> StageCommits::processed(std::int32_t source) const {
@@ -238,6 +244,7 @@ std::string StageCommits::seal_note(const std::vector<TopicProducer*>& to,
   note.kind = file_->options.kind;
   if (results_ >= 0) note.done.input.sources = {file_->source(results_)};
   note.done.input.program = program;
+  note.done.target.count = held_records_;
   for (const TopicProducer* topic : to) {
     const bool is_aside = targets_.aside != nullptr && topic == targets_.dead_letters;
     note.done.input.notes.push_back(topic == nullptr || is_aside ? "-" : topic->name());
@@ -331,6 +338,7 @@ Result<void> StageCommits::pass(const InputPositions& positions) {
 }
 
 Result<void> StageCommits::store(const InputPositions& positions) {
+  note_counts();
   const std::int64_t bytes = held_.bytes();
   if ((piped_ || refusal_.seals_first) && file_ != nullptr && bytes > 0 &&
       !target_.is_transactional()) {

@@ -57,6 +57,8 @@ class StageCommits final : public ProgramOutput {
   }
   /// As Downstream::retries_refusal().
   [[nodiscard]] bool retries_refusal();
+  /// Once the target has failed: takes the commits that it has not saved out of the account.
+  void uncount_unsaved();
   /// How much input may wait for a commit.
   [[nodiscard]] std::size_t window_bytes() const { return window_bytes_; }
 
@@ -91,6 +93,7 @@ class StageCommits final : public ProgramOutput {
                          const ResultLines& lines) override;
   void discard() override;
   Result<Commit> commit(const InputPositions& positions) override;
+  void note_records(std::int64_t count) override { held_records_ = count; }
   Offset position(int id) override { return queue_[id].committed; }
   Result<bool> set_mark(int id, Offset position, const std::string& text) override;
   Result<std::optional<std::string>> mark(int id) override;
@@ -124,6 +127,11 @@ class StageCommits final : public ProgramOutput {
   void advance_sources(std::vector<InputProgress::Source>& sources) const;
   void forget_passed();
 
+  // In held_counts.cc.
+  void note_counts();
+  [[nodiscard]] Result<std::int64_t> count_letters(const std::vector<TopicProducer*>& to);
+  void count_sealed(std::int64_t letters);
+
   // In held_refusals.cc.
   using OnRefused =
       std::function<Result<void>(const TopicProducer&, const ProducerRecord&, const Error&)>;
@@ -151,6 +159,9 @@ class StageCommits final : public ProgramOutput {
   bool numbers_held_ = false;  ///< the origins of the last results are their numbers in `held_`
   bool retries_ = false;
   Result<void> status_;
+  std::int64_t held_records_ = 0;  ///< the input records that `held_` settles
+  /// The account before each of the last commits, with the progress of the input then.
+  std::deque<std::pair<std::int64_t, Account::Totals>> counts_;
 
   InputProgress::Program program_;
   std::set<std::int32_t> unverified_;  ///< sources whose processed record has yet to come again
