@@ -499,6 +499,10 @@ int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
     if (committed && error.sys_errno == EPIPE) die_of(SIGPIPE);
     if (error.code == Errc::kCorrupt && !subscription_.partitions().empty())
       error.hints.push_back(way_past_damage(options_, context_.common));
+    if (error.code == Errc::kNoSpace && group_.to && error.hints.empty())
+      error.hints.emplace_back(
+          "committed results are stored; free some space and run the same command again for the "
+          "rest");
     if (committed && sink_) error.hints.push_back(sink_->way_past_failure());
     const int result = cancelled ? report_error(error) : report_failure("consume", error);
     if (result == status::kDamaged) report_damages(damages, true);

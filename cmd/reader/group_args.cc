@@ -269,6 +269,12 @@ Result<void> read_group_options(const Args& args, TimestampMs now, GroupOptions&
   out.offsets_file = args.value("offsets-file");
   if (out.offsets_file && out.offsets_file->empty())
     return fail(Errc::kUsage, "--offsets-file needs a file");
+  if (const auto when = args.value("commit"); when && when != "each" && args.has("exec"))
+    return fail(
+        Errc::kUsage, fmt::format("--commit {} cannot be used with {}", *when, args.typed("exec")),
+        {when == "never"
+             ? "to run the program without committing, leave out --commit, -g and --offsets-file"
+             : "leave out --commit: records are committed once the program has processed them"});
   for (const std::string_view name : {"reset", "commit", "ack-fd"})
     if (args.has(name) && !out.commits())
       return fail(Errc::kUsage, fmt::format("--{} requires -g or --offsets-file", name));
@@ -278,7 +284,6 @@ Result<void> read_group_options(const Args& args, TimestampMs now, GroupOptions&
   if (out.commits()) TRY(exclusive(args, {"offsets-file", "tail"}));
   TRY(exclusive(args, {"exec", "ack-fd"}));
   out.commits_each = args.value("commit") == "each";
-  if (!out.commits_each) TRY(exclusive(args, {"exec", "commit"}));
   TRY(exclusive(args, {"ack-fd", "commit"}));
   const std::string reset = args.value("reset").value_or("earliest");
   out.reset = reset == "earliest" ? ResetPolicy::kEarliest

@@ -22,11 +22,17 @@ Result<int> topics_backup(TopicsCall& call) {
   if (!source) return fail(explain_open_error(source.error(), call.common.dir));
   const auto on_loss =
       call.args.has("yes") ? backup::OnLoss::kFollowSource : backup::OnLoss::kKeepCopy;
-  TRY_ASSIGN(const backup::Report report, backup::back_up(**source, options, dir, on_loss));
+  const auto explained = [&](const Error& error) {
+    if (error.code != Errc::kNoSpace) return error;
+    return error.with_hint(
+        fmt::format("free some space for '{}' and run the same command again", dir));
+  };
+  TRY_ASSIGN(const backup::Report report,
+             backup::back_up(**source, options, dir, on_loss).map_error(explained));
   for (const Diagnostic& diagnostic : report.diagnostics)
     console().report(diagnostic);
   for (const Error& problem : report.problems)
-    call.failed(problem);
+    call.failed(explained(problem));
   console().detail(fmt::format("copied {} to '{}'", human_bytes(report.copied_bytes), dir));
   return call.result;
 }

@@ -54,8 +54,8 @@ class UndoPoint {
   OffsetsBefore prepared_;
 };
 
-/// The warning for a change that goes ahead although prepare() failed. It lists the offsets in the
-/// form that `reset-offsets --from-file` reads. Empty if the group had none to lose.
+/// The warning for a change that goes ahead although prepare() failed. Empty if the group had no
+/// offsets to lose.
 [[nodiscard]] std::string unrecorded_undo_warning(const std::string& group,
                                                   const OffsetsBefore& before, const Error& error);
 

@@ -674,8 +674,7 @@ Result<Metadata> Client::metadata(const std::optional<std::string>& topic) {
   // Topics can be listed through the bootstrap address alone, but work on one needs its brokers.
   const auto reached = reach_nodes();
   if (topic) TRY(reached);
-  if (!reached && is_new_warning(reached.error().context))
-    options_.reporter.report(Level::kEvent, reached.error());
+  if (!reached) options_.reporter.report(Level::kAdvice, reached.error());
   return out;
 }
 
@@ -709,7 +708,7 @@ Result<std::map<TopicPartition, Offset>> Client::list_offsets_once(
   auto code = rd_.offsets_for_times(handle_, list, request_timeout_ms(kAskOnceMs));
   if (code == RD_KAFKA_RESP_ERR__TIMED_OUT)
     if (const auto reached = check_advertised(options_, nodes_, Unreached::kAny);
-        !reached && is_new_warning(reached.error().context))
+        !reached && !told_advertised_.exchange(true))
       options_.tell_outage(reached.error().message());
   while (code == RD_KAFKA_RESP_ERR__TIMED_OUT && steady_ms() < end && !gives_up()) {
     for (std::size_t i = 0; i < wanted.size(); ++i)

@@ -146,6 +146,7 @@ class Client {
   Settings resolved_;
   std::vector<Node> nodes_;
   bool reached_advertised_ = false;
+  std::atomic<bool> told_advertised_ = false;
   std::int64_t latency_ms_ = 0;  ///< of the last metadata request
   std::atomic<bool> reached_ = false;
   std::atomic<bool> lacks_ticket_ = false;

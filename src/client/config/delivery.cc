@@ -1,8 +1,5 @@
 #include "client/config/delivery.h"
 
-#include <mutex>
-#include <set>
-
 #include <fmt/format.h>
 
 #include "client/config/java_config.h"
@@ -76,13 +73,6 @@ Override no_group() {
 
 Override no_topic_creation() {
   return {"allow.auto.create.topics", "false", "looking up a topic must not create it"};
-}
-
-bool is_new_warning(const std::string& text) {
-  static std::mutex mutex;
-  static std::set<std::string> seen;
-  const std::lock_guard guard(mutex);
-  return seen.insert(text).second;
 }
 
 }  // namespace spool::remote

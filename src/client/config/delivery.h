@@ -24,7 +24,4 @@ void configure_delivery(const std::string& transactional_id, const std::optional
 [[nodiscard]] Override no_group();
 [[nodiscard]] Override no_topic_creation();
 
-/// A command opens several clients with the same properties, but should warn once.
-[[nodiscard]] bool is_new_warning(const std::string& text);
-
 }  // namespace spool::remote
