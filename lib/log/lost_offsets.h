@@ -3,7 +3,7 @@
 
 #include <atomic>
 
-#include "log/appender.h"
+#include "log/place.h"
 
 namespace spool {
 

@@ -1,7 +1,7 @@
 #include "backend/resume_lock.h"
 
+#include <array>
 #include <filesystem>
-#include <fstream>
 #include <unistd.h>
 #include <utility>
 
@@ -10,12 +10,21 @@
 #include "backend/consumer.h"
 #include "backend/signals.h"
 #include "base/clock.h"
+#include "io/posix_fs.h"
 
 namespace spool {
 namespace {
 
 constexpr std::int64_t kResumeLockPollMs = 20;
 constexpr std::int64_t kResumeLockWarningMs = 10'000;
+
+bool lists_lock(const std::string& fdinfo) {
+  const auto file = posix_fs().open(fdinfo, OpenMode::kRead, 0);
+  if (!file) return false;
+  std::array<char, 1024> text{};
+  const std::size_t size = (*file)->read_at(std::as_writable_bytes(std::span(text)), 0).value_or(0);
+  return std::string_view(text.data(), size).find("\nlock:") != std::string_view::npos;
+}
 
 /// fcntl() does not name the holder of an open file description's lock, but /proc/PID/fdinfo lists
 /// it. Empty if that process is not visible.
@@ -25,13 +34,11 @@ std::string pid_that_locks(const std::string& path) {
   const auto locked = std::filesystem::canonical(path, ignored);
   if (locked.empty()) return {};
   for (Listing process("/proc", ignored); process != Listing(); process.increment(ignored)) {
-    const std::string pid = process->path().filename();
+    std::string pid = process->path().filename();
     if (pid.ends_with("self") || pid == std::to_string(::getpid())) continue;
     for (Listing fd(process->path() / "fd", ignored); fd != Listing(); fd.increment(ignored)) {
       if (std::filesystem::read_symlink(fd->path(), ignored) != locked) continue;
-      std::ifstream info(process->path() / "fdinfo" / fd->path().filename());
-      for (std::string line; std::getline(info, line);)
-        if (line.starts_with("lock:")) return process->path().filename();
+      if (lists_lock(process->path() / "fdinfo" / fd->path().filename())) return pid;
     }
   }
   return {};

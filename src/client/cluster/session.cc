@@ -122,6 +122,8 @@ Error Session::unreachable(Error why) const {
   if (why.code == Errc::kUnreachable)
     why.context =
         fmt::format("cannot reach the cluster at '{}': {}", options_.settings.servers, why.context);
+  if (why.cause == Cause::kDisconnected && why.hints.empty())
+    why.hints.emplace_back("if it requires TLS or SASL, check security.protocol");
   return why;
 }
 

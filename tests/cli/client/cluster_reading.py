@@ -169,6 +169,26 @@ def test_an_open_transaction(root):
         equal(server.end()[0], 0)
 
 
+def test_a_short_transaction_is_no_message(root):
+    log = os.path.join(root, "log")
+    server = Server(log)
+    brokers = f"127.0.0.1:{server.port}"
+    equal(run(brokers, "produce", "t", stdin=b"0\n")[0], 0)
+    producer = Producer(server)
+    equal(producer.init(), 0)
+    equal(producer.write_new("t", [b"1"]), (0, 1))
+    began = time.monotonic()
+    readers = [subprocess.Popen([SPOOL, "consume", "t", "-f", "-c", "2", *place], stdout=subprocess.PIPE,
+                                stderr=subprocess.PIPE) for place in (["-b", brokers], ["-d", log])]
+    equal([reader.stdout.readline() for reader in readers], 2 * [b"0\n"])
+    equal(producer.end_new(True), 0)
+    for reader in readers:
+        out, err = reader.communicate(timeout=60 * SLOW)
+        equal(out, b"1\n")
+        assert not err or time.monotonic() - began >= 5, err  # a slow machine makes it a long one
+    equal(server.end()[0], 0)
+
+
 if __name__ == "__main__":
     if "librdkafka.so.1" not in subprocess.run(["ldconfig", "-p"], capture_output=True, check=False,
                                                text=True).stdout:

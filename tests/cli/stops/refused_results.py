@@ -23,6 +23,11 @@ JOBS = (("produce {out} in --resume {out}.job", ASIDE), ("produce {out} in --res
 PROGRAMS = ("--pipe cat", "--exec cat --batch 3", "--stream --exec cat")
 
 
+def counts(done, *names):
+    summary = json.loads(done.err.splitlines()[-1])
+    return [summary[name] for name in names]
+
+
 def get_past(place, configs, programs):
     for i, config in enumerate(configs):
         Path("in").write_text("".join(
@@ -34,7 +39,11 @@ def get_past(place, configs, programs):
             run(f"spool topics create {out} {place} -c {config}")
             stopped = stops(f"spool {job.format(src=f'src{i}', out=out)} {place} -J {program}", status=5)
             assert sum(bool(re.search(way, hint)) for hint in stopped.hints) == 1, stopped
-            done = stopped.rerun(re.sub(r"\S+\.dlq|TOPIC", dead, stopped.option(way)))
+            stored = len(values(out, place))
+            done = stopped.rerun(re.sub(r"\S+\.dlq|TOPIC", dead, stopped.option(way)) + " --summary")
+            read, processed, written, bad, pending = counts(
+                done, "read", "processed", "written", "dead_lettered" if way == ASIDE else "skipped", "pending")
+            assert (read, processed, written, bad, pending) == (5 - stored, 3 - stored, 3 - stored, 2, 0), done
             assert values(out, place) == ["one", "two", "three"], done
             if way == ASIDE:
                 letters = values(dead, place)
@@ -65,6 +74,15 @@ def hold_results(options=""):
     stops(f"trap '' XFSZ; ulimit -f 1800; spool produce out in -d served --resume job --pipe cat {options}")
     run("spool topics alter out -d served -c max.message.bytes=2000")
     return [*lines[:-2], "last"]
+
+
+def held_results_are_counted():
+    good = hold_results()
+    stored = len(values("out", "-d served"))
+    done = run("spool produce out in -d served --resume job --pipe false --batch 9 --dead-letter dead --summary")
+    assert counts(done, "read", "processed", "written", "dead_lettered", "pending") == [
+        len(good) + 1, len(good), len(good) - stored, 1, 0], done
+    assert counts(done.rerun(), "read", "written") == [0, 0]
 
 
 def held_result_is_set_aside():
@@ -117,5 +135,6 @@ def dead_letter_does_not_fit_an_old_topic():
     assert values("dead") == [LONG]
 
 
-main(in_a_directory, on_a_cluster, with_hidden_configs, held_result_is_set_aside, held_result_is_accepted_later,
+main(held_results_are_counted,
+     in_a_directory, on_a_cluster, with_hidden_configs, held_result_is_set_aside, held_result_is_accepted_later,
      skipped_held_result_keeps_its_file, dead_letter_fits_its_new_topic, dead_letter_does_not_fit_an_old_topic)

@@ -60,7 +60,8 @@ run_examples() {
 		fi
 		# A kill in the middle of a write leaves half a batch, which the next command reports.
 		if grep -q -e '-s KILL' -e 'kill -9' "$T"/examples/*.sh; then
-			sed -i '/^spool: [^ ]*: truncated the last [0-9]* bytes, from offset/d' "$base.got"
+			sed -i -e '/^spool: warning: [^ ]*: truncated the last [0-9]* bytes, from offset/d' \
+				-e '/^hint: to salvage any intact batches/d' "$base.got"
 		fi
 		if ! cmp -s "$base.want" "$base.got"; then
 			cat "$command"
