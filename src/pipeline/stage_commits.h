@@ -127,7 +127,7 @@ class StageCommits final : public ProgramOutput {
   void advance_sources(std::vector<InputProgress::Source>& sources) const;
   void forget_passed();
 
-  // In held_counts.cc.
+  // Input records count in the attempt that stores the last of their results.
   void note_counts();
   [[nodiscard]] Result<std::int64_t> count_letters(const std::vector<TopicProducer*>& to);
   void count_sealed(std::int64_t letters);
