@@ -161,7 +161,8 @@ def test_wrong_login_values(root):
 
 def test_wrong_values(root):
     address = serve(root)
-    wrong = {(name, "wrong") for name in [*JAVA_LIMITS, "partition.assignment.strategy", "enable.metrics.push"]}
+    wrong = {(name, "wrong") for name in [*JAVA_LIMITS, "partition.assignment.strategy", "enable.metrics.push"]
+             if "sasl." not in name}  # those count only in a login
     for name, values, _, kind in table():
         if kind not in ("string", "pattern list") and "sasl." not in name:
             wrong.add((name, "wrong"))
