@@ -104,7 +104,7 @@ def unpacked_while_settling():
     line = "exec spool produce t 'in/*' -f --resume job --transaction --settle 1h --strict"
     with subprocess.Popen(["sh", "-c", f"{line} 2>err"], env=environment()) as job:
         try:
-            for change, name in (("true", "in/a.xz"), ("xz -d in/a.xz; echo 2 >in/b", "in/b"), ("echo 3 >in/c", "in/c")):
+            for change, name in (("true", "a.xz"), ("xz -d in/a.xz; echo 2 >in/b", "in/b"), ("echo 3 >in/c", "in/c")):
                 run(change)
                 end = time.monotonic() + 60
                 while name not in Path("job").read_text():
