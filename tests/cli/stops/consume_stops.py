@@ -110,7 +110,7 @@ def state_after_a_given_start():
 
 def rewind_without_state():
     clicks()
-    for rewind in ("spool groups reset-offsets -g g -t in --to-earliest --execute", f"{COUNT} -o 0"):
+    for rewind in ("spool reset-offsets -g g -t in --to-earliest --execute", f"{COUNT} -o 0"):
         run(f"{COUNT} && spool topics delete state --yes")
         assert "twice" not in run(rewind).err
         run(COUNT)
