@@ -212,9 +212,10 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
       if (status_of(done.error()) != status::kBadInput) return fail(done.error());
       return reject(done.error());
     }
-    partition = numbers_ ? topic_->choose(record, parsed.partition, kProduceRemedies.partition)
+    const bool numbered = numbers_ && numbers_->counts_refused();
+    partition = numbered ? topic_->choose(record, parsed.partition, kProduceRemedies.partition)
                          : topic_->assign(record, parsed.partition, kProduceRemedies);
-    if (!partition) return numbers_ ? refuse(partition.error(), false) : reject(partition.error());
+    if (!partition) return numbered ? refuse(partition.error(), false) : reject(partition.error());
   }
   if (numbers_) {
     TRY_ASSIGN(const bool admitted, admit(record, *partition, kProduceRemedies.key));

@@ -39,10 +39,7 @@ Result<bool> ProduceLoop::admit(ProducerRecord& record, PartitionId partition,
       file.remembers(kRefusedFact))
     allowed = fail(Errc::kInvalid, "the record was left out before the load was interrupted");
   if (allowed) return true;
-  // The run that left it out without noting that was of an older release, and gave it no number.
-  const bool unnumbered =
-      fate != EarlierFate::kUnknown && dead_letters_ == nullptr && !file.remembers(kRefusedFact);
-  TRY(unnumbered ? reject(allowed.error()) : refuse(allowed.error(), true));
+  TRY(refuse(allowed.error(), true));
   return false;
 }
 

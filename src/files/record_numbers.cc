@@ -8,6 +8,7 @@ namespace {
 /// So many records of a source share a seed of the partitioner, and a partition if they lack keys.
 constexpr std::int64_t kSeedRun = 4096;
 constexpr std::string_view kFilesTopic = "file";
+constexpr std::string_view kNumberedFact = "numbered";
 
 std::size_t partitions_to_use(ResumeFile& file, const TopicProducer& topic) {
   const auto rule = file.pin_rule(topic.name(), {false, topic.info().partitions});
@@ -25,7 +26,9 @@ RecordNumbers::RecordNumbers(ResumeFile& file, TopicProducer& topic, Processed p
       processed_(std::move(processed)),
       partitions_(partitions_to_use(file, topic)) {
   std::int32_t source = 0;
+  bool interrupted = false;
   for (const InputProgress::Source& known : file.input().sources) {
+    interrupted = interrupted || (!processed_ && stored_end(source) > known.next);
     if (known.at.topic != kFilesTopic) {
       ++source;
       continue;
@@ -34,6 +37,8 @@ RecordNumbers::RecordNumbers(ResumeFile& file, TopicProducer& topic, Processed p
     sources_.resize(std::max(sources_.size(), number + 1), -1);
     sources_[number] = source++;
   }
+  if (!interrupted && !processed_ && !file.is_for_cluster()) file.remember(kNumberedFact);
+  counts_refused_ = !interrupted || file.remembers(kNumberedFact);
 }
 
 void RecordNumbers::add(std::int32_t file) {

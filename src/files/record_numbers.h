@@ -33,6 +33,9 @@ class RecordNumbers {
   /// The source and the number of the next record.
   [[nodiscard]] std::pair<std::int32_t, Offset> upcoming() { return {selected_, next()}; }
   void advance(std::int64_t records);
+  /// Whether a record that the topic's configs refuse has a number. It has none in a run that must
+  /// match what an interrupted run of 0.4.0 or earlier has stored.
+  [[nodiscard]] bool counts_refused() const { return counts_refused_; }
 
   // As those of TopicProducer.
   [[nodiscard]] bool send(TopicProducer& topic, PartitionId partition, ProducerRecord& record);
@@ -54,6 +57,7 @@ class RecordNumbers {
   const std::size_t partitions_;       ///< that an interrupted run chose from
   std::vector<std::int32_t> sources_;  ///< by file; -1 for none
   std::int32_t selected_ = -1;
+  bool counts_refused_ = true;
 };
 
 }  // namespace spool

@@ -1,5 +1,6 @@
 #!/bin/sh
 # A change of what the topic takes affects no other record of a load with --resume.
+fixture=$(realpath "$(dirname "$0")/changed_limits.tar.zst")
 . "$(dirname "$0")/../common.sh"
 long=$(printf '%02000d' 1)
 # records KEY VALUE: the fourth and the sixth have this JSON key, and a value that begins so.
@@ -49,6 +50,12 @@ for partitions in 1 2; do
 	done
 	expect_eq "$(spool consume "dead$partitions" | wc -l)" 6
 done
+
+# 0.4.0 stored this file in two partitions, and was interrupted with its checkpoint before the digits.
+tar -xf "$fixture"
+topic=old
+spool produce old old.txt -d old.log -z none --partitioner rr --resume old.state --on-bad skip
+has 1235789 -d old.log --grep '^[0-9]' || fail 'the rerun of an older release'
 
 # The broker refuses a record that the next attempt rejects by itself.
 serve_cluster "$D"
