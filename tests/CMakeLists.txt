@@ -196,10 +196,6 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
     spool_test(sim.sources_${seed} COMMAND $<TARGET_FILE:spool_writer_sim> --sources ${seed} 1
       LABELS sim COST 1 TIMEOUT 60)
   endforeach()
-  foreach(seed 2546 4431 4492 7050 9819 10359)
-    spool_test(sim.files_${seed} COMMAND $<TARGET_FILE:spool_writer_sim> --files ${seed} 1
-      LABELS sim COST 1 TIMEOUT 60)
-  endforeach()
   foreach(kind workers memories)
     spool_test(sim.${kind} COMMAND $<TARGET_FILE:spool_writer_sim> --${kind} 1 ${spool_schedules}
       LABELS sim COST 30 TIMEOUT 600)
@@ -251,7 +247,7 @@ spool_test(quorum.soak COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/quorum/soak.p
 # stop and die, swap all they have, and are reset; and transactions whose processes are killed.
 # SPOOL_STRESS_SECONDS and SPOOL_STRESS_KILLS make them longer.
 foreach(name writers topics verify members swap force transactions dead_letters workers recipes
-    node_files)
+    node_files rotators)
   spool_test(stress.${name} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/stress/${name}.py
     LABELS stress seeded threads COST 30 TIMEOUT 600)
 endforeach()

@@ -29,16 +29,17 @@ std::uint16_t count_wild_folders(std::string_view glob, std::string_view name) {
   return static_cast<std::uint16_t>(std::max<std::ptrdiff_t>(folders(name) - folders(fixed), 0));
 }
 
-/// Gives each named rotation the name and the home of its log.
-void assign_homes(const std::vector<TrackedFile>& tracked, FileSnapshot& snapshot) {
+}  // namespace
+
+void FileSnapshot::assign_homes(const std::vector<TrackedFile>& tracked) {
   // A look may fall between a rotation and the creation of the new file.
   std::map<std::string_view, const TrackedFile*> vacant;
   for (const TrackedFile& f : tracked)
-    if (f.wanted() && !f.gone() && snapshot.named(f.home) == nullptr) vacant[f.home] = &f;
-  for (auto& [path, file] : snapshot.found) {
+    if (f.wanted() && !f.gone() && named(f.home) == nullptr) vacant[f.home] = &f;
+  for (auto& [path, file] : found) {
     if (!file.named()) continue;
     for (const std::string& base : rotation_bases(path))
-      if (const FoundFile* const home = snapshot.named(base)) {
+      if (const FoundFile* const home = named(base)) {
         file.rank = home->rank;
         file.name = home->name;
         file.home = home->home;
@@ -48,8 +49,6 @@ void assign_homes(const std::vector<TrackedFile>& tracked, FileSnapshot& snapsho
       }
   }
 }
-
-}  // namespace
 
 const FoundFile* FileSnapshot::at(std::string_view path) const {
   const auto file = found.find(path);
@@ -230,7 +229,7 @@ Result<FileSnapshot> FileFinder::find(const std::vector<TrackedFile>& tracked, b
   folders_.clear();
   for (const Argument& argument : arguments_)
     TRY(add_named(argument, tracked, out));
-  assign_homes(tracked, out);
+  out.assign_homes(tracked);
   add_neighbours(tracked, all, out);
   for (auto& [path, file] : out.found)
     if (!file.named() && is_excluded(options_.excluded, path))

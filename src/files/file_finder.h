@@ -45,6 +45,8 @@ struct FileSnapshot {
   [[nodiscard]] const FoundFile* at(std::string_view path) const;
   /// Whether it is found or absent.
   [[nodiscard]] const FoundFile* named(std::string_view path) const;
+  /// Gives each named rotation the name and the home of its log.
+  void assign_homes(const std::vector<TrackedFile>& tracked);
 };
 
 class FileFinder {

@@ -30,8 +30,8 @@ Result<bool> holds_text(const FoundFile& found, const TrackedFile& file, bool ex
 /// not show if a sender has set the original's time.
 bool predates(const FoundFile& found, const FoundFile& original) {
   const FileVersion& v = original.version;
-  return v.id.has_birth() && v.modified_ns >= v.id.birth &&
-         found.version.modified_ns < v.id.birth && !has_same_time(found.version, v);
+  return is_no_later(birth_of(v), v.modified_ns) &&
+         is_before(found.version.modified_ns, birth_of(v)) && !has_same_time(found.version, v);
 }
 
 class IdentityDecision {
@@ -174,13 +174,12 @@ Result<void> IdentityDecision::match_identities() {
   for (const auto& [id, found] : by_id)
     // An empty rotation has nothing to recognize it by, and may be about to get another's text.
     if (found->version.size > 0 || found->path == found->home) unknown_.push_back(found);
-  const auto age = [](const FoundFile* f) {
-    return std::pair(f->path == f->home, f->version.modified_ns);
-  };
-  // Of rotations within one clock tick, that with the higher number is older.
-  std::ranges::sort(unknown_, [&](const FoundFile* a, const FoundFile* b) {
-    return std::tuple(age(a), b->path.size(), std::string_view(b->path)) <
-           std::tuple(age(b), a->path.size(), std::string_view(a->path));
+  std::ranges::sort(unknown_, [](const FoundFile* a, const FoundFile* b) {
+    if ((a->path == a->home) != (b->path == b->home)) return b->path == b->home;
+    const TimeOrder order = compare_times(a->version.modified_ns, b->version.modified_ns);
+    if (order != TimeOrder::kSame) return order == TimeOrder::kBefore;
+    // Of rotations within one clock tick, that with the higher number is older.
+    return a->path.size() != b->path.size() ? a->path.size() > b->path.size() : a->path > b->path;
   });
   return {};
 }
@@ -227,9 +226,9 @@ void IdentityDecision::add_lost_file(const TrackedFile& file, const FoundFile* r
     lost.path = folder_name(lost.home) + std::string(base_name(file.path));
   }
   for (const std::size_t i : homes_.with(file.home))
-    if (&files_[i] > &file && files_[i].version.size > 0)
-      lost.succeeded_ns =
-          std::min(lost.succeeded_ns.value_or(INT64_MAX), files_[i].version.modified_ns);
+    if (&files_[i] > &file && files_[i].version.size > 0 &&
+        !is_before(lost.succeeded_ns, files_[i].version.modified_ns))
+      lost.succeeded_ns = files_[i].version.modified_ns;
   lost_by_path_.emplace(unpacked_name(lost.home), lost_.size());
   if (unpacked_name(lost.path) != unpacked_name(lost.home))
     lost_by_path_.emplace(unpacked_name(lost.path), lost_.size());
@@ -282,7 +281,7 @@ TrackedVerdict::Reason IdentityDecision::may_continue(const LostFile& lost, cons
   if (wanted == Reason::kShortCopy)
     return lost.was_at_home() && verdict_of(*lost.file).loss == Loss::kOverwritten &&
                    is_rotation_name(found.path, lost.home) &&
-                   found.version.modified_ns >= lost.file->since_ns
+                   is_no_later(lost.file->since_ns, found.version.modified_ns)
                ? wanted
                : Reason::kNone;
   Reason reason = kinship(lost, found, unpacked_.contains(&found));
@@ -306,7 +305,7 @@ Result<bool> IdentityDecision::is_same_generation(const LostFile& lost, const Fo
       is_rotation_name(lost.path, lost.home) && rotation_number(lost.path, lost.home);
   const bool job_moved = lost.path != file.path;
   // After copytruncate, logrotate gives the compressed file an earlier mtime than the plain copy.
-  if (!numbered || job_moved || found.version.modified_ns <= file.version.modified_ns) return true;
+  if (!numbered || job_moved || !is_older(file.version, found.version)) return true;
   if (const FoundFile* const archive = find_archive(found, snapshot_);
       archive != nullptr && has_same_time(archive->version, file.version))
     return true;
@@ -316,13 +315,12 @@ Result<bool> IdentityDecision::is_same_generation(const LostFile& lost, const Fo
   const TrackedVerdict& verdict = verdict_of(active);
   if (found.path != lost.path) {
     // copytruncate leaves no trace in an empty log, but its rotations are younger than the log.
-    const FileId& id = active.version.id;
     return verdict.at == at_home && (active.begun() || at_home->version == active.version ||
-                                     (id.has_birth() && id.birth >= file.version.id.birth));
+                                     is_no_later(birth_of(file.version), birth_of(active.version)));
   }
   // A restore replaces the active log too, and renames nothing, which would advance the ctime.
   if (verdict.kind != Kind::kLost || verdict.loss != Loss::kVanished ||
-      found.version.changed_ns > found.version.modified_ns)
+      is_before(found.version.modified_ns, ctime_of(found.version)))
     return false;
   return holds_text(*at_home, active, false, evidence_);
 }
@@ -412,7 +410,7 @@ Result<bool> IdentityDecision::must_wait(const FoundFile& found) {
       continue;
     // A rotated log's successor never waits, even if spool cannot read that rotation.
     const auto is_rotation = [&](const FoundFile* other) {
-      return other->version.modified_ns >= f.version.modified_ns && other->path != found.path &&
+      return !is_older(other->version, f.version) && other->path != found.path &&
              (is_rotation_of(other->path, found.path) ||
               is_rotation_of(stem_of(other->path), found.path));
     };
@@ -453,8 +451,7 @@ Result<bool> IdentityDecision::judge_copy(FoundVerdict& verdict, const FoundFile
   const FileVersion& ours = found.version;
   const FileVersion& theirs = original.version;
   TRY_ASSIGN(const bool written, evidence_.is_being_written(original));
-  if (written || (theirs.modified_ns > ours.modified_ns &&
-                  (!ours.id.has_birth() || theirs.changed_ns >= ours.id.birth))) {
+  if (written || (is_older(ours, theirs) && !is_before(ctime_of(theirs), birth_of(ours)))) {
     pass_over(found, Why::kOutgrownCopy, original.path);
     return true;
   }
@@ -496,8 +493,7 @@ Result<bool> IdentityDecision::judge_packed_temporary(FoundVerdict& verdict,
     const FoundFile* const original = out_.tracked[i].at;
     if (original == nullptr || original == &found || original->path == home ||
         files_[i].progress == TrackedFile::Progress::kLeaving ||  // --after has set it aside
-        is_rotation_name(original->path, home) ||
-        found.version.modified_ns < original->version.modified_ns)
+        is_rotation_name(original->path, home) || is_older(found.version, original->version))
       continue;
     TRY_ASSIGN(const bool copy, judge_copy(verdict, *original));
     if (copy) return true;
@@ -513,21 +509,20 @@ Result<bool> IdentityDecision::judge_rotated_copy(FoundVerdict& verdict, const s
   if (original == nullptr || original == &found || rules_.whole || found.version.size == 0 ||
       !is_rotation_name(found.path, home))
     return false;
-  const FileId& id = original->version.id;
   // A copy is younger than its original.
-  if ((id.has_birth() && found.version.id.birth < id.birth) || predates(found, *original))
+  if (is_before(birth_of(found.version), birth_of(original->version)) || predates(found, *original))
     return false;
   const TrackedFile* owner = owner_of(*original);
   if (owner != nullptr && (!owner->begun() || verdict_of(*owner).kind != Kind::kSame))
     owner = nullptr;
-  if (owner != nullptr && found.version.modified_ns < owner->since_ns) return false;
+  if (owner != nullptr && is_before(found.version.modified_ns, owner->since_ns)) return false;
   TRY_ASSIGN(const auto copy,
              evidence_.as_copy(found, *original, owner != nullptr ? owner->stored.bytes : 0));
   TRY_ASSIGN(const bool written, evidence_.is_being_written(found));
-  const bool older = found.version.modified_ns < original->version.modified_ns && !written;
+  const bool older = is_older(found.version, original->version) && !written;
   if (owner == nullptr) {
     if (!copy) return false;
-    const bool younger = found.version.modified_ns > original->version.modified_ns;
+    const bool younger = is_older(original->version, found.version);
     if (written || younger) pass_over(found, Why::kCopy, home);
     verdict.reason = Why::kBeginsAlike;
     verdict.other = home;
@@ -536,8 +531,7 @@ Result<bool> IdentityDecision::judge_rotated_copy(FoundVerdict& verdict, const s
   // If the original was written after the copy and is no longer, it was truncated in between.
   // If it is longer, it has either grown on or begun anew with the same text, and nothing tells
   // which. A small copy that is new since the last look then counts as the previous generation.
-  const bool seen_before = found.version.modified_ns < owner->version.modified_ns &&
-                           !has_same_time(found.version, owner->version);
+  const bool seen_before = is_older_copy(found.version, owner->version);
   const bool may_repeat = copy && !seen_before && copy->text != owner->copied &&
                           copy->text.bytes >= std::max(owner->stored.bytes, owner->head.bytes) &&
                           copy->text.bytes <= kRepeatableBytes;
@@ -574,7 +568,7 @@ bool IdentityDecision::is_unseen_rotation(const FoundVerdict& verdict, const std
     return at != nullptr && at->path == home && files_[i].stored.bytes > 0;
   };
   const auto same_home = homes_.with(home);
-  return verdict.file->version.modified_ns >= since_ns &&
+  return is_no_later(since_ns, verdict.file->version.modified_ns) &&
          (same_home.empty() || !std::ranges::all_of(same_home, stayed));
 }
 
@@ -585,11 +579,11 @@ void IdentityDecision::report_if_stranger(const FoundFile& found) {
   for (std::string_view stem = found.path; stem.size() > found.path.size() - name.size();
        stem.remove_suffix(1))
     if (const auto home = vacated_.find(stem);
-        home != vacated_.end() && found.version.modified_ns >= home->second->version.modified_ns &&
+        home != vacated_.end() && !is_older(found.version, home->second->version) &&
         verdict_of(*home->second).kind != Kind::kReplaced &&
         name.find_first_of("0123456789") != std::string_view::npos)
       return pass_over(found, Why::kStranger, home->second->home);
-  if (found.version.modified_ns < rules_.report_since_ns) return;
+  if (is_before(found.version.modified_ns, rules_.report_since_ns)) return;
   // It may be packed in a way that spool cannot read.
   for (const std::string_view path : {std::string_view(found.path), stem_of(found.path)})
     for (const std::string& home : rotation_bases(path))

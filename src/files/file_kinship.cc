@@ -56,9 +56,41 @@ bool is_rotation_name(std::string_view path, std::string_view home) {
   return is_rotation_of(path, home) || is_rotation_with_extension(path, home);
 }
 
+FileTime birth_of(const FileVersion& version) {
+  return version.id.has_birth() ? FileTime(version.id.birth) : std::nullopt;
+}
+
+FileTime ctime_of(const FileVersion& version) {
+  return version.changed_ns != 0 ? FileTime(version.changed_ns) : std::nullopt;
+}
+
+TimeOrder compare_times(FileTime a, FileTime b, TimePrecision precision) {
+  if (!a || !b) return TimeOrder::kUnknown;
+  if (*a == *b || (precision == TimePrecision::kCopied && *a == *b - *b % kNanosPerSecond))
+    return TimeOrder::kSame;
+  return *a < *b ? TimeOrder::kBefore : TimeOrder::kAfter;
+}
+
+bool is_before(FileTime a, FileTime b) {
+  return compare_times(a, b) == TimeOrder::kBefore;
+}
+
+bool is_no_later(FileTime a, FileTime b) {
+  return is_before(a, b) || compare_times(a, b) == TimeOrder::kSame;
+}
+
+bool is_older(const FileVersion& a, const FileVersion& b) {
+  return is_before(a.modified_ns, b.modified_ns);
+}
+
+bool is_older_copy(const FileVersion& copy, const FileVersion& original) {
+  return compare_times(copy.modified_ns, original.modified_ns, TimePrecision::kCopied) ==
+         TimeOrder::kBefore;
+}
+
 bool has_same_time(const FileVersion& copy, const FileVersion& original) {
-  return copy.modified_ns == original.modified_ns ||
-         copy.modified_ns == original.modified_ns / kNanosPerSecond * kNanosPerSecond;
+  return compare_times(copy.modified_ns, original.modified_ns, TimePrecision::kCopied) ==
+         TimeOrder::kSame;
 }
 
 TrackedVerdict::Reason kinship(const LostFile& lost, const FoundFile& found, bool was_archive) {
@@ -72,10 +104,9 @@ TrackedVerdict::Reason kinship(const LostFile& lost, const FoundFile& found, boo
   const FileVersion& was = lost.file->version;
   const bool same_time = has_same_time(found.version, was);
   // A rotation is no older than what was seen of the file, and is made before the file goes.
-  const bool in_time =
-      !lost.file->gone() ||
-      (was_archive && found.version.modified_ns <= lost.succeeded_ns.value_or(INT64_MAX));
-  if (!same_time && (found.version.modified_ns < was.modified_ns || !in_time)) return Reason::kNone;
+  const bool in_time = !lost.file->gone() ||
+                       (was_archive && !is_before(lost.succeeded_ns, found.version.modified_ns));
+  if (!same_time && (is_older(found.version, was) || !in_time)) return Reason::kNone;
   const bool rotation =
       is_rotation_name(found.path, lost.home) || is_rotation_elsewhere(found, lost.home);
   if (lost.was_at_home()) return rotation ? Reason::kRotation : Reason::kNone;
@@ -88,8 +119,7 @@ TrackedVerdict::Reason kinship(const LostFile& lost, const FoundFile& found, boo
   const auto before = rotation_number(old_name, home_name);
   const auto now = rotation_number('/' + std::string(base_name(found.path)), home_name);
   return rotation && before && now > before &&
-                 (same_time ||
-                  (lost.succeeded_ns && found.version.modified_ns < *lost.succeeded_ns))
+                 (same_time || is_before(found.version.modified_ns, lost.succeeded_ns))
              ? Reason::kRotation
              : Reason::kNone;
 }

@@ -11,6 +11,27 @@
 
 namespace spool {
 
+/// Nanoseconds since 1970; nullopt if the file system or an older release has not recorded it.
+using FileTime = std::optional<std::int64_t>;
+[[nodiscard]] FileTime birth_of(const FileVersion& version);
+[[nodiscard]] FileTime ctime_of(const FileVersion& version);
+
+enum class TimeOrder : std::uint8_t { kBefore, kSame, kAfter, kUnknown };
+enum class TimePrecision : std::uint8_t {
+  kExact,
+  kCopied,  ///< a compressor may have kept only the seconds of `b` in `a`
+};
+/// Every rule of identity compares times through this.
+[[nodiscard]] TimeOrder compare_times(FileTime a, FileTime b,
+                                      TimePrecision precision = TimePrecision::kExact);
+// Shorthands for it. An unknown order makes each of them false.
+[[nodiscard]] bool is_before(FileTime a, FileTime b);
+[[nodiscard]] bool is_no_later(FileTime a, FileTime b);
+// By mtime; the last two with TimePrecision::kCopied.
+[[nodiscard]] bool is_older(const FileVersion& a, const FileVersion& b);
+[[nodiscard]] bool is_older_copy(const FileVersion& copy, const FileVersion& original);
+[[nodiscard]] bool has_same_time(const FileVersion& copy, const FileVersion& original);
+
 /// A tracked file that has lost its identity.
 struct LostFile {
   const TrackedFile* file = nullptr;
@@ -30,8 +51,6 @@ struct LostFile {
                                              bool was_archive = false);
 /// Whether the name is that of a rotation of `home`, with the suffix or the extension last.
 [[nodiscard]] bool is_rotation_name(std::string_view path, std::string_view home);
-/// A packer may keep only the seconds of a file's time.
-[[nodiscard]] bool has_same_time(const FileVersion& copy, const FileVersion& original);
 
 /// Finds where the homes of dormant files are now, if the job was moved or restored. The name and
 /// every folder that a wildcard matched must be the same.

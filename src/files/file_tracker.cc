@@ -554,7 +554,7 @@ bool FileTracker::is_closed(const TrackedFile& file, const OpenFile& open) const
     const TrackedFile& next = files_[i];
     // An older rotation may have been found later.
     return !next.gone() && next.version.size > 0 && &next > &file &&
-           (!next.rotated() || next.version.modified_ns >= file.version.modified_ns);
+           (!next.rotated() || !is_older(next.version, file.version));
   };
   if (std::ranges::none_of(homes_.with(file.home), succeeds)) {
     const OpenFile::Writers writers = open.writers();

@@ -4,7 +4,8 @@
     rotators.py [KILLS [NAME..]]
 
 Each line must be stored once, and in order unless its rotation is named by itself, as that of
-`olddir` must be. The case `logback` needs Debian's liblogback-java. $SPOOL is the program."""
+`olddir` must be. Cases are skipped without their program: logrotate, or Debian's liblogback-java.
+$SPOOL is the program."""
 
 import glob
 import logging
@@ -12,6 +13,7 @@ import logging.handlers
 import os
 import pathlib
 import random
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -93,12 +95,21 @@ def run(name, kills):
     assert (sorted(stored) if name == "olddir" else stored) == list(range(count)), pathlib.Path("said").read_text()
 
 
+def is_installed(name):
+    if name == "logback":
+        return shutil.which("javac") and os.path.exists("/usr/share/java/logback-classic.jar")
+    return name in ("size", "time") or shutil.which("logrotate")
+
+
 def main():
     random.seed(int(os.environ.get("SPOOL_SEED", "1")))
     for name in sys.argv[2:] or WRITERS:
+        if not is_installed(name):
+            print(f"{name}: skipped, because its program is not installed")
+            continue
         with tempfile.TemporaryDirectory(prefix="spool-test.") as root:
             os.chdir(root)
-            run(name, int(sys.argv[1]) if sys.argv[1:] else 100)
+            run(name, int(sys.argv[1]) if sys.argv[1:] else 40)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,248 @@
+/// Each row has the files that a job tracks, the files on disk, and the verdicts. It is named after
+/// the program that causes that state.
+
+#include "files/file_identity.h"
+
+#include <algorithm>
+#include <array>
+
+#include <fmt/ranges.h>
+#include <gtest/gtest.h>
+
+#include "files/file_kinship.h"
+#include "files/file_names.h"
+
+namespace spool::identity_table {
+namespace {
+
+enum Trait : std::uint8_t {
+  kUnnamed = 1,  ///< no argument matches it
+  kOpen = 2,     ///< for writing
+  kUnread = 4,   ///< nothing of it is stored
+  kGone = 8,
+  kLeaving = 16,
+};
+
+/// Times are seconds since the job began. The birth time also serves as the inode.
+struct Input {
+  std::string name;
+  std::string text;
+  int born = 0;
+  int written = 0;
+  int traits = 0;
+  std::string home = name;
+
+  [[nodiscard]] bool is(Trait trait) const { return (traits & trait) != 0; }
+};
+
+struct Row {
+  const char* cause;
+  std::vector<Input> tracked;
+  std::vector<Input> disk;
+  const char* verdicts;  ///< of the tracked files, and then of the others
+};
+
+std::int64_t nanos(int seconds) {
+  return (std::int64_t{1'800'000'000} + seconds) * 1'000'000'000;
+}
+
+FileVersion version(const Input& file) {
+  return {{static_cast<std::uint64_t>(nanos(file.born)), nanos(file.born)},
+          std::ssize(file.text),
+          nanos(file.written),
+          nanos(std::max(file.born, file.written))};
+}
+
+class MemoryEvidence final : public FileEvidence {
+ public:
+  explicit MemoryEvidence(const std::vector<Input>& disk) : disk_(disk) {}
+
+  Result<std::string_view> start(const FoundFile& file, std::int64_t bytes) override {
+    return std::string_view(at(file).text).substr(0, static_cast<std::size_t>(bytes));
+  }
+  Result<Comparison> compare(const FoundFile& file, Sample text) override {
+    using Kind = Comparison::Kind;
+    if (file.version.size < text.bytes) return Comparison{Kind::kShorter};
+    if (!text.begins(at(file).text)) return Comparison{Kind::kDiffers};
+    return Comparison{file.version.size == text.bytes ? Kind::kEqual : Kind::kLonger, text};
+  }
+  Result<bool> has_tail(const FoundFile& file, std::int64_t end, Sample tail) override {
+    return tail.begins(at(file).text.substr(static_cast<std::size_t>(end - tail.bytes)));
+  }
+  bool affords_check(const FoundFile& /*file*/, std::int64_t /*bytes*/,
+                     Activity /*activity*/) override {
+    return true;
+  }
+  Result<std::optional<Copy>> as_copy(const FoundFile& copy, const FoundFile& original,
+                                      std::int64_t /*unchanged*/) override {
+    const std::string& text = at(copy).text;
+    if (!at(original).text.starts_with(text)) return std::nullopt;
+    return Copy{Sample::of(text), text == at(original).text,
+                unpacked_name(copy.path) != copy.path && !at(copy).is(kOpen)};
+  }
+  Result<bool> is_being_written(const FoundFile& file) override { return at(file).is(kOpen); }
+  Result<bool> is_settling(const FoundFile& file, const TrackedFile* /*known*/) override {
+    return at(file).is(kOpen);
+  }
+  bool exists_elsewhere(const TrackedFile& /*file*/) override { return false; }
+
+ private:
+  [[nodiscard]] const Input& at(const FoundFile& file) const {
+    return *std::ranges::find(disk_, file.path.substr(1), &Input::name);
+  }
+
+  const std::vector<Input>& disk_;
+};
+
+TrackedFile track(const Input& file) {
+  using Place = TrackedFile::Place;
+  using Progress = TrackedFile::Progress;
+  TrackedFile out;
+  out.name = out.origin = out.home = '/' + file.home;
+  out.path = '/' + file.name;
+  out.place = file.is(kGone) ? Place::kGone : out.path == out.home ? Place::kHome : Place::kRotated;
+  out.scope = TrackedFile::Scope::kFollowed;
+  out.version = version(file);
+  out.since_ns = nanos(0);
+  if (file.is(kUnread)) return out;
+  out.progress = file.is(kLeaving) ? Progress::kLeaving : Progress::kStored;
+  out.stored = out.head = out.tail = Sample::of(file.text);
+  out.lead = TrackedFile::lead_of(file.text);
+  return out;
+}
+
+std::string describe(const Identities& identities) {
+  constexpr std::array kTracked{"unobserved", "same",    "continued", "replaced",
+                                "lost",       "waiting", "dropped"};
+  constexpr std::array kFound{"new", "waiting", "passed"};
+  constexpr std::array kReasons{"",          " (alike)",   " (copy)", " (same text)", " (outgrown)",
+                                " (backup)", " (stranger)"};
+  std::vector<std::string> out;
+  for (const TrackedVerdict& v : identities.tracked)
+    out.push_back(kTracked.at(static_cast<std::size_t>(v.kind)) +
+                  (v.at != nullptr ? ' ' + v.at->path.substr(1) : ""));
+  for (const FoundVerdict& v : identities.found)
+    if (!v.tracked)
+      out.push_back(fmt::format("{} {}{}", kFound.at(static_cast<std::size_t>(v.kind)),
+                                v.file->path.substr(1),
+                                kReasons.at(static_cast<std::size_t>(v.reason))));
+  return fmt::format("{}", fmt::join(out, ", "));
+}
+
+void check(IdentityRules rules, const std::vector<Row>& rows) {
+  rules.first_look = true;
+  rules.since_ns = rules.report_since_ns = nanos(0);
+  for (const Row& row : rows) {
+    std::vector<TrackedFile> files;
+    std::ranges::transform(row.tracked, std::back_inserter(files), track);
+    FileSnapshot snapshot;
+    for (const Input& file : row.disk) {
+      FoundFile& found = snapshot.found['/' + file.name] = {'/' + file.name, version(file)};
+      if (file.is(kUnnamed)) continue;
+      found.naming = FoundFile::Naming::kArgument;
+      found.name = found.home = found.path;
+    }
+    snapshot.assign_homes(files);
+    MemoryEvidence evidence(row.disk);
+    const auto identities = decide_identities(files, HomeIndex(files), snapshot, rules, evidence);
+    ASSERT_TRUE(identities) << row.cause;
+    EXPECT_EQ(describe(*identities), row.verdicts) << row.cause;
+  }
+}
+
+const std::vector<Row> kRotations{
+    {"syslogd appends", {{"log", "a\n", 1, 2}}, {{"log", "a\nb\n", 1, 3}}, "same log"},
+    {"logrotate with create",
+     {{"log", "a\n", 1, 2}},
+     {{"log.1", "a\nb\n", 1, 3, kUnnamed}, {"log", "c\n", 4, 5}},
+     "same log.1, new log"},
+    {"logrotate with delaycompress, twice",
+     {{"log", "a\n", 1, 2}},
+     {{"log.2.gz", "a\nb\n", 6, 3, kUnnamed}, {"log.1", "c\n", 4, 5, kUnnamed}, {"log", "", 7, 7}},
+     "continued log.2.gz, new log.1, new log"},
+    {"logrotate with copytruncate, before it truncates",
+     {{"log", "a\n", 1, 2}},
+     {{"log.1", "a\n", 3, 3}, {"log", "a\n", 1, 2, kOpen}},
+     "same log, passed log.1 (copy)"},
+    {"logrotate with copytruncate",
+     {{"log", "a\n", 1, 2}},
+     {{"log.1", "a\nb\n", 3, 3, kUnnamed}, {"log", "c\n", 1, 4}},
+     "continued log.1, new log"},
+    {"logrotate with copytruncate, on a log that repeats itself",
+     {{"log", "a\n", 1, 2}},
+     {{"log.1", "a\n", 3, 3, kUnnamed}, {"log", "a\na\n", 1, 4}},
+     "continued log.1, new log (alike)"},
+    {"logrotate with copytruncate, on a log that was empty",
+     {{"log", "", 1, 2}},
+     {{"log.1", "a\n", 3, 3, kUnnamed}, {"log", "b\n", 1, 4}},
+     "same log, new log.1"},
+    {"logrotate with compress, on a log that was empty",
+     {{"log", "", 1, 2}},
+     {{"log.1.gz", "a\n", 5, 3, kUnnamed}, {"log", "", 4, 4}},
+     "lost, new log.1.gz, new log"},
+    {"logrotate with xz",
+     {{"log", "a\n", 1, 2}},
+     {{"log.1.xz", "?", 5, 3, kUnnamed}, {"log", "", 4, 4}},
+     "lost, passed log.1.xz (stranger), new log"},
+    {"logrotate reuses the number of a purged rotation that began alike",
+     {{"log.2", "a\n", 1, 2, 0, "log"}, {"log", "b\n", 3, 4}},
+     {{"log.2", "a\nc\n", 5, 6, kUnnamed}, {"log", "d\n", 7, 8}},
+     "lost, lost, new log.2 (alike), new log"},
+    {"gzip is compressing a rotation",
+     {{"log.1", "a\nb\n", 1, 2, 0, "log"}},
+     {{"log.1", "a\nb\n", 1, 2, kUnnamed}, {"log.1.gz", "a\n", 3, 3, kUnnamed | kOpen}},
+     "same log.1, passed log.1.gz (copy)"},
+    {"Logback has compressed its temporary file",
+     {{"a.1.log77.tmp", "a\n", 1, 2, 0, "a.log"}},
+     {{"a.1.log.gz", "a\n", 4, 4, kUnnamed}, {"a.log", "", 3, 3}},
+     "continued a.1.log.gz, new a.log"},
+};
+
+const std::vector<Row> kUploads{
+    {"vim saves a file",
+     {{"f", "a\n", 1, 2}},
+     {{"f~", "a\n", 1, 2}, {"f", "a\nb\n", 3, 3}},
+     "continued f, passed f~ (backup)"},
+    {"scp is overwriting a file",
+     {{"f", "a\nb\n", 1, 2}},
+     {{"f", "a\n", 1, 3, kOpen}},
+     "replaced, waiting f"},
+    {"cron purges an export, and the next begins alike",
+     {{"mon", "a\n", 1, 2}},
+     {{"tue", "a\nb\n", 3, 4}},
+     "lost, new tue (alike)"},
+    {"an FTP server deletes a broken upload, and receives it again",
+     {{"f", "a\n", 1, 2}},
+     {{"f", "a\nb\n", 3, 4}},
+     "continued f"},
+    {"sftp uploads an archive that has only the start of another file",
+     {{"f", "a\nb\n", 1, 2}},
+     {{"f", "a\nb\n", 1, 2}, {"f.zst", "a\n", 3, 4}},
+     "same f, new f.zst (alike)"},
+    {"sftp uploads an archive that has the text of another file",
+     {{"f", "a\n", 1, 2}},
+     {{"f", "a\n", 1, 2}, {"f.zst", "a\n", 3, 4}},
+     "same f, passed f.zst (same text)"},
+    {"sftp uploads an archive while --after is removing the same text",
+     {{".spool-done.f", "a\n", 1, 2, kLeaving, "f"}},
+     {{".spool-done.f", "a\n", 1, 2, kUnnamed}, {"f.zst", "a\n", 3, 4}},
+     "same .spool-done.f, new f.zst"},
+};
+
+TEST(FileIdentity, Rotations) {
+  check({}, kRotations);
+}
+
+TEST(FileIdentity, Uploads) {
+  check({}, kUploads);
+}
+
+TEST(FileIdentity, ComparesTimes) {
+  EXPECT_EQ(compare_times(nanos(1), nanos(1) + 1), TimeOrder::kBefore);
+  EXPECT_EQ(compare_times(nanos(1), nanos(1) + 1, TimePrecision::kCopied), TimeOrder::kSame);
+  EXPECT_EQ(compare_times(nanos(1) + 1, nanos(1), TimePrecision::kCopied), TimeOrder::kAfter);
+  EXPECT_EQ(compare_times(birth_of(FileVersion()), nanos(1)), TimeOrder::kUnknown);
+}
+
+}  // namespace
+}  // namespace spool::identity_table
