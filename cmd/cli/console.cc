@@ -116,6 +116,21 @@ void configure_console(std::string_view command, const Args& args) {
   set_location_options(location_options_of(args));
 }
 
+std::string other_properties_for_hint(const Args& args) {
+  constexpr auto kSecrets = std::to_array<std::string_view>(
+      {"password", "secret", "token", "user.info", "key", "header"});
+  std::string out;
+  for (const std::string& property : args.list("property")) {
+    if (!property_for_hint(property).empty()) continue;
+    const std::string name = property.substr(0, property.find('='));
+    const bool is_secret =
+        property.find('@') != property.npos ||
+        std::ranges::any_of(kSecrets, [&](auto part) { return name.find(part) != name.npos; });
+    out += " -X " + shell_word(is_secret ? name + "=..." : property);
+  }
+  return out;
+}
+
 bool wants_color(std::string_view when, int fd) {
   return when == "always" || (when == "auto" && ::isatty(fd) == 1 &&
                               environment("TERM") != "dumb" && !environment("NO_COLOR"));

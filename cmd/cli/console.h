@@ -26,4 +26,8 @@ void show_status(std::string_view text);
 /// The width of the terminal at a descriptor; nullopt if there is none.
 [[nodiscard]] std::optional<std::size_t> terminal_columns(int fd);
 
+/// For a hint that repeats the command: the -X options that spool_command() leaves out, each after
+/// a blank.
+[[nodiscard]] std::string other_properties_for_hint(const Args& args);
+
 }  // namespace spool

@@ -67,14 +67,6 @@ LoadSettings load_settings(const Args& args) {
   return out;
 }
 
-/// Records older than this may be deleted as soon as they are stored, so they are no proof for
-/// --after.
-std::optional<std::int64_t> expiry_of_records(const TopicProducer& topic) {
-  constexpr std::int64_t kFreshMs = 1000;
-  const auto ms = expiry_ms(topic.info());
-  return ms ? std::optional(std::max(*ms, kFreshMs)) : std::nullopt;
-}
-
 }  // namespace
 
 /// Sets the account to what the target has. Dead letters that it lacks stay counted only if the
@@ -184,6 +176,7 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
     const auto wanted = fields_.selects(parsed.value);
     if (!wanted) return reject(wanted.error());
     if (!*wanted) {
+      if (fields_.compared_text()) cast_doubt(Doubt::kMistypedFilter);
       ++filtered_;
       account_.take();
       account_.filter();
@@ -224,8 +217,9 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
   if (parsed.timestamp || framer_.json() != nullptr) fields_.warn_about(parsed);
   if (framer_.json() != nullptr && program_ == nullptr && framer_.json()->drops_field())
     cast_doubt(Doubt::kDroppedField);
-  if (expiry_ms_ && now_ - record.timestamp > *expiry_ms_) cast_doubt(Doubt::kExpired);
   if (program_ != nullptr) return feed_program(parsed, record);
+  if (retention_)
+    cast_doubt(retention_->add({1, record.bytes(), record.timestamp, *partition}, now_));
   record.origin.offset = Offset(taken_);
   note_taken(1);
   const bool sent =
@@ -257,8 +251,10 @@ ProduceLoop::Flow ProduceLoop::take_plain_lines(std::string_view text, Taken& ta
     taken.used += sent->bytes;
     taken.accounted += sent->bytes;
     taken.settle(framer_);
-    if (expiry_ms_ && options_.timestamp && now_ - *options_.timestamp > *expiry_ms_)
-      cast_doubt(Doubt::kExpired);
+    if (const TimestampMs given = options_.timestamp.value_or(kNoTimestamp);
+        retention_ && program_ == nullptr)
+      cast_doubt(retention_->add(
+          {sent->count, sent->bytes, given == kNoTimestamp ? now_ : given, {}}, now_));
     taken.partial = numbers_ && downstream_.checkpoint_due(false);
     if (taken.partial) return Flow::kOn;
   }
@@ -388,6 +384,8 @@ void ProduceLoop::begin_file(const std::string& path, const std::string& name, b
 void ProduceLoop::begin_file(const TrackedFile& file, Purpose purpose) {
   begin_file(file.path, file.name, purpose == Purpose::kSkip);
   purpose_ = purpose;
+  if (retention_) producer_.follow_partitions();
+  if (retention_) retention_->begin();
   if (program_ == nullptr) return;
   input_file_->log = file.home;
   input_file_->locate = [id = file.version.id, name = file.name, path = file.path,
@@ -418,7 +416,26 @@ Result<ProduceLoop::Flow> ProduceLoop::wait_for_text() {
     TRY_ASSIGN(const Flow flow, take_buffer(lines, true));
     if (flow == Flow::kStop) return flow;
   }
+  // A live input has no end to wait for.
+  if (decoder_.looks_like_utf8() && !told_of_encoding_) {
+    if (wait_for_input(steady_ms() + kRecordIdleMs, -1) == Flow::kStop) return Flow::kStop;
+    if (!input_.readable_now()) warn_of_encoding();
+  }
   return wait_for_input(0, -1);
+}
+
+void ProduceLoop::warn_of_encoding() {
+  if (const std::string doubt = decoder_.doubt();
+      !doubt.empty() && !std::exchange(told_of_encoding_, true))
+    console().warning(fmt::format(
+        "{} {}", source_name_.empty() ? "standard input" : "'" + source_name_ + "'", doubt));
+}
+
+/// For an input that the command leaves before its end.
+void ProduceLoop::end_decoding() {
+  if (told_of_encoding_ || !decoder_.looks_like_utf8()) return;
+  if (!may_be_utf8_file(source_name_, {unpacks_, decoding(true)})) decoder_.rule_out_utf8();
+  warn_of_encoding();
 }
 
 /// Records that stand on the command line.
@@ -480,10 +497,7 @@ Result<void> ProduceLoop::pump() {
       tee(fresh);
     }
     decoder_.convert(buffer_, before, got == Input::Got::kFileEnd);
-    if (const std::string doubt = decoder_.doubt();
-        !doubt.empty() && !std::exchange(told_of_encoding_, true))
-      console().warning(fmt::format(
-          "{} {}", input_.name().empty() ? "standard input" : "'" + input_.name() + "'", doubt));
+    if (got == Input::Got::kFileEnd || !decoder_.looks_like_utf8()) warn_of_encoding();
     const auto flow = take_buffer(buffer_.size(), got == Input::Got::kFileEnd);
     if (flow && *flow == Flow::kStop && count_reached()) {
       const std::size_t rest = decoder_.input_bytes(buffer_.text());
@@ -583,23 +597,6 @@ bool ProduceLoop::check(const Result<void>& done) {
   }
   if (std::exchange(last_error_, error.message()) != error.message()) status_ = report_error(error);
   return false;
-}
-
-/// After a delivery that has failed or changed: the next attempt reads again what was held.
-void ProduceLoop::start_over(std::int32_t dropped_source) {
-  (void)downstream_.finish();
-  (void)producer_.close();
-  forget_saved_letters();
-  account_.dead_letter(-static_cast<std::int64_t>(std::erase_if(
-      run_.unsaved_letters, [&](const auto& letter) { return letter.first == dropped_source; })));
-  run_.skipped.erase(dropped_source);
-  std::erase_if(run_.counted_refusals,
-                [&](const auto& record) { return record.first == dropped_source; });
-  std::erase_if(run_.restarts.refusals,
-                [&](const auto& refusal) { return refusal.first.first == dropped_source; });
-  count_stored(true);
-  account_.give_back_pending();
-  run_.restarts.again();
 }
 
 /// Waits for the acknowledgements, and reports the records that were not stored.
@@ -715,7 +712,7 @@ int ProduceLoop::run() {
       numbers_.emplace(*file, *topic_,
                        program_ != nullptr ? std::bind_front(&ProgramStage::processed, program_)
                                            : RecordNumbers::Processed());
-      expiry_ms_ = expiry_of_records(*topic_);
+      retention_.emplace(backend_, *topic_, options_.producer);
       std::erase_if(run_.restarts.refusals, [&](const auto& refusal) {
         return refusal.first.second < file->source(refusal.first.first).next;
       });
@@ -735,6 +732,7 @@ int ProduceLoop::run() {
   if (check(start())) {
     if (run_.failure) program_->leave_unfinished();
     Result<void> pumped = pump();
+    end_decoding();
     if (std::string dialect; timed_out_) (void)end_run(pumped, dialect);
     if (run_.failure) pumped = fail(*run_.failure);
     if (const auto dropped = loader_ ? loader_->dropped_delivery() : std::nullopt) {

@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <cstdlib>
 #include <poll.h>
+#include <set>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -12,6 +13,7 @@
 
 #include "base/shell_words.h"
 #include "cli/console.h"
+#include "files/input.h"
 #include "files/unpacker.h"
 #include "format/human_numbers.h"
 #include "format/json_check.h"
@@ -150,6 +152,60 @@ void hint_if_packed(std::string_view name, std::string_view first_bytes) {
       fmt::format("{} looks like {} data, and is read as it is",
                   name.empty() ? "standard input" : fmt::format("'{}'", name), packing),
       {known ? "name the file to have it unpacked" : "unpack it first, or store it whole with -w"});
+}
+
+std::string command_for_file(const ProduceOptions& options, const Args& args,
+                             const std::string& file, TextTaker::OptionChanges changes) {
+  for (const std::string_view name :
+       {"topic", "follow", "skip-existing", "exclude", "resend-doubtful", "skip-doubtful"})
+    changes[name] = std::nullopt;
+  const std::string& topic = *options.topic;
+  std::string words =
+      fmt::format("produce {}{} {}", topic.starts_with('-') ? "--topic=" : "", shell_word(topic),
+                  shell_word(file.starts_with('-') ? "./" + file : file));
+  std::string rest;  // must end the command
+  std::set<std::string> seen;
+  for (const OptionDef& option : find_command("produce")->options) {
+    const std::string name = fmt::format(" --{}", option.name);
+    if (!seen.insert(name).second) continue;
+    if (const auto change = changes.find(option.name); change != changes.end()) {
+      if (change->second) words += name + ' ' + shell_word(*change->second);
+      continue;
+    }
+    if (!args.has(option.name) || (option.name == "exec" && (args.has("pipe") || args.has("run"))))
+      continue;
+    const std::vector<std::string> values = args.list(option.name);
+    if (option.kind == OptionKind::kRest) rest = name;
+    if (values.empty()) words += name;
+    for (std::string value : values) {
+      if (const std::size_t at = value.rfind('@');
+          option.name == "schema-registry" && at != value.npos) {
+        const std::size_t login = value.find("//") < at ? value.find("//") + 2 : 0;
+        value.replace(login, at - login, "...");
+      }
+      if (option.kind == OptionKind::kRest) {
+        rest += ' ' + shell_word(value);
+      } else {
+        words += name + (takes_value(option) ? ' ' : '=') + shell_word(value);
+      }
+    }
+  }
+  return spool_command(words + other_properties_for_hint(args)) + rest;
+}
+
+bool may_be_utf8_file(const std::string& name, const FileText::Decoding& decoding) {
+  const std::string path = name.empty() ? "/dev/stdin" : name;
+  const auto version = version_of(path);
+  if (!version) return true;
+  const auto file = OpenFile::open(path, version->id);
+  if (!file) return true;
+  auto text = FileText::open(**file, decoding);
+  if (!text) return true;
+  text->set_finished();
+  for (Buffer piece;
+       !text->looks_like_utf8() && text->read(piece, Input::kReadBytes).value_or(0) > 0;)
+    piece.clear();
+  return !text->doubt() || text->looks_like_utf8();
 }
 
 void hint_after_input(const ProduceOptions& options, const Args& args, const Framer& framer,

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "cli/context.h"
+#include "files/text_taker.h"
 #include "format/framing.h"
 #include "produce/produce_options.h"
 
@@ -27,6 +28,14 @@ void hint_at_start(const ProduceOptions& options, std::string_view name,
 
 /// Likewise: that it is compressed, and was not unpacked.
 void hint_if_packed(std::string_view name, std::string_view first_bytes);
+
+/// The running command, with these changes, for one pass over only this file.
+[[nodiscard]] std::string command_for_file(const ProduceOptions& options, const Args& args,
+                                           const std::string& file,
+                                           TextTaker::OptionChanges changes);
+
+/// For an input that was not read to its end: false if it is a file, and not all valid UTF-8.
+[[nodiscard]] bool may_be_utf8_file(const std::string& name, const FileText::Decoding& decoding);
 
 /// When all is stored: that -k with -Z has ignored its input, that many lines became one record, or
 /// that there was no input where the topic is called like a file. `taken`: records.

@@ -19,6 +19,7 @@
 #include "produce/delivery_reporter.h"
 #include "produce/produce_options.h"
 #include "produce/record_fields.h"
+#include "produce/retention_tally.h"
 #include "runtime/child.h"
 #include "schema/record_encoder.h"
 
@@ -54,10 +55,11 @@ struct ProduceRun {
 class ProduceLoop final : private TextTaker {
  public:
   /// `reporter` is null without --report. `program` is null without --exec and --pipe.
-  ProduceLoop(Producer& producer, ProgramStage* program, ProduceRun& run,
+  ProduceLoop(Backend& backend, Producer& producer, ProgramStage* program, ProduceRun& run,
               const ProduceOptions& options, const Common& common, const Args& args, Framer framer,
               schema::Serdes serdes, const DeliveryReporter* reporter)
-      : producer_(producer),
+      : backend_(backend),
+        producer_(producer),
         program_(program),
         downstream_(program != nullptr ? static_cast<Downstream&>(*program) : producer),
         run_(run),
@@ -159,6 +161,9 @@ class ProduceLoop final : private TextTaker {
   void show_progress(std::int64_t done, std::int64_t total) override {
     progress_.update(done, taken_, {done, total});
   }
+  bool retains(std::int64_t oldest_ms, std::int64_t deleted) override {
+    return retention_->retains(oldest_ms, deleted);
+  }
   void note_working() override { run_.restarts.note_working(); }
 
   // In produce_program.cc.
@@ -175,6 +180,14 @@ class ProduceLoop final : private TextTaker {
   void begin_run(const std::string& dialect) override { input_file_->dialect = dialect; }
   bool end_run(const Result<void>& read, std::string& dialect) override;
   void say_program_counts(std::int64_t rest, bool closing_failed);
+
+  // In produce_deliveries.cc.
+  void begin_delivery(const TrackedFile& file, bool defers) override;
+  Result<Yield> end_delivery() override;
+  bool roll_back(const TrackedFile& file) override;
+  void forget_delivery(std::int32_t source);
+  void start_over(std::int32_t dropped_source);
+  std::string rerun_hint(const TrackedFile& file, OptionChanges changes) override;
 
   // In produce_piped.cc.
   [[nodiscard]] bool pipes_open_input() const;
@@ -199,10 +212,12 @@ class ProduceLoop final : private TextTaker {
   [[nodiscard]] std::int64_t count_rest();
   void say_lost_output();
   bool check(const Result<void>& done);
-  void start_over(std::int32_t dropped_source);
+  void warn_of_encoding();
+  void end_decoding();
   void finish(const Result<void>& pumped);
   void finish_transaction(const Result<void>& pumped);
 
+  Backend& backend_;
   Producer& producer_;
   ProgramStage* const program_;
   Downstream& downstream_;  ///< the program if there is one, else the producer
@@ -238,8 +253,13 @@ class ProduceLoop final : private TextTaker {
   /// Its text so far, which may come in several pieces. Beyond a limit only `bad_bytes_` grows.
   std::string bad_text_;
   std::size_t bad_bytes_ = 0;
-  Doubt doubt_ = Doubt::kNone;             ///< about the text since the last take()
-  std::optional<std::int64_t> expiry_ms_;  ///< of the topic, with --resume
+  Doubt doubt_ = Doubt::kNone;               ///< about the text since the last take()
+  std::optional<RetentionTally> retention_;  ///< with --resume
+  struct {
+    std::int32_t source = 0;
+    Offset number;
+    std::int64_t taken = 0;
+  } before_delivery_;  ///< if it is deferred
   std::string program_text_;
   std::vector<HeaderView> program_headers_;
   std::shared_ptr<InputFile> input_file_ = std::make_shared<InputFile>();  ///< of the next record

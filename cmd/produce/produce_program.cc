@@ -74,8 +74,13 @@ std::int32_t file_number_at(ProgramStage& program, Offset offset) {
 }  // namespace
 
 void ProduceLoop::doubt_input(Offset offset, Doubt why) {
-  if (options_.resume)
-    program_->add_note(LoadNotes::doubt_note(file_number_at(*program_, offset), why));
+  if (!options_.resume || why == Doubt::kNone) return;
+  const std::string note = LoadNotes::doubt_note(file_number_at(*program_, offset), why);
+  // The records of a file may raise several doubts in turn, and each new note is a checkpoint.
+  const std::vector<std::string>& notes = program_->resume_file()->input().notes;
+  const auto recent =
+      notes.end() - std::min<std::ptrdiff_t>(std::ssize(notes), static_cast<int>(Doubt::kLast));
+  if (std::find(recent, notes.end(), note) == notes.end()) program_->add_note(note);
 }
 
 void ProduceLoop::tell_of_start(Offset offset) {
@@ -126,6 +131,7 @@ ProgramRules ProduceLoop::program_rules() {
       std::bind_front(&RecordEncoder::cell_type, &encoder_, *options_.topic);
   // The output of a batch is parsed twice.
   if (options_.piped) rules.framing.reporter = run_.restarts.reporter();
+  if (options_.piped && loader_) rules.framing.csv.check = loader_->header_check();
   rules.chooses_singly = options_.chooses_singly();
   rules.on_gap = [this](Gap gap, Offset from, Offset to) {
     for (Offset offset = from; offset < to; offset = offset + 1)
@@ -135,14 +141,18 @@ ProgramRules ProduceLoop::program_rules() {
                                                          : Doubt::kDroppedField);
   };
   const bool filters = options_.piped && options_.filter;
-  if (options_.sets_fields() || options_.timestamp || filters ||
+  const bool counts_results =
+      options_.after && (options_.filter || topic_->config().retention_bytes() >= 0);
+  if (options_.sets_fields() || options_.timestamp || filters || counts_results ||
       rules.framing.mode != FramingOptions::Mode::kDelimiter)
     rules.shape = [this, filters](Offset offset, ProducerRecord& record) -> Result<bool> {
       TRY_ASSIGN(const bool wanted, filters ? fields_.selects(record.value) : true);
+      if (!wanted && fields_.compared_text()) doubt_input(offset, Doubt::kMistypedFilter);
       if (!wanted) return false;
       TRY(fields_.apply(*options_.topic, file_at(*program_, offset).name, record));
-      if (expiry_ms_ && clock_.now() - record.timestamp > *expiry_ms_)
-        doubt_input(offset, Doubt::kExpired);
+      if (retention_)
+        doubt_input(offset,
+                    retention_->add({1, record.bytes(), record.timestamp, {}}, clock_.now()));
       return true;
     };
   rules.on_skip = [this](Offset offset, Error why) {

@@ -103,7 +103,7 @@ int produce_at(const Endpoint& given, const Args& args) {
       serdes = schema::open_serdes(endpoint.schemas, console());
     }
     if (!framer || !serdes) return not_opened(framer ? serdes.error() : framer.error());
-    return ProduceLoop(**producer, program->get(), run, *options, endpoint.common, args,
+    return ProduceLoop(**backend, **producer, program->get(), run, *options, endpoint.common, args,
                        std::move(*framer), std::move(*serdes), reporter.get())
         .run();
   };

@@ -74,12 +74,14 @@ Result<void> RecordFields::encode(std::string_view topic, ProducerRecord& record
                                            bytes, options_.framing.record_bytes_max));
 }
 
-Result<bool> RecordFields::selects(const std::optional<std::string_view>& value) const {
+Result<bool> RecordFields::selects(const std::optional<std::string_view>& value) {
   using Verdict = Printer::Verdict;
   if (!options_.filter) return true;
   RecordView record;
   record.value = value;
+  const std::int64_t before = JsonQuery::mixed_comparisons_in_thread();
   const Verdict verdict = options_.filter->judge_value(record);
+  compared_text_ = JsonQuery::mixed_comparisons_in_thread() > before;
   if (verdict == Verdict::kWrongType)
     return fail(Errc::kInvalid, "--where: " + JsonQuery::last_problem());
   // jq passes over a blank line too.

@@ -17,7 +17,9 @@ class RecordFields {
       : options_(options), framer_(framer), encoder_(encoder) {}
 
   /// Whether --where and --grep let it pass. A value that --where cannot test is a bad record.
-  [[nodiscard]] Result<bool> selects(const std::optional<std::string_view>& value) const;
+  [[nodiscard]] Result<bool> selects(const std::optional<std::string_view>& value);
+  /// Whether the last selects() has compared text with a number.
+  [[nodiscard]] bool compared_text() const { return compared_text_; }
   /// `record` borrows from this until the next call, and from the name of its `file`.
   [[nodiscard]] Result<void> apply(std::string_view topic, std::string_view file,
                                    ProducerRecord& record);
@@ -38,6 +40,7 @@ class RecordFields {
   std::string field_key_;
   std::vector<HeaderView> headers_;
   std::int64_t untimed_ = 0;  ///< records kept although --timestamp-from failed
+  bool compared_text_ = false;
   bool warned_of_seconds_ = false;
 };
 

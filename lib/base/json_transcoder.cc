@@ -53,7 +53,11 @@ void JsonTranscoder::convert(Buffer& buffer, std::size_t start, bool eof) {
       text += static_cast<char>(0x80 | (code >> (6 * more) & 0x3f));
   }
   held_.erase(0, at);
-  if (eof && !held_.empty()) text += '\0';
+  if (eof && !held_.empty()) {
+    text += '\0';
+    held_.clear();
+    replaced_ = true;
+  }
   buffer.append(as_bytes(text));
 }
 

@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <unistd.h>
 
+#include <climits>
 #include <fmt/format.h>
 
 #include "base/check.h"
@@ -20,15 +21,32 @@ namespace {
 
 constexpr std::string_view kLeavingPrefix = ".spool-done.";
 
+/// So much of a name is left in the hidden name, if that has to be shortened.
+constexpr std::size_t kKeptNameBytes = 230;
+
 std::string name_before_leaving(const TrackedFile& file) {
-  const std::string name = file.path.substr(folder_name(file.path).size());
-  return name.starts_with(kLeavingPrefix) ? name.substr(kLeavingPrefix.size()) : name;
+  std::string name = file.path.substr(folder_name(file.path).size());
+  if (!name.starts_with(kLeavingPrefix)) return name;
+  name.erase(0, kLeavingPrefix.size());
+  const std::string_view home = base_name(file.home);
+  const bool shortened = name.size() >= kKeptNameBytes && home.size() > name.size() &&
+                         home.starts_with(name.substr(0, kKeptNameBytes));
+  return shortened ? std::string(home) : name;
+}
+
+/// Shortens the name, between two characters, if it would be too long with the suffix.
+std::string with_suffix(const std::string& path, const std::string& suffix) {
+  const std::size_t most = path.size() - base_name(path).size() + NAME_MAX - suffix.size();
+  std::size_t end = std::min(path.size(), most);
+  while (end + 3 > most && (path[end] & 0xc0) == 0x80)
+    --end;
+  return path.substr(0, end) + suffix;
 }
 
 /// Never replaces a file: a name that is taken gets a number. Returns the new path.
 Result<std::string> rename_beside(const std::string& from, const std::string& wanted) {
   for (int number = 0;; ++number) {
-    std::string to = number == 0 ? wanted : fmt::format("{}.{}", wanted, number);
+    std::string to = with_suffix(wanted, number == 0 ? "" : fmt::format(".{}", number));
     int done = ::renameat2(AT_FDCWD, from.c_str(), AT_FDCWD, to.c_str(), RENAME_NOREPLACE);
     if (done != 0 && errno == EINVAL) {  // as on NFS
       if (::access(to.c_str(), F_OK) == 0) continue;
@@ -43,6 +61,15 @@ Result<std::string> rename_beside(const std::string& from, const std::string& wa
 
 bool is_hidden(const TrackedFile& file) {
   return base_name(file.path).starts_with(kLeavingPrefix);
+}
+
+Result<void> keep_as(TrackedFile& file, const std::string& name) {
+  if (file.progress == TrackedFile::Progress::kLeaving)
+    file.progress = TrackedFile::Progress::kStored;
+  if (!is_hidden(file)) return {};
+  TRY_ASSIGN(file.path, rename_beside(file.path, folder_name(file.path) + name));
+  file.place = file.path == file.home ? TrackedFile::Place::kHome : TrackedFile::Place::kRotated;
+  return {};
 }
 
 /// Each of spool's state files begins with a line such as `spool produce 2`.
@@ -131,6 +158,10 @@ std::string_view FileDisposal::missing_proof(const TrackedFile& file) {
       return "a record of it was stored in two parts";
     case Doubt::kVanishedFailure:
       return "a stage or a batch of the command failed on it, and no record was set aside";
+    case Doubt::kMistypedFilter:
+      return "--where has dropped a record of it after comparing text with a number";
+    case Doubt::kOversized:
+      return "its records exceed the topic's retention.bytes, so the first ones may be deleted";
     case Doubt::kOlderRelease:
       return "an older release of spool loaded it, and kept no proof that all of it is stored";
   }
@@ -145,17 +176,11 @@ std::string_view FileDisposal::protection(const TrackedFile& file, const OpenFil
 }
 
 Result<void> FileDisposal::keep(TrackedFile& file) {
-  if (file.progress == TrackedFile::Progress::kLeaving)
-    file.progress = TrackedFile::Progress::kStored;
-  if (!is_hidden(file)) return {};
-  TRY_ASSIGN(file.path,
-             rename_beside(file.path, folder_name(file.path) + name_before_leaving(file)));
-  file.place = file.path == file.home ? TrackedFile::Place::kHome : TrackedFile::Place::kRotated;
-  return {};
+  return keep_as(file, name_before_leaving(file));
 }
 
-Result<void> FileDisposal::remove_hidden(TrackedFile& file, const OpenFile& open,
-                                         const FileText::Decoding& decoding) {
+Result<void> FileDisposal::remove_hidden(TrackedFile& file, const std::string& name,
+                                         const OpenFile& open, const FileText::Decoding& decoding) {
   // Another file may have taken the name just before the rename.
   const auto is_as_stored = [&] {
     const auto now = version_of(file.path);
@@ -169,7 +194,7 @@ Result<void> FileDisposal::remove_hidden(TrackedFile& file, const OpenFile& open
     std::error_code ignored;
     std::filesystem::create_directories(folder_, ignored);  // it may have been removed since
     changed_folders_.insert(folder_);
-    TRY(rename_beside(file.path, folder_ + '/' + name_before_leaving(file)));
+    TRY(rename_beside(file.path, folder_ + '/' + name));
   } else if (::unlink(file.path.c_str()) != 0) {
     return fail(Error{Errc::kIo, errno, fmt::format("--after: cannot delete '{}'", file.path)});
   }
@@ -184,14 +209,15 @@ Result<void> FileDisposal::dispose_of(TrackedFile& file, const FileText::Decodin
         missing_proof(file).empty());
   TRY_ASSIGN(const auto open, OpenFile::open(file.path, file.version.id));
   const std::string folder = folder_name(file.path);
+  const std::string name = name_before_leaving(file);
   changed_folders_.insert(folder);
   if (!is_hidden(file)) {
     TRY_ASSIGN(file.path, rename_beside(file.path, fmt::format("{}{}{}", folder, kLeavingPrefix,
                                                                base_name(file.path))));
     file.place = TrackedFile::Place::kRotated;
   }
-  const auto removed = remove_hidden(file, *open, decoding);
-  if (!file.gone()) TRY(keep(file));
+  const auto removed = remove_hidden(file, name, *open, decoding);
+  if (!file.gone()) TRY(keep_as(file, name));
   return removed;
 }
 

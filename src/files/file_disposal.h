@@ -38,7 +38,8 @@ class FileDisposal {
   [[nodiscard]] Result<void> sync();
 
  private:
-  [[nodiscard]] Result<void> remove_hidden(TrackedFile& file, const OpenFile& open,
+  [[nodiscard]] Result<void> remove_hidden(TrackedFile& file, const std::string& name,
+                                           const OpenFile& open,
                                            const FileText::Decoding& decoding);
 
   const std::string folder_;

@@ -50,14 +50,20 @@ FileLoader::FileLoader(const Parts& parts, LoadNotes::Saved saved)
       reporter_(parts.reporter),
       tracker_({{options_.files, options_.excluded, options_.resume.value_or(""), options_.follow,
                  reporter_, std::move(saved.used_folders)},
-                parts.decoding,
+                {parts.decoding.unpack, parts.decoding.text, parts.decoding.keeps_archives,
+                 &text_index_},
                 whole_,
                 options_.settle_ms,
                 &parts.account,
                 {reporter_, producer_.resume_file()},
-                options_.deliveries || (options_.piped && options_.settle_ms.has_value())},
+                options_.deliveries || (options_.piped && options_.settle_ms.has_value()),
+                options_.deliveries},
                std::move(saved.files), saved.times),
-      watch_(tracker_.finder(), options_.follow) {
+      watch_(tracker_.finder(), options_.follow),
+      delivery_notes_(std::move(saved.deliveries)) {
+  if (options_.deliveries) recall_headers();
+  for (const auto& [version, doubt] : memory_.doubted)
+    delivery_notes_.set_review(version, {.refused_for = static_cast<int>(doubt)});
   if (options_.after) disposal_.emplace(*options_.after, tracker_.finder());
 }
 
@@ -111,6 +117,7 @@ Result<void> FileLoader::checkpoint(Save save) {
     notes_->touch_all();
   }
   if (disposal_) notes_->set_used_folders(tracker_.finder().used_folders());
+  notes_->set_deliveries(delivery_notes_);
   const bool changed = notes_->update(tracker_.files());
   const bool had_work = std::exchange(dirty_, false);
   if (save != Save::kBeside || changed) {
@@ -287,7 +294,7 @@ Result<FileLoader::Next> FileLoader::read_growing(TrackedFile& f) {
 Result<bool> FileLoader::is_deliverable(TrackedFile& f) {
   // What its owner has deleted, or renamed so that no argument matches it, is withdrawn.
   if (f.gone() || (f.scope != TrackedFile::Scope::kNamed && f.path != f.home &&
-                   !FileDisposal::applies_to(f) && !is_rotation_name(f.path, f.home))) {
+                   !FileDisposal::applies_to(f) && !is_rotation_anywhere(f.path, f.home))) {
     if (!f.gone()) f.progress = Progress::kAbandoned;
     const bool has_text = f.version.size > 0 && !f.done();
     if (has_text && f.gone())
@@ -303,11 +310,14 @@ Result<bool> FileLoader::is_deliverable(TrackedFile& f) {
   if (const auto rejected = memory_.rejected.find(f.version.id);
       rejected != memory_.rejected.end()) {
     if (rejected->second.has_same_text(f.version)) {
-      f.progress = Progress::kRefused;
+      f.refuse_delivery();
+      touch(f);
       // The next bad file would make the command read the earlier ones yet again.
       if (dirty_) TRY(checkpoint(Save::kNow));
+      if (memory_.stop && memory_.stop->first == f.version.id) return fail(memory_.stop->second);
       return false;
     }
+    memory_.doubted.erase(rejected->second);
     memory_.rejected.erase(rejected);
   }
   TRY_ASSIGN(const auto open, open_file(f));
@@ -323,7 +333,11 @@ Result<bool> FileLoader::is_deliverable(TrackedFile& f) {
         &f));
     return false;
   }
+  // A writer that never closes a rotated file must not hold up its log.
+  f.finishing = finish.state == Finish::State::kRecent ||
+                (!finish.finished() && f.last_change.until_idle(kRecentChangeMs) > 0);
   if (finish.finished()) return true;
+  tracker_.sample_unfinished(f, *open);
   await_finish(f, finish);
   dirty_ = true;  // when it was first seen
   if (!options_.follow)
@@ -335,42 +349,6 @@ Result<bool> FileLoader::is_deliverable(TrackedFile& f) {
   return false;
 }
 
-Result<FileLoader::Next> FileLoader::deliver(TrackedFile& f) {
-  TRY_ASSIGN(const bool ready, is_deliverable(f));
-  if (!ready) return Next::kOn;
-  TRY(fingerprint(f));
-  if (f.progress == Progress::kRefused) return Next::kOn;
-  const bool has_program = producer_.resume_file()->options.has_program;
-  const bool continues = f.stored.bytes > 0;
-  in_delivery_ = true;
-  Result<Next> next = read(f);
-  if (next == Next::kOn && f.done()) {
-    in_delivery_ = false;
-    touch(f);
-    // A program's failure must belong to one file.
-    const auto committed = has_program ? checkpoint(Save::kNow) : checkpoint_if_due();
-    if (committed) return next;
-    next = fail(committed.error());
-  }
-  in_delivery_ = true;  // for good
-  std::optional<Error> why = taker_.program_failure();
-  if (!why && !next && is_its_own(next.error())) why = next.error();
-  const bool changed = !next && next.error().code == Errc::kDeleted && !producer_.failed();
-  producer_.discard();
-  if (!why && !changed) return next ? Result<Next>(Next::kStop) : next;
-  if (why) {
-    memory_.rejected[f.version.id] = f.version;
-    *why =
-        Error{.code = why->code,
-              .context = fmt::format("{}; {} '{}' is stored", why->summary(),
-                                     continues ? "none of the new text of" : "nothing of", f.path),
-              .hints = why->hints};
-    TRY(set_aside(*why, &f));
-  }
-  dropped_ = f.source;
-  return Next::kStop;
-}
-
 Result<std::vector<TrackedFile*>> FileLoader::look_at_all() {
   const std::int64_t began = steady_ms();
   if (notes_) notes_->take_doubts(tracker_.files());  // before their sources may be reused
@@ -378,6 +356,7 @@ Result<std::vector<TrackedFile*>> FileLoader::look_at_all() {
   TRY_ASSIGN(std::vector<TrackedFile*> files, tracker_.look());
   watch_.looked(began);
   if (seen_) TRY(seen_->review(tracker_));
+  delivery_notes_.keep_only(tracker_.files());
   for (const Error& error : tracker_.take_unreadable())
     TRY(set_aside(error));
   if (disposal_) TRY(disposal_->prepare(files));
@@ -442,17 +421,27 @@ Result<FileLoader::Next> FileLoader::read_all(const Written& written) {
     TRY(checkpoint(Save::kNow));
     if (seen_) TRY(seen_->save());
   }
-  std::set<std::string_view> behind;  // the homes of files with a backlog
+  std::set<std::string_view> behind;  // the logs with a backlog
+  const TrackedFile* previous = nullptr;
   for (TrackedFile* f : files) {
-    if (!has_text(f) || (skipped_ && !skipped_->contains(f->source)) || behind.contains(f->home))
+    if (previous != nullptr && previous->finishing && previous->progress == Progress::kUnread &&
+        !previous->gone() && tracker_.log_of(*previous) == tracker_.log_of(*f) &&
+        !is_older(f->version, previous->version)) {
+      rotating_ = true;  // a look at only one of them would lose their order
+      continue;
+    }
+    previous = f;
+    if (!has_text(f) || (skipped_ && !skipped_->contains(f->source)) ||
+        behind.contains(tracker_.log_of(*f)))
       continue;
     if (options_.deliveries && skipped_) TRY(fingerprint(*f));
     const auto next = options_.deliveries && !skipped_ ? deliver(*f) : read_growing(*f);
     touch(*f);
-    if (next == Next::kBacklog) behind.insert(f->home);
+    if (next == Next::kBacklog) behind.insert(tracker_.log_of(*f));
     if (next != Next::kOn && next != Next::kBacklog) return next;
     if (skipped_) skipped_->erase(f->source);
   }
+  if (memory_.stop) return fail(memory_.stop->second);
   if (std::exchange(skipped_, std::nullopt)) return Next::kLookAgain;
   if (!behind.empty()) return Next::kBacklog;
   if (disposal_) TRY(dispose(files));
@@ -461,6 +450,7 @@ Result<FileLoader::Next> FileLoader::read_all(const Written& written) {
 
 /// For a file that is all stored. If it stays, says why, or sees to it that it is looked at again.
 Result<bool> FileLoader::may_leave(TrackedFile& f) {
+  const Hints remedies = review_doubt(f);
   Level level = f.doubt == Doubt::kSkippedRecord ? Level::kEvent : Level::kWarning;
   if (f.doubt == Doubt::kHeaderOnly)
     level = memory_.header_only.erase(f.version.id) > 0 ? Level::kEvent : Level::kRoutine;
@@ -473,7 +463,8 @@ Result<bool> FileLoader::may_leave(TrackedFile& f) {
     return false;
   };
   if (!FileDisposal::applies_to(f)) return stays({});
-  if (const std::string_view why = FileDisposal::missing_proof(f); !why.empty()) return stays(why);
+  if (const std::string_view why = FileDisposal::missing_proof(f); !why.empty())
+    return stays(why, remedies);
   if (tracker_.has_named_copy(f))
     return stays("its compressed or rotated copy would then be loaded as a new file",
                  {"remove the copy"});

@@ -5,7 +5,8 @@
 /// With FileOptions::deliveries the producer holds its records, and a checkpoint is saved only
 /// between two files. If one fails or changes while it is read, the held records are dropped and
 /// the command starts over from its last checkpoint, as after a kill, and leaves out a bad file.
-/// It also starts over when a program fails on a log, and then holds that log back.
+/// From then on small files are deferred, so that further bad ones need no restart.
+/// The command also starts over when a program fails on a log, and then holds that log back.
 
 #include <map>
 #include <memory>
@@ -19,6 +20,7 @@
 #include "files/record_numbers.h"
 #include "files/seen_files.h"
 #include "files/text_taker.h"
+#include "format/readers/header_check.h"
 #include "runtime/commit_policy.h"
 
 namespace spool {
@@ -42,6 +44,9 @@ class FileLoader {
     std::map<std::int32_t, std::shared_ptr<OpenFile>> handles;
     std::map<FileId, FileVersion> rejected;  ///< deliveries
     std::map<std::int32_t, Failed> failed;   ///< by TrackedFile::source
+    std::map<FileVersion, Doubt> doubted;    ///< those of `rejected` that were refused for a doubt
+    /// With --strict: the bad delivery at which to stop, once those before it are stored.
+    std::optional<std::pair<FileId, Error>> stop;
     std::set<std::string> told;
     std::set<FileId> header_only;  ///< with --after: read by this command, and without a row so far
     std::optional<Errc> failure;   ///< of a file or folder that did not stop the others
@@ -67,6 +72,10 @@ class FileLoader {
   /// The program has failed on this file. After a restart, its log is held back from there on.
   /// False if the user has been told of that error already.
   [[nodiscard]] bool note_failure(std::int32_t source, const Error& why);
+  /// For whatever parses the header of a delivery; null if the files are no deliveries.
+  [[nodiscard]] HeaderCheck* header_check() {
+    return options_.deliveries ? &header_check_ : nullptr;
+  }
   /// Before a restart.
   void remember_handles();
 
@@ -80,6 +89,7 @@ class FileLoader {
     std::string recent;  ///< the end of that
     std::int64_t guard_at = 0;
     Sample guard;  ///< of the bytes read last, which change if the file is truncated and refilled
+    bool doubted_encoding = false;
   };
   enum class Next : std::uint8_t {
     kOn,
@@ -132,6 +142,16 @@ class FileLoader {
   [[nodiscard]] bool is_its_own(const Error& error);
   [[nodiscard]] Result<Next> read_growing(TrackedFile& file);
   [[nodiscard]] Result<bool> is_deliverable(TrackedFile& file);
+
+  // In file_deliveries.cc.
+  void recall_headers();
+  [[nodiscard]] bool refuses_doubts() const { return disposal_ || tracker_.account().strict(); }
+  [[nodiscard]] Result<void> raise_doubt(TrackedFile& file, Doubt doubt, Diagnostic what);
+  [[nodiscard]] Result<void> doubt_encoding(Reading& r);
+  [[nodiscard]] Result<void> judge_header(TrackedFile& file);
+  [[nodiscard]] Result<void> judge_delivery(TrackedFile& file);
+  [[nodiscard]] Hints review_doubt(TrackedFile& file);
+  void refuse(const TrackedFile& file, const Error& why);
   [[nodiscard]] Result<Next> deliver(TrackedFile& file);
 
   [[nodiscard]] Result<std::vector<TrackedFile*>> look_at_all();
@@ -153,6 +173,7 @@ class FileLoader {
   const Reporter reporter_;
   /// For --skip-existing, until the first checkpoint: the sources whose text is yet to be skipped.
   std::optional<std::set<std::int32_t>> skipped_;
+  TextIndex text_index_;
   FileTracker tracker_;
   FileWatch watch_;
   std::optional<FileDisposal> disposal_;
@@ -161,6 +182,12 @@ class FileLoader {
   std::optional<LoadNotes> notes_;
   std::optional<SeenFiles> seen_;
   CommitPolicy policy_ = CommitPolicy::for_checkpoints(options_.follow, options_.commit_linger_ms);
+
+  DeliveryNotes delivery_notes_;
+  // Of the present delivery.
+  HeaderCheck header_check_;
+  bool is_appended_ = false;  ///< earlier text of its file is stored
+  Doubt refused_for_ = Doubt::kNone;
 
   Buffer buffer_;
   /// With -f: the files for which something is due without any change to them, by that time.

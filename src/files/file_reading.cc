@@ -147,11 +147,7 @@ Result<void> FileLoader::read_more(Reading& r, std::size_t& got) {
   const std::int64_t before = r.text.file_position();
   TRY_ASSIGN(got, r.text.read(buffer_, bytes));
   bytes_done_ += r.text.file_position() - before;
-  if (const std::string doubt = r.text.doubt();
-      !doubt.empty() && r.file.doubt != Doubt::kEncoding) {
-    report_once(r.file, "encoding", {Level::kWarning, fmt::format("'{}' {}", r.file.path, doubt)});
-    r.file.cast_doubt(Doubt::kEncoding);
-  }
+  TRY(doubt_encoding(r));
   if (!r.text.plain()) return {};
   Buffer again;
   TRY(r.open.read(r.guard_at, static_cast<std::size_t>(r.guard.bytes), again));
@@ -221,9 +217,6 @@ Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
     r.text.set_finished();
     std::size_t got = 0;
     TRY(read_more(r, got));
-    f.cast_doubt(Doubt::kEncoding);
-    report_once(f, "encoding",
-                {Level::kWarning, fmt::format("'{}' ends within a character", f.path)});
   }
   const bool joins = framer_.joins_lines() || options_.pipes_records;
   const std::size_t lines = joins ? buffer_.text().rfind('\n') + 1 : 0;
@@ -330,13 +323,16 @@ Result<TextTaker::Purpose> FileLoader::purpose_of(const TrackedFile& f, const Op
 Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
   TRY_ASSIGN(const auto open, open_file(f));
   TRY_ASSIGN(FileText text, FileText::open(*open, tracker_.decoding(f), f.version.size));
+  if (f.stored.bytes == 0) text_index_.files.erase(f.version.id);
   TRY_ASSIGN(std::string recent, text.skip_to(f.stored.bytes));
   bytes_done_ += text.file_position();
   if (Sample::of(recent) != f.tail) {
+    text_index_.files.erase(f.version.id);
     if (!f.gone()) return changed_since_look(f);
     f.open.reset();
     return Next::kOn;
   }
+  if (in_delivery_) text.set_finished();
   const Sample guard = f.stored.bytes > 0 ? f.tail : f.head;
   Reading r{
       f, *open, std::move(text), f.stored, std::move(recent), f.stored.bytes - f.tail.bytes, guard};
@@ -348,6 +344,7 @@ Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
   // After copytruncate, a writer without O_APPEND goes on at its old position and leaves a hole.
   bool in_hole = before != nullptr && r.text.plain() && unpacks_;
   TRY_ASSIGN(const TextTaker::Purpose purpose, purpose_of(f, *open));
+  framer_.csv().check = in_delivery_ && !options_.piped ? &header_check_ : nullptr;
   taker_.begin_file(f, purpose);
   if (options_.piped) taker_.begin_run(f.dialect.empty() ? framer_.csv().inherited : f.dialect);
   // Reaching the position in a compressed file again costs as much as the turn.

@@ -22,6 +22,15 @@ namespace {
 
 constexpr std::size_t kTextPieceBytes = std::size_t{128} << 10;
 constexpr std::size_t kMagicBytes = 16;
+/// A byte of input rarely becomes more text than this.
+constexpr std::size_t kTextGrowth = 4;
+constexpr std::size_t kByteOrderMarkBytes = 2;
+/// The limits of a TextIndex. The start of a file is compared at each change anyway.
+constexpr std::int64_t kIndexFromBytes = std::int64_t{64} << 10;
+constexpr std::int64_t kIndexSpacingBytes = 2048;
+constexpr std::size_t kIndexEntriesMax = 16;
+constexpr std::size_t kIndexFilesMax = 4096;
+constexpr std::int64_t kIndexSampleBytes = 256;
 
 tl::unexpected<Error> file_error(Errc missing, const std::string& path) {
   const int e = errno;
@@ -93,9 +102,13 @@ Result<std::size_t> OpenFile::read(std::int64_t at, std::size_t bytes, Buffer& o
   return done;
 }
 
+bool OpenFile::is_local() const {
+  return !kind_of_fs(fd_).shared_host;
+}
+
 OpenFile::Writers OpenFile::writers() const {
   // NFS refuses a lease without a delegation, and no lease shows the writers on other hosts.
-  if (kind_of_fs(fd_).shared_host) return Writers::kUnknown;
+  if (!is_local()) return Writers::kUnknown;
   // A writer that opens the file during the lease causes a signal; SIGURG is ignored by default.
   if (::fcntl(fd_, F_SETSIG, SIGURG) != 0) return Writers::kUnknown;
   if (::fcntl(fd_, F_SETLEASE, F_RDLCK) != 0)
@@ -148,8 +161,81 @@ Result<FileText> FileText::open(const OpenFile& file, const Decoding& decoding, 
   if (decoding.unpack) text.unpacker_ = Unpacker::open(magic.text(), file.path());
   if (decoding.keeps_archives && !text.unpacker_ && !packing_of(magic.text()).empty()) return text;
   if (text.unpacker_ || TextDecoder::converts(decoding.text, magic.text()))
-    text.decoder_.emplace(decoding.text);
+    text.decoder_.emplace(text.options_ = decoding.text);
+  if (text.decoder_ && !text.unpacker_ && decoding.index != nullptr) {
+    TRY_ASSIGN(const FileVersion version, file.version());
+    text.index_ = decoding.index;
+    text.id_ = version.id;
+  }
   return text;
+}
+
+Result<Sample> FileText::sample_before(std::int64_t file_position) const {
+  const std::int64_t bytes = std::min(file_position, kIndexSampleBytes);
+  Buffer text;
+  TRY(file_->read(file_position - bytes, static_cast<std::size_t>(bytes), text));
+  return Sample::of(text.text());
+}
+
+Result<void> FileText::add_to_index() {
+  const std::int64_t at = position_ + static_cast<std::int64_t>(transcoded_.size());
+  if (index_ == nullptr || finished_ || at <= kIndexFromBytes) return {};
+  if (index_->files.size() >= kIndexFilesMax) index_->files.clear();
+  auto& entries = index_->files[id_];
+  if (entries.upper_bound(at - kIndexSpacingBytes) != entries.upper_bound(at)) return {};
+  auto state = decoder_->state();
+  if (!state) return {};
+  TRY_ASSIGN(const Sample before, sample_before(read_));
+  entries.emplace(at, TextIndex::Entry{read_, before, std::move(*state)});
+  if (entries.size() > kIndexEntriesMax) entries.erase(entries.begin());
+  return {};
+}
+
+/// Moves forward as far as is possible without reading the text, and at most to `position`.
+Result<void> FileText::jump_towards(std::int64_t position) {
+  if (plain()) read_ = position_ = std::max(position_, position);
+  if (index_ == nullptr || !index_->files.contains(id_)) return {};
+  auto& entries = index_->files[id_];
+  const auto after = entries.upper_bound(position);
+  if (after == entries.begin()) return {};
+  const auto& [at, entry] = *std::prev(after);
+  if (at <= position_ || entry.file_position > size_) return {};
+  TRY_ASSIGN(const Sample before, sample_before(entry.file_position));
+  if (before != entry.before) {
+    entries.clear();
+    return {};
+  }
+  read_ = entry.file_position;
+  position_ = at;
+  transcoded_.clear();
+  decoder_.emplace(entry.decoder);
+  return {};
+}
+
+Result<bool> FileText::rest_is_utf8() const {
+  TRY_ASSIGN(FileText rest, open(*file_, {.unpack = packed(), .text = options_}, size_));
+  if (auto state = packed() ? std::nullopt : decoder_->state()) {
+    rest.decoder_.emplace(std::move(*state));
+    rest.read_ = read_;
+    rest.position_ = position_;
+  }
+  rest.finished_ = finished_;
+  for (Buffer piece; pending_signal() == 0; piece.clear()) {
+    const bool looked_so = rest.looks_like_utf8();
+    // The reading itself reports an error when it gets there.
+    if (rest.read(piece, kTextPieceBytes).value_or(0) == 0 ||
+        (looked_so && !rest.looks_like_utf8()))
+      return rest.looks_like_utf8();
+  }
+  return fail(Errc::kCancelled, "cancelled");
+}
+
+Result<std::string> FileText::doubt() {
+  if (looks_like_utf8() && !std::exchange(rest_is_checked_, true)) {
+    TRY_ASSIGN(const bool is_utf8, rest_is_utf8());
+    if (!is_utf8) decoder_->rule_out_utf8();
+  }
+  return decoder_ ? decoder_->doubt() : std::string();
 }
 
 Result<std::size_t> FileText::read_file(Buffer& out, std::size_t bytes) {
@@ -172,14 +258,28 @@ Result<std::size_t> FileText::read_unpacked(Buffer& out, std::size_t bytes) {
   return out.size() - before;
 }
 
+/// Converts about so many bytes into `transcoded_`, which is empty. False at the end of the file.
+Result<bool> FileText::convert_more(std::size_t bytes) {
+  const std::size_t least = !skipping_ ? kMagicBytes : position_ == 0 ? kByteOrderMarkBytes : 1;
+  TRY_ASSIGN(const std::size_t got,
+             read_unpacked(transcoded_, std::max(skipping_ ? bytes / kTextGrowth : bytes, least)));
+  // Some encodings can be indexed only at the start of a line.
+  if (const std::size_t lines = index_ != nullptr ? transcoded_.text().rfind('\n') + 1 : 0;
+      lines > 0) {
+    read_ -= static_cast<std::int64_t>(got - lines);
+    transcoded_.resize(lines);
+  }
+  decoder_->convert(transcoded_, 0, got == 0 && (unpacker_ ? end().has_value() : finished_));
+  return got > 0;
+}
+
 Result<std::size_t> FileText::read(Buffer& out, std::size_t bytes) {
   if (bytes == 0) return bytes;
   std::size_t got = 0;
   if (decoder_ && !(decoder_->passes_unchanged() && transcoded_.empty())) {
     while (transcoded_.empty()) {
-      TRY_ASSIGN(got, read_unpacked(transcoded_, std::max(bytes, kMagicBytes)));
-      decoder_->convert(transcoded_, 0, got == 0 && (unpacker_ ? end().has_value() : finished_));
-      if (got == 0) break;
+      TRY_ASSIGN(const bool more, convert_more(bytes));
+      if (!more) break;
     }
     got = std::min(bytes, transcoded_.size());
     out.append(transcoded_.bytes().first(got));
@@ -188,6 +288,7 @@ Result<std::size_t> FileText::read(Buffer& out, std::size_t bytes) {
     TRY_ASSIGN(got, read_unpacked(out, bytes));
   }
   position_ += static_cast<std::int64_t>(got);
+  TRY(add_to_index());
   return got;
 }
 
@@ -201,8 +302,8 @@ Result<std::string> FileText::start(std::size_t bytes) {
 }
 
 Result<std::string> FileText::skip_to(std::int64_t position, Sample* all) {
-  if (plain() && all == nullptr)
-    read_ = position_ = std::max(position_, position - std::int64_t{kTailBytes});
+  if (all == nullptr) TRY(jump_towards(position - std::int64_t{kTailBytes}));
+  skipping_ = true;
   Buffer piece;
   for (;;) {
     piece.consume_front(piece.size() - std::min(piece.size(), kTailBytes));
@@ -210,10 +311,13 @@ Result<std::string> FileText::skip_to(std::int64_t position, Sample* all) {
     TRY_ASSIGN(
         const std::size_t got,
         read(piece, std::min(kTextPieceBytes, static_cast<std::size_t>(position - position_))));
-    if (got == 0) return std::string(piece.text());
+    if (got == 0) break;
     if (all != nullptr) all->extend(piece.text().substr(before));
     if (pending_signal() != 0) return fail(Errc::kCancelled, "cancelled");
   }
+  skipping_ = false;
+  if (decoder_) decoder_->forget_doubts();
+  return std::string(piece.text());
 }
 
 }  // namespace spool

@@ -4,6 +4,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -55,6 +56,8 @@ class OpenFile {
   /// Whether a process has it open for writing. The kernel tells only the owner and root, and
   /// only on a local file system.
   [[nodiscard]] Writers writers() const;
+  /// Whether only this host changes it, so that its times are by this clock.
+  [[nodiscard]] bool is_local() const;
   /// Where it is now, after any rename; empty if it is deleted, or without /proc.
   [[nodiscard]] std::string present_path() const;
 
@@ -79,12 +82,24 @@ struct Sample {
   auto operator<=>(const Sample&) const = default;
 };
 
+/// The latest places at which the conversion of each file can continue, so that reaching the end of
+/// a log does not take converting all of it. For one thread.
+struct TextIndex {
+  struct Entry {
+    std::int64_t file_position = 0;
+    Sample before;  ///< the bytes of the file that end there
+    TextDecoder::State decoder;
+  };
+  std::map<FileId, std::map<std::int64_t, Entry>> files;  ///< by position in the text
+};
+
 class FileText {
  public:
   struct Decoding {
     bool unpack = false;
     TextDecoder::Options text = {};
     bool keeps_archives = false;  ///< a packed file that is not unpacked is not converted either
+    TextIndex* index = nullptr;   ///< optional; must outlive the FileText
   };
   static constexpr std::size_t kTailBytes = 1024;
 
@@ -107,14 +122,22 @@ class FileText {
   [[nodiscard]] Result<std::string> skip_to(std::int64_t position, Sample* all = nullptr);
   /// After read() has returned 0: an error if the text is cut off inside a compressed block.
   [[nodiscard]] Result<void> end() const { return unpacker_ ? unpacker_->end() : Result<void>(); }
+  /// As TextDecoder::doubt(), for the text that was read and not skipped. If that looks like UTF-8,
+  /// checks the rest of the file too.
+  [[nodiscard]] Result<std::string> doubt();
   /// As those of TextDecoder.
-  [[nodiscard]] std::string doubt() const { return decoder_ ? decoder_->doubt() : std::string(); }
+  [[nodiscard]] bool looks_like_utf8() const { return decoder_ && decoder_->looks_like_utf8(); }
   [[nodiscard]] bool holds_back() const { return decoder_ && decoder_->holds_back(); }
   /// The file is finished, so that its last bytes are converted even if they are incomplete.
   void set_finished() { finished_ = true; }
 
  private:
   FileText(const OpenFile& file, std::int64_t size) : file_(&file), size_(size) {}
+  [[nodiscard]] Result<bool> convert_more(std::size_t bytes);
+  [[nodiscard]] Result<Sample> sample_before(std::int64_t file_position) const;
+  [[nodiscard]] Result<void> add_to_index();
+  [[nodiscard]] Result<void> jump_towards(std::int64_t position);
+  [[nodiscard]] Result<bool> rest_is_utf8() const;
   [[nodiscard]] Result<std::size_t> read_file(Buffer& out, std::size_t bytes);
   [[nodiscard]] Result<std::size_t> read_unpacked(Buffer& out, std::size_t bytes);
 
@@ -126,6 +149,11 @@ class FileText {
   std::optional<TextDecoder> decoder_;
   Buffer transcoded_;  ///< not returned yet
   bool finished_ = false;
+  bool skipping_ = false;  ///< nothing is converted ahead
+  bool rest_is_checked_ = false;
+  TextDecoder::Options options_;
+  TextIndex* index_ = nullptr;  ///< null unless the file is converted, and not packed
+  FileId id_;                   ///< with `index_`
 };
 
 }  // namespace spool

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "files/delivery_notes.h"
 #include "files/file_tracker.h"
 
 namespace spool {
@@ -27,6 +28,7 @@ class LoadNotes {
     std::vector<TrackedFile> files;
     std::optional<FileTracker::Times> times;  ///< nullopt if no run has saved anything
     std::vector<std::uint32_t> used_folders;  ///< of the FileFinder
+    DeliveryNotes deliveries;
     bool misses_files = false;  ///< files that are to be stored again have been forgotten
   };
   /// nullopt if a note is unknown. For `old_proof` see TrackedFile::from_note().
@@ -52,6 +54,7 @@ class LoadNotes {
   /// For --after, which forgets the files. Older releases ignore the part of the note that has
   /// them.
   void set_used_folders(const std::vector<std::uint32_t>& sums);
+  void set_deliveries(const DeliveryNotes& notes) { deliveries_ = notes.words(); }
   /// The file's note may be out of date.
   void touch(const TrackedFile& file) {
     if (touched_) touched_->insert(&file);
@@ -71,6 +74,7 @@ class LoadNotes {
   const std::string contents_;
   const std::string times_;
   std::string used_folders_;
+  std::string deliveries_;
   std::optional<std::set<const TrackedFile*>> touched_;  ///< nullopt for all
 };
 

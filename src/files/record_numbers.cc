@@ -85,7 +85,10 @@ void RecordNumbers::advance(std::int64_t records) {
 
 bool RecordNumbers::send(TopicProducer& topic, PartitionId partition, ProducerRecord& record) {
   record.origin = {selected_, next()};
-  const bool sent = topic.send(partition, record);
+  const bool sent =
+      deferred.is_active()
+          ? deferred.add(record, std::bind_front(&TopicProducer::send, &topic, partition))
+          : topic.send(partition, record);
   advance(1);
   return sent;
 }
@@ -93,6 +96,7 @@ bool RecordNumbers::send(TopicProducer& topic, PartitionId partition, ProducerRe
 std::optional<BatchBuilder::Taken> RecordNumbers::send_delimited(
     std::optional<TimestampMs> timestamp, std::string_view text, char delimiter,
     std::size_t value_max) {
+  if (deferred.is_active()) return BatchBuilder::Taken{};
   if (partitions_ > 1) {  // up to the next seed
     std::size_t end = 0;
     for (std::int64_t n = next().value() % kSeedRun; n < kSeedRun && end != text.size(); ++n)

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "backend/producer.h"
+#include "runtime/deferred_records.h"
 
 namespace spool {
 
@@ -36,6 +37,12 @@ class RecordNumbers {
   /// Whether a record that the topic's configs refuse has a number. It has none in a run that must
   /// match what an interrupted run of 0.4.0 or earlier has stored.
   [[nodiscard]] bool counts_refused() const { return counts_refused_; }
+
+  /// The records of the file from this number on were never sent.
+  void take_back(std::int32_t file, Offset from) { file_.source(source_of(file)).next = from; }
+
+  /// While it is active, it gets the records of send(), and send_delimited() takes none.
+  DeferredRecords deferred;
 
   // As those of TopicProducer.
   [[nodiscard]] bool send(TopicProducer& topic, PartitionId partition, ProducerRecord& record);

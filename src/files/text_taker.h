@@ -2,6 +2,7 @@
 /// What FileLoader needs of the command: the making and storing of records.
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -51,6 +52,27 @@ class TextTaker {
   virtual void begin_run(const std::string& dialect) = 0;
   /// The command has had all its text, unless reading has failed. Updates `dialect`. False to stop.
   [[nodiscard]] virtual bool end_run(const Result<void>& read, std::string& dialect) = 0;
+
+  /// Before begin_file(). `defers`: try to make roll_back() possible.
+  virtual void begin_delivery(const TrackedFile& file, bool defers) = 0;
+  /// What has become of the text of a delivery.
+  struct Yield {
+    std::int64_t records = 0;
+    std::int64_t oldest_ms = -1;  ///< of the records that are older than the retention, if any
+    std::int64_t deleted = -1;    ///< from the topic before the first of those, if that is known
+    std::optional<Diagnostic> expiry = {};  ///< if retention would remove all of them at once
+  };
+  /// After all of its text. Waits for the results of a program.
+  [[nodiscard]] virtual Result<Yield> end_delivery() = 0;
+  /// Forgets the records of the delivery. False if that takes a restart of the command.
+  [[nodiscard]] virtual bool roll_back(const TrackedFile& file) = 0;
+  /// With the numbers of a Yield: whether those records are still in the topic, and now stay there.
+  [[nodiscard]] virtual bool retains(std::int64_t oldest_ms, std::int64_t deleted) = 0;
+  /// A long option without its dashes, and its value; or nullopt to leave the option out.
+  using OptionChanges = std::map<std::string_view, std::optional<std::string>>;
+  /// The end of a hint: "run: ", and this command for only that file.
+  [[nodiscard]] virtual std::string rerun_hint(const TrackedFile& file, OptionChanges changes) = 0;
+
   /// Why the program of --exec has failed, if it has and the target has not.
   [[nodiscard]] virtual std::optional<Error> program_failure() = 0;
   /// Waits until that time of the steady clock, or until `fd` is readable. False to stop.

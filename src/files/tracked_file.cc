@@ -1,6 +1,7 @@
 #include "files/tracked_file.h"
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 #include <numeric>
 #include <sstream>
@@ -120,12 +121,15 @@ void TrackedFile::observe(const FileVersion& now, const std::string& now_path) {
   if (changed && progress != Progress::kAbandoned) progress = Progress::kUnread;
   if (now_path != path && progress == Progress::kRefused) progress = Progress::kUnread;
   if (changed || now_path != path) due_ms = 0;
+  if (changed) refused = false;
   version = now;
   path = now_path;
 }
 
 void TrackedFile::cast_doubt(Doubt why) {
-  if (why != Doubt::kNone && (doubt == Doubt::kNone || doubt == Doubt::kHeaderOnly)) doubt = why;
+  static constexpr std::array kClearable{Doubt::kNone, Doubt::kHeaderOnly, Doubt::kExpired,
+                                         Doubt::kGuessedForm};
+  if (std::ranges::find(kClearable, why) > std::ranges::find(kClearable, doubt)) doubt = why;
 }
 
 void TrackedFile::rewind() {
@@ -147,7 +151,9 @@ void TrackedFile::check_invariants() const {
 
 std::string TrackedFile::note() const {
   NoteWriter writer;
-  const Progress saved = done() || progress == Progress::kAbandoned ? progress : Progress::kUnread;
+  const Progress saved = done()           ? progress
+                         : is_set_aside() ? Progress::kAbandoned
+                                          : Progress::kUnread;
   each_common_field(*this, place, saved, std::ref(writer));
   each_later_field(*this, std::ref(writer));
   writer.out.shrink_to_fit();

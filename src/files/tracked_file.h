@@ -28,7 +28,9 @@ enum class Doubt : std::uint8_t {
   kSplitRecord = 10,
   kOlderRelease = 11,
   kVanishedFailure = 12,
-  kLast = kVanishedFailure,
+  kMistypedFilter = 13,
+  kOversized = 14,
+  kLast = kOversized,
 };
 
 /// The numbers of its enums are saved.
@@ -76,7 +78,8 @@ struct TrackedFile {
   std::int64_t since_ns = 0;
 
   Sample stored;  ///< of all the text that has become records; its size is the position
-  Sample lead;    ///< of the first line, up to kLeadBytes
+  /// Of the first line, up to kLeadBytes. Of a longer start while a delivery is not begun().
+  Sample lead;
   Sample head;    ///< of up to kHeadBytes at the start; saved before the first record is sent
   Sample tail;    ///< of the last bytes of `stored`
   Sample copied;  ///< of a rotated copy, all of which was compared with this file
@@ -91,7 +94,11 @@ struct TrackedFile {
   // Not saved.
   std::shared_ptr<OpenFile> open;  ///< with -f, so that it can be finished wherever it is moved
   Scope scope = Scope::kDormant;
-  bool rewound = false;  ///< until the next look
+  /// A delivery that was refused under a matching name. It is saved as Progress::kAbandoned, which
+  /// ends when an argument matches the file.
+  bool refused = false;
+  bool finishing = false;  ///< it was not read, but should soon be finished
+  bool rewound = false;    ///< until the next look
   /// By the steady clock: until then, a follower has nothing to do for this version.
   std::int64_t due_ms = 0;
 
@@ -108,8 +115,15 @@ struct TrackedFile {
   [[nodiscard]] bool is_changed(const FileVersion& now, const std::string& now_path) const;
   /// Takes the version and the path that a look has found.
   void observe(const FileVersion& now, const std::string& now_path);
-  /// Keeps the first doubt that cannot be cleared.
+  /// Keeps the doubt that is hardest to clear, and of equal ones the first.
   void cast_doubt(Doubt why);
+  void refuse_delivery() {
+    progress = Progress::kRefused;
+    refused = scope == Scope::kNamed;
+  }
+  [[nodiscard]] bool is_set_aside() const {
+    return progress == Progress::kAbandoned || (refused && !done());
+  }
   /// Forgets what was stored, but not how the text begins.
   void rewind();
   void check_invariants() const;

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "format/readers/header_check.h"
 #include "format/readers/joined_lines.h"
 #include "format/readers/json_input.h"
 
@@ -145,6 +146,8 @@ Framer::Step Framer::skip_line(std::string_view buffer, bool eof) {
   const std::size_t end = buffer.find_first_of(transcodes() ? "\r\n" : "\n");
   const bool found = end != std::string_view::npos;
   const bool rest_of_crlf = buffer.front() == '\n' && mark().context == 1;
+  if (options_.csv.check != nullptr)
+    options_.csv.check->see_skipped(buffer.substr(0, end), number_ + 1);
   resume({number_ + (found && !rest_of_crlf ? 1 : 0), found && buffer[end] == '\r' ? 1 : 0}, {});
   return {Got::kSkipped, found ? end + 1 : buffer.size(), SkippedText::kHeader};
 }

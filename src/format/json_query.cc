@@ -22,6 +22,7 @@ namespace spool {
 
 struct JsonQuery::Program {
   static inline thread_local std::int64_t thread_failures = 0;
+  static inline thread_local std::int64_t thread_mixed_comparisons = 0;
   /// The last failure: what was applied, such as "contains", and to what.
   static inline thread_local std::pair<std::string_view, std::string_view> thread_problem;
   using Kind = JsonExpression::Kind;
@@ -125,9 +126,10 @@ struct JsonQuery::Program {
 
   /// Numbers in strings, as CSV gives them, are a mistake unless the field also has real numbers.
   void note_comparison(const TypedJson& a, const TypedJson& b) const {
-    if (compared_numbers.load(std::memory_order_relaxed)) return;
-    const TypedJson& other = a.json.is_number() ? b : a;
     if (!a.json.is_number() && !b.json.is_number()) return;
+    const TypedJson& other = a.json.is_number() ? b : a;
+    if (other.json.is_string() && other.type == nullptr) ++thread_mixed_comparisons;
+    if (compared_numbers.load(std::memory_order_relaxed)) return;
     if (other.json.is_number() || other.type != nullptr) {
       compared_numbers = true;
     } else if (other.json.is_string()) {
@@ -364,6 +366,10 @@ Result<bool> JsonQuery::extract(std::string_view json, std::string& out, bool as
 
 std::int64_t JsonQuery::failures_in_thread() {
   return Program::thread_failures;
+}
+
+std::int64_t JsonQuery::mixed_comparisons_in_thread() {
+  return Program::thread_mixed_comparisons;
 }
 
 void JsonQuery::report_failures(std::string_view outcome, const Reporter& reporter) const {

@@ -51,6 +51,8 @@ class JsonQuery {
   void report_mistakes(const Reporter& reporter) const;
   /// The failures of all queries in the calling thread.
   [[nodiscard]] static std::int64_t failures_in_thread();
+  /// Likewise, how often a number was compared with a string, which always counts as greater.
+  [[nodiscard]] static std::int64_t mixed_comparisons_in_thread();
 
  private:
   struct Program;

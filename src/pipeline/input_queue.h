@@ -112,6 +112,7 @@ class InputQueue final : public ProgramInput {
   [[nodiscard]] bool separate_files();
   /// Drops the uncommitted records of this InputFile::log, and rewinds the others.
   void hold_back(const std::string& log);
+  void release(const std::string& log) { held_logs_.erase(log); }
   /// Whether the caller must not add this record, because its log is held back.
   [[nodiscard]] bool is_held(const InputSource& source) const {
     return !held_logs_.empty() && held_logs_.contains(source.file->log);

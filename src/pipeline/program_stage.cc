@@ -103,6 +103,26 @@ void ProgramStage::recover() {
   } else {
     return;
   }
+  restart_runner();
+}
+
+bool ProgramStage::roll_back(const DeferredRecords& records, const std::string& log) {
+  abandon({Errc::kCancelled, 0, "cancelled"});
+  if (!records.is_active() || !commits_.status() || pending_signal() != 0) return false;
+  queue_.hold_back(log);
+  queue_.release(log);
+  commits_.roll_back();
+  restart_runner();
+  return phase_ == Phase::kRunning;
+}
+
+Result<void> ProgramStage::drain() {
+  press_until([&] { return queue_.uncommitted() == 0; });
+  TRY(status());
+  return queue_.uncommitted() > 0 ? fail(Errc::kCancelled, "cancelled") : Result<void>();
+}
+
+void ProgramStage::restart_runner() {
   runner_.reset();
   commits_.discard();
   wiring_.account().give_back_pending();
@@ -231,9 +251,7 @@ Result<void> ProgramStage::checkpoint(const InputProgress& input, Save save) {
   input_ended_ = input.ended;
   if (status()) commits_.defer_checkpoint(input);
   if (save == Save::kLast) return finish();
-  if (save == Save::kNow) press_until([&] { return queue_.uncommitted() == 0; });
-  TRY(status());
-  if (save == Save::kNow && queue_.uncommitted() > 0) return fail(Errc::kCancelled, "cancelled");
+  TRY(save == Save::kNow ? drain() : status());
   return save == Save::kNow || commits_.has_due_checkpoint() ? commits_.note(commits_.save(save))
                                                              : Result<void>();
 }

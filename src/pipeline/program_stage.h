@@ -58,6 +58,12 @@ class ProgramStage final : public Downstream {
   void end_run(bool waits);
   /// Ends the program, because its input has failed.
   void abandon(const Error& why);
+  /// Waits for the results of all records.
+  [[nodiscard]] Result<void> drain();
+  /// As StageCommits::defer_to(), before the records of a delivery.
+  void defer_to(DeferredRecords& records) { commits_.defer_to(records); }
+  /// Forgets that delivery, and starts another runner. False if the target has some of its results.
+  [[nodiscard]] bool roll_back(const DeferredRecords& records, const std::string& log);
   /// As Runner::drops_input().
   [[nodiscard]] bool drops_input() const { return runner_->drops_input(); }
 
@@ -115,6 +121,7 @@ class ProgramStage final : public Downstream {
   void press_until(const std::function<bool()>& done);
   void stop();
   void recover();
+  void restart_runner();
 
   Producer& target_;
   ProgramRules rules_;

@@ -316,10 +316,14 @@ Result<void> StageCommits::send(const std::vector<TopicProducer*>& to) {
     if (traces_input_) record.origin = queue_[head.source].origin_of(Offset(head.offset));
     const PartitionId partition(head.partition);
     const std::int64_t before = results_ >= 0 ? topic->sent() : 0;
-    const bool sent =
-        head.key_bytes == QueuedHead::kLines
-            ? send_lines(*topic, partition, {*record.value, record.timestamp, record.origin})
-            : topic->send(partition, record);
+    const auto send_now = [topic, partition,
+                           lines = head.key_bytes == QueuedHead::kLines](const ProducerRecord& r) {
+      return lines ? send_lines(*topic, partition, {*r.value, r.timestamp, r.origin})
+                   : topic->send(partition, r);
+    };
+    const bool sent = deferred_results_ != nullptr && deferred_results_->is_active()
+                          ? deferred_results_->add(record, send_now)
+                          : send_now(record);
     if (results_ >= 0)
       file_->source(results_).next = record.origin.offset + (topic->sent() - before);
     if (sent) return {};

@@ -20,6 +20,7 @@
 #include "format/byte_scan.h"
 #include "pipeline/held_results.h"
 #include "pipeline/input_queue.h"
+#include "runtime/deferred_records.h"
 
 namespace spool {
 
@@ -92,6 +93,13 @@ class StageCommits final : public ProgramOutput {
   Result<void> add_lines(TopicProducer& topic, PartitionId partition,
                          const ResultLines& lines) override;
   void discard() override;
+  /// While `records` is active, it gets the committed results. Requires a transactional target.
+  void defer_to(DeferredRecords& records) {
+    deferred_results_ = &records;
+    program_before_ = program_;
+  }
+  /// Forgets the commits since then.
+  void roll_back() { program_ = program_before_; }
   Result<Commit> commit(const InputPositions& positions) override;
   void note_records(std::int64_t count) override { held_records_ = count; }
   Offset position(int id) override { return queue_[id].committed; }
@@ -178,6 +186,8 @@ class StageCommits final : public ProgramOutput {
     InputProgress::Program sealed = {};
   };
   std::optional<Parts> parts_;
+  DeferredRecords* deferred_results_ = nullptr;
+  InputProgress::Program program_before_;  ///< those results
 };
 
 }  // namespace spool

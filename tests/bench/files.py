@@ -115,7 +115,52 @@ class Files(run.Bench):
                 process.terminate()
         yield self.row(name, "ms", used * 1e3, seconds * 1e3, "ratio", 0.01)
 
-    CASES = (("many-files", many_files), ("one-busy", one_busy), ("rotated", rotated), ("settling", settling))
+    def refusal_cost(self, count, options):
+        """The CPU for so many deliveries whose second row is bad."""
+        folder = self.folder(count)
+        for n, path in enumerate(folder.iterdir()):
+            path.write_text(f"id,eur\n{n},1\n{n},x\n")
+        log, argv = self.load(folder)
+        argv += ["--transaction", "--input", "csv", "--columns", "eur:int", *options]
+        quiet = [(os.POSIX_SPAWN_OPEN, 2, os.devnull, os.O_WRONLY, 0)]
+        _, status, usage = os.wait4(os.posix_spawnp(argv[0], argv, self.environ, file_actions=quiet), 0)
+        if os.waitstatus_to_exitcode(status) != 5 or self.stored(log) != 0:
+            raise SystemExit("files.py: not every bad delivery is refused")
+        return usage.ru_utime + usage.ru_stime
+
+    def bad_deliveries(self, name):
+        count = 25 if self.quick else 250
+        for suffix, options in ("", []), ("-piped", ["--pipe", "cat"]):
+            few, many = (min(self.refusal_cost(n, options) for _ in range(3)) for n in (count, 10 * count))
+            yield self.row(name + suffix, "ms", many * 1e3, few * 1e3, "ratio", 12)
+
+    def append_cost(self, lines):
+        """The CPU of a follower for each line that is appended to a Windows-1252 log of so many."""
+        folder, rounds, line = self.folder(0), 20 if self.quick else 200, b"caf\xe9" + b"x" * 95 + b"\n"
+        (folder / "0.log").write_bytes(line * lines)
+        log, argv = self.load(folder)
+        argv += ["-f", "--encoding", "WINDOWS-1252"]
+        with subprocess.Popen(argv, env=self.environ) as process, (folder / "0.log").open("ab", 0) as file:
+            try:
+                used_ns = []
+                for count in range(lines, lines + rounds + 1):
+                    while self.stored(log) < count:
+                        if process.poll() is not None:
+                            raise SystemExit("files.py: the follower has ended")
+                        time.sleep(0.01)
+                    # The main thread does the reading.
+                    used_ns.append(int(pathlib.Path(f"/proc/{process.pid}/schedstat").read_text().split()[0]))
+                    file.write(line)
+                return (used_ns[-1] - used_ns[0]) / 1e9 / rounds
+            finally:
+                process.terminate()
+
+    def encoded_append(self, name):
+        lines = 10_000 if self.quick else 100_000
+        yield self.row(name, "ms", self.append_cost(10 * lines) * 1e3, self.append_cost(lines) * 1e3, "ratio", 1.5)
+
+    CASES = (("many-files", many_files), ("one-busy", one_busy), ("rotated", rotated), ("settling", settling),
+             ("bad-deliveries", bad_deliveries), ("encoded-append", encoded_append))
 
 
 if __name__ == "__main__":

@@ -14,6 +14,7 @@
 #include "format/escapes.h"
 #include "format/json_record.h"
 #include "format/readers/column_names.h"
+#include "format/readers/header_check.h"
 #include "format/utf8.h"
 
 namespace spool {
@@ -23,11 +24,6 @@ constexpr std::string_view kCsvSeparators = "\t,;|";
 constexpr std::string_view kEndOfDump = "\\.";
 constexpr const char* kEscapedAdvice =
     "if quotes are ordinary characters, as in a database's dump, use --input tsv-escaped";
-
-bool is_csv_number(std::string_view text) {
-  return text.find_first_of("0123456789") != text.npos &&
-         text.find_first_not_of("0123456789+-.,:/ ") == text.npos;
-}
 
 /// The size of the LF, CR or CRLF at the start of `text`.
 std::size_t csv_line_end(std::string_view text) {
@@ -113,6 +109,7 @@ class CsvObjectReader final : public RecordReader {
       piece = header_.empty() ? begin_table(buffer, last) : row(buffer, last);
     searched_ = piece.kind == Kind::kNeedMore ? buffer.size() : 0;
     if (piece.kind != Kind::kNeedMore || !over) return piece;
+    if (header_.empty()) line = lines_ + 1 + count_csv_lines(buffer.substr(0, unfinished_at_));
     return fatal(fmt::format("the row exceeds the limit of {} bytes, or a quote is not closed",
                              kCsvInputBytesMax));
   }
@@ -250,6 +247,7 @@ class CsvObjectReader final : public RecordReader {
   bool look_ahead(std::string_view buffer, bool eof, std::size_t& at, Candidate& out) {
     for (out = {}; at < buffer.size() && out.text.empty();) {
       const std::string_view text = buffer.substr(at, scan(buffer.substr(at)));
+      unfinished_at_ = at;
       if (at + text.size() == buffer.size() && !eof) return false;
       if (!is_empty_row(scanner_) && text.find_first_not_of(' ') != text.npos) {
         out = {at, text, line + count_csv_lines(buffer.substr(0, at)), {}, true};
@@ -320,6 +318,9 @@ class CsvObjectReader final : public RecordReader {
     if (const std::string problem = set_header(separators, header.text); !problem.empty())
       return fatal(problem);
     header_line_ = line;
+    if (options_.check != nullptr)
+      options_.check->see_header(scanned_row(header_),
+                                 !options_.titles || !options_.columns.empty());
     const bool expected = known_.are(scanned_names());
     warn_about_header(titled ? first.text : std::string_view(), expected);
     const std::size_t end = header.start + header.text.size();
@@ -335,11 +336,11 @@ class CsvObjectReader final : public RecordReader {
     };
     const auto blank = std::ranges::find_if(scanner_.cells(), has_blanks);
     if (!title.empty()) {
-      warn_of_loss(
+      warn_of_header(
           fmt::format("using this line as the header, and skipping the title {}", in_quotes(title)),
           fmt::format("--skip-lines {} confirms that", line - 1));
     } else if (options_.titles && has_number() && !expected) {
-      warn_of_loss(
+      warn_of_header(
           fmt::format("using {} as the header, although it looks like data", in_quotes(header_)),
           fmt::format("--skip-lines {} confirms that", line - 1));
     } else if (blank != scanner_.cells().end()) {
@@ -352,6 +353,16 @@ class CsvObjectReader final : public RecordReader {
   void warn_of_loss(std::string text, std::string hint) {
     guess = Diagnostic{Level::kWarning, std::move(text), {std::move(hint)}};
     may_lose = true;
+  }
+
+  void warn_of_header(std::string text, std::string hint) {
+    warn_of_loss(std::move(text), std::move(hint));
+    may_lose = options_.check == nullptr;
+    if (!may_lose) options_.check->note_guess();
+  }
+
+  [[nodiscard]] HeaderCheck::Row scanned_row(std::string_view text) const {
+    return {text, scanner_.cells(), line, line + count_csv_lines(text)};
   }
 
   /// The separators that split both rows into the same number of cells. A tab is rarely text.
@@ -420,6 +431,8 @@ class CsvObjectReader final : public RecordReader {
     const bool blank_line = names_.size() > 1 && scanner_.cells().size() == 1 &&
                             text.find_first_not_of(" \t") == text.npos;
     if (!blank_line && (options_.escaped ? text != kEndOfDump : !is_empty_row(scanner_))) {
+      if (options_.check != nullptr && options_.check->wants_rows())
+        options_.check->see_row(scanned_row(text));
       kind = convert(text) ? Kind::kRecord : Kind::kBad;
       if (kind == Kind::kRecord) check_first_row();
       if (kind == Kind::kRecord) check_row(text);
@@ -432,10 +445,10 @@ class CsvObjectReader final : public RecordReader {
   void check_first_row() {
     if (header_line_ == 0 || !options_.titles || has_number()) return;
     if (line > header_line_ + count_csv_lines(header_) + 1)
-      warn_of_loss("storing this row as data, although it may be the header",
-                   fmt::format("if it is the header and {} is a title, use "
-                               "--skip-lines {}",
-                               in_quotes(header_), line - 1));
+      warn_of_header("storing this row as data, although it may be the header",
+                     fmt::format("if it is the header and {} is a title, use "
+                                 "--skip-lines {}",
+                                 in_quotes(header_), line - 1));
   }
 
   /// Warns once of a total, and once of rows of a TSV file that quotes have joined.
@@ -555,7 +568,8 @@ class CsvObjectReader final : public RecordReader {
   std::string problem_;
   std::string escaped_;
   std::string scratch_;
-  std::size_t searched_ = 0;  ///< bytes known not to complete a row
+  std::size_t searched_ = 0;       ///< bytes known not to complete a row
+  std::size_t unfinished_at_ = 0;  ///< the last row that the search for the header has looked at
   std::int64_t lines_;
   bool after_cr_;
 };

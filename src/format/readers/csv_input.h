@@ -15,6 +15,8 @@ inline constexpr std::size_t kCsvInputBytesMax = std::size_t{16} << 20;  ///< of
 inline constexpr std::size_t kCsvInputColumnsMax = 16384;
 inline constexpr std::int64_t kCsvTitleLinesMax = 100;
 
+class HeaderCheck;
+
 struct CsvOptions {
   char separator = '\0';  ///< NUL: detect it
   bool titles = true;     ///< whether a title may precede the header
@@ -29,6 +31,8 @@ struct CsvOptions {
   std::function<CellType(std::string_view name)> type_of = {};
   /// The dialect of the file that this one was rotated from, whose header it may lack.
   std::string inherited = {};
+  /// Optional. It takes the guesses about the header, in place of RecordReader::may_lose.
+  HeaderCheck* check = nullptr;
 };
 
 /// `dialect` is empty, or what an earlier reader of the same file returned.

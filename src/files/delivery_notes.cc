@@ -1,0 +1,67 @@
+#include "files/delivery_notes.h"
+
+#include <fmt/format.h>
+
+#include "base/text_file.h"
+#include "format/values.h"
+
+namespace spool {
+namespace {
+
+constexpr std::string_view kHeaderWord = "header=";
+constexpr std::string_view kReviewWord = "review=";
+constexpr std::size_t kUsualHeadersMax = 16;
+
+std::string review_key(const FileVersion& v) {
+  return fmt::format("{:x}.{:x}", v.id.inode,
+                     Sample::of(fmt::format("{} {} {}", v.id.birth, v.size, v.modified_ns)).crc);
+}
+
+}  // namespace
+
+void DeliveryNotes::parse_word(std::string_view word) {
+  if (std::int64_t sum = 0;
+      word.starts_with(kHeaderWord) && number(word.substr(kHeaderWord.size()), sum))
+    add_usual_header(static_cast<std::uint32_t>(sum));
+  if (!word.starts_with(kReviewWord)) return;
+  const auto fields = split(word.substr(kReviewWord.size()), ',');
+  Review r;
+  std::size_t at = 0;
+  for (std::int64_t* field : {&r.refused_for, &r.header, &r.skip_lines, &r.oldest_ms, &r.deleted})
+    if (++at >= fields.size() || (fields[at] != "-1" && !number(fields[at], *field))) return;
+  reviews_[std::string(fields.front())] = r;
+}
+
+std::string DeliveryNotes::words() const {
+  std::string out;
+  for (const std::uint32_t header : headers_)
+    out += fmt::format(" {}{}", kHeaderWord, header);
+  for (const auto& [key, r] : reviews_)
+    out += fmt::format(" {}{},{},{},{},{},{}", kReviewWord, key, r.refused_for, r.header,
+                       r.skip_lines, r.oldest_ms, r.deleted);
+  return out;
+}
+
+void DeliveryNotes::add_usual_header(std::uint32_t header) {
+  std::erase(headers_, header);
+  if (headers_.size() == kUsualHeadersMax) headers_.erase(headers_.begin());
+  headers_.push_back(header);
+}
+
+DeliveryNotes::Review DeliveryNotes::review(const FileVersion& version) const {
+  const auto found = reviews_.empty() ? reviews_.end() : reviews_.find(review_key(version));
+  return found == reviews_.end() ? Review() : found->second;
+}
+
+void DeliveryNotes::set_review(const FileVersion& version, const Review& review) {
+  reviews_[review_key(version)] = review;
+}
+
+void DeliveryNotes::keep_only(const std::vector<TrackedFile>& files) {
+  auto all = std::exchange(reviews_, {});
+  for (const TrackedFile& f : files)
+    if (!all.empty() && !f.gone() && (!f.done() || f.doubt != Doubt::kNone))
+      reviews_.insert(all.extract(review_key(f.version)));
+}
+
+}  // namespace spool

@@ -1,0 +1,205 @@
+/// How FileLoader judges a delivery before its commit, and rolls back one that is bad or doubtful.
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "files/file_loader.h"
+
+namespace spool {
+namespace {
+
+std::uint32_t header_of_dialect(std::string_view dialect) {
+  return HeaderCheck::checksum(dialect.substr(dialect.find('\n') + 1));
+}
+
+}  // namespace
+
+/// An older release has noted headers only with their files.
+void FileLoader::recall_headers() {
+  if (!delivery_notes_.usual_headers().empty()) return;
+  for (const TrackedFile& f : tracker_.files())
+    if (f.doubt == Doubt::kNone && !f.dialect.empty())
+      delivery_notes_.add_usual_header(header_of_dialect(f.dialect));
+}
+
+/// Fails if the delivery is to be rolled back; the hints of `what` are for that case. Otherwise
+/// warns, and keeps the file from --after unless this run confirms it.
+Result<void> FileLoader::raise_doubt(TrackedFile& f, Doubt doubt, Diagnostic what) {
+  if (in_delivery_ && refuses_doubts()) {
+    refused_for_ = doubt;
+    what.hints.push_back("to store it as it is, " +
+                         taker_.rerun_hint(f, {{"after", std::nullopt}, {"strict", std::nullopt}}));
+    return fail(Errc::kInvalid, std::move(what.text), std::move(what.hints));
+  }
+  // The producer warns of old records, and the reader of its guesses.
+  const bool is_told = doubt == Doubt::kExpired || f.doubt == doubt ||
+                       (doubt == Doubt::kGuessedForm && header_check_.guess());
+  if (!is_told) report_once(f, what.text, {Level::kWarning, what.text});
+  if (delivery_notes_.review(f.version).refused_for != static_cast<int>(doubt)) f.cast_doubt(doubt);
+  return {};
+}
+
+Result<void> FileLoader::doubt_encoding(Reading& r) {
+  if (r.doubted_encoding || (!in_delivery_ && r.file.doubt == Doubt::kEncoding)) return {};
+  TRY_ASSIGN(const std::string doubt, r.text.doubt());
+  if (doubt.empty()) return {};
+  r.doubted_encoding = true;
+  Diagnostic what{.text = fmt::format("'{}' {}", r.file.path, doubt)};
+  // Another encoding could change the text that is stored already.
+  if (r.text.looks_like_utf8() && in_delivery_ && !is_appended_)
+    what.hints = {"if it is UTF-8, " + taker_.rerun_hint(r.file, {{"encoding", "UTF-8"}})};
+  return raise_doubt(r.file, Doubt::kEncoding, std::move(what));
+}
+
+Result<void> FileLoader::judge_header(TrackedFile& f) {
+  const auto& mistake = header_check_.mistake();
+  if (!mistake) return {};
+  Diagnostic what{.text = fmt::format(
+                      "{}'{}' line {}: {}", options_.piped ? "the output for " : "", f.path,
+                      mistake->line,
+                      mistake->is_skipped
+                          ? "--skip-lines skips this line, which is the job's usual header"
+                          : "this looks like the header, but a title above it is taken for that")};
+  if (!options_.piped)
+    what.hints = {"if this line is the header, " +
+                  taker_.rerun_hint(f, {{"skip-lines", std::to_string(mistake->line - 1)}})};
+  return raise_doubt(f, Doubt::kGuessedForm, std::move(what));
+}
+
+/// After all of its text is read. An error rolls it back.
+Result<void> FileLoader::judge_delivery(TrackedFile& f) {
+  TRY_ASSIGN(const TextTaker::Yield yield, taker_.end_delivery());
+  notes_->take_doubts(tracker_.files());
+  TRY(judge_header(f));
+  if (yield.expiry)
+    TRY(raise_doubt(f, Doubt::kExpired,
+                    {.text = fmt::format("'{}': {}", f.path, yield.expiry->text),
+                     .hints = yield.expiry->hints}));
+  // It stays unread, so that a corrected filter gets it.
+  if (disposal_ && f.doubt == Doubt::kMistypedFilter && yield.records == 0 && has_record_ &&
+      !is_appended_) {
+    refused_for_ = f.doubt;
+    return fail(
+        Errc::kInvalid,
+        fmt::format("--after: '{}' stays, because {}", f.path, FileDisposal::missing_proof(f)),
+        {"give the column a type with --columns, or compare (.field | tonumber)"});
+  }
+  const auto header = header_check_.header();
+  const bool is_mistaken = header_check_.mistake().has_value();
+  if (header && has_record_ && (!is_mistaken || f.doubt == Doubt::kNone))
+    delivery_notes_.add_usual_header(*header);
+
+  // These doubts only keep the file, and a later run may clear them.
+  const bool is_clear = f.doubt == Doubt::kNone || f.doubt == Doubt::kHeaderOnly;
+  DeliveryNotes::Review review;
+  if (f.doubt == Doubt::kHeaderOnly && header) review.header = *header;
+  if (const auto guess = header_check_.guess(); guess && !is_mistaken) {
+    f.cast_doubt(Doubt::kGuessedForm);
+    review.skip_lines = *guess;
+  }
+  if (yield.oldest_ms >= 0 && !yield.expiry) {
+    f.cast_doubt(Doubt::kExpired);
+    review.oldest_ms = yield.oldest_ms;
+    review.deleted = yield.deleted;
+  }
+  if (f.doubt != Doubt::kNone)
+    delivery_notes_.set_review(f.version, is_clear ? review : DeliveryNotes::Review());
+  return {};
+}
+
+/// Clears the doubt about a stored delivery if its cause has ended. Otherwise returns any remedy.
+Hints FileLoader::review_doubt(TrackedFile& f) {
+  if (!options_.deliveries || f.doubt == Doubt::kNone) return {};
+  DeliveryNotes::Review review = delivery_notes_.review(f.version);
+  if (f.doubt == Doubt::kHeaderOnly && review.header < 0 && !f.dialect.empty())
+    review.header = header_of_dialect(f.dialect);
+  const Doubt reviewed = review.skip_lines >= 0  ? Doubt::kGuessedForm
+                         : review.oldest_ms >= 0 ? Doubt::kExpired
+                         : review.header >= 0    ? Doubt::kHeaderOnly
+                                                 : Doubt::kNone;
+  if (f.doubt != reviewed || (review.skip_lines >= 0 && options_.piped)) return {};
+  if (review.header >= 0 && std::ranges::count(delivery_notes_.usual_headers(), review.header) == 0)
+    return {};
+  if (review.skip_lines >= 0 &&
+      (options_.framing.csv.titles || options_.framing.skip_lines != review.skip_lines))
+    return {fmt::format("its rows are stored; if line {} is its header, {}", review.skip_lines + 1,
+                        taker_.rerun_hint(f, {{"skip-lines", std::to_string(review.skip_lines)}}))};
+  const bool expires = review.oldest_ms >= 0 && !taker_.retains(review.oldest_ms, review.deleted);
+  f.doubt = expires ? Doubt::kExpired : Doubt::kNone;
+  review.skip_lines = -1;
+  delivery_notes_.set_review(f.version, review);
+  touch(f);
+  return {};
+}
+
+/// Reports a delivery that is rolled back. This command does not read that version again.
+void FileLoader::refuse(const TrackedFile& f, const Error& why) {
+  memory_.rejected[f.version.id] = f.version;
+  const Error told{
+      .code = why.code,
+      .context = fmt::format("{}; {} '{}' is stored", why.summary(),
+                             is_appended_ ? "none of the new text of" : "nothing of", f.path),
+      .hints = why.hints};
+  if (refused_for_ == Doubt::kMistypedFilter) return reporter_.report(Level::kWarning, why);
+  // Only another attempt can save the refusal.
+  if (const auto goes_on = set_aside(told, &f); !goes_on)
+    memory_.stop = {f.version.id, goes_on.error()};
+  if (refused_for_ == Doubt::kNone) return;
+  memory_.doubted[f.version] = refused_for_;
+  delivery_notes_.set_review(f.version, {.refused_for = static_cast<int>(refused_for_)});
+}
+
+Result<FileLoader::Next> FileLoader::deliver(TrackedFile& f) {
+  TRY_ASSIGN(const bool ready, is_deliverable(f));
+  if (!ready) return Next::kOn;
+  const TrackedFile before = f;
+  TRY(fingerprint(f));
+  if (f.progress == Progress::kRefused) return Next::kOn;
+  const FramingOptions& framing = options_.framing;
+  header_check_ = HeaderCheck(delivery_notes_.usual_headers(),
+                              framing.mode == FramingOptions::Mode::kCsv && framing.csv.has_header);
+  is_appended_ = f.stored.bytes > 0;
+  refused_for_ = Doubt::kNone;
+  has_record_ = false;
+  in_delivery_ = true;
+  taker_.begin_delivery(f, !memory_.rejected.empty());
+  Result<Next> next = read(f);
+  const auto commit = [&]() -> Result<Next> {
+    TRY(judge_delivery(f));
+    if (!numbers_->deferred.release()) return Next::kStop;
+    in_delivery_ = false;
+    touch(f);
+    // A program's failure must belong to one file.
+    TRY(producer_.resume_file()->options.has_program ? checkpoint(Producer::Save::kNow)
+                                                     : checkpoint_if_due());
+    return Next::kOn;
+  };
+  if (next == Next::kOn && f.done() && (next = commit()) == Next::kOn) return next;
+  in_delivery_ = true;  // for good, unless it is rolled back here
+  std::optional<Error> why = taker_.program_failure();
+  if (!why && !next && is_its_own(next.error())) why = next.error();
+  // The wrong header explains a bad row, and storing the file as it is would not help.
+  if (why && refused_for_ == Doubt::kNone && header_check_.mistake() && !options_.piped)
+    why->hints = {fmt::format(
+        "if line {} is the header, {}", header_check_.mistake()->line,
+        taker_.rerun_hint(f, {{"skip-lines", std::to_string(header_check_.mistake()->line - 1)}}))};
+  const bool changed = !next && next.error().code == Errc::kDeleted && !producer_.failed();
+  if (why) refuse(f, *why);
+  if (why && !memory_.stop && taker_.roll_back(f)) {
+    notes_->take_doubts(tracker_.files());
+    f = before;
+    f.refuse_delivery();
+    touch(f);
+    in_delivery_ = false;
+    dirty_ = true;
+    TRY(checkpoint_if_due());
+    return Next::kOn;
+  }
+  producer_.discard();
+  if (!why && !changed) return next ? Result<Next>(Next::kStop) : next;
+  dropped_ = f.source;
+  return Next::kStop;
+}
+
+}  // namespace spool

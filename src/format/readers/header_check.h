@@ -1,0 +1,70 @@
+#pragma once
+/// Watches the first lines of a delivery for signs that the wrong one is taken for its header.
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "base/csv.h"
+
+namespace spool {
+
+/// Whether a cell is a number, a date or a time.
+[[nodiscard]] bool is_csv_number(std::string_view text);
+
+class HeaderCheck {
+ public:
+  /// Ignores quotes, blanks, the choice of separator and the case of ASCII letters. It is saved.
+  [[nodiscard]] static std::uint32_t checksum(std::string_view line);
+
+  HeaderCheck() = default;
+  /// `usual` has the checksums of the job's earlier headers. `is_table`: a header is to follow the
+  /// lines of --skip-lines; otherwise the last of those counts as the header.
+  HeaderCheck(std::vector<std::uint32_t> usual, bool is_table)
+      : usual_(std::move(usual)), is_table_(is_table) {}
+
+  struct Row {
+    std::string_view text;
+    std::span<const CsvCell> cells;
+    std::int64_t line = 0;
+    std::int64_t last_line = 0;
+  };
+  void see_skipped(std::string_view text, std::int64_t line);
+  /// `is_given`: the options say which line it is, or name some of its columns.
+  void see_header(const Row& header, bool is_given);
+  [[nodiscard]] bool wants_rows() const { return rows_wanted_ > 0; }
+  void see_row(const Row& row);
+  /// The reader has warned that its choice of the header is a guess.
+  void note_guess() { is_guess_ = true; }
+
+  [[nodiscard]] std::optional<std::uint32_t> header() const { return header_; }
+  /// After such a warning: the value of --skip-lines that confirms the guess.
+  [[nodiscard]] std::optional<std::int64_t> guess() const {
+    return is_guess_ ? std::optional(header_line_ - 1) : std::nullopt;
+  }
+  struct Mistake {
+    std::int64_t line = 0;    ///< of the real header
+    bool is_skipped = false;  ///< else a title above it is taken for the header
+  };
+  [[nodiscard]] const std::optional<Mistake>& mistake() const { return mistake_; }
+
+ private:
+  [[nodiscard]] bool is_usual(std::string_view line) const;
+
+  std::vector<std::uint32_t> usual_;
+  bool is_table_ = false;
+  std::optional<std::uint32_t> header_;
+  std::optional<Mistake> mistake_;
+  std::int64_t header_line_ = 0;
+  std::int64_t last_line_ = 0;
+  std::int64_t rows_wanted_ = 0;
+  bool is_guess_ = false;
+  bool may_be_title_ = false;  ///< until the first row
+  bool header_has_number_ = false;
+  std::int64_t names_line_ = 0;  ///< of a first row that could be a header, until the second row
+  bool gap_above_names_ = false;
+};
+
+}  // namespace spool
