@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/shell_words.h"
+#include "files/file_kinship.h"
 #include "files/file_names.h"
 #include "io/owner.h"
 
@@ -48,6 +49,12 @@ void FileSnapshot::assign_homes(const std::vector<TrackedFile>& tracked) {
         file.home = base;
       }
   }
+  logs = propose_logs(tracked, *this);
+}
+
+const std::string* FileSnapshot::log_of(std::string_view path) const {
+  const auto log = logs.find(path);
+  return log == logs.end() ? nullptr : &log->second;
 }
 
 const FoundFile* FileSnapshot::at(std::string_view path) const {
@@ -68,7 +75,8 @@ FileFinder::FileFinder(Options options)
   for (const std::string& text : options_.arguments) {
     arguments_.push_back({text, absolute_name(text), is_file_glob(text)});
     if (arguments_.back().glob) arguments_.back().folder = fixed_folder_of(text);
-    if (!arguments_.back().glob) literals_.insert(arguments_.back().absolute);
+    if (!arguments_.back().glob && !is_excluded(options_.excluded, text))
+      literals_.insert(arguments_.back().absolute);
   }
   for (const int fd : {STDOUT_FILENO, STDERR_FILENO})
     if (const auto version = version_of(fd)) own_output_.push_back(version->id);
@@ -76,22 +84,33 @@ FileFinder::FileFinder(Options options)
 
 bool FileFinder::covers(const std::string& origin) const {
   const auto matches = [&](const Argument& a) {
-    return a.glob && file_glob_matches(a.absolute, origin);
+    return a.glob && file_glob_matches(a.absolute, origin) &&
+           !is_excluded(options_.excluded, origin, a.folder);
   };
-  return (literals_.contains(origin) || std::ranges::any_of(arguments_, matches)) &&
-         !is_excluded(options_.excluded, origin);
+  return literals_.contains(origin) || std::ranges::any_of(arguments_, matches);
+}
+
+bool FileFinder::excludes(const std::string& path) const {
+  if (options_.excluded.empty()) return false;
+  return is_excluded(options_.excluded, path, folder_name(path)) ||
+         std::ranges::any_of(arguments_, [&](const Argument& a) {
+           return a.glob && is_excluded(options_.excluded, path, a.folder);
+         });
 }
 
 void FileFinder::report_once(const Diagnostic& diagnostic) {
   if (warned_.insert(diagnostic.text).second) options_.reporter.report(diagnostic);
 }
 
-void FileFinder::note_used(const Argument& a) {
-  warned_.insert(a.text);  // a follower does not report that it has emptied the folder
-  const std::uint32_t sum = Sample::of(a.folder).crc;
+void FileFinder::note_used(const std::string& name) {
+  const std::uint32_t sum = Sample::of(name).crc;
   std::erase(used_folders_, sum);
   if (used_folders_.size() >= kUsedFoldersMax) used_folders_.erase(used_folders_.begin());
   used_folders_.push_back(sum);
+}
+
+bool FileFinder::was_used(const std::string& name) const {
+  return std::ranges::count(used_folders_, Sample::of(name).crc) > 0;
 }
 
 /// A job that works elsewhere may name a folder before it exists, such as that of a new day.
@@ -99,8 +118,7 @@ void FileFinder::report_no_match(const Argument& a, const std::vector<TrackedFil
   const auto is_needed = [&] {
     const auto is_there = [&](const TrackedFile& f) { return f.origin.starts_with(a.folder); };
     return (options_.used_folders.empty() && std::ranges::none_of(tracked, &TrackedFile::begun)) ||
-           std::ranges::any_of(tracked, is_there) ||
-           std::ranges::count(used_folders_, Sample::of(a.folder).crc) > 0;
+           std::ranges::any_of(tracked, is_there) || was_used(a.folder);
   };
   const bool first = warned_.insert(a.text).second;
   if (::access(a.folder.c_str(), F_OK) != 0 && (errno == ENOENT || errno == ENOTDIR) &&
@@ -139,15 +157,20 @@ Result<void> FileFinder::add_named(const Argument& a, const std::vector<TrackedF
   GlobMatches matches =
       a.glob ? expand_file_glob(a.text) : GlobMatches{{a.text}, {folder_name(a.absolute)}, {}, {}};
   folders_.insert(matches.folders.begin(), matches.folders.end());
-  for (const Error& error : matches.unreadable)
-    if (warned_.insert(error.context).second) unreadable_.push_back(error);
+  for (const auto& [folder, error] : matches.unreadable)
+    if (!is_excluded(options_.excluded, folder, a.folder) && warned_.insert(error.context).second)
+      unreadable_.push_back(error);
   const bool none = std::ranges::all_of(
       matches.names, [&](const std::string& name) { return a.glob && is_state(real_name(name)); });
   if (a.glob && none) report_no_match(a, tracked);
-  if (a.glob && !none) note_used(a);
+  if (a.glob && !none) {
+    warned_.insert(a.text);  // a follower does not report that it has emptied the folder
+    note_used(a.folder);
+  }
   const bool wild_folders = a.glob && a.text.find('/', a.text.find_first_of("*?[")) != a.text.npos;
   for (const std::string& name : matches.names) {
-    if (is_excluded(options_.excluded, name)) continue;
+    if (a.glob ? is_excluded(options_.excluded, name, a.folder) : !literals_.contains(a.absolute))
+      continue;
     const std::string path = real_name(name);
     if (a.glob && is_in_log_directory(path)) {
       report_once({Level::kAdvice,
@@ -170,6 +193,9 @@ Result<void> FileFinder::add_named(const Argument& a, const std::vector<TrackedF
               .name = name,
               .home = path};
     file.literal = file.literal || !a.glob;
+    if (found && !a.glob) note_used(a.absolute);
+    // --after forgets the files that it removes.
+    if (missing && was_used(a.absolute) && ::access(folder_name(path).c_str(), F_OK) == 0) continue;
     const auto is_its = [&](const TrackedFile& f) { return f.origin == a.absolute; };
     // A file that was loaded before may have been rotated or compressed.
     if (found || (missing && std::ranges::any_of(tracked, is_its))) continue;
@@ -193,7 +219,7 @@ Result<void> FileFinder::add_named(const Argument& a, const std::vector<TrackedF
 void FileFinder::add_neighbours(const std::vector<TrackedFile>& tracked, bool all,
                                 FileSnapshot& out) {
   std::set<std::string> folders;
-  std::set<std::uint64_t> moved;
+  std::map<std::uint64_t, const TrackedFile*> moved;
   std::vector<std::string_view> homes;
   for (const FoundFiles* files : {&out.found, &out.absent})
     for (const auto& [path, file] : *files)
@@ -201,7 +227,7 @@ void FileFinder::add_neighbours(const std::vector<TrackedFile>& tracked, bool al
   for (const TrackedFile& f : tracked) {
     if (f.place == TrackedFile::Place::kGone || (!f.wanted() && !all)) continue;
     const FoundFile* const now = add(f.path, out.found).value_or(nullptr);
-    if (now == nullptr || now->version.id != f.version.id) moved.insert(f.version.id.inode);
+    if (now == nullptr || now->version.id != f.version.id) moved[f.version.id.inode] = &f;
     if (f.wanted() && out.named(f.home) == nullptr) homes.push_back(f.home);
   }
   for (std::string_view& home : homes) {
@@ -222,6 +248,20 @@ void FileFinder::add_neighbours(const std::vector<TrackedFile>& tracked, bool al
         (void)add(path, out.found);
     });
   }
+  if (!moved.empty()) add_moved_rotations(moved, folders, out);
+}
+
+/// A log may be rotated into the folder of another argument, and match that only once compressed.
+void FileFinder::add_moved_rotations(const std::map<std::uint64_t, const TrackedFile*>& moved,
+                                     const std::set<std::string>& listed, FileSnapshot& out) {
+  for (const std::string& folder : folders_) {
+    if (listed.contains(folder)) continue;
+    list_folder(folder, [&](const std::string& path, std::uint64_t inode) {
+      const auto file = moved.find(inode);
+      if (file != moved.end() && is_rotation_anywhere(path, file->second->home) && !excludes(path))
+        (void)add(real_name(path), out.found);
+    });
+  }
 }
 
 Result<FileSnapshot> FileFinder::find(const std::vector<TrackedFile>& tracked, bool all) {
@@ -232,8 +272,7 @@ Result<FileSnapshot> FileFinder::find(const std::vector<TrackedFile>& tracked, b
   out.assign_homes(tracked);
   add_neighbours(tracked, all, out);
   for (auto& [path, file] : out.found)
-    if (!file.named() && is_excluded(options_.excluded, path))
-      file.naming = FoundFile::Naming::kExcluded;
+    if (!file.named() && excludes(path)) file.naming = FoundFile::Naming::kExcluded;
   return out;
 }
 

@@ -41,11 +41,16 @@ using FoundFiles = std::map<std::string, FoundFile, std::less<>>;
 struct FileSnapshot {
   FoundFiles found;
   FoundFiles absent;  ///< the names that the arguments give, but that lead to no readable file
+  /// By path, the homes of the logs that named files may be rotations of, although they have a home
+  /// of their own: they are in another folder, or have their number before the extension.
+  std::map<std::string, std::string, std::less<>> logs;
 
   [[nodiscard]] const FoundFile* at(std::string_view path) const;
   /// Whether it is found or absent.
   [[nodiscard]] const FoundFile* named(std::string_view path) const;
-  /// Gives each named rotation the name and the home of its log.
+  /// From `logs`; null if there is none.
+  [[nodiscard]] const std::string* log_of(std::string_view path) const;
+  /// Gives each named rotation the name and the home of its log, or an entry in `logs`.
   void assign_homes(const std::vector<TrackedFile>& tracked);
 };
 
@@ -63,6 +68,8 @@ class FileFinder {
 
   /// Whether an argument is, or matches, this absolute name.
   [[nodiscard]] bool covers(const std::string& origin) const;
+  /// For a file that no argument matches.
+  [[nodiscard]] bool excludes(const std::string& path) const;
   /// `all`: also look for the tracked files that the arguments do not cover.
   [[nodiscard]] Result<FileSnapshot> find(const std::vector<TrackedFile>& tracked, bool all);
   [[nodiscard]] bool is_state(const std::string& path) const {
@@ -74,7 +81,7 @@ class FileFinder {
   [[nodiscard]] std::vector<Error> take_unreadable() { return std::exchange(unreadable_, {}); }
   /// Those that the last find() depended on.
   [[nodiscard]] const std::set<std::string>& folders() const { return folders_; }
-  /// Checksums of the latest fixed folders of globs that have had a file, oldest first.
+  /// Checksums of the latest literal names and folders of globs that had a file, oldest first.
   [[nodiscard]] const std::vector<std::uint32_t>& used_folders() const { return used_folders_; }
 
  private:
@@ -89,13 +96,16 @@ class FileFinder {
   [[nodiscard]] Result<void> add_named(const Argument& argument,
                                        const std::vector<TrackedFile>& tracked, FileSnapshot& out);
   void add_neighbours(const std::vector<TrackedFile>& tracked, bool all, FileSnapshot& out);
-  void note_used(const Argument& argument);
+  void add_moved_rotations(const std::map<std::uint64_t, const TrackedFile*>& moved,
+                           const std::set<std::string>& listed, FileSnapshot& out);
+  void note_used(const std::string& name);
+  [[nodiscard]] bool was_used(const std::string& name) const;
   void report_no_match(const Argument& argument, const std::vector<TrackedFile>& tracked);
   void report_once(const Diagnostic& diagnostic);
 
   const Options options_;
   std::vector<Argument> arguments_;
-  std::set<std::string> literals_;
+  std::set<std::string> literals_;  ///< that are not excluded
   std::string state_;
   std::vector<FileId> own_output_;
   std::set<std::string> folders_;

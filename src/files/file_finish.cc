@@ -32,7 +32,8 @@ Finish judge_finish(const OpenFile& file, const FileVersion& version, const Last
   const OpenFile::Writers writers = file.writers();
   if (writers == OpenFile::Writers::kSome) return {State::kOpen};
   const bool unseen = writers == OpenFile::Writers::kUnknown;
-  if (const std::int64_t wait = time_left(change.seen_ms, settle_ms); unseen && wait > 0)
+  if (const std::int64_t wait = time_left(change.seen_ms, settle_ms);
+      unseen && wait > 0 && !file.is_local())
     return {State::kRecent, wait, unseen};
   // A writer may have added more before it left.
   if (!file.version().value_or(version).has_same_text(version))

@@ -2,7 +2,7 @@
 /// When a file is finished, for --settle, --complete, -w and --transaction: no process has it open
 /// for writing, and spool has seen no change for the settling time.
 ///
-/// The modification time is never trusted, because a sender sets it. Where the writers can be seen,
+/// The modification time is never trusted, because a sender sets it. On a local file system,
 /// the time of the last change is the file's ctime. Elsewhere it is when spool first saw this
 /// version, by its own clock.
 

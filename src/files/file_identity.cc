@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "base/check.h"
+#include "files/delivery_rules.h"
 #include "files/file_kinship.h"
 #include "files/file_names.h"
 
@@ -47,6 +48,7 @@ class IdentityDecision {
     for (const Reason reason :
          {Reason::kRotation, Reason::kShortCopy, Reason::kNewcomer, Reason::kBackup})
       TRY(continue_lost_files(reason));
+    TRY(find_rotated_names());
     // Judging one may add another.
     for (std::size_t i = 0; i < unknown_.size(); ++i)
       TRY(judge_unknown(*unknown_[i]));
@@ -82,6 +84,9 @@ class IdentityDecision {
   [[nodiscard]] Result<void> continue_lost_files(Reason reason);
   void continue_in(const TrackedFile& file, const FoundFile& found, Reason reason);
   void disown(const FoundFile& found);
+  void note_rotation(const TrackedFile& file);
+  [[nodiscard]] Result<void> find_rotated_names();
+  [[nodiscard]] const std::string* proven_log(const FoundFile& found) const;
 
   [[nodiscard]] Result<void> judge_unknown(const FoundFile& found);
   [[nodiscard]] FoundVerdict find_family(const FoundFile& found) const;
@@ -115,6 +120,11 @@ class IdentityDecision {
   std::map<Sample, const TrackedFile*> lost_by_head_;
   /// By their stems, the homes whose files have left them in this look.
   std::map<std::string_view, const TrackedFile*> vacated_;
+  /// Homes, and the folders in which tracked files confirm FileSnapshot::logs.
+  std::set<std::pair<std::string_view, std::string>> rotation_folders_;
+  // For deliveries: the homes that are known to be those of logs.
+  std::set<std::string_view> rotated_;
+  std::set<std::string_view> copytruncated_;
 };
 
 /// An editor renames the old version to a backup, and writes the new one in its place. So a backup
@@ -127,6 +137,8 @@ bool IdentityDecision::is_backup(const FoundFile& found) const {
 
 /// Without a birth time, a new file may have got the inode of a deleted one.
 bool IdentityDecision::may_be_renamed(const TrackedFile& file, const FoundFile& found) const {
+  if (rules_.deliveries && has_left(file))
+    return found.version.id.has_birth() || found.version.has_same_text(file.version);
   return found.path == file.path || found.version.id.has_birth() || file.open ||
          found.version.has_same_text(file.version) || !found.named() ||
          is_rotation_name(found.path, file.home);
@@ -152,9 +164,10 @@ Result<void> IdentityDecision::match_identities() {
         verdict = {.kind = Kind::kSame, .checked = *checked, .at = &found, .copied = f.copied};
         owners_[&found] = &f;
         by_id.erase(same);
-        const bool undecided = rules_.first_look || found.version != f.version ||
-                               found.path != f.path ||
-                               f.progress == TrackedFile::Progress::kWaiting;
+        const bool undecided =
+            rules_.first_look || found.version != f.version || found.path != f.path ||
+            (rules_.deliveries && (f.rotated() || snapshot_.log_of(f.path) != nullptr)) ||
+            f.progress == TrackedFile::Progress::kWaiting;
         if (!f.begun() && undecided) unknown_.push_back(&found);
       } else {
         verdict.loss = Loss::kOverwritten;
@@ -174,12 +187,8 @@ Result<void> IdentityDecision::match_identities() {
   for (const auto& [id, found] : by_id)
     // An empty rotation has nothing to recognize it by, and may be about to get another's text.
     if (found->version.size > 0 || found->path == found->home) unknown_.push_back(found);
-  std::ranges::sort(unknown_, [](const FoundFile* a, const FoundFile* b) {
-    if ((a->path == a->home) != (b->path == b->home)) return b->path == b->home;
-    const TimeOrder order = compare_times(a->version.modified_ns, b->version.modified_ns);
-    if (order != TimeOrder::kSame) return order == TimeOrder::kBefore;
-    // Of rotations within one clock tick, that with the higher number is older.
-    return a->path.size() != b->path.size() ? a->path.size() > b->path.size() : a->path > b->path;
+  std::ranges::sort(unknown_, [&](const FoundFile* a, const FoundFile* b) {
+    return is_earlier_generation(*a, *b, snapshot_);
   });
   return {};
 }
@@ -211,7 +220,7 @@ void IdentityDecision::index_lost_files() {
       if (restored->find(f) != nullptr) lost_by_head_[f.head] = &f;
     }
     if (verdict_of(f).kind != Kind::kLost) continue;
-    lost_by_head_[f.head] = &f;
+    if (!rules_.deliveries || !has_left(f)) lost_by_head_[f.head] = &f;
     if (moved_away_.contains(&f)) continue;
     if (!f.wanted() && !restored) restored.emplace(files_, snapshot_);
     add_lost_file(f, f.wanted() ? nullptr : restored->find(f));
@@ -225,6 +234,9 @@ void IdentityDecision::add_lost_file(const TrackedFile& file, const FoundFile* r
     lost.home = restored_home->path;
     lost.path = folder_name(lost.home) + std::string(base_name(file.path));
   }
+  if (const std::string* const log = snapshot_.log_of(file.path);
+      log != nullptr && !homes_.with(*log).empty() && folder_name(*log) != folder_name(file.path))
+    lost.home = *log;
   for (const std::size_t i : homes_.with(file.home))
     if (&files_[i] > &file && files_[i].version.size > 0 &&
         !is_before(lost.succeeded_ns, files_[i].version.modified_ns))
@@ -232,6 +244,8 @@ void IdentityDecision::add_lost_file(const TrackedFile& file, const FoundFile* r
   lost_by_path_.emplace(unpacked_name(lost.home), lost_.size());
   if (unpacked_name(lost.path) != unpacked_name(lost.home))
     lost_by_path_.emplace(unpacked_name(lost.path), lost_.size());
+  if (const std::string base = base_of_first_rotation(lost.path); !base.empty() && !file.gone())
+    lost_by_path_.emplace(base, lost_.size());
   lost_by_name_.emplace(base_name(lost.home), lost_.size());
   lost_.push_back(std::move(lost));
 }
@@ -254,7 +268,9 @@ std::vector<const LostFile*> IdentityDecision::lost_relatives(const FoundFile& f
        (plain == found.path ? at->first == plain : at->first.starts_with(plain));
        ++at)
     out.push_back(&lost_[at->second]);
-  if (out.empty() && found.home == found.path)
+  const std::string* const log = snapshot_.log_of(found.path);
+  if (unpacked_name(found.home) == plain &&
+      (log == nullptr || folder_name(*log) != folder_name(found.path)))
     for (const std::string& home : homes)
       add(lost_by_name_, base_name(home));
   std::ranges::sort(out);
@@ -280,7 +296,7 @@ TrackedVerdict::Reason IdentityDecision::may_continue(const LostFile& lost, cons
     return lost.was_at_home() && is_backup_of(found.path, lost.home) ? wanted : Reason::kNone;
   if (wanted == Reason::kShortCopy)
     return lost.was_at_home() && verdict_of(*lost.file).loss == Loss::kOverwritten &&
-                   is_rotation_name(found.path, lost.home) &&
+                   is_rotation_anywhere(found.path, lost.home) &&
                    is_no_later(lost.file->since_ns, found.version.modified_ns)
                ? wanted
                : Reason::kNone;
@@ -301,16 +317,16 @@ TrackedVerdict::Reason IdentityDecision::may_continue(const LostFile& lost, cons
 /// app.log.1, so that needs evidence: no later mtime, or a log that has not been rotated since.
 Result<bool> IdentityDecision::is_same_generation(const LostFile& lost, const FoundFile& found) {
   const TrackedFile& file = *lost.file;
-  const bool numbered =
-      is_rotation_name(lost.path, lost.home) && rotation_number(lost.path, lost.home);
-  const bool job_moved = lost.path != file.path;
+  const bool numbered = is_rotation_anywhere(lost.path, lost.home) &&
+                        rotation_number(beside(lost.path, lost.home), lost.home);
+  const bool job_moved = lost.path != file.path || verdict_of(file).restored_home != nullptr;
   // After copytruncate, logrotate gives the compressed file an earlier mtime than the plain copy.
   if (!numbered || job_moved || !is_older(file.version, found.version)) return true;
   if (const FoundFile* const archive = find_archive(found, snapshot_);
       archive != nullptr && has_same_time(archive->version, file.version))
     return true;
-  const TrackedFile& active = files_[homes_.with(file.home).back()];
-  const FoundFile* const at_home = snapshot_.at(file.home);
+  const TrackedFile& active = files_[homes_.with(lost.home).back()];
+  const FoundFile* const at_home = snapshot_.at(lost.home);
   if (file.gone() || active.rotated() || at_home == nullptr) return false;
   const TrackedVerdict& verdict = verdict_of(active);
   if (found.path != lost.path) {
@@ -331,9 +347,11 @@ Result<void> IdentityDecision::continue_lost_files(Reason wanted) {
   std::vector<const FoundFile*> left;
   for (const FoundFile* found : unknown_) {
     std::vector<const LostFile*> relatives = lost_relatives(*found);
+    const std::string* const log = snapshot_.log_of(found->path);
     std::ranges::stable_sort(relatives, std::greater(), [&](const LostFile* lost) {
       const TrackedFile& f = *lost->file;
-      return std::tuple(has_same_time(found->version, f.version), !f.gone(), f.stored.bytes);
+      return std::tuple(has_same_time(found->version, f.version),
+                        log != nullptr && *log == lost->home, !f.gone(), f.stored.bytes);
     });
     bool continues = false;
     for (const LostFile* lost : relatives) {
@@ -341,6 +359,8 @@ Result<void> IdentityDecision::continue_lost_files(Reason wanted) {
       if (verdict_of(f).kind != Kind::kLost) continue;
       const Reason reason = may_continue(*lost, *found, wanted);
       if (reason == Reason::kNone) continue;
+      if (rules_.deliveries && !may_continue_delivery(*lost, verdict_of(f).loss, *found, reason))
+        continue;
       if (reason == Reason::kPacked) {
         TRY_ASSIGN(const bool same, is_same_generation(*lost, *found));
         if (!same) continue;
@@ -368,6 +388,50 @@ void IdentityDecision::continue_in(const TrackedFile& file, const FoundFile& fou
   owners_[&found] = &file;
 }
 
+/// Notes what the place of a tracked file shows about its home.
+void IdentityDecision::note_rotation(const TrackedFile& file) {
+  const FoundFile* const at = verdict_of(file).at;
+  const std::string& path = at != nullptr ? at->path : file.path;
+  if (path == file.home || file.is_set_aside()) return;
+  if (const std::string* const log = snapshot_.log_of(path); log != nullptr && *log == file.home)
+    rotation_folders_.emplace(file.home, folder_name(path));
+  if (!rules_.deliveries || !is_rotation_anywhere(path, file.home)) return;
+  // A named file may have been delivered under its number.
+  if (at == nullptr || !at->named() || path != file.path) rotated_.insert(file.home);
+  const FoundFile* const active = snapshot_.at(file.home);
+  if (at != nullptr && active != nullptr && file.begun() &&
+      has_outlived(active->version, at->version))
+    copytruncated_.insert(file.home);
+}
+
+Result<void> IdentityDecision::find_rotated_names() {
+  if (unknown_.empty()) return {};
+  for (const TrackedFile& f : files_)
+    note_rotation(f);
+  for (const FoundFile* found : unknown_) {
+    if (!rules_.deliveries || found->naming == FoundFile::Naming::kExcluded ||
+        owner_of(*found) != nullptr)
+      continue;
+    for (const std::string& home : rotation_homes(found->path)) {
+      if (homes_.with(home).empty()) continue;
+      const TrackedFile& f = files_[homes_.with(home).back()];
+      if (f.begun() || f.rotated() || f.is_set_aside() || !f.wanted()) continue;
+      TRY_ASSIGN(const bool rotated, is_rotation_of_unread(f, verdict_of(f), *found, evidence_));
+      if (rotated) rotated_.insert(f.home);
+      if (rotated && verdict_of(f).at == nullptr && f.lead.bytes > 0)
+        verdict_of(f) = {.kind = Kind::kDropped};
+    }
+  }
+  return {};
+}
+
+/// The log that the name of `found` proposes, if that has been rotated into its folder before.
+const std::string* IdentityDecision::proven_log(const FoundFile& found) const {
+  const std::string* const log = snapshot_.log_of(found.path);
+  return log != nullptr && rotation_folders_.contains({*log, folder_name(found.path)}) ? log
+                                                                                       : nullptr;
+}
+
 /// Drops the entry, if any, that was made for a file before its text told what it is.
 void IdentityDecision::disown(const FoundFile& found) {
   const TrackedFile* const owner = owner_of(found);
@@ -387,9 +451,11 @@ FoundVerdict IdentityDecision::find_family(const FoundFile& found) const {
   FoundVerdict out{&found};
   std::vector<std::string> homes =
       found.named() ? std::vector{found.home} : rotation_homes(found.path);
+  const std::string* const log = owner_of(found) == nullptr ? proven_log(found) : nullptr;
+  if (log != nullptr) homes = {*log};
   if (const TrackedFile* const owner = owner_of(found)) homes = {owner->home};
   for (const std::string& home : homes) {
-    out.named = found.named() ? &found : snapshot_.named(home);
+    out.named = found.named() && log == nullptr ? &found : snapshot_.named(home);
     for (const std::size_t i : homes_.with(out.named != nullptr ? out.named->home : home))
       if (files_[i].wanted()) out.relative = &files_[i];
     if (out.named != nullptr || out.relative != nullptr) break;
@@ -404,6 +470,7 @@ Result<bool> IdentityDecision::must_wait(const FoundFile& found) {
   for (const LostFile* lost : lost_relatives(found)) {
     const TrackedFile& f = *lost->file;
     TrackedVerdict& verdict = verdict_of(f);
+    if (rules_.deliveries && has_left(f)) continue;
     const bool saved = verdict.reason == Reason::kBackup;
     if ((verdict.kind != Kind::kLost && !saved) || lost->home != found.path ||
         (lost->path != found.path && !is_backup_of(lost->path, found.path)))
@@ -493,7 +560,7 @@ Result<bool> IdentityDecision::judge_packed_temporary(FoundVerdict& verdict,
     const FoundFile* const original = out_.tracked[i].at;
     if (original == nullptr || original == &found || original->path == home ||
         files_[i].progress == TrackedFile::Progress::kLeaving ||  // --after has set it aside
-        is_rotation_name(original->path, home) || is_older(found.version, original->version))
+        is_rotation_anywhere(original->path, home) || is_older(found.version, original->version))
       continue;
     TRY_ASSIGN(const bool copy, judge_copy(verdict, *original));
     if (copy) return true;
@@ -507,10 +574,16 @@ Result<bool> IdentityDecision::judge_rotated_copy(FoundVerdict& verdict, const s
   const FoundFile& found = *verdict.file;
   const FoundFile* const original = snapshot_.at(home);
   if (original == nullptr || original == &found || rules_.whole || found.version.size == 0 ||
-      !is_rotation_name(found.path, home))
+      !is_rotation_anywhere(found.path, home))
     return false;
   // A copy is younger than its original.
   if (is_before(birth_of(found.version), birth_of(original->version)) || predates(found, *original))
+    return false;
+  // logrotate has the log open for writing from before the copy until after the truncation.
+  TRY_ASSIGN(const bool held_open, evidence_.is_being_written(*original));
+  // A dated export is named like a rotation that keeps its extension.
+  if (snapshot_.log_of(found.path) != nullptr && proven_log(found) == nullptr && !held_open &&
+      !is_rotation_of(beside(found.path, home), home))
     return false;
   const TrackedFile* owner = owner_of(*original);
   if (owner != nullptr && (!owner->begun() || verdict_of(*owner).kind != Kind::kSame))
@@ -520,6 +593,19 @@ Result<bool> IdentityDecision::judge_rotated_copy(FoundVerdict& verdict, const s
              evidence_.as_copy(found, *original, owner != nullptr ? owner->stored.bytes : 0));
   TRY_ASSIGN(const bool written, evidence_.is_being_written(found));
   const bool older = is_older(found.version, original->version) && !written;
+  if (copy && rules_.deliveries && !held_open && !copytruncated_.contains(home)) {
+    const bool changed = owner != nullptr && !original->version.has_same_text(owner->version);
+    if (found.named() && !(changed && older)) {
+      if (owner != nullptr && !older) verdict_of(*owner).copied = copy->text;
+      verdict.reason = Why::kBeginsAlike;
+      verdict.other = home;
+      return false;
+    }
+    // The sender has made the delivery from it, or after it.
+    if (!found.named() && !rotated_.contains(home) && !has_first_numbers(found, home) &&
+        is_no_later(ctime_of(found.version), ctime_of(original->version)))
+      return false;
+  }
   if (owner == nullptr) {
     if (!copy) return false;
     const bool younger = is_older(original->version, found.version);
@@ -553,6 +639,7 @@ Result<bool> IdentityDecision::judge_rotated_copy(FoundVerdict& verdict, const s
   continue_in(*owner, found, Reason::kRotation);
   verdict_of(*owner).loss = Loss::kOverwritten;
   lost_by_head_[owner->head] = owner;
+  note_rotation(*owner);
   unknown_.push_back(original);
   return true;
 }
@@ -560,6 +647,7 @@ Result<bool> IdentityDecision::judge_rotated_copy(FoundVerdict& verdict, const s
 /// Whether a file that no argument names is a rotation that no run has seen under its first name.
 bool IdentityDecision::is_unseen_rotation(const FoundVerdict& verdict, const std::string& home) {
   if (!rules_.since_ns || verdict.file->naming == FoundFile::Naming::kExcluded) return false;
+  if (rules_.deliveries && !rotated_.contains(home)) return false;
   const std::int64_t since_ns =
       verdict.relative != nullptr ? verdict.relative->since_ns : *rules_.since_ns;
   // A file with nothing stored may have been copied and truncated without a trace.
@@ -576,19 +664,22 @@ bool IdentityDecision::is_unseen_rotation(const FoundVerdict& verdict, const std
 void IdentityDecision::report_if_stranger(const FoundFile& found) {
   if (!rules_.since_ns || found.naming == FoundFile::Naming::kExcluded) return;
   const std::string_view name = base_name(found.path);
+  const Why why = rules_.deliveries ? Why::kSimilar : Why::kStranger;
   for (std::string_view stem = found.path; stem.size() > found.path.size() - name.size();
        stem.remove_suffix(1))
     if (const auto home = vacated_.find(stem);
         home != vacated_.end() && !is_older(found.version, home->second->version) &&
         verdict_of(*home->second).kind != Kind::kReplaced &&
         name.find_first_of("0123456789") != std::string_view::npos)
-      return pass_over(found, Why::kStranger, home->second->home);
+      return pass_over(found,
+                       is_unreadable_rotation(found, home->second->home) ? Why::kStranger : why,
+                       home->second->home);
   if (is_before(found.version.modified_ns, rules_.report_since_ns)) return;
   // It may be packed in a way that spool cannot read.
   for (const std::string_view path : {std::string_view(found.path), stem_of(found.path)})
     for (const std::string& home : rotation_bases(path))
       if (found.naming == FoundFile::Naming::kOrphan || snapshot_.named(home) != nullptr)
-        return pass_over(found, Why::kStranger, home);
+        return pass_over(found, why, home);
 }
 
 /// Gives a new file a reason if its text may have been stored from a file that has just left,
@@ -622,6 +713,7 @@ Result<void> IdentityDecision::judge_unknown(const FoundFile& found) {
     if (found.named()) pass_over(found, Why::kBackup, std::string(backup_base(found.path)));
     return {};
   }
+  if (found.version.size == 0 && proven_log(found) != nullptr) return {};
   FoundVerdict verdict = find_family(found);
   TRY_ASSIGN(const bool waits, must_wait(found));
   if (waits && verdict.tracked) verdict_of(*owner_of(found)).kind = Kind::kWaiting;
@@ -643,15 +735,18 @@ Result<void> IdentityDecision::judge_unknown(const FoundFile& found) {
     if (packed_temporary) return {};
   }
   if (verdict.reason == Why::kNone && (rules_.since_ns || found.named())) {
-    TRY_ASSIGN(const bool settled, judge_rotated_copy(verdict, home));
+    const std::string* const log = snapshot_.log_of(found.path);
+    TRY_ASSIGN(const bool settled, judge_rotated_copy(verdict, log != nullptr ? *log : home));
     if (settled) return {};
   }
-  if (!loads) {
+  if (loads) {
+    TRY(note_likeness(verdict));
+    out_.found.push_back(std::move(verdict));
+  } else if (!rules_.deliveries || rotated_.contains(home)) {
     report_if_stranger(found);
-    return {};
+  } else if (found.naming != FoundFile::Naming::kExcluded) {
+    pass_over(found, Why::kSimilar, home);
   }
-  TRY(note_likeness(verdict));
-  out_.found.push_back(std::move(verdict));
   return {};
 }
 

@@ -12,6 +12,9 @@
 ///    a while to make.
 /// 4. Any other file is new, if an argument names it or it is a rotation since the job began.
 ///
+/// For deliveries, a file that no argument names is a rotation only once a tracked file of that
+/// name has been rotated. delivery_rules.h narrows rules 2 and 3 for them.
+///
 /// In doubt a file is new, with a reason that the user is told: a duplicate can be removed.
 
 #include <cstdint>
@@ -71,7 +74,8 @@ class FileEvidence {
 };
 
 struct IdentityRules {
-  bool whole = false;       ///< each file is one record, so a grown file is a new one
+  bool whole = false;  ///< each file is one record, so a grown file is a new one
+  bool deliveries = false;
   bool first_look = false;  ///< of this process, which has looked for the dormant files too
   /// When the job began; nullopt in its very first look, which leaves old rotations alone.
   std::optional<std::int64_t> since_ns = {};
@@ -115,6 +119,7 @@ struct FoundVerdict {
     kOutgrownCopy,  ///< of `other`, unless that was truncated and repeats the text
     kBackup,        ///< it is named like an editor's backup of `other`
     kStranger,      ///< it is not named, but may be a rotation of `other`
+    kSimilar,       ///< it is not named, and is only named like the delivery `other`
   };
   const FoundFile* file = nullptr;
   Kind kind = Kind::kNew;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <set>
+#include <tuple>
 
 #include "files/file_names.h"
 #include "format/values.h"
@@ -21,9 +22,8 @@ std::string_view plain_name(std::string_view path) {
 
 /// As logrotate's olddir makes it. A packed file in another folder is no such rotation.
 bool is_rotation_elsewhere(const FoundFile& found, std::string_view home) {
-  return found.named() && found.home == found.path && plain_name(found.path) != plain_name(home) &&
-         is_rotation_name('/' + std::string(base_name(found.path)),
-                          '/' + std::string(base_name(home)));
+  return found.named() && unpacked_name(found.home) == unpacked_name(found.path) &&
+         is_rotation_anywhere(found.path, home);
 }
 
 /// Whether two folder names differ only in a date, or a part of one.
@@ -46,6 +46,21 @@ int count_common_folders(std::string_view a, std::string_view b) {
   }
 }
 
+/// Empty if two are equally near.
+std::string_view nearest_log(std::string_view name, const std::set<std::string_view>& logs) {
+  if (const auto same = logs.find(name); same != logs.end()) return *same;
+  std::string_view out;
+  std::pair<std::ptrdiff_t, int> best(-1, -1);
+  for (const std::string_view log : logs) {
+    const std::pair nearness(std::count(name.begin(), std::ranges::mismatch(name, log).in1, '/'),
+                             count_common_folders(name, log));
+    if (nearness < best) continue;
+    out = nearness > best ? log : std::string_view();
+    best = nearness;
+  }
+  return out;
+}
+
 }  // namespace
 
 bool LostFile::was_at_home() const {
@@ -54,6 +69,62 @@ bool LostFile::was_at_home() const {
 
 bool is_rotation_name(std::string_view path, std::string_view home) {
   return is_rotation_of(path, home) || is_rotation_with_extension(path, home);
+}
+
+bool is_rotation_anywhere(std::string_view path, std::string_view home) {
+  return is_rotation_name(path, home) ||
+         (plain_name(path) != plain_name(home) && is_rotation_name(beside(path, home), home));
+}
+
+std::string base_of_first_rotation(std::string_view path) {
+  if (unpacked_name(path) != path) return {};
+  for (const std::string& base : rotation_homes(path))
+    if (const auto number = rotation_number(path, base); number && *number <= kFirstRotationsMax)
+      return base;
+  return {};
+}
+
+std::map<std::string, std::string, std::less<>> propose_logs(
+    const std::vector<TrackedFile>& tracked, const FileSnapshot& snapshot) {
+  std::map<std::string, std::vector<const FoundFile*>> rotations;  // by the name without a number
+  for (const auto& [path, file] : snapshot.found)
+    if (file.named() && unpacked_name(file.home) == unpacked_name(path))
+      for (const std::string& base : rotation_homes(unpacked_name(path)))
+        rotations[base].push_back(&file);
+  std::map<std::string_view, std::set<std::string_view>> logs;  // by base name
+  for (const auto& [base, files] : rotations)
+    logs.try_emplace(base_name(base));
+  const auto add = [&](std::string_view home) {
+    if (const auto same = logs.find(base_name(home)); same != logs.end()) same->second.insert(home);
+  };
+  for (const FoundFiles* files : {&snapshot.found, &snapshot.absent})
+    for (const auto& [path, file] : *files)
+      if (file.home == path) add(path);
+  for (const TrackedFile& f : tracked)
+    if (f.wanted()) add(f.home);
+  std::map<std::string, std::string, std::less<>> out;
+  for (const auto& [base, files] : rotations)
+    if (const std::string_view log = nearest_log(base, logs.at(base_name(base))); !log.empty())
+      for (const FoundFile* file : files)
+        out.emplace(file->path, log);
+  return out;
+}
+
+bool is_earlier_generation(const FoundFile& a, const FoundFile& b, const FileSnapshot& snapshot) {
+  const auto is_active = [&](const FoundFile& f) {
+    return f.path == f.home && snapshot.log_of(f.path) == nullptr;
+  };
+  if (is_active(a) != is_active(b)) return is_active(b);
+  const TimeOrder order = compare_times(a.version.modified_ns, b.version.modified_ns);
+  if (order != TimeOrder::kSame) return order == TimeOrder::kBefore;
+  // Within one clock tick, the higher number or the earlier date is older.
+  const auto place = [&](const FoundFile& f) {
+    const std::string_view plain = unpacked_name(f.path);
+    const auto homes = is_active(f) ? std::vector<std::string>() : rotation_homes(plain);
+    const int number = homes.empty() ? 0 : rotation_number(plain, homes.back()).value_or(0);
+    return std::tuple(-number, plain, plain == f.path);
+  };
+  return place(a) < place(b);
 }
 
 FileTime birth_of(const FileVersion& version) {
@@ -109,6 +180,12 @@ TrackedVerdict::Reason kinship(const LostFile& lost, const FoundFile& found, boo
   if (!same_time && (is_older(found.version, was) || !in_time)) return Reason::kNone;
   const bool rotation =
       is_rotation_name(found.path, lost.home) || is_rotation_elsewhere(found, lost.home);
+  // With delaycompress, for a rotation that was first seen as one, and so has a home of its own.
+  if (const std::string base =
+          same_time && plain != found.path ? base_of_first_rotation(lost.path) : "";
+      !base.empty() && is_rotation_name(found.path, base) &&
+      rotation_number(found.path, base) > rotation_number(lost.path, base))
+    return Reason::kRotation;
   if (lost.was_at_home()) return rotation ? Reason::kRotation : Reason::kNone;
   const std::string old_name = '/' + std::string(base_name(lost.path));
   const std::string home_name = '/' + std::string(base_name(lost.home));

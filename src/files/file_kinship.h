@@ -51,6 +51,18 @@ struct LostFile {
                                              bool was_archive = false);
 /// Whether the name is that of a rotation of `home`, with the suffix or the extension last.
 [[nodiscard]] bool is_rotation_name(std::string_view path, std::string_view home);
+/// The same in any folder, where compression alone does not count.
+[[nodiscard]] bool is_rotation_anywhere(std::string_view path, std::string_view home);
+/// A rotator begins with such numbers, and compresses a rotation before it exceeds them.
+inline constexpr int kFirstRotationsMax = 9;
+/// The name without its number, if it has one of those and is not compressed; otherwise empty.
+[[nodiscard]] std::string base_of_first_rotation(std::string_view path);
+/// For FileSnapshot::logs. Of several logs with that name the nearest counts, if there is one.
+[[nodiscard]] std::map<std::string, std::string, std::less<>> propose_logs(
+    const std::vector<TrackedFile>& tracked, const FileSnapshot& snapshot);
+/// The order in which new files are read.
+[[nodiscard]] bool is_earlier_generation(const FoundFile& a, const FoundFile& b,
+                                         const FileSnapshot& snapshot);
 
 /// Finds where the homes of dormant files are now, if the job was moved or restored. The name and
 /// every folder that a wildcard matched must be the same.

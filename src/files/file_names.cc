@@ -37,7 +37,7 @@ void walk_glob(const std::string& folder, std::string_view glob, GlobMatches& ou
     return go_to(folder + part);
   if (dir == nullptr) {
     if (const int e = errno; e != ENOENT && e != ENOTDIR && e != ELOOP)
-      out.unreadable.push_back({Errc::kIo, e, "cannot list the folder '" + folder + "'"});
+      out.unreadable[folder] = {Errc::kIo, e, "cannot list the folder '" + folder + "'"};
     return;
   }
   out.folders.push_back(absolute_name(folder.empty() ? "./" : folder));
@@ -66,6 +66,31 @@ void walk_glob(const std::string& folder, std::string_view glob, GlobMatches& ou
   }
 }
 
+/// Whether `glob` matches `path` or one of its folders. Both begin at the same depth. The last part
+/// that names something must lie in the last `below` bytes of `path`.
+bool matches_below(std::string_view glob, std::string_view path, std::size_t below) {
+  const bool folders_only = glob.ends_with('/');
+  bool anchored = path.size() <= below;
+  bool after_name = false;
+  bool is_folder = true;
+  while (!glob.empty()) {
+    if (!is_folder) return false;
+    const std::string part = take_path_part(glob);
+    if (part == "**" && !glob.empty()) {
+      for (; !path.empty(); (void)take_path_part(path))
+        if (path.size() <= below && matches_below(glob, path, below)) return true;
+      return false;
+    }
+    const bool is_name = part.find_first_not_of('*') != std::string::npos;
+    is_folder = path.find('/') != std::string_view::npos;
+    // `*/*.tmp` is about subfolders.
+    if (path.size() <= below && is_name && (is_folder || after_name)) anchored = true;
+    after_name = is_name || path.size() <= below;
+    if (::fnmatch(part.c_str(), take_path_part(path).c_str(), 0) != 0) return false;
+  }
+  return anchored && (is_folder || !folders_only);
+}
+
 }  // namespace
 
 std::string absolute_name(const std::string& name) {
@@ -86,6 +111,10 @@ std::string folder_name(const std::string& path) {
 
 std::string_view base_name(std::string_view path) {
   return path.substr(path.rfind('/') + 1);
+}
+
+std::string beside(std::string_view path, std::string_view other) {
+  return std::string(other.substr(0, other.rfind('/') + 1)).append(base_name(path));
 }
 
 bool is_file_glob(const std::string& argument) {
@@ -115,14 +144,32 @@ bool file_glob_matches(std::string_view glob, std::string_view path) {
   return glob.empty() && path.empty();
 }
 
-bool is_excluded(const std::vector<std::string>& globs, const std::string& name) {
+bool is_excluded(const std::vector<std::string>& globs, const std::string& name,
+                 std::string_view fixed) {
   return std::ranges::any_of(globs, [&](const std::string& glob) {
-    if (glob.find('/') == std::string::npos) return file_glob_matches(glob, base_name(name));
+    const bool has_slash = glob.find('/') != std::string::npos;
+    if (!has_slash && glob.find_first_of("*?[") != std::string::npos)
+      return file_glob_matches(glob, base_name(name));
     std::string whole = glob.starts_with("**/") ? '/' + glob : absolute_name(glob);
     if (whole.ends_with('/')) whole.pop_back();
     const std::string path = absolute_name(name);
-    return file_glob_matches(whole, path) || file_glob_matches(whole + "/**", path);
+    if (has_slash && (file_glob_matches(whole, path) || file_glob_matches(whole + "/**", path)))
+      return true;
+    if (glob.starts_with('/')) return false;
+    const std::string common(path.begin(), std::ranges::mismatch(path, fixed).in1);
+    const std::string below = path.substr(folder_name(common).size());
+    if (glob.starts_with("./"))
+      return glob.size() > 2 && matches_below(glob.substr(2), below, below.size());
+    for (std::string_view rest = path; !rest.empty(); (void)take_path_part(rest))
+      if (matches_below(glob, rest, below.size())) return true;
+    return false;
   });
+}
+
+bool is_excluded(const std::vector<std::string>& globs, const std::string& name) {
+  return !globs.empty() &&
+         is_excluded(globs, name,
+                     absolute_name(name.starts_with('/') ? folder_name(name) + "../" : "./"));
 }
 
 std::string_view unpacked_name(std::string_view path) {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,19 +19,27 @@ namespace spool {
 [[nodiscard]] std::string real_name(const std::string& name);
 [[nodiscard]] std::string folder_name(const std::string& path);
 [[nodiscard]] std::string_view base_name(std::string_view path);
+/// The name that `path` would have in the folder of `other`.
+[[nodiscard]] std::string beside(std::string_view path, std::string_view other);
 
 /// Whether an argument has wildcards and is not the name of a file.
 [[nodiscard]] bool is_file_glob(const std::string& argument);
 struct GlobMatches {
-  std::vector<std::string> names;      ///< sorted
-  std::vector<std::string> folders;    ///< in which a change can change the matches; absolute
-  std::vector<Error> unreadable;       ///< such folders
-  std::vector<std::string> rotations;  ///< that do not match, of a name that does
+  std::vector<std::string> names;           ///< sorted
+  std::vector<std::string> folders;         ///< in which a change can change the matches; absolute
+  std::map<std::string, Error> unreadable;  ///< such folders
+  std::vector<std::string> rotations;       ///< that do not match, of a name that does
 };
 /// As the shell does; `**` as a whole part is any number of folders, but for links to them.
 [[nodiscard]] GlobMatches expand_file_glob(const std::string& glob);
 [[nodiscard]] bool file_glob_matches(std::string_view glob, std::string_view path);
-/// For --exclude: a glob without a slash applies to the base name, and another to the whole path.
+/// For --exclude. A glob with wildcards and no slash applies to the base name. Any other applies to
+/// the whole path, and if it is relative, also to what lies below `fixed`, the absolute folder of
+/// the argument. A `name` that ends in a slash is a folder.
+[[nodiscard]] bool is_excluded(const std::vector<std::string>& globs, const std::string& name,
+                               std::string_view fixed);
+/// For an argument without wildcards, which a shell may have expanded: the globs apply to the
+/// folders that a relative name spells out, and to the last one of an absolute name.
 [[nodiscard]] bool is_excluded(const std::vector<std::string>& globs, const std::string& name);
 
 /// Without `.gz` or `.zst`.

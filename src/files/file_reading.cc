@@ -59,6 +59,7 @@ Result<bool> FileLoader::fingerprint(TrackedFile& file) {
       !packing.empty() && unpacks_)
     if (const auto why = archive_refusal(file, packing)) {
       file.progress = Progress::kRefused;
+      if (options_.deliveries) file.refuse_delivery();
       TRY(set_aside(*why, &file));
       return false;
     }

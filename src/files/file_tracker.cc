@@ -1,6 +1,7 @@
 #include "files/file_tracker.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include <fmt/format.h>
 
@@ -9,6 +10,7 @@
 #include "base/shell_words.h"
 #include "files/file_kinship.h"
 #include "files/file_names.h"
+#include "files/stray_rotations.h"
 
 namespace spool {
 namespace {
@@ -16,6 +18,7 @@ namespace {
 constexpr std::int64_t kGoneFilesMax = 1000;
 constexpr std::int64_t kRotatedIdleMs = 5000;
 constexpr std::int64_t kDraftMs = 1000;
+constexpr std::size_t kUnfinishedSampleBytes = 4096;
 constexpr int kLooksMax = 1000;
 constexpr int kCopyLooksMax = 3;
 /// The times of files lag behind the clock by up to one tick of the kernel.
@@ -36,6 +39,11 @@ void sample_if_deleted(TrackedFile& f, const FileSnapshot& snapshot,
   f.head = Sample::of(start);
 }
 
+/// Whether a refused delivery has been renamed so that no argument matches it.
+bool is_taken_aside(const TrackedFile& f, const FoundFile& at) {
+  return f.refused && !f.done() && !at.named() && at.path != f.path;
+}
+
 /// A look may measure a copy while it is being made, and then find that its original has gone.
 bool may_have_missed_copy(const std::vector<TrackedFile>& files, const Identities& identities,
                           const FileSnapshot& first, const FileSnapshot& later) {
@@ -51,7 +59,8 @@ bool may_have_missed_copy(const std::vector<TrackedFile>& files, const Identitie
   return lost && std::ranges::any_of(later.found, [&](const auto& entry) {
            const auto& [path, now] = entry;
            const FoundFile* const before = first.at(path);
-           return (lost_packed || path != now.home || unpacked_name(path) != path) &&
+           return (lost_packed || path != now.home || unpacked_name(path) != path ||
+                   later.log_of(path) != nullptr) &&
                   (before == nullptr || !before->version.has_same_text(now.version));
          });
 }
@@ -64,13 +73,19 @@ FileTracker::FileTracker(Options options, std::vector<TrackedFile> files,
       finder_(options_.finder),
       files_(std::move(files)),
       evidence_(options_.decoding, options_.whole, options_.settle_ms, homes_),
-      rules_{.whole = options_.whole, .first_look = true} {
+      rules_{.whole = options_.whole, .deliveries = options_.deliveries, .first_look = true} {
   const std::int64_t now_ns = (SystemClock().now().value() - kFileTimeLagMs) * 1'000'000;
   times_ = {earlier ? earlier->job_ns : now_ns, now_ns};
   if (earlier) rules_.since_ns = earlier->job_ns;
   rules_.report_since_ns = earlier ? earlier->run_ns : now_ns;
-  for (TrackedFile& f : files_)
+  for (TrackedFile& f : files_) {
     if (finder_.covers(f.origin)) f.scope = TrackedFile::Scope::kFollowed;
+    if (options_.deliveries && f.progress == TrackedFile::Progress::kAbandoned && f.wanted() &&
+        (f.path == f.home || finder_.covers(f.path))) {
+      f.progress = TrackedFile::Progress::kUnread;
+      f.refused = true;
+    }
+  }
 }
 
 void FileTracker::forget(const std::function<bool(const TrackedFile&)>& which) {
@@ -84,15 +99,19 @@ Result<void> FileTracker::check() {
 
 /// Whether `later` shows no file replaced or truncated, and none that `first` may have missed. That
 /// includes one that appeared after the arguments were expanded, and so did not count as named.
-bool FileTracker::still_valid(const FoundFiles& first, const FoundFiles& later) const {
-  return std::ranges::all_of(later, [&](const auto& entry) {
+bool FileTracker::still_valid(const FoundFiles& first, const FileSnapshot& later) const {
+  return std::ranges::all_of(later.found, [&](const auto& entry) {
     const FoundFile& now = entry.second;
     if (const auto before = first.find(now.path); before != first.end())
       return before->second.version.id == now.version.id &&
              before->second.version.size <= now.version.size &&
              before->second.named() == now.named();
     const auto is_it = [&](const TrackedFile& f) { return f.version.id == now.version.id; };
-    return now.path == now.home && std::ranges::none_of(files_, is_it);
+    const std::string* const log = later.log_of(now.path);
+    return now.path == now.home &&
+           (log == nullptr || homes_.with(*log).empty() ||
+            !is_rotation_of(beside(now.path, *log), *log)) &&
+           std::ranges::none_of(files_, is_it);
   });
 }
 
@@ -103,6 +122,12 @@ Result<void> FileTracker::report(const FileSnapshot& snapshot, const TrackedFile
   const Reporter& reporter = options_.finder.reporter;
   if (f.progress == TrackedFile::Progress::kLeaving) return {};
   if (verdict.kind == Kind::kLost) return report_loss(snapshot, f, verdict);
+  if (verdict.at != nullptr && is_taken_aside(f, *verdict.at)) {
+    reporter.warning(fmt::format("'{}' was renamed to '{}' before it was stored, and is not loaded",
+                                 f.path, verdict.at->path),
+                     {"to load it, correct it and give it a name that an argument matches"});
+    return {};
+  }
   if (verdict.kind == Kind::kSame && !f.begun()) return report_shrunk(snapshot, f, *verdict.at);
   if (verdict.kind == Kind::kReplaced && f.wanted() &&
       (rules_.first_look || f.place != TrackedFile::Place::kReplaced))
@@ -117,8 +142,10 @@ Result<void> FileTracker::report(const FileSnapshot& snapshot, const TrackedFile
                   fmt::format("'{}' was truncated; finishing it from '{}'", f.path, path),
                   {"anything written between the copy and the truncation is lost; rotating by "
                    "rename, without copytruncate, avoids that"});
-  } else if (f.stored.bytes > 0 &&
-             !(unpacked_name(path) != path && path != f.path && is_named_like(path, f.home))) {
+  } else if (f.stored.bytes > 0 && !(unpacked_name(path) != path && path != f.path &&
+                                     (is_named_like(path, f.home) ||
+                                      verdict.reason == TrackedVerdict::Reason::kRotation ||
+                                      verdict.reason == TrackedVerdict::Reason::kPacked))) {
     advice().give(
         f.path == path ? "rewritten" : "continued",
         fmt::format("'{}' begins with the {} bytes that were stored from {}; skipping them", path,
@@ -154,9 +181,8 @@ Result<void> FileTracker::report_shrunk(const FileSnapshot& snapshot, const Trac
   const bool halved = f.lead.bytes > 0 && f.lead.bytes < std::int64_t{TrackedFile::kLeadBytes} &&
                       now.version.size < (f.version.size - f.lead.bytes) / 2;
   const auto is_copy = [&](const auto& entry) {
-    return entry.first != now.path && is_rotation_name(entry.first, f.home) &&
-           (entry.second.version.modified_ns >= f.version.modified_ns ||
-            has_same_time(entry.second.version, f.version));
+    return entry.first != now.path && is_rotation_anywhere(entry.first, f.home) &&
+           !is_older_copy(entry.second.version, f.version);
   };
   if ((!emptied && !halved) || f.done() || !f.wanted() ||
       f.progress == TrackedFile::Progress::kAbandoned ||
@@ -179,7 +205,7 @@ Result<void> FileTracker::report_unloaded(const FileSnapshot& snapshot, const Tr
     return {};
   if (const FoundFile* const plain = snapshot.at(stem_of(f.path));
       !replaced && is_archive_name(f.path) && plain != nullptr && plain->version.size > 0 &&
-      plain->version.modified_ns >= f.version.modified_ns) {
+      !is_older(plain->version, f.version)) {
     options_.finder.reporter.warning(fmt::format(
         "'{}' has left unloaded; its text is lost unless it is in '{}'", f.path, plain->path));
     return {};
@@ -187,7 +213,7 @@ Result<void> FileTracker::report_unloaded(const FileSnapshot& snapshot, const Tr
   if (!replaced) return lose(fmt::format("'{}' has left before any of it was loaded", f.path));
   // Unless it was still settling, it was refused, and this is its correction.
   if (snapshot.at(f.home) == nullptr) return {};
-  if (!options_.settle_ms || had_settled(f.last_change.seen_ms))
+  if (f.refused || !options_.settle_ms || had_settled(f.last_change.seen_ms))
     return report_shrunk(snapshot, f, *snapshot.at(f.home));
   std::string what = fmt::format("'{}' was replaced before any of it was loaded", f.path);
   Hints hints{"run the job more often, or shorten --settle"};
@@ -210,7 +236,9 @@ Result<void> FileTracker::report_loss(const FileSnapshot& snapshot, const Tracke
     if (const auto now = version_of(f.path);
         now && now->id == f.version.id && now->size >= f.version.size)
       return {};
-  const bool replaced = f.path == f.home && snapshot.at(f.home) != nullptr;
+  // The next rotation takes the number of a purged one.
+  const bool replaced = f.path == f.home && snapshot.at(f.home) != nullptr &&
+                        !(f.done() && snapshot.log_of(f.path) != nullptr);
   if (!f.begun() || options_.whole) return report_unloaded(snapshot, f, replaced || overwritten);
   const std::string_view what = overwritten ? "was truncated or overwritten"
                                 : replaced  ? "was replaced, and its rotation was not found"
@@ -234,6 +262,45 @@ Result<void> FileTracker::report_loss(const FileSnapshot& snapshot, const Tracke
   return {};
 }
 
+/// For the logs that may have been rotated out of sight. report_loss() knows only of the text that
+/// a run has seen.
+void FileTracker::report_strays(const FileSnapshot& snapshot, const Identities& identities) {
+  std::set<std::string_view> rotated;
+  for (const FoundVerdict& verdict : identities.found) {
+    if (const std::string* const log = snapshot.log_of(verdict.file->path)) rotated.insert(*log);
+    if (verdict.relative != nullptr && verdict.relative->home != verdict.file->path)
+      rotated.insert(verdict.relative->home);
+  }
+  StrayRotations strays(finder_, snapshot, evidence_);
+  const Reporter& reporter = options_.finder.reporter;
+  for (std::size_t i = 0; i < files_.size(); ++i) {
+    const TrackedFile& f = files_[i];
+    const TrackedVerdict& verdict = identities.tracked[i];
+    const bool lost = verdict.kind == TrackedVerdict::Kind::kLost;
+    // copytruncate leaves no other trace in a file of which nothing is stored.
+    const bool rewritten = rules_.first_look && !f.begun() && verdict.at != nullptr &&
+                           !verdict.at->version.has_same_text(f.version);
+    if ((!lost && !rewritten) || f.gone() || f.path != f.home || !f.wanted() || f.is_set_aside() ||
+        f.progress == TrackedFile::Progress::kLeaving || rotated.contains(f.home) ||
+        (f.open && verdict.loss == TrackedVerdict::Loss::kVanished))
+      continue;
+    if (const auto stray = strays.find(f)) {
+      const std::string text =
+          fmt::format("'{}' is not loaded, but may be a rotation of '{}'", stray->path, f.home);
+      const Hints hints{"to load the rotations in that folder, add the argument " +
+                        shell_word(beside(stem_of(f.home), stray->path) + '*')};
+      stray->has_new_text ? reporter.warning(text, hints) : advice().give("olddir", text, hints);
+    } else if (const FoundFile* const now = snapshot.named(f.home);
+               lost && f.done() && now != nullptr && !was_loaded_as_finished(f) &&
+               (!f.begun() || snapshot.at(f.home) == nullptr)) {
+      reporter.warning(
+          fmt::format("'{}' was moved or deleted, and its rotation was not found", f.home),
+          {fmt::format("if it had grown beyond byte {}, that part is not loaded", f.stored.bytes),
+           "if it is rotated into another folder, name the files there too"});
+    }
+  }
+}
+
 void FileTracker::report(const FoundVerdict& verdict) {
   using Reason = FoundVerdict::Reason;
   const FoundFile& file = *verdict.file;
@@ -241,7 +308,7 @@ void FileTracker::report(const FoundVerdict& verdict) {
   // Packing is routine, and the copy takes the original's place in a moment.
   const std::string_view plain = unpacked_name(file.path);
   if (verdict.reason == Reason::kNone || (verdict.reason == Reason::kCopy && plain != file.path &&
-                                          !is_rotation_name(plain, verdict.other)))
+                                          !is_rotation_anywhere(plain, verdict.other)))
     return;
   // The next edition of a finished export often begins like the last.
   if (verdict.reason == Reason::kBeginsAlike && verdict.other == file.path &&
@@ -280,6 +347,12 @@ void FileTracker::report(const FoundVerdict& verdict) {
                                           file.path, verdict.other),
                               {"if it is a rotation, name it too; if not, add --exclude " +
                                shell_word(base_name(file.path))});
+    case Reason::kSimilar:
+      return advice().give(
+          "similar",
+          fmt::format("'{}' is named like '{}', but is not loaded, because no argument matches it",
+                      file.path, verdict.other),
+          {"if such files are deliveries or rotations, name them too"});
     case Reason::kNone:
       return;
   }
@@ -292,6 +365,10 @@ void FileTracker::place(TrackedFile& f, const FoundFile& at, const FoundFiles& l
   f.scope = at.named() ? Scope::kNamed : f.wanted() ? Scope::kFollowed : Scope::kDormant;
   if (f.progress == TrackedFile::Progress::kAbandoned && at.named())
     f.progress = TrackedFile::Progress::kUnread;
+  if (is_taken_aside(f, at)) {
+    f.progress = TrackedFile::Progress::kAbandoned;
+    f.refused = false;
+  }
   const bool superseded = f.wanted() && f.origin != f.home && real_name(f.origin) != f.home;
   const auto place =
       at.path != f.home || superseded ? TrackedFile::Place::kRotated : TrackedFile::Place::kHome;
@@ -361,7 +438,9 @@ void FileTracker::apply(TrackedFile& f, const TrackedVerdict& verdict, const Fil
   // With -f, a look may fall between a rotation and the creation of the new file.
   const bool rotation =
       options_.finder.follow ? is_named_like(at.path, f.home) : is_rotation_of(at.path, f.home);
-  const bool renamed = at.path == at.home && !rotation && snapshot.at(f.home) == nullptr;
+  const std::string* const log = snapshot.log_of(at.path);
+  const bool renamed = at.path == at.home && !rotation && (log == nullptr || *log != f.home) &&
+                       snapshot.at(f.home) == nullptr;
   if (const FoundFile* const home = renamed ? &at : verdict.restored_home) {
     f.name = home->name;
     f.origin = absolute_name(home->name);
@@ -469,12 +548,13 @@ Result<std::vector<TrackedFile*>> FileTracker::look() {
       if (!identities) return fail(identities.error());
       // A rotation in progress could make a file look lost, or new.
       TRY_ASSIGN(FileSnapshot later, finder_.find(files_, rules_.first_look));
-      if (!still_valid(snapshot.found, later.found)) continue;
+      if (!still_valid(snapshot.found, later)) continue;
       // Files that simply keep growing must not hold up the look.
       if (attempt <= kCopyLooksMax && may_have_missed_copy(files_, *identities, snapshot, later))
         continue;
       for (std::size_t i = 0; i < files_.size(); ++i)
         TRY(report(snapshot, files_[i], identities->tracked[i]));
+      report_strays(snapshot, *identities);
       for (const FoundVerdict& verdict : identities->found)
         report(verdict);
       std::erase_if(later.found, [&](const auto& now) {  // their memory serves the new files
@@ -509,10 +589,40 @@ std::vector<TrackedFile*> FileTracker::in_reading_order(const FileSnapshot& snap
   for (TrackedFile& f : files_)
     if (f.wanted() && f.place != TrackedFile::Place::kReplaced && (!f.gone() || f.open))
       out.push_back(&f);
+  // A rotation with a home of its own was there before the log's other files.
+  logs_.clear();
+  std::vector<std::tuple<std::uint32_t, int, int, std::uint32_t>> places(files_.size());
+  for (const TrackedFile* f : out) {
+    const auto i = static_cast<std::size_t>(f - files_.data());
+    places[i] = {ranks[i], f->rotated() ? 1 : 2, 0, 0};
+    const std::string* const log = snapshot.log_of(f->path);
+    if (log == nullptr || *log == f->home) continue;
+    const FoundFile* const active = snapshot.at(*log);
+    // part.1.csv may just as well follow part.csv.
+    if (!is_rotation_of(beside(f->path, *log), *log) &&
+        (active == nullptr || !is_older(f->version, active->version)))
+      continue;
+    logs_[f->path] = *log;
+    places[i] = {active != nullptr ? active->rank + 1 : 0, 0,
+                 -rotation_number(beside(f->path, *log), *log).value_or(0), ranks[i]};
+  }
   std::ranges::stable_sort(out, {}, [&](const TrackedFile* f) {
-    return std::pair(ranks[static_cast<std::size_t>(f - files_.data())], !f->rotated());
+    return places[static_cast<std::size_t>(f - files_.data())];
   });
   return out;
+}
+
+std::string_view FileTracker::log_of(const TrackedFile& file) const {
+  const auto log = logs_.find(file.path);
+  return log != logs_.end() ? log->second : file.home;
+}
+
+void FileTracker::sample_unfinished(TrackedFile& file, const OpenFile& open) const {
+  if (!options_.deliveries || file.begun()) return;
+  auto text = FileText::open(open, decoding(file), file.version.size);
+  const std::string start = text ? text->start(kUnfinishedSampleBytes).value_or("") : "";
+  // It may have been truncated since the look.
+  file.lead = open.version() == file.version ? Sample::of(start) : Sample();
 }
 
 bool FileTracker::may_be_draft(const TrackedFile& file, std::string_view start) const {

@@ -23,6 +23,7 @@ class FileTracker {
     Account* account = nullptr;
     JobAdvice advice = {};
     bool awaits_finish = false;  ///< nothing of a file is read until it is finished
+    bool deliveries = false;
   };
   /// When the job and its latest run began, in nanoseconds since 1970.
   struct Times {
@@ -52,6 +53,10 @@ class FileTracker {
   [[nodiscard]] const std::set<std::string>& unreadable_paths() const { return unreadable_paths_; }
   /// The file that was rotated away from the home of this one, if there is one.
   [[nodiscard]] const TrackedFile* predecessor(const TrackedFile& file) const;
+  /// The same for all the files of one log, in any folder. Valid until the next look.
+  [[nodiscard]] std::string_view log_of(const TrackedFile& file) const;
+  /// Notes how a delivery begins that cannot be read yet, to recognize its rotation.
+  void sample_unfinished(TrackedFile& file, const OpenFile& open) const;
   /// The home of a tracked log that this packed file may be a rotation of, by its name alone.
   [[nodiscard]] std::optional<std::string> log_of_archive(const TrackedFile& file) const;
   /// Whether the last look has passed over a named copy of it, which would be new without it.
@@ -75,7 +80,8 @@ class FileTracker {
   [[nodiscard]] bool is_closed(const TrackedFile& file, const OpenFile& open) const;
 
  private:
-  [[nodiscard]] bool still_valid(const FoundFiles& first, const FoundFiles& later) const;
+  [[nodiscard]] bool still_valid(const FoundFiles& first, const FileSnapshot& later) const;
+  void report_strays(const FileSnapshot& snapshot, const Identities& identities);
   [[nodiscard]] Result<void> report(const FileSnapshot& snapshot, const TrackedFile& file,
                                     const TrackedVerdict& verdict);
   [[nodiscard]] Result<void> report_loss(const FileSnapshot& snapshot, const TrackedFile& file,
@@ -106,6 +112,7 @@ class FileTracker {
   std::vector<std::int32_t> added_;
   std::set<std::string> copied_;
   std::set<std::string> unreadable_paths_;
+  std::map<std::string, std::string, std::less<>> logs_;  ///< of rotations with their own homes
   std::set<std::pair<FileId, FoundVerdict::Reason>> reported_;
 };
 

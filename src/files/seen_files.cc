@@ -43,7 +43,7 @@ bool may_hold(const TrackedFile& now, const TrackedFile& seen) {
       return true;
     // Without a head, only the time tells a copy from the next file of that name.
     if (!related || (seen.head.bytes == 0 && !same_time &&
-                     (now.path == seen.path || now.version.modified_ns < seen.version.modified_ns)))
+                     (now.path == seen.path || is_older(now.version, seen.version))))
       return false;
     if (same_time && now.path != seen.path && !now.begun() && is_archive_name(now.path))
       return true;

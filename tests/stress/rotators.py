@@ -3,8 +3,8 @@
 
     rotators.py [KILLS [NAME..]]
 
-Each line must be stored once, and in order unless its rotation is named by itself, as that of
-`olddir` must be. Cases are skipped without their program: logrotate, or Debian's liblogback-java.
+Each line must be stored once, and in order.
+Cases are skipped without their program: logrotate, or Debian's liblogback-java.
 $SPOOL is the program."""
 
 import glob
@@ -67,6 +67,8 @@ WRITERS = {
     "extension": lambda: logrotate("extension .log\ncompress\ndelaycompress"),
     "dateext": lambda: logrotate("dateext\ndateformat -%Y%m%d-%s\ncompress"),
     "olddir": lambda: logrotate("olddir old"),
+    "olddir-compress": lambda: logrotate("olddir old\ncompress\ndelaycompress"),
+    "olddir-copy": lambda: logrotate("olddir old\ncopytruncate"),
     "logback": logback,
 }
 
@@ -77,7 +79,7 @@ def run(name, kills):
     writer.send(["line 0"])
     while not any(os.path.getsize(path) for path in glob.glob("app.log")):
         time.sleep(0.01)
-    load = [SPOOL, "produce", "-d", "d", "t", "app.log", "--resume", "state", *["old/*"] * (name == "olddir")]
+    load = [SPOOL, "produce", "-d", "d", "t", "app.log", "--resume", "state", *["old/*"] * ("olddir" in name)]
     with open("said", "ab") as said:
         subprocess.run(load, check=True, stderr=said)
         for _ in range(kills):
@@ -92,7 +94,7 @@ def run(name, kills):
         subprocess.run(load, check=True, stderr=said)
     stored = [int(word) for word in subprocess.check_output([SPOOL, "consume", "-d", "d", "t"]).split()[1::2]]
     print(f"{name}: {len(stored)} of {count} lines after {kills} kills", flush=True)
-    assert (sorted(stored) if name == "olddir" else stored) == list(range(count)), pathlib.Path("said").read_text()
+    assert stored == list(range(count)), pathlib.Path("said").read_text()
 
 
 def is_installed(name):

@@ -21,6 +21,7 @@ enum Trait : std::uint8_t {
   kUnread = 4,   ///< nothing of it is stored
   kGone = 8,
   kLeaving = 16,
+  kRefused = 32,
 };
 
 /// Times are seconds since the job began. The birth time also serves as the inode.
@@ -104,7 +105,9 @@ TrackedFile track(const Input& file) {
   out.scope = TrackedFile::Scope::kFollowed;
   out.version = version(file);
   out.since_ns = nanos(0);
-  if (file.is(kUnread)) return out;
+  out.refused = file.is(kRefused);
+  out.lead = Sample::of(file.text);
+  if (file.is(kUnread) || out.refused) return out;
   out.progress = file.is(kLeaving) ? Progress::kLeaving : Progress::kStored;
   out.stored = out.head = out.tail = Sample::of(file.text);
   out.lead = TrackedFile::lead_of(file.text);
@@ -115,8 +118,9 @@ std::string describe(const Identities& identities) {
   constexpr std::array kTracked{"unobserved", "same",    "continued", "replaced",
                                 "lost",       "waiting", "dropped"};
   constexpr std::array kFound{"new", "waiting", "passed"};
-  constexpr std::array kReasons{"",          " (alike)",   " (copy)", " (same text)", " (outgrown)",
-                                " (backup)", " (stranger)"};
+  constexpr std::array kReasons{
+      "",          " (alike)",    " (copy)",   " (same text)", " (outgrown)",
+      " (backup)", " (stranger)", " (similar)"};
   std::vector<std::string> out;
   for (const TrackedVerdict& v : identities.tracked)
     out.push_back(kTracked.at(static_cast<std::size_t>(v.kind)) +
@@ -188,6 +192,22 @@ const std::vector<Row> kRotations{
      {{"log.2", "a\n", 1, 2, 0, "log"}, {"log", "b\n", 3, 4}},
      {{"log.2", "a\nc\n", 5, 6, kUnnamed}, {"log", "d\n", 7, 8}},
      "lost, lost, new log.2 (alike), new log"},
+    {"logrotate with olddir and delaycompress, on a rotation from before the job",
+     {{"old/log.1", "a\n", 1, 2}, {"log", "b\n", 3, 4}},
+     {{"old/log.2.gz", "a\n", 5, 2}, {"old/log.1", "b\n", 3, 4}, {"log", "", 6, 6}},
+     "continued old/log.2.gz, same old/log.1, new log"},
+    {"logrotate with olddir and compress, where a purged file had that name",
+     {{"old/log.1.gz", "a\n", 1, 2, kGone}, {"log", "b\n", 3, 4}},
+     {{"old/log.1.gz", "b\n", 6, 4}, {"log", "", 5, 5}},
+     "lost, continued old/log.1.gz, new log"},
+    {"logrotate with olddir and copytruncate, before it truncates",
+     {{"log", "a\n", 1, 2}},
+     {{"old/log.1", "a\n", 3, 3}, {"log", "a\n", 1, 2, kOpen}},
+     "same log, passed old/log.1 (copy)"},
+    {"logrotate with dateext, twice within a clock tick",
+     {{"log", "a\n", 1, 2}},
+     {{"log-20260101", "a\n", 1, 2}, {"log-20260102", "b\n", 3, 5}, {"log-20260103", "c\n", 4, 5}},
+     "same log-20260101, new log-20260102, new log-20260103"},
     {"gzip is compressing a rotation",
      {{"log.1", "a\nb\n", 1, 2, 0, "log"}},
      {{"log.1", "a\nb\n", 1, 2, kUnnamed}, {"log.1.gz", "a\n", 3, 3, kUnnamed | kOpen}},
@@ -229,12 +249,62 @@ const std::vector<Row> kUploads{
      "same .spool-done.f, new f.zst"},
 };
 
+const std::vector<Row> kDeliveries{
+    {"scp has broken off under a temporary name",
+     {},
+     {{"f.4711", "a\n", 1, 2, kUnnamed}, {"f", "a\nb\n", 3, 4}},
+     "passed f.4711 (similar), new f"},
+    {"scp has broken off while it sent a longer edition",
+     {{"f", "a\n", 1, 2}},
+     {{"f.4711", "a\nb", 3, 4, kUnnamed}, {"f", "a\nb\n", 5, 6}},
+     "continued f, passed f.4711 (similar)"},
+    {"cp delivers a dated export that has grown",
+     {{"f.csv", "a\n", 1, 2}},
+     {{"f-20260102.csv", "a\nb\n", 3, 4, kUnnamed}, {"f.csv", "a\nb\n", 1, 5}},
+     "same f.csv, passed f-20260102.csv (similar)"},
+    {"gunzip -k has left an earlier delivery",
+     {},
+     {{"f.gz", "a\n", 1, 2, kUnnamed}, {"f", "b\n", 3, 4}},
+     "passed f.gz (similar), new f"},
+    {"wget numbers a second download",
+     {{"f", "a\n", 1, 2}},
+     {{"f", "a\n", 1, 2}, {"f.1", "a\n", 3, 4}},
+     "same f, new f.1 (alike)"},
+    {"wget numbers a third download",
+     {{"f", "a\n", 1, 2}, {"f.1", "a\n", 3, 4, 0, "f"}},
+     {{"f", "a\n", 1, 2}, {"f.1", "a\n", 3, 4}, {"f.2", "a\n", 5, 6}},
+     "same f, same f.1, new f.2 (alike)"},
+    {"sftp reuses the name of a purged delivery",
+     {{"f", "a\n", 1, 2, kGone}},
+     {{"f", "a\nb\n", 3, 4}},
+     "lost, new f"},
+    {"mount brings a delivery back", {{"f", "a\n", 1, 2, kGone}}, {{"f", "a\n", 1, 2}}, "same f"},
+    {"mv sets a refused delivery aside",
+     {{"f", "a\n", 1, 2, kRefused}},
+     {{"f.20260131", "a\n", 1, 2, kUnnamed}, {"f.4711", "b\n", 3, 4, kUnnamed}},
+     "same f.20260131, passed f.4711 (similar)"},
+    {"logrotate compresses a log that its daemon had open",
+     {{"log", "a\n", 1, 2, kUnread}},
+     {{"log.1.gz", "a\nb\n", 5, 3, kUnnamed}, {"log", "", 4, 4, kOpen}},
+     "dropped, new log.1.gz, new log"},
+    {"logrotate truncates a log that its daemon has open",
+     {{"log", "a\n", 1, 2, kUnread}},
+     {{"log-20260131", "a\nb\n", 3, 3, kUnnamed}, {"log", "c\nd\n", 1, 4, kOpen}},
+     "same log, new log-20260131"},
+};
+
+TEST(FileIdentity, Deliveries) {
+  check({.deliveries = true}, kDeliveries);
+}
+
 TEST(FileIdentity, Rotations) {
   check({}, kRotations);
+  check({.deliveries = true}, kRotations);
 }
 
 TEST(FileIdentity, Uploads) {
   check({}, kUploads);
+  check({.deliveries = true}, kUploads);
 }
 
 TEST(FileIdentity, ComparesTimes) {

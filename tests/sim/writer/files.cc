@@ -1,5 +1,6 @@
 #include "files.h"
 
+#include <algorithm>
 #include <array>
 #include <set>
 
@@ -22,12 +23,14 @@ struct LoadPlan {
   BadJson bad = BadJson::kNoJson;
   Plan target;
   bool moves = false;
+  bool transaction = false;
 
   static LoadPlan draw(World& world) {
     LoadPlan out;
     out.kind = static_cast<Kind>(std::max(world.pick(-1, 3), 0));
     out.target.cluster = world.chance(25);
     out.moves = world.chance(30);
+    out.transaction = out.kind == Kind::kDeliveries || (!out.drops() && world.chance(30));
     if (out.drops() && !out.target.cluster && world.chance(40)) out.bad = BadJson::kDeadLetter;
     if (out.kind == Kind::kDeliveries && world.chance(40)) out.bad = BadJson::kRejected;
     return out;
@@ -35,7 +38,8 @@ struct LoadPlan {
   [[nodiscard]] bool drops() const { return kind >= Kind::kUploads; }
   [[nodiscard]] std::string name() const {
     constexpr std::array kNames{"logs", "exports", "uploads", "deliveries"};
-    return fmt::format("{} into a {}", kNames.at(static_cast<std::size_t>(kind)),
+    return fmt::format("{}{} into a {}", kNames.at(static_cast<std::size_t>(kind)),
+                       transaction && !drops() ? " as deliveries" : "",
                        target.cluster ? "cluster" : "directory");
   }
 };
@@ -53,6 +57,7 @@ class FileLoad {
   void note_messages(const std::string& said);
   [[nodiscard]] WordCounts stored();
   void check_deliveries();
+  void check_order();
   std::string judge(const std::string& last_said);
 
   World& world_;
@@ -70,7 +75,9 @@ class FileLoad {
 };
 
 FileLoad::FileLoad(World& world, const LoadPlan& plan, const std::string& folder)
-    : world_(world), plan_(plan), folder_(world, folder + "/in", plan.drops() || world.chance(80)) {
+    : world_(world),
+      plan_(plan),
+      folder_(world, folder + "/in", plan.drops() || plan.transaction || world.chance(80)) {
   must(world.disk.make_dir(kRoot, 0));
   must(world.disk.sync_dir("/"));
   if (plan.target.cluster) {
@@ -81,7 +88,7 @@ FileLoad::FileLoad(World& world, const LoadPlan& plan, const std::string& folder
   if (plan.bad == BadJson::kDeadLetter) dead_letters_.emplace(world, kSourceDir, "dead", 1, false);
   constexpr std::array kNames{"alder", "birch", "cedar"};
   for (const char* name : std::span(kNames).first(world.pick<std::size_t>(1, kNames.size())))
-    senders_.push_back(plan.drops() ? make_uploads(world, folder_, name, plan.bad)
+    senders_.push_back(plan.drops() ? make_uploads(world, folder_, name, plan.bad, plan.transaction)
                        : plan.kind == LoadPlan::Kind::kLogs ? make_log(world, folder_, name)
                                                             : make_exports(world, folder_, name));
 }
@@ -92,12 +99,13 @@ std::vector<std::string> FileLoad::words(bool follow) const {
   add(cluster_ ? "-b" : "-d", cluster_ ? kBrokerHost + ":1" : kSourceDir);
   if (plan_.drops())
     add("--settle", "1s", "--after", plan_.moves ? "move=" + folder_.path() + "/done" : "delete");
-  if (plan_.kind == LoadPlan::Kind::kDeliveries) add("--transaction");
+  if (plan_.transaction) add("--transaction");
   if (plan_.bad != BadJson::kNoJson) add("--input", "json");
   if (dead_letters_) add("--dead-letter", "dead");
   if (follow) add("-f");
   for (const auto& sender : senders_)
-    add(folder_.path() + '/' + sender->argument());
+    for (const std::string& argument : sender->arguments())
+      add(folder_.path() + '/' + argument);
   return out;
 }
 
@@ -180,6 +188,21 @@ void FileLoad::check_deliveries() {
       throw Broken{"only a part of a delivery is stored, with " + word};
 }
 
+/// The words with a log's name are numbered as they are written.
+void FileLoad::check_order() {
+  for (const auto& sender : senders_) {
+    const std::string prefix = '<' + sender->name() + ' ';
+    int last = 0;
+    for (const Record& record : cluster_ ? cluster_->target.history(0) : directory_->history(0)) {
+      if (!record.value.starts_with(prefix)) continue;
+      const int number = std::stoi(record.value.substr(prefix.size()));
+      if (number < last)
+        throw Broken{fmt::format("{} is stored after number {}", record.value, last)};
+      last = number;
+    }
+  }
+}
+
 std::string FileLoad::judge(const std::string& last_said) {
   world_.pass(Coordinator::kMarkerDelayMaxMs);
   WordCounts least;
@@ -207,8 +230,10 @@ std::string FileLoad::judge(const std::string& last_said) {
   }
   for (const std::string& name : folder_.list())
     if (plan_.drops() &&
+        std::ranges::none_of(senders_, [&](const auto& s) { return s->has_abandoned(name); }) &&
         last_said.find(name + "' stays, because a dead letter") == std::string::npos)
       throw Broken{"--after has left " + name};
+  if (ending.empty() && plan_.kind == LoadPlan::Kind::kLogs) check_order();
   return ending.empty() ? "exactly once" : fmt::format("{}", fmt::join(ending, "; "));
 }
 

@@ -1,6 +1,7 @@
 #include "senders.h"
 
 #include <array>
+#include <set>
 
 namespace spool::sim {
 
@@ -79,12 +80,16 @@ class LogSender final : public Sender {
         copies_(world.chance(25)),
         packs_(world.chance(50)),
         names_all_(world.chance(40)),
+        rotated_(world.chance(25) ? "old/" + home_ : home_),
         file_(&folder.create(home_)),
         unwritten_(banner()) {
     count_words(unwritten_, written_);
   }
 
-  std::string argument() const override { return names_all_ ? home_ + '*' : name_ + "*.log"; }
+  std::vector<std::string> arguments() const override {
+    if (rotated_ != home_) return {name_ + "*.log", rotated_ + '*'};
+    return {names_all_ ? home_ + '*' : name_ + "*.log"};
+  }
 
   void step() override {
     if (paused_ || world_.chance(is_idle() ? 25 : 70)) return Sender::step();
@@ -95,6 +100,7 @@ class LogSender final : public Sender {
   void finish() override {
     Sender::finish();
     end_line();
+    file_->open_for_writing = false;
   }
 
  private:
@@ -127,10 +133,10 @@ class LogSender final : public Sender {
     }
     for (std::size_t i = 0; i < rotations_.size() && !dated_; ++i) {
       const std::string to =
-          fmt::format("{}.{}{}", home_, rotations_.size() - i + 1, packs_ ? ".zst" : "");
+          fmt::format("{}.{}{}", rotated_, rotations_.size() - i + 1, packs_ ? ".zst" : "");
       then([this, from = std::exchange(rotations_[i].name, to), to] { folder_.rename(from, to); });
     }
-    const std::string name = dated_ ? fmt::format("{}-{}", home_, ++day_) : home_ + ".1";
+    const std::string name = dated_ ? fmt::format("{}-{}", rotated_, ++day_) : rotated_ + ".1";
     rotations_.push_back({name, file_});
     copies_ ? plan_copy(name) : plan_rename(name);
     if (packs_) plan_packing(name);
@@ -180,7 +186,8 @@ class LogSender final : public Sender {
   const bool dated_;
   const bool copies_;
   const bool packs_;
-  const bool names_all_;  ///< the argument matches the rotations too
+  const bool names_all_;       ///< the argument matches the rotations too
+  const std::string rotated_;  ///< how the names of its rotations begin
   File* file_;
   std::string unwritten_;
   bool paused_ = false;
@@ -195,7 +202,7 @@ class ExportSender final : public Sender {
         suffix_(world.chance(50) ? ".csv" : "/members.csv"),
         text_(banner()) {}
 
-  std::string argument() const override { return name_ + "-*" + suffix_; }
+  std::vector<std::string> arguments() const override { return {name_ + "-*" + suffix_}; }
 
  private:
   void plan() override {
@@ -229,10 +236,16 @@ class ExportSender final : public Sender {
 
 class UploadSender final : public Sender {
  public:
-  UploadSender(World& world, InputFolder& folder, std::string name, BadJson bad)
-      : Sender(world, folder, std::move(name)), bad_(bad) {}
+  UploadSender(World& world, InputFolder& folder, std::string name, BadJson bad, bool deliveries)
+      : Sender(world, folder, std::move(name)),
+        bad_(bad),
+        litters_(deliveries && world.chance(50)) {}
 
-  std::string argument() const override { return name_ + "-*"; }
+  std::vector<std::string> arguments() const override {
+    if (litters_) return {name_ + "-*.txt", name_ + "-*.zst"};
+    return {name_ + "-*"};
+  }
+  bool has_abandoned(const std::string& name) const override { return abandoned_.contains(name); }
 
   void finish() override {
     Sender::finish();
@@ -295,6 +308,13 @@ class UploadSender final : public Sender {
       then([this, name] { folder_.remove(name); });
       then_close();
     }
+    if (litters_ && !packed && world_.chance(40)) {
+      const std::string temporary = fmt::format("{}.{}", name, 4700 + uploads_);
+      abandoned_.insert(temporary);
+      then_write(temporary,
+                 [this, text] { return text.substr(0, world_.pick<std::size_t>(0, text.size())); });
+      then_close();
+    }
     plan_upload(name, text);
     if (damaged && bad_ == BadJson::kRejected) {
       rejected_ = name;
@@ -317,6 +337,8 @@ class UploadSender final : public Sender {
   }
 
   const BadJson bad_;
+  const bool litters_;
+  std::set<std::string> abandoned_;
   int uploads_ = 0;
   std::string rejected_;  ///< the name of the upload that awaits its correction
   std::string corrected_;
@@ -333,8 +355,8 @@ std::unique_ptr<Sender> make_exports(World& world, InputFolder& folder, std::str
 }
 
 std::unique_ptr<Sender> make_uploads(World& world, InputFolder& folder, std::string name,
-                                     BadJson bad) {
-  return std::make_unique<UploadSender>(world, folder, std::move(name), bad);
+                                     BadJson bad, bool deliveries) {
+  return std::make_unique<UploadSender>(world, folder, std::move(name), bad, deliveries);
 }
 
 }  // namespace spool::sim

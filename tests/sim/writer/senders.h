@@ -23,7 +23,9 @@ class Sender {
   /// Completes what it has begun.
   virtual void finish();
   /// For the command, relative to the folder.
-  [[nodiscard]] virtual std::string argument() const = 0;
+  [[nodiscard]] virtual std::vector<std::string> arguments() const = 0;
+  /// Whether it has left a file of that name that is no delivery.
+  [[nodiscard]] virtual bool has_abandoned(const std::string& /*name*/) const { return false; }
 
   /// A run that began at that time has loaded everything, so older files may be purged.
   void note_loaded(TimestampMs began) { loaded_ = began; }
@@ -61,7 +63,8 @@ class Sender {
   TimestampMs loaded_ = TimestampMs(0);
 };
 
-/// A log that is rotated by renaming or by copytruncate, packed and purged.
+/// A log that is rotated by renaming or by copytruncate, also into another folder, packed and
+/// purged.
 [[nodiscard]] std::unique_ptr<Sender> make_log(World& world, InputFolder& folder, std::string name);
 /// Daily exports that mostly repeat the one before, with a purge of old ones.
 [[nodiscard]] std::unique_ptr<Sender> make_exports(World& world, InputFolder& folder,
@@ -71,7 +74,8 @@ class Sender {
 enum class BadJson : std::uint8_t { kNoJson, kDeadLetter, kRejected };
 /// Uploads that break off, reuse names and keep old times. The words of one that are first and last
 /// are `<first ID>` and `<last ID>`, if it has such. A rejected one is corrected.
+/// `deliveries` may also leave temporary files that are named like rotations.
 [[nodiscard]] std::unique_ptr<Sender> make_uploads(World& world, InputFolder& folder,
-                                                   std::string name, BadJson bad);
+                                                   std::string name, BadJson bad, bool deliveries);
 
 }  // namespace spool::sim

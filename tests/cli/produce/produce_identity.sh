@@ -1,0 +1,130 @@
+#!/bin/sh
+# Which files are deliveries, folders in --exclude, and rotations into another folder.
+. "$(dirname "$0")/../common.sh"
+need gzip
+
+scene() {
+	topic=$1
+	mkdir -p "$T/$1/in" "$T/$1/old"
+	cd "$T/$1"
+}
+load() {
+	run spool produce "$topic" --resume state "$@" 7>&-
+}
+# loaded 'A B C' ARGUMENT..: a run succeeds, and the topic then has these values.
+loaded() {
+	want=$1
+	shift
+	load "$@"
+	expect_status 0
+	expect_eq "$want" "$(spool consume "$topic" 2>/dev/null | paste -sd' ')" "$topic"
+}
+
+scene similar
+set -- in/f --transaction --settle 0s --after delete
+echo x >in/f.4711
+echo a >in/f
+loaded a "$@"
+expect_err_has f.4711
+echo y >in/f.4712
+echo a >in/f
+for _ in 1 2; do
+	loaded 'a a' "$@"
+	expect_err ''
+done
+load "$@" in/mistyped
+expect_status 1
+
+scene reused
+echo a >in/f
+loaded a 'in/*' --transaction
+rm in/f
+loaded a 'in/*' --transaction
+printf 'a\nb\n' >in/f
+loaded 'a a b' 'in/*' --transaction
+expect_err ''
+
+for option in -q --strict; do
+	scene "refused$option"
+	echo bad >in/a.txt
+	load 'in/*.txt' --transaction -K: "$option"
+	expect_err_has 'line 1'
+	mv in/a.txt in/a.txt.20260131
+	echo k:1 >in/b.txt
+	loaded 1 'in/*.txt' --transaction -K: "$option"
+	expect_err_has 'is not loaded'
+	loaded 1 'in/*.txt' --transaction -K: "$option"
+	expect_err ''
+done
+
+# A daemon has its log open, so only the rotations are ever finished.
+scene daemon
+exec 7>>in/log
+echo a >&7
+loaded '' in/log --transaction
+echo b >&7
+gzip <in/log >in/log.1.gz
+: >in/log
+loaded 'a b' in/log --transaction
+# The next file waits for a rotation that is about to be finished.
+echo c >&7
+mv in/log in/log-20260131
+echo d >in/log
+loaded 'a b' in/log --transaction
+exec 7>&-
+loaded 'a b c d' in/log --transaction
+
+n=0
+for glob in keep keep/ 'keep/*' 'keep/**' '*/keep/*' 'k*/' ./keep in/keep '*/*.txt'; do
+	scene "excluded$((n += 1))"
+	mkdir in/keep
+	echo a >in/a.txt
+	echo k >in/keep/k.txt
+	cd old
+	loaded a "$T/$topic/in/**/*.txt" --exclude "$glob"
+	loaded a ../in/keep/k.txt --exclude keep
+done
+for glob in 'ke*' in in/ 'in/*' a.txt/; do
+	topic=included$((n += 1))
+	rm state
+	loaded 'a k' '../in/**/*.txt' --exclude "$glob"
+done
+
+for pattern in 'old/log*' 'old/*.gz'; do
+	scene "olddir$((n += 1))"
+	for day in 1 2 3 4 5 6; do
+		echo "$day" >>in/log
+		[ ! -e old/log.1 ] || gzip old/log.1
+		for i in 5 4 3 2 1; do
+			[ ! -e "old/log.$i.gz" ] || mv "old/log.$i.gz" "old/log.$((i + 1)).gz"
+		done
+		mv in/log old/log.1
+		: >in/log
+		case $pattern$day in
+		*\*[124] | *gz1) continue ;;
+		*gz2) gzip old/log.1 ;;
+		esac
+		loaded "$(seq -s ' ' "$day")" in/log "$pattern"
+		expect_err ''
+	done
+done
+
+for option in -q --transaction; do
+	scene "unnamed$option"
+	echo a >in/a.log
+	loaded a 'in/*.log' "$option"
+	echo b >>in/a.log
+	mv in/a.log old/a.log.1
+	loaded a 'in/*.log' "$option"
+	expect_err_has "old/a.log.1' is not loaded"
+	loaded 'a b' 'in/*.log' 'old/a*' "$option"
+done
+
+if [ "$(id -u)" = 0 ] && setpriv --bounding-set -lease true 2>/dev/null; then
+	scene foreign
+	echo a >in/f
+	chown 65534 in/f
+	sleep 0.2 # the file must be older than --settle
+	setpriv --bounding-set -lease "$SPOOL" produce foreign in/f --resume state --transaction --settle 100ms
+	expect_eq a "$(spool consume foreign)"
+fi
