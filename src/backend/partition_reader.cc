@@ -69,14 +69,15 @@ void PartitionReader::report_open_transaction(Offset first) {
 void PartitionReader::note_open_transaction(Offset first) {
   if (!options_.follow) return report_open_transaction(first);
   if (reported_transaction_ || (transaction_ && transaction_->first == first)) return;
-  transaction_ = {first, std::max({first, start, position()})};
+  transaction_ = {first, std::max(first, position())};
   fetcher->recheck_ms = steady_ms() + kHeldUpMs;
 }
 
 /// After a fetch without records.
 void PartitionReader::check_held_up() {
   if (!transaction_) return;
-  if (position() <= transaction_->stops_at && fetcher->last_stable <= transaction_->first) {
+  if (position() <= std::max(transaction_->stops_at, start) &&
+      fetcher->last_stable <= transaction_->first) {
     if (!caught_up) fetcher->recheck_ms = steady_ms() + kHeldUpMs;
     if (steady_ms() < fetcher->recheck_ms) return;
     report_open_transaction(transaction_->first);
