@@ -44,6 +44,18 @@ bool is_taken_aside(const TrackedFile& f, const FoundFile& at) {
   return f.refused && !f.done() && !at.named() && at.path != f.path;
 }
 
+/// Whether the file has been compressed, and perhaps given another number since.
+bool has_packed_copy(const TrackedFile& f, const FileSnapshot& snapshot) {
+  if (snapshot.at(f.path + ".gz") != nullptr || snapshot.at(f.path + ".zst") != nullptr)
+    return true;
+  return f.rotated() && std::ranges::any_of(snapshot.found, [&](const auto& entry) {
+           const auto& [path, found] = entry;
+           return has_same_time(found.version, f.version) && unpacked_name(path) != path &&
+                  !is_before(birth_of(found.version), birth_of(f.version)) &&
+                  is_rotation_anywhere(path, f.home);
+         });
+}
+
 /// A look may measure a copy while it is being made, and then find that its original has gone.
 bool may_have_missed_copy(const std::vector<TrackedFile>& files, const Identities& identities,
                           const FileSnapshot& first, const FileSnapshot& later) {
@@ -200,9 +212,7 @@ Result<void> FileTracker::report_shrunk(const FileSnapshot& snapshot, const Trac
 /// For a lost file of which nothing is stored.
 Result<void> FileTracker::report_unloaded(const FileSnapshot& snapshot, const TrackedFile& f,
                                           bool replaced) {
-  if (f.done() || f.version.size == 0 || snapshot.at(f.path + ".gz") != nullptr ||
-      snapshot.at(f.path + ".zst") != nullptr)
-    return {};
+  if (f.done() || f.version.size == 0 || has_packed_copy(f, snapshot)) return {};
   if (const FoundFile* const plain = snapshot.at(stem_of(f.path));
       !replaced && is_archive_name(f.path) && plain != nullptr && plain->version.size > 0 &&
       !is_older(plain->version, f.version)) {
@@ -499,8 +509,10 @@ void FileTracker::add_entries(std::vector<TrackedFile> entries) {
   if (files_.empty()) return files_.swap(entries);
   for (TrackedFile& file : entries) {
     // A rotation is older than the file at its home, even if that was seen first, while empty.
+    // One that was compressed before it was read gets its entry after those of later rotations.
     const auto is_newer = [&](const TrackedFile& f) {
-      return !f.rotated() && f.stored.bytes == 0 && f.home == file.home;
+      return f.stored.bytes == 0 && f.home == file.home &&
+             (!f.rotated() || is_older(file.version, f.version));
     };
     const auto place = file.rotated() ? std::ranges::find_if(files_, is_newer) : files_.end();
     files_.insert(place, std::move(file));

@@ -131,12 +131,22 @@ scenes() {
 }
 scenes
 
+# The fixture has stored rows under the header id,eur, and has refused a file that is gone.
+fresh
+t=t
+spool topics create t >/dev/null
+cp "${script%.sh}.state" state
+echo id,eur >in/a
+echo ana,login >in/b
+drop --encoding latin1
+outcome 0 0 b
+
 # A longer retention does not bring back a deleted record.
 fresh
 spool topics create "$t" -c retention.ms=604800000 >/dev/null
 printf 'day\n2020-01-01\n%s\n' "$(date +%F)" >in/a
 drop --timestamp-from .day
-spool topics trim "$t" --before 1 --yes >/dev/null
+spool topics trim "$t" -o 1 --yes >/dev/null
 spool topics alter "$t" -c retention.ms=-1 >/dev/null
 drop --timestamp-from .day
 outcome 0 1 a

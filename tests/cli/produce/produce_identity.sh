@@ -74,6 +74,39 @@ loaded 'a b' in/log --transaction
 exec 7>&-
 loaded 'a b c d' in/log --transaction
 
+# A rotation is compressed before it could be read, and the next one is known by then.
+scene packed
+exec 7>in/log
+echo a >&7
+loaded '' in/log --transaction
+mv in/log in/log.1
+echo b >in/log
+loaded '' in/log --transaction
+exec 7>&-
+gzip in/log.1
+mv in/log.1.gz in/log.2.gz
+touch -d '1 second' in/log
+mv in/log in/log.1
+loaded 'a b' in/log --transaction --strict
+
+# A sender deletes its broken upload and then closes it, while a follower is busy with another file.
+scene withdrawn
+has_value() {
+	spool consume "$topic" 2>/dev/null | grep -qx "$1"
+}
+seq 20 >in/a
+exec 7>in/b
+printf 'whole\nbroke' >&7
+start "$SPOOL" produce "$topic" 'in/*' --resume state -f --settle 0s --rate 20 7>&-
+eventually 30 has_value 1
+rm in/b
+exec 7>&-
+echo last >in/c
+eventually 30 has_value last
+kill "$pid"
+finish "$pid" 30
+! has_value broke || fail "the unfinished line of a deleted upload is stored"
+
 n=0
 for glob in keep keep/ 'keep/*' 'keep/**' '*/keep/*' 'k*/' ./keep in/keep '*/*.txt'; do
 	scene "excluded$((n += 1))"
