@@ -84,8 +84,10 @@ bool is_known(const TrackedFile& seen, const SeenRelatives& tracked) {
       return f.done() && has_same_time(seen.version, f.version) &&
              (seen.path == f.path ? seen.version.size == f.version.size
                                   : is_rotation_of(seen.path, f.home));
-    if (!f.done()) return !f.gone() && f.version.size > 0;
-    return f.version.size == seen.version.size || f.version.changed_ns > seen.version.changed_ns;
+    const bool is_later = is_before(ctime_of(seen.version), ctime_of(f.version));
+    // A run that --strict has stopped for the loss has saved the text that took its place.
+    if (!f.done()) return !f.gone() && f.version.size > 0 && !is_later;
+    return f.version.size == seen.version.size || is_later;
   });
 }
 
