@@ -27,14 +27,6 @@ Result<bool> holds_text(const FoundFile& found, const TrackedFile& file, bool ex
                  : compared.begins_with_it();
 }
 
-/// Whether `found` was last written before `original` was made, and so is no copy of it. That does
-/// not show if a sender has set the original's time.
-bool predates(const FoundFile& found, const FoundFile& original) {
-  const FileVersion& v = original.version;
-  return is_no_later(birth_of(v), v.modified_ns) &&
-         is_before(found.version.modified_ns, birth_of(v)) && !has_same_time(found.version, v);
-}
-
 class IdentityDecision {
  public:
   IdentityDecision(const std::vector<TrackedFile>& files, const HomeIndex& homes,
@@ -467,6 +459,11 @@ FoundVerdict IdentityDecision::find_family(const FoundFile& found) const {
 /// Whether an editor, cp(1) or a sender is writing a file anew, and has not written enough to
 /// compare.
 Result<bool> IdentityDecision::must_wait(const FoundFile& found) {
+  // A rotation was renamed to the number of a purged one, and not written there.
+  if (const std::string* const log = snapshot_.log_of(found.path);
+      log != nullptr && is_rotation_of(beside(found.path, *log), *log) &&
+      is_before(found.version.modified_ns, ctime_of(found.version)))
+    return false;
   for (const LostFile* lost : lost_relatives(found)) {
     const TrackedFile& f = *lost->file;
     TrackedVerdict& verdict = verdict_of(f);
@@ -591,6 +588,7 @@ Result<bool> IdentityDecision::judge_rotated_copy(FoundVerdict& verdict, const s
   if (owner != nullptr && is_before(found.version.modified_ns, owner->since_ns)) return false;
   TRY_ASSIGN(const auto copy,
              evidence_.as_copy(found, *original, owner != nullptr ? owner->stored.bytes : 0));
+  if (copy && copy->sealed && copy->text.bytes == 0) return false;  // an empty log was rotated
   TRY_ASSIGN(const bool written, evidence_.is_being_written(found));
   const bool older = is_older(found.version, original->version) && !written;
   if (copy && rules_.deliveries && !held_open && !copytruncated_.contains(home)) {

@@ -164,6 +164,12 @@ bool has_same_time(const FileVersion& copy, const FileVersion& original) {
          TimeOrder::kSame;
 }
 
+bool predates(const FoundFile& found, const FoundFile& original) {
+  const FileVersion& v = original.version;
+  return is_no_later(birth_of(v), v.modified_ns) &&
+         is_before(found.version.modified_ns, birth_of(v)) && !has_same_time(found.version, v);
+}
+
 TrackedVerdict::Reason kinship(const LostFile& lost, const FoundFile& found, bool was_archive) {
   using Reason = TrackedVerdict::Reason;
   const std::string_view plain = unpacked_name(found.path);

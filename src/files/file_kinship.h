@@ -31,6 +31,9 @@ enum class TimePrecision : std::uint8_t {
 [[nodiscard]] bool is_older(const FileVersion& a, const FileVersion& b);
 [[nodiscard]] bool is_older_copy(const FileVersion& copy, const FileVersion& original);
 [[nodiscard]] bool has_same_time(const FileVersion& copy, const FileVersion& original);
+/// Whether `found` was last written before `original` was made, and so is no copy of it. That does
+/// not show if a sender has set the original's time.
+[[nodiscard]] bool predates(const FoundFile& found, const FoundFile& original);
 
 /// A tracked file that has lost its identity.
 struct LostFile {

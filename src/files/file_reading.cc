@@ -52,7 +52,10 @@ Result<bool> FileLoader::fingerprint(TrackedFile& file) {
   TRY_ASSIGN(const auto open, open_file(file));
   TRY_ASSIGN(FileText text, FileText::open(*open, tracker_.decoding(file), file.version.size));
   TRY_ASSIGN(const std::string start, text.start(TrackedFile::kHeadBytes));
-  if (!file.head.begins(start)) return changed_since_look(file);
+  // After copytruncate, the copy has to be read first.
+  const bool shrunk =
+      !file.begun() && open->version().value_or(file.version).size < file.version.size;
+  if (shrunk || !file.head.begins(start)) return changed_since_look(file);
   Buffer magic;
   if (!text.plain() && !text.packed()) TRY(open->read(0, TrackedFile::kLeadBytes, magic));
   if (const auto packing = packing_of(magic.empty() ? start : magic.text());

@@ -48,12 +48,17 @@ bool is_taken_aside(const TrackedFile& f, const FoundFile& at) {
 bool has_packed_copy(const TrackedFile& f, const FileSnapshot& snapshot) {
   if (snapshot.at(f.path + ".gz") != nullptr || snapshot.at(f.path + ".zst") != nullptr)
     return true;
-  return f.rotated() && std::ranges::any_of(snapshot.found, [&](const auto& entry) {
-           const auto& [path, found] = entry;
-           return has_same_time(found.version, f.version) && unpacked_name(path) != path &&
-                  !is_before(birth_of(found.version), birth_of(f.version)) &&
-                  is_rotation_anywhere(path, f.home);
-         });
+  return std::ranges::any_of(snapshot.found, [&](const auto& entry) {
+    const auto& [path, found] = entry;
+    if (unpacked_name(path) == path) return false;
+    const std::string* const log = snapshot.log_of(path);
+    const bool in_time = f.rotated() ? has_same_time(found.version, f.version)
+                                     : log != nullptr && *log == f.home &&
+                                           folder_name(path) != folder_name(f.home) &&
+                                           !is_older_copy(found.version, f.version);
+    return in_time && !is_before(birth_of(found.version), birth_of(f.version)) &&
+           is_rotation_anywhere(path, f.home);
+  });
 }
 
 /// A look may measure a copy while it is being made, and then find that its original has gone.
@@ -603,10 +608,10 @@ std::vector<TrackedFile*> FileTracker::in_reading_order(const FileSnapshot& snap
       out.push_back(&f);
   // A rotation with a home of its own was there before the log's other files.
   logs_.clear();
-  std::vector<std::tuple<std::uint32_t, int, int, std::uint32_t>> places(files_.size());
+  std::vector<std::tuple<std::uint32_t, int, int, std::string_view>> places(files_.size());
   for (const TrackedFile* f : out) {
     const auto i = static_cast<std::size_t>(f - files_.data());
-    places[i] = {ranks[i], f->rotated() ? 1 : 2, 0, 0};
+    places[i] = {ranks[i], f->rotated() ? 1 : 2, 0, {}};
     const std::string* const log = snapshot.log_of(f->path);
     if (log == nullptr || *log == f->home) continue;
     const FoundFile* const active = snapshot.at(*log);
@@ -616,7 +621,7 @@ std::vector<TrackedFile*> FileTracker::in_reading_order(const FileSnapshot& snap
       continue;
     logs_[f->path] = *log;
     places[i] = {active != nullptr ? active->rank + 1 : 0, 0,
-                 -rotation_number(beside(f->path, *log), *log).value_or(0), ranks[i]};
+                 -rotation_number(beside(f->path, *log), *log).value_or(0), unpacked_name(f->path)};
   }
   std::ranges::stable_sort(out, {}, [&](const TrackedFile* f) {
     return places[static_cast<std::size_t>(f - files_.data())];

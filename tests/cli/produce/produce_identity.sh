@@ -142,6 +142,16 @@ for pattern in 'old/log*' 'old/*.gz'; do
 	done
 done
 
+# Rotations from before the job are compressed while they settle, and so is the unread log.
+scene dated
+echo a | gzip >old/log-20260101.gz
+echo b >old/log-20260102
+echo c >in/log
+loaded '' in/log 'old/*' --transaction --settle 1h
+mv in/log old/log-20260103
+gzip old/log-2026010[23]
+loaded 'a b c' in/log 'old/*' --transaction --strict
+
 for option in -q --transaction; do
 	scene "unnamed$option"
 	echo a >in/a.log
