@@ -62,7 +62,8 @@ Result<bool> is_rotation_of_unread(const TrackedFile& file, const TrackedVerdict
   if (is_plain && is_older(now->version, found.version)) return false;
   if (has_first_numbers(found, file.home)) return true;
   TRY_ASSIGN(const auto copy, evidence.as_copy(found, *now, 0));
-  return !copy;
+  // A log that its daemon has open may have begun anew with the same text.
+  return copy ? evidence.is_being_written(*now) : Result<bool>(true);
 }
 
 bool has_outlived(const FileVersion& log, const FileVersion& copy) {

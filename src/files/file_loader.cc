@@ -416,6 +416,8 @@ Result<FileLoader::Next> FileLoader::read_all(const Written& written) {
     TRY_ASSIGN(const bool changed, fingerprint(*f));
     unsaved_start_ = plan_cut(*f) || changed || unsaved_start_;
   }
+  looks_again_ = std::exchange(sampled_late_, false) && !looks_again_ && !skipped_;
+  if (looks_again_) return Next::kLookAgain;
   // A file leaves `seen_` only once a checkpoint has it.
   if (!skipped_ && (std::exchange(unsaved_start_, false) || (seen_ && seen_->changed()))) {
     TRY(checkpoint(Save::kNow));

@@ -197,6 +197,9 @@ class FileLoader {
   bool has_record_ = false;  ///< the present reading of a table has found one
   bool looked_ = false;
   bool rotating_ = false;  ///< a rotated file is still open
+  /// A file has changed between the look and its first fingerprint, perhaps by copytruncate.
+  bool sampled_late_ = false;
+  bool looks_again_ = false;  ///< for that reason, and never twice in a row
   bool dirty_ = false;
   bool unsaved_start_ = false;  ///< a checkpoint must precede the next record
   bool in_delivery_ = false;    ///< so no checkpoint may be saved

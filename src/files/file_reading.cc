@@ -53,8 +53,9 @@ Result<bool> FileLoader::fingerprint(TrackedFile& file) {
   TRY_ASSIGN(FileText text, FileText::open(*open, tracker_.decoding(file), file.version.size));
   TRY_ASSIGN(const std::string start, text.start(TrackedFile::kHeadBytes));
   // After copytruncate, the copy has to be read first.
-  const bool shrunk =
-      !file.begun() && open->version().value_or(file.version).size < file.version.size;
+  const FileVersion now = file.begun() ? file.version : open->version().value_or(file.version);
+  const bool shrunk = now.size < file.version.size;
+  sampled_late_ = sampled_late_ || (!start.empty() && !now.has_same_text(file.version));
   if (shrunk || !file.head.begins(start)) return changed_since_look(file);
   Buffer magic;
   if (!text.plain() && !text.packed()) TRY(open->read(0, TrackedFile::kLeadBytes, magic));

@@ -611,6 +611,9 @@ std::vector<TrackedFile*> FileTracker::in_reading_order(const FileSnapshot& snap
   std::vector<std::tuple<std::uint32_t, int, int, std::string_view>> places(files_.size());
   for (const TrackedFile* f : out) {
     const auto i = static_cast<std::size_t>(f - files_.data());
+    if (const FoundFile* const packed = ranks[i] == 0 ? snapshot.named(f->path) : nullptr;
+        packed != nullptr && unpacked_name(f->path) == f->home && homes_.with(f->home).size() == 1)
+      ranks[i] = packed->rank + 1;
     places[i] = {ranks[i], f->rotated() ? 1 : 2, 0, {}};
     const std::string* const log = snapshot.log_of(f->path);
     if (log == nullptr || *log == f->home) continue;
@@ -646,6 +649,8 @@ bool FileTracker::may_be_draft(const TrackedFile& file, std::string_view start) 
   if (!options_.finder.follow || options_.whole || file.head.bytes > 0 || file.rotated() ||
       homes_.with(file.home).size() > 1 || file.last_change.until_idle(kDraftMs) == 0)
     return false;
+  // The later files of its log would overtake a rotation that waits.
+  if (logs_.contains(file.path) || unpacked_name(file.path) != file.path) return false;
   const std::int64_t born_ns =
       file.version.id.has_birth() ? file.version.id.birth : file.version.modified_ns;
   const std::int64_t age_ms = SystemClock().now().value() - born_ns / 1'000'000;

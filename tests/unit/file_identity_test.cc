@@ -291,6 +291,10 @@ const std::vector<Row> kDeliveries{
      {{"log", "a\n", 1, 2, kUnread}},
      {{"log-20260131", "a\nb\n", 3, 3, kUnnamed}, {"log", "c\nd\n", 1, 4, kOpen}},
      "same log, new log-20260131"},
+    {"logrotate truncates a log whose daemon then repeats its banner",
+     {{"log", "", 1, 2, kUnread}},
+     {{"log-20260131", "a\n", 3, 3, kUnnamed}, {"log", "a\nb\n", 1, 4, kOpen}},
+     "same log, new log-20260131 (alike)"},
 };
 
 TEST(FileIdentity, Deliveries) {
