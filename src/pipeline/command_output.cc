@@ -10,7 +10,7 @@ namespace spool {
 Result<void> CommandOutput::begin() {
   TRY_ASSIGN(framer_, records_.framer());
   if (rules_.on_skip && pass_ == ResultRecords::Pass::kAdd)
-    framer_->on_skip = std::bind_front(rules_.on_skip, origin_.offset);
+    framer_->on_skip = std::bind_front(&ResultRecords::skip, &records_, origin_.offset);
   const auto dialect = rules_.dialect ? rules_.dialect(origin_.offset) : ProgramRules::Dialect();
   if (!dialect.continued) framer_->csv().inherited = dialect.text;
   framer_->begin_file(std::string(rules_.options.flag()));

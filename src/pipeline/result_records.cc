@@ -120,10 +120,16 @@ void ResultRecords::warn_about(const ParsedRecord& parsed, const Framer& framer)
     context_.reporter().report(json->diagnostic(framer.place()));
 }
 
+Result<void> ResultRecords::skip(Offset offset, Error why) {
+  TRY(rules_.on_skip(offset, std::move(why)));
+  ++added.skipped;
+  return {};
+}
+
 /// For a result that its topic does not accept.
 Result<void> ResultRecords::refuse(Error why, Framer& framer, Offset offset, Pass pass) {
   if (rules_.skips_refused)
-    return pass == Pass::kAdd ? rules_.on_skip(offset, why.at(framer.place())) : Result<void>();
+    return pass == Pass::kAdd ? skip(offset, why.at(framer.place())) : Result<void>();
   // The runner adds the hint for --dead-letter.
   if (!rules_.options.dead_letter && framing_.bad_hint.empty()) {
     why.hints.emplace_back("correct the command or the topic's config");

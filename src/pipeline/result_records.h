@@ -65,8 +65,11 @@ class ResultRecords {
   struct Tally {
     std::int64_t results = 0;
     std::size_t bytes = 0;
+    std::int64_t skipped = 0;  ///< bad results, which the account has already
   };
   Tally added;
+  /// Leaves out a bad result of the record at `offset`. Requires ProgramRules::on_skip.
+  [[nodiscard]] Result<void> skip(Offset offset, Error why);
 
  private:
   enum class Warning : std::uint8_t {

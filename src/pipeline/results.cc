@@ -158,6 +158,11 @@ void Results::clear() {
   if (state_ == State::kRefused) state_ = State::kOpen;
 }
 
+/// A skipped result counts in place of one of the staged records.
+std::int64_t Results::count_processed() const {
+  return std::max<std::int64_t>(staged_records_ - records.added.skipped, 0);
+}
+
 void Results::committed() {
   output_.release(staged_);
   records.forget_route();
@@ -169,8 +174,9 @@ void Results::committed() {
   Account& account = context_.account();
   // What a command prints by itself is not seen, so each of its records counts as a result.
   const bool sees_results = options_.to || options_.stream;
+  account.give_back(staged_records_ - count_processed());
   if (options_.exec)
-    account.process(staged_records_, sees_results ? records.added.results : staged_records_);
+    account.process(count_processed(), sees_results ? records.added.results : staged_records_);
   if (!options_.exec) account.write(staged_records_);
   account.dead_letter(std::ssize(notices_));
   if (account.totals().processed >= kFruitlessRecords ||
@@ -213,7 +219,7 @@ Result<void> Results::try_commit() {
   if (output_.state() != ProgramOutput::State::kReady) TRY(settle());
   if (staged_.empty()) return {};
   state_ = State::kRefused;
-  output_.note_records(staged_records_ + std::ssize(notices_));
+  output_.note_records(count_processed() + std::ssize(notices_));
   auto outcome = output_.commit(staged_);
   if (!outcome && trace_refusal(outcome.error()) && output_.abandon(staged_))
     outcome = Commit::kAbandoned;

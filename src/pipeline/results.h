@@ -99,6 +99,7 @@ class Results {
   [[nodiscard]] Result<void> add_dead_letter(const Failed& letter);
   [[nodiscard]] bool trace_refusal(const Error& error);
   [[nodiscard]] Result<void> try_commit();
+  [[nodiscard]] std::int64_t count_processed() const;
   void committed();
   void clear();
   void warn_if_fruitless();

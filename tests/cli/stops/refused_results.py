@@ -43,10 +43,7 @@ def get_past(place, configs, programs):
             done = stopped.rerun(re.sub(r"\S+\.dlq|TOPIC", dead, stopped.option(way)) + " --summary")
             read, processed, written, bad, pending = counts(
                 done, "read", "processed", "written", "dead_lettered" if way == ASIDE else "skipped", "pending")
-            assert (written, bad, pending) == (3 - stored, 2, 0), done
-            # A result that is skipped before it is held counts in addition to the input.
-            extra = 2 if way == SKIP and "a held result" not in done.err else 0
-            assert (read, processed) == (5 - stored + extra, 3 - stored + extra), done
+            assert (read, processed, written, bad, pending) == (5 - stored, 3 - stored, 3 - stored, 2, 0), done
             assert values(out, place) == ["one", "two", "three"], done
             if way == ASIDE:
                 letters = values(dead, place)
