@@ -24,6 +24,9 @@
 namespace spool {
 
 class Producer;
+namespace client {
+struct OpenTransaction;
+}  // namespace client
 
 inline constexpr Offset kNoLimit{std::numeric_limits<std::int64_t>::max()};
 
@@ -138,6 +141,8 @@ class Fetcher {
   [[nodiscard]] virtual Offset position() const = 0;
   /// The caller has read up to the high watermark.
   virtual void reached_log_end() {}
+  /// Those that the partition has now. It costs a search or several requests.
+  [[nodiscard]] virtual Result<std::vector<client::OpenTransaction>> open_transactions() = 0;
   /// For bulk readers of the segment files; null where there are none.
   [[nodiscard]] virtual RecordStream* segments() { return nullptr; }
 

@@ -1,16 +1,35 @@
 #include "backend/partition_reader.h"
 
+#include <algorithm>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "client/open_transaction.h"
 
 namespace spool {
 namespace {
 
 /// A healthy producer commits sooner.
 constexpr std::int64_t kHeldUpMs = 5000;
+/// Kafka's default transaction.timeout.ms.
+constexpr std::int64_t kStuckTransactionMs = 60'000;
+
+/// Also if its age cannot be learnt. Records may have any timestamp, so those count only where no
+/// coordinator tells of the transaction. That may have just ended it, which a second look shows.
+bool has_stuck_transaction(Fetcher& fetcher, Offset first) {
+  for (int look = 0; look < 2; ++look) {
+    const auto open = fetcher.open_transactions();
+    if (!open) break;
+    const auto found = std::ranges::find_if(*open, [&](const auto& t) { return t.first <= first; });
+    if (found == open->end()) return false;
+    const TimestampMs began = found->began.value_or(found->since);
+    if (began.value() > SystemClock().now().value() - kStuckTransactionMs) return false;
+    if (found->began) break;
+  }
+  return true;
+}
 
 }  // namespace
 
@@ -61,9 +80,13 @@ void PartitionReader::finish() {
 
 void PartitionReader::report_open_transaction(Offset first) {
   if (std::exchange(reported_transaction_, true)) return;
-  options_.reporter.event(
-      fmt::format("{}: a transaction is open at offset {}; later records are not shown{}", name(),
-                  first.value(), options_.follow ? " until it ends" : ""));
+  const Reporter& reporter = options_.reporter;
+  if (!reporter.shows(Level::kEvent)) return;
+  const bool stuck = options_.follow || has_stuck_transaction(*fetcher, first);
+  reporter.report(
+      {stuck ? Level::kEvent : Level::kRoutine,
+       fmt::format("{}: a transaction is open at offset {}; later records are not shown{}", name(),
+                   first.value(), options_.follow ? " until it ends" : "")});
 }
 
 void PartitionReader::note_open_transaction(Offset first) {

@@ -70,7 +70,8 @@ class PartitionReader {
 
   void finish();
   /// Tells the user, once, that an open transaction hides records. A follower does so only once
-  /// that has held it up for a while.
+  /// that has held it up for a while; for other readers it is routine unless the transaction is
+  /// old.
   void note_open_transaction(Offset first);
 
  private:

@@ -2,6 +2,7 @@
 /// A transaction that is open in a partition, and how to abort it on the partition's leader.
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "client/connection.h"
@@ -20,6 +21,7 @@ struct OpenTransaction {
   /// Who is to end it, and how far that is; empty where nobody knows of it: it hangs.
   std::string id;
   kafka::TxnState state = kafka::TxnState::kDead;
+  std::optional<TimestampMs> began = {};  ///< by its coordinator's clock
 };
 
 [[nodiscard]] TxnMarker abort_marker(const OpenTransaction& transaction);

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/directory/open_transactions.h"
 #include "backend/directory/server_options.h"
 #include "backend/directory/txn_files.h"
 #include "log/cluster_member.h"
@@ -195,6 +196,11 @@ Result<std::optional<BatchView>> DirectoryFetcher::next_stored(Offset end) {
 void DirectoryFetcher::reached_log_end() {
   if (view_.ends_at_damage && !std::exchange(reported_end_, true))
     options_.reporter.report(Level::kWarning, unrecovered_end(place_, view_.log_end));
+}
+
+Result<std::vector<client::OpenTransaction>> DirectoryFetcher::open_transactions() {
+  std::optional<client::TxnLog::All> known;
+  return client::open_transactions(*reads_.backend_.store(), place_, known, false);
 }
 
 }  // namespace spool

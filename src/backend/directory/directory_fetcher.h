@@ -57,6 +57,7 @@ class DirectoryFetcher final : public Fetcher {
   Offset position() const override {
     return stream_ ? stream_->position() : stored_->next_offset();
   }
+  Result<std::vector<client::OpenTransaction>> open_transactions() override;
   void reached_log_end() override;
   RecordStream* segments() override { return &*stream_; }
   Result<void> scan(Offset from, Offset to, RecordTimes& times) override {

@@ -44,6 +44,7 @@ Result<std::vector<OpenTransaction>> open_transactions(Store& store, const Parti
         continue;
       open.id = name;
       open.state = one.record.state;
+      open.began = TimestampMs(one.record.started.value_or(one.record.updated).count());
     }
   }
   std::sort(out.begin(), out.end(), [](const auto& a, const auto& b) { return a.first < b.first; });

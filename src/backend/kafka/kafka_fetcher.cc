@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "backend/signals.h"
+#include "client/cluster/open_transactions.h"
 
 namespace spool {
 namespace {
@@ -179,6 +180,13 @@ Result<void> KafkaFetcher::scan_newest(RecordTimes& times) {
     }
   }
   return {};
+}
+
+Result<std::vector<client::OpenTransaction>> KafkaFetcher::open_transactions() {
+  KafkaBackend& backend = shared_.backend;
+  backend.limit_native(shared_.options.timeout_ms, backend.options().reach_ms);
+  TRY_ASSIGN(auto topic, backend.native_topic(at.topic));
+  return remote::open_transactions(topic, {at.partition});
 }
 
 }  // namespace spool

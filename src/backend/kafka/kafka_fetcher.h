@@ -70,6 +70,7 @@ class KafkaFetcher : public Fetcher {
   void close() override;
   Result<Batch> next(Offset end) final;
   Offset position() const final { return position_; }
+  Result<std::vector<client::OpenTransaction>> open_transactions() final;
   Result<void> scan(Offset from, Offset to, RecordTimes& times) final;
   Result<void> scan_newest(RecordTimes& times) final;
 

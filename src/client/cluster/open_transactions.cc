@@ -62,6 +62,8 @@ void note_owner(const kafka::DescribeTransactionsResponse::Transaction& told,
         continue;
       t.id = told.transactional_id;
       t.state = *state;
+      if (told.transaction_start_time_ms >= 0)
+        t.began = TimestampMs(told.transaction_start_time_ms);
     }
   }
 }
