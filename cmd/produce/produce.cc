@@ -168,7 +168,7 @@ void ProduceLoop::tee(std::string_view text) {
   tee_lost_ = text.size();
 }
 
-Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
+Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed, std::string_view text) {
   if (skips_) return Flow::kOn;
   TRY(stop_if_failed_here());
   if (count_reached()) return Flow::kStop;
@@ -208,10 +208,11 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
     const bool numbered = numbers_ && numbers_->counts_refused();
     partition = numbered ? topic_->choose(record, parsed.partition, kProduceRemedies.partition)
                          : topic_->assign(record, parsed.partition, kProduceRemedies);
-    if (!partition) return numbered ? refuse(partition.error(), false) : reject(partition.error());
+    if (!partition)
+      return numbered ? refuse(record, partition.error(), false) : reject(partition.error());
   }
   if (numbers_) {
-    TRY_ASSIGN(const bool admitted, admit(record, *partition, kProduceRemedies.key));
+    TRY_ASSIGN(const bool admitted, admit(record, *partition, text, kProduceRemedies.key));
     if (!admitted) return Flow::kOn;
   }
   if (parsed.timestamp || framer_.json() != nullptr) fields_.warn_about(parsed);
@@ -289,7 +290,7 @@ bool ProduceLoop::feed() {
   bool settles = !text.empty();
   if (step.got == Framer::Got::kRecord) {
     const std::int64_t before = taken_ + filtered_;
-    TRY_ASSIGN(flow, accept(record));
+    TRY_ASSIGN(flow, accept(record, text));
     if (taken_ + filtered_ > before) accounted = text.size();
     taken.has_record = taken.has_record || taken_ + filtered_ > before;
   }

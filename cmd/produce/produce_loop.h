@@ -130,8 +130,10 @@ class ProduceLoop final : private TextTaker {
   [[nodiscard]] Result<void> open_topic(std::string_view name);
   [[nodiscard]] Result<void> on_skip(Error why);
   [[nodiscard]] Result<bool> admit(ProducerRecord& record, PartitionId partition,
-                                   std::string_view key_hint);
-  [[nodiscard]] Result<Flow> refuse(const Error& why, bool chose_partition);
+                                   std::string_view text, std::string_view key_hint);
+  [[nodiscard]] Result<bool> has_dead_letter(const RecordOrigin& origin, std::string_view text);
+  [[nodiscard]] Result<Flow> refuse(const ProducerRecord& record, const Error& why,
+                                    bool chose_partition);
   [[nodiscard]] bool is_counted();
   void forget_saved_letters();
   void count_stored(bool goes_on);
@@ -198,7 +200,7 @@ class ProduceLoop final : private TextTaker {
   [[nodiscard]] std::optional<LineSpan> send_plain_lines(std::string_view text);
   [[nodiscard]] Flow pace();
   void tee(std::string_view text);
-  [[nodiscard]] Result<Flow> accept(const ParsedRecord& parsed);
+  [[nodiscard]] Result<Flow> accept(const ParsedRecord& parsed, std::string_view text = {});
   [[nodiscard]] Flow take_plain_lines(std::string_view text, Taken& taken);
   [[nodiscard]] bool feed();
   [[nodiscard]] Result<Flow> take_step(const Framer::Step& step, std::string_view text,

@@ -1,6 +1,7 @@
 /// What ProduceLoop does with a bad record: it stops, skips it, or stores a dead letter.
 
 #include <algorithm>
+#include <bit>
 
 #include <fmt/format.h>
 
@@ -13,20 +14,50 @@ namespace {
 
 /// Attempts that may send a dead letter in place of a record that a broker has refused.
 constexpr int kRefusedLettersMax = 20;
-/// In the resume file before any record is stored that follows a refused one.
+// The resume file has the kind of a refused record before any record is stored that follows it.
 constexpr std::string_view kRefusedFact = "refused";
+constexpr std::string_view kRefusedKeylessFact = "refused:keyless";
+
+/// Rounded, because each new fact costs a checkpoint.
+std::string refused_size_fact(std::size_t bytes) {
+  return fmt::format("refused:{}", std::bit_floor(bytes));
+}
+
+std::string refusal_fact(const ProducerRecord& record, const Error& why) {
+  if (why.code == Errc::kTooLarge) return refused_size_fact(record.bytes());
+  return std::string(record.key ? kRefusedFact : kRefusedKeylessFact);
+}
+
+bool is_of_refused_kind(ResumeFile& file, const ProducerRecord& record) {
+  if (file.remembers(kRefusedFact) || (!record.key && file.remembers(kRefusedKeylessFact)))
+    return true;
+  for (std::size_t bytes = record.bytes(); bytes > 0; bytes /= 2)
+    if (file.remembers(refused_size_fact(bytes))) return true;
+  return false;
+}
 
 }  // namespace
+
+/// Whether an interrupted run has stored the record that was read from `text` as a dead letter.
+Result<bool> ProduceLoop::has_dead_letter(const RecordOrigin& origin, std::string_view text) {
+  if (dead_letters_ == nullptr) return false;
+  const PartitionId partition = dead_letters_->info().partitions.front();
+  if (dead_letters_->stored_ahead(origin.source, partition) < origin.offset) return false;
+  const BadText bad = bad_text(text, options_.framing, *dead_letters_);
+  const ProducerRecord letter{now_, std::nullopt, bad.value, {}, origin};
+  TRY_ASSIGN(const EarlierFate fate, dead_letters_->earlier_fate(partition, letter));
+  return fate == EarlierFate::kStored;
+}
 
 /// With --resume: whether to send the record, which is otherwise rejected. The topic's configs may
 /// have changed since an earlier attempt or run, so what happened to the record then comes first.
 Result<bool> ProduceLoop::admit(ProducerRecord& record, PartitionId partition,
-                                std::string_view key_hint) {
+                                std::string_view text, std::string_view key_hint) {
   const auto number = numbers_->upcoming();
   const auto& refusals = run_.restarts.refusals;
   if (const auto refusal = refusals.find(number); refusal != refusals.end()) {
     saves_refusal_ = true;
-    TRY(refuse(refusal->second, true));
+    TRY(refuse(record, refusal->second, true));
     return false;
   }
   if (program_ != nullptr) return true;
@@ -35,16 +66,19 @@ Result<bool> ProduceLoop::admit(ProducerRecord& record, PartitionId partition,
   if (fate == EarlierFate::kStored) return true;
   ResumeFile& file = *producer_.resume_file();
   Result<void> allowed = topic_->check(record, key_hint);
-  if (allowed && fate == EarlierFate::kLeftOut && !file.options.resend_doubtful &&
-      file.remembers(kRefusedFact))
+  TRY_ASSIGN(const bool is_letter, has_dead_letter(record.origin, text));
+  const bool left_out = fate == EarlierFate::kLeftOut && !file.options.resend_doubtful &&
+                        is_of_refused_kind(file, record);
+  if (allowed && (is_letter || left_out))
     allowed = fail(Errc::kInvalid, "the record was left out before the load was interrupted");
   if (allowed) return true;
-  TRY(refuse(allowed.error(), true));
+  TRY(refuse(record, allowed.error(), true));
   return false;
 }
 
 /// Rejects a record that the topic may take at another time. It gets a number all the same.
-Result<ProduceLoop::Flow> ProduceLoop::refuse(const Error& why, bool chose_partition) {
+Result<ProduceLoop::Flow> ProduceLoop::refuse(const ProducerRecord& record, const Error& why,
+                                              bool chose_partition) {
   ResumeFile& file = *producer_.resume_file();
   const auto& saved = file.state().done.input.sources;
   if (const std::int32_t source = numbers_->upcoming().first; source < std::ssize(saved)) {
@@ -54,7 +88,9 @@ Result<ProduceLoop::Flow> ProduceLoop::refuse(const Error& why, bool chose_parti
   }
   at_refusal_ = true;
   TRY(reject(why));
-  if (!file.is_for_cluster() && file.remember(kRefusedFact)) saves_refusal_ = true;
+  if (!file.is_for_cluster() && !is_of_refused_kind(file, record) &&
+      file.remember(refusal_fact(record, why)))
+    saves_refusal_ = true;
   if (!chose_partition) (void)topic_->partition_for(std::nullopt);
   chose_partition_ = bad_.has_value();
   if (!bad_) numbers_->advance(1);

@@ -35,6 +35,10 @@ Result<void> Replayer::work() {
   left_ = options_.read.count;
   if (file_ != nullptr && !options_.verbatim && program_ == nullptr) track_ranges();
   if (target_ != nullptr) TRY(add_targets());
+  if (file_ != nullptr && file_->end_dead_letters())
+    file_->reporter().warning(
+        "the replay was interrupted at a dead letter, which may now come twice or also reach the "
+        "target");
   if (options_.read.group.dead_letter) TRY(open_dead_letters());
   if (program_ != nullptr)
     TRY(run_.restarts.counting(*target_, account(), [this] { return start_program(); }));
@@ -197,13 +201,17 @@ Result<bool> Replayer::emit(ReplaySource& source, const RecordView& record, Part
       record.value,
       options_.origin_headers ? origin_headers_.with(source, record) : *record.headers,
       {source.number, record.offset, source.batch().codec()}};
+  // The topic's configs may have become stricter since an interrupted run stored it.
+  const auto is_stored = [&] {
+    return source.target->earlier_fate(partition, out) == EarlierFate::kStored;
+  };
   if (!record.key && source.checks_key && source.target->needs_key()) {
     // That looks at the config again before it refuses.
     const auto assigned = source.target->assign(out, partition, {});
-    if (!assigned && source.target->needs_key()) return refuse(assigned.error());
+    if (!assigned && source.target->needs_key() && !is_stored()) return refuse(assigned.error());
   }
   const std::size_t bytes = out.bytes();
-  if (!source.target->fits(out))
+  if (!source.target->fits(out) && !is_stored())
     return refuse(Error{
         Errc::kTooLarge, 0,
         fmt::format("a record of {} bytes exceeds max.message.bytes of topic '{}' on the target",

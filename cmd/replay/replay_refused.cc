@@ -42,6 +42,7 @@ Result<void> Replayer::set_aside(ReplaySource& source, const RecordView& record,
                           {{source.at(), record.offset}, {why.message()}}, topic);
   const auto partition = letter.assign(topic);
   if (!partition) return fail(at_offset(source, record.offset, partition.error()));
+  TRY(file_->begin_dead_letters());
   const auto written = [&]() -> Result<void> {
     const bool sent = topic.send(*partition, letter.record);
     TRY(dead_letters_->checkpoint({}, Producer::Save::kNow));
@@ -57,6 +58,7 @@ Result<void> Replayer::set_aside(ReplaySource& source, const RecordView& record,
       "{}; sent to '{}'", at_offset(source, record.offset, why).summary(), topic.name()));
   account().dead_letter();
   run_.restarts.refusals.erase({source.number, record.offset});
+  file_->end_dead_letters();
   source.done = record.offset + 1;
   return checkpoint(Producer::Save::kNow);
 }

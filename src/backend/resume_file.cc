@@ -21,6 +21,7 @@
 namespace spool {
 namespace {
 
+constexpr std::string_view kDeadLetteringFact = "dead-lettering";
 constexpr std::uint32_t kResumeMode = 0644;
 /// Updates are appended until they are larger than this, and than the state that they follow.
 constexpr std::int64_t kUpdatesBytes = std::int64_t{256} << 10;
@@ -157,6 +158,15 @@ bool ResumeFile::remember(std::string_view key) {
 bool ResumeFile::remembers(std::string_view key) {
   const std::lock_guard guard(advice_mutex_);
   return advised_.contains(std::string(key));
+}
+
+Result<void> ResumeFile::begin_dead_letters() {
+  return remember(kDeadLetteringFact) ? flush() : Result<void>();
+}
+
+bool ResumeFile::end_dead_letters() {
+  const std::lock_guard guard(advice_mutex_);
+  return advised_.erase(std::string(kDeadLetteringFact)) > 0;
 }
 
 void ResumeFile::start_from_done() {

@@ -154,6 +154,11 @@ class ResumeFile {
   /// Keeps a fact about the job among those keys, from the next save on. True if it is new.
   bool remember(std::string_view key);
   [[nodiscard]] bool remembers(std::string_view key);
+  /// Before a dead letter is sent that no checkpoint covers, and while none is being saved.
+  [[nodiscard]] Result<void> begin_dead_letters();
+  /// The next checkpoint passes their records. Returns whether any run had begun and not ended
+  /// them.
+  bool end_dead_letters();
 
   // Each of these that returns a Result is durable on return.
   /// Saves `input` and target() as done.

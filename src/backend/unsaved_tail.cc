@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -165,6 +166,10 @@ Result<void> UnsavedTail::scan(const TopicInfo& topic, PartitionId number, Offse
     if (source.is_results && last >= source.next) TRY(file_.require_program());
     Ahead& ahead = ahead_[known->second];
     Found& found = ahead.partitions[at];
+    if (found.batches.empty() && !file_.is_for_cluster()) {
+      const auto& covered = file_.target().ends.at(at).last;
+      found.aligned = !covered || covered->offset < h.base_offset;
+    }
     found.batches.push_back({std::max(h.base_offset, log_start), last});
     found.last = std::max(found.last, last);
     ahead.last = std::max(ahead.last, last);
@@ -232,11 +237,13 @@ Result<UnsavedTail::Found*> UnsavedTail::seek(const TopicInfo& topic, PartitionI
 Result<EarlierFate> UnsavedTail::fate_of(const TopicInfo& topic, PartitionId partition,
                                          const ProducerRecord& record) {
   if (!is_ahead(record.origin)) return EarlierFate::kUnknown;
-  TRY_ASSIGN(const Found* const found, seek(topic, partition, record.origin));
+  TRY_ASSIGN(Found* const found, seek(topic, partition, record.origin));
   if (found == nullptr || !found->loaded) return EarlierFate::kUnknown;
   if (std::ranges::find(found->checksums, record_checksum(record.key, record.value)) !=
       found->checksums.end())
     return EarlierFate::kStored;
+  if (found->aligned && !found->missed && file_.options.kind == ResumeKind::kProduce)
+    found->missed = record.origin.offset;
   return record.origin.offset < found->batches.front().source_last ? EarlierFate::kLeftOut
                                                                    : EarlierFate::kReplaced;
 }
@@ -251,22 +258,27 @@ Result<bool> UnsavedTail::has(const TopicInfo& topic, PartitionId partition,
   Ahead& ahead = ahead_.at(origin.source);
   // Stored records may be passed over: they precede the checkpoint, or have left the source since.
   const auto equal = std::ranges::find(found.checksums, record_checksum(record.key, record.value));
-  if (equal != found.checksums.end()) {
+  // But one that is left over where a record was missed shows that this was edited, not refused.
+  const auto missed = std::exchange(found.missed, std::nullopt);
+  const bool is_stored = equal != found.checksums.end();
+  if (is_stored && (!missed || equal == found.checksums.begin())) {
+    found.aligned = true;
     found.checksums.erase(found.checksums.begin(), equal + 1);
     return true;
   }
+  const Offset changed = is_stored ? missed.value_or(origin.offset) : origin.offset;
   const TopicPartition& source = file_.source(origin.source).at;
   const std::string which = file_.options.kind == ResumeKind::kProduce
-                                ? fmt::format("record {} of the file", origin.offset.value() + 1)
+                                ? fmt::format("record {} of the file", changed.value() + 1)
                                 : fmt::format("offset {} of {}-{}", origin.offset.value(),
                                               source.topic, source.partition.value());
-  TRY_ASSIGN(const ResumeFile::Answer answer,
-             file_.decide(
-                 fmt::format("{} differs from what an earlier run stored for it in {}-{}, "
-                             "so the source or the options have changed; that run had "
-                             "stored up to {} records from there on",
-                             which, topic.name, partition.value(), ahead.last - origin.offset + 1),
-                 "store them as they are now", "leave them out"));
+  TRY_ASSIGN(
+      const ResumeFile::Answer answer,
+      file_.decide(fmt::format("{} differs from what an earlier run stored for it in {}-{}, "
+                               "so the source or the options have changed; that run had "
+                               "stored up to {} records from there on",
+                               which, topic.name, partition.value(), ahead.last - changed + 1),
+                   "store them as they are now", "leave them out"));
   ahead.trusted = answer == ResumeFile::Answer::kSkip;
   if (ahead.trusted) return true;
   ahead_.erase(origin.source);

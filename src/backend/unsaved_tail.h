@@ -77,6 +77,8 @@ class UnsavedTail {
     Offset last{-1};
     std::deque<std::uint64_t> checksums;  ///< of the first batch's unmatched records
     bool loaded = false;                  ///< they are
+    bool aligned = false;                 ///< no unmatched record precedes the checkpoint
+    std::optional<Offset> missed;  ///< the first record since the last match that was not found
   };
   struct Ahead {
     std::map<TopicPartition, Found> partitions;

@@ -94,6 +94,7 @@ Result<void> StageCommits::pass_refused(const TopicProducer& topic, const Produc
   common_.reporter.event(fmt::format("{}; sent to '{}'", error.summary(), dead.name()));
   head.partition = partition.value();
   if (targets_.aside == nullptr) return letters.add(head, letter.record);
+  TRY(begin_aside());
   return dead.send(partition, letter.record) ? Result<void>() : targets_.aside->finish();
 }
 

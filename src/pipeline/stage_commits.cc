@@ -268,11 +268,17 @@ std::string StageCommits::seal_note(const std::vector<TopicProducer*>& to,
   return format_resume_state(note);
 }
 
+Result<void> StageCommits::begin_aside() {
+  if (file_ == nullptr) return {};
+  TRY(target_.await_checkpoint());
+  return file_->begin_dead_letters();
+}
+
 Result<void> StageCommits::send_aside() {
   bool any = false;
   TRY(held_.each([&](const QueuedHead& head, const ProducerRecord& record) -> Result<void> {
     if (head.topic + 1 != std::ssize(topics_)) return {};
-    any = true;
+    if (!std::exchange(any, true)) TRY(begin_aside());
     (void)topics_.back()->send(PartitionId(head.partition), record);  // the checkpoint fails too
     return {};
   }));
@@ -483,6 +489,7 @@ Result<void> StageCommits::save_as(InputProgress& input, Producer::Save save) {
   for (auto added = static_cast<std::int32_t>(input.sources.size()); added <= results_; ++added)
     input.sources.push_back(file_->source(added));
   if (results_ >= 0) input.sources[static_cast<std::size_t>(results_)] = file_->source(results_);
+  file_->end_dead_letters();
   return target_.checkpoint(input, save);
 }
 

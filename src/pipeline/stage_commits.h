@@ -130,6 +130,7 @@ class StageCommits final : public ProgramOutput {
   [[nodiscard]] std::string seal_note(const std::vector<TopicProducer*>& to,
                                       const InputProgress::Program& program) const;
   [[nodiscard]] Result<void> seal() { return held_.seal(seal_note(topics_, program_)); }
+  [[nodiscard]] Result<void> begin_aside();
   [[nodiscard]] Result<void> send_aside();
   [[nodiscard]] Result<void> send(const std::vector<TopicProducer*>& to);
   void advance_sources(std::vector<InputProgress::Source>& sources) const;
