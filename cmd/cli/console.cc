@@ -69,6 +69,11 @@ std::string property_for_hint(const std::string& property) {
   return shell_word(std::ranges::any_of(kHarmless, has) ? property : name + "=...");
 }
 
+/// The file of a shell's <(COMMAND) ends with this command.
+bool is_descriptor_path(std::string_view path) {
+  return path.starts_with("/dev/fd/") || path.starts_with("/proc/self/fd/");
+}
+
 std::string location_options_of(const Args& args) {
   constexpr auto kSpellings = std::to_array<std::pair<std::string_view, std::string_view>>(
       {{"dir", "-d"},
@@ -78,9 +83,8 @@ std::string location_options_of(const Args& args) {
   std::vector<std::string> words;
   for (const auto& [name, spelling] : kSpellings)
     if (const auto value = args.value(name)) {
-      // The file of a shell's <(COMMAND) ends with this command.
-      const bool lasts = !value->starts_with("/dev/fd/") && !value->starts_with("/proc/self/fd/");
-      words.push_back(fmt::format("{} {}", spelling, lasts ? shell_word(*value) : "..."));
+      words.push_back(
+          fmt::format("{} {}", spelling, is_descriptor_path(*value) ? "..." : shell_word(*value)));
     }
   for (const std::string& route : args.list("connect-to"))
     words.push_back("--connect-to " + shell_word(route));
@@ -129,6 +133,32 @@ std::string other_properties_for_hint(const Args& args) {
     out += " -X " + shell_word(is_secret ? name + "=..." : property);
   }
   return out;
+}
+
+std::string command_without_program(std::string_view command, const std::vector<std::string>& words,
+                                    const Args& args,
+                                    std::initializer_list<std::string_view> dropped) {
+  constexpr auto kOfProgram = std::to_array<std::string_view>(
+      {"pipe",         "exec",        "run",      "batch",       "linger",
+       "stream",       "tagged",      "jobs",     "rate",        "keep-metadata",
+       "retries",      "retry-delay", "retry-on", "reject-on",   "max-failures",
+       "exec-timeout", "grace",       "joblog",   "dead-letter", "follow"});
+  std::string out(command);
+  for (const std::string& word : words)
+    out += ' ' + shell_word(word);
+  for (const OptionDef& o : find_command(command)->options) {
+    if (!args.has(o.name) || std::ranges::count(kOfProgram, o.name) > 0 ||
+        std::ranges::count(dropped, o.name) > 0)
+      continue;
+    const std::vector<std::string> values = args.list(o.name);
+    if (values.empty()) out += fmt::format(" --{}", o.name);
+    for (const std::string& value : values) {
+      const bool has_login = o.value == "URL" && value.find('@') != value.npos;
+      out += fmt::format(" --{}{}{}", o.name, takes_value(o) ? ' ' : '=',
+                         has_login || is_descriptor_path(value) ? "..." : shell_word(value));
+    }
+  }
+  return spool_command(out + other_properties_for_hint(args));
 }
 
 bool wants_color(std::string_view when, int fd) {

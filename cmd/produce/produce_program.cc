@@ -113,6 +113,7 @@ ProgramRules ProduceLoop::program_rules() {
                      .cuts_runs = options_.live_pipe,
                      .delimiter = options_.program_delimiter};
   rules.options.to = options_.topic;
+  rules.options.bare_command = command_without_program("produce", args_.words(), args_);
   rules.rerun_repeats = !options_.resume && !options_.producer.transactional;
   rules.has_on_bad = options_.framing.on_bad != FramingOptions::OnBad::kStop;
   rules.rerun_keeps_offsets =

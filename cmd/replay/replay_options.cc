@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/crc32c.h"
+#include "cli/console.h"
 #include "endpoint/restarts.h"
 #include "reader/consume_args.h"
 #include "store/store.h"
@@ -138,6 +139,10 @@ Result<void> read_groups(const Args& args, ReplayOptions& out) {
 Result<ReplayOptions> read_replay_options(const Args& args, TimestampMs now) {
   ReplayOptions out;
   TRY_ASSIGN(out.read, read_consume_options(args, now));
+  if (out.read.group.exec)
+    out.read.group.bare_command = command_without_program(
+        "replay", {}, args,
+        {"topic", "include", "partition", "until", "count", "speed", "fail-empty"});
   out.to_topic = args.value("to-topic");
   for (const std::string_view name : {"to-bootstrap-server", "to-profile", "to-command-config"})
     TRY(exclusive(args, {"to-dir", name}));

@@ -35,6 +35,11 @@ std::string bypass_hint(const GroupOptions& options, const InputPlace& record) {
       record.at.topic, record.at.partition.value(), record.offset.value());
 }
 
+/// Prints nothing, and succeeds only for this record.
+std::string skipping_program(bool piped, Offset offset) {
+  return fmt::format("{}[ $SPOOL_OFFSET = {} ]", piped ? "cat >/dev/null; " : "", offset.value());
+}
+
 }  // namespace
 
 std::string dead_letter_hint(const ProgramRules& rules, const TopicPartition& at) {
@@ -77,23 +82,24 @@ std::string skip_hint(const ConsumeOptions& options, const InputPlace& record) {
   return fmt::format("to skip only {}, run: {}", record.text(), spool_command(arguments));
 }
 
-/// No command moves the position in a resume file. A program can that prints nothing, and succeeds
-/// only for this record.
+/// No command moves the position in a resume file, but a program can.
 void add_resumed_skip_hint(const ProgramRules& rules, const InputPlace& record, Hints& hints) {
   const std::string bypass = bypass_hint(rules.options, record);
   if (!bypass.empty() && std::ranges::count(hints, bypass) > 0) return;
-  const std::int64_t offset = record.offset.value();
+  const GroupOptions& options = rules.options;
+  if (options.exec == skipping_program(options.pipe, record.offset - 1)) {
+    hints = {"the record before it is skipped; now run the job with its own program again"};
+    return;
+  }
   std::string how = "delete that record while nothing writes to the file, and run again";
   if (!record.file) {
-    how = fmt::format(
-        "replay just that topic once, with this in place of the program: "
-        "-p {} --until {} --exec '[ $SPOOL_OFFSET = {} ]'",
-        record.at.partition.value(), offset + 1, offset);
+    how = fmt::format("run: {} -t {} -p {} --until {} --speed max --exec {}", options.bare_command,
+                      record.at.topic, record.at.partition.value(), record.offset.value() + 1,
+                      shell_word(skipping_program(false, record.offset)));
   } else if (rules.rerun_keeps_offsets) {
-    how = fmt::format(
-        "load once, which stops at the next record, with this in place of the program: "
-        "--batch 1 {}[ $SPOOL_OFFSET = {} ]'",
-        rules.options.pipe ? "--pipe 'cat >/dev/null; " : "--exec '", offset);
+    how = fmt::format("and stop at the next record, run: {} --batch 1 {} {}", options.bare_command,
+                      options.pipe ? "--pipe" : "--exec",
+                      shell_word(skipping_program(options.pipe, record.offset)));
   }
   hints.push_back(fmt::format("to skip only {}, {}", record.text(), how));
 }

@@ -38,6 +38,8 @@ struct GroupOptions {
   std::optional<std::int64_t> jobs;
   std::optional<std::int64_t> rate;  ///< starts a second
   std::optional<std::string> joblog;
+  /// For hints of produce and replay: the command without its program, and without replay's topics.
+  std::string bare_command;
   bool keep_metadata = false;
   std::optional<std::int64_t> grace_ms;
   std::optional<int> ack_fd;

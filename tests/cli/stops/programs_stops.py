@@ -101,20 +101,19 @@ def skipped_record():
 
 
 def skipped_record_of_a_resumed_job():
-    instead = "in place of the program: (.*)"
     for program in (f"--exec '{CRASH}'", f"-j 3 --run {CRASH}", f"--batch 1 --pipe '{CRASH}'",
-                    f"--stream --exec '{CRASH}'"):
+                    f"-f --stream --exec '{CRASH}'"):
         for name, job in jobs(LINES * 2, ["produce"] if program.startswith("--exec") else ["produce", "replay"]):
             for _ in range(2):
-                skip = f"{job} {stops(f'{job} {program}').option(instead)}"
+                stopped = stops(f"{job} {program}")
                 for _ in range(2):  # a second time skips nothing more
-                    run(skip, status=int("produce" in job))
-            run(f"{job} {program}")
+                    stopped.follow("skip only", status=int("produce" in job)).lacks("skip only|dead-letter")
+            run(f"{job} {program.removeprefix('-f')}")
             assert values(f"{name}.out") == GOOD * 2, (job, program)
     for n, option in enumerate(("--grep '[x03]'", "--skip-lines 1", "--input csv")):
         for name, job in jobs(kinds=["produce"]):
             stopped = stops(f"{job} {option} --exec '{CRASH}'")
-            stops(f"{job} {option} {stopped.option(instead)}")
+            stopped.follow("skip only", status=1)
             stopped.rerun()
             run(f"grep -v x {name} | spool produce wanted{n} {option}")
             assert values(f"{name}.out") == values(f"wanted{n}"), stopped
