@@ -163,9 +163,7 @@ class ProduceLoop final : private TextTaker {
   void show_progress(std::int64_t done, std::int64_t total) override {
     progress_.update(done, taken_, {done, total});
   }
-  bool retains(std::int64_t oldest_ms, std::int64_t deleted) override {
-    return retention_->retains(oldest_ms, deleted);
-  }
+  Risk retention_risk(const Yield& stored) override { return retention_->risk(stored); }
   void note_working() override { run_.restarts.note_working(); }
 
   // In produce_program.cc.

@@ -403,6 +403,11 @@ Result<void> read_file_choice(const Args& args, ProduceOptions& out) {
                 {"name them after the topic: spool produce TOPIC FILE..."});
   if (std::ranges::count(out.excluded, "") > 0)
     return fail(Errc::kUsage, "--exclude needs a glob, not ''");
+  if (const std::string* const name = find_doubtful_exclusion(out.excluded, out.files))
+    console().warning(
+        fmt::format("'{}' is named, but not loaded, because --exclude matches a folder in its name",
+                    *name),
+        {"to confirm that, add --exclude " + shell_word(folder_name(absolute_name(*name)))});
   if (out.tracks_files()) return {};
   std::erase_if(out.files, [&](const std::string& name) {
     return name != "-" && is_excluded(out.excluded, name);

@@ -31,9 +31,16 @@ int produce_at(const Endpoint& given, const Args& args) {
   if (options->topic)
     if (const auto legal = check_topic_name(*options->topic); !legal)
       return usage_error("produce", legal.error());
+  std::optional<Error> unsaved;
   const auto note_unloaded = [&] {
-    // The failure that has led here is the one to report.
-    if (options->resume) (void)SeenFiles::note_failure(*options, *options->producer.resume);
+    const bool is_told = unsaved.has_value();
+    // Its other errors repeat the failure that has led here.
+    if (options->resume)
+      (void)SeenFiles::note_failure(*options, *options->producer.resume, unsaved);
+    if (unsaved && !is_told)
+      console().warning(
+          unsaved->summary() + "; a loss of the files that are not loaded yet would go unreported",
+          {"keep those files until a run succeeds"});
   };
   if (const auto routed = endpoint.follow_leaders(node_needs_of(*options)); !routed) {
     note_unloaded();

@@ -26,19 +26,25 @@ class RetentionTally {
     TimestampMs timestamp;
     std::optional<PartitionId> partition;  ///< if it is unknown, they count as evenly spread
   };
-  /// The age of a delivery's records is left to yield().
+  /// The age and size of a delivery are left to yield().
   [[nodiscard]] Doubt add(const Records& records, TimestampMs now) {
     yield_.records += records.count;
     return bytes_max_ < 0 && now - records.timestamp <= age_max_ms_ ? Doubt::kNone
                                                                     : add_at_risk(records, now);
   }
   [[nodiscard]] TextTaker::Yield yield() const;
-  /// As TextTaker::retains().
-  [[nodiscard]] bool retains(std::int64_t oldest_ms, std::int64_t deleted);
+  /// As TextTaker::retention_risk().
+  [[nodiscard]] TextTaker::Risk risk(const TextTaker::Yield& stored);
 
  private:
   [[nodiscard]] Doubt add_at_risk(const Records& records, TimestampMs now);
-  [[nodiscard]] std::int64_t count_deleted();
+  /// -1 if they are unknown.
+  struct Deleted {
+    std::int64_t now = -1;       ///< the sum of the log start offsets
+    std::int64_t harmless = -1;  ///< up to this sum, no record that is yet to be sent is deleted
+  };
+  [[nodiscard]] Deleted count_deleted();
+  [[nodiscard]] std::string unlimit_command(std::string_view config) const;
 
   Backend& backend_;
   const TopicProducer& topic_;
@@ -47,6 +53,8 @@ class RetentionTally {
   std::int64_t age_max_ms_ = INT64_MAX;
   std::int64_t bytes_max_ = -1;  ///< of a partition
   TextTaker::Yield yield_;
+  std::int64_t harmless_ = -1;
+  std::int64_t recount_ms_ = 0;  ///< by the steady clock
   std::int64_t expired_ = 0;
   std::map<std::optional<PartitionId>, std::int64_t> bytes_;
 };

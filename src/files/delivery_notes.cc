@@ -29,6 +29,7 @@ void DeliveryNotes::parse_word(std::string_view word) {
   std::size_t at = 0;
   for (std::int64_t* field : {&r.refused_for, &r.header, &r.skip_lines, &r.oldest_ms, &r.deleted})
     if (++at >= fields.size() || (fields[at] != "-1" && !number(fields[at], *field))) return;
+  if (++at < fields.size() && fields[at] != "-1" && !number(fields[at], r.bytes)) return;
   reviews_[std::string(fields.front())] = r;
 }
 
@@ -37,8 +38,8 @@ std::string DeliveryNotes::words() const {
   for (const std::uint32_t header : headers_)
     out += fmt::format(" {}{}", kHeaderWord, header);
   for (const auto& [key, r] : reviews_)
-    out += fmt::format(" {}{},{},{},{},{},{}", kReviewWord, key, r.refused_for, r.header,
-                       r.skip_lines, r.oldest_ms, r.deleted);
+    out += fmt::format(" {}{},{},{},{},{},{},{}", kReviewWord, key, r.refused_for, r.header,
+                       r.skip_lines, r.oldest_ms, r.deleted, r.bytes);
   return out;
 }
 

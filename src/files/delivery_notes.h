@@ -20,7 +20,8 @@ class DeliveryNotes {
     std::int64_t header = -1;      ///< it has only this header, which has to be a usual one
     std::int64_t skip_lines = -1;  ///< --skip-lines has to confirm this guess
     std::int64_t oldest_ms = -1;   ///< the topic's retention has to cover this timestamp,
-    std::int64_t deleted = -1;     ///< and to have deleted only so many records, as it had before
+    std::int64_t deleted = -1;     ///< to have deleted at most so many records,
+    std::int64_t bytes = -1;       ///< and to keep so many bytes of a partition
   };
 
   /// Ignores a word that it does not know.

@@ -53,7 +53,13 @@ Result<void> FileLoader::doubt_encoding(Reading& r) {
 }
 
 Result<void> FileLoader::judge_header(TrackedFile& f) {
-  const auto& mistake = header_check_.mistake();
+  if (const auto line = header_check_.suspect())
+    report_once(
+        f, "suspect",
+        {Level::kWarning, fmt::format("{}'{}' line {}: storing this row as data, although it may "
+                                      "be the header below a title",
+                                      options_.piped ? "the output for " : "", f.path, *line)});
+  const auto mistake = header_check_.mistake();
   if (!mistake) return {};
   Diagnostic what{.text = fmt::format(
                       "{}'{}' line {}: {}", options_.piped ? "the output for " : "", f.path,
@@ -87,7 +93,8 @@ Result<void> FileLoader::judge_delivery(TrackedFile& f) {
   }
   const auto header = header_check_.header();
   const bool is_mistaken = header_check_.mistake().has_value();
-  if (header && has_record_ && (!is_mistaken || f.doubt == Doubt::kNone))
+  if (header && has_record_ && !header_check_.suspect() &&
+      (!is_mistaken || f.doubt == Doubt::kNone))
     delivery_notes_.add_usual_header(*header);
 
   // These doubts only keep the file, and a later run may clear them.
@@ -101,8 +108,10 @@ Result<void> FileLoader::judge_delivery(TrackedFile& f) {
   if (yield.oldest_ms >= 0 && !yield.expiry) {
     f.cast_doubt(Doubt::kExpired);
     review.oldest_ms = yield.oldest_ms;
-    review.deleted = yield.deleted;
   }
+  if (yield.bytes >= 0) f.cast_doubt(Doubt::kOversized);
+  review.bytes = yield.bytes;
+  review.deleted = yield.deleted;
   if (f.doubt != Doubt::kNone)
     delivery_notes_.set_review(f.version, is_clear ? review : DeliveryNotes::Review());
   return {};
@@ -114,10 +123,11 @@ Hints FileLoader::review_doubt(TrackedFile& f) {
   DeliveryNotes::Review review = delivery_notes_.review(f.version);
   if (f.doubt == Doubt::kHeaderOnly && review.header < 0 && !f.dialect.empty())
     review.header = header_of_dialect(f.dialect);
-  const Doubt reviewed = review.skip_lines >= 0  ? Doubt::kGuessedForm
-                         : review.oldest_ms >= 0 ? Doubt::kExpired
-                         : review.header >= 0    ? Doubt::kHeaderOnly
-                                                 : Doubt::kNone;
+  const Doubt reviewed = review.skip_lines >= 0                              ? Doubt::kGuessedForm
+                         : review.bytes >= 0 && f.doubt == Doubt::kOversized ? Doubt::kOversized
+                         : review.oldest_ms >= 0                             ? Doubt::kExpired
+                         : review.header >= 0                                ? Doubt::kHeaderOnly
+                                                                             : Doubt::kNone;
   if (f.doubt != reviewed || (review.skip_lines >= 0 && options_.piped)) return {};
   if (review.header >= 0 && std::ranges::count(delivery_notes_.usual_headers(), review.header) == 0)
     return {};
@@ -125,12 +135,15 @@ Hints FileLoader::review_doubt(TrackedFile& f) {
       (options_.framing.csv.titles || options_.framing.skip_lines != review.skip_lines))
     return {fmt::format("its rows are stored; if line {} is its header, {}", review.skip_lines + 1,
                         taker_.rerun_hint(f, {{"skip-lines", std::to_string(review.skip_lines)}}))};
-  const bool expires = review.oldest_ms >= 0 && !taker_.retains(review.oldest_ms, review.deleted);
-  f.doubt = expires ? Doubt::kExpired : Doubt::kNone;
+  TextTaker::Risk risk = taker_.retention_risk(
+      {.oldest_ms = review.oldest_ms, .deleted = review.deleted, .bytes = review.bytes});
+  f.doubt = risk.doubt;
+  if (review.skip_lines >= 0 && !f.dialect.empty())
+    delivery_notes_.add_usual_header(header_of_dialect(f.dialect));
   review.skip_lines = -1;
   delivery_notes_.set_review(f.version, review);
   touch(f);
-  return {};
+  return std::move(risk.remedies);
 }
 
 /// Reports a delivery that is rolled back. This command does not read that version again.
@@ -180,16 +193,18 @@ Result<FileLoader::Next> FileLoader::deliver(TrackedFile& f) {
   std::optional<Error> why = taker_.program_failure();
   if (!why && !next && is_its_own(next.error())) why = next.error();
   // The wrong header explains a bad row, and storing the file as it is would not help.
-  if (why && refused_for_ == Doubt::kNone && header_check_.mistake() && !options_.piped)
-    why->hints = {fmt::format(
-        "if line {} is the header, {}", header_check_.mistake()->line,
-        taker_.rerun_hint(f, {{"skip-lines", std::to_string(header_check_.mistake()->line - 1)}}))};
+  if (const auto mistake = header_check_.mistake();
+      why && refused_for_ == Doubt::kNone && mistake && !options_.piped)
+    why->hints = {
+        fmt::format("if line {} is the header, {}", mistake->line,
+                    taker_.rerun_hint(f, {{"skip-lines", std::to_string(mistake->line - 1)}}))};
   const bool changed = !next && next.error().code == Errc::kDeleted && !producer_.failed();
   if (why) refuse(f, *why);
   if (why && !memory_.stop && taker_.roll_back(f)) {
     notes_->take_doubts(tracker_.files());
     f = before;
     f.refuse_delivery();
+    tracker_.sketch_refused(f);
     touch(f);
     in_delivery_ = false;
     dirty_ = true;

@@ -16,17 +16,6 @@ namespace {
 /// Up to this size, a log may well begin with all the text of its previous generation.
 constexpr std::int64_t kRepeatableBytes = std::int64_t{64} << 10;
 
-/// Whether `found` begins with all that is known of the text of `file`, or `exactly` is that text.
-Result<bool> holds_text(const FoundFile& found, const TrackedFile& file, bool exactly,
-                        FileEvidence& evidence) {
-  TRY_ASSIGN(const std::string_view start, evidence.start(found, file.head.bytes));
-  if (!file.head.begins(start)) return false;
-  if (file.stored.bytes == 0 || (file.stored == file.head && !exactly)) return true;
-  TRY_ASSIGN(const auto compared, evidence.compare(found, file.stored));
-  return exactly ? compared.kind == FileEvidence::Comparison::Kind::kEqual
-                 : compared.begins_with_it();
-}
-
 class IdentityDecision {
  public:
   IdentityDecision(const std::vector<TrackedFile>& files, const HomeIndex& homes,
@@ -89,6 +78,7 @@ class IdentityDecision {
   [[nodiscard]] Result<bool> judge_rotated_copy(FoundVerdict& verdict, const std::string& home);
   [[nodiscard]] bool is_unseen_rotation(const FoundVerdict& verdict, const std::string& home);
   void report_if_stranger(const FoundFile& found);
+  [[nodiscard]] Result<const TrackedFile*> find_returned(const FoundFile& found);
   [[nodiscard]] Result<void> note_likeness(FoundVerdict& verdict);
   void pass_over(const FoundFile& found, Why why, std::string other);
   void check_invariants() const;
@@ -680,12 +670,30 @@ void IdentityDecision::report_if_stranger(const FoundFile& found) {
         return pass_over(found, why, home);
 }
 
+/// The delivery that has left a living log, and whose text is back in this rotation, as after a
+/// time in an archive that spool cannot read. Null if there is none.
+Result<const TrackedFile*> IdentityDecision::find_returned(const FoundFile& found) {
+  const TrackedFile* const none = nullptr;
+  if (!rules_.deliveries || owner_of(found) != nullptr) return none;
+  const auto is_there = [&](std::size_t i) { return out_.tracked[i].at != nullptr; };
+  for (const LostFile* lost : lost_relatives(found)) {
+    if (!has_left(*lost->file) || verdict_of(*lost->file).kind != Kind::kLost ||
+        !is_rotation_anywhere(unpacked_name(found.path), lost->home) ||
+        std::ranges::none_of(homes_.with(lost->home), is_there))
+      continue;
+    TRY_ASSIGN(const bool holds, holds_text(found, *lost->file, rules_.whole, evidence_));
+    if (holds) return lost->file;
+  }
+  return none;
+}
+
 /// Gives a new file a reason if its text may have been stored from a file that has just left,
 /// or from the original of a copied job.
 Result<void> IdentityDecision::note_likeness(FoundVerdict& verdict) {
-  if (lost_by_head_.empty() || verdict.reason != Why::kNone) return {};
+  if (verdict.reason != Why::kNone) return {};
+  TRY_ASSIGN(const TrackedFile* alike, find_returned(*verdict.file));
+  if (lost_by_head_.empty() && alike == nullptr) return {};
   TRY_ASSIGN(const std::string_view start, evidence_.start(*verdict.file, TrackedFile::kHeadBytes));
-  const TrackedFile* alike = nullptr;
   Sample head;
   for (auto next = lost_by_head_.lower_bound({1, 0});
        next != lost_by_head_.end() && next->first.bytes <= std::ssize(start);
@@ -743,7 +751,12 @@ Result<void> IdentityDecision::judge_unknown(const FoundFile& found) {
   } else if (!rules_.deliveries || rotated_.contains(home)) {
     report_if_stranger(found);
   } else if (found.naming != FoundFile::Naming::kExcluded) {
-    pass_over(found, Why::kSimilar, home);
+    const TrackedFile* returned = nullptr;
+    if (has_first_numbers(found, home) &&
+        !is_before(ctime_of(found.version), rules_.report_since_ns)) {
+      TRY_ASSIGN(returned, find_returned(found));
+    }
+    pass_over(found, returned != nullptr ? Why::kStranger : Why::kSimilar, home);
   }
   return {};
 }
@@ -765,28 +778,6 @@ void IdentityDecision::check_invariants() const {
 }
 
 }  // namespace
-
-Result<std::optional<TrackedFile::Checked>> check_in_place(const TrackedFile& file,
-                                                           const FoundFile& found, bool whole,
-                                                           FileEvidence& evidence) {
-  using Checked = TrackedFile::Checked;
-  using Activity = FileEvidence::Activity;
-  if (!file.begun()) return Checked::kAllText;
-  const bool changed = file.is_changed(found.version, found.path);
-  if (!changed && (file.checked == Checked::kAllText ||
-                   !evidence.affords_check(found, file.stored.bytes, Activity::kUnchanged)))
-    return file.checked;
-  const bool grown = changed && !whole && found.version.size > file.version.size;
-  if (grown && file.stored.bytes > file.head.bytes &&
-      !evidence.affords_check(found, file.stored.bytes, Activity::kGrown)) {
-    TRY_ASSIGN(const std::string_view start, evidence.start(found, file.head.bytes));
-    if (!file.head.begins(start)) return std::nullopt;
-    TRY_ASSIGN(const bool same, evidence.has_tail(found, file.stored.bytes, file.tail));
-    return same ? std::optional(Checked::kSamples) : std::nullopt;
-  }
-  TRY_ASSIGN(const bool same, holds_text(found, file, whole, evidence));
-  return same ? std::optional(Checked::kAllText) : std::nullopt;
-}
 
 Result<Identities> decide_identities(const std::vector<TrackedFile>& files, const HomeIndex& homes,
                                      const FileSnapshot& snapshot, const IdentityRules& rules,

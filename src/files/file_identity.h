@@ -143,6 +143,10 @@ struct Identities {
                                                    const IdentityRules& rules,
                                                    FileEvidence& evidence);
 
+/// Whether `found` begins with all that is known of the text of `file`, or `exactly` is that text.
+[[nodiscard]] Result<bool> holds_text(const FoundFile& found, const TrackedFile& file, bool exactly,
+                                      FileEvidence& evidence);
+
 /// Rule 1 alone, for a file with the identity of `file`. nullopt if it lacks the stored text.
 [[nodiscard]] Result<std::optional<TrackedFile::Checked>> check_in_place(const TrackedFile& file,
                                                                          const FoundFile& found,

@@ -311,6 +311,7 @@ Result<bool> FileLoader::is_deliverable(TrackedFile& f) {
       rejected != memory_.rejected.end()) {
     if (rejected->second.has_same_text(f.version)) {
       f.refuse_delivery();
+      tracker_.sketch_refused(f);
       touch(f);
       // The next bad file would make the command read the earlier ones yet again.
       if (dirty_) TRY(checkpoint(Save::kNow));

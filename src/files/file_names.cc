@@ -172,6 +172,24 @@ bool is_excluded(const std::vector<std::string>& globs, const std::string& name)
                      absolute_name(name.starts_with('/') ? folder_name(name) + "../" : "./"));
 }
 
+const std::string* find_doubtful_exclusion(const std::vector<std::string>& globs,
+                                           const std::vector<std::string>& arguments) {
+  std::vector<const std::string*> names;
+  std::string common;
+  for (const std::string& name : arguments) {
+    if (name == "-" || is_file_glob(name)) continue;
+    std::string path = absolute_name(name);
+    if (!names.empty()) path.erase(std::ranges::mismatch(path, common).in1, path.end());
+    common = folder_name(path);
+    names.push_back(&name);
+  }
+  for (const std::string* name : names)
+    if (is_excluded(globs, *name) &&
+        !is_excluded(globs, *name, common == "/" ? folder_name(absolute_name(*name)) : common))
+      return name;
+  return nullptr;
+}
+
 std::string_view unpacked_name(std::string_view path) {
   for (const std::string_view suffix : {".gz", ".zst"})
     if (path.ends_with(suffix)) return path.substr(0, path.size() - suffix.size());

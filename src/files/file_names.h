@@ -41,6 +41,10 @@ struct GlobMatches {
 /// For an argument without wildcards, which a shell may have expanded: the globs apply to the
 /// folders that a relative name spells out, and to the last one of an absolute name.
 [[nodiscard]] bool is_excluded(const std::vector<std::string>& globs, const std::string& name);
+/// The first such argument that is excluded only for a folder that may belong to its fixed part,
+/// because no other argument shows a wildcard there. Null if there is none.
+[[nodiscard]] const std::string* find_doubtful_exclusion(const std::vector<std::string>& globs,
+                                                         const std::vector<std::string>& arguments);
 
 /// Without `.gz` or `.zst`.
 [[nodiscard]] std::string_view unpacked_name(std::string_view path);

@@ -74,6 +74,7 @@ Result<bool> FileLoader::fingerprint(TrackedFile& file) {
   if (!start.empty() && !file.begun()) taker_.inspect(file.path, start);
   file.lead = TrackedFile::lead_of(start);
   file.head = Sample::of(start);
+  if (!options_.deliveries && !whole_) file.sketch = LineSketch::of(start);
   return true;
 }
 

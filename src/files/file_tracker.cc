@@ -190,6 +190,15 @@ bool FileTracker::was_loaded_as_finished(const TrackedFile& f) const {
                       had_settled(f.last_change.stamped_ms));
 }
 
+/// Whether too few of its lines are left for a correction. A bad delivery is often made anew.
+bool FileTracker::has_other_text(const TrackedFile& f, const FoundFile& now) {
+  if (f.sketch.bits == 0 || !f.is_changed(now.version, now.path)) return false;
+  const auto start = evidence_.start(now, 2 * TrackedFile::kHeadBytes);
+  if (!start) return false;
+  const auto [kept, missing] = f.sketch.find_in(*start);
+  return options_.deliveries ? kept == 0 && missing > 1 : kept < missing;
+}
+
 /// For a file of which nothing is stored, and which may therefore be corrected in any way.
 Result<void> FileTracker::report_shrunk(const FileSnapshot& snapshot, const TrackedFile& f,
                                         const FoundFile& now) {
@@ -201,11 +210,12 @@ Result<void> FileTracker::report_shrunk(const FileSnapshot& snapshot, const Trac
     return entry.first != now.path && is_rotation_anywhere(entry.first, f.home) &&
            !is_older_copy(entry.second.version, f.version);
   };
-  if ((!emptied && !halved) || f.done() || !f.wanted() ||
+  if ((!emptied && !halved && !has_other_text(f, now)) || f.done() || !f.wanted() ||
       f.progress == TrackedFile::Progress::kAbandoned ||
       f.progress == TrackedFile::Progress::kWaiting || std::ranges::any_of(snapshot.found, is_copy))
     return {};
-  std::string what = fmt::format("'{}' was truncated before any of it was loaded", f.path);
+  std::string what = fmt::format("'{}' was {} before any of it was loaded", f.path,
+                                 emptied || halved ? "truncated" : "overwritten");
   // A follower may see a file that is just being written again.
   if (emptied && (rules_.first_look || !evidence_.is_being_written(now).value_or(true)))
     return lose(std::move(what));
@@ -539,7 +549,8 @@ std::optional<std::vector<TrackedFile*>> FileTracker::look_at(
       return std::nullopt;
     if (*version != f.version) {
       // Its first text may show that it is another file.
-      if (!f.begun() && (same_home.size() > 1 || f.version.size == 0)) return std::nullopt;
+      if (!f.begun() && (same_home.size() > 1 || f.version.size == 0 || f.sketch.bits != 0))
+        return std::nullopt;
       const auto checked =
           check_in_place(f, {.path = path, .version = *version, .home = f.home}, false, evidence_);
       evidence_.end_look();
@@ -643,6 +654,15 @@ void FileTracker::sample_unfinished(TrackedFile& file, const OpenFile& open) con
   const std::string start = text ? text->start(kUnfinishedSampleBytes).value_or("") : "";
   // It may have been truncated since the look.
   file.lead = open.version() == file.version ? Sample::of(start) : Sample();
+  if (file.sketch.bits != 0) file.sketch = LineSketch::of(start);
+}
+
+void FileTracker::sketch_refused(TrackedFile& file) const {
+  if (file.begun() || options_.whole) return;
+  const auto open = OpenFile::open(file.path, file.version.id);
+  if (!open) return;
+  auto text = FileText::open(**open, decoding(file), file.version.size);
+  file.sketch = LineSketch::of(text ? text->start(TrackedFile::kHeadBytes).value_or("") : "");
 }
 
 bool FileTracker::may_be_draft(const TrackedFile& file, std::string_view start) const {

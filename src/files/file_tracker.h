@@ -57,6 +57,8 @@ class FileTracker {
   [[nodiscard]] std::string_view log_of(const TrackedFile& file) const;
   /// Notes how a delivery begins that cannot be read yet, to recognize its rotation.
   void sample_unfinished(TrackedFile& file, const OpenFile& open) const;
+  /// Notes the lines of a delivery that was rolled back, so that their loss can be reported.
+  void sketch_refused(TrackedFile& file) const;
   /// The home of a tracked log that this packed file may be a rotation of, by its name alone.
   [[nodiscard]] std::optional<std::string> log_of_archive(const TrackedFile& file) const;
   /// Whether the last look has passed over a named copy of it, which would be new without it.
@@ -88,6 +90,7 @@ class FileTracker {
                                          const TrackedVerdict& verdict);
   [[nodiscard]] Result<void> report_unloaded(const FileSnapshot& snapshot, const TrackedFile& file,
                                              bool replaced);
+  [[nodiscard]] bool has_other_text(const TrackedFile& f, const FoundFile& now);
   [[nodiscard]] Result<void> report_shrunk(const FileSnapshot& snapshot, const TrackedFile& file,
                                            const FoundFile& now);
   [[nodiscard]] bool had_settled(std::int64_t changed_ms) const;

@@ -137,7 +137,8 @@ void SeenFiles::add(const TrackedFile& file) {
   changed_ = true;
 }
 
-Result<void> SeenFiles::note_failure(const FileOptions& options, const ResumeOptions& resume) {
+Result<void> SeenFiles::note_failure(const FileOptions& options, const ResumeOptions& resume,
+                                     std::optional<Error>& unsaved) {
   Fs& fs = *SeenFiles(resume).fs_;
   TRY(check_replaceable(resume.path));
   const auto lock = fs.open(resume.path, OpenMode::kReadWrite, kSeenMode);
@@ -157,7 +158,10 @@ Result<void> SeenFiles::note_failure(const FileOptions& options, const ResumeOpt
       if (file.home != path) file.place = TrackedFile::Place::kRotated;
       if (file.version.size > 0 && !is_known(file, relatives)) seen.add(file);
     }
-  return seen.save();
+  // Without its folder there is no job.
+  if (const auto written = seen.save(); !written && written.error().code != Errc::kNotFound)
+    unsaved = written.error();
+  return {};
 }
 
 Result<void> SeenFiles::review(FileTracker& tracker) {

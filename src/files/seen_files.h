@@ -4,6 +4,7 @@
 /// file, since a checkpoint needs the target. They never decide what is loaded.
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -18,9 +19,10 @@ class SeenFiles {
   [[nodiscard]] static Result<SeenFiles> read(const ResumeOptions& resume,
                                               const std::vector<TrackedFile>& tracked);
   /// After a failed attempt has closed the resume file: saves what the arguments name now. Does
-  /// nothing while another run has the lock.
+  /// nothing while another run has the lock. `unsaved` gets the error of the write, if that fails.
   [[nodiscard]] static Result<void> note_failure(const FileOptions& options,
-                                                 const ResumeOptions& resume);
+                                                 const ResumeOptions& resume,
+                                                 std::optional<Error>& unsaved);
 
   /// After a look: reports the files whose text is gone, and keeps those that are still untracked.
   [[nodiscard]] Result<void> review(FileTracker& tracker);

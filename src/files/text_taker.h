@@ -59,15 +59,20 @@ class TextTaker {
   struct Yield {
     std::int64_t records = 0;
     std::int64_t oldest_ms = -1;  ///< of the records that are older than the retention, if any
-    std::int64_t deleted = -1;    ///< from the topic before the first of those, if that is known
+    std::int64_t deleted = -1;    ///< records that the topic can lose before any at risk, if known
+    std::int64_t bytes = -1;      ///< of its fullest partition, if they exceed retention.bytes
     std::optional<Diagnostic> expiry = {};  ///< if retention would remove all of them at once
   };
   /// After all of its text. Waits for the results of a program.
   [[nodiscard]] virtual Result<Yield> end_delivery() = 0;
   /// Forgets the records of the delivery. False if that takes a restart of the command.
   [[nodiscard]] virtual bool roll_back(const TrackedFile& file) = 0;
-  /// With the numbers of a Yield: whether those records are still in the topic, and now stay there.
-  [[nodiscard]] virtual bool retains(std::int64_t oldest_ms, std::int64_t deleted) = 0;
+  struct Risk {
+    Doubt doubt = Doubt::kNone;
+    Hints remedies = {};
+  };
+  /// For an earlier Yield: no doubt if those records are still in the topic, and now stay there.
+  [[nodiscard]] virtual Risk retention_risk(const Yield& stored) = 0;
   /// A long option without its dashes, and its value; or nullopt to leave the option out.
   using OptionChanges = std::map<std::string_view, std::optional<std::string>>;
   /// The end of a hint: "run: ", and this command for only that file.

@@ -30,7 +30,7 @@ void each_common_field(auto& f, auto& first, auto& second, auto visit) {
       f.version.size, f.version.modified_ns, f.since_ns, first, second);
   for (auto* sample : {&f.stored, &f.lead, &f.head, &f.tail})
     all(sample->bytes, sample->crc);
-  all(f.mark.number, f.mark.context, f.dialect, f.cut);
+  all(f.stored.bytes > 0 ? f.mark.number : f.sketch.bits, f.mark.context, f.dialect, f.cut);
 }
 
 void each_later_field(auto& f, auto visit) {
@@ -128,7 +128,7 @@ void TrackedFile::observe(const FileVersion& now, const std::string& now_path) {
 
 void TrackedFile::cast_doubt(Doubt why) {
   static constexpr std::array kClearable{Doubt::kNone, Doubt::kHeaderOnly, Doubt::kExpired,
-                                         Doubt::kGuessedForm};
+                                         Doubt::kOversized, Doubt::kGuessedForm};
   if (std::ranges::find(kClearable, why) > std::ranges::find(kClearable, doubt)) doubt = why;
 }
 

@@ -9,6 +9,7 @@
 
 #include "files/file_finish.h"
 #include "files/file_text.h"
+#include "files/line_sketch.h"
 #include "format/framing.h"
 
 namespace spool {
@@ -86,6 +87,7 @@ struct TrackedFile {
   /// The bytes of `stored` that are in a record, in a whole dead letter, or framing.
   std::int64_t accounted = 0;
   Framer::Mark mark;
+  LineSketch sketch;  ///< while nothing is stored; it is saved in place of the number of `mark`
   std::string dialect;
   /// Where a record was ended by a pause or a rotation, and not by the text. It is saved before
   /// that record is sent, so that a rerun ends it at the same place.

@@ -40,17 +40,36 @@ class HeaderCheck {
   void note_guess() { is_guess_ = true; }
 
   [[nodiscard]] std::optional<std::uint32_t> header() const { return header_; }
-  /// After such a warning: the value of --skip-lines that confirms the guess.
+  /// After such a warning, or with a suspect(): the value of --skip-lines that confirms the guess.
   [[nodiscard]] std::optional<std::int64_t> guess() const {
-    return is_guess_ ? std::optional(header_line_ - 1) : std::nullopt;
+    return is_guess_ || suspect() ? std::optional(header_line_ - 1) : std::nullopt;
   }
   struct Mistake {
     std::int64_t line = 0;    ///< of the real header
     bool is_skipped = false;  ///< else a title above it is taken for the header
   };
-  [[nodiscard]] const std::optional<Mistake>& mistake() const { return mistake_; }
+  [[nodiscard]] std::optional<Mistake> mistake() const;
+  /// The line of a row that may be the header, but may as well have a word for a missing number.
+  [[nodiscard]] std::optional<std::int64_t> suspect() const;
 
  private:
+  /// An early row that could be the header.
+  struct Rival {
+    std::int64_t line = 0;
+    bool has_common_names = false;  ///< in at least half of its cells
+  };
+  struct Column {
+    // Whether it has a common name of a column there.
+    bool common_in_header = false;
+    bool common_in_rival = false;
+    // Below the rival.
+    bool has_figure = false;
+    bool has_text = false;
+  };
+  enum class Evidence : std::uint8_t { kNone, kWeak, kStrong };
+
+  void see_columns(const Row& row);
+  [[nodiscard]] Evidence weigh_rival() const;
   [[nodiscard]] bool is_usual(std::string_view line) const;
 
   std::vector<std::uint32_t> usual_;
@@ -65,6 +84,10 @@ class HeaderCheck {
   bool header_has_number_ = false;
   std::int64_t names_line_ = 0;  ///< of a first row that could be a header, until the second row
   bool gap_above_names_ = false;
+  bool has_title_word_ = false;   ///< the header
+  bool begins_as_title_ = false;  ///< its first cell
+  Rival rival_;
+  std::vector<Column> columns_;  ///< empty if the header cannot be a title
 };
 
 }  // namespace spool

@@ -54,7 +54,7 @@ scenes() {
 	load --encoding WINDOWS-1252 --strict
 	outcome 0 4 b
 
-	for title in 'Sales,March\n\n' 'Sales,2026-03-31\n'; do
+	for title in 'Sales,March\n\n' 'Sales,2026-03-31\n' 'Umsatz,Nord\n' 'Report,March\nRegion,North\n'; do
 		fresh
 		printf '%bid,eur\n1,5\n' "$title" >in/a
 		drop --pipe cat --resume piped.state
@@ -78,9 +78,39 @@ scenes() {
 	drop
 	outcome 0 4 d
 
+	for text in 'Report,March\nname,city\nana,rome\n' 'Report,North\nwer,wann\nana,2026-03-01T10:00:00Z\n'; do
+		fresh
+		printf %b "$text" >in/a
+		drop
+		outcome 5 0 a
+		follow_hint 'is the header'
+		outcome 0 1 ''
+	done
+	fresh
+	printf 'name,score\nana,absent\nbob,5\n' >in/a
+	printf 'region,March\nnorth,n/a\nsouth,5\n' >in/b
+	printf 'who,room\nana,attic\nbob,5\ncy,hall\n' >in/c
+	drop
+	expect_ok
+	outcome 0 7 ''
+
+	# Only the deletion of its own records keeps a file once the limit is raised.
+	for trimmed in 2 3; do
+		fresh
+		spool topics create "$t" -c retention.bytes=12000 >/dev/null
+		seq 2 | spool produce "$t"
+		seq 1000 >in/a
+		load --after delete -z zstd
+		outcome 0 1002 a
+		follow_hint 'so that it can leave'
+		spool topics trim "$t" -o $trimmed --yes >/dev/null
+		load --after delete
+		outcome 0 $((1002 - trimmed)) "$([ $trimmed = 2 ] || echo a)"
+	done
+
 	# A guess that is probably right only keeps the file, until it is confirmed.
 	for text in 'country,2024,2025\nFR,n/a,none\nDE,1,2\n' 'Sales\nid,eur\n1,5\n2,5\n' \
-		'name,city\r\r\nana,rome\r\r\nbob,oslo\r\r\n'; do
+		'stadt,einwohner\nBonn,unbekannt\nUlm,5\n' 'name,city\r\r\nana,rome\r\r\nbob,oslo\r\r\n'; do
 		fresh
 		printf %b "$text" >in/a
 		drop --strict

@@ -116,7 +116,12 @@ for glob in keep keep/ 'keep/*' 'keep/**' '*/keep/*' 'k*/' ./keep in/keep '*/*.t
 	cd old
 	loaded a "$T/$topic/in/**/*.txt" --exclude "$glob"
 	loaded a ../in/keep/k.txt --exclude keep
+	expect_err_has "warning: '../in/keep/k.txt' is named"
 done
+loaded a ../in/keep/k.txt --exclude keep --exclude "$(sed -n 's/^hint: .*--exclude //p' "$T/err")"
+expect_ok
+loaded a ../in/a.txt ../in/keep/k.txt --exclude keep
+expect_ok
 for glob in 'ke*' in in/ 'in/*' a.txt/; do
 	topic=included$((n += 1))
 	rm state

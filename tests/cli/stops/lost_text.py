@@ -86,6 +86,34 @@ def failed_first_run():
             assert values(f"t{m}{n}") == (list("123") if n < 2 else []), load
 
 
+def refilled_log():
+    for m, mode in enumerate(("--input csv", "--input csv --transaction", f"--pipe {PROGRAM}")):
+        for n, rows in enumerate(("1,a 2,b 3,c 4,d", "5,e 6,f 7,g 8,h")):
+            load = f"spool produce t{m}{n} 'a*' --resume job{m}{n} {mode} -q"
+            run("printf '%s\\n' id,v x 2,b 3,c >a")
+            stops(load)
+            done = run(f"printf '%s\\n' id,v {rows} >a; {load}")
+            assert ("warning: " in done.err) == (n == 1), done
+            expect_none(load)
+            assert len(values(f"t{m}{n}")) == (4 if m < 2 else 5)
+
+
+def unsaved_list():
+    run("echo 1 >a; chmod 0 a; mkdir job.seen.tmp")
+    assert "unreported" in stops(f"{AS_USER}spool produce t a --resume job", status=1).err
+
+
+def unpacked_without_time():
+    for n, (name, finished) in enumerate((("a", True), ("'a*'", True), ("a", False))):
+        load = f"spool produce t{n} {name} --resume job{n} --transaction -q"
+        run(f"rm -f a*; echo 1 >a; {load}; echo 2 >>a; mv a a.1; echo 3 >a")
+        if finished:
+            run(load)
+        Run(f"xz a.1; {load}")
+        done = run(f"xz -dc a.1.xz >a.1; rm a.1.xz; {load}")
+        assert ("a.1' begins like" if finished else "a.1' is not loaded") in done.err, done
+
+
 def unpacked_delivery():
     for n, program in enumerate(("", "--pipe 'grep -ax [0-9]'", "--pipe 'iconv -f ascii'")):
         load = f"spool produce t{n} 'in{n}/*' --resume job{n} --transaction {program}"
@@ -155,4 +183,4 @@ def saved_notes():
 
 
 main(broker_down, unreadable, named_file_never_loaded, failed_first_run, unpacked_delivery, unpacked_under_follower,
-     unpacked_while_settling, saved_notes)
+     unpacked_while_settling, saved_notes, refilled_log, unsaved_list, unpacked_without_time)
