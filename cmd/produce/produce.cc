@@ -176,7 +176,7 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed, std::s
     const auto wanted = fields_.selects(parsed.value);
     if (!wanted) return reject(wanted.error());
     if (!*wanted) {
-      if (fields_.compared_text()) cast_doubt(Doubt::kMistypedFilter);
+      if (fields_.filtered_in_doubt()) cast_doubt(Doubt::kMistypedFilter);
       ++filtered_;
       account_.take();
       account_.filter();
@@ -374,6 +374,7 @@ void ProduceLoop::begin_file(const std::string& path, const std::string& name, b
   bad_bytes_ = 0;
   framer_.set_on_bad(skips ? FramingOptions::OnBad::kSkip : input_options_.framing.on_bad);
   framer_.begin_file(path);
+  fields_.begin_file();
   if (!loader_) decoder_ = TextDecoder(decoding(!name.empty()));
   told_of_encoding_ = false;
   source_name_ = name;
@@ -713,7 +714,7 @@ int ProduceLoop::run() {
       numbers_.emplace(*file, *topic_,
                        program_ != nullptr ? std::bind_front(&ProgramStage::processed, program_)
                                            : RecordNumbers::Processed());
-      retention_.emplace(backend_, *topic_, options_.producer);
+      retention_.emplace(backend_, *topic_, options_.producer, options_.after || account_.strict());
       std::erase_if(run_.restarts.refusals, [&](const auto& refusal) {
         return refusal.first.second < file->source(refusal.first.first).next;
       });

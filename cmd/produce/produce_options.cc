@@ -431,6 +431,7 @@ Result<void> read_piped(const Args& args, ProduceOptions& out) {
     return fail(Errc::kUsage, "--pipe cannot be used with --value, or with -Z and -k");
   TRY(exclusive(args, {"pipe", "count"}));
   out.piped = true;
+  out.skip_lines_given = args.has("skip-lines");
   out.pipes_records = out.framing.record_start.has_value();
   out.pipes_archives = out.deliveries && out.program.pipes_all();
   out.rest_ms = out.program.linger_ms;

@@ -68,6 +68,7 @@ struct ProduceOptions : FileOptions {
   [[nodiscard]] FileOptions of_input() const {
     FileOptions out = static_cast<const FileOptions&>(*this);
     if (!piped) return out;
+    out.pipes_table = framing.mode == FramingOptions::Mode::kCsv && framing.csv.has_header;
     out.framing = {};
     out.framing.skip_lines = framing.skip_lines;
     out.framing.on_bad = framing.on_bad;

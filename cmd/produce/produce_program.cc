@@ -142,13 +142,13 @@ ProgramRules ProduceLoop::program_rules() {
                                                          : Doubt::kDroppedField);
   };
   const bool filters = options_.piped && options_.filter;
-  const bool counts_results =
-      options_.after && (options_.filter || topic_->config().retention_bytes() >= 0);
+  const bool counts_results = options_.after && (options_.filter || options_.follow ||
+                                                 topic_->config().retention_bytes() >= 0);
   if (options_.sets_fields() || options_.timestamp || filters || counts_results ||
       rules.framing.mode != FramingOptions::Mode::kDelimiter)
     rules.shape = [this, filters](Offset offset, ProducerRecord& record) -> Result<bool> {
       TRY_ASSIGN(const bool wanted, filters ? fields_.selects(record.value) : true);
-      if (!wanted && fields_.compared_text()) doubt_input(offset, Doubt::kMistypedFilter);
+      if (!wanted && fields_.filtered_in_doubt()) doubt_input(offset, Doubt::kMistypedFilter);
       if (!wanted) return false;
       TRY(fields_.apply(*options_.topic, file_at(*program_, offset).name, record));
       if (retention_)

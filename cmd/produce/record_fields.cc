@@ -87,6 +87,8 @@ Result<bool> RecordFields::selects(const std::optional<std::string_view>& value)
   // jq passes over a blank line too.
   if (verdict == Verdict::kNotJson && (!value || value->find_first_not_of(" \t\r") != value->npos))
     return fail(Errc::kInvalid, "--where: the value is not JSON");
+  if (!misses_column_ && value && options_.framing.mode == FramingOptions::Mode::kCsv)
+    misses_column_ = options_.filter->misses_field(*value);
   return verdict == Verdict::kWanted;
 }
 

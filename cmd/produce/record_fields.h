@@ -18,8 +18,11 @@ class RecordFields {
 
   /// Whether --where and --grep let it pass. A value that --where cannot test is a bad record.
   [[nodiscard]] Result<bool> selects(const std::optional<std::string_view>& value);
-  /// Whether the last selects() has compared text with a number.
-  [[nodiscard]] bool compared_text() const { return compared_text_; }
+  /// Whether the last selects() has compared text with a number, or tested a missing column.
+  [[nodiscard]] bool filtered_in_doubt() const {
+    return compared_text_ || misses_column_.value_or(false);
+  }
+  void begin_file() { misses_column_.reset(); }
   /// `record` borrows from this until the next call, and from the name of its `file`.
   [[nodiscard]] Result<void> apply(std::string_view topic, std::string_view file,
                                    ProducerRecord& record);
@@ -39,7 +42,8 @@ class RecordFields {
   std::string field_time_;
   std::string field_key_;
   std::vector<HeaderView> headers_;
-  std::int64_t untimed_ = 0;  ///< records kept although --timestamp-from failed
+  std::int64_t untimed_ = 0;           ///< records kept although --timestamp-from failed
+  std::optional<bool> misses_column_;  ///< of this file
   bool compared_text_ = false;
   bool warned_of_seconds_ = false;
 };

@@ -15,6 +15,7 @@ namespace {
 constexpr std::int64_t kUsualRecordOverhead = 10;
 /// Small deliveries share a look at the offsets. An earlier look only makes the proof stricter.
 constexpr std::int64_t kRecountDeletedMs = 200;
+constexpr std::int64_t kRereadConfigMs = 500;
 
 std::int64_t retained_age_ms(const TopicInfo& topic) {
   constexpr std::int64_t kFreshMs = 1000;
@@ -27,8 +28,22 @@ std::int64_t retained_bytes(const TopicInfo& topic) {
 
 }  // namespace
 
+/// The producer follows only the configs of a directory.
+void RetentionTally::follow_config() {
+  if (!guards_ || topic_.info().ours || !topic_.info().config_known ||
+      steady_ms() - configured_ms_ < kRereadConfigMs)
+    return;
+  if (!admin_) admin_ = backend_.admin().value_or(nullptr);
+  TopicInfo now = topic_.info();
+  now.config = {};
+  now.config_known = false;
+  if (admin_ && admin_->load_config(now) && now.config_known) reread_ = std::move(now);
+  configured_ms_ = steady_ms();
+}
+
 void RetentionTally::begin() {
-  const TopicInfo& topic = topic_.info();
+  follow_config();
+  const TopicInfo& topic = info();
   age_max_ms_ = retained_age_ms(topic);
   bytes_max_ = retained_bytes(topic);
   yield_ = {};
@@ -40,6 +55,7 @@ void RetentionTally::begin() {
     recount_ms_ = steady_ms() + kRecountDeletedMs;
   }
   yield_.deleted = harmless_;
+  yield_.bytes_max = bytes_max_;
 }
 
 RetentionTally::Deleted RetentionTally::count_deleted() {
@@ -76,13 +92,13 @@ Doubt RetentionTally::add_at_risk(const Records& records, TimestampMs now) {
         static_cast<std::int64_t>(records.bytes) + records.count * kUsualRecordOverhead;
     const std::int64_t each = bytes / (partition ? 1 : std::ssize(topic_.info().partitions));
     if (each > bytes_max_ && !options_.transactional) return Doubt::kOversized;
-    if (each > bytes_max_) yield_.bytes = std::max(yield_.bytes, each);
+    yield_.bytes = std::max(yield_.bytes, each);
   }
   return is_old && !options_.transactional ? Doubt::kExpired : Doubt::kNone;
 }
 
 TextTaker::Yield RetentionTally::yield() const {
-  const TopicInfo& topic = topic_.info();
+  const TopicInfo& topic = info();
   // Only a broker applies the default retention.
   const bool applies = !topic.ours || topic.served || topic.config.is_set("retention.ms");
   TextTaker::Yield out = yield_;
@@ -97,7 +113,8 @@ TextTaker::Yield RetentionTally::yield() const {
 
 TextTaker::Risk RetentionTally::risk(const TextTaker::Yield& stored) {
   if (stored.oldest_ms < 0 && stored.bytes < 0) return {};
-  const TopicInfo& topic = topic_.info();
+  follow_config();
+  const TopicInfo& topic = info();
   const auto limited_by = [&](Doubt doubt, std::string_view config) {
     return TextTaker::Risk{
         doubt, {"to keep its records, so that it can leave, run: " + unlimit_command(config)}};

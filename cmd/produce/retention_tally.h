@@ -8,15 +8,17 @@
 
 #include "backend/admin.h"
 #include "backend/backend.h"
+#include "base/clock.h"
 #include "files/text_taker.h"
 
 namespace spool {
 
 class RetentionTally {
  public:
-  /// Borrows all three.
-  RetentionTally(Backend& backend, const TopicProducer& topic, const ProducerOptions& options)
-      : backend_(backend), topic_(topic), options_(options) {}
+  /// Borrows the first three. `guards`: a file or a status depends on the result.
+  RetentionTally(Backend& backend, const TopicProducer& topic, const ProducerOptions& options,
+                 bool guards)
+      : backend_(backend), topic_(topic), options_(options), guards_(guards) {}
 
   /// Starts anew, with the topic's present configs.
   void begin();
@@ -43,12 +45,17 @@ class RetentionTally {
     std::int64_t now = -1;       ///< the sum of the log start offsets
     std::int64_t harmless = -1;  ///< up to this sum, no record that is yet to be sent is deleted
   };
+  void follow_config();
+  [[nodiscard]] const TopicInfo& info() const { return reread_ ? *reread_ : topic_.info(); }
   [[nodiscard]] Deleted count_deleted();
   [[nodiscard]] std::string unlimit_command(std::string_view config) const;
 
   Backend& backend_;
   const TopicProducer& topic_;
   const ProducerOptions& options_;
+  const bool guards_;
+  std::optional<TopicInfo> reread_;
+  std::int64_t configured_ms_ = steady_ms();
   std::unique_ptr<Admin> admin_;  ///< once it is needed
   std::int64_t age_max_ms_ = INT64_MAX;
   std::int64_t bytes_max_ = -1;  ///< of a partition

@@ -59,17 +59,26 @@ Result<void> FileLoader::judge_header(TrackedFile& f) {
         {Level::kWarning, fmt::format("{}'{}' line {}: storing this row as data, although it may "
                                       "be the header below a title",
                                       options_.piped ? "the output for " : "", f.path, *line)});
+  if (header_check_.is_like_row())
+    report_once(
+        f, "headless",
+        {Level::kWarning,
+         fmt::format("'{}': the line that is used as the header looks like the row below it",
+                     f.path),
+         {"a file without a header needs --no-header and --columns"}});
   const auto mistake = header_check_.mistake();
   if (!mistake) return {};
+  const bool in_output = options_.piped && !mistake->is_skipped;
   Diagnostic what{.text = fmt::format(
-                      "{}'{}' line {}: {}", options_.piped ? "the output for " : "", f.path,
+                      "{}'{}' line {}: {}", in_output ? "the output for " : "", f.path,
                       mistake->line,
                       mistake->is_skipped
                           ? "--skip-lines skips this line, which is the job's usual header"
                           : "this looks like the header, but a title above it is taken for that")};
-  if (!options_.piped)
-    what.hints = {"if this line is the header, " +
-                  taker_.rerun_hint(f, {{"skip-lines", std::to_string(mistake->line - 1)}})};
+  const std::int64_t above = mistake->line - 1 + (in_output ? options_.framing.skip_lines : 0);
+  what.hints = {fmt::format("if this line is the header{}, {}",
+                            in_output ? " and the title is in the file" : "",
+                            taker_.rerun_hint(f, {{"skip-lines", std::to_string(above)}}))};
   return raise_doubt(f, Doubt::kGuessedForm, std::move(what));
 }
 
@@ -89,11 +98,19 @@ Result<void> FileLoader::judge_delivery(TrackedFile& f) {
     return fail(
         Errc::kInvalid,
         fmt::format("--after: '{}' stays, because {}", f.path, FileDisposal::missing_proof(f)),
-        {"give the column a type with --columns, or compare (.field | tonumber)"});
+        {"check the name of the column; give it a type with --columns, or compare (.field | "
+         "tonumber)"});
   }
   const auto header = header_check_.header();
+  // It was not the command that dropped the only line.
+  if (options_.piped && header && !header_check_.has_rows() && !is_appended_ &&
+      f.mark.number <= options_.framing.skip_lines + 1) {
+    has_record_ = false;
+    f.cast_doubt(Doubt::kHeaderOnly);
+    if (disposal_) memory_.header_only.insert(f.version.id);
+  }
   const bool is_mistaken = header_check_.mistake().has_value();
-  if (header && has_record_ && !header_check_.suspect() &&
+  if (header && has_record_ && !header_check_.suspect() && !header_check_.is_like_row() &&
       (!is_mistaken || f.doubt == Doubt::kNone))
     delivery_notes_.add_usual_header(*header);
 
@@ -103,18 +120,42 @@ Result<void> FileLoader::judge_delivery(TrackedFile& f) {
   if (f.doubt == Doubt::kHeaderOnly && header) review.header = *header;
   if (const auto guess = header_check_.guess(); guess && !is_mistaken) {
     f.cast_doubt(Doubt::kGuessedForm);
-    review.skip_lines = *guess;
+    review.skip_lines = *guess + (options_.piped ? options_.framing.skip_lines : 0);
   }
   if (yield.oldest_ms >= 0 && !yield.expiry) {
     f.cast_doubt(Doubt::kExpired);
     review.oldest_ms = yield.oldest_ms;
   }
-  if (yield.bytes >= 0) f.cast_doubt(Doubt::kOversized);
-  review.bytes = yield.bytes;
+  if (yield.bytes > yield.bytes_max) {
+    f.cast_doubt(Doubt::kOversized);
+    review.bytes = yield.bytes;
+  }
+  if (disposal_ && yield.bytes >= 0) memory_.backlog[f.version] = yield;
   review.deleted = yield.deleted;
   if (f.doubt != Doubt::kNone)
     delivery_notes_.set_review(f.version, is_clear ? review : DeliveryNotes::Review());
   return {};
+}
+
+/// Keeps the deliveries that the later ones of the same pass may push out of the topic.
+void FileLoader::judge_backlog(const std::vector<TrackedFile*>& files) {
+  const auto backlog = std::exchange(memory_.backlog, {});
+  std::int64_t bytes = 0;
+  for (std::size_t i = files.size(); i-- > 0;) {
+    TrackedFile& f = *files[i];
+    const auto stored = backlog.find(f.version);
+    if (stored == backlog.end() || !f.done()) continue;
+    const TextTaker::Yield& yield = stored->second;
+    bytes += yield.bytes;
+    if (bytes <= yield.bytes_max) continue;
+    DeliveryNotes::Review review = delivery_notes_.review(f.version);
+    if (f.doubt == Doubt::kNone) review = {.deleted = yield.deleted};
+    review.bytes = bytes;
+    f.cast_doubt(Doubt::kOversized);
+    delivery_notes_.set_review(f.version, review);
+    touch(f);
+    dirty_ = true;
+  }
 }
 
 /// Clears the doubt about a stored delivery if its cause has ended. Otherwise returns any remedy.
@@ -128,11 +169,12 @@ Hints FileLoader::review_doubt(TrackedFile& f) {
                          : review.oldest_ms >= 0                             ? Doubt::kExpired
                          : review.header >= 0                                ? Doubt::kHeaderOnly
                                                                              : Doubt::kNone;
-  if (f.doubt != reviewed || (review.skip_lines >= 0 && options_.piped)) return {};
+  if (f.doubt != reviewed) return {};
   if (review.header >= 0 && std::ranges::count(delivery_notes_.usual_headers(), review.header) == 0)
     return {};
   if (review.skip_lines >= 0 &&
-      (options_.framing.csv.titles || options_.framing.skip_lines != review.skip_lines))
+      ((options_.piped ? !options_.skip_lines_given : options_.framing.csv.titles) ||
+       options_.framing.skip_lines != review.skip_lines))
     return {fmt::format("its rows are stored; if line {} is its header, {}", review.skip_lines + 1,
                         taker_.rerun_hint(f, {{"skip-lines", std::to_string(review.skip_lines)}}))};
   TextTaker::Risk risk = taker_.retention_risk(
@@ -171,7 +213,8 @@ Result<FileLoader::Next> FileLoader::deliver(TrackedFile& f) {
   if (f.progress == Progress::kRefused) return Next::kOn;
   const FramingOptions& framing = options_.framing;
   header_check_ = HeaderCheck(delivery_notes_.usual_headers(),
-                              framing.mode == FramingOptions::Mode::kCsv && framing.csv.has_header);
+                              options_.pipes_table || (framing.mode == FramingOptions::Mode::kCsv &&
+                                                       framing.csv.has_header));
   is_appended_ = f.stored.bytes > 0;
   refused_for_ = Doubt::kNone;
   has_record_ = false;

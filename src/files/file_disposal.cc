@@ -159,9 +159,10 @@ std::string_view FileDisposal::missing_proof(const TrackedFile& file) {
     case Doubt::kVanishedFailure:
       return "a stage or a batch of the command failed on it, and no record was set aside";
     case Doubt::kMistypedFilter:
-      return "--where has dropped a record of it after comparing text with a number";
+      return "--where has dropped a record of it after comparing text with a number, or testing a "
+             "column that it lacks";
     case Doubt::kOversized:
-      return "its records exceed the topic's retention.bytes, so the first ones may be deleted";
+      return "its load exceeded the topic's retention.bytes, so its records may be deleted";
     case Doubt::kOlderRelease:
       return "an older release of spool loaded it, and kept no proof that all of it is stored";
   }

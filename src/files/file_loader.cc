@@ -57,7 +57,8 @@ FileLoader::FileLoader(const Parts& parts, LoadNotes::Saved saved)
                 &parts.account,
                 {reporter_, producer_.resume_file()},
                 options_.deliveries || (options_.piped && options_.settle_ms.has_value()),
-                options_.deliveries},
+                options_.deliveries,
+                options_.after.has_value()},
                std::move(saved.files), saved.times),
       watch_(tracker_.finder(), options_.follow),
       delivery_notes_(std::move(saved.deliveries)) {
@@ -486,6 +487,7 @@ Result<bool> FileLoader::may_leave(TrackedFile& f) {
 
 /// --after
 Result<void> FileLoader::dispose(const std::vector<TrackedFile*>& files) {
+  judge_backlog(files);
   std::vector<TrackedFile*> leaving;
   const std::int64_t now = steady_ms();
   for (TrackedFile* f : files) {

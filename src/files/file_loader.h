@@ -49,7 +49,9 @@ class FileLoader {
     std::optional<std::pair<FileId, Error>> stop;
     std::set<std::string> told;
     std::set<FileId> header_only;  ///< with --after: read by this command, and without a row so far
-    std::optional<Errc> failure;   ///< of a file or folder that did not stop the others
+    /// The deliveries of this pass, if the topic has retention.bytes.
+    std::map<FileVersion, TextTaker::Yield> backlog;
+    std::optional<Errc> failure;  ///< of a file or folder that did not stop the others
   };
   /// Borrows all of it.
   struct Parts {
@@ -151,6 +153,7 @@ class FileLoader {
   [[nodiscard]] Result<void> judge_header(TrackedFile& file);
   [[nodiscard]] Result<void> judge_delivery(TrackedFile& file);
   [[nodiscard]] Hints review_doubt(TrackedFile& file);
+  void judge_backlog(const std::vector<TrackedFile*>& files);
   void refuse(const TrackedFile& file, const Error& why);
   [[nodiscard]] Result<Next> deliver(TrackedFile& file);
 

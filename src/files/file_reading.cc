@@ -350,7 +350,8 @@ Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
   // After copytruncate, a writer without O_APPEND goes on at its old position and leaves a hole.
   bool in_hole = before != nullptr && r.text.plain() && unpacks_;
   TRY_ASSIGN(const TextTaker::Purpose purpose, purpose_of(f, *open));
-  framer_.csv().check = in_delivery_ && !options_.piped ? &header_check_ : nullptr;
+  framer_.csv().check =
+      in_delivery_ && (!options_.piped || options_.pipes_table) ? &header_check_ : nullptr;
   taker_.begin_file(f, purpose);
   if (options_.piped) taker_.begin_run(f.dialect.empty() ? framer_.csv().inherited : f.dialect);
   // Reaching the position in a compressed file again costs as much as the turn.

@@ -275,7 +275,15 @@ Result<void> FileTracker::report_loss(const FileSnapshot& snapshot, const Tracke
                     replaced && !account().strict() ? "; storing all of it as a new file" : ""));
   if (!replaced && !overwritten) return {};
   const Reporter& reporter = options_.finder.reporter;
-  if (was_loaded_as_finished(f)) {
+  const bool invites_correction =
+      f.doubt != Doubt::kNone && f.doubt != Doubt::kHeaderOnly && f.doubt != Doubt::kOlderRelease &&
+      (options_.disposes || f.doubt == Doubt::kSkippedRecord || f.doubt == Doubt::kEncoding);
+  if (was_loaded_as_finished(f) && invites_correction) {
+    reporter.warning(
+        fmt::format("'{}' was replaced; storing all of it as a new file, so if it is a correction, "
+                    "the records that were stored before are repeated",
+                    f.path));
+  } else if (was_loaded_as_finished(f)) {
     reporter.routine(fmt::format("'{}' was replaced; storing all of it as a new file", f.path));
   } else {
     reporter.warning(
@@ -312,8 +320,12 @@ void FileTracker::report_strays(const FileSnapshot& snapshot, const Identities& 
     if (const auto stray = strays.find(f)) {
       const std::string text =
           fmt::format("'{}' is not loaded, but may be a rotation of '{}'", stray->path, f.home);
-      const Hints hints{"to load the rotations in that folder, add the argument " +
-                        shell_word(beside(stem_of(f.home), stray->path) + '*')};
+      const Hints hints{
+          "to load the rotations in that folder, add the argument " +
+              shell_word(beside(stem_of(f.home), stray->path) + '*'),
+          f.stored.bytes > 0 && unpacked_name(stray->path) != stray->path
+              ? fmt::format("that may store the first {} bytes of this one again", f.stored.bytes)
+              : ""};
       stray->has_new_text ? reporter.warning(text, hints) : advice().give("olddir", text, hints);
     } else if (const FoundFile* const now = snapshot.named(f.home);
                lost && f.done() && now != nullptr && !was_loaded_as_finished(f) &&

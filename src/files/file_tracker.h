@@ -24,6 +24,7 @@ class FileTracker {
     JobAdvice advice = {};
     bool awaits_finish = false;  ///< nothing of a file is read until it is finished
     bool deliveries = false;
+    bool disposes = false;  ///< --after
   };
   /// When the job and its latest run began, in nanoseconds since 1970.
   struct Times {

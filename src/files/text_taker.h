@@ -60,7 +60,8 @@ class TextTaker {
     std::int64_t records = 0;
     std::int64_t oldest_ms = -1;  ///< of the records that are older than the retention, if any
     std::int64_t deleted = -1;    ///< records that the topic can lose before any at risk, if known
-    std::int64_t bytes = -1;      ///< of its fullest partition, if they exceed retention.bytes
+    std::int64_t bytes = -1;      ///< of its fullest partition, if the topic limits them
+    std::int64_t bytes_max = -1;  ///< retention.bytes
     std::optional<Diagnostic> expiry = {};  ///< if retention would remove all of them at once
   };
   /// After all of its text. Waits for the results of a program.

@@ -313,6 +313,14 @@ std::string JsonQuery::absent_path(std::string_view sample) const {
   return {};
 }
 
+bool JsonQuery::misses_field(std::string_view json) const {
+  const auto names = field_names(json);
+  return names && std::ranges::any_of(program_->paths, [&](const std::string& path) {
+           const std::string first = path.substr(1, path.find_first_of(".[?\" \t\n", 1) - 1);
+           return !first.empty() && std::ranges::count(*names, first) == 0;
+         });
+}
+
 std::optional<std::vector<std::string_view>> JsonQuery::field_names(std::string_view json) {
   const JsonElement* const value = Program::documents()[0].parse(json);
   if (value == nullptr || !value->is_object()) return std::nullopt;

@@ -32,6 +32,8 @@ class JsonQuery {
   /// A path of the expression that has led to null in every value so far, with a similar name from
   /// `sample` if it has one; or empty.
   [[nodiscard]] std::string absent_path(std::string_view sample) const;
+  /// Whether a path of the expression begins with a plain name that the object lacks.
+  [[nodiscard]] bool misses_field(std::string_view json) const;
   /// Of a record's value, in order; nullopt unless it is an object. Valid until the next query.
   [[nodiscard]] static std::optional<std::vector<std::string_view>> field_names(
       std::string_view json);

@@ -111,6 +111,10 @@ Printer::Verdict Printer::judge_value(const RecordView& record) const {
                                                                           : Verdict::kWanted;
 }
 
+bool Printer::misses_field(std::string_view json) const {
+  return std::ranges::any_of(where_, [&](const JsonQuery& q) { return q.misses_field(json); });
+}
+
 std::string Printer::explain_no_match() const {
   const std::string sample = sample_.value_or("");
   if (const auto hint = schema_hint(sample); !hint.empty() && !schemas_.value)

@@ -65,6 +65,8 @@ class Printer {
   /// Reports how many records a JSON field of the format failed on, and likely mistakes in
   /// the filters.
   void report_failures() const;
+  /// As JsonQuery::misses_field(), for any --where.
+  [[nodiscard]] bool misses_field(std::string_view json) const;
   /// Why the filters may have let nothing through, as "; REASON"; or empty.
   [[nodiscard]] std::string explain_no_match() const;
   /// Whether a record is printed as something, its value as it stands, and something; and these

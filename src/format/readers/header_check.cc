@@ -50,6 +50,16 @@ bool has_listed_word(std::string_view words, std::string_view text) {
   return false;
 }
 
+/// With one 0 for each run of digits; empty if it has none.
+std::string digit_shape(std::string_view text) {
+  std::string out;
+  for (const char c : text) {
+    const char kind = c >= '0' && c <= '9' ? '0' : c;
+    if (kind != '0' || !out.ends_with('0')) out += kind;
+  }
+  return out.find('0') == std::string::npos ? "" : out;
+}
+
 bool is_common_name(const CsvCell& cell) {
   return has_listed_word(kColumnWords, cell.text);
 }
@@ -104,6 +114,10 @@ void HeaderCheck::see_header(const Row& header, bool is_given) {
   may_be_title_ = !is_given;
   names_line_ = 0;
   rival_ = {};
+  shapes_.clear();
+  if (!is_given)
+    for (const CsvCell& cell : header.cells)  // a year may name a later column
+      shapes_.push_back(!shapes_.empty() && is_csv_number(cell.text) ? "" : digit_shape(cell.text));
   columns_.clear();
   if (!is_given && header.cells.size() > 1)
     for (const CsvCell& cell : header.cells)
@@ -168,7 +182,12 @@ std::optional<std::int64_t> HeaderCheck::suspect() const {
 }
 
 void HeaderCheck::see_row(const Row& row) {
+  has_rows_ = true;
+  if (rows_wanted_ == 0) return;
   --rows_wanted_;
+  for (std::size_t i = 0; i < std::min(shapes_.size(), row.cells.size()); ++i)
+    if (!shapes_[i].empty() && shapes_[i] == digit_shape(row.cells[i].text)) is_like_row_ = true;
+  shapes_.clear();
   const bool gap_above = row.line > std::exchange(last_line_, row.last_line) + 1;
   if (is_usual(row.text)) {
     mistake_ = Mistake{row.line};

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -34,7 +35,10 @@ class HeaderCheck {
   void see_skipped(std::string_view text, std::int64_t line);
   /// `is_given`: the options say which line it is, or name some of its columns.
   void see_header(const Row& header, bool is_given);
-  [[nodiscard]] bool wants_rows() const { return rows_wanted_ > 0; }
+  [[nodiscard]] bool wants_rows() const { return rows_wanted_ > 0 || !has_rows_; }
+  [[nodiscard]] bool has_rows() const { return has_rows_; }
+  /// Whether a cell of the header differs from that of the first row only in its digits.
+  [[nodiscard]] bool is_like_row() const { return is_like_row_; }
   void see_row(const Row& row);
   /// The reader has warned that its choice of the header is a guess.
   void note_guess() { is_guess_ = true; }
@@ -42,7 +46,7 @@ class HeaderCheck {
   [[nodiscard]] std::optional<std::uint32_t> header() const { return header_; }
   /// After such a warning, or with a suspect(): the value of --skip-lines that confirms the guess.
   [[nodiscard]] std::optional<std::int64_t> guess() const {
-    return is_guess_ || suspect() ? std::optional(header_line_ - 1) : std::nullopt;
+    return is_guess_ || is_like_row_ || suspect() ? std::optional(header_line_ - 1) : std::nullopt;
   }
   struct Mistake {
     std::int64_t line = 0;    ///< of the real header
@@ -86,6 +90,9 @@ class HeaderCheck {
   bool gap_above_names_ = false;
   bool has_title_word_ = false;   ///< the header
   bool begins_as_title_ = false;  ///< its first cell
+  bool has_rows_ = false;
+  bool is_like_row_ = false;
+  std::vector<std::string> shapes_;  ///< of the cells of the header, until the first row
   Rival rival_;
   std::vector<Column> columns_;  ///< empty if the header cannot be a title
 };

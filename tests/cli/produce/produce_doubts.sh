@@ -161,6 +161,51 @@ scenes() {
 }
 scenes
 
+fresh
+printf 'Title\nname,city\nana,rome\n' >in/a
+drop --pipe cat
+outcome 0 1 a
+follow_hint 'is its header'
+outcome 0 1 ''
+printf 'name,city\nbob,oslo\ncy,bern\n' >in/a
+drop --pipe cat --skip-lines 1
+outcome 5 1 a
+follow_hint 'is the header'
+outcome 0 3 ''
+echo name,city >in/a
+echo di,graz >in/b
+drop --pipe cat
+outcome 0 3 b
+
+fresh
+printf 'A8,cy\nA9,di\n' >in/a
+drop
+expect_err_has --no-header
+outcome 0 1 a
+
+fresh
+printf 'id,n\n1,a\n2\n' >in/a
+drop --on-bad skip
+printf 'id,n\n1,a\n2,b\n' >in/a
+drop --on-bad skip
+expect_err_has warning repeated
+
+fresh
+printf 'id,n,a b\n1,a,x\n2,b,x\n' >in/a
+drop --where '.nn == "a"'
+outcome 0 0 a
+drop --where '(.n | . == "a") and ."a b" == "x" and .["a b"] != ""'
+outcome 0 1 ''
+
+fresh
+spool topics create "$t" -c retention.bytes=30000 >/dev/null
+seq 1000 | tee in/a in/b >in/c
+load --after delete -z zstd
+outcome 0 3000 a
+follow_hint 'so that it can leave'
+load --after delete
+outcome 0 3000 ''
+
 # The fixture has stored rows under the header id,eur, and has refused a file that is gone.
 fresh
 t=t
@@ -204,3 +249,17 @@ serve_cluster "$T/served"
 unset SPOOL_DIR
 export SPOOL_BOOTSTRAP_SERVER="$b"
 scenes
+
+# A follower learns of a new limit.
+fresh
+echo 1 >in/a
+start spool produce "$t" 'in/*' -f --resume state --transaction --settle 0s --after delete 2>said
+eventually 30 test ! -e in/a
+spool topics alter "$t" -c retention.bytes=12000 >/dev/null
+keeps_one() {
+	[ -e in/b ] || { seq 2000 >b && mv b in; }
+	grep -q 'stays.*retention.bytes' said
+}
+eventually 30 keeps_one
+kill "$pid"
+finish "$pid" 30
