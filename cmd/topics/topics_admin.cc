@@ -66,25 +66,85 @@ void advise_if_not_tiered(const TopicChange& change, const TopicConfig& after) {
   advise_no_effect(names, "without remote.storage.enable=true");
 }
 
-std::string delete_question(Admin& admin, const std::vector<TopicInfo>& topics) {
-  std::string names;
-  std::int64_t records = 0;
+struct TopicContents {
+  RecordCount records;
   std::int64_t bytes = 0;
-  bool complete = true;
+  bool records_known = true;
+  bool bytes_known = true;
+};
+
+/// Adds the topic's partitions to `sum`. A dry run reports each.
+Result<void> add_contents(const TopicsCall& call, PlanSources& sources, const TopicInfo& topic,
+                          TopicContents& sum) {
+  for (const auto& [p, log] : sources.locate(topic)) {
+    if (!log && log.error().code == Errc::kCancelled) return fail(log.error());
+    if (!log) {
+      console().report(unknown_count({topic.name, p}, log.error()));
+      sum.records_known = sum.bytes_known = false;
+      continue;
+    }
+    const auto [start, end] = log->range;
+    TRY_ASSIGN(const RecordCount records, log->source->counter.count(topic, p, start, end));
+    TrimResult all{start, end, end, 0, kUnknownBytes};
+    if (Store* const store = log->source->backend.store())
+      all = plan_trim(store->env(), store->place(topic, p), end, TrimBelowStart::kNothing)
+                .value_or(all);
+    sum.records += records;
+    sum.bytes += all.bytes;
+    sum.bytes_known = sum.bytes_known && all.bytes != kUnknownBytes;
+    if (call.args.has("dry-run")) report_deletion(call, {topic.name, p}, all, records);
+  }
+  return {};
+}
+
+Result<std::string> delete_question(TopicsCall& call, const std::vector<TopicInfo>& topics) {
+  PlanSources sources(call);
+  std::string names;
+  TopicContents sum;
   for (const TopicInfo& topic : topics) {
     names += fmt::format("{}'{}'", names.empty() ? "" : ", ", topic.name);
-    const auto logs = admin.describe_partitions(topic, topic.partitions, true);
-    complete = complete && logs;
-    if (!logs) continue;
-    for (const auto& [p, log] : *logs) {
-      complete = complete && log && log->range;
-      if (log && log->range) records += log->range->end - log->range->start;
-      if (log) bytes += log->bytes.value_or(0) + log->remote_bytes;
-    }
+    TRY(add_contents(call, sources, topic, sum));
   }
-  return fmt::format("delete {} {}, with {}{} records{}?", topics.size() == 1 ? "topic" : "topics",
-                     names, complete ? "" : "at least ", records,
-                     admin.features().segment_files ? fmt::format(", {} bytes", bytes) : "");
+  return fmt::format("delete {} {}, with {}{}{}?", topics.size() == 1 ? "topic" : "topics", names,
+                     records_text(sum.records),
+                     sum.records_known ? "" : " in the readable partitions",
+                     sum.bytes_known ? fmt::format(", {} bytes", sum.bytes) : "");
+}
+
+Result<int> print_delete_plan(TopicsCall& call, std::vector<TopicInfo>& topics) {
+  Table table{{"topic", "partitions", "topic_id"}, {}};
+  if (topics.empty()) return call.print("", table);
+  if (prints_json(call)) table.columns.emplace_back("records");
+  if (call.format != TableFormat::kText) call.admin->load_ids_and_replicas(topics);
+  PlanSources sources(call);
+  std::string text;
+  for (const TopicInfo& t : topics) {
+    TopicContents contents;
+    if (shows_counts(call)) TRY(add_contents(call, sources, t, contents));
+    text += t.name + '\n';
+    table.rows.push_back(
+        {t.name, std::ssize(t.partitions), t.id ? Cell(t.id->text()) : Cell(std::monostate())});
+    if (prints_json(call))
+      table.rows.back().push_back(contents.records_known ? records_cell(contents.records)
+                                                         : Cell(std::monostate()));
+  }
+  return call.print(text, table);
+}
+
+/// Adds the counts to the rows of a reassignment, and a row for each other partition with a loss.
+void add_counts_to_moves(Table& moves, std::map<TopicPartition, RetentionChange::Loss> losses) {
+  for (auto& row : moves.rows) {
+    const TopicPartition at{std::get<std::string>(row[0]),
+                            PartitionId(static_cast<std::int32_t>(std::get<std::int64_t>(row[1])))};
+    losses[at].append_to(row);
+    losses.erase(at);
+  }
+  for (const auto& [at, loss] : losses) {
+    if (loss.is_none()) continue;
+    moves.rows.push_back({at.topic, std::int64_t{at.partition.value()}});
+    moves.rows.back().resize(moves.columns.size(), std::monostate());
+    loss.append_to(moves.rows.back());
+  }
 }
 
 /// Checks -r before anything is altered. False if there is no cluster and nothing to do.
@@ -166,13 +226,13 @@ Result<int> topics_alter(TopicsCall& call) {
   std::vector<TopicInfo> altered;
   std::string text;
   Table table{{"topic", "partitions", "configs"}, {}};
-  const bool with_counts = prints_json(call) && RetentionChange::affects_retention(change);
-  if (with_counts) table.columns.insert(table.columns.end(), {"records", "bytes", "records_later"});
+  const bool with_counts = prints_json(call) && may_delete_records(change);
   if (!call.backend) return dry_run ? call.print(text, table) : status::kOk;
   TRY_ASSIGN(const bool resizes, plan_resize(moves, topics, change));
-  RecordCounter counter(*call.backend);
+  PlanSources sources(call);
+  std::map<TopicPartition, RetentionChange::Loss> losses;
   for (const TopicInfo& topic : topics) {
-    RetentionChange retention(call, counter, topic);
+    RetentionChange retention(call, sources, topic);
     TRY(retention.plan(change));
     const auto after =
         alters ? call.admin->alter_topic(topic, change, dry_run) : Result<TopicInfo>(topic);
@@ -185,7 +245,9 @@ Result<int> topics_alter(TopicsCall& call) {
     if (after->config_known) advise_if_not_tiered(change, after->config);
     altered.push_back(*after);
     table.rows.push_back({topic.name, std::ssize(after->partitions), config_text(*after)});
-    if (with_counts) std::ranges::move(retention.cells(), std::back_inserter(table.rows.back()));
+    if (with_counts) retention.total().append_to(table.rows.back());
+    for (const auto& [p, loss] : retention.losses())
+      losses[{topic.name, p}] = loss;
     text += fmt::format("TOPIC: {}  PARTITIONS: {}  CONFIGS: {}\n", topic.name,
                         after->partitions.size(), config_text(*after));
   }
@@ -194,8 +256,10 @@ Result<int> topics_alter(TopicsCall& call) {
   if (resizes) {
     text = (alters ? text : "") + moves.text();
     table = moves.table();
+    if (with_counts) add_counts_to_moves(table, std::move(losses));
     if (!dry_run) TRY(apply_resize(moves, altered));
   }
+  if (with_counts) table.columns.insert(table.columns.end(), {"records", "bytes", "records_later"});
   return std::max(call.status_after(topics.size()),
                   dry_run ? call.print(text, table) : status::kOk);
 }
@@ -217,21 +281,15 @@ Result<int> topics_delete(TopicsCall& call) {
     }
   }
   if (call.args.has("dry-run")) {
-    if (call.format != TableFormat::kText && !topics.empty())
-      call.admin->load_ids_and_replicas(topics);
-    Table table{{"topic", "partitions", "topic_id"}, {}};
-    std::string text;
-    for (const TopicInfo& t : topics) {
-      text += t.name + '\n';
-      table.rows.push_back(
-          {t.name, std::ssize(t.partitions), t.id ? Cell(t.id->text()) : Cell(std::monostate())});
-    }
-    return std::max(call.print(text, table), call.status_after(found.size()));
+    TRY_ASSIGN(const int printed, print_delete_plan(call, topics));
+    return std::max(printed, call.status_after(found.size()));
   }
-  if (!topics.empty() && !call.args.has("yes") &&
-      !confirmed(call.args, delete_question(*call.admin, topics))) {
-    console().error("nothing was deleted");
-    return status::kFailure;
+  if (!topics.empty() && !call.args.has("yes")) {
+    TRY_ASSIGN(const std::string question, delete_question(call, topics));
+    if (!confirmed(call.args, question)) {
+      console().error("nothing was deleted");
+      return status::kFailure;
+    }
   }
   for (const TopicInfo& topic : topics) {
     const auto done = call.admin->delete_topic(topic, false);

@@ -61,16 +61,26 @@ class Compactor {
 Result<void> Compactor::add_plan(const TopicInfo& topic, PartitionId partition) {
   const auto totals = shows_counts(call_) ? keep_up(topic, partition) : Totals();
   if (!totals && totals.error().code == Errc::kCancelled) return fail(totals.error());
-  if (!totals)
-    console().report(Level::kEvent, totals.error().at("cannot tell what would be deleted"));
-  if (!topic.config.compacts()) return {};
+  if (!totals) console().report(unknown_count({topic.name, partition}, totals.error()));
+  // JSON also lists a partition that loses records to retention alone.
+  const bool deletes =
+      prints_json(call_) && (!totals || totals->records.value > 0 || totals->bytes > 0);
+  if (!topic.config.compacts() && !deletes) return {};
   const PartitionPlace place = upkeep_place(store_, topic, partition);
-  TRY_ASSIGN(const CompactPlan plan, plan_compaction(store_.env(), place, compact_rules(topic)));
-  if (call_.args.has("if-due") && !plan.due(compact_rules(topic))) return {};
-  plan_.rows.push_back({topic.name, std::int64_t{partition.value()}, plan.log_start.value(),
-                        plan.dirty_from.value(), plan.upto.value(), plan.log_end.value(),
-                        plan.clean_bytes, plan.dirty_bytes,
-                        static_cast<std::int64_t>(plan.dirty_ratio() * 100)});
+  std::vector<Cell> row{topic.name, std::int64_t{partition.value()}};
+  if (topic.config.compacts()) {
+    TRY_ASSIGN(const CompactPlan plan, plan_compaction(store_.env(), place, compact_rules(topic)));
+    if (call_.args.has("if-due") && !plan.due(compact_rules(topic)) && !deletes) return {};
+    row.insert(row.end(), {plan.log_start.value(), plan.dirty_from.value(), plan.upto.value(),
+                           plan.log_end.value(), plan.clean_bytes, plan.dirty_bytes,
+                           static_cast<std::int64_t>(plan.dirty_ratio() * 100)});
+  } else {
+    const auto view = view_partition(store_.env(), place);
+    const Cell none = std::monostate();
+    row.insert(row.end(), {view ? Cell(view->log_start.value()) : none, none, none,
+                           view ? Cell(view->log_end.value()) : none, none, none, none});
+  }
+  plan_.rows.push_back(std::move(row));
   if (!prints_json(call_)) return {};
   plan_.rows.back().push_back(totals ? records_cell(totals->records) : Cell(std::monostate()));
   plan_.rows.back().push_back(totals ? Cell(totals->bytes) : Cell(std::monostate()));
@@ -93,7 +103,8 @@ Result<Compactor::Totals> Compactor::keep_up(const TopicInfo& topic, PartitionId
   observer.planned = [&](const TrimResult& planned) -> Result<void> {
     plan = planned;
     if (!shows_counts(call_, level)) return {};
-    TRY_ASSIGN(totals.records, count_records(store_.env(), place, plan.old_start, plan.new_start));
+    TRY_ASSIGN(totals.records, count_records(store_.env(), place, plan.old_start, plan.new_start,
+                                             count_effort(call_)));
     return {};
   };
   observer.applied = [&](const TrimResult& done) {

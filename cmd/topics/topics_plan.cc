@@ -31,6 +31,17 @@ bool shows_counts(const TopicsCall& call, Level level) {
   return console().shows(level) || prints_json(call);
 }
 
+CountEffort count_effort(const TopicsCall& call) {
+  return call.args.has("dry-run") ? CountEffort::kComplete : CountEffort::kBounded;
+}
+
+Diagnostic unknown_count(const TopicPartition& at, const Error& reason) {
+  return {Level::kEvent,
+          fmt::format("{}-{}: the number of records to delete is unknown: {}", at.topic,
+                      at.partition.value(), reason.summary()),
+          reason.hints};
+}
+
 RecordCount records_deleted(RecordCount planned, const TrimResult& plan, const TrimResult& done) {
   if (done.old_start != plan.old_start || done.new_start != plan.new_start) planned.exact = false;
   planned.add_unread(done.new_start - plan.new_start);
@@ -45,7 +56,7 @@ void report_deletion(const TopicsCall& call, const TopicPartition& at, const Tri
   std::string text = fmt::format("{}-{}: {} {} before offset {}", at.topic, at.partition.value(),
                                  dry_run ? "would delete" : "deleted", records_text(records),
                                  range.new_start.value());
-  if (!call.endpoint.cluster) {
+  if (!call.endpoint.cluster && range.bytes != kUnknownBytes) {
     text += fmt::format(" and {} {} bytes", dry_run ? "free" : "freed", range.bytes);
     if (changes && range.bytes == 0) text += ", because later records share the segment";
   }

@@ -1,5 +1,5 @@
 #pragma once
-/// The words in which trim, alter and compact report a deletion, before and after it.
+/// The words in which delete, trim, alter and compact report a deletion, before and after it.
 
 #include <string>
 
@@ -18,12 +18,19 @@ namespace spool {
 
 /// Whether the counts are shown. Counting reads the records, so it is skipped otherwise.
 [[nodiscard]] bool shows_counts(const TopicsCall& call, Level level = Level::kEvent);
+/// A dry run reads whatever it takes, but a change must not wait long for its report.
+[[nodiscard]] CountEffort count_effort(const TopicsCall& call);
 /// Only JSON has the counts; the columns of the other formats are fixed.
 [[nodiscard]] bool prints_json(const TopicsCall& call);
 
 /// The count of a `plan` as an upper bound, if another process made its run differ.
 [[nodiscard]] RecordCount records_deleted(RecordCount planned, const TrimResult& plan,
                                           const TrimResult& done);
+
+/// For a partition that cannot be read.
+[[nodiscard]] Diagnostic unknown_count(const TopicPartition& at, const Error& reason);
+/// As TrimResult::bytes, for a partition whose segments are on another node.
+inline constexpr std::int64_t kUnknownBytes = -1;
 
 // Each says what a dry run would do or what a run did, unless that is nothing.
 void report_deletion(const TopicsCall& call, const TopicPartition& at, const TrimResult& range,

@@ -1,11 +1,11 @@
 #include "topics/topics_retention.h"
 
 #include <algorithm>
-#include <array>
 
 #include <fmt/format.h>
 
 #include "backend/deletion/broker_defaults.h"
+#include "backend/deletion/local_start.h"
 #include "base/human_time.h"
 #include "base/shell_words.h"
 #include "cli/console.h"
@@ -14,9 +14,6 @@
 
 namespace spool {
 namespace {
-
-constexpr std::array<std::string_view, 3> kRetentionConfigs{"cleanup.policy", "retention.bytes",
-                                                            "retention.ms"};
 
 void add_event(std::vector<Diagnostic>& to, std::string text, Hints hints = {}) {
   to.push_back({Level::kEvent, std::move(text), std::move(hints)});
@@ -27,12 +24,19 @@ bool names_config(const TopicChange& change, std::string_view name) {
          std::ranges::any_of(change.set, [&](const auto& pair) { return pair.first == name; });
 }
 
-std::int64_t size_limit(const TopicInfo& topic) {
-  return topic.config.deletes() ? topic.config.retention_bytes() : -1;
-}
-
-bool is_lower_limit(std::int64_t after, std::int64_t before) {
-  return after >= 0 && (before < 0 || after < before);
+/// A client that cannot ask for defaults still sees those of the configs that the topic leaves
+/// unset.
+Result<std::optional<TopicConfig>> defaults_for(TopicsCall& call, const TopicInfo& topic,
+                                                const TopicChange& change) {
+  auto defaults = broker_topic_defaults(*call.backend, topic.name);
+  if (defaults || defaults.error().code != Errc::kUsage || !change.erase.empty()) return defaults;
+  std::vector topics{topic};
+  const auto described = call.admin->describe_topics(topics);
+  if (!described.front() || !described.front()->configs) return defaults;
+  TopicConfig out;
+  for (const auto& [name, config] : *described.front()->configs)
+    out.keep(name, config.value);
+  return out;
 }
 
 std::string age_limit_text(std::int64_t ms) {
@@ -46,24 +50,26 @@ std::string size_limit_text(std::int64_t bytes) {
 
 }  // namespace
 
-bool RetentionChange::affects_retention(const TopicChange& change) {
-  return std::ranges::any_of(kRetentionConfigs,
-                             [&](std::string_view name) { return names_config(change, name); });
-}
-
 Result<void> RetentionChange::plan(const TopicChange& change) {
-  if (!affects_retention(change) || !shows_counts(call_)) return {};
-  auto made = make_plan(change);
-  complete_ = made.has_value();
-  if (made || made.error().code == Errc::kCancelled) return made;
-  add_event(outlook_,
-            fmt::format("cannot tell what the change deletes from topic '{}': {}", stored_.name,
-                        made.error().summary()),
-            made.error().hints);
+  if (!may_delete_records(change) || !shows_counts(call_)) return {};
+  if (auto loaded = load_configs(change); !loaded) {
+    if (loaded.error().code == Errc::kCancelled) return loaded;
+    add_event(outlook_,
+              fmt::format("cannot tell what the change deletes from topic '{}': {}", stored_.name,
+                          loaded.error().summary()),
+              loaded.error().hints);
+    for (const PartitionId p : stored_.partitions)
+      losses_[p] = {{.exact = false}, std::nullopt, {.exact = false}};
+    return {};
+  }
+  effects_ = config_effects(before_, after_);
+  describe_effects();
+  if (effects_.any()) TRY(plan_partitions());
+  explain_when(change);
   return {};
 }
 
-Result<void> RetentionChange::make_plan(const TopicChange& change) {
+Result<void> RetentionChange::load_configs(const TopicChange& change) {
   TRY(call_.admin->load_config(stored_));
   if (!stored_.config_known) return fail(Errc::kDenied, "its configs cannot be read");
   before_ = after_ = stored_;
@@ -71,39 +77,27 @@ Result<void> RetentionChange::make_plan(const TopicChange& change) {
     after_.config.keep(name, value);
   for (const std::string& name : change.erase)
     after_.config.erase(name);
-  TRY_ASSIGN(const auto defaults, broker_retention_defaults(*call_.backend, stored_.name));
+  TRY_ASSIGN(const auto defaults, defaults_for(call_, stored_, change));
   if (defaults)
     for (TopicInfo* topic : {&before_, &after_}) {
       topic->served = true;
       for (const auto& [name, value] : defaults->values())
         if (!topic->config.is_set(name)) topic->config.keep(name, value);
     }
-  compare_limits();
-  if (call_.endpoint.cluster) {
-    TRY(plan_in_cluster());
-  } else {
-    for (const PartitionId p : stored_.partitions)
-      TRY(plan_in_directory(p));
-  }
-  explain_when(change);
   return {};
 }
 
-void RetentionChange::compare_limits() {
+void RetentionChange::describe_effects() {
   const std::int64_t old_ms = age_limit(before_.config, before_.served);
   const std::int64_t new_ms = age_limit(after_.config, after_.served);
-  shortens_age_ = is_lower_limit(new_ms, old_ms);
-  shortens_size_ = is_lower_limit(size_limit(after_), size_limit(before_));
-  starts_compacting_ = after_.config.compacts() && !before_.config.compacts();
-  applies_size_ = !after_.served && alter_applies_size(before_.config, after_.config);
-  if (shortens_age_)
+  if (effects_.shortens_age)
     add_event(changes_, fmt::format("topic '{}': this shortens retention.ms from {} to {}",
                                     stored_.name, age_limit_text(old_ms), age_limit_text(new_ms)));
-  if (shortens_size_)
+  if (effects_.shortens_size)
     add_event(changes_, fmt::format("topic '{}': this shortens retention.bytes from {} to {}",
                                     stored_.name, size_limit_text(size_limit(before_)),
                                     size_limit_text(size_limit(after_))));
-  if (starts_compacting_)
+  if (effects_.starts_compacting)
     add_event(changes_,
               fmt::format("topic '{}': compaction keeps only the latest record of each key, and no "
                           "record without a key",
@@ -112,86 +106,176 @@ void RetentionChange::compare_limits() {
     changes_.push_back(no_age_limit_warning(stored_.name));
 }
 
-Result<void> RetentionChange::plan_in_directory(PartitionId partition) {
-  if (!applies_size_ && !shortens_age_ && !shortens_size_ && !starts_compacting_) return {};
-  Store& store = *call_.backend->store();
+Result<void> RetentionChange::plan_partitions() {
+  const auto logs = sources_.locate(before_);
+  const ClusterFacts facts = ask_cluster(logs);
+  for (const auto& [p, log] : logs) {
+    Result<void> planned = !log ? fail(log.error())
+                           : log->source->backend.store() != nullptr
+                               ? plan_in_directory(p, *log)
+                               : plan_in_cluster(p, *log, facts);
+    if (planned) continue;
+    if (planned.error().code == Errc::kCancelled) return planned;
+    outlook_.push_back(unknown_count({stored_.name, p}, planned.error()));
+    Loss& loss = losses_[p];
+    loss.later.exact = false;
+    const bool counted = !immediate_.empty() && immediate_.back().partition == p;
+    if (counted || (!effects_.applies_size && !effects_.drops_offloaded)) continue;
+    loss.records.exact = false;
+    loss.bytes.reset();
+  }
+  return {};
+}
+
+Result<void> RetentionChange::add_immediate(PartitionId partition, const Log& log,
+                                            const TrimResult& range) {
+  TRY_ASSIGN(const auto records,
+             log.source->counter.count(before_, partition, range.old_start, range.new_start));
+  immediate_.push_back({partition, range, records, log.bytes.value_or(0)});
+  losses_[partition] = {records, range.bytes, {}};
+  if (range.bytes == kUnknownBytes) losses_[partition].bytes.reset();
+  return {};
+}
+
+Result<void> RetentionChange::add_expiry(PartitionId partition, const Log& log, LogRange range,
+                                         const std::string& detail) {
+  TRY_ASSIGN(const auto records,
+             log.source->counter.count(before_, partition, range.start, range.end));
+  if (records.value == 0) return {};
+  losses_[partition].later += records;
+  expires_ = true;
+  add_event(outlook_,
+            fmt::format("{}-{}: retention will delete {} before offset {}{}", stored_.name,
+                        partition.value(), records_text(records), range.end.value(), detail));
+  return {};
+}
+
+void RetentionChange::add_compaction(PartitionId partition, const Compacted& compacted) {
+  const auto add = [&](std::int64_t records, const std::string& text) {
+    if (records == 0) return;
+    losses_[partition].later.value += records;
+    compacts_ = true;
+    add_event(outlook_, fmt::format("{}-{}: compaction will delete {}", stored_.name,
+                                    partition.value(), text));
+  };
+  add(compacted.visible_removed, records_text(compacted));
+  if (effects_.purges_tombstones)
+    add(compacted.new_tombstones, records_text(RecordCount{compacted.new_tombstones}) +
+                                      " (tombstones) after delete.retention.ms");
+}
+
+Result<void> RetentionChange::plan_in_directory(PartitionId partition, const Log& log) {
+  Store& store = *log.source->backend.store();
   const LogEnv& env = store.env();
   const PartitionPlace place = store.place(after_, partition);
   TRY_ASSIGN(const PartitionView view, view_partition(env, place));
   TrimResult now{view.log_start, view.log_start, view.log_end};
-  if (applies_size_) {
+  if (effects_.applies_size) {
     TRY_ASSIGN(now, plan_retention(env, without_age_limit(place), RetentionReach::kCutBySize));
-    TRY_ASSIGN(const auto records, count_records(env, place, now.old_start, now.new_start));
-    immediate_.push_back({partition, now, records, partition_bytes(env, place, view)});
   }
-  if (applies_size_ && !shortens_age_ && !starts_compacting_) return {};
+  if (effects_.drops_offloaded) {
+    TRY_ASSIGN(TrimResult both, plan_trim(env, store.place(before_, partition), view.log_start,
+                                          TrimBelowStart::kNothing));
+    both.new_start = now.new_start;
+    both.bytes += now.bytes;
+    TRY(add_immediate(partition, log, both));
+  } else if (effects_.applies_size) {
+    TRY(add_immediate(partition, log, now));
+  }
+  if (!effects_.hastens_cleanup) return {};
   TRY_ASSIGN(const TrimResult all, plan_retention(env, place, RetentionReach::kCutBySizeAndAge));
-  TRY_ASSIGN(const auto records, count_records(env, place, now.new_start, all.new_start));
-  later_ += records;
-  if (records.value > 0) {
+  if (all.new_start > now.new_start) {
     TRY_ASSIGN(const TrimResult routine,
                plan_retention(env, place, RetentionReach::kWholeSegments));
-    std::string text =
-        fmt::format("{}: retention will delete {} before offset {} and free {} bytes", place.name(),
-                    records_text(records), all.new_start.value(),
-                    std::max<std::int64_t>(all.bytes - now.bytes, 0));
+    std::string detail =
+        fmt::format(" and free {} bytes", std::max<std::int64_t>(all.bytes - now.bytes, 0));
     // A cut by size leaves other segments than the present ones.
     if (now.bytes == 0 && routine.new_start < all.new_start)
-      text += fmt::format("; those from offset {} share a segment with newer data",
-                          routine.new_start.value());
-    add_event(outlook_, std::move(text));
+      detail += fmt::format("; those from offset {} share a segment with newer data",
+                            routine.new_start.value());
+    TRY(add_expiry(partition, log, {now.new_start, all.new_start}, detail));
   }
-  if (!starts_compacting_) return {};
+  if (!after_.config.compacts()) return {};
   TRY_ASSIGN(const Compacted compacted, predict_compaction(env, place, compact_rules(after_),
                                                            {.end_segment = true}, all.new_start));
-  later_.value += compacted.visible_removed;
-  if (compacted.visible_removed > 0)
-    add_event(outlook_,
-              fmt::format("{}: compaction will delete {}", place.name(), records_text(compacted)));
+  add_compaction(partition, compacted);
   return {};
 }
 
-/// The protocol shows neither segments nor the position of a record in its file.
-Result<void> RetentionChange::plan_in_cluster() {
-  Admin& admin = *call_.admin;
-  if (shortens_size_ || starts_compacting_) later_.exact = false;
-  if (shortens_size_)
-    for (const auto& [at, bytes] : admin.replica_sizes())
-      if (at.topic == stored_.name && bytes > size_limit(after_))
-        add_event(outlook_,
-                  fmt::format("{}-{}: retention will delete about {} of its {} bytes", at.topic,
-                              at.partition.value(), bytes - size_limit(after_), bytes));
-  if (!shortens_age_) return {};
-  const TimestampMs now = SystemClock().now();
-  TRY_ASSIGN(const auto logs, admin.log_ranges(stored_, stored_.partitions));
+RetentionChange::ClusterFacts RetentionChange::ask_cluster(const PerPartition<Log>& logs) {
+  ClusterFacts out;
+  Admin::Partitions partitions;
   for (const auto& [p, log] : logs)
-    TRY(log);
-  TRY_ASSIGN(const auto starts, admin.offsets_for_time(stored_, stored_.partitions,
-                                                       now - after_.config.retention_ms()));
+    if (log && log->source->backend.store() == nullptr && log->range.start < log->range.end)
+      partitions.push_back(p);
+  if (partitions.empty() || !effects_.hastens_cleanup) return out;
+  Admin& admin = logs.at(partitions.front())->source->admin;
+  // These sizes leave out the remote tier.
+  if (size_limit(after_) >= 0 && !after_.config.remote_storage()) out.sizes = admin.replica_sizes();
+  const std::int64_t age = age_limit(after_.config, after_.served);
+  const TimestampMs now = SystemClock().now();
+  if (age < 0 || age > now.value()) return out;
+  out.unexpired = admin.offsets_for_time(stored_, partitions, now - age);
+  if (!out.unexpired || !effects_.shortens_age) return out;
   std::vector<Admin::Probe> oldest_kept;
-  for (const auto& [at, start] : starts) {
-    const LogRange& log = *logs.at(at.partition);
-    if (start < log.end) oldest_kept.push_back({&stored_, at.partition, {start, log.end}});
-    TRY_ASSIGN(const auto records, counter_.count(stored_, at.partition, log.start, start));
-    later_ += records;
-    if (records.value > 0)
-      add_event(outlook_, fmt::format("{}-{}: retention will delete {} before offset {}", at.topic,
-                                      at.partition.value(), records_text(records), start.value()));
-  }
+  for (const auto& [at, start] : *out.unexpired)
+    if (const Offset end = logs.at(at.partition)->range.end; start < end)
+      oldest_kept.push_back({&stored_, at.partition, {start, end}});
   admin.probe_first_records(oldest_kept);
   for (const Admin::Probe& probe : oldest_kept)
     if (probe.time && *probe.time && is_far_future(**probe.time, now))
       outlook_.push_back(future_timestamp_warning(stored_.name, probe.partition, probe.range.start,
                                                   **probe.time - now));
+  return out;
+}
+
+Result<Offset> RetentionChange::cluster_start_by_size(PartitionId partition, const Log& log,
+                                                      const ClusterFacts& facts) {
+  const std::int64_t limit = size_limit(after_);
+  const auto size = facts.sizes.find({stored_.name, partition});
+  const bool sized = size != facts.sizes.end();
+  if (limit < 0 || (sized && size->second <= limit)) return log.range.start;
+  // spool's brokers make room for the active segment to grow; see over_size().
+  const std::int64_t room =
+      after_.config.remote_storage() ? 0 : segment_bytes_for(after_.config.segment_bytes(), limit);
+  auto start = log.source->counter.start_of_last_bytes(stored_, partition, limit - room);
+  if (!start && sized)
+    add_event(outlook_,
+              fmt::format("{}-{}: retention will delete about {} of its {} bytes", stored_.name,
+                          partition.value(), size->second - limit, size->second));
+  return start;
+}
+
+/// The protocol shows no segments, so this counts as if one ended at each limit.
+Result<void> RetentionChange::plan_in_cluster(PartitionId partition, const Log& log,
+                                              const ClusterFacts& facts) {
+  const TopicPartition at{stored_.name, partition};
+  Offset start = log.range.start;
+  if (effects_.drops_offloaded && before_.config.remote_storage()) {
+    TRY_ASSIGN(start, leader_local_start(log.source->backend, at));
+    TRY(add_immediate(partition, log, {log.range.start, start, log.range.end, 0, kUnknownBytes}));
+  }
+  if (!effects_.hastens_cleanup || start >= log.range.end) return {};
+  TRY(facts.unexpired);
+  const auto by_size = cluster_start_by_size(partition, log, facts);
+  Offset kept = std::max(start, by_size.value_or(start));
+  if (facts.unexpired->contains(at)) kept = std::max(kept, facts.unexpired->at(at));
+  TRY(add_expiry(partition, log, {start, kept}, ""));
+  TRY(by_size);
+  if (!after_.config.compacts()) return {};
+  TRY_ASSIGN(const Compacted compacted,
+             log.source->counter.count_obsolete(stored_, partition, kept, compact_rules(after_)));
+  add_compaction(partition, compacted);
   return {};
 }
 
 void RetentionChange::explain_when(const TopicChange& change) {
-  const bool expires = shortens_age_ || (shortens_size_ && !applies_size_);
-  if (!expires && !starts_compacting_) return;
+  const bool expires =
+      expires_ || effects_.shortens_age || (effects_.shortens_size && !effects_.applies_size);
+  if (!expires && !compacts_ && !effects_.starts_compacting) return;
   std::string undo;
-  for (const std::string_view name : kRetentionConfigs)
-    if (names_config(change, name))
+  for (const TopicConfigDef& def : topic_config_defs())
+    if (const std::string_view name = def.name; names_config(change, name))
       undo += stored_.config.is_set(name)
                   ? " -c " + shell_word(fmt::format("{}={}", name, *stored_.config.text(name)))
                   : fmt::format(" --delete-config {}", name);
@@ -214,10 +298,11 @@ void RetentionChange::report_deleted() const {
   if (call_.args.has("dry-run")) return;
   for (const auto& [partition, plan, records, log_bytes] : immediate_) {
     const auto logs = call_.admin->describe_partitions(stored_, {partition}, true);
-    if (!logs || !logs->at(partition)) continue;
+    if (!logs || !logs->at(partition) || !logs->at(partition)->range) continue;
     const PartitionDescription& log = *logs->at(partition);
     TrimResult done = plan;
     done.new_start = log.range->start;
+    if (effects_.drops_offloaded && done.new_start <= plan.old_start) continue;
     // Appends and offloaded segments are not part of the difference in size.
     if (log.range->end == plan.log_end && !stored_.config.uses_store())
       done.bytes = log_bytes - log.bytes.value_or(0);
@@ -228,23 +313,29 @@ void RetentionChange::report_deleted() const {
 void RetentionChange::report() const {
   for (const Diagnostic& diagnostic : changes_)
     console().report(diagnostic);
-  if (call_.args.has("dry-run"))
+  // A broker may show the new log start offset only later.
+  if (call_.args.has("dry-run") || effects_.drops_offloaded) {
     for (const Immediate& one : immediate_)
       report_deletion(call_, {stored_.name, one.partition}, one.range, one.records);
-  report_deleted();
+  } else {
+    report_deleted();
+  }
   for (const Diagnostic& diagnostic : outlook_)
     console().report(diagnostic);
 }
 
-std::vector<Cell> RetentionChange::cells() const {
-  if (!complete_) return {std::monostate(), std::monostate(), std::monostate()};
-  RecordCount records;
-  std::int64_t bytes = 0;
-  for (const Immediate& one : immediate_) {
-    records += one.records;
-    bytes += one.range.bytes;
+RetentionChange::Loss RetentionChange::total() const {
+  Loss sum;
+  for (const auto& [p, loss] : losses_) {
+    sum.records += loss.records;
+    sum.later += loss.later;
+    sum.bytes = sum.bytes && loss.bytes ? std::optional(*sum.bytes + *loss.bytes) : std::nullopt;
   }
-  return {records_cell(records), bytes, records_cell(later_)};
+  return sum;
+}
+
+void RetentionChange::Loss::append_to(std::vector<Cell>& row) const {
+  row.insert(row.end(), {records_cell(records), cell_or_null(bytes), records_cell(later)});
 }
 
 }  // namespace spool

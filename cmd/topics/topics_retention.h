@@ -1,10 +1,12 @@
 #pragma once
 /// What `topics alter` deletes at once, and what its new configs will delete later.
 
+#include <map>
 #include <string>
 #include <vector>
 
-#include "backend/deletion/record_counter.h"
+#include "backend/deletion/config_effects.h"
+#include "topics/plan_sources.h"
 #include "topics/topics_plan.h"
 
 namespace spool {
@@ -12,19 +14,29 @@ namespace spool {
 /// The plan for one topic. It is made before the change, while the records can still be counted.
 class RetentionChange {
  public:
-  RetentionChange(TopicsCall& call, RecordCounter& counter, TopicInfo topic)
-      : call_(call), counter_(counter), stored_(std::move(topic)) {}
+  RetentionChange(TopicsCall& call, PlanSources& sources, TopicInfo topic)
+      : call_(call), sources_(sources), stored_(std::move(topic)) {}
 
-  /// Whether the change names cleanup.policy or a retention limit.
-  [[nodiscard]] static bool affects_retention(const TopicChange& change);
+  struct Loss {
+    RecordCount records;  ///< that the change itself deletes
+    std::optional<std::int64_t> bytes = 0;
+    RecordCount later;
+
+    [[nodiscard]] bool is_none() const {
+      return records.exact && later.exact && records.value + later.value == 0;
+    }
+    /// The JSON fields `records`, `bytes` and `records_later`.
+    void append_to(std::vector<Cell>& row) const;
+  };
+
   /// Fails only if cancelled: a log that cannot be read must not keep a limit from being lifted.
   [[nodiscard]] Result<void> plan(const TopicChange& change);
   /// For after the change was made or validated.
   void report() const;
   /// For after it failed, which it may do with records already deleted.
   void report_deleted() const;
-  /// The JSON fields `records`, `bytes` and `records_later`.
-  [[nodiscard]] std::vector<Cell> cells() const;
+  [[nodiscard]] const std::map<PartitionId, Loss>& losses() const { return losses_; }
+  [[nodiscard]] Loss total() const;
 
  private:
   struct Immediate {
@@ -34,27 +46,42 @@ class RetentionChange {
     std::int64_t log_bytes = 0;  ///< of the partition before the change
   };
 
-  [[nodiscard]] Result<void> make_plan(const TopicChange& change);
-  void compare_limits();
-  [[nodiscard]] Result<void> plan_in_directory(PartitionId partition);
-  [[nodiscard]] Result<void> plan_in_cluster();
+  /// What a cluster is asked once for all partitions.
+  struct ClusterFacts {
+    Result<std::map<TopicPartition, Offset>> unexpired;
+    std::map<TopicPartition, std::int64_t> sizes;
+  };
+  using Log = PlanSources::Partition;
+
+  [[nodiscard]] Result<void> load_configs(const TopicChange& change);
+  void describe_effects();
+  [[nodiscard]] Result<void> plan_partitions();
+  [[nodiscard]] Result<void> plan_in_directory(PartitionId partition, const Log& log);
+  [[nodiscard]] ClusterFacts ask_cluster(const PerPartition<Log>& logs);
+  [[nodiscard]] Result<void> plan_in_cluster(PartitionId partition, const Log& log,
+                                             const ClusterFacts& facts);
+  [[nodiscard]] Result<Offset> cluster_start_by_size(PartitionId partition, const Log& log,
+                                                     const ClusterFacts& facts);
+  [[nodiscard]] Result<void> add_immediate(PartitionId partition, const Log& log,
+                                           const TrimResult& range);
+  [[nodiscard]] Result<void> add_expiry(PartitionId partition, const Log& log, LogRange range,
+                                        const std::string& detail);
+  void add_compaction(PartitionId partition, const Compacted& compacted);
   void explain_when(const TopicChange& change);
 
   TopicsCall& call_;
-  RecordCounter& counter_;
+  PlanSources& sources_;
   TopicInfo stored_;  ///< as it is before the change
   // With the broker's defaults, if there is a broker.
   TopicInfo before_;
   TopicInfo after_;
-  bool shortens_age_ = false;
-  bool shortens_size_ = false;
-  bool starts_compacting_ = false;
-  bool applies_size_ = false;
-  bool complete_ = false;
+  ConfigEffects effects_;
   std::vector<Diagnostic> changes_;
   std::vector<Immediate> immediate_;
   std::vector<Diagnostic> outlook_;
-  RecordCount later_;
+  std::map<PartitionId, Loss> losses_;
+  bool expires_ = false;   ///< some records are left to retention
+  bool compacts_ = false;  ///< or to compaction
 };
 
 }  // namespace spool

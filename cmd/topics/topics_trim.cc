@@ -4,12 +4,12 @@
 
 #include <fmt/format.h>
 
-#include "backend/deletion/record_counter.h"
 #include "cli/confirm.h"
 #include "cli/console.h"
 #include "format/escapes.h"
 #include "reading/offset_spec.h"
 #include "store/internal_topics.h"
+#include "topics/plan_sources.h"
 #include "topics/topics_actions.h"
 #include "topics/topics_partitions.h"
 #include "topics/topics_plan.h"
@@ -81,7 +81,7 @@ class Trimmer {
   Trimmer(TopicsCall& call, const Bound& bound)
       : call_(call),
         admin_(*call.admin),
-        counter_(*call.backend),
+        sources_(call),
         bound_(bound),
         sizes_(admin_.features().segment_files),
         // Only an explicit offset is an error if it has been deleted already.
@@ -129,8 +129,12 @@ class Trimmer {
         continue;
       }
       RecordCount records;
-      if (shows_counts(call_) || !call_.args.has("yes")) {
-        TRY_ASSIGN(records, counter_.count(topic, p, one->old_start, one->new_start));
+      if (const auto replica = sources_.check_replica(topic, p); !replica) {
+        console().report(unknown_count({topic.name, p}, replica.error()));
+        records.exact = false;
+      } else if (shows_counts(call_) || !call_.args.has("yes")) {
+        TRY_ASSIGN(records,
+                   sources_.named().counter.count(topic, p, one->old_start, one->new_start));
         if (bound_.kind == Bound::Kind::kFromStart && one->new_start > one->old_start &&
             records.value == 0)
           console().advice(
@@ -157,7 +161,7 @@ class Trimmer {
   TopicOffsets keep_last_records(const TopicInfo& topic, const TopicOffsets& partitions) {
     TopicOffsets out;
     for (const auto& [p, by_offsets] : partitions) {
-      auto start = counter_.start_of_last(topic, p, bound_.value);
+      auto start = sources_.named().counter.start_of_last(topic, p, bound_.value);
       if (start) {
         out[p] = *start;
         continue;
@@ -186,7 +190,7 @@ class Trimmer {
 
   TopicsCall& call_;
   Admin& admin_;
-  RecordCounter counter_;
+  PlanSources sources_;
   const Bound bound_;
   const bool sizes_;
   const TrimBelowStart below_;

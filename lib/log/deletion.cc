@@ -109,13 +109,14 @@ Result<bool> empty_a_hint_file(const LogEnv& env, const PartitionPlace& place) {
 }  // namespace
 
 Result<RecordCount> count_records(const LogEnv& env, const PartitionPlace& place, Offset from,
-                                  Offset to) {
+                                  Offset to, CountEffort effort) {
   RecordCount count;
   if (from >= to) return count;
   Offset counted = from;
   const auto read = [&]() -> Result<void> {
     TRY_ASSIGN(const PartitionFiles files, list_partition(env.fs, place.dir));
-    counted = files.segments.empty() ? to : std::clamp(files.segments.front(), from, to);
+    if (files.segments.empty() || effort == CountEffort::kBounded)
+      counted = files.segments.empty() ? to : std::clamp(files.segments.front(), from, to);
     count.add_unread(counted - from);
     TransactionFilter transactions(env, place);
     Cursor cursor(env, place, counted);

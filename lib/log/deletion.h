@@ -28,9 +28,14 @@ struct RecordCount {
   }
 };
 
-/// Of the offsets [from, to). Damaged and offloaded ones stay unread; fails only if cancelled.
+/// Whether a count may take long, as it can where records come over the network.
+enum class CountEffort : std::uint8_t { kBounded, kComplete };
+
+/// Of the offsets [from, to). Damaged ones stay unread, and with a bounded effort so do offloaded
+/// ones. Fails only if cancelled.
 [[nodiscard]] Result<RecordCount> count_records(const LogEnv& env, const PartitionPlace& place,
-                                                Offset from, Offset to);
+                                                Offset from, Offset to,
+                                                CountEffort effort = CountEffort::kBounded);
 
 /// How far retention goes into the oldest segment that it cannot delete whole.
 enum class RetentionReach : std::uint8_t {

@@ -17,6 +17,7 @@ struct NodeNeeds {
   /// The command has an option that works better, or only, on the directory.
   bool prefers_directory = false;
   std::optional<std::int32_t> partition = {};  ///< the only one that is written
+  bool reads_leaders = false;                  ///< a follower will not do for the topics in `read`
 };
 
 }  // namespace spool

@@ -405,6 +405,7 @@ Result<Compacted> Compaction::predict(Offset log_start) {
   }
   result_.visible_removed = filter.visible_removed();
   result_.keyless_removed = filter.keyless_removed();
+  result_.new_tombstones = filter.new_tombstones();
   return result_;
 }
 

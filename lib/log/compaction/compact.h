@@ -72,6 +72,7 @@ struct Compacted {
   std::int64_t records_removed = 0;
   std::int64_t visible_removed = 0;  ///< of those, the ones that a consumer saw
   std::int64_t keyless_removed = 0;  ///< of the visible ones
+  std::int64_t new_tombstones = 0;   ///< of a prediction: they stay for delete.retention.ms
   Offset reached{0};                 ///< no aborted record is left below it
   Offset purge_wanted{0};  ///< after the last expired tombstone or marker that had to stay
 };

@@ -102,6 +102,9 @@ Result<CompactFilter::Verdict> CompactFilter::judge_records(const BatchView& bat
     if (!stays) continue;
     ++left;
     tombstones = tombstones || !r->value;
+    if (!r->value && !has_horizon(h) && r->offset >= scope_.log_start &&
+        r->offset < scope_.mapped_to)
+      ++new_tombstones_;
   }
   if (!records.ok()) return fail(Errc::kCorrupt, "its records are malformed");
   records_out_ += left;

@@ -73,6 +73,8 @@ class CompactFilter {
   /// Of the removed records, those that a consumer saw, and of these, those without a key.
   [[nodiscard]] std::int64_t visible_removed() const { return visible_removed_; }
   [[nodiscard]] std::int64_t keyless_removed() const { return keyless_removed_; }
+  /// The tombstones that stay, and have no delete horizon from an earlier run.
+  [[nodiscard]] std::int64_t new_tombstones() const { return new_tombstones_; }
   /// After the last tombstone or marker that only `purge_below` has kept.
   [[nodiscard]] Offset purge_wanted() const { return purge_wanted_; }
   /// The first tombstone below `mapped_from` that no run has met, so that the checkpoint is wrong.
@@ -104,6 +106,7 @@ class CompactFilter {
   std::int64_t records_out_ = 0;
   std::int64_t visible_removed_ = 0;
   std::int64_t keyless_removed_ = 0;
+  std::int64_t new_tombstones_ = 0;
 };
 
 }  // namespace spool

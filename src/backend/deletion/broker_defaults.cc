@@ -30,8 +30,7 @@ Result<std::optional<TopicConfig>> ask_defaults(const std::string& topic, const 
   using Names = std::vector<std::string_view>;
   kafka::DescribeConfigsRequest request;
   request.include_synonyms = true;
-  request.resources.push_back(
-      {kafka::kTopicResource, topic, Names{"cleanup.policy", "retention.bytes", "retention.ms"}});
+  request.resources.push_back({kafka::kTopicResource, topic, std::nullopt});
   TRY_ASSIGN(const auto reply, call(request, kafka::DescribeConfigsResponse()));
   TopicConfig out;
   for (const auto& result : reply.results) {
@@ -39,11 +38,13 @@ Result<std::optional<TopicConfig>> ask_defaults(const std::string& topic, const 
       return fail(kafka::local_errc_of(result.error_code),
                   std::string(kafka::error_text(result.error_code)));
     for (const auto& config : result.configs) {
+      const TopicConfigDef* const def = find_topic_config(config.name);
+      if (def == nullptr) continue;
       if (config.config_source != kSetOnTopic && config.value) out.keep(config.name, *config.value);
       // Synonyms come in order of precedence.
       for (const auto& synonym : config.synonyms)
         if (!out.is_set(config.name) && synonym.source != kSetOnTopic && synonym.value &&
-            synonym.name.ends_with(config.name))
+            (synonym.name == def->broker_name || synonym.name == def->name))
           out.keep(config.name, *synonym.value);
     }
   }
@@ -65,8 +66,8 @@ Result<std::optional<TopicConfig>> ask_defaults(const std::string& topic, const 
 
 }  // namespace
 
-Result<std::optional<TopicConfig>> broker_retention_defaults(Backend& backend,
-                                                             const std::string& topic) {
+Result<std::optional<TopicConfig>> broker_topic_defaults(Backend& backend,
+                                                         const std::string& topic) {
   if (const Store* const store = backend.store()) {
     TRY_ASSIGN(const auto broker,
                client::connect_local(store->env().fs, store->root(), server_options()));

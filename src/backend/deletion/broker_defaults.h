@@ -10,10 +10,9 @@
 
 namespace spool {
 
-/// cleanup.policy, retention.bytes and retention.ms, as far as the broker reveals them; nullopt for
-/// a directory without a running broker.
-[[nodiscard]] Result<std::optional<TopicConfig>> broker_retention_defaults(
-    Backend& backend, const std::string& topic);
+/// As far as the broker reveals them; nullopt for a directory without a running broker.
+[[nodiscard]] Result<std::optional<TopicConfig>> broker_topic_defaults(Backend& backend,
+                                                                       const std::string& topic);
 
 /// As the running broker of a directory has them; nullopt if there is none, and for a cluster.
 [[nodiscard]] Result<std::optional<EffectiveConfigs>> served_configs(Backend& backend,

@@ -29,7 +29,8 @@ void view_topic(const TopicMetadata& topic, std::int32_t node, const NodeNeeds& 
   const bool written = needs.written.contains(name) || (needs.writes_any && is_users);
   const bool read = needs.read.contains(name);
   for (const auto& p : topic.partitions) {
-    if (written && needs.partition.value_or(p.partition_index) == p.partition_index) {
+    if ((written && needs.partition.value_or(p.partition_index) == p.partition_index) ||
+        (read && needs.reads_leaders)) {
       out.shared = out.shared || p.replica_nodes != std::vector{node};
       if (p.leader_id != node)
         out.obstacle = fmt::format("it does not lead {}-{}", name, p.partition_index);

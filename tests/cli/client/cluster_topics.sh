@@ -35,7 +35,7 @@ both 0 list --format jsonl
 run env SPOOL_NATIVE_CLIENT=off spool topics delete made --dry-run --format json -b "$b" -v
 expect_status 0
 expect_err_has 'topic ids are not available'
-expect_out '[\n {"topic":"made","partitions":1,"topic_id":null}\n]\n'
+expect_out '[\n {"topic":"made","partitions":1,"topic_id":null,"records":0}\n]\n'
 
 # Each topic is taken by itself.
 spool topics create a -p 3 -d "$D"

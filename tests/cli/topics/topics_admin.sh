@@ -138,7 +138,7 @@ expect_eq 60000 $(($(cat first rest | wc -l) + missed)) 'read and missed'
 run spool topics delete t </dev/null
 expect_status 2
 run spool topics delete t --dry-run
-expect_ok
+expect_plan
 expect_out 't\n'
 run spool topics delete t missing -y
 expect_status 1
