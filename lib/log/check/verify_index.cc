@@ -276,7 +276,9 @@ std::string IndexChecks::aborted_flaw(const std::byte* entry, const BatchHeader&
                        marker.base_offset.value(), marker.producer_id);
   if (compacted_) return {};
   if (earlier_compacted_ && (!first || says_first <= *first)) return {};
-  if (first ? says_first != *first : open_known_ || says_first >= base_)
+  // Without a snapshot, a transaction with records here may also have some in earlier segments.
+  const bool began_earlier = !open_known_ && says_first >= Offset(0) && says_first < base_;
+  if (!began_earlier && first != says_first)
     return fmt::format("the entry says that the transaction began at offset {}, but it began {}",
                        says_first.value(),
                        first ? fmt::format("at {}", first->value()) : "in an earlier segment");
