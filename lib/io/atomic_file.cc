@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 #include <xxhash.h>
 
-#include "base/text_file.h"
+#include "io/versioned_file.h"
 
 namespace spool {
 
@@ -52,16 +52,7 @@ Result<std::string_view> without_checksum(std::string_view text, const std::stri
 
 Result<std::string_view> version_1_body(std::string_view text, std::string_view kind,
                                         const std::string& path) {
-  TRY_ASSIGN(std::string_view body, without_checksum(text, path));
-  std::string_view head = next_line(body);
-  int version = 0;
-  if (take_field(head) != "spool" || take_field(head) != kind || !number(head, version))
-    return fail(Errc::kCorrupt, fmt::format("'{}' is malformed in line 1", path));
-  if (version == 1) return body;
-  return fail(
-      Errc::kUnsupported,
-      fmt::format("'{}' has version {}, but the newest supported version is 1", path, version),
-      {"upgrade spool"});
+  return versioned_body(text, kind, 1, path);
 }
 
 }  // namespace spool

@@ -9,6 +9,8 @@
 
 #include "backup/closing.h"
 #include "backup/kept_topics.h"
+#include "backup/omissions.h"
+#include "backup/owners.h"
 #include "backup/staged_files.h"
 #include "backup/staged_partition.h"
 #include "base/crc32c.h"
@@ -68,9 +70,13 @@ class BackupUpdate {
 
  private:
   Result<void> check_owner();
+  void keep_intact_files();
+  void take_source_owner();
   Result<void> open_staging(const Store::Options& options);
   [[nodiscard]] std::string evident_loss(const TopicInfo& saved) const;
-  void note_loss(const TopicInfo& saved, const std::string& loss);
+  void note_loss(const TopicInfo& saved, const std::string& loss, std::string remedy = {});
+  void note_lost_configs(const TopicInfo& topic);
+  void report_missing_files();
   Result<void> stage_topic(const TopicInfo& topic);
   Result<void> complete_manifest();
   Result<void> commit();
@@ -109,6 +115,29 @@ Result<void> BackupUpdate::check_owner() {
               {"back up into an empty directory"});
 }
 
+void BackupUpdate::keep_intact_files() {
+  for (const char* name : {"spool.configs", "spool.cluster-id", kTierFile}) {
+    const auto file = snapshot_.files.find(name);
+    if (file == snapshot_.files.end() || without_checksum(file->second, name)) continue;
+    Error problem{Errc::kCorrupt, 0,
+                  fmt::format("'{}' is damaged", join_path(source_.root(), name))};
+    const std::string copy = join_path(backup_.root(), name);
+    if (const auto text = read_file(fs_, copy); text && without_checksum(*text, copy)) {
+      file->second = *text;
+      problem = problem.with_hint(fmt::format("the backup keeps its intact copy, '{}'", copy));
+    }
+    report_.problems.push_back(std::move(problem));
+  }
+}
+
+void BackupUpdate::take_source_owner() {
+  if (copy_owner(source_.root(), backup_.root())) return;
+  report_.diagnostics.push_back(
+      {previous_ ? Level::kRoutine : Level::kAdvice,
+       fmt::format("cannot give '{}' the owner of '{}'", backup_.root(), source_.root()),
+       {"change the owner after a restore"}});
+}
+
 Result<void> BackupUpdate::open_staging(const Store::Options& options) {
   const std::string root = join_path(backup_.root(), kStagingFolder);
   TRY(remove_recursively(fs_, root));
@@ -143,16 +172,58 @@ std::string BackupUpdate::evident_loss(const TopicInfo& saved) const {
   return {};
 }
 
-void BackupUpdate::note_loss(const TopicInfo& saved, const std::string& loss) {
+void BackupUpdate::note_loss(const TopicInfo& saved, const std::string& loss, std::string remedy) {
   // A backup has no open transactions, so its transaction log has nothing to lose.
   if (saved.name == kafka::kTransactionTopic || !lost_topics_.emplace(saved.name, saved).second)
     return;
   const std::string text = fmt::format("topic '{}' {}; '{}'", saved.name, loss, backup_.root());
   if (on_loss_ == OnLoss::kFollowSource) {
     report_.diagnostics.push_back({Level::kEvent, text + " no longer has the earlier copy"});
-  } else {
-    report_.problems.push_back(Error{Errc::kConflict, 0, text + " keeps its copy"}.with_hint(
-        "restore it, or give -y to discard it"));
+    return;
+  }
+  if (remedy.empty() && saved.name != kOffsetsTopic)
+    remedy = "to restore it, run: " +
+             spool_command(fmt::format("topics restore {} {}", shell_word(backup_.root()),
+                                       shell_word(saved.name)));
+  Error problem{Errc::kConflict, 0, text + " keeps its copy"};
+  if (!remedy.empty()) problem.hints.push_back(std::move(remedy));
+  problem.hints.emplace_back("give -y to discard the copy");
+  report_.problems.push_back(std::move(problem));
+}
+
+/// The repair of a damaged catalogue leaves each topic with unlimited retention and no other
+/// config.
+void BackupUpdate::note_lost_configs(const TopicInfo& topic) {
+  const auto saved = saved_topics_.find(topic.name);
+  if (saved == saved_topics_.end() || topic.dense ||
+      topic.config.values() != TopicConfig::Values{{"retention.ms", "-1"}} || !saved->second.ours ||
+      saved->second.config == topic.config)
+    return;
+  const auto shows_repair = [&](const auto& file) {
+    return file.first.starts_with("spool.bad-spool.topics-") &&
+           file.second.modified >= previous_->moment_of(topic.name);
+  };
+  if (std::ranges::none_of(snapshot_.omitted, shows_repair)) return;
+  std::string command = "topics alter " + shell_word(topic.name);
+  for (const auto& [name, value] : saved->second.config.values())
+    command += " -c " + shell_word(name + '=' + value);
+  if (!saved->second.config.is_set("retention.ms")) command += " --delete-config retention.ms";
+  note_loss(saved->second, "has lost its configs in the source",
+            "to set them again, run: " + spool_command(command));
+}
+
+void BackupUpdate::report_missing_files() {
+  for (const std::string& name : previous_->missing) {
+    const std::string text =
+        fmt::format("'{}' was removed or damaged", join_path(backup_.root(), name));
+    const bool is_segment = name.find('/') != std::string::npos;
+    if (is_segment && next_.kept.contains(name.substr(0, name.rfind('-')))) {
+      report_.problems.push_back(
+          {Errc::kCorrupt, 0, text + ", and cannot be replaced while its topic is kept"});
+    } else {
+      report_.diagnostics.push_back(
+          {Level::kEvent, text + "; the backup has the source's state again"});
+    }
   }
 }
 
@@ -174,7 +245,8 @@ Result<void> BackupUpdate::stage_topic(const TopicInfo& topic) {
     const bool known = continues && previous_->partitions.contains(name);
     TRY_ASSIGN(StagedPartition staged,
                stage_partition(backup_.env(), staging_->env(), place, source->second,
-                               known ? previous_->partitions.at(name) : none));
+                               known ? previous_->partitions.at(name) : none,
+                               known ? previous_->moment_of(topic.name) : next_.taken));
     snapshot_.partitions.erase(source);  // the source can free its deleted segments
     next_.partitions[name] = std::move(staged.saved);
     report_.copied_bytes += staged.copied_bytes;
@@ -210,15 +282,20 @@ Result<void> BackupUpdate::complete_manifest() {
   TRY_ASSIGN(const SmallFiles present, read_directory_files(backup_.env()));
   for (const auto& [name, text] : files)
     next_.files[name] = crc32c(as_bytes(text));
+  TRY_ASSIGN(const auto topics, staging_->list_topics());
+  for (const TopicInfo& topic : topics)
+    for (const PartitionId partition : topic.partitions) {
+      const PartitionPlace place = staging_->place(topic, partition);
+      if (!fs_.stat(place.dir)) continue;
+      SavedPartition& saved = next_.partitions[place.name()];
+      TRY(note_additions(fs_, place.dir, saved));
+      TRY(complete_txn_indexes(staging_->env(), place, saved));
+    }
   TRY_ASSIGN(const auto entries, fs_.list(staging_->root()));
   for (const auto& [name, is_dir, is_link] : entries) {
-    const std::string path = join_path(staging_->root(), name);
-    if (is_dir) {
-      TRY(note_additions(fs_, path, next_.partitions[name]));
-    } else if (!files.contains(name) ||
-               (present.contains(name) && present.at(name) == files.at(name))) {
-      TRY(fs_.unlink(path));
-    }
+    if (is_dir) continue;
+    if (!files.contains(name) || (present.contains(name) && present.at(name) == files.at(name)))
+      TRY(fs_.unlink(join_path(staging_->root(), name)));
   }
   return write_new_file(fs_, join_path(staging_->root(), kManifestFile), format_manifest(next_),
                         staging_->env().file_mode);
@@ -237,7 +314,8 @@ Result<void> BackupUpdate::commit() {
       obsolete.push_back(entry.name);
   TRY(stage_removals(env, obsolete));
   TRY(sync_tree(fs_, staging_->root()));
-  return commit_staged_update(env);
+  TRY(commit_staged_update(env));
+  return copy_entry_owners(fs_, source_.root(), env.root);
 }
 
 /// In the previous backup, whose run has said so.
@@ -279,18 +357,26 @@ Result<void> BackupUpdate::report_remote_records(const std::set<std::string>& re
 Result<Report> BackupUpdate::run(const Store::Options& options) {
   TRY_ASSIGN(previous_, read_manifest(backup_.env()));
   TRY(check_untouched(backup_.env(), previous_));
+  next_.taken = source_.env().clock.now();
   TRY_ASSIGN(snapshot_, take_snapshot(source_));
   TRY(check_owner());
   TRY(check_security(snapshot_, source_.root()));
+  keep_intact_files();
+  report_.diagnostics =
+      note_omissions(source_.env(), snapshot_, previous_.value_or(Manifest()), next_);
+  take_source_owner();
   TRY(open_staging(options));
   for (const auto& [name, saved] : saved_topics_)
     if (const std::string loss = evident_loss(saved); !loss.empty()) note_loss(saved, loss);
-  for (const TopicInfo& topic : snapshot_.topics)
+  for (const TopicInfo& topic : snapshot_.topics) {
+    note_lost_configs(topic);
     TRY(stage_topic(topic));
+  }
   TRY(close_staged_transactions(*staging_));
   if (previous_ && on_loss_ == OnLoss::kKeepCopy)
     TRY(keep_topics(backup_, *staging_, lost_topics_, *previous_, next_));
   TRY(complete_manifest());
+  if (previous_) report_missing_files();
   const std::set<std::string> reported = topics_with_remote_records();
   TRY(commit());
   TRY(report_remote_records(reported));

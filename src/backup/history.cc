@@ -8,6 +8,14 @@
 #include "log/record_stream.h"
 
 namespace spool::backup {
+namespace {
+
+/// Repair leaves such a batch. One that compaction has emptied keeps its timestamp.
+bool stands_for_lost_records(const BatchHeader& header) {
+  return header.count == 0 && header.producer_id < 0 && header.max_timestamp == kNoTimestamp;
+}
+
+}  // namespace
 
 Result<Kinship> compare_batches(const BatchView& copied, const BatchView& original) {
   const BatchHeader& ours = copied.header;
@@ -69,6 +77,9 @@ Result<std::optional<Offset>> first_lost_offset(const LogEnv& older_env,
     Kinship kinship = Kinship::kGone;
     if (step == Cursor::Step::kBatch) {
       TRY_ASSIGN(kinship, compare_batches(batch, original.batch()));
+      const BatchHeader& theirs = original.batch().header;
+      if (stands_for_lost_records(theirs) && theirs.base_offset < batch.header.next_offset())
+        kinship = Kinship::kDifferent;
     }
     if (kinship == Kinship::kDifferent || (kinship != Kinship::kSame && newer.dense) ||
         (kinship == Kinship::kGone && after_damage))

@@ -68,6 +68,8 @@ Result<void> set_offsets(Store& staging, const Groups& wanted) {
 Result<void> keep_topics(Store& backup, Store& staging, const KeptTopics& kept,
                          const Manifest& previous, Manifest& next) {
   if (kept.empty()) return {};
+  for (const auto& [name, topic] : kept)
+    next.kept[name] = previous.moment_of(name);
   TRY_ASSIGN(Groups wanted, OffsetStore(staging).groups());
   TRY_ASSIGN(const Groups before, OffsetStore(backup).groups());
   for (auto& [name, group] : wanted)

@@ -9,11 +9,13 @@
 #include "base/crc32c.h"
 #include "base/text_file.h"
 #include "io/atomic_file.h"
+#include "io/versioned_file.h"
 #include "log/checkpoint.h"
 #include "log/segment.h"
 #include "log/walk.h"
 #include "store/log_dir.h"
 #include "store/staged_update.h"
+#include "store/startup_defaults.h"
 
 namespace spool::backup {
 namespace {
@@ -38,6 +40,17 @@ bool parse_manifest_line(std::string_view line, Manifest& out, SavedPartition*& 
     out.source = line;
     return true;
   }
+  if (word == "taken") return take_id(line, out.taken) && line.empty();
+  if (word == "kept") {
+    const std::string topic(take_field(line));
+    return take_id(line, out.kept[topic]) && line.empty();
+  }
+  if (word == "default") {
+    const std::string name(take_field(line));
+    return out.broker_defaults.emplace(name, line).second;
+  }
+  if (std::uint32_t crc = 0; word == "omitted")
+    return number(line, crc) && out.omitted.insert(crc).second;
   if (word == "file") {
     const std::string name(take_field(line));
     return number(line, out.files[name]);
@@ -54,7 +67,8 @@ bool parse_manifest_line(std::string_view line, Manifest& out, SavedPartition*& 
   SavedSegment& segment = partition->segments[base] = {kind->first};
   return number(take_field(line), segment.bytes) && take_id(line, segment.modified) &&
          take_id(line, segment.end) && number(take_field(line), segment.last_position) &&
-         number(line, segment.source_inode);
+         number(take_field(line), segment.source_inode) &&
+         (line.empty() || (take_id(line, segment.stable) && number(line, segment.txn_index_bytes)));
 }
 
 tl::unexpected<Error> written_since(const LogEnv& env, const std::string& name) {
@@ -64,20 +78,19 @@ tl::unexpected<Error> written_since(const LogEnv& env, const std::string& name) 
       {"back up into an empty directory"});
 }
 
-Result<bool> is_intact(const LogEnv& env, const std::string& path, Offset base, Offset end) {
+Result<WalkEnd> walk_saved_segment(const LogEnv& env, const std::string& path, Offset base) {
   TRY_ASSIGN(std::shared_ptr<File> file, env.fs.open(path, OpenMode::kRead, 0));
   BatchReader reader(std::move(file), 0, std::size_t{1} << 18);
   const auto go_on = [&](std::int64_t, const BatchView&) { return env.go_on(); };
-  TRY_ASSIGN(const WalkEnd walked, walk_segment(reader, base, base, {}, go_on, {}));
-  return !walked.bytes_left && walked.next_offset == end;
+  return walk_segment(reader, base, base, {}, go_on, {});
 }
 
 Result<void> check_partition(const LogEnv& env, const std::string& name, SavedPartition& saved) {
-  const auto entries = env.fs.list(join_path(env.root, name));
-  if (!entries)
-    return entries.error().code == Errc::kNotFound ? written_since(env, name)
-                                                   : fail(entries.error());
-  std::size_t found = 0;
+  auto entries = env.fs.list(join_path(env.root, name));
+  if (!entries && entries.error().code != Errc::kNotFound) return fail(entries.error());
+  for (auto& [base, segment] : saved.segments)
+    segment.missing = true;
+  if (!entries) return {};
   for (const DirEntry& entry : *entries) {
     const std::string file = join_path(name, entry.name);
     if (!is_log_file(entry.name)) return written_since(env, file);
@@ -89,22 +102,22 @@ Result<void> check_partition(const LogEnv& env, const std::string& name, SavedPa
     const auto listed = saved.segments.find(*base);
     if (listed == saved.segments.end() || listed->second.bytes != stat.size)
       return written_since(env, file);
-    ++found;
     SavedSegment& segment = listed->second;
     if (segment.modified != stat.modified && segment.kind == SavedSegment::Kind::kCopied) {
-      TRY_ASSIGN(const bool intact, is_intact(env, path, *base, segment.end));
-      if (!intact) return written_since(env, file);
+      TRY_ASSIGN(const WalkEnd walked, walk_saved_segment(env, path, *base));
+      if (walked.bytes_left) continue;
+      if (walked.next_offset != segment.end) return written_since(env, file);
     }
+    segment.missing = false;
     segment.modified = stat.modified;
   }
-  if (found != saved.segments.size()) return written_since(env, name);
   return {};
 }
 
-Result<void> check_small_files(const LogEnv& env, const Manifest& manifest) {
+Result<void> check_small_files(const LogEnv& env, Manifest& manifest) {
   TRY_ASSIGN(const SmallFiles files, read_directory_files(env));
   for (const auto& [name, crc] : manifest.files)
-    if (!files.contains(name) && name != "spool.cluster-id") return written_since(env, name);
+    if (!files.contains(name) && name != "spool.cluster-id") manifest.missing.insert(name);
   for (const auto& [name, text] : files) {
     // A broker writes these even if its clients only read.
     if (name == "spool.cluster-id" || name == kCleanerCheckpoint) continue;
@@ -118,16 +131,23 @@ Result<void> check_small_files(const LogEnv& env, const Manifest& manifest) {
 }  // namespace
 
 std::string format_manifest(const Manifest& manifest) {
-  std::string text = fmt::format("spool backup 1\nsource {}\n", manifest.source);
+  std::string text =
+      fmt::format("spool backup 2\nsource {}\ntaken {}\n", manifest.source, manifest.taken.value());
+  for (const auto& [topic, time] : manifest.kept)
+    text += fmt::format("kept {} {}\n", topic, time.value());
+  for (const auto& [name, value] : manifest.broker_defaults)
+    text += fmt::format("default {} {}\n", name, value);
+  for (const std::uint32_t crc : manifest.omitted)
+    text += fmt::format("omitted {}\n", crc);
   for (const auto& [name, crc] : manifest.files)
     text += fmt::format("file {} {}\n", name, crc);
   for (const auto& [name, partition] : manifest.partitions) {
     text += fmt::format("partition {} {} {}\n", name, partition.end.value(), partition.files_crc);
     for (const auto& [base, s] : partition.segments)
-      text +=
-          fmt::format("{} {} {} {} {} {} {}\n",
-                      std::ranges::find(kKindNames, s.kind, &KindName::first)->second, base.value(),
-                      s.bytes, s.modified.value(), s.end.value(), s.last_position, s.source_inode);
+      text += fmt::format("{} {} {} {} {} {} {} {} {}\n",
+                          std::ranges::find(kKindNames, s.kind, &KindName::first)->second,
+                          base.value(), s.bytes, s.modified.value(), s.end.value(), s.last_position,
+                          s.source_inode, s.stable.value(), s.txn_index_bytes);
   }
   return with_checksum(std::move(text));
 }
@@ -137,8 +157,10 @@ Result<std::optional<Manifest>> read_manifest(const LogEnv& env) {
   const auto text = read_file(env.fs, path);
   if (!text && text.error().code == Errc::kNotFound) return std::nullopt;
   if (!text) return fail(text.error());
-  TRY_ASSIGN(std::string_view body, version_1_body(*text, "backup", path));
+  TRY_ASSIGN(std::string_view body, versioned_body(*text, "backup", 2, path));
+  TRY_ASSIGN(const FileStat stat, env.fs.stat(path));
   Manifest out;
+  out.taken = stat.modified;  // version 1 has no such line
   SavedPartition* partition = nullptr;
   for (int line = 2; !body.empty(); ++line)
     if (!parse_manifest_line(next_line(body), out, partition))
@@ -150,10 +172,15 @@ bool is_unmanaged(std::string_view name) {
   return name == ".lock" || name == kLocksFile || name == kStagingFolder || name == "lost+found";
 }
 
-Result<void> check_untouched(const LogEnv& env, std::optional<Manifest>& manifest) {
+bool is_disposable(std::string_view name) {
   constexpr auto kDisposable = std::to_array<std::string_view>(
       {kManifestFile, "spool.offsets", "spool.reserve", "spool.groups", "spool.producer-ids",
-       "spool.cluster-id", "spool.server", "spool.sock", "spool.undo.lock", kCleanerCheckpoint});
+       "spool.cluster-id", "spool.server", "spool.sock", "spool.undo.lock", kCleanerCheckpoint,
+       kStartupDefaultsFile});
+  return std::ranges::count(kDisposable, name) > 0;
+}
+
+Result<void> check_untouched(const LogEnv& env, std::optional<Manifest>& manifest) {
   TRY_ASSIGN(const auto entries, env.fs.list(env.root));
   for (const DirEntry& entry : entries) {
     if (is_unmanaged(entry.name)) continue;
@@ -163,15 +190,18 @@ Result<void> check_untouched(const LogEnv& env, std::optional<Manifest>& manifes
                               entry.name),
                   {"back up into an empty directory"});
     if (manifest->partitions.contains(entry.name) || manifest->files.contains(entry.name) ||
-        std::ranges::count(kDisposable, entry.name) > 0)
+        is_disposable(entry.name))
       continue;
     if (!entry.is_dir || !is_partition_folder(entry.name)) return written_since(env, entry.name);
     SavedPartition empty;
     TRY(check_partition(env, entry.name, empty));
   }
   if (!manifest) return {};
-  for (auto& [name, partition] : manifest->partitions)
+  for (auto& [name, partition] : manifest->partitions) {
     TRY(check_partition(env, name, partition));
+    for (const auto& [base, segment] : partition.segments)
+      if (segment.missing) manifest->missing.insert(segment_path(name, base, kLogSuffix));
+  }
   return check_small_files(env, *manifest);
 }
 

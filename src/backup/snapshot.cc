@@ -6,10 +6,12 @@
 
 #include <fmt/format.h>
 
+#include "backup/manifest.h"
 #include "io/write_pause.h"
 #include "log/appender.h"
 #include "log/checkpoint.h"
 #include "log/lookup.h"
+#include "store/log_dir.h"
 #include "store/tier_file.h"
 
 namespace spool::backup {
@@ -26,6 +28,40 @@ bool belongs_in_backup(std::string_view name) {
   if (name.ends_with(".tmp") || name.ends_with(".lock")) return false;
   return std::ranges::count(kNames, name) > 0 || name.starts_with("spool.commits-") ||
          name.starts_with("spool.undo.");
+}
+
+/// The name of the file that an intermediate file is about to replace, or else `name`.
+std::string_view without_tmp(std::string_view name) {
+  return name.ends_with(".tmp") ? name.substr(0, name.rfind('.')) : name;
+}
+
+bool is_omitted_from_partition(std::string_view name) {
+  return !is_log_file(without_tmp(name)) || name.starts_with("spool.cut-") ||
+         name.starts_with("spool.salvaged-") || name.starts_with("spool.bad-");
+}
+
+/// A folder that is named like a partition is not omitted if its topic is being created or deleted.
+bool is_omitted_from_directory(const LogEnv& env, const DirEntry& entry) {
+  const std::string_view name = without_tmp(entry.name);
+  if (is_unmanaged(name)) return false;
+  if (entry.is_dir) {
+    if (!is_partition_folder(name) && !name.ends_with("-delete")) return true;
+    const auto inside = env.fs.list(join_path(env.root, entry.name));
+    return inside && std::ranges::any_of(*inside, is_omitted_from_partition, &DirEntry::name);
+  }
+  return !belongs_in_backup(name) && !is_disposable(name) &&
+         std::ranges::count(kCheckpoints, name) == 0 && name != ".kafka_cleanshutdown" &&
+         !name.starts_with("spool.held-") &&
+         !(name.starts_with("spool.") && name.ends_with(".lock"));
+}
+
+Result<Snapshot> with_omitted_files(const LogEnv& env, Snapshot snapshot) {
+  TRY_ASSIGN(const auto entries, env.fs.list(env.root));
+  for (const DirEntry& entry : entries)
+    if (!snapshot.partitions.contains(entry.name) && is_omitted_from_directory(env, entry))
+      if (const auto stat = env.fs.stat(join_path(env.root, entry.name)))
+        snapshot.omitted[entry.name] = *stat;
+  return snapshot;
 }
 
 bool same_stat(const FileStat& a, const FileStat& b) {
@@ -51,6 +87,8 @@ Result<SourcePartition> list_source_partition(Fs& fs, const std::string& dir) {
     } else if (entry.name == kMetadataFile || entry.name == kEpochFile ||
                entry.name == kRemoteLogFile || entry.name == kRemoteSyncedFile) {
       TRY_ASSIGN(out.files[entry.name], read_file(fs, path));
+    } else if (is_omitted_from_partition(entry.name)) {
+      if (const auto stat = fs.stat(path)) out.omitted[entry.name] = *stat;
     }
   }
   return out;
@@ -212,11 +250,11 @@ Result<Snapshot> take_snapshot(Store& source) {
   for (int attempt = 0; attempt < kPauseAttempts; ++attempt) {
     if (attempt > 0) (void)wait_for({}, kWritePauseMs);  // the writers catch up
     TRY_ASSIGN(bool still, observer.pass());
-    if (still) return std::move(observer.snapshot);
+    if (still) return with_omitted_files(source.env(), std::move(observer.snapshot));
     for (const WritePause pause(source.env().fs, source.root()); !pause.expired();) {
       (void)wait_for({}, 1);
       TRY_ASSIGN(still, observer.pass());
-      if (still) return std::move(observer.snapshot);
+      if (still) return with_omitted_files(source.env(), std::move(observer.snapshot));
     }
   }
   return fail(Errc::kConflict, fmt::format("cannot find a consistent state of '{}': {}",

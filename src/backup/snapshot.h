@@ -17,6 +17,9 @@ namespace spool::backup {
 /// Contents by name.
 using SmallFiles = std::map<std::string, std::string>;
 
+/// By name, the files and folders that a backup leaves out and that spool cannot recreate.
+using OmittedFiles = std::map<std::string, FileStat>;
+
 struct SourceSegment {
   std::string path;
   FileStat stat;
@@ -30,6 +33,7 @@ struct SourceSegment {
 struct SourcePartition {
   std::map<Offset, SourceSegment> segments;  ///< by base offset
   SmallFiles files;
+  OmittedFiles omitted;
   std::string stable_file;  ///< the text of spool.stable
   Offset end;
   Offset recovery_point;  ///< beyond `end` only in a damaged log
@@ -40,6 +44,7 @@ struct SourcePartition {
 
 struct Snapshot {
   SmallFiles files;
+  OmittedFiles omitted;
   std::vector<TopicInfo> topics;
   std::map<std::string, SourcePartition> partitions;  ///< by name; those that have a folder
 };

@@ -9,7 +9,9 @@
 
 #include <fmt/format.h>
 
+#include "log/cursor.h"
 #include "log/index_file.h"
+#include "log/remove_segments.h"
 #include "log/segment.h"
 #include "log/walk.h"
 
@@ -95,6 +97,31 @@ struct IndexBuilder {
   }
 };
 
+/// The transactions that are aborted in one segment.
+struct TxnIndexBuilder {
+  ProducerReplay& producers;
+  Offset base;
+  Offset end = base;
+  std::vector<AbortedEntry> entries = {};
+
+  void note(const BatchView& batch) {
+    end = std::max(end, batch.header.next_offset());
+    if (!batch.header.transactional()) return;
+    if (const auto entry = producers.note(batch); entry && entry->last >= base)
+      entries.push_back(*entry);
+  }
+  Result<void> write(const LogEnv& env, const std::string& dir, SavedSegment& segment) const {
+    segment.stable = end;
+    for (const auto& [id, producer] : producers.producers())
+      if (producer.first_offset >= Offset(0))
+        segment.stable = std::min(segment.stable, producer.first_offset);
+    const std::string text = encode_aborted(entries);
+    segment.txn_index_bytes = std::ssize(text);
+    if (text.empty()) return {};
+    return write_new_file(env.fs, segment_path(dir, base, kTxnIndexSuffix), text, env.file_mode);
+  }
+};
+
 /// Retention goes by this time if the records have none.
 void set_modified(File& file, TimestampMs time) {
   const timespec at{time.value() / 1000, time.value() % 1000 * 1'000'000};
@@ -134,7 +161,8 @@ Result<void> ensure_segment(const LogEnv& env, const std::string& dir, Offset ba
 }
 
 Result<SavedSegment> copy_segment(const LogEnv& env, const PartitionPlace& place, Offset base,
-                                  const SourceSegment& source, std::int64_t from) {
+                                  const SourceSegment& source, std::int64_t from,
+                                  ProducerReplay* producers) {
   const auto path = [&](const char* suffix) { return segment_path(place.dir, base, suffix); };
   TRY_ASSIGN(const auto original, source.open(env.fs));
   TRY_ASSIGN(const auto copy, env.fs.open(path(kLogSuffix), OpenMode::kReplace, env.file_mode));
@@ -142,6 +170,8 @@ Result<SavedSegment> copy_segment(const LogEnv& env, const PartitionPlace& place
   BulkWriter writer(*copy);
   IndexBuilder indexes{
       base, std::max(place.config.index_interval_bytes, LogConfig().index_interval_bytes)};
+  std::optional<TxnIndexBuilder> aborted;
+  if (producers != nullptr) aborted.emplace(TxnIndexBuilder{*producers, base});
   BatchReader reader(original, from, kCopyChunk);
   std::int64_t position = from;
   for (; position < source.bytes; position = reader.position()) {
@@ -153,6 +183,7 @@ Result<SavedSegment> copy_segment(const LogEnv& env, const PartitionPlace& place
     out.last_position = position - from;
     out.end = reader.view().header.next_offset();
     indexes.note(out.last_position, reader.view().header);
+    if (aborted) aborted->note(reader.view());
     TRY(writer.append(reader.view().bytes));
   }
   TRY(writer.append_range(env, *original, position, source.bytes));
@@ -165,6 +196,7 @@ Result<SavedSegment> copy_segment(const LogEnv& env, const PartitionPlace& place
     indexes.times.clear();
   } else {
     indexes.add_newest_time();
+    if (aborted) TRY(aborted->write(env, place.dir, out));
   }
   TRY(write_new_file(env.fs, path(kIndexSuffix), indexes.offsets.text(), env.file_mode));
   TRY(write_new_file(env.fs, path(kTimeIndexSuffix), indexes.times.text(), env.file_mode));
@@ -174,9 +206,37 @@ Result<SavedSegment> copy_segment(const LogEnv& env, const PartitionPlace& place
   return out;
 }
 
+Result<void> complete_txn_indexes(const LogEnv& env, const PartitionPlace& place,
+                                  SavedPartition& saved) {
+  auto& segments = saved.segments;
+  const auto lacks_index = [](const auto& entry) { return entry.second.stable < Offset(0); };
+  auto segment = std::ranges::find_if(segments, lacks_index);
+  if (segment == segments.end()) return {};
+  Offset from = segments.begin()->first;
+  if (segment != segments.begin()) from = std::max(from, std::prev(segment)->second.stable);
+  ProducerReplay producers;
+  Cursor cursor(env, place, from);
+  TRY_ASSIGN(Cursor::Step step, next_whole(cursor));
+  for (; std::any_of(segment, segments.end(), lacks_index); ++segment) {
+    const auto next = std::next(segment);
+    TxnIndexBuilder aborted{producers, segment->first};
+    while (step == Cursor::Step::kBatch &&
+           (next == segments.end() || cursor.batch().header.base_offset < next->first)) {
+      TRY(env.go_on());
+      aborted.note(cursor.batch());
+      TRY_ASSIGN(step, next_whole(cursor));
+    }
+    if (!lacks_index(*segment)) continue;
+    // It may be a link into the previous backup.
+    TRY(unlink_if_there(env.fs, segment_path(place.dir, segment->first, kTxnIndexSuffix)));
+    TRY(aborted.write(env, place.dir, segment->second));
+  }
+  return {};
+}
+
 Result<void> share_segment(const LogEnv& env, const std::string& from_dir,
                            const std::string& to_dir, Offset base) {
-  for (const char* suffix : kSegmentSuffixes) {
+  for (const char* suffix : {kLogSuffix, kIndexSuffix, kTimeIndexSuffix, kTxnIndexSuffix}) {
     const std::string from = segment_path(from_dir, base, suffix);
     const std::string to = segment_path(to_dir, base, suffix);
     if (::link(from.c_str(), to.c_str()) == 0) continue;

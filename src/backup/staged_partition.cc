@@ -1,13 +1,16 @@
 #include "backup/staged_partition.h"
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 
 #include <fmt/format.h>
 
 #include "backup/history.h"
+#include "backup/lost_keys.h"
 #include "backup/staged_files.h"
 #include "base/crc32c.h"
+#include "base/text_file.h"
 #include "log/appender.h"
 #include "log/checkpoint.h"
 #include "log/cursor.h"
@@ -44,12 +47,13 @@ Result<bool> same_bytes(const LogEnv& env, File& a, std::int64_t a_at, File& b, 
 class PartitionStager {
  public:
   PartitionStager(const LogEnv& backup, const LogEnv& staging, const PartitionPlace& place,
-                  const SourcePartition& source, const SavedPartition& previous)
+                  const SourcePartition& source, const SavedPartition& previous, TimestampMs since)
       : backup_(backup),
         env_(staging),
         place_(place),
         source_(source),
         previous_(previous),
+        since_(since),
         previous_dir_(join_path(backup.root, place.name())) {}
 
   Result<StagedPartition> run();
@@ -71,6 +75,9 @@ class PartitionStager {
   [[nodiscard]] bool has_records(Offset from, Offset to) const;
   void note_dropped(const PartitionPlace& older, Offset base, Offset from, Offset to);
   [[nodiscard]] bool follows_untouched_segment(Offset offset) const;
+  [[nodiscard]] std::int64_t previous_bytes(Offset base, const char* suffix) const;
+  [[nodiscard]] bool is_up_to_date() const;
+  [[nodiscard]] KeyComparison::Tombstones possible_tombstones() const;
   Result<void> find_loss();
 
   const LogEnv& backup_;
@@ -78,12 +85,21 @@ class PartitionStager {
   const PartitionPlace& place_;
   const SourcePartition& source_;
   const SavedPartition& previous_;
+  const TimestampMs since_;
   const std::string previous_dir_;
   StagedPartition out_;
   std::set<Offset> shared_;
   std::vector<Offset> empty_;
   bool has_folder_ = false;
+  /// After the segments added so far; unset if the open transactions are unknown.
+  std::optional<ProducerReplay> producers_{std::in_place};
 };
+
+/// The size of a segment's file in the previous backup; -1 if there is none.
+std::int64_t PartitionStager::previous_bytes(Offset base, const char* suffix) const {
+  const auto stat = env_.fs.stat(segment_path(previous_dir_, base, suffix));
+  return stat ? stat->size : -1;
+}
 
 Result<PartitionStager::Prefix> PartitionStager::find_prefix(Offset base,
                                                              const SourceSegment& segment,
@@ -93,6 +109,9 @@ Result<PartitionStager::Prefix> PartitionStager::find_prefix(Offset base,
     const SavedSegment& saved = previous_.segments.at(prefix.end);
     const std::int64_t rest = segment.bytes - prefix.bytes - saved.bytes;
     if (saved.kind != SavedSegment::Kind::kCopied || rest < 0) break;
+    if (saved.missing || previous_bytes(prefix.end, kIndexSuffix) < 0 ||
+        previous_bytes(prefix.end, kTimeIndexSuffix) < 0)
+      break;
     // Where the source's segments overlap, the rest would take the name of another.
     if (rest > 0 && (saved.bytes < kSmallSegmentBytes || saved.end >= next_base)) break;
     TRY_ASSIGN(const auto original, segment.open(env_.fs));
@@ -119,11 +138,20 @@ Result<Offset> PartitionStager::add_segment(Offset base, const SourceSegment& se
     shared_.insert(shared);
     SavedSegment& saved = out_.saved.segments[shared] = previous_.segments.at(shared);
     saved.source_inode = segment.stat.inode;
+    if (source_.plain) {
+      saved.stable = saved.end;
+    } else if (saved.txn_index_bytes !=
+               std::max<std::int64_t>(previous_bytes(shared, kTxnIndexSuffix), 0)) {
+      saved.stable = Offset(-1);
+    }
+    producers_.reset();
+    if (saved.stable == saved.end) producers_.emplace();
   }
   if (prefix.bytes == segment.bytes) return prefix.end;
   TRY(make_folder());
-  TRY_ASSIGN(const SavedSegment copy,
-             copy_segment(env_, place_, prefix.end, segment, prefix.bytes));
+  TRY_ASSIGN(const SavedSegment copy, copy_segment(env_, place_, prefix.end, segment, prefix.bytes,
+                                                   producers_ ? &*producers_ : nullptr));
+  if (copy.kind == SavedSegment::Kind::kDamaged) producers_.reset();
   out_.saved.segments[prefix.end] = copy;
   out_.copied_bytes += copy.bytes;
   if (copy.kind == SavedSegment::Kind::kDamaged && !out_.damage) out_.damage = copy.end;
@@ -236,6 +264,25 @@ bool PartitionStager::follows_untouched_segment(Offset offset) const {
          copy.modified == segment.stat.modified;
 }
 
+/// Compaction removes the empty batch that a repair leaves, but not the file with the damaged
+/// bytes. Recovery leaves such a file too, but then the offset is used again.
+KeyComparison::Tombstones PartitionStager::possible_tombstones() const {
+  const auto shows_repair = [&](const auto& file) {
+    std::string_view name = file.first;
+    const std::string_view kind = take_field(name, '-');
+    std::int64_t at = 0;
+    return (kind == "spool.cut" || kind == "spool.salvaged") && file.second.modified >= since_ &&
+           number(take_field(name, '-'), at) && Offset(at) < source_.end &&
+           Offset(at) >= source_.segments.begin()->first &&
+           !has_records(Offset(at), Offset(at + 1));
+  };
+  if (out_.damage || std::ranges::any_of(source_.omitted, shows_repair))
+    return KeyComparison::Tombstones::kNone;
+  return previous_.segments.rbegin()->second.kind == SavedSegment::Kind::kAdded
+             ? KeyComparison::Tombstones::kAny
+             : KeyComparison::Tombstones::kAtUnusedOffsets;
+}
+
 /// Accounts for every batch of the segments that the backup is about to drop.
 Result<void> PartitionStager::find_loss() {
   if (source_.segments.empty()) return {};
@@ -249,13 +296,16 @@ Result<void> PartitionStager::find_loss() {
   const Offset start = std::max(deleted_below(*remote), explained);
   PartitionPlace older = place_;
   older.dir = previous_dir_;
+  std::optional<Offset> first_changed;
   for (const auto& [base, saved] : previous_.segments) {
     if (shared_.contains(base) || saved.kind == SavedSegment::Kind::kAdded) continue;
+    if (saved.missing && previous_bytes(base, kLogSuffix) <= 0) continue;
     const auto next = previous_.segments.upper_bound(base);
     const Offset end = next == previous_.segments.end() ? previous_.end : next->first;
     const Offset from = std::max(base, start);
     note_dropped(older, base, std::max(base, explained), saved.end);
     if (from >= end) continue;
+    if (!first_changed) first_changed = std::max(from, first);
     if (from < saved.end && (from < first || follows_untouched_segment(from))) {
       out_.lost = from;
     } else {
@@ -264,12 +314,34 @@ Result<void> PartitionStager::find_loss() {
     }
     if (out_.lost) break;
   }
+  if (!out_.lost && !place_.dense && first_changed) {
+    TRY_ASSIGN(out_.lost,
+               find_lost_key({backup_, older, env_, place_, std::max(start, first), *first_changed,
+                              previous_.end, source_.end, possible_tombstones()}));
+  }
   if (fills_size_limit(*remote)) out_.over_size_below = first;
   if (!place_.dense)
     std::erase_if(out_.dropped, [&](const auto& range) {
       return is_superseded(backup_, older, env_, place_, range.first, range.second);
     });
   return {};
+}
+
+/// Whether the previous backup has every file that would be staged.
+bool PartitionStager::is_up_to_date() const {
+  if (has_folder_ || out_.saved != previous_ || source_.segments.empty()) return false;
+  const auto has = [&](const std::string& name) {
+    return env_.fs.stat(join_path(previous_dir_, name)).has_value();
+  };
+  const auto has_empty = [&](Offset base) {
+    return std::ranges::all_of(
+        std::array{kLogSuffix, kIndexSuffix, kTimeIndexSuffix},
+        [&](const char* suffix) { return previous_bytes(base, suffix) >= 0; });
+  };
+  const auto is_indexed = [](const auto& entry) { return entry.second.stable >= Offset(0); };
+  return has(kStateFile) && std::ranges::all_of(empty_, has_empty) &&
+         std::ranges::all_of(source_.files, has, &SmallFiles::value_type::first) &&
+         std::ranges::all_of(previous_.segments, is_indexed);
 }
 
 Result<StagedPartition> PartitionStager::run() {
@@ -292,9 +364,7 @@ Result<StagedPartition> PartitionStager::run() {
     names += name + text;
   out_.saved.end = source_.end;
   out_.saved.files_crc = crc32c(as_bytes(names));
-  if (!has_folder_ && out_.saved == previous_ && !source_.segments.empty() &&
-      !is_internal_topic(place_.topic))
-    return out_;
+  if (is_up_to_date() && !is_internal_topic(place_.topic)) return out_;
   TRY(complete_folder());
   TRY(sync_source());
   TRY(find_loss());
@@ -305,8 +375,8 @@ Result<StagedPartition> PartitionStager::run() {
 
 Result<StagedPartition> stage_partition(const LogEnv& backup, const LogEnv& staging,
                                         const PartitionPlace& place, const SourcePartition& source,
-                                        const SavedPartition& previous) {
-  return PartitionStager(backup, staging, place, source, previous).run();
+                                        const SavedPartition& previous, TimestampMs since) {
+  return PartitionStager(backup, staging, place, source, previous, since).run();
 }
 
 Result<void> stage_previous(const LogEnv& backup, const LogEnv& staging, const std::string& name,

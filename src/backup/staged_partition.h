@@ -25,11 +25,12 @@ struct StagedPartition {
 };
 
 /// `place` is in `staging`. If the backup is up to date, no folder is made, except for an internal
-/// topic.
+/// topic. `since` is when `previous` was taken.
 [[nodiscard]] Result<StagedPartition> stage_partition(const LogEnv& backup, const LogEnv& staging,
                                                       const PartitionPlace& place,
                                                       const SourcePartition& source,
-                                                      const SavedPartition& previous);
+                                                      const SavedPartition& previous,
+                                                      TimestampMs since = TimestampMs(0));
 /// Stages a partition of the previous backup as it is.
 [[nodiscard]] Result<void> stage_previous(const LogEnv& backup, const LogEnv& staging,
                                           const std::string& name, const SavedPartition& previous);

@@ -29,6 +29,7 @@
 #include "io/disk_watch.h"
 #include "io/served_error.h"
 #include "store/internal_topics.h"
+#include "store/startup_defaults.h"
 
 namespace spool::broker {
 
@@ -119,6 +120,11 @@ Result<void> Broker::start() {
   TRY(listeners_->open(reactors_.front()->loop, std::bind_front(&Broker::accept, this)));
   if (cluster_) TRY(begin_cluster());
   TRY(monitor_.start());
+  if (!cluster_) {
+    const TopicConfig defaults = Settings(options_.configs, options_.node_id).topic_defaults();
+    if (const auto saved = write_startup_defaults(store_.env(), defaults); !saved)
+      log(saved.error().message());
+  }
   TRY(announce());
   for (auto& r : reactors_) {
     Reactor& reactor = *r;
