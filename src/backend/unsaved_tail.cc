@@ -269,7 +269,8 @@ Result<bool> UnsavedTail::has(const TopicInfo& topic, PartitionId partition,
   const Offset changed = is_stored ? missed.value_or(origin.offset) : origin.offset;
   const TopicPartition& source = file_.source(origin.source).at;
   const std::string which = file_.options.kind == ResumeKind::kProduce
-                                ? fmt::format("record {} of the file", changed.value() + 1)
+                                ? fmt::format("record {} of the file{}", changed.value() + 1,
+                                              origin.offset - changed > 1 ? " or a later one" : "")
                                 : fmt::format("offset {} of {}-{}", origin.offset.value(),
                                               source.topic, source.partition.value());
   TRY_ASSIGN(
@@ -321,9 +322,13 @@ void UnsavedTail::update_target(const InputProgress& input) {
     for (const auto& [at, found] : ahead.partitions)
       if (found.last >= input.source(source).next) unpassed.insert(at);
   next.count = count_;
+  const bool advances = !std::ranges::equal(
+      input.sources, file_.state().done.input.sources, [](const auto& a, const auto& b) {
+        return a.next == b.next && a.producer_id == b.producer_id;
+      });
   for (auto& [at, partition] : partitions_) {
-    // Even where the end stays, the checkpoint covers records that were found beyond it.
-    if (partition.records > 0) next.ends[at].last = partition.end.last;
+    // Even where the end stays, a later checkpoint covers records that were found beyond it.
+    if (partition.records > 0 && advances) next.ends[at].last = partition.end.last;
     if (!unpassed.contains(at)) {
       next.ends[at] = partition.end;
       partition.records = 0;

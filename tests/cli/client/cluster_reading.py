@@ -152,6 +152,12 @@ def test_an_open_transaction(root):
         equal(run(brokers, "consume", "t", "-g", "g", "--isolation-level", "read_uncommitted"),
               (0, lines(5), b""))
         equal(run(brokers, "consume", "t", "-g", "g", *more)[:2], (0, b""))
+        for place in (["-b", brokers, *more], ["-d", os.path.join(root, f"log{number}")]):
+            argv = [SPOOL, "consume", "t", *place]
+            young = subprocess.run(argv, capture_output=True, check=True)
+            equal((young.stdout, young.stderr), (lines(3), b""))
+            verbose = subprocess.run([*argv, "-v"], capture_output=True, check=True)
+            equal(verbose.stderr.count(b"a transaction is open at offset 3"), 1)
         equal(run(brokers, "groups", "export", "g")[1], b"t,0,5\n")
         readers = [start(brokers, "consume", "t", "-f", *how, *more)
                    for how in (["-g", "g"], ["-o", "4"])]
