@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <xxhash.h>
 
 #include "backend/resume_lock.h"
 #include "backend/rewind_job.h"
@@ -30,10 +31,13 @@ constexpr std::string_view kStoreAgain =
     "store the lost records again as far as the input still has them, which may repeat others";
 
 /// Far from the producer ids of brokers and of other files.
+std::int64_t job_from_bits(std::uint64_t bits) {
+  return (static_cast<std::int64_t>(bits >> 3) | kMarkingIds) & ~kSourceIdBits;
+}
+
 std::int64_t first_source_id() {
   std::random_device seed;
-  const std::uint64_t bits = (std::uint64_t{seed()} << 32 | seed()) >> 3;
-  return (static_cast<std::int64_t>(bits) | kMarkingIds) & ~kSourceIdBits;
+  return job_from_bits(std::uint64_t{seed()} << 32 | seed());
 }
 
 /// A hard link, as `cp -l` makes one, must keep the checkpoint that it has.
@@ -43,6 +47,12 @@ bool has_other_names(const std::string& path) {
 }
 
 }  // namespace
+
+std::int64_t directory_job(const ResumeState& state) {
+  const std::string& id = state.transactional_id;
+  return id.empty() ? state.next_producer_id & ~kSourceIdBits
+                    : job_from_bits(XXH3_64bits(id.data(), id.size()));
+}
 
 PartitionId PartitionRule::choose(PartitionId source, Offset offset,
                                   const std::optional<std::string_view>& key) const {
@@ -390,10 +400,10 @@ Result<std::vector<TopicInfo>> ResumeFile::check_moved(
 
 void ResumeFile::move_to_directory() {
   CHECK(is_for_cluster() && !state_.pending);
+  state_.next_producer_id = directory_job(state_);
   state_.transactional_id.clear();
   state_.commits.reset();
   state_.producer_id = -1;
-  state_.next_producer_id = first_source_id();
   // A source keeps its producer id only while batches with that id remain to be found.
   for (InputProgress::Source& s : state_.done.input.sources)
     if (s.producer_id == 0 || state_.done.target.unsaved.empty())

@@ -1,5 +1,6 @@
 #pragma once
-/// When the transactional id of a resume file may still change.
+/// When the transactional id of a resume file may still change, and what replaces it in a
+/// directory.
 
 #include "backend/checkpoint.h"
 
@@ -10,5 +11,9 @@ namespace spool {
 [[nodiscard]] inline bool has_used_transactional_id(const ResumeState& state) {
   return state.legacy || state.pending || state.commits || state.producer_id >= 0;
 }
+
+/// What the producer ids of the job's sources share in a directory. For the file of a cluster it
+/// follows from the transactional id, so that an older copy recognizes the batches of later runs.
+[[nodiscard]] std::int64_t directory_job(const ResumeState& state);
 
 }  // namespace spool

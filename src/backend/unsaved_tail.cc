@@ -131,6 +131,10 @@ Result<void> UnsavedTail::find_remains(const TopicInfo& topic, const Bounds& bou
     const auto visit = [&](const BatchView& batch) -> Result<bool> {
       const BatchHeader& h = batch.header;
       if (!by_producer_.contains(h.producer_id)) return true;
+      // A run may have appended it after the loss, so it proves nothing about earlier records.
+      if (loss.ends.contains(partition) &&
+          Offset(last_sequence_in(h)) >= file_.source(by_producer_.at(h.producer_id)).next)
+        return true;
       TargetLoss::Remains& remains = loss.remains[h.producer_id];
       const Offset before = std::exchange(remains.next[partition], Offset(last_sequence_in(h)) + 1);
       remains.records +=

@@ -34,7 +34,10 @@ class UnsavedTail {
   [[nodiscard]] Result<void> add_moved_target(const TopicInfo& topic);
   /// Errc::kConflict if a part of a file was found, which no transaction can take back.
   [[nodiscard]] Result<void> check_for_transactions() const;
-  /// As add_target() has found it.
+  [[nodiscard]] bool has_witness(const TopicPartition& at) const {
+    return partitions_.contains(at) && end_of(at).last;
+  }
+  /// As add_target() has found it, or after the last record that was noted since.
   [[nodiscard]] const TargetProgress::End& end_of(const TopicPartition& at) const {
     return partitions_.at(at).end;
   }

@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 
 #include "client/produce_calls.h"
+#include "client/shorter_log.h"
 #include "log/cursor.h"
 #include "log/lookup.h"
+#include "log/lost_offsets.h"
 #include "log/producers.h"
 #include "record/batch.h"
 #include "record/builder.h"
@@ -81,7 +83,19 @@ Result<Appender::Appended> PartitionWriter::append(MutableBytes batch) {
 Result<void> PartitionWriter::append_all(
     std::span<const MutableBytes> batches,
     const std::function<void(const Appender::Appended&)>& done) {
-  Run run{batches, done};
+  Result<void> kept;
+  const auto note = [&](const Appender::Appended& appended) {
+    if (const Offset end = std::exchange(appended_to_, appended.last + 1); appended.base < end) {
+      env_.reporter.report(shorter_log(place().name(), appended.base, end));
+      kept = note_lost_offsets(place(), appended.base, end);
+    }
+    done(appended);
+  };
+  TRY(append_anywhere({batches, std::cref(note)}));
+  return kept;
+}
+
+Result<void> PartitionWriter::append_anywhere(Run run) {
   Turns turns(server_.dir, server_.give_up);
   for (;;) {
     if (!served_) {

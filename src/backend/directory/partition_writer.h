@@ -68,6 +68,7 @@ class PartitionWriter {
   };
 
   [[nodiscard]] bool is_servers(const Error& error, bool met) const;
+  [[nodiscard]] Result<void> append_anywhere(Run run);
   [[nodiscard]] Result<void> append_here(Run& run);
   [[nodiscard]] Result<void> append_there(Run& run);
   [[nodiscard]] Result<void> begin_line(Run& run);
@@ -89,6 +90,7 @@ class PartitionWriter {
   bool served_ = false;
   std::uint64_t line_ = 0;      ///< the connection that was used last
   bool known_there_ = false;    ///< the server has a batch of ours, and so judges those that follow
+  Offset appended_to_;          ///< the end of our last batch
   std::optional<Offset> from_;  ///< what was not answered is not below
 
   std::mutex mutex_;   ///< guards both below

@@ -9,6 +9,7 @@
 #include "backend/directory/server_options.h"
 #include "backend/directory/topic_changes.h"
 #include "backend/resume_lock.h"
+#include "backend/transactional_id.h"
 #include "backend/user_file.h"
 #include "base/check.h"
 #include "base/clock.h"
@@ -147,12 +148,14 @@ Result<std::unique_ptr<Producer>> ReplayWriter::open(Store& store, const Produce
     TRY(take((resume->kind == ResumeKind::kReplay ? "replay " : "produce --resume ") + file,
              out->resume_lock_));
     TRY_ASSIGN(out->resume_, ResumeFile::open(*resume, false, options.reporter));
-    const std::int64_t job = out->resume_->state().next_producer_id & ~kSourceIdBits;
+    const std::int64_t job = directory_job(out->resume_->state());
     TRY(take("resume " + std::to_string(job), out->job_lock_));  // a copy of the file has it too
     TRY(settle_transactions(store, *out->resume_));
     out->tail_.emplace(out->batches_, *out->resume_,
                        options.copy != ProducerOptions::Copy::kBatches);
-    if (options.transactional) out->transactions_.emplace(store, *out->resume_, *out->tail_);
+    out->watch_.emplace(store, *out->tail_);
+    if (options.transactional)
+      out->transactions_.emplace(store, *out->resume_, *out->tail_, *out->watch_);
   }
   return std::unique_ptr<Producer>(std::move(out));
 }
@@ -160,6 +163,7 @@ Result<std::unique_ptr<Producer>> ReplayWriter::open(Store& store, const Produce
 Result<TopicProducer*> ReplayWriter::add_topic(const TopicInfo& topic) {
   warn_once_of_no_age_limit(store_, topic, options_.reporter);
   if (tail_) {
+    watch_->add(topic);
     TRY_ASSIGN(const std::vector<PartitionId> grown, tail_->add_target(topic));
     if (transactions_) TRY(tail_->check_for_transactions());
     for (const PartitionId partition : grown) {
@@ -240,7 +244,9 @@ Result<void> ReplayWriter::append(Topic& topic, PartitionId partition, Slot& slo
     TRY(transactions_->hold(topic.info(), partition, sealed));
   } else {
     TRY_ASSIGN(auto to, appender(topic.info(), partition));
+    if (watch_) TRY(watch_->check({topic.name(), partition}));
     TRY_ASSIGN(const Appender::Appended at, to->append(sealed));
+    if (watch_) TRY(watch_->check_appended({topic.name(), partition}, at.base));
     note_appended(std::move(to), static_cast<std::int64_t>(sealed.size()));
     if (tail_)
       tail_->note_stored({slot.last.source,
@@ -322,6 +328,7 @@ Result<void> ReplayWriter::wait_for_sync() {
 Result<void> ReplayWriter::checkpoint(const InputProgress& input, Save save) {
   if (transactions_ && (save == Save::kBeside || discarded_)) return status_;
   (void)flush();
+  if (watch_ && status_) note(watch_->check_all());
   if (!status_) return status_;
   if (transactions_ && transactions_->holds_records()) {
     note(transactions_->commit(input));

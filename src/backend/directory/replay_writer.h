@@ -16,6 +16,7 @@
 
 #include "backend/directory/appender_cache.h"
 #include "backend/directory/directory_batches.h"
+#include "backend/directory/restore_watch.h"
 #include "backend/directory/resumed_transactions.h"
 #include "backend/producer.h"
 #include "backend/unsaved_tail.h"
@@ -47,7 +48,9 @@ class ReplayWriter final : public Producer {
   Result<TopicInfo> find_topic(const std::string& name) override { return store_.find_topic(name); }
 
   int wake_fd() const override { return -1; }
-  void poll() override {}
+  void poll() override {
+    if (watch_ && status_) note(watch_->poll());
+  }
   /// Appends what is open. Written on return, not synced.
   bool flush() override;
   bool failed() override { return !status_; }
@@ -109,6 +112,7 @@ class ReplayWriter final : public Producer {
   DirLocks::ByteLock resume_lock_;
   DirLocks::ByteLock job_lock_;                      ///< shared by all copies of the resume file
   std::optional<UnsavedTail> tail_;                  ///< with a resume file
+  std::optional<RestoreWatch> watch_;                ///< the same
   std::optional<ResumedTransactions> transactions_;  ///< if that is transactional
   bool discarded_ = false;
   AppenderCache appenders_;

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/directory/broker_commits.h"
 #include "backend/directory/directory_batches.h"
 #include "backend/directory/server_options.h"
 #include "base/check.h"
@@ -67,9 +68,9 @@ Result<void> settle_transactions(Store& store, ResumeFile& file) {
     TRY_ASSIGN(const auto targets,
                file.check_moved([&](const std::string& name) { return store.find_topic(name); }));
     TRY(settle_by_markers(log, file, targets));
-    file.move_to_directory();
-    return {};
   }
+  TRY(check_broker_commits(store, file));
+  if (file.is_for_cluster()) file.move_to_directory();
   const std::int64_t counted = read_commit_count(store, file);
   const std::int64_t known = state.commits.value_or(0) + (state.pending ? 1 : 0);
   if (counted > known) {
@@ -86,8 +87,13 @@ Result<void> settle_transactions(Store& store, ResumeFile& file) {
   return {};
 }
 
-ResumedTransactions::ResumedTransactions(Store& store, ResumeFile& file, UnsavedTail& tail)
-    : store_(store), file_(file), tail_(tail), transaction_(store, server_options(), true) {}
+ResumedTransactions::ResumedTransactions(Store& store, ResumeFile& file, UnsavedTail& tail,
+                                         RestoreWatch& watch)
+    : store_(store),
+      file_(file),
+      tail_(tail),
+      watch_(watch),
+      transaction_(store, server_options(), true) {}
 
 Result<void> ResumedTransactions::hold(const TopicInfo& topic, PartitionId partition, Bytes batch) {
   uncounted_[{topic.name, partition}] += BatchHeader::decode(batch.data()).count;
@@ -100,6 +106,7 @@ Result<void> ResumedTransactions::save_pending(const InputProgress& input,
                                                const kafka::TxnProducer& producer,
                                                const PartitionOffsets& last) {
   for (const auto& [at, offset] : last) {
+    TRY(watch_.check_appended(at, offset + 1 - uncounted_[at]));
     // Commands share the producer ids of transactions, so the record is the better witness.
     TRY_ASSIGN(const TopicInfo topic, store_.find_topic(at.topic));
     const auto record = local_record(store_.env(), store_.place(topic, at.partition), offset);

@@ -13,6 +13,7 @@
 
 #include <map>
 
+#include "backend/directory/restore_watch.h"
 #include "backend/directory/transaction.h"
 #include "backend/unsaved_tail.h"
 
@@ -25,7 +26,7 @@ namespace spool {
 /// For one thread. Borrows everything.
 class ResumedTransactions {
  public:
-  ResumedTransactions(Store& store, ResumeFile& file, UnsavedTail& tail);
+  ResumedTransactions(Store& store, ResumeFile& file, UnsavedTail& tail, RestoreWatch& watch);
 
   [[nodiscard]] Result<void> hold(const TopicInfo& topic, PartitionId partition, Bytes batch);
   [[nodiscard]] bool holds_records() const { return !transaction_.empty(); }
@@ -42,6 +43,7 @@ class ResumedTransactions {
   Store& store_;
   ResumeFile& file_;
   UnsavedTail& tail_;
+  RestoreWatch& watch_;
   client::Transaction transaction_;
   std::map<TopicPartition, std::int64_t> uncounted_;  ///< held records that `tail_` has not counted
 };

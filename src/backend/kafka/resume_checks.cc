@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "backend/rewind_job.h"
+#include "backend/transactional_id.h"
 #include "base/check.h"
 #include "base/clock.h"
 
@@ -113,14 +114,19 @@ Result<bool> ResumeChecks::read_outcome() {
 
 /// The evidence that a partition has lost the last committed record; empty if there is none.
 Result<std::string> ResumeChecks::loss_in(const TopicPartition& at, const TargetProgress::End& end,
-                                          Offset start, const TargetProgress::End& now) {
+                                          Offset start, const TargetProgress::End& now,
+                                          Offset stable) {
   const Offset last = end.last ? end.last->offset : end.offset - 1;
   if (now.offset <= last) return fmt::format("now ends at {}", now.offset.value());
   if (may_read_ && end.last && last >= start) {
-    const auto record = log_.record_at(at, last, false);
+    auto record = log_.record_at(at, last, last < stable);
+    const bool hidden = last < stable && record && !*record;
+    if (hidden) record = log_.record_at(at, last, false);
     may_read_ = record || record.error().code != Errc::kDenied;
     if (may_read_) TRY(record);
-    if (record && *record == end.last->value) return std::string();
+    // A backup may have the records of a transaction, but not its commit.
+    if (record && *record == end.last->value)
+      return hidden ? fmt::format("the transaction of offset {} is aborted", last.value()) : "";
     if (record && *record) return fmt::format("offset {} now has another record", last.value());
   }
   if (end.leader_epoch < Epoch(0) || now.leader_epoch < Epoch(0)) return std::string();
@@ -131,6 +137,40 @@ Result<std::string> ResumeChecks::loss_in(const TopicPartition& at, const Target
   TRY_ASSIGN(const auto kept, log_.end_of_epoch(at, end.leader_epoch));
   if (!kept || *kept > last) return std::string();
   return fmt::format("a later leader truncated it to {}", kept->value());
+}
+
+/// Prepares loss_in() for these partitions. Returns the last stable offsets of those with a
+/// witness.
+Result<std::map<TopicPartition, Offset>> ResumeChecks::expect_witnesses(
+    const std::vector<TopicPartition>& partitions) {
+  const auto& saved = file_.state().done.target.ends;
+  std::vector<TopicPartition> witnessed = partitions;
+  std::erase_if(witnessed,
+                [&](const auto& at) { return !saved.contains(at) || !saved.at(at).last; });
+  if (witnessed.empty() || !may_read_) return {};
+  TRY_ASSIGN(auto stable, log_.offsets(witnessed, Edge::kLastStable));
+  for (const auto& [at, end] : stable)
+    if (const Offset last = saved.at(at).last->offset; last >= starts_[at] && last < end)
+      log_.expect(at, last);
+  return stable;
+}
+
+Result<void> ResumeChecks::check_after_outage() {
+  if (!log_.take_reconnected()) return {};
+  TRY_ASSIGN(const auto ends, log_.offsets(partitions(), Edge::kEnd));
+  TRY_ASSIGN(auto stable, expect_witnesses(partitions()));
+  const auto check = [&]() -> Result<void> {
+    for (const auto& [at, end] : file_.state().done.target.ends) {
+      if (!end.last || !ends.contains(at)) continue;
+      TRY_ASSIGN(const std::string how, loss_in(at, end, starts_[at], {ends.at(at)}, stable[at]));
+      if (!how.empty())
+        return fail(Errc::kProducerLost, fmt::format("{}: {}", remote::name_of(at), how));
+    }
+    return {};
+  };
+  const auto checked = check();
+  log_.expect_nothing();
+  return checked;
 }
 
 Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
@@ -144,10 +184,7 @@ Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
     starts_.merge(starts);
   }
   may_read_ = true;
-  for (const auto& [at, end] : file_.target().ends)
-    if (ends.contains(at) && end.last && end.last->offset >= starts_.at(at) &&
-        end.last->offset < ends.at(at))
-      log_.expect(at, end.last->offset);
+  TRY_ASSIGN(auto stable, expect_witnesses(partitions));
   TargetLoss loss{topic.name};
   for (const auto& [at, offset] : ends) {
     TargetProgress::End& now = ends_[at] = {offset};
@@ -156,7 +193,7 @@ Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
     if (saved == file_.target().ends.end() || (!saved->second.last && !file_.state().legacy))
       continue;
     const TargetProgress::End& end = saved->second;
-    TRY_ASSIGN(const std::string how, loss_in(at, end, starts_.at(at), now));
+    TRY_ASSIGN(const std::string how, loss_in(at, end, starts_.at(at), now, stable[at]));
     if (how.empty()) {
       now.last = end.last;
       continue;
@@ -173,7 +210,7 @@ Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
 Result<bool> ResumeChecks::survived(const TopicPartition& at, const TargetProgress::End& committed,
                                     const TargetProgress::End& sent, Epoch sent_under) {
   if (committed.last) {
-    TRY_ASSIGN(const std::string how, loss_in(at, committed, Offset(0), sent));
+    TRY_ASSIGN(const std::string how, loss_in(at, committed, Offset(0), sent, Offset(0)));
     if (!how.empty()) return false;
   }
   if (sent_under == sent.leader_epoch) return true;
@@ -212,7 +249,8 @@ Result<void> ResumeChecks::search_later_commits(bool thorough) {
   for (const TopicPartition& at : grown) {
     const Offset start = std::max(from.at(at), starts_.at(at));
     TRY_ASSIGN(const TargetLog::Search search,
-               log_.find_producer(at, start, stable.at(at), file_.state().producer_id, budget));
+               log_.find_producer(at, start, stable.at(at), file_.state().producer_id,
+                                  directory_job(file_.state()), budget));
     if (search.found)
       return file_.accept_outdated(fmt::format("offset {} of {} is from a later run",
                                                search.found->value(), remote::name_of(at)));
@@ -267,6 +305,7 @@ Result<void> ResumeChecks::check_overtaken(const kafka::TxnProducer& taken) {
     TRY(search_later_commits(taken.id == latest_->producer.id &&
                              taken.epoch > latest_->producer.epoch + steps));
   }
+  (void)log_.take_reconnected();
   for (const auto& [at, now] : ends_)
     file_.target().ends[at] = now;
   return {};

@@ -43,6 +43,9 @@ class ResumeChecks {
   [[nodiscard]] Result<bool> survived(const TopicPartition& at,
                                       const TargetProgress::End& committed,
                                       const TargetProgress::End& sent, Epoch sent_under);
+  /// Before a checkpoint replaces the witnesses of the last one. Errc::kProducerLost if the target
+  /// has lost one of them while this run was disconnected.
+  [[nodiscard]] Result<void> check_after_outage();
   /// Before a first count of commits: makes sure that its timeout differs from the coordinator's.
   [[nodiscard]] Result<void> prepare_to_count();
   /// Whether a later check_newest() can detect another process with a copy of the file.
@@ -55,7 +58,9 @@ class ResumeChecks {
   [[nodiscard]] std::optional<std::int64_t> unknown_commits(const Latest& latest) const;
   [[nodiscard]] Result<std::string> loss_in(const TopicPartition& at,
                                             const TargetProgress::End& end, Offset start,
-                                            const TargetProgress::End& now);
+                                            const TargetProgress::End& now, Offset stable);
+  [[nodiscard]] Result<std::map<TopicPartition, Offset>> expect_witnesses(
+      const std::vector<TopicPartition>& partitions);
   [[nodiscard]] std::vector<TopicPartition> partitions() const;
   [[nodiscard]] Result<void> search_later_commits(bool thorough);
 

@@ -267,6 +267,7 @@ void ResumingProducer::update_target(const InputProgress& input) {
 Result<void> ResumingProducer::commit(const InputProgress& input, Save save) {
   TRY(KafkaProducer::finish());
   TRY(note_stored());
+  TRY(checks_->check_after_outage());
   if (!transacts()) {
     phase_ = Phase::kIdle;
     return save_checkpoint(input, save);

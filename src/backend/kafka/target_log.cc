@@ -76,20 +76,20 @@ Result<void> TargetLog::await_stable(const TopicPartition& at, Offset offset) {
 void TargetLog::expect(const TopicPartition& at, Offset offset) {
   if (session_)
     expected_.try_emplace({at, offset}, remote::RawTopic(session_, at.topic), at.partition, offset,
-                          offset + 1, kWitnessFetchBytes, false, remote::Reading::kBeside);
+                          offset + 1, kWitnessFetchBytes, true, remote::Reading::kBeside);
 }
 
 Result<std::optional<std::uint64_t>> TargetLog::record_at(const TopicPartition& at, Offset offset,
                                                           bool committed) {
-  if (committed) TRY(await_stable(at, offset));
+  const auto ahead = committed ? expected_.extract({at, offset}) : decltype(expected_)::node_type();
+  if (committed && !ahead) TRY(await_stable(at, offset));
   if (!session_) return read_by_librdkafka(at, offset, committed);
-  const auto ahead = committed ? decltype(expected_)::node_type() : expected_.extract({at, offset});
   std::optional<remote::RawBatches> own;
   remote::RawBatches& batches =
       ahead ? ahead.mapped()
             : own.emplace(remote::RawTopic(session_, at.topic), at.partition, offset, offset + 1,
                           kWitnessFetchBytes, committed);
-  const auto batch = batches.next_committed();
+  const auto batch = committed ? batches.next_committed() : batches.next();
   if (!batch && batch.error().code != Errc::kOutOfRange) return fail(batch.error());
   if (!batch || !*batch) return std::nullopt;
   Decompressor decompressor;
@@ -124,7 +124,8 @@ Result<std::optional<std::uint64_t>> TargetLog::read_by_librdkafka(const TopicPa
 }
 
 Result<TargetLog::Search> TargetLog::find_producer(const TopicPartition& at, Offset from, Offset to,
-                                                   std::int64_t producer_id, std::int64_t& budget) {
+                                                   std::int64_t producer_id, std::int64_t job,
+                                                   std::int64_t& budget) {
   Search out;
   out.complete = session_ && producer_id >= 0;
   if (!out.complete) return out;
@@ -135,6 +136,8 @@ Result<TargetLog::Search> TargetLog::find_producer(const TopicPartition& at, Off
     if (!batch && batch.error().code != Errc::kDenied && batch.error().code != Errc::kOutOfRange)
       return fail(batch.error());
     out.complete = batch && (budget -= (*batch)->header.size()) > 0;
+    if (batch && ((*batch)->header.producer_id & ~kSourceIdBits) == job)
+      out.found = (*batch)->header.base_offset;
     if (!batch || !(*batch)->header.transactional()) continue;
     if ((*batch)->header.producer_id == producer_id) out.found = (*batch)->header.base_offset;
     out.others = true;

@@ -31,14 +31,21 @@ class TargetLog final : public StoredBatches {
   [[nodiscard]] Result<std::map<TopicPartition, Offset>> offsets(
       const std::vector<TopicPartition>& partitions, Edge edge,
       std::map<TopicPartition, Epoch>* epochs = nullptr);
+  /// Whether the connections were closed since the last call, as a restore of the target requires.
+  [[nodiscard]] bool take_reconnected() {
+    return session_ &&
+           std::exchange(disconnections_, session_->disconnections()) != session_->disconnections();
+  }
   /// Where the records of a leader epoch end now, if that is known.
   [[nodiscard]] Result<std::optional<Offset>> end_of_epoch(const TopicPartition& at, Epoch epoch);
 
-  /// Lets the calls of record_at() without `committed` that will follow share their requests.
+  /// Lets the calls of record_at() with `committed` that will follow share their requests. The
+  /// offset must be stable.
   void expect(const TopicPartition& at, Offset offset);
   void expect_nothing() { expected_.clear(); }
   /// The checksum of the record at an offset below the log end, whatever became of its transaction,
-  /// or only if that was `committed`. nullopt if there is none. Errc::kDenied.
+  /// or only if that was `committed`. A marker counts only for the former. nullopt if there is
+  /// none. Errc::kDenied.
   [[nodiscard]] Result<std::optional<std::uint64_t>> record_at(const TopicPartition& at,
                                                                Offset offset, bool committed);
 
@@ -47,9 +54,11 @@ class TargetLog final : public StoredBatches {
     bool others = false;          ///< other producers have committed transactions there
     bool complete = true;         ///< false: it could not be read, or `budget` ran out
   };
-  /// Searches [from, to), and takes the bytes read from `budget`.
+  /// Searches [from, to), and takes the bytes read from `budget`. What the `job` has stored
+  /// in a directory counts too.
   [[nodiscard]] Result<Search> find_producer(const TopicPartition& at, Offset from, Offset to,
-                                             std::int64_t producer_id, std::int64_t& budget);
+                                             std::int64_t producer_id, std::int64_t job,
+                                             std::int64_t& budget);
 
  private:
   [[nodiscard]] Result<void> await_stable(const TopicPartition& at, Offset offset);
@@ -60,6 +69,7 @@ class TargetLog final : public StoredBatches {
   KafkaBackend& backend_;
   const std::shared_ptr<remote::Session> session_;
   std::map<std::pair<TopicPartition, Offset>, remote::RawBatches> expected_;
+  std::int64_t disconnections_ = 0;
 };
 
 }  // namespace spool

@@ -13,6 +13,7 @@
 #include "client/cluster/request_size.h"
 #include "client/cluster/retry.h"
 #include "client/config/property_roles.h"
+#include "client/shorter_log.h"
 #include "kafka/messages/produce.h"
 #include "kafka/messages/producers.h"
 #include "log/producers.h"
@@ -763,6 +764,9 @@ void NativeProducer::acknowledge(Batch batch, Offset base, TimestampMs append_ti
   const std::int32_t records = batch.records();
   --p.in_flight;
   p.acknowledged_ms = steady_ms();
+  if (base >= Offset(0) && base < p.end)
+    session_->options().reporter.report(shorter_log(name_of(p.at), base, p.end));
+  if (base >= Offset(0)) p.end = base + records;
   acknowledged_bytes_ += batch.bytes;
   batch.builder->reset();
   // The next batch may be a small one of another partition, and stay open for long.

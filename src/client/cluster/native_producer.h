@@ -142,6 +142,7 @@ class NativeProducer {
     std::int32_t sequence = 0;
     std::int32_t in_flight = 0;
     std::optional<std::int64_t> acknowledged_ms = {};
+    Offset end{0};  ///< of the last acknowledged batch
   };
   struct Batch {
     Partition* partition = nullptr;

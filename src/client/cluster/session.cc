@@ -392,6 +392,7 @@ Result<void> Session::check(ErrorCode code, const std::string& subject,
 }
 
 void Session::disconnect() {
+  ++disconnections_;
   coordinator_.reset();
   bootstrap_.reset();
   witness_.reset();

@@ -144,6 +144,8 @@ class Session {
   void expire();
   /// What has silenced one connection, such as a gateway's restart, has often silenced them all.
   void disconnect();
+  /// How often that was done. While this stays the same, no broker in use has been restarted.
+  [[nodiscard]] std::int64_t disconnections() const { return disconnections_; }
 
  private:
   struct Broker {
@@ -167,6 +169,7 @@ class Session {
   std::map<std::int32_t, Broker> brokers_;
   std::map<std::string, Topic> topics_;
   std::int64_t error_patience_ms_ = 0;
+  std::int64_t disconnections_ = 0;
   std::int64_t trouble_since_ms_ = -1;
   std::int64_t alive_ms_ = steady_ms();
   std::int64_t metadata_ms_ = alive_ms_;

@@ -1,0 +1,97 @@
+#include "backend/directory/broker_commits.h"
+
+#include <set>
+
+#include <fmt/format.h>
+
+#include "backend/directory/directory_batches.h"
+#include "backend/directory/txn_log.h"
+#include "backend/transactional_id.h"
+#include "record/marker.h"
+
+namespace spool {
+namespace {
+
+struct BrokerRuns {
+  std::set<std::int64_t> producer_ids;
+  bool has_later = false;  ///< the coordinator has given out epochs that the file does not know
+};
+
+BrokerRuns find_broker_runs(Store& store, const ResumeFile& file) {
+  const ResumeState& state = file.state();
+  BrokerRuns out;
+  if (file.is_for_cluster() && state.producer_id >= 0) out.producer_ids.insert(state.producer_id);
+  // A job that moves to a cluster is named there after its number.
+  const std::string moved = fmt::format("-{:016x}", directory_job(state));
+  // Only further evidence: a user may be unable to read it.
+  for (const auto& [id, known] : client::TxnLog(store).all().value_or(client::TxnLog::All())) {
+    if (id != state.transactional_id && !id.ends_with(moved)) continue;
+    const kafka::TxnProducer& latest = known.record.producer;
+    out.producer_ids.insert({latest.id, known.record.previous_producer_id});
+    out.has_later =
+        out.has_later || latest.id != state.producer_id || latest.epoch > state.producer_epoch + 1;
+  }
+  return out;
+}
+
+struct CommitSearch {
+  std::optional<Offset> found;
+  bool complete = true;  ///< no batch has been removed
+};
+
+Result<CommitSearch> find_broker_commit(StoredBatches& log, const TopicInfo& topic,
+                                        PartitionId partition, Offset from, Offset log_start,
+                                        const BrokerRuns& runs) {
+  CommitSearch out{std::nullopt, log_start <= from + 1};  // a marker follows the noted end
+  std::map<std::int64_t, Offset> open;
+  Offset due = std::max(from, log_start);
+  TRY(log.read(topic, partition, due, [&](const BatchView& batch) -> Result<bool> {
+    const BatchHeader& h = batch.header;
+    if (std::exchange(due, h.next_offset()) < h.base_offset) out.complete = false;
+    if (!h.transactional() || !runs.producer_ids.contains(h.producer_id)) return true;
+    if (!h.control()) {
+      open.try_emplace(h.producer_id, h.base_offset);
+    } else if (const auto first = open.extract(h.producer_id); first && h.count > 0) {
+      TRY_ASSIGN(const std::int16_t type, control_type(batch));
+      if (type == kControlCommit) out.found = first.mapped();
+    }
+    return !out.found;
+  }));
+  return out;
+}
+
+}  // namespace
+
+Result<void> check_broker_commits(Store& store, ResumeFile& file) {
+  if (file.state().legacy) return {};
+  const TargetProgress& saved = file.state().done.target;
+  DirectoryBatches log(store);
+  std::optional<BrokerRuns> runs;
+  std::string unsure;
+  for (const auto& [name, target] : saved.targets) {
+    const auto topic = store.find_topic(name);
+    if (!topic || topic->id != target.id) continue;  // reported when the topic is opened
+    for (const PartitionId partition : topic->partitions) {
+      const auto end = saved.ends.find({name, partition});
+      const Offset from = end != saved.ends.end() ? end->second.offset : Offset(0);
+      TRY_ASSIGN(const auto bounds, log.bounds(*topic, partition));
+      if (bounds.end <= from + 1) continue;  // a transaction has a record and a marker
+      if (!runs) runs = find_broker_runs(store, file);
+      if (runs->producer_ids.empty()) return {};
+      TRY_ASSIGN(const CommitSearch search,
+                 find_broker_commit(log, *topic, partition, from, bounds.start, *runs));
+      if (search.found)
+        return file.accept_outdated(fmt::format("offset {} of {}-{} is from a later run",
+                                                search.found->value(), name, partition.value()));
+      if (!search.complete && runs->has_later) unsure = name;
+    }
+  }
+  if (!unsure.empty())
+    file.reporter().warning(
+        fmt::format("'{}' may be older than records that topic '{}' has since removed",
+                    file.options.path, unsure),
+        {"if that file was restored or copied, records are stored a second time"});
+  return {};
+}
+
+}  // namespace spool

@@ -1,0 +1,46 @@
+#pragma once
+/// Notices that a partition was restored under a run with a resume file. That must happen before
+/// the next append, whose witness would replace the one that proves the loss.
+///
+/// A look costs one stat() of the partition's folder, and the log is read only if that has changed.
+/// A loss is Errc::kProducerLost: the command starts over, and compares its file with the target.
+
+#include <array>
+#include <map>
+
+#include "backend/unsaved_tail.h"
+
+namespace spool {
+
+/// For one thread. Borrows everything.
+class RestoreWatch {
+ public:
+  RestoreWatch(Store& store, const UnsavedTail& tail) : store_(store), tail_(tail) {}
+
+  /// Just before UnsavedTail::add_target().
+  void add(const TopicInfo& topic);
+  [[nodiscard]] Result<void> check(const TopicPartition& at);
+  /// For records that were appended at `base`, and that the tail has yet to note.
+  [[nodiscard]] Result<void> check_appended(const TopicPartition& at, Offset base);
+  [[nodiscard]] Result<void> check_all();
+  /// check_all() once a second, but for folders that a restore may still be writing.
+  [[nodiscard]] Result<void> poll();
+
+ private:
+  /// The inode and its change time, which unlike the modification time no copy preserves.
+  using Stamp = std::array<std::int64_t, 3>;
+  struct Watched {
+    std::string folder;
+    Stamp checked;
+    Stamp polled;
+  };
+  [[nodiscard]] static Stamp stamp_of(const std::string& folder);
+
+  Store& store_;
+  const UnsavedTail& tail_;
+  std::map<std::string, TopicInfo> topics_;
+  std::map<TopicPartition, Watched> watched_;
+  std::int64_t next_poll_ms_ = 0;
+};
+
+}  // namespace spool
