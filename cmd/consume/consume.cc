@@ -19,6 +19,7 @@
 #include "reader/consume_args.h"
 #include "reader/group_args.h"
 #include "reader/read_end.h"
+#include "reading/compacted_meanwhile.h"
 #include "reading/last_per_key.h"
 #include "reading/read_range.h"
 #include "reading/record_decoder.h"
@@ -317,6 +318,11 @@ Result<void> ConsumeLoop::run(Backend& backend) {
             "topic '{}' is compacted, so keys that changed after --until may be missing",
             topic.name));
   }
+  MissedKeys missed_keys;
+  // The next run of a group reads the updates.
+  if (!group_.name && !group_.commits() && !options_.tail && !options_.from_nth)
+    for (const ConsumedPartition& p : subscription_.partitions())
+      missed_keys.add(p);
   if (options_.scans_first())
     for (const std::string& topic : subscription_.topic_names()) {
       if (stopping()) break;
@@ -342,6 +348,8 @@ Result<void> ConsumeLoop::run(Backend& backend) {
         fmt::format(
             "compaction or retention removed the records of {} keys while they were being read", n),
         {"run the command again"});
+  if (complete && !output_.failed() && !decode_error_)
+    missed_keys.warn(backend, consumer_, context_.account());
   return {};
 }
 

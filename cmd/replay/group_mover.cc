@@ -14,7 +14,7 @@ namespace {
 
 using PlaceKind = OffsetTranslator::Place::Kind;
 
-/// A verbatim copy has no notes, so this replaces empty metadata to mark a copied offset. It is
+/// In a verbatim copy this replaces empty metadata, to mark a copied offset. It is
 /// base64, because Kafka Streams decodes metadata.
 constexpr std::string_view kCopiedMark = "c3Bvb2wgcmVwbGF5";
 /// The mark of older releases.
@@ -31,9 +31,11 @@ std::string moved_key(const std::string& group, const CopiedPartition& copy) {
 
 }  // namespace
 
-Result<void> check_groups(Backend& source, const std::vector<TopicInfo>& topics,
-                          const ReplayOptions& options, const ConsumerOptions& reading) {
+Result<std::vector<Error>> missing_groups(Backend& source, const std::vector<TopicInfo>& topics,
+                                          const ReplayOptions& options,
+                                          const ConsumerOptions& reading) {
   TRY_ASSIGN(const auto admin, source.admin());
+  std::vector<Error> out;
   for (const std::string& name : options.groups) {
     TRY_ASSIGN(const auto group, admin->fetch_offsets(name));
     const auto selected = [&](const auto& offset) {
@@ -43,10 +45,16 @@ Result<void> check_groups(Backend& source, const std::vector<TopicInfo>& topics,
     const std::string none =
         group ? fmt::format("group '{}' has no offsets in the replayed topics", name)
               : unknown_group(name).context + " on the source";
-    if (!options.read.follow) return fail(Errc::kNotFound, none);
-    reading.reporter.event(none + "; waiting for its first commit");
+    if (options.read.follow) {
+      reading.reporter.event(none + "; waiting for its first commit");
+    } else {
+      out.push_back(Error{Errc::kNotFound, 0, none}.with_hint(
+          options.verbatim ? "that does not stop the copy; if the group is gone for good, remove "
+                             "it from --groups"
+                           : ""));
+    }
   }
-  return {};
+  return out;
 }
 
 Result<std::unique_ptr<GroupMover>> GroupMover::open(Backend& from, Backend& to,
@@ -123,9 +131,15 @@ Result<bool> GroupMover::commit(const std::string& name, Group& group, const std
     const TopicPartition at{copy->target->name, copy->partition};
     const std::optional<Offset> present = committed_offset(record, at);
     const auto note = notes.find(moved_key(name, *copy));
+    const auto is_mark = [](const std::string& text) {
+      return text == kTranslated || text == kCopiedMark;
+    };
+    // A reset keeps the metadata, so in a verbatim copy a mark counts only at the source's offset.
+    if (options_.verbatim && present == offset &&
+        is_mark(without_witness(record->offsets.at(at).metadata)))
+      noted[moved_key(name, *copy)] = std::to_string(offset.value());
     const bool ours =
-        present && (record->offsets.at(at).metadata == kTranslated ||
-                    record->offsets.at(at).metadata == kCopiedMark ||
+        present && ((!options_.verbatim && is_mark(record->offsets.at(at).metadata)) ||
                     (note != notes.end() && note->second == std::to_string(present->value())));
     const bool first = std::exchange(last.source, offset) < Offset(0);
     OffsetTranslator::Place place{offset};
@@ -167,7 +181,7 @@ Result<bool> GroupMover::replaces(const std::string& name, const CopiedPartition
   const auto leave = [&](std::string_view why) {
     const std::string text = fmt::format("group '{}' keeps offset {} of {}, because {}", name,
                                          present.value(), target_place(copy), why);
-    if (file_ == nullptr && options_.read.follow)
+    if (file_ == nullptr)
       reporter_.event(text);
     else
       JobAdvice{reporter_, file_}.give(

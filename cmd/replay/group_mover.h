@@ -67,9 +67,10 @@ class GroupMover {
   std::map<std::string, Group> groups_;
 };
 
-/// Errc::kNotFound for a group without offsets in these topics; with -f only an event.
-[[nodiscard]] Result<void> check_groups(Backend& source, const std::vector<TopicInfo>& topics,
-                                        const ReplayOptions& options,
-                                        const ConsumerOptions& reading);
+/// Errc::kNotFound for each group without offsets in these topics; with -f only an event.
+[[nodiscard]] Result<std::vector<Error>> missing_groups(Backend& source,
+                                                        const std::vector<TopicInfo>& topics,
+                                                        const ReplayOptions& options,
+                                                        const ConsumerOptions& reading);
 
 }  // namespace spool

@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "mirror/replay_verbatim.h"
 #include "reader/read_end.h"
+#include "reading/compacted_meanwhile.h"
 #include "reading/read_range.h"
 #include "reading/record_output.h"
 #include "replay/replayer.h"
@@ -320,8 +321,10 @@ Result<void> Replayer::replay() {
   const bool follow = options_.read.follow;
   const bool merged = needs_merge();
   TimeMerge merge(readers);
+  MissedKeys missed_keys;
   turn_ = sources_.begin();
   for (ReplaySource& s : sources_) {
+    missed_keys.add(s);
     if (follow) TRY(s.open(s.start, Access::kInterleaved, sources_.size()));
     if (!follow && !merged) s.expect(Access::kScan);
   }
@@ -342,6 +345,7 @@ Result<void> Replayer::replay() {
         return fail(topic_deleted(*deleted.begin()));
       for (ReplaySource& s : sources_)
         s.done = std::max(s.done, s.position());  // markers at the end count too
+      missed_keys.warn(*ends_.from, consumer_, account());
       break;
     }
     TRY_ASSIGN(const Flow flow, handle(static_cast<ReplaySource&>(*reader)));
@@ -414,6 +418,7 @@ Replayer::Outcome Replayer::run() {
   if (!options_.read.follow)
     for (const auto& [topic, error] : ends_.refused)
       out.errors.push_back(error);
+  out.errors.insert(out.errors.end(), ends_.passed.begin(), ends_.passed.end());
   if (!stored) out.errors.push_back(with_first_unstored(stored.error()));
   if (stored) explain();
   return out;

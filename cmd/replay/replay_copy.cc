@@ -9,6 +9,7 @@
 #include "mirror/copy_limits.h"
 #include "mirror/provisional_markers.h"
 #include "mirror/replay_verbatim.h"
+#include "reading/compacted_meanwhile.h"
 #include "replay/replayer.h"
 
 namespace spool {
@@ -47,6 +48,8 @@ Result<void> Replayer::copy_rounds() {
   });
   now_copying = &copy;
   const bool follow = options_.read.follow;
+  const std::int64_t began_ms = steady_ms();
+  int round = 0;
   for (bool first = true;; first = false) {
     TRY(choose_ends());
     std::set<std::string> lifted;
@@ -65,12 +68,38 @@ Result<void> Replayer::copy_rounds() {
       TRY(leave_out(topic, all.error()));
     }
     if (!follow) {
+      TRY_ASSIGN(const bool again, needs_another_round(++round, began_ms));
+      if (again) continue;
       phase_ = Phase::kDone;
       return {};
     }
     TRY_ASSIGN(const Flow flow, await_records());
     if (flow == Flow::kStop) return {};
   }
+}
+
+/// Without -f. If compaction may have removed keys ahead of the copy, it goes on to their updates.
+Result<bool> Replayer::needs_another_round(int round, std::int64_t began_ms) {
+  constexpr int kRoundsMax = 4;
+  PartitionOffsets thinned;
+  bool bounded = false;
+  for (ReplaySource& s : sources_) {
+    if (!std::exchange(s.thinned, false) || s.until < s.end) continue;
+    thinned[s.at()] = s.end;
+    bounded = bounded || s.until != kNoLimit;
+  }
+  const auto topics = compacted_meanwhile(*ends_.from, consumer_, thinned, began_ms);
+  if (topics.empty() || round == kRoundsMax || bounded || !ends_.refused.empty()) {
+    warn_of_missed_keys(consumer_.options.reporter, topics);
+    return false;
+  }
+  moment_.reset();
+  TRY(load_source_ends());
+  for (ReplaySource& s : sources_) {
+    s.start = std::max(s.start, s.done);
+    s.end = s.fetcher->last_stable;
+  }
+  return true;
 }
 
 /// Sets where the next round ends.
@@ -109,8 +138,10 @@ Result<void> Replayer::leave_out(const std::string& topic, Error error) {
 Result<bool> Replayer::copy_source(VerbatimCopy& copy, ReplaySource& s, bool first) {
   using Proof = VerbatimCopy::Proof;
   TRY(consumer_.load_offsets({s.fetcher.get()}, {}));
-  TRY_ASSIGN(const bool all,
-             copy.copy(s, *s.info, s.target->info(), first ? Proof::kNeeded : Proof::kGiven));
+  auto copied = copy.copy(s, *s.info, s.target->info(), first ? Proof::kNeeded : Proof::kGiven);
+  if (copy.gap()) ends_.passed.push_back(*copy.gap());
+  TRY_ASSIGN(const bool all, std::move(copied));
+  s.thinned = copy.thinned();
   s.fetcher->close();
   if (!all) return false;
   s.finish();

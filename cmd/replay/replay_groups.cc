@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "base/text_file.h"
+#include "mirror/copied_offsets.h"
 #include "replay/replayer.h"
 
 namespace spool {
@@ -99,6 +100,12 @@ Result<void> Replayer::move_groups() {
   TRY_ASSIGN(const GroupOffsets offsets,
              options_.verbatim ? covered_offsets()
                                : read_group_offsets(groups_->source(), options_.groups));
+  if (options_.verbatim) {
+    const CopiedOffsets before = read_copied_offsets(*ends_.store);
+    CopiedOffsets now = before;
+    TRY(groups_->move(offsets, copies, now));
+    return save_copied_offsets(*ends_.store, before, std::move(now));
+  }
   TRY_ASSIGN(const bool moved, groups_->move(offsets, copies, notes_));
   changed_ = changed_ || (moved && file_ != nullptr);
   return {};

@@ -276,8 +276,11 @@ Result<Replayer::Outcome> ReplayCommand::attempt() {
       run_.first_ranges[r.at()] = {r.start, r.until};
   }
   reached_source_ = true;
-  if (!options_.groups.empty() && ends.refused.empty())
-    TRY(check_groups(*ends.from, ends.topics, options_, ends.consumer->options));
+  if (!options_.groups.empty() && ends.refused.empty()) {
+    TRY_ASSIGN(ends.passed,
+               missing_groups(*ends.from, ends.topics, options_, ends.consumer->options));
+    if (!ends.passed.empty() && !options_.verbatim) return fail(ends.passed.front());
+  }
   std::unique_ptr<Backend> destination;
   if (to_) {
     TRY_ASSIGN(destination, open_destination(ends));

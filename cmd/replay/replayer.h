@@ -56,6 +56,7 @@ struct ReplaySource : PartitionReader {
   std::optional<OffsetRanges> ranges;   ///< of its copy, if that has a partition of its own
   bool after_commit = true;             ///< a checkpoint has come since the last of them
   std::optional<Offset> copied_to;      ///< the limit of the last complete verbatim round
+  bool thinned = false;                 ///< that round has passed offsets without a record
   bool in_doubt = false;                ///< the copy has aborted a transaction of unknown outcome
 };
 
@@ -106,6 +107,7 @@ struct ReplayEnds {
   ReplayWriter* writer = nullptr;
   Store* store = nullptr;                     ///< the writer's
   std::map<std::string, Error> refused = {};  ///< topics that a verbatim copy leaves out
+  std::vector<Error> passed = {};             ///< what it goes on after, and fails for at its end
 };
 
 /// Whether a verbatim copy of other topics can go on after this error.
@@ -178,6 +180,7 @@ class Replayer {
   [[nodiscard]] Result<void> copy();
   [[nodiscard]] Result<void> copy_rounds();
   [[nodiscard]] Result<void> choose_ends();
+  [[nodiscard]] Result<bool> needs_another_round(int round, std::int64_t began_ms);
   [[nodiscard]] Result<void> leave_out(const std::string& topic, Error error);
   [[nodiscard]] Result<TopicInfo> lift_limits(const TopicInfo& source, TopicInfo copy);
   [[nodiscard]] Result<void> follow_limits(const ReplaySource& source);

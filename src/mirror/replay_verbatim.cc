@@ -5,8 +5,11 @@
 #include <fmt/format.h>
 
 #include "backend/group_start.h"
+#include "backup/closing.h"
+#include "base/shell_words.h"
 #include "log/checkpoint.h"
 #include "mirror/provisional_markers.h"
+#include "record/builder.h"
 
 namespace spool {
 
@@ -47,9 +50,10 @@ Result<void> VerbatimCopy::check_continues(PartitionReader& source, const TopicI
   };
   if (end_ > source.fetcher->high_watermark)
     return refuse(fmt::format("but the source ends at {}", source.fetcher->high_watermark.value()));
-  if (end_ < source.fetcher->log_start && !consumer_.options.follow)
-    return refuse(fmt::format("but the source starts at {}", source.fetcher->log_start.value()));
-  TRY(retained_from(consumer_, *source.fetcher, end_));
+  if (end_ < source.fetcher->log_start && proof == Proof::kNeeded &&
+      (topic.id ? topic.id != place.topic_id : !consumer_.options.follow))
+    return refuse(fmt::format("but the source starts at {} and does not have its topic ID",
+                              source.fetcher->log_start.value()));
   // There may be nothing left to compare with.
   if (end_ <= source.fetcher->log_start || proof == Proof::kGiven || target.log_start == end_)
     return {};
@@ -65,14 +69,89 @@ Result<void> VerbatimCopy::check_continues(PartitionReader& source, const TopicI
   return {};
 }
 
+/// For a target that ends below the start of its source.
+Result<void> VerbatimCopy::cross_gap(PartitionReader& source) {
+  const PartitionPlace place = appender_->place();
+  const Offset start = source.fetcher->log_start;
+  if (consumer_.options.follow) {
+    TRY(retained_from(consumer_, *source.fetcher, end_));
+  } else {
+    const Error gap{Errc::kConflict, 0,
+                    fmt::format("{} in '{}' ends at offset {}, but the source starts at {}",
+                                place.name(), store_.root(), end_.value(), start.value())};
+    if (const auto counted = consumer_.options.lose(source.name(), end_, start, {}); !counted)
+      return fail(gap.code, gap.context, counted.error().hints);
+    gap_ = gap.with_hint(
+        "the copy continues after that gap; copy more often, or raise the source's retention");
+  }
+  source.fetcher->close();
+  TRY(source.fetcher->seek(start, Access::kStored, 1));
+  std::optional<Offset> next;
+  if (start < source.fetcher->last_stable) {
+    TRY_ASSIGN(const auto batch, source.fetcher->next_stored(start));
+    if (batch) next = batch->header.base_offset;
+  }
+  source.fetcher->close();
+  // Provisional markers stay, because the gap may have held the real ones.
+  const Offset gap_end = std::max(end_, std::min(start, next.value_or(start)));
+  end_ = std::min(gap_end, appender_->next_offset());
+  TRY(remove_provisional_markers(store_.env(), appender_->appender(), end_));
+  TRY_ASSIGN(const auto open, backup::unfinished_transactions(store_, place));
+  std::vector<TxnMarker> markers;
+  for (const OpenTransaction& t : open) {
+    if (end_ + std::ssize(markers) == gap_end) break;
+    markers.push_back({t.producer.id, t.producer.epoch, kProvisionalEpoch, false});
+    consumer_.options.reporter.warning(
+        fmt::format("{}: the copy aborts the transaction at offset {}, whose outcome may have been "
+                    "deleted",
+                    source.name(), t.first.value()));
+  }
+  if (!markers.empty()) TRY(backup::append_markers(store_.env(), place, markers));
+  TRY(appender_->open_alone());
+  end_ = appender_->next_offset();
+  if (next || end_ >= start) return {};
+  // No batch follows yet, but the copy's end must reach the offsets of its groups.
+  TRY(appender_->append_as_it_stands(
+      empty_batch(start - 1, start, appender_->appender().end().epoch), end_));
+  end_ = start;
+  return {};
+}
+
+void VerbatimCopy::tell_of_earlier(const PartitionReader& source, const TopicInfo& to,
+                                   Offset target_start) const {
+  const Offset end = std::min(target_start, source.limit());
+  if (source.start >= end) return;
+  // A copy that is kept up to date may expire its records sooner than the source.
+  const TopicConfig& c = to.config;
+  const bool expected =
+      (end_ < source.limit() || consumer_.options.follow) && c.deletes() &&
+      ((c.is_set("retention.ms") && c.retention_ms() >= 0) || c.retention_bytes() >= 0);
+  consumer_.options.reporter.report(
+      {expected ? Level::kAdvice : Level::kWarning,
+       fmt::format(
+           "{} in '{}' starts at offset {}, so a verbatim copy cannot bring back offsets {} "
+           "to {}",
+           appender_->place().name(), store_.root(), target_start.value(), source.start.value(),
+           end.value() - 1),
+       {"to copy them to another topic, run: " +
+        spool_command(fmt::format("replay {} -p {} -o {}:{} --speed max --to-dir {} --to-topic {}",
+                                  shell_word(source.at().topic), source.at().partition.value(),
+                                  source.start.value(), end.value(), shell_word(store_.root()),
+                                  shell_word(to.name + "-earlier")))}});
+}
+
 Result<bool> VerbatimCopy::copy(PartitionReader& source, const TopicInfo& topic,
                                 const TopicInfo& to, Proof proof) {
+  gap_.reset();
   TRY(open(source.at().partition, to));
   const PartitionPlace place = appender_->place();
   TRY_ASSIGN(const PartitionView view, view_partition(store_.env(), place));
   // Retention may have removed records while earlier partitions were copied.
-  if (view.log_start == view.log_end)
-    TRY(retained_from(consumer_, *source.fetcher, std::max(source.start, end_), source.limit()));
+  if (view.log_start == view.log_end) {
+    const bool continues = end_ > Offset(0) && source.start <= source.fetcher->log_start;
+    TRY(retained_from(consumer_, *source.fetcher, continues ? end_ : std::max(source.start, end_),
+                      source.limit()));
+  }
   source.start = std::max(source.start, source.fetcher->log_start);
   // What a copy had may have expired there: it goes on where that ended.
   empty_ = view.log_start == view.log_end && end_ <= source.start;
@@ -82,12 +161,17 @@ Result<bool> VerbatimCopy::copy(PartitionReader& source, const TopicInfo& topic,
     if (proof == Proof::kNeeded) {
       TRY_ASSIGN(end_, end_of_copied(store_.env(), place, view));
     }
-    TRY(check_continues(source, topic, view, proof));
+    const auto continues = check_continues(source, topic, view, proof);
+    if (proof == Proof::kNeeded && (continues || topic.id == to.id))
+      tell_of_earlier(source, to, view.log_start);
+    TRY(continues);
+    if (end_ < source.fetcher->log_start) TRY(cross_gap(source));
     TRY(remove_provisional_markers(store_.env(), appender_->appender(), end_));
     writer_.note_appended(appender_, 0);  // an earlier run may have been killed before it synced
     from = std::max(end_, source.fetcher->log_start);
   }
   reached_ = source.limit();
+  unseen_ = reached_ - from;
   if (from < source.limit()) {
     TRY_ASSIGN(const bool all, copy_batches(source, from));
     if (!all) return false;
@@ -121,6 +205,7 @@ Result<bool> VerbatimCopy::copy_batches(PartitionReader& source, Offset from) {
               h.last_offset().value(),
               h.base_offset < end_ ? "" : fmt::format(", not at {}", source.start.value())));
     TRY(append(source, *batch));
+    unseen_ -= h.count - std::max<std::int64_t>(from - h.base_offset, 0);
   }
 }
 

@@ -1,0 +1,36 @@
+#pragma once
+/// A reader stops where the log ended when it began. If a key is updated beyond that end, and
+/// compaction removes its old record before the reader gets there, the reader misses the key.
+
+#include <string>
+#include <vector>
+
+#include "backend/backend.h"
+#include "backend/partition_reader.h"
+#include "runtime/account.h"
+
+namespace spool {
+
+/// The topics for which that cannot be ruled out. The readers began at `began_ms` of the steady
+/// clock, and have reached these log ends.
+[[nodiscard]] std::vector<std::string> compacted_meanwhile(Backend& backend, Consumer& consumer,
+                                                           const PartitionOffsets& ends,
+                                                           std::int64_t began_ms);
+
+void warn_of_missed_keys(const Reporter& reporter, const std::vector<std::string>& topics);
+
+/// Both of these, for a command that reads records.
+class MissedKeys {
+ public:
+  /// Before the reader begins.
+  void add(const PartitionReader& reader);
+  /// Once all have ended. Asks the source only if some offset had no record.
+  void warn(Backend& backend, Consumer& consumer, const Account& account) const;
+
+ private:
+  PartitionOffsets ends_;
+  std::int64_t offsets_ = 0;
+  std::int64_t began_ms_ = steady_ms();
+};
+
+}  // namespace spool
