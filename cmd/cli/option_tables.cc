@@ -501,7 +501,7 @@ constexpr auto kCommands = std::to_array<CommandDef>({
     {"topics",
      "list | create T... | alter T | describe [T...] | delete T... | trim T | offsets T | "
      "verify [T...] | repair [T...] | compact T... | abort T | reassign [T...] | dump FILE|T... "
-     "| backup DIR | tier [URL] | offload [T...] | restore URL [T...] [OPTIONS]",
+     "| backup DIR | tier [URL] | offload [T...] | restore DIR|URL [T...] [OPTIONS]",
      "create, list, configure, trim, repair and delete topics", kTopics},
     {"groups", "list | describe [G...] | delete G... | delete-offsets G | export G | copy G G",
      "show, copy and delete consumer groups", kGroups},

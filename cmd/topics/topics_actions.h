@@ -52,6 +52,7 @@ struct TopicsCall {
 [[nodiscard]] Result<int> topics_tier(TopicsCall& call);
 [[nodiscard]] Result<int> topics_offload(TopicsCall& call);
 [[nodiscard]] Result<int> topics_restore(TopicsCall& call);
+[[nodiscard]] Result<int> topics_restore_store(TopicsCall& call);
 [[nodiscard]] int topics_verify(const TopicsCall& call);
 [[nodiscard]] int topics_repair(const TopicsCall& call);
 [[nodiscard]] int topics_compact(const TopicsCall& call);

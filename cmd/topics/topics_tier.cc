@@ -1,4 +1,4 @@
-/// `spool topics tier`, `offload` and `restore`.
+/// `spool topics tier`, `offload` and `restore URL`.
 
 #include <algorithm>
 
@@ -108,8 +108,7 @@ Result<int> topics_offload(TopicsCall& call) {
   return call.status_after(topics.size());
 }
 
-Result<int> topics_restore(TopicsCall& call) {
-  if (call.words.empty()) return fail(Errc::kUsage, "restore needs the URL of a store");
+Result<int> topics_restore_store(TopicsCall& call) {
   const Store::Options common = store_options(call.common);
   tier::RestoreOptions options{.url = {},
                                .topics = {call.words.begin() + 1, call.words.end()},

@@ -14,6 +14,7 @@
 #include "log/remove_segments.h"
 #include "log/segment.h"
 #include "log/trim.h"
+#include "store/import_topics.h"
 #include "store/internal_topics.h"
 #include "store/log_dir.h"
 #include "store/reserve.h"
@@ -167,6 +168,23 @@ Result<void> check_no_folder(const LogEnv& env, const std::string& topic,
   return {};
 }
 
+Result<void> import_checkpoints(const LogEnv& env, const std::string& from,
+                                const std::set<std::string>& topics) {
+  const auto is_imported = [&](const CheckpointEntry& e) { return topics.contains(e.topic); };
+  for (const char* name : kCheckpoints) {
+    const std::string path = join_path(env.root, name);
+    TRY_ASSIGN(const Checkpoint imported, read_checkpoint(env.fs, join_path(from, name)));
+    TRY_ASSIGN(Checkpoint merged, read_checkpoint(env.fs, path));
+    if (std::erase_if(merged.entries, is_imported) == 0 &&
+        std::ranges::none_of(imported.entries, is_imported))
+      continue;
+    std::ranges::copy_if(imported.entries, std::back_inserter(merged.entries), is_imported);
+    TRY(replace_file(env.fs, path, format_checkpoint(merged.entries), env.file_mode,
+                     Durability::kNamed));
+  }
+  return {};
+}
+
 tl::unexpected<Error> not_ours(const std::string& name, const char* what) {
   return fail(Errc::kConflict,
               fmt::format("topic '{}' cannot be {}: its partition directories came from elsewhere "
@@ -280,6 +298,51 @@ Result<TopicInfo> Store::adopt_topic(const std::string& name, const Uuid& id,
   remember_catalogue(env_, std::move(catalogue));
   fill_reserve(env_);
   return topic_info(entry);
+}
+
+Result<void> import_topics(Store& store, const std::string& from,
+                           const std::vector<ImportedTopic>& topics,
+                           const std::function<Result<void>()>& before_commit) {
+  const LogEnv& env = store.env();
+  TRY_ASSIGN(const auto operation, env.locks.begin());
+  TRY_ASSIGN(const auto byte, env.locks.lock_byte("topics"));
+  TRY_ASSIGN(Catalogue catalogue, read_catalogue(env.fs, env.root));
+  std::set<std::string> names;
+  for (const auto& [entry, ours] : topics) {
+    // Another restore may have been first, so these folders may be those of a live topic.
+    for (const LeavingTopic& earlier : catalogue.leaving)
+      if (earlier.name == entry.name && !find_entry(catalogue, entry.name).found)
+        TRY(remove_topic_folders(env, earlier));
+    TRY(store.may_create(entry.name));
+    TRY(check_no_folder(env, entry.name, std::nullopt, 0, entry.partitions));
+    names.insert(entry.name);
+  }
+  const auto is_imported = [&](const LeavingTopic& topic) { return names.contains(topic.name); };
+  std::erase_if(catalogue.leaving, is_imported);
+  for (const auto& [entry, ours] : topics)
+    catalogue.leaving.push_back({entry.name, entry.id, entry.partitions});
+  TRY(write_catalogue(env.fs, env.root, catalogue, env.file_mode));
+
+  for (const auto& [entry, ours] : topics) {
+    for (std::int32_t p = 0; p < entry.partitions; ++p) {
+      auto moved = env.fs.rename(fmt::format("{}/{}-{}", from, entry.name, p),
+                                 partition_dir(env, entry.name, p));
+      // An empty partition may have no folder.
+      if (!moved && moved.error().code != Errc::kNotFound) return moved;
+    }
+    if (ours) catalogue.topics.push_back(entry);
+  }
+  TRY(env.fs.sync_dir(from));
+  TRY(env.fs.sync_dir(env.root));
+  TRY(import_checkpoints(env, from, names));
+  TRY(before_commit());
+
+  std::erase_if(catalogue.leaving, is_imported);
+  std::ranges::sort(catalogue.topics, {}, &CatalogueEntry::name);
+  TRY(write_catalogue(env.fs, env.root, catalogue, env.file_mode));
+  remember_catalogue(env, std::move(catalogue));
+  fill_reserve(env);
+  return {};
 }
 
 Result<void> Store::check_growth(const CatalogueEntry& entry, std::int32_t partitions) {

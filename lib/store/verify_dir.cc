@@ -68,9 +68,11 @@ Result<void> DirectoryCheck::run() {
     } else if (e.name == kStagingFolder) {
       const std::string folder = join_path(env_.root, e.name);
       findings_.push_back(
-          topics_.empty()
-              ? damage_in(folder, "an unfinished backup, and there is no earlier one; run it again")
-              : note_on(folder, "an unfinished backup; the topics are those of the previous one"));
+          topics_.empty() && !env_.fs.stat(join_path(env_.root, kCatalogueFile))
+              ? damage_in(
+                    folder,
+                    "an unfinished backup or restore, and there are no topics yet; run it again")
+              : note_on(folder, "an unfinished backup or restore; the topics are as before it"));
     } else if (!is_partition_folder(e.name)) {
       findings_.push_back(note_on(join_path(env_.root, e.name),
                                   "an unknown directory; a Kafka broker would not start"));

@@ -37,13 +37,7 @@ Result<void> check_source(const LogEnv& source, const std::string& dir) {
                 fmt::format("'{}' belongs to a cluster node, and may have only some partitions",
                             source.root),
                 {"back up a cluster with 'spool replay --verbatim --groups'"});
-  const auto resolved = [](const std::string& path) {
-    std::error_code error;
-    const auto full =
-        std::filesystem::weakly_canonical(std::filesystem::absolute(path, error), error);
-    return error ? path + '/' : (full / "").string();
-  };
-  if (resolved(dir).starts_with(resolved(source.root)))
+  if (is_within(dir, source.root))
     return fail(Errc::kUsage, fmt::format("the backup '{}' must be outside the log directory '{}'",
                                           dir, source.root));
   return {};
@@ -397,6 +391,16 @@ Result<std::unique_ptr<Store>> open_backup(const LogEnv& source, const Store::Op
 }
 
 }  // namespace
+
+bool is_within(const std::string& path, const std::string& dir) {
+  const auto resolved = [](const std::string& name) {
+    std::error_code error;
+    const auto full =
+        std::filesystem::weakly_canonical(std::filesystem::absolute(name, error), error);
+    return error ? name + '/' : (full / "").string();
+  };
+  return resolved(path).starts_with(resolved(dir));
+}
 
 Result<Report> back_up(Store& source, Store::Options options, const std::string& dir,
                        OnLoss on_loss) {

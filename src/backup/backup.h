@@ -28,4 +28,7 @@ struct Report {
 [[nodiscard]] Result<Report> back_up(Store& source, Store::Options options, const std::string& dir,
                                      OnLoss on_loss);
 
+/// Whether `path` is `dir` or lies below it. Neither has to exist.
+[[nodiscard]] bool is_within(const std::string& path, const std::string& dir);
+
 }  // namespace spool::backup

@@ -175,8 +175,8 @@ bool is_unmanaged(std::string_view name) {
 bool is_disposable(std::string_view name) {
   constexpr auto kDisposable = std::to_array<std::string_view>(
       {kManifestFile, "spool.offsets", "spool.reserve", "spool.groups", "spool.producer-ids",
-       "spool.cluster-id", "spool.server", "spool.sock", "spool.undo.lock", kCleanerCheckpoint,
-       kStartupDefaultsFile});
+       "spool.cluster-id", "spool.server", "spool.sock", "spool.undo.lock", "spool.earlier",
+       kCleanerCheckpoint, kStartupDefaultsFile});
   return std::ranges::count(kDisposable, name) > 0;
 }
 

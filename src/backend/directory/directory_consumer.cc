@@ -18,6 +18,7 @@
 #include "base/text_file.h"
 #include "group/commit_witness.h"
 #include "group/data_sync.h"
+#include "group/earlier_topics.h"
 #include "log/appender.h"
 
 namespace spool {
@@ -299,6 +300,9 @@ Result<std::unique_ptr<Consumer>> DirectoryBackend::consumer(const ConsumerOptio
   auto out = std::make_unique<DirectoryConsumer>(*this, options);
   // Records that can never be committed would be printed again by every run.
   if (options.commits) TRY(out->may_commit());
+  if (options.commits)
+    if (const auto warning = take_earlier_topics_warning(*store(), *options.group))
+      options.reporter.report(*warning);
   return out;
 }
 

@@ -9,6 +9,7 @@
 #include "base/uuid.h"
 #include "broker/config/group_configs.h"
 #include "broker/group/consumer_records.h"
+#include "group/earlier_topics.h"
 #include "group/offsets_ahead.h"
 #include "kafka/messages/consumer_groups.h"
 #include "kafka/messages/groups.h"
@@ -122,6 +123,8 @@ Result<void> GroupService::begin(net::Loop& loop, std::set<std::string> read_her
   TRY_ASSIGN(auto stored, broker_.offsets().groups());
   for (const Diagnostic& warning : offsets_ahead(broker_.store(), stored))
     broker_.log(warning.line(), LogLevel::kLoss);
+  if (const auto warning = take_earlier_topics_warning(broker_.store(), ""))
+    broker_.log(warning->line(), LogLevel::kLoss);
   GroupActions actions;
   for (auto& [name, record] : stored)
     load(name, record, now(), actions);

@@ -1,0 +1,29 @@
+#pragma once
+/// Topics that a backup kept from an earlier moment than the rest of it. A pipeline that continues
+/// on them may lack results or repeat them, so each group is warned once.
+///
+/// A plain copy of the backup lists them in `spool.backup`, and a restore in `spool.earlier`, which
+/// also has the groups that were warned. spool-formats(5) has both formats.
+
+#include <map>
+#include <optional>
+#include <string>
+
+#include "store/store.h"
+
+namespace spool {
+
+inline constexpr const char* kEarlierFile = "spool.earlier";
+
+/// The moment of each topic, by name.
+using EarlierTopics = std::map<std::string, TimestampMs>;
+
+/// Durable on return. All groups are warned again.
+[[nodiscard]] Result<void> note_earlier_topics(const LogEnv& env, const EarlierTopics& topics);
+
+/// nullopt if there is no such topic, or the group has had its warning in this directory. An empty
+/// `group` stands for the clients of a broker.
+[[nodiscard]] std::optional<Diagnostic> take_earlier_topics_warning(Store& store,
+                                                                    const std::string& group);
+
+}  // namespace spool

@@ -1,0 +1,32 @@
+#pragma once
+/// A backup as a restore reads it: what it has, and whether that is what its manifest lists.
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "backup/manifest.h"
+#include "backup/snapshot.h"
+
+namespace spool::backup {
+
+struct OpenedBackup {
+  std::unique_ptr<File> lock;  ///< keeps `topics backup` waiting
+  std::unique_ptr<Store> store;
+  Manifest manifest;
+  Snapshot snapshot;
+
+  [[nodiscard]] static Result<OpenedBackup> open(const Store::Options& options,
+                                                 const std::string& dir);
+
+  /// The first file or partition that was written to since the backup was made.
+  [[nodiscard]] std::optional<std::string> changed_entry() const;
+  /// Errc::kCorrupt if a file of the topic is missing or too short. Reads no records.
+  [[nodiscard]] Result<void> check_complete(const TopicInfo& topic) const;
+  /// The same for a file with a checksum line, if the backup should have it.
+  [[nodiscard]] Result<void> check_file(const std::string& name) const;
+  /// The source's log end offset, beyond which the backup may have added markers.
+  [[nodiscard]] Offset source_end(const PartitionPlace& place) const;
+};
+
+}  // namespace spool::backup
