@@ -63,6 +63,8 @@ run_examples() {
 			sed -i -e '/^spool: warning: [^ ]*: truncated the last [0-9]* bytes, from offset/d' \
 				-e '/^hint: to salvage any intact batches/d' "$base.got"
 		fi
+		# A stream's first run ends after two seconds, which a busy machine may need to start it.
+		sed -i '/^spool: --stream: the command is started again at /,+1d' "$base.got"
 		if ! cmp -s "$base.want" "$base.got"; then
 			cat "$command"
 			diff -a "$base.want" "$base.got" || true
