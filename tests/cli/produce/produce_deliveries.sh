@@ -34,7 +34,8 @@ scenes() {
 	done
 	printf 'k:3\nk:4\n' >mixed/b.txt
 	deliver mixed -K: --settle 0s --after move=loaded
-	expect_ok
+	expect_status 0
+	expect_err_has 'unless that was a correction' # nearly all of its lines are gone
 	expect_eq '1 2 5 3 4 ' "$(got mixed)"
 	expect_eq 'loaded/a.txt loaded/b.txt loaded/c.txt' "$(echo loaded/*)"
 

@@ -1,0 +1,41 @@
+#!/bin/sh
+# The notes that release 0.5.0 added to the state of a load stay usable. In the archive:
+#   refused/    the topic refused records 2 and 4 of 5, and the last checkpoint is after record 2
+#   seen/       state.seen lists an unreadable file, which is gone since
+#   filter/     a delivery stays for doubt 13
+#   oversized/  a delivery stays for doubt 14
+. "$(dirname "$0")/../common.sh"
+need tar zstd
+
+tar --zstd --no-same-owner -xf "${script%.sh}.tar.zst"
+load() {
+	run spool produce -d log t 'in*' --resume state "$@"
+	expect_status 0
+}
+# stays RECORDS REASON OPTION...
+stays() {
+	count=$1 reason=$2
+	shift 2
+	load --transaction --settle 0s --after delete "$@"
+	expect_err_has 'stays, because' "$reason"
+	expect_eq "$count" "$(spool consume -d log t | wc -l)"
+	[ -e in ] || fail 'a doubtful file is deleted'
+}
+
+cd "$T/refused"
+grep numbered state | grep -q refused || fail 'the fixture lacks its keys'
+spool topics alter -d log t -c max.message.bytes=9000
+echo 6 >>in
+load --on-bad skip -z none
+expect_eq '1 3 5 6 ' "$(spool consume -d log t -D ' ')"
+
+cd "$T/seen"
+load --summary
+expect_err_has "in' is gone" '"files_skipped":1'
+[ ! -e state.seen ] || fail 'an empty list stays'
+
+cd "$T/filter"
+stays 1 --where --input csv --columns id:int
+
+cd "$T/oversized"
+stays 1000 retention.bytes
