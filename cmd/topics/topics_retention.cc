@@ -182,8 +182,12 @@ Result<void> RetentionChange::plan_in_directory(PartitionId partition, const Log
   } else if (effects_.applies_size) {
     TRY(add_immediate(partition, log, now));
   }
-  if (!effects_.hastens_cleanup) return {};
-  TRY_ASSIGN(const TrimResult all, plan_retention(env, place, RetentionReach::kCutBySizeAndAge));
+  if (!effects_.hastens_cleanup && now.bytes == 0) return {};
+  TRY_ASSIGN(TrimResult all, plan_retention(env, place, RetentionReach::kCutBySizeAndAge));
+  if (!after_.served) {
+    TRY_ASSIGN(const Offset settled, start_after_cut(env, place, all.new_start));
+    TRY_ASSIGN(all, plan_deletion(env, place, settled, TrimBelowStart::kNothing));
+  }
   if (all.new_start > now.new_start) {
     TRY_ASSIGN(const TrimResult routine,
                plan_retention(env, place, RetentionReach::kWholeSegments));
@@ -271,7 +275,7 @@ Result<void> RetentionChange::plan_in_cluster(PartitionId partition, const Log& 
 
 void RetentionChange::explain_when(const TopicChange& change) {
   const bool expires =
-      expires_ || effects_.shortens_age || (effects_.shortens_size && !effects_.applies_size);
+      effects_.shortens_age || ((expires_ || effects_.shortens_size) && !effects_.applies_size);
   if (!expires && !compacts_ && !effects_.starts_compacting) return;
   std::string undo;
   for (const TopicConfigDef& def : topic_config_defs())

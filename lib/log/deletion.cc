@@ -162,6 +162,33 @@ Result<TrimResult> plan_retention(const LogEnv& env, const PartitionPlace& place
   }
 }
 
+Result<Offset> start_after_cut(const LogEnv& env, const PartitionPlace& place, Offset start) {
+  if (place.config.retention_bytes < 0) return start;
+  TRY_ASSIGN(const auto cut, plan_cut(env, place, start));
+  if (!cut) return start;
+  TRY_ASSIGN(const auto pieces, plan_pieces(env, place, *cut, place.config.segment_bytes));
+  TRY_ASSIGN(const PartitionView view, view_partition(env, place));
+  std::vector<Offset> bases;
+  std::vector<std::int64_t> sizes;
+  for (const SegmentPiece& piece : pieces) {
+    bases.push_back(piece.base);
+    sizes.push_back(piece.bytes);
+  }
+  for (const Offset base : view.files.segments) {
+    if (base <= start) continue;
+    TRY_ASSIGN(const FileStat log, stat_segment_log(env.fs, place.dir, base));
+    bases.push_back(base);
+    sizes.push_back(log.size);
+  }
+  if (bases.size() == pieces.size()) {  // the active segment is rolled before it is cut
+    bases.push_back(view.log_end);
+    sizes.push_back(0);
+  }
+  const std::int64_t growth = std::max(sizes.back(), place.config.segment_bytes);
+  sizes.pop_back();
+  return std::max(start, bases[over_size(sizes, place.config.retention_bytes, growth)]);
+}
+
 Result<TrimResult> trim_making_room(const LogEnv& env, const PartitionPlace& place, Offset start,
                                     TrimBelowStart below) {
   auto plan = plan_trim(env, place, start, below);

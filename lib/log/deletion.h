@@ -53,6 +53,11 @@ enum class RetentionReach : std::uint8_t {
 [[nodiscard]] Result<TrimResult> plan_retention(const LogEnv& env, const PartitionPlace& place,
                                                 RetentionReach reach);
 
+/// Where routine retention by size moves the log start after apply_deletion() up to `start`. A cut
+/// leaves small segments, of which it may take more than it could before.
+[[nodiscard]] Result<Offset> start_after_cut(const LogEnv& env, const PartitionPlace& place,
+                                             Offset start);
+
 struct AppliedDeletion {
   TrimResult done;
   /// The records are deleted, but their part of a segment could not be freed.
