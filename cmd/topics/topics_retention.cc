@@ -239,9 +239,11 @@ Result<Offset> RetentionChange::cluster_start_by_size(PartitionId partition, con
   const auto size = facts.sizes.find({stored_.name, partition});
   const bool sized = size != facts.sizes.end();
   if (limit < 0 || (sized && size->second <= limit)) return log.range.start;
-  // spool's brokers make room for the active segment to grow; see over_size().
-  const std::int64_t room =
+  // spool's brokers make room for the active segment to grow, and for that may delete a small
+  // segment of which a part is within the limit; see over_size().
+  const std::int64_t growth =
       after_.config.remote_storage() ? 0 : segment_bytes_for(after_.config.segment_bytes(), limit);
+  const std::int64_t room = growth + std::max<std::int64_t>(growth - limit / kSizeSlack, 0);
   auto start = log.source->counter.start_of_last_bytes(stored_, partition, limit - room);
   if (!start && sized)
     add_event(outlook_,

@@ -7,7 +7,7 @@ import re
 import shutil
 
 import search_path  # noqa: F401
-from deletion_plan import Topic
+from deletion_plan import CONTROL, NOW, TRANSACTIONAL, Topic, batch
 from serve import Server, equal
 from tiered import Directory, run_tests, until
 
@@ -82,7 +82,7 @@ def fill(root):
         log.run("topics", "create", topic, *(f"-c{c}" for c in configs))
         for part, age in enumerate(("3d", "3d", "1d", "1d")):
             keys = [n if topic == "tombstones" else n % 70 for n in range(part * 50, part * 50 + 50)]
-            log.run("produce", topic, "-K:", "-Z", "--timestamp", age, "--transaction",
+            log.run("produce", topic, "-K:", "-Z", "--timestamp", age, *["--transaction"] * (part > 1),
                     stdin="".join(f"{key}:{'v' * 3000 if key % 9 else ''}\n" for key in keys))
             if topic == "tiered" and part < 3:
                 log.run("topics", "offload", topic, "--roll")
@@ -113,7 +113,7 @@ def test_every_config(root):
         equal((change, planned), (change, gone))
         remote = plan(log, "alter", *topics, change, server=server)
         if change.startswith("-cretention.bytes"):  # a client does not see where segments end
-            assert all(gone[t] <= remote[t] <= gone[t] * 1.5 for t in topics), (gone, remote)
+            assert all(gone[t] <= remote[t] <= (180 if gone[t] else 0) for t in topics), (gone, remote)
         else:
             equal((change, remote), (change, gone))
         deleting |= {topic for topic in topics if gone[topic]}
@@ -143,9 +143,14 @@ def test_changes_that_make_a_broker_delete(root):
 
 def test_transactions(root):
     """Aborted records do not count, even after the start of an open transaction."""
-    rng, log = random.Random(3), Directory(root)
-    topics = [Topic(root, f"t{n}").generate(rng, leave_open=True) for n in range(4)]
-    assert any(topic.read()[1] < 1 << 62 for topic in topics)
+    rng, log = random.Random(1), Directory(root)
+    topics = [Topic(root, f"t{n}").generate(rng, leave_open=False) for n in range(4)]
+    end, record = log.describe("t0")["end_offset"], [(NOW, b"1", b"v")]
+    with open(max(topics[0].folder.glob("*.log")), "ab") as segment:
+        segment.write(batch(end, record, TRANSACTIONAL, 900) + batch(end + 1, record, TRANSACTIONAL, 901) +
+                      batch(end + 2, [(NOW, bytes(4), bytes(6))], TRANSACTIONAL | CONTROL, 901) +
+                      batch(end + 3, record))
+    equal(topics[0].read()[1], end)
     records = {topic.name: len(topic.read()[0]) for topic in topics}
     change = ("alter", *records, "-ccleanup.policy=compact", "-cmin.compaction.lag.ms=0")
     server = Server(root, *IDLE)
