@@ -15,7 +15,7 @@ for group; do
 		# procps, util-linux, bsdutils, mount: ps, flock, setpriv, unshare, script. dpkg-dev, file: cpack's package.
 		packages="$packages jq python3 procps util-linux bsdutils mount dpkg-dev file openssl bash
 			bash-completion zsh fish mandoc python3-venv ca-certificates protobuf-compiler
-			libsqlite3-dev strace logrotate zstd postgresql"
+			libsqlite3-dev strace logrotate zstd postgresql restic"
 		python_lists="$python_lists requirements.txt"
 		;;
 	lint)

@@ -81,9 +81,11 @@ for change in 'produce t --value x' 'produce empty --value x' 'consume t -g g' '
 done
 run spool topics backup "$D/inside"
 expect_status 2
-mkdir fixture
-cp "$(dirname "$script")/backup_v1.manifest" fixture/spool.backup
-refused fixture "'__transaction_state-0' has changed"
+for version in 1 2; do
+	mkdir -p fixture
+	cp "$(dirname "$script")/backup_v$version.manifest" fixture/spool.backup
+	refused fixture 'another directory'
+done
 
 # A lost or recreated topic is kept with its offsets, while the others go on.
 kept() {
@@ -181,6 +183,8 @@ named() {
 	backup -y
 }
 rewrite() {
+	# Each of these offsets could have had a tombstone.
+	yes k:v | head -n 20000 | spool produce rewritten -K:
 	seq -f '%0100g:' 1 | spool produce rewritten -K:
 	spool topics compact rewritten
 }

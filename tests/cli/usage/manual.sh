@@ -4,7 +4,7 @@
 . "$(dirname "$0")/../common.sh"
 # shellcheck source=examples.sh
 . "$(dirname "$script")/examples.sh"
-need jq openssl
+need jq openssl restic
 
 for page in "$(dirname "$script")"/../../../man/*.[1-8].md; do
 	examples=0
