@@ -24,7 +24,7 @@ constexpr int kPauseAttempts = 20;
 bool belongs_in_backup(std::string_view name) {
   constexpr auto kNames = std::to_array<std::string_view>(
       {"spool.topics", "spool.configs", "spool.cluster-id", "spool.security", "spool.secured",
-       kTierFile, kLogStartCheckpoint, kCleanerCheckpoint});
+       "spool.copied-offsets", kTierFile, kLogStartCheckpoint, kCleanerCheckpoint});
   if (name.ends_with(".tmp") || name.ends_with(".lock")) return false;
   return std::ranges::count(kNames, name) > 0 || name.starts_with("spool.commits-") ||
          name.starts_with("spool.undo.");
