@@ -271,12 +271,34 @@ Result<void> ResumeChecks::search_later_commits(bool thorough) {
   return {};
 }
 
+/// The coordinator does not count what a later run has stored without -b. Every start on a shared
+/// topic pays for this search, so it looks only just beyond the checkpoint.
+Result<void> ResumeChecks::search_directory_run(const std::map<TopicPartition, Offset>& stable) {
+  constexpr std::int64_t kNoProducer = INT64_MAX;
+  constexpr std::int64_t kBytesPerPartition = std::int64_t{256} << 10;
+  constexpr int kSearchedMax = 4;
+  for (int searched = 0; const auto& [at, end] : stable) {
+    const Offset from = std::max(file_.target().ends[at].offset, starts_.at(at));
+    if (end <= from + 1) continue;
+    std::int64_t budget = kBytesPerPartition;
+    TRY_ASSIGN(
+        const TargetLog::Search search,
+        log_.find_producer(at, from, end, kNoProducer, directory_job(file_.state()), budget));
+    if (search.found)
+      return file_.accept_outdated(fmt::format("offset {} of {} is from a later run",
+                                               search.found->value(), remote::name_of(at)));
+    if (++searched == kSearchedMax) break;
+  }
+  return {};
+}
+
 Result<void> ResumeChecks::check_newest() {
   if (!file_.loaded()) return {};
   TRY_ASSIGN(auto stable, log_.offsets(partitions(), Edge::kLastStable));
   TRY_ASSIGN(latest_, describe());
   const auto more = latest_ ? unknown_commits(*latest_) : std::nullopt;
   if (more > 0) TRY(file_.accept_outdated("a later run has used its transactional id"));
+  if (more == 0 && may_read_) TRY(search_directory_run(stable));
   if (!more && !file_.state().legacy) {
     // An open transaction of ours would hide what follows it.
     if (coordinator_ != nullptr && (!latest_ || latest_->state == kafka::TxnState::kOngoing)) {

@@ -63,6 +63,7 @@ class ResumeChecks {
       const std::vector<TopicPartition>& partitions);
   [[nodiscard]] std::vector<TopicPartition> partitions() const;
   [[nodiscard]] Result<void> search_later_commits(bool thorough);
+  [[nodiscard]] Result<void> search_directory_run(const std::map<TopicPartition, Offset>& stable);
 
   ResumeFile& file_;
   TargetLog& log_;
