@@ -24,21 +24,6 @@ bool names_config(const TopicChange& change, std::string_view name) {
          std::ranges::any_of(change.set, [&](const auto& pair) { return pair.first == name; });
 }
 
-/// A client that cannot ask for defaults still sees those of the configs that the topic leaves
-/// unset.
-Result<std::optional<TopicConfig>> defaults_for(TopicsCall& call, const TopicInfo& topic,
-                                                const TopicChange& change) {
-  auto defaults = broker_topic_defaults(*call.backend, topic.name);
-  if (defaults || defaults.error().code != Errc::kUsage || !change.erase.empty()) return defaults;
-  std::vector topics{topic};
-  const auto described = call.admin->describe_topics(topics);
-  if (!described.front() || !described.front()->configs) return defaults;
-  TopicConfig out;
-  for (const auto& [name, config] : *described.front()->configs)
-    out.keep(name, config.value);
-  return out;
-}
-
 std::string age_limit_text(std::int64_t ms) {
   if (ms < 0) return "unlimited";
   return ms < 60'000 && ms % 1000 != 0 ? fmt::format("{}ms", ms) : human_seconds(ms / 1000);
@@ -77,7 +62,7 @@ Result<void> RetentionChange::load_configs(const TopicChange& change) {
     after_.config.keep(name, value);
   for (const std::string& name : change.erase)
     after_.config.erase(name);
-  TRY_ASSIGN(const auto defaults, defaults_for(call_, stored_, change));
+  TRY_ASSIGN(const auto defaults, broker_topic_defaults(*call_.backend, stored_.name));
   if (defaults)
     for (TopicInfo* topic : {&before_, &after_}) {
       topic->served = true;

@@ -39,10 +39,7 @@ Result<std::unique_ptr<PartitionReader>> RecordCounter::open(const TopicInfo& to
     options.stored = stored;
     options.timeout_ms = 30'000;
     options.on_damage = [](const std::string&) {};
-    auto made = backend_.consumer(options);
-    if (!made && stored && made.error().code == Errc::kUsage)
-      return fail(Errc::kUsage, "librdkafka does not show the sizes of batches");
-    TRY_ASSIGN(consumer, std::move(made));
+    TRY_ASSIGN(consumer, backend_.consumer(options));
   }
   TRY(consumer->subscribe(topic, topic.partitions));
   auto reader = std::make_unique<PartitionReader>(*consumer, topic, partition);
