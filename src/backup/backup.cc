@@ -175,12 +175,12 @@ void BackupUpdate::note_loss(const TopicInfo& saved, const std::string& loss, st
     report_.diagnostics.push_back({Level::kEvent, text + " no longer has the earlier copy"});
     return;
   }
-  if (remedy.empty() && saved.name != kOffsetsTopic)
+  if (remedy.empty())
     remedy = "to restore it, run: " +
              spool_command(fmt::format("topics restore {} {}", shell_word(backup_.root()),
                                        shell_word(saved.name)));
   Error problem{Errc::kConflict, 0, text + " keeps its copy"};
-  if (!remedy.empty()) problem.hints.push_back(std::move(remedy));
+  problem.hints.push_back(std::move(remedy));
   problem.hints.emplace_back("give -y to discard the copy");
   report_.problems.push_back(std::move(problem));
 }

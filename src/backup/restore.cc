@@ -84,6 +84,7 @@ class Restore {
   std::unique_ptr<Store> staging_;
   bool is_new_ = true;
   bool lacks_offsets_ = false;  ///< the backup's offsets topic cannot be used
+  bool fills_offsets_ = false;  ///< the target has an offsets topic, which may have lost commits
   std::vector<TopicInfo> present_;
   std::vector<TopicInfo> chosen_;
   std::vector<std::pair<TopicInfo, TopicInfo>> existing_;  ///< in the backup and in the target
@@ -159,6 +160,16 @@ Result<void> Restore::choose_topics() {
       } else {
         leave_out(topic, checked.error());
       }
+    } else if (topic.name == kOffsetsTopic) {
+      TRY_ASSIGN(const TopicInfo live, target_->find_topic(topic.name));
+      const auto is_shorter = [&](PartitionId partition) {
+        const PartitionPlace place = target_->place(live, partition);
+        const auto view = view_partition(target_->env(), place);
+        return view && view->log_end < backup_.source_end(place);
+      };
+      fills_offsets_ =
+          is_named(topic.name) ||
+          (asked && (live.id != topic.id || std::ranges::any_of(live.partitions, is_shorter)));
     } else if (!is_state_topic(topic)) {
       TRY_ASSIGN(const TopicInfo live, target_->find_topic(topic.name));
       if (live.id == topic.id) groups_.staying.push_back(live);
@@ -262,13 +273,13 @@ Result<void> Restore::choose_offsets() {
   if (target_) {
     TRY_ASSIGN(present, OffsetStore(*target_).groups());
   }
-  const bool all = is_named(kOffsetsTopic) || has_topic(chosen_, kOffsetsTopic);
+  const bool all = fills_offsets_ || has_topic(chosen_, kOffsetsTopic);
   for (const auto& [name, group] : groups_.saved)
     for (const auto& [at, value] : group.offsets)
       if (has_topic(groups_.topics, at.topic) ||
           (all && has_topic(groups_.staying, at.topic) && !present[name].offsets.contains(at)))
         groups_.wanted[name].offsets[at] = value;
-  if (is_named(kOffsetsTopic) && has_topic(present_, kOffsetsTopic))
+  if (fills_offsets_)
     say(Level::kEvent,
         fmt::format("topic '{}' exists, so groups get only the offsets that they lack",
                     kOffsetsTopic),
@@ -364,8 +375,7 @@ Result<RestoreReport> Restore::run() {
                                      join_path(from_.root(), *changed)));
   TRY(choose_topics());
   TRY(compare_existing());
-  const bool has_work =
-      !chosen_.empty() || is_named(kOffsetsTopic) || (is_new_ && request_.topics.empty());
+  const bool has_work = !chosen_.empty() || fills_offsets_ || (is_new_ && request_.topics.empty());
   if (has_work) {
     if (!request_.dry_run) TRY(stage_topics());
     TRY(choose_offsets());

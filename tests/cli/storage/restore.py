@@ -95,6 +95,14 @@ def repaired_keys():
     assert sorted(values("t", "--last-per-key"), key=int) == numbers(1, 31)
 
 
+def lost_offsets():
+    back_up()
+    run("rm -r log/__consumer_offsets-0 && cp -a log other")
+    assert "group 'g' may repeat" in run(f"{RESTORE} -d other").err
+    stops("spool topics backup nightly", status=4).follow("topics restore").hint("backup -y")
+    assert values("t", "-g g") == values("t", "-g g -d other") == numbers(6, 30)
+
+
 def damaged_backup():
     run("echo x | spool produce other")
     back_up()
@@ -175,5 +183,5 @@ def kills():
         assert n > 4 and sorted(values("t"), key=int) == numbers(3, 31)
 
 
-main(deleted_topic, many_partitions, trimmed_topic, recreated_topic, repaired_keys, damaged_backup,
+main(deleted_topic, many_partitions, trimmed_topic, recreated_topic, repaired_keys, lost_offsets, damaged_backup,
      users_and_permissions, earlier_moment, refusals, kills)

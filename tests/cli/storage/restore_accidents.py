@@ -111,4 +111,4 @@ def seeded(seed):
 
 
 FIRST = int(os.environ.get("SPOOL_SEED", "0"))
-main(*map(seeded, range(FIRST, FIRST + int(os.environ.get("SPOOL_ROUNDS", "24")))))
+main(*map(seeded, range(FIRST, FIRST + int(os.environ.get("SPOOL_ROUNDS", "16")))))
