@@ -295,10 +295,10 @@ Result<void> ResumeChecks::search_directory_run(const std::map<TopicPartition, O
 Result<void> ResumeChecks::check_newest() {
   if (!file_.loaded()) return {};
   TRY_ASSIGN(auto stable, log_.offsets(partitions(), Edge::kLastStable));
+  if (file_.state().commits && may_read_) TRY(search_directory_run(stable));
   TRY_ASSIGN(latest_, describe());
   const auto more = latest_ ? unknown_commits(*latest_) : std::nullopt;
   if (more > 0) TRY(file_.accept_outdated("a later run has used its transactional id"));
-  if (more == 0 && may_read_) TRY(search_directory_run(stable));
   if (!more && !file_.state().legacy) {
     // An open transaction of ours would hide what follows it.
     if (coordinator_ != nullptr && (!latest_ || latest_->state == kafka::TxnState::kOngoing)) {
