@@ -131,7 +131,9 @@ void report_notes(const ResetOptions& options, const GroupPlan& plan) {
 }
 
 /// Says that the plan would create its group, because a misspelled name is not an error.
-void report_new_group(Admin& admin, const ResetOptions& options, const GroupPlan& plan) {
+/// `others` caches the groups that the command does not name.
+void report_new_group(Admin& admin, const ResetOptions& options, const GroupPlan& plan,
+                      std::optional<std::set<std::string>>& others) {
   if (!console().shows(Level::kEvent)) return;
   if (std::ranges::any_of(plan.rows, [](const ResetRow& r) { return r.before.has_value(); }) ||
       std::ranges::none_of(plan.rows, [](const ResetRow& r) { return r.after.has_value(); }))
@@ -139,9 +141,16 @@ void report_new_group(Admin& admin, const ResetOptions& options, const GroupPlan
   const auto group = admin.describe_group(plan.group);
   if (!group || (*group && ((*group)->active() || has_begun((*group)->record)))) return;
   Nearest nearest(plan.group);
-  if (!options.all_groups && options.mode != ResetOptions::Mode::kUndo)
-    for (const std::string& name : admin.list_groups(true).value_or(std::vector<std::string>()))
-      if (std::ranges::count(options.groups, name) == 0) nearest.offer(name);
+  if (!options.all_groups && options.mode != ResetOptions::Mode::kUndo) {
+    if (!others) {
+      const auto all = admin.list_groups(true).value_or(std::vector<std::string>());
+      others.emplace(all.begin(), all.end());
+      for (const std::string& name : options.groups)
+        others->erase(name);
+    }
+    for (const std::string& name : *others)
+      nearest.offer(name);
+  }
   console().event(fmt::format("group '{}' does not exist; {} it{}", plan.group,
                               options.execute ? "creating" : "--execute would create",
                               nearest.question()));
@@ -250,7 +259,7 @@ class Resets {
   Result<void> preview(GroupPlan& plan) {
     TRY_ASSIGN(plan.rows, plan_reset(admin_, ends_, options_, plan.group, file_, known_));
     if (options_.export_csv) return {};
-    report_new_group(admin_, options_, plan);
+    report_new_group(admin_, options_, plan, other_groups_);
     report_state(admin_, plan);
     if (known_idle(plan.group) || !console().shows(Level::kEvent)) return {};
     TRY_ASSIGN(const auto group, known_.contains(plan.group)
@@ -272,7 +281,7 @@ class Resets {
       known_.erase(plan.group);  // its last member may have committed since
     }
     TRY_ASSIGN(plan.rows, plan_reset(admin_, ends_, options_, plan.group, file_, known_));
-    report_new_group(admin_, options_, plan);
+    report_new_group(admin_, options_, plan, other_groups_);
     report_state(admin_, plan);
     OffsetUpdate update{{}, {}, true, options_.force};
     for (const ResetRow& row : plan.rows) {
@@ -309,6 +318,7 @@ class Resets {
   const ResetOptions& options_;
   const FileOffsets& file_;
   Admin::Groups known_;  ///< of the groups of run(), if there are several
+  std::optional<std::set<std::string>> other_groups_;
 };
 
 Result<std::vector<std::string>> groups_to_reset(Admin& admin, const ResetOptions& options,
@@ -334,10 +344,10 @@ int run_resets(Admin& admin, const ResetOptions& options, TableFormat format) {
     auto read = read_input(options.source);
     if (!read) return report_error(read.error());
     file = std::move(*read);
+    const std::set<std::string> named(options.groups.begin(), options.groups.end());
     std::string others;
     for (const auto& [group, offsets] : file.groups)
-      if (!group.empty() &&
-          std::find(options.groups.begin(), options.groups.end(), group) == options.groups.end())
+      if (!group.empty() && !named.contains(group))
         others += fmt::format("{}'{}'", others.empty() ? "" : ", ", group);
     if (!others.empty() && !options.all_groups)
       console().advice("skipped the file's offsets for " + others,

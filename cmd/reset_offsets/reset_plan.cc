@@ -99,9 +99,9 @@ Result<ResetOptions> read_reset_options(const Args& args, TimestampMs now) {
   if (!args.words().empty())
     return fail(Errc::kUsage, fmt::format("unexpected argument '{}'", args.words().front()),
                 {"name groups with -g and topics with -t"});
+  std::set<std::string> seen;
   for (const std::string& group : args.list("group"))
-    if (std::find(out.groups.begin(), out.groups.end(), group) == out.groups.end())
-      out.groups.push_back(group);
+    if (seen.insert(group).second) out.groups.push_back(group);
   out.all_groups = args.has("all-groups");
   TRY(exclusive(args, {"group", "all-groups"}));
   if (out.groups.empty() && !out.all_groups)

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -40,6 +41,20 @@ struct LocalRecord {
 /// The record or marker at an offset; nullopt if no local segment has it, or it cannot be read.
 [[nodiscard]] std::optional<LocalRecord> local_record(const LogEnv& env,
                                                       const PartitionPlace& place, Offset offset);
+
+/// local_record() for each of the offsets, in one pass over their batches.
+[[nodiscard]] std::map<Offset, LocalRecord> local_records(const LogEnv& env,
+                                                          const PartitionPlace& place,
+                                                          const std::set<Offset>& offsets);
+
+struct WitnessedRecord {
+  Offset offset;
+  std::uint64_t checksum = 0;
+};
+/// nullopt unless the witness is one of this commit.
+[[nodiscard]] std::optional<WitnessedRecord> witnessed_record(const PartitionPlace& place,
+                                                              Offset committed,
+                                                              std::string_view witness);
 
 /// Makes witnesses, and reads a batch only once for the commits within it. Not thread-safe.
 class CommitWitnesses {

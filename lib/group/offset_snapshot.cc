@@ -106,6 +106,11 @@ GroupEntries::Group& GroupEntries::get(std::string_view group) {
   return groups_[std::string(group)];
 }
 
+void GroupEntries::drop_empty(std::string_view group) {
+  // An empty group must go on hiding its packed entries.
+  if (find_packed(group) == nullptr) groups_.erase(std::string(group));
+}
+
 RecentEntries::Place& RecentEntries::at(std::string_view key) {
   if (places_.empty()) places_.resize(kPlaces);
   return places_[XXH3_64bits(key.data(), key.size()) % kPlaces];

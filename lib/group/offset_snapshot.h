@@ -49,10 +49,12 @@ class GroupEntries {
   /// Errc::kCorrupt when the bytes do not parse.
   [[nodiscard]] static Result<GroupEntries> parse(std::string packed);
 
-  /// nullptr for a group that has no entry and never had one here.
+  /// A group without entries is nullptr or empty.
   [[nodiscard]] Group* find(std::string_view group);
   /// Made when it is not there.
   [[nodiscard]] Group& get(std::string_view group);
+  /// Frees a group that has lost its last entry.
+  void drop_empty(std::string_view group);
   /// All groups that have an entry, ascending.
   [[nodiscard]] std::vector<std::string> names();
   /// As parse() takes it.

@@ -252,6 +252,7 @@ void OffsetStore::apply(Part& part, std::string_view raw,
   if (!value) {
     part.recent.forget(name);
     if (known != group.entries.end()) group.entries.erase(known);
+    if (group.entries.empty()) part.entries.drop_empty(key->group);
     return;
   }
   if (known == group.entries.end()) known = group.entries.emplace(name, GroupEntry{}).first;

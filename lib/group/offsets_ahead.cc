@@ -16,11 +16,13 @@ std::vector<Diagnostic> offsets_ahead(Store& store,
   struct Log {
     PartitionPlace place;
     std::optional<Offset> end;
+    std::vector<const OffsetValue*> commits;
+    std::map<Offset, LocalRecord> records;  ///< that their witnesses name
   };
   std::map<TopicPartition, Log> logs;
   for (const auto& [name, group] : groups)
     for (const auto& [at, value] : group.offsets)
-      logs.try_emplace(at);
+      logs[at].commits.push_back(&value);
   Result<TopicInfo> topic;
   for (auto& [at, log] : logs) {
     if (!topic || topic->name != at.topic) topic = store.find_topic(at.topic);
@@ -28,18 +30,25 @@ std::vector<Diagnostic> offsets_ahead(Store& store,
     log.place = store.place(*topic, at.partition);
     // A log that cannot be read is reported when it is opened.
     if (const auto view = view_partition(store.env(), log.place)) log.end = view->log_end;
+    std::set<Offset> witnessed;
+    for (const OffsetValue* value : log.commits)
+      if (const auto then = witnessed_record(log.place, value->offset, witness_in(value->metadata));
+          then && value->offset <= log.end)
+        witnessed.insert(then->offset);
+    log.records = local_records(store.env(), log.place, witnessed);
   }
   std::vector<Diagnostic> out;
   for (const auto& [name, group] : groups) {
     std::vector<std::string> ahead;
     for (const auto& [at, value] : group.offsets) {
-      const auto& [place, end] = logs.at(at);
+      const auto& [place, end, commits, records] = logs.at(at);
       if (!end) continue;
+      const auto then = witnessed_record(place, value.offset, witness_in(value.metadata));
+      const auto now = then ? records.find(then->offset) : records.end();
       if (value.offset > *end) {
         ahead.push_back(fmt::format("offset {} of {}-{}, which ends at {}", value.offset.value(),
                                     at.topic, at.partition.value(), end->value()));
-      } else if (differs_from_witness(store.env(), place, value.offset,
-                                      witness_in(value.metadata))) {
+      } else if (now != records.end() && now->second.checksum != then->checksum) {
         out.push_back({Level::kWarning,
                        fmt::format("group '{}' committed offset {} of {}, which was restored or "
                                    "truncated and now has other records below that offset",

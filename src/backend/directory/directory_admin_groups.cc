@@ -227,7 +227,7 @@ Result<void> DirectoryAdmin::alter_offsets(const std::string& name, const Offset
     TRY_ASSIGN(operation, env.locks.begin());
   }
   TRY(write_offsets(name, update));
-  TRY_ASSIGN(const auto stored, OffsetStore(store_).group(name));  // bypasses the cache
+  TRY_ASSIGN(const auto stored, offsets_.group(name));  // as read back from the log
   TRY(verify_offsets(name, stored, update.changes));
   if (fenced && fenced->active())
     env.reporter.event(
