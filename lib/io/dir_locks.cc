@@ -230,7 +230,14 @@ Result<DirLocks::ByteLock> DirLocks::lock_append(std::string_view topic, Partiti
   }
   const std::string name = append_name(topic, partition.value());
   ByteLock lock = mark(byte_of(name));
-  if (const std::lock_guard guard(mutex_); alone_) lock.turn_ = ++turns_[lock.at_];
+  if (const std::lock_guard guard(mutex_); alone_) {
+    // Beyond this many partitions, most are those of deleted topics.
+    constexpr std::size_t kTurnsMax = 100'000;
+    if (turns_.size() >= kTurnsMax)
+      for (const auto& [byte, turn] : std::exchange(turns_, {}))
+        turns_from_ = std::max(turns_from_, turn + 1);
+    lock.turn_ = ++turns_.try_emplace(lock.at_, turns_from_).first->second;
+  }
   if (lock.turn_ == 0) TRY(lock_named(name, lock, true));
   return lock;
 }

@@ -143,8 +143,9 @@ class DirLocks {
   FileStat bytes_stat_;
   std::set<std::int64_t> held_;  ///< bytes held by threads of this process
   std::unordered_map<std::int64_t, std::uint64_t> turns_;  ///< of append bytes, while alone_
-  int operations_ = 0;  ///< the shared lock is dropped with the last one
-  bool alone_ = false;  ///< directory_lock_ is exclusive, and stays
+  std::uint64_t turns_from_ = 0;  ///< above every turn that was dropped from turns_
+  int operations_ = 0;            ///< the shared lock is dropped with the last one
+  bool alone_ = false;            ///< directory_lock_ is exclusive, and stays
 };
 
 }  // namespace spool

@@ -40,6 +40,15 @@ std::int32_t last_sequence_of(const BatchHeader& h) {
                                    0x7fffffff);
 }
 
+/// The least of the `count` greatest values.
+std::int64_t least_of_greatest(std::vector<std::int64_t>& values, std::size_t count) {
+  if (count == 0) return INT64_MAX;
+  if (values.size() <= count) return INT64_MIN;
+  const auto at = values.end() - static_cast<std::ptrdiff_t>(count);
+  std::ranges::nth_element(values, at);
+  return *at;
+}
+
 }  // namespace
 
 std::optional<AbortedEntry> ProducerReplay::note(const BatchView& batch) {
@@ -52,7 +61,10 @@ std::optional<AbortedEntry> ProducerReplay::note(const BatchView& batch) {
     p.last_offset = h.last_offset();
     p.offset_delta = h.last_offset_delta;
     p.timestamp = h.max_timestamp;
-    if (h.transactional() && p.first_offset < Offset(0)) p.first_offset = h.base_offset;
+    if (h.transactional() && p.first_offset < Offset(0)) {
+      p.first_offset = h.base_offset;
+      open_.insert(h.base_offset);
+    }
     return std::nullopt;
   }
   const auto type = h.count > 0 ? control_type(batch) : Result<std::int16_t>(kControlCommit);
@@ -68,17 +80,17 @@ std::optional<AbortedEntry> ProducerReplay::note(const BatchView& batch) {
   p.timestamp = h.max_timestamp;
   p.coordinator_epoch = coordinator_epoch(batch);
   const Offset first = std::exchange(p.first_offset, Offset(-1));
+  open_.erase(first);
   if (*type != kControlAbort || first < Offset(0)) return std::nullopt;
   AbortedEntry out{h.producer_id, first, h.base_offset, h.base_offset + 1};
-  for (const auto& [id, other] : producers_)
-    if (other.first_offset >= Offset(0))
-      out.last_stable = std::min(out.last_stable, other.first_offset);
+  if (!open_.empty()) out.last_stable = std::min(out.last_stable, *open_.begin());
   return out;
 }
 
 Result<void> ProducerReplay::load(std::string_view snapshot, const std::string& path) {
   TRY(parse_snapshot(snapshot, path));
   producers_.clear();
+  open_.clear();
   const std::byte* const end = as_bytes(snapshot).data() + snapshot.size();
   for (const std::byte* at = as_bytes(snapshot).data() + kHeadBytes; at < end; at += kEntryBytes) {
     ProducerEntry& p = producers_[load_be<std::int64_t>(at)];
@@ -89,28 +101,15 @@ Result<void> ProducerReplay::load(std::string_view snapshot, const std::string& 
     p.timestamp = TimestampMs(load_be<std::int64_t>(at + 26));
     p.coordinator_epoch = load_be<std::int32_t>(at + 34);
     p.first_offset = Offset(load_be<std::int64_t>(at + 38));
+    if (p.first_offset >= Offset(0)) open_.insert(p.first_offset);
   }
   return {};
 }
 
-/// Of many producers those that wrote last, and those of transactions.
-std::map<std::int64_t, ProducerEntry> ProducerReplay::lasting() const {
-  auto out = producers_;
-  if (out.size() <= Producers::kProducersMax) return out;
-  std::vector<Offset> ends;
-  for (const auto& [id, p] : out)
-    ends.push_back(p.last_offset);
-  const auto oldest = ends.end() - std::ptrdiff_t{Producers::kProducersMax};
-  std::nth_element(ends.begin(), oldest, ends.end());
-  std::erase_if(out, [&](const auto& entry) {
-    const ProducerEntry& p = entry.second;
-    return p.last_offset < *oldest && p.first_offset < Offset(0) && p.coordinator_epoch < 0;
-  });
-  return out;
-}
-
 std::string ProducerReplay::snapshot() const {
-  const auto producers = lasting();
+  ProducerReplay bounded = *this;
+  bounded.expire({.idempotent_ms = -1, .transactional_ms = -1}, kNoTimestamp);
+  const auto& producers = bounded.producers_;
   Buffer out(kHeadBytes + kEntryBytes * producers.size());
   out.resize(kHeadBytes + kEntryBytes * producers.size());
   std::byte* at = out.data();
@@ -160,11 +159,32 @@ Result<std::vector<AbortedEntry>> decode_aborted(std::string_view text, const st
   return out;
 }
 
-std::vector<std::int64_t> ProducerReplay::forget_old(TimestampMs limit) {
+std::vector<std::int64_t> ProducerReplay::expire(const ProducerExpiry& expiry, TimestampMs now) {
+  // A marker that begins an epoch leaves no last offset, but it has the broker's time.
+  std::vector<std::int64_t> marker_times;
+  std::vector<std::int64_t> last_offsets;
+  for (const auto& [id, p] : producers_)
+    if (p.coordinator_epoch >= 0) {
+      marker_times.push_back(p.timestamp.value());
+    } else {
+      last_offsets.push_back(p.last_offset.value());
+    }
+  const TimestampMs latest_markers(least_of_greatest(marker_times, expiry.latest_kept));
+  const Offset latest_batches(least_of_greatest(last_offsets, expiry.latest_kept));
+  const Offset surplus_below(least_of_greatest(last_offsets, expiry.idempotent_max));
+  const auto is_expired = [&](std::int64_t id, const ProducerEntry& p) {
+    const auto idle_for = [&](std::int64_t ms) { return ms >= 0 && p.timestamp <= now - ms; };
+    if (p.first_offset >= Offset(0)) return false;
+    if (p.epoch < 0) return true;  // only an emptied marker names it
+    if (p.coordinator_epoch >= 0)
+      return p.timestamp < latest_markers && idle_for(expiry.transactional_ms);
+    if (p.last_offset < surplus_below) return true;
+    if (expiry.keeps_resumable && id >= kMarkingIds) return false;
+    return p.last_offset < latest_batches && idle_for(expiry.idempotent_ms);
+  };
   std::vector<std::int64_t> gone;
   std::erase_if(producers_, [&](const auto& producer) {
-    const ProducerEntry& p = producer.second;
-    if (p.first_offset >= Offset(0) || p.timestamp >= limit) return false;
+    if (!is_expired(producer.first, producer.second)) return false;
     gone.push_back(producer.first);
     return true;
   });

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,24 @@ struct ProducerEntry {
   TimestampMs timestamp = kNoTimestamp;
   std::int32_t coordinator_epoch = -1;
   Offset first_offset{-1};  ///< of its open transaction; -1: none
+};
+
+/// How long a partition keeps the state of a producer that has no open transaction.
+struct ProducerExpiry {
+  /// Kafka's producer.id.expiration.ms.
+  static constexpr std::int64_t kDefaultMs = std::int64_t{24} * 3600 * 1000;
+  static constexpr std::size_t kIdempotentMax = 10'000;
+
+  /// Since the timestamp of its last batch; -1: for ever.
+  std::int64_t idempotent_ms = kDefaultMs;
+  /// Since its last marker. It can write again only if its coordinator verifies the epoch.
+  std::int64_t transactional_ms = kDefaultMs;
+  /// The latest producers of each kind stay, because new records can have old timestamps.
+  std::size_t latest_kept = 100;
+  /// Each run of a command is an idempotent producer that never returns.
+  std::size_t idempotent_max = kIdempotentMax;
+  /// The IDs from kMarkingIds on do not age, because `--resume` continues from their last batch.
+  bool keeps_resumable = false;
 };
 
 /// Of an entry of a `.txnindex` file.
@@ -48,14 +67,12 @@ class ProducerReplay {
   [[nodiscard]] const std::map<std::int64_t, ProducerEntry>& producers() const {
     return producers_;
   }
-  /// Forgets those whose newest record is from before `limit` and that have nothing open; gives
-  /// their ids.
-  std::vector<std::int64_t> forget_old(TimestampMs limit);
+  /// Removes the expired producers, and returns their IDs. Takes linear time.
+  std::vector<std::int64_t> expire(const ProducerExpiry& expiry, TimestampMs now);
 
  private:
-  [[nodiscard]] std::map<std::int64_t, ProducerEntry> lasting() const;
-
   std::map<std::int64_t, ProducerEntry> producers_;
+  std::set<Offset> open_;  ///< the first offsets of the open transactions
 };
 
 /// The replay of a partition up to `upto`, from the newest valid snapshot below it, else from the

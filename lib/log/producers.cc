@@ -50,22 +50,8 @@ void Producers::note(const BatchHeader& placed) {
     p.batches.clear();
   }
   if (placed.control() || placed.base_sequence < 0) return;
+  if (p.batches.size() == kBatchesMax) p.batches.erase(p.batches.begin());
   p.batches.push_back(placed);
-  if (p.batches.size() > kBatchesMax) p.batches.pop_front();
-  if (producers_.size() > kProducersMax) forget_oldest();
-}
-
-void Producers::forget_oldest() {
-  std::vector<Offset> ends;
-  for (const auto& [id, p] : producers_)
-    if (!p.batches.empty()) ends.push_back(p.batches.back().base_offset);
-  const auto middle = ends.begin() + std::ssize(ends) / 2;
-  std::nth_element(ends.begin(), middle, ends.end());
-  std::erase_if(producers_, [&](const auto& entry) {
-    const auto& batches = entry.second.batches;
-    return !batches.empty() && !batches.back().transactional() &&
-           batches.back().base_offset < *middle;
-  });
 }
 
 Result<void> Producers::load(const LogEnv& env, const PartitionPlace& place, Offset upto) {

@@ -4,8 +4,8 @@
 /// Worked out from the log and its newest snapshot.
 
 #include <cstdint>
-#include <deque>
 #include <map>
+#include <vector>
 
 #include "base/result.h"
 #include "log/place.h"
@@ -18,14 +18,11 @@ namespace spool {
 /// with sequences that say where they came from, and so have gaps.
 inline constexpr std::int64_t kMarkingIds = std::int64_t{1} << 62;
 
-/// Not thread-safe.
+/// Its owner bounds it, with what ProducerReplay::expire() returns. Not thread-safe.
 class Producers {
  public:
   /// Batches that a client may have in flight, and so may send again.
   static constexpr std::size_t kBatchesMax = 5;
-  /// Those that are known at a time. A command that ran once is a producer that never comes again:
-  /// of more the half is forgotten that wrote longest ago, but for those of transactions.
-  static constexpr std::size_t kProducersMax = 10'000;
 
   enum class Verdict {
     kAppend,      ///< the next one, or of nobody
@@ -52,9 +49,8 @@ class Producers {
  private:
   struct Producer {
     std::int16_t epoch = -1;
-    std::deque<BatchHeader> batches;  ///< the last of this epoch, ascending
+    std::vector<BatchHeader> batches;  ///< the last of this epoch, ascending
   };
-  void forget_oldest();
 
   std::map<std::int64_t, Producer> producers_;
 };

@@ -35,6 +35,13 @@ std::optional<bool> TransactionFilter::known(std::int64_t producer_id, Offset at
   return std::nullopt;
 }
 
+/// known() never drops the last end of a producer that writes no more.
+void TransactionFilter::drop_ends_below(Offset offset) {
+  constexpr std::size_t kFewProducers = 16;
+  std::erase_if(ends_, [&](const auto& ends) { return ends.second.back().marker < offset; });
+  ends_max_ = std::max(kFewProducers, 2 * ends_.size());
+}
+
 Result<TransactionFilter::Verdict> TransactionFilter::judge(const BatchHeader& header,
                                                             const RemoteSegment* remote) {
   if (header.control()) return Verdict::kDrop;
@@ -79,6 +86,7 @@ Result<TransactionFilter::Verdict> TransactionFilter::judge(const BatchHeader& h
     if (!type) continue;  // a marker that cannot be read ends nothing
     if (*type != kControlAbort && *type != kControlCommit) continue;
     ends_[batch.header.producer_id].push_back({batch.header.base_offset, *type == kControlCommit});
+    if (ends_.size() > ends_max_) drop_ends_below(header.base_offset);
   }
 }
 

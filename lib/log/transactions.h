@@ -40,13 +40,15 @@ class TransactionFilter {
     bool committed = false;
   };
   [[nodiscard]] std::optional<bool> known(std::int64_t producer_id, Offset at);
+  void drop_ends_below(Offset offset);
 
   const LogEnv& env_;
   const PartitionPlace& place_;
   std::optional<Cursor> ahead_;
   std::int64_t passed_bytes_ = 0;  ///< that ahead_ has read in a row while behind the reader
   std::map<std::int64_t, std::deque<End>> ends_;  ///< per producer, ascending
-  std::string aborted_folder_;                    ///< of the remote segment that aborted_ is from
+  std::size_t ends_max_ = 0;    ///< above this count, passed producers are dropped
+  std::string aborted_folder_;  ///< of the remote segment that aborted_ is from
   std::multimap<std::pair<std::int64_t, Offset>, Offset> aborted_;  ///< producer and last: first
 };
 

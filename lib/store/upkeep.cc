@@ -26,8 +26,7 @@ CompactRules compact_rules(const TopicInfo& topic) {
   rules.min_lag_ms = topic.config.min_compaction_lag_ms();
   rules.max_lag_ms = topic.config.max_compaction_lag_ms();
   rules.min_dirty_ratio = topic.config.min_cleanable_dirty_ratio();
-  // What a copy goes on from (`replay --resume`) is the last batch of a producer.
-  if (topic.ours) rules.producer_expiration_ms = -1;
+  if (topic.ours) rules.producers = {.idempotent_max = SIZE_MAX, .keeps_resumable = true};
   return rules;
 }
 

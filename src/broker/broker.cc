@@ -107,6 +107,7 @@ Result<void> Broker::start() {
   TRY(settings_.load(store_.env()));
   TRY(security_->load());
   topics_.set_defaults(settings_.topic_defaults());
+  topics_.set_transactional_id_expiration(settings_.number("transactional.id.expiration.ms"));
   TRY(topics_.load());
   if (cluster_) {
     cluster_->prepare();

@@ -104,7 +104,7 @@ class CompactTest : public LogTest {
     return out;
   }
 
-  CompactRules rules{.producer_expiration_ms = -1};
+  CompactRules rules{.producers = {.idempotent_ms = -1, .transactional_ms = -1}};
 
  private:
   std::map<std::int64_t, std::int32_t> sequences_;

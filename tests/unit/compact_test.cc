@@ -332,7 +332,7 @@ TEST_F(CompactTest, TheLastBatchOfAProducerStaysWithoutRecords) {
       must(replay_producers(p->store->env(), p->place("t"), plan(*p).files, Offset(4)));
   EXPECT_EQ(replay.producers().at(5).last_sequence, 1);
   // When they have not been heard of for a day.
-  rules.producer_expiration_ms = 24 * kHour;
+  rules.producers = CompactRules().producers;
   clock.set(kStart + 24 * kHour);
   (void)run(*p);
   EXPECT_EQ(batches(*p).size(), 1U);

@@ -73,19 +73,21 @@ TEST(Producers, SequencesGoOnFromZeroBehindTheGreatest) {
 TEST(Producers, ThoseThatWroteLongAgoAreForgotten) {
   Producers p;
   ProducerReplay replay;
-  constexpr auto kMany = static_cast<std::int64_t>(3 * Producers::kProducersMax);
+  constexpr auto kMany = static_cast<std::int64_t>(3 * ProducerExpiry::kIdempotentMax);
   for (std::int64_t id = 0; id < kMany; ++id) {
     BatchHeader h = batch(id, 0, 0, 1, id);
     if (id == 1) h.attributes = batch_attribute::kTransactional;
     p.note(h);
     (void)replay.note({h, {}});
   }
+  ProducerReplay again;
+  must(again.load(replay.snapshot(), "a snapshot"));
+  for (const std::int64_t id : replay.expire({.idempotent_ms = -1}, kNoTimestamp))
+    p.forget(id);
   EXPECT_EQ(p.judge(batch(kMany - 1, 0, 0, 1)).verdict, Verdict::kDuplicate);
   EXPECT_EQ(p.judge(batch(1, 0, 0, 1)).verdict, Verdict::kDuplicate);
   EXPECT_EQ(p.judge(batch(2, 0, 5, 1)).verdict, Verdict::kAppend);
-  ProducerReplay again;
-  must(again.load(replay.snapshot(), "a snapshot"));
-  EXPECT_EQ(again.producers().size(), Producers::kProducersMax + 1);
+  EXPECT_EQ(again.producers().size(), ProducerExpiry::kIdempotentMax + 1);
   EXPECT_TRUE(again.producers().contains(1));
   EXPECT_TRUE(again.producers().contains(kMany - 1));
   EXPECT_FALSE(again.producers().contains(2));

@@ -297,14 +297,9 @@ Result<Offset> Compaction::map_keys(const CompactPlan& plan, KeyMap& keys) {
 /// Producers whose last batch stays.
 Result<std::map<std::int64_t, ProducerEntry>> Compaction::producers(const PartitionFiles& files,
                                                                     Offset from, Offset to) {
-  TRY_ASSIGN(const ProducerReplay replay, replay_producers(env_, place_, files, to, from));
-  auto out = replay.producers();
-  const TimestampMs now = env_.clock.now();
-  if (rules_.producer_expiration_ms >= 0)
-    std::erase_if(out, [&](const auto& p) {
-      return now - p.second.timestamp >= rules_.producer_expiration_ms;
-    });
-  return out;
+  TRY_ASSIGN(ProducerReplay replay, replay_producers(env_, place_, files, to, from));
+  replay.expire(rules_.producers, env_.clock.now());
+  return replay.producers();
 }
 
 /// The segments that begin below `mapped_to`, neighbours that fit into one segment together.

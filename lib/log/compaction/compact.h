@@ -28,8 +28,8 @@ struct CompactRules {
   std::int64_t min_lag_ms = 0;
   std::int64_t max_lag_ms = 0x7fffffffffffffff;
   double min_dirty_ratio = 0.5;
-  /// A producer's last batch stays that long; -1: for ever.
-  std::int64_t producer_expiration_ms = std::int64_t{24} * 3600 * 1000;
+  /// How long a producer's last batch stays.
+  ProducerExpiry producers = {.latest_kept = 0, .idempotent_max = SIZE_MAX};
   std::size_t map_bytes = std::size_t{16} << 20;
   /// Of a replica: tombstones and markers go only below this offset. The others may have removed
   /// them already, so compaction is due until it has got there.

@@ -48,6 +48,7 @@ TopicPtr Topics::make(const TopicInfo& info, const Snapshot& before, const Prepa
     if (topic->partitions[at]) continue;
     topic->partitions[at] = std::make_shared<Partition>(store_.env(), append_place(kept, p),
                                                         kept.config, workers_, descriptors_);
+    topic->partitions[at]->set_transactional_expiry(transactional_expiry_ms_);
     if (prepare) prepare(*topic->partitions[at]);
   }
   return topic;

@@ -64,6 +64,11 @@ class Topics {
 
   /// What holds for topics that say nothing themselves; for those that are open too.
   void set_defaults(const TopicConfig& defaults);
+  /// Before load(). A partition keeps a producer no longer than its coordinator does.
+  void set_transactional_id_expiration(std::int64_t ms) {
+    transactional_expiry_ms_ = std::min(ms, ProducerExpiry::kDefaultMs);
+  }
+  [[nodiscard]] std::int64_t transactional_expiry_ms() const { return transactional_expiry_ms_; }
   /// With the defaults among its configs.
   [[nodiscard]] TopicInfo effective(TopicInfo info) const;
   /// As spool::upkeep_place() for an effective() topic. Its config_now follows this broker.
@@ -93,6 +98,7 @@ class Topics {
   void close_files(bool all);
 
   Store& store_;
+  std::int64_t transactional_expiry_ms_ = ProducerExpiry::kDefaultMs;
   net::Workers& workers_;
   Descriptors descriptors_;
   std::mutex change_mutex_;   ///< one change at a time

@@ -557,11 +557,21 @@ Result<void> Partition::end_segment() {
   return {};
 }
 
+/// Avoids opening the log again, which replays its producers.
+bool Partition::follow_within_segment() {
+  const std::lock_guard guard(mutex_);
+  if (!appender_ || !appender_->open() || appender_->end().segment != end_.segment) return false;
+  end_ = appender_->end();
+  used_ms_ = steady_ms();
+  return producers_.catch_up();
+}
+
 void Partition::follow_end() {
   if (!is_open()) return;  // who reads it next finds the end
   {
     const std::lock_guard one(open_mutex_);
-    if (!open_now()) return;  // it is as it was; the next append says why
+    // After a failure, the next append says why.
+    if (!follow_within_segment() && !open_now()) return;
   }
   wake();
 }
@@ -613,7 +623,18 @@ Result<void> Partition::close() {
 
 void Partition::admit(std::int64_t producer_id, std::int16_t epoch) {
   const std::lock_guard guard(mutex_);
-  producers_.verifications().admit(producer_id, epoch);
+  // Only the leader gets the request for the marker, which removes the entry.
+  if (!replicas_ || replicas_->leader()) producers_.verifications().admit(producer_id, epoch);
+}
+
+void Partition::set_transactional_expiry(std::int64_t ms) {
+  const std::lock_guard guard(mutex_);
+  producers_.set_transactional_expiry(ms);
+}
+
+void Partition::expire_producers() {
+  const std::lock_guard guard(mutex_);
+  producers_.expire_producers();
 }
 
 std::uint64_t Partition::begin_admission(std::int64_t producer_id) {

@@ -107,6 +107,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
   [[nodiscard]] Appended end_transaction(const TxnMarker& marker);
   /// What is known of each producer, by its id.
   [[nodiscard]] Result<std::map<std::int64_t, ProducerEntry>> producers();
+  /// See ProducerExpiry::transactional_ms.
+  void set_transactional_expiry(std::int64_t ms);
+  void expire_producers();
 
   /// `done` hears, from a worker, when all below `upto` is on disk, or that it will not be.
   /// `epoch`: of the last record of these; where another one has its offset now, that one does not
@@ -315,6 +318,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   void note_placed(const BatchView& placed, const Appender::End& before);
   [[nodiscard]] Appended refused_without_log() const;
   void appended_or_not(kafka::ErrorCode error);
+  [[nodiscard]] bool follow_within_segment();
   void wake();
   void hand_over();
   [[nodiscard]] Result<Offset> trimmed();

@@ -19,8 +19,6 @@ namespace {
 
 using kafka::ErrorCode;
 
-/// Kafka's producer.id.expiration.ms.
-constexpr std::int64_t kProducerExpirationMs = std::int64_t{24} * 3600 * 1000;
 constexpr std::size_t kProducersMany = 1000;
 /// Loading begins with the older one: a snapshot has only the last batch of each producer, and a
 /// client may send five again.
@@ -83,7 +81,9 @@ Result<void> ProducerState::load() {
     reach(batch.header.base_offset);
     known.recent.note(batch.header);
     if (const auto ended = known.replay.note(batch)) aborted_.push_back(*ended);
+    if (known.replay.producers().size() > producers_max_) expire(known);
   }
+  known.read_to = end_;
   reach(end_.segment);
   open_.clear();
   for (const auto& [id, p] : known.replay.producers())
@@ -93,6 +93,20 @@ Result<void> ProducerState::load() {
   locate_open_transactions();
   save(missing);
   return {};
+}
+
+bool ProducerState::catch_up() {
+  constexpr std::size_t kFewBatchesBytes = std::size_t{8} << 10;
+  if (!producers_) return load_for_readers().has_value();
+  const Appender::End from = std::exchange(producers_->read_to, end_);
+  if (from.segment != end_.segment || from.next_offset > end_.next_offset) return false;
+  Cursor cursor(env_, place_, from.next_offset, kFewBatchesBytes);
+  while (cursor.next_offset() < end_.next_offset) {
+    if (cursor.next() != Cursor::Step::kBatch) return false;
+    const BatchView& batch = cursor.batch();
+    appended(batch, {end_.segment, cursor.batch_position(), batch.header.base_offset, end_.epoch});
+  }
+  return true;
 }
 
 Result<void> ProducerState::load_for_readers() {
@@ -221,11 +235,13 @@ void ProducerState::compacted_to(Offset offset) {
   save({});
 }
 
-void ProducerState::expire_producers() {
-  const TimestampMs limit = env_.clock.now() - kProducerExpirationMs;
-  for (const std::int64_t id : producers_->replay.forget_old(limit))
-    producers_->recent.forget(id);
-  producers_max_ = std::max(kProducersMany, 2 * producers_->replay.producers().size());
+/// The count must double before an append scans the producers again.
+void ProducerState::expire(Known& known) {
+  const ProducerExpiry expiry{.transactional_ms = transactional_ms_,
+                              .keeps_resumable = place_.config.compact};
+  for (const std::int64_t id : known.replay.expire(expiry, env_.clock.now()))
+    known.recent.forget(id);
+  producers_max_ = std::max(kProducersMany, 2 * known.replay.producers().size());
 }
 
 /// Where the open transactions begin in the files as they are now: at the log start, where that is

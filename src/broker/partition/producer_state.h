@@ -28,6 +28,12 @@ class ProducerState {
   /// Loads unless the log is known to have no transactions, so that readers need nothing of it.
   [[nodiscard]] Result<void> load_for_readers();
   void unload();
+  /// For a log that only another appender writes: reads its new batches. False: load it again.
+  [[nodiscard]] bool catch_up();
+  void set_transactional_expiry(std::int64_t ms) { transactional_ms_ = ms; }
+  void expire_producers() {
+    if (producers_) expire(*producers_);
+  }
 
   /// For a batch with a producer id: the rejection, a duplicate's offsets, or nullopt to append it.
   [[nodiscard]] std::optional<Appended> check(const BatchHeader& header);
@@ -59,6 +65,7 @@ class ProducerState {
   struct Known {
     Producers recent;
     ProducerReplay replay;
+    Appender::End read_to;  ///< by load() and catch_up()
   };
   using Snapshots = std::map<Offset, std::string>;
   [[nodiscard]] Result<void> load();
@@ -68,7 +75,7 @@ class ProducerState {
   void save(const Snapshots& snapshots, bool scrubbing = false);
   [[nodiscard]] Result<void> save_txn_indexes(const PartitionFiles& files, bool scrubbing);
   [[nodiscard]] std::optional<Appended> check_transaction(const BatchHeader& header);
-  void expire_producers();
+  void expire(Known& known);
   void save_aborted(const AbortedEntry& entry);
 
   const LogEnv& env_;
@@ -77,6 +84,7 @@ class ProducerState {
   const Appender::End& end_;
   std::optional<Slices>& slices_;
   std::optional<Known> producers_;
+  std::int64_t transactional_ms_ = ProducerExpiry::kDefaultMs;
   std::size_t producers_max_ = 0;         ///< above this count, idle producers are expired
   std::map<Offset, Appender::End> open_;  ///< where each open transaction starts
   std::vector<AbortedEntry> aborted_;     ///< sorted by last offset

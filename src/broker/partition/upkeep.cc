@@ -146,6 +146,7 @@ void Upkeep::look_at(const Topic& topic, std::int32_t number) {
   if (!has_current_configs(broker_)) return;
   const auto partition = topic.partition(number);
   const TopicInfo kept = broker_.topics().effective(topic.info);
+  if (partition) partition->expire_producers();
   if (!partition || !kept.config_known || (broker_.cluster() != nullptr && !partition->knows_log()))
     return;
   const auto done = [&]() -> Result<void> {
@@ -237,6 +238,7 @@ Result<void> Upkeep::compact(const Topic& topic, Partition& partition, Partition
   env.stop = [this] { return stopping(); };
   const TopicInfo before = broker_.topics().effective(topic.info);
   CompactRules rules = compact_rules(before);
+  rules.producers.transactional_ms = broker_.topics().transactional_expiry_ms();
   rules.map_bytes = static_cast<std::size_t>(settings.number("log.cleaner.dedupe.buffer.size"));
   if (node != nullptr) rules.purge_below = node->begin_purge(partition);
   const auto plan = plan_compaction(env, upkeep_place(broker_.store(), before, number), rules);

@@ -526,6 +526,7 @@ void ClusterNode::apply(std::uint64_t, std::string_view command) {
     }
   }
   if (const std::lock_guard guard(mutex_); !change->topics_gone.empty()) {
+    std::erase_if(moved_away_, [this](const auto& key) { return deleted_.contains(key.topic); });
     if (deleted_.size() >= kDeletionsRemembered) deleted_.clear();
     deleted_.insert(change->topics_gone.begin(), change->topics_gone.end());
   }

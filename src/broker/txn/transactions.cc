@@ -265,7 +265,7 @@ void Transactions::stored(TxnTicket ticket, bool ok, TxnTime now, TxnActions& ou
   entry.not_before.reset();
   if (!next) {
     // Who came meanwhile finds an id that nobody knows.
-    std::deque<TxnEvent> waiting = std::move(entry.waiting);
+    std::list<TxnEvent> waiting = std::move(entry.waiting);
     if (entry.wake_at) wakes_.erase({*entry.wake_at, it->first});
     entries_.erase(it);
     for (TxnEvent& event : waiting)

@@ -14,8 +14,8 @@
 /// Two ways of ending are served side by side. With EndTxn version 5 the epoch rises at each end,
 /// so that nothing late of one transaction can get into the next one; before, it stays.
 
-#include <deque>
 #include <functional>
+#include <list>
 #include <map>
 #include <optional>
 #include <set>
@@ -71,7 +71,7 @@ class Transactions {
     std::int16_t next_last_epoch = -1;
     std::optional<TxnReply> reply;      ///< when the step is done
     std::vector<TopicPartition> admit;  ///< when it is stored
-    std::deque<TxnEvent> waiting;
+    std::list<TxnEvent> waiting;        ///< an empty deque would allocate
     std::optional<TxnTime> not_before;  ///< after a failure
     std::optional<TxnTime> wake_at;     ///< as wakes_ has it
   };

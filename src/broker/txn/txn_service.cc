@@ -75,7 +75,7 @@ Result<void> TxnService::begin(net::Loop& loop) {
 Result<void> TxnService::load(const Topic& topic, PartitionId number) {
   const auto partition = topic.partition(number.value());
   TRY(partition->open());
-  std::map<std::string, std::optional<std::string>> newest;
+  std::map<std::string, std::string> newest;
   const LogEnv& env = broker_.store().env();
   const PartitionPlace place = partition->place();
   RecordStream stream(env, place, partition->bounds().start,
@@ -92,14 +92,16 @@ Result<void> TxnService::load(const Topic& topic, PartitionId number) {
     if (*step == RecordStream::Step::kEnd) break;
     const RecordView& r = stream.record();
     if (!r.key) continue;
-    auto& value = newest[std::string(*r.key)];
-    value = r.value ? std::optional<std::string>(*r.value) : std::nullopt;
+    if (r.value) {
+      newest[std::string(*r.key)] = *r.value;
+    } else {
+      newest.erase(std::string(*r.key));
+    }
   }
   turn([&](Transactions& transactions, TxnTime at, TxnActions& out) {
     for (const auto& [raw, text] : newest) {
-      if (!text) continue;
       const auto key = kafka::read_transaction_key(as_bytes(raw));
-      auto record = kafka::decode_transaction(*text);
+      auto record = kafka::decode_transaction(text);
       if (key && record) {
         transactions.load(std::string(key->transactional_id), std::move(*record), at, out);
       } else {
@@ -246,7 +248,9 @@ void TxnService::store(const StoreTxn& action) {
 void TxnService::admit(const AdmitProducer& action) {
   for (const TopicPartition& p : action.partitions) {
     if (p.topic == kOffsetsTopic) {
-      broker_.offsets().admit(p.partition, action.producer.id, action.producer.epoch);
+      // On another node, no marker would remove the entry.
+      if (broker_.leads(kOffsetsTopic))
+        broker_.offsets().admit(p.partition, action.producer.id, action.producer.epoch);
       continue;
     }
     const TopicPtr topic = broker_.topics().find(p.topic);
