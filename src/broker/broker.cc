@@ -306,6 +306,7 @@ void Broker::adopt(Reactor& reactor, int fd, const std::string& peer, std::size_
                                       std::uint64_t slot) {
     dispatch(*this, *session, c, frame, slot);
   };
+  handlers.is_pipelined = is_pipelined;
   handlers.on_close = [this, &reactor, session](const std::shared_ptr<net::Connection>& c) {
     session->end();
     if (!c->nonsense().empty()) log_closed(*c, c->nonsense());
@@ -349,7 +350,7 @@ void Broker::sweep(Reactor& reactor) {
   const std::int64_t now = reactor.loop.now_ms();
   std::vector<std::shared_ptr<net::Connection>> idle;
   for (const auto& c : reactor.connections)
-    if (!c->waits() && now - c->last_used_ms() > limits_.idle_ms) idle.push_back(c);
+    if ((!c->waits() || c->ended()) && now - c->last_used_ms() > limits_.idle_ms) idle.push_back(c);
   for (const auto& c : idle)
     c->close_for_good();
   if (&reactor == reactors_.front().get())

@@ -59,6 +59,9 @@ struct Context {
   }
 };
 
+/// The requests of a connection take effect in order: each is dispatched once all earlier ones are
+/// answered. Only a Produce request may start earlier, when the one before it has been appended.
+[[nodiscard]] bool is_pipelined(std::int16_t api_key);
 /// Reads the request in `frame` and answers it, now or later.
 void dispatch(Broker& broker, Session& session, const std::shared_ptr<net::Connection>& connection,
               MutableBytes frame, std::uint64_t slot);

@@ -133,6 +133,10 @@ std::span<const Served> served_apis() {
   return kServed;
 }
 
+bool is_pipelined(std::int16_t api_key) {
+  return api_key == static_cast<std::int16_t>(ApiKey::kProduce);
+}
+
 void dispatch(Broker& broker, Session& session, const std::shared_ptr<net::Connection>& connection,
               MutableBytes frame, std::uint64_t slot) {
   if (session.intercept(frame, slot)) return;
@@ -187,7 +191,6 @@ void when_open(const Context& context, Use use, std::vector<std::shared_ptr<Part
   };
   Broker& broker = context.broker;
   const auto connection = context.connection;
-  connection->hold();
   const auto opening = std::make_shared<Opening>();
   opening->use = use;
   opening->partitions = std::move(partitions);
@@ -208,10 +211,7 @@ void when_open(const Context& context, Use use, std::vector<std::shared_ptr<Part
           broker.log(fmt::format("{}: {}", partition.place().name(), opened.error().message()));
       }
       if (--opening->left > 0) return;
-      connection->loop().post([connection, opening] {
-        opening->then();
-        connection->release();
-      });
+      connection->loop().post([opening] { opening->then(); });
     });
 }
 

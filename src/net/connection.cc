@@ -104,6 +104,17 @@ void Connection::release() {
   if (--held_ == 0 && !in_frames_) pump();
 }
 
+void Connection::allow_pipelining() {
+  if (!in_frames_ && frame_waits()) resume_later();
+  pipelining_ = true;
+}
+
+/// Takes the next frame in a later turn of the loop, when the calling handler has returned.
+void Connection::resume_later() {
+  hold();
+  loop_.post([self = shared_from_this()] { self->release(); });
+}
+
 bool Connection::handshaking() const {
   return tls_ && !tls_->ready();
 }
@@ -202,12 +213,20 @@ bool Connection::may_take_more() const {
   return slots_.size() < limits_.slots_max && queued_bytes_ < limits_.queued_bytes_max;
 }
 
+/// Whether a frame begins at `at` in the input that must wait for the replies to earlier frames.
+bool Connection::frame_waits(std::size_t at) const {
+  if (unanswered_ == 0 || in_used_ == at) return false;
+  if (!pipelining_) return true;
+  return in_used_ - at >= kLengthBytes + sizeof(std::int16_t) &&
+         !handlers_.is_pipelined(load_be<std::int16_t>(in_.data() + at + kLengthBytes));
+}
+
 /// Hands over what is whole. False when a length cannot be.
 bool Connection::take_frames() {
   std::size_t at = 0;
   in_frames_ = true;
   while (fd_ >= 0 && !finishing_ && held_ == 0 && (ended_ || may_take_more()) &&
-         in_used_ - at >= kLengthBytes) {
+         in_used_ - at >= kLengthBytes && !frame_waits(at)) {
     const auto length = load_be<std::int32_t>(in_.data() + at);
     const bool node = is_hello_of_node({in_.data() + at, in_used_ - at});
     if (length < 0 || length > limits_.frame_bytes_max || node) {
@@ -221,6 +240,8 @@ bool Connection::take_frames() {
     if (in_used_ - at - kLengthBytes < size) break;
     const std::uint64_t slot = first_slot_ + slots_.size();
     slots_.emplace_back();
+    ++unanswered_;
+    pipelining_ = false;
     handlers_.on_frame(shared_from_this(), {in_.data() + at + kLengthBytes, size}, slot);
     at += kLengthBytes + size;
   }
@@ -238,6 +259,8 @@ void Connection::reply(std::uint64_t slot, wire::Output out) {
   CHECK(at < slots_.size() && !slots_[at].out);
   queued_bytes_ += out.bytes.size();
   slots_[at].out = std::move(out);
+  if (!in_frames_ && unanswered_ == 1 && frame_waits()) resume_later();
+  --unanswered_;
   if (at == 0 && !in_frames_) pump();
 }
 
@@ -259,14 +282,14 @@ void Connection::pump() {
   if (fd_ < 0) return;
   const bool unsent = tls_ && tls_->backlogged();
   if (finishing_ && slots_.empty() && !unsent) return fail();
+  const bool paused = held_ > 0 || frame_waits();
   if (ended_) {
     // A hold can be long, so it keeps the connection open only for unfinished requests.
-    const bool done = in_used_ == 0 &&
-                      std::ranges::all_of(slots_, [](const Slot& s) { return s.out.has_value(); });
-    if (held_ == 0 || finishing_ || done) return fail();
+    const bool done = in_used_ == 0 && unanswered_ == 0;
+    if (!paused || finishing_ || done) return fail();
     return watch_->want(0);
   }
-  const bool reads = !finishing_ && held_ == 0 && may_take_more();
+  const bool reads = !finishing_ && !paused && may_take_more();
   const bool writes = unsent || (!slots_.empty() && slots_.front().out.has_value());
   watch_->want((reads ? kReadable : kHungUp) | (writes ? kWritable : 0));
 }

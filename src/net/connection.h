@@ -2,9 +2,11 @@
 /// One connection: frames come in, replies go out in the order of the frames.
 ///
 /// A frame is four bytes of length, big-endian, and as many bytes. Each one that comes in takes the
-/// next slot; its reply may be given at any time, and leaves when all before it have left. Nothing
-/// is read while too many slots are open, or too much waits to be sent: a client that does not read
-/// is not read from. When the other side has gone, what it sent before is still worked off.
+/// next slot, and is handed over once all earlier frames have their replies; allow_pipelining() is
+/// the only exception. A reply leaves when all before it have left. Nothing is read while a frame
+/// waits for its turn, too many slots are open, or too much waits to be sent: a client that does
+/// not read is not read from. When the other side has gone, what it sent before is still worked
+/// off.
 
 #include <cstdint>
 #include <deque>
@@ -39,6 +41,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
         on_frame;
     /// Called once, from the turn in which it closes; not from close().
     std::function<void(const std::shared_ptr<Connection>&)> on_close;
+    /// Whether allow_pipelining() applies to a frame whose first two bytes are `type`.
+    bool (*is_pipelined)(std::int16_t type) = nullptr;
   };
 
   /// Takes `fd`, a connected socket that does not block. With `tls`, the client must use TLS.
@@ -52,7 +56,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void reply(std::uint64_t slot, wire::Output out);
   /// Replies that wait are dropped, and those that come are.
   void close();
-  /// Frames that come wait, so that none overtakes one that waits itself; counted.
+  /// The newest frame has taken effect, so a pipelined frame need not wait for its reply.
+  void allow_pipelining();
+  /// Until release(), no frame is handed over, and an unanswered one keeps the connection open even
+  /// if the client has gone. Holds are counted.
   void hold() { ++held_; }
   void release();
   /// As close(), and on_close is called.
@@ -71,6 +78,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   [[nodiscard]] std::optional<std::string> peer_subject() const;
 
   [[nodiscard]] bool closed() const { return fd_ < 0; }
+  /// The client has closed its side, but some of its frames may be left to handle.
+  [[nodiscard]] bool ended() const { return ended_; }
   /// What came instead of a frame; empty while all are frames.
   [[nodiscard]] const std::string& nonsense() const { return nonsense_; }
   [[nodiscard]] Loop& loop() const { return loop_; }
@@ -92,6 +101,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   [[nodiscard]] bool read_some();
   [[nodiscard]] bool read_tls(std::size_t bytes_max);
   [[nodiscard]] bool may_take_more() const;
+  [[nodiscard]] bool frame_waits(std::size_t at = 0) const;
+  void resume_later();
   [[nodiscard]] bool take_frames();
   [[nodiscard]] std::size_t left_of_frame() const;
   void wake_for_much();
@@ -123,6 +134,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::deque<Slot> slots_;
   std::uint64_t first_slot_ = 0;  ///< number of slots_.front()
   std::size_t queued_bytes_ = 0;  ///< of replies that were given and have not left
+  std::size_t unanswered_ = 0;    ///< slots without a reply
+  bool pipelining_ = false;       ///< set by allow_pipelining(), until the next frame
   // How much of slots_.front() has left.
   std::size_t sent_bytes_ = 0;
   std::size_t sent_holes_ = 0;

@@ -312,7 +312,7 @@ void Fetch::look_and_answer() {
   // Offloaded records are handed out once, so they cannot wait for min_bytes.
   const bool enough = found.bytes >= min_bytes_ || !found.remote.empty() || caught_up;
   if (((enough || now_ms() >= until_ms_) && !awaits_store) || found.failed ||
-      session_->parts().empty() || context_.broker.ends())
+      session_->parts().empty() || context_.broker.ends() || context_.connection->ended())
     return answer(std::move(found));
   if (!timer_)
     timer_ = context_.connection->loop().after(

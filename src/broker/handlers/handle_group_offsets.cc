@@ -41,12 +41,6 @@ struct Commit {
   }
 };
 
-/// A commit that comes later on the connection must not be written before, and waits until the turn
-/// of this one is certain.
-void next_may_come(const Context& context) {
-  context.connection->loop().post([c = context.connection] { c->release(); });
-}
-
 void answer(const Context& context, const Commit& commit) {
   kafka::OffsetCommitResponse out;
   for (const CommitTopic& t : commit.topics) {
@@ -58,11 +52,6 @@ void answer(const Context& context, const Commit& commit) {
     out.topics.push_back(std::move(topic));
   }
   context.reply(out);
-}
-
-void answer_at_once(const Context& context, const Commit& commit) {
-  answer(context, commit);
-  next_may_come(context);
 }
 
 void write(const Context& context, const std::shared_ptr<Commit>& commit) {
@@ -88,7 +77,6 @@ void write(const Context& context, const std::shared_ptr<Commit>& commit) {
           answer(context, *commit);
         });
   });
-  next_may_come(context);
 }
 
 /// A committed offset must not be ahead of what a power cut leaves of the records before it.
@@ -97,7 +85,7 @@ void sync_then_write(const Context& context, const std::shared_ptr<Commit>& comm
   for (CommitTopic& t : commit->topics)
     for (CommitRow& r : t.rows)
       if (r.error == ErrorCode::kNone) rows.push_back(&r);
-  if (rows.empty()) return answer_at_once(context, *commit);
+  if (rows.empty()) return answer(context, *commit);
   if (context.broker.reads_are_durable()) return write(context, commit);
   commit->syncing = rows.size();
   for (CommitRow* row : rows) {
@@ -332,7 +320,6 @@ void handle(const Context& context, const kafka::OffsetDeleteRequest& request) {
 
 void handle(const Context& context, const kafka::OffsetCommitRequest& request) {
   const auto commit = std::make_shared<Commit>();
-  context.connection->hold();
   commit->group = request.group_id;
   commit->by_stranger =
       request.generation_id_or_member_epoch < 0 && !context.broker.is_local(*context.connection);
@@ -379,7 +366,7 @@ void handle(const Context& context, const kafka::OffsetCommitRequest& request) {
               const ErrorCode no = groups.admit_commit(caller, context.header.api_version, now);
               if (no == ErrorCode::kNone) return sync_then_write(context, commit);
               commit->fail_all(no);
-              answer_at_once(context, *commit);
+              answer(context, *commit);
             });
       });
 }

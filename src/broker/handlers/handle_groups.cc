@@ -60,8 +60,8 @@ void handle(const Context& context, const kafka::JoinGroupRequest& request) {
   event.rebalance_timeout_ms = request.rebalance_timeout_ms;
   event.takes_member_id = context.header.api_version >= 4;
   event.skips_assignment = context.header.api_version >= 9;
-  // What comes next on the connection waits, as at Kafka's brokers: who sends a thousand joins at
-  // once would be a thousand members.
+  // A local member that dies while it joins is removed when its connection closes, which must
+  // therefore wait until the member has an ID.
   context.connection->hold();
   event.token = context.broker.groups().park(context, event.group_id);
   context.broker.groups().run(

@@ -269,7 +269,8 @@ void answer_nothing(const Context& context, const std::vector<TopicRows>& topics
 
 void finish(const Context& context, const kafka::ProduceRequest& request,
             std::vector<TopicRows> topics) {
-  if (!topics.empty() && topics.front().answered) return;
+  context.connection->allow_pipelining();
+  if (!topics.empty() && topics.front().answered) return context.connection->release();
   if (request.acks == -1 || apply_flush_configs(context, request.acks, topics))
     return answer_from_disk(context, request, std::move(topics));
   if (request.acks == 0) return answer_nothing(context, topics);
@@ -323,7 +324,6 @@ void append_rest(const kafka::ProduceRequest& request, std::vector<TopicRows>& t
     }
 }
 
-/// Asks the coordinator; what comes next on the connection waits, or it would be out of order.
 void ask_then_append(const Context& context, const std::shared_ptr<Kept>& kept,
                      std::vector<TopicRows> topics) {
   TxnAdd event;
@@ -341,13 +341,11 @@ void ask_then_append(const Context& context, const std::shared_ptr<Kept>& kept,
       event.partitions.push_back({place.topic, place.partition});
       row.question = row.partition->begin_admission(producer.id);
     }
-  context.connection->hold();
   context.broker.transactions().take(
       std::move(event), [context, kept, topics = std::move(topics)](const TxnReply& reply) {
         context.connection->loop().post([context, kept, topics, reply]() mutable {
           append_rest(kept->request, topics, context, reply);
           finish(context, kept->request, std::move(topics));
-          context.connection->release();
         });
       });
 }
@@ -377,7 +375,6 @@ void ask_or_finish(const Context& context, const kafka::ProduceRequest& request,
 /// that nobody else waits for. What comes next on the connection does.
 void judge_then_append(const Context& context, const std::shared_ptr<Kept>& kept, Rules rules,
                        std::vector<TopicRows> topics) {
-  context.connection->hold();
   context.broker.judges().run([context, kept, rules, topics = std::move(topics)]() mutable {
     for_each(kept->request, topics, [&](ProduceRow& row, auto& data) {
       if (!row.appended.takes_long) return;
@@ -394,7 +391,6 @@ void judge_then_append(const Context& context, const std::shared_ptr<Kept>& kept
     });
     context.connection->loop().post([context, kept, topics = std::move(topics)]() mutable {
       ask_or_finish(context, kept->request, std::move(topics));
-      context.connection->release();
     });
   });
 }
@@ -423,6 +419,7 @@ void append_reserved(const Context& context, const kafka::ProduceRequest& reques
 
 /// The batches are still appended later, so that those after them find no gap in the sequence.
 void time_out_before_append(const Context& context, std::vector<TopicRows>& topics) {
+  context.connection->hold();  // until finish(), because this response precedes the append
   for (TopicRows& t : topics) {
     t.answered = true;
     for (ProduceRow& row : t.rows)
@@ -447,7 +444,6 @@ void reserve_then_append(const Context& context, const kafka::ProduceRequest& re
   });
   if (auto reserved = windows->try_reserve(batches))
     return append_reserved(context, request, std::move(topics), std::move(*reserved));
-  context.connection->hold();
   const auto rows = std::make_shared<std::vector<TopicRows>>(std::move(topics));
   std::optional<net::Loop::TimerId> timer;
   if (can_time_out(context, request))
@@ -459,7 +455,6 @@ void reserve_then_append(const Context& context, const kafka::ProduceRequest& re
         [context, kept, rows, timer, space = std::move(granted)]() mutable {
           if (timer) context.connection->loop().cancel(*timer);
           append_reserved(context, kept->request, std::move(*rows), std::move(space));
-          context.connection->release();
         });
   });
 }

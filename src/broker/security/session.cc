@@ -110,9 +110,7 @@ void Session::start_login() {
 }
 
 void Session::set_deadline() {
-  // A re-authentication queues after earlier requests, and a JoinGroup can take minutes.
-  const auto expire = if_open([this, queued = expires_ms_ && connection_->waits()] {
-    if (queued) return set_deadline();
+  const auto expire = if_open([this] {
     if (phase_ == Phase::kCertificate && !connection_->handshaking()) return use_certificate();
     disconnect(fmt::format("the client did not finish its {} within {} ms",
                            connection_->handshaking() ? "TLS handshake" : "login",

@@ -289,14 +289,13 @@ def test_waiting(root):
     started = time.monotonic()
     equal(a.fetch("t", 1, wait_ms=200), (0, 1, b""))
     assert time.monotonic() - started >= 0.19
-    # A fetch that waits hears of an append by another connection; what stands behind it in its own
-    # connection is answered after it.
-    first = a.send(1, 4, a.fetch_body("t", 1, wait_ms=60000))
+    # A waiting fetch sees an append by another connection, but not a later one of its own.
+    first = a.send(1, 4, a.fetch_body("t", 1, wait_ms=200))
     second = a.send(0, 3, a.produce_body("t", batch([b"3"]), 1))
     third = a.send(1, 4, a.fetch_body("t", 1, wait_ms=60000, min_bytes=2))
-    equal(values(a.fetched("t", a.receive(first))[2])[0], (1, [b"3"]))
+    equal(a.fetched("t", a.receive(first)), (0, 1, b""))
     equal(a.produced("t", a.receive(second)), (0, 1))
-    a.receive(third)
+    equal(values(a.fetched("t", a.receive(third))[2]), [(1, [b"3"])])
     waiting = a.send(1, 4, a.fetch_body("t", 2, wait_ms=60000))
     equal(b.produce("t", batch([b"4"])), (0, 2))
     equal(values(a.fetched("t", a.receive(waiting))[2]), [(2, [b"4"])])
