@@ -179,6 +179,12 @@ std::set<std::string> topics_of(const GroupView& group, const std::vector<TopicC
   return out;
 }
 
+bool has_joining_members(const GroupView& group) {
+  if (!group.broker_state.empty()) return group.broker_state != "Stable";
+  return group.active() &&
+         std::ranges::all_of(group.members, [](const LiveMember& m) { return m.claimed.empty(); });
+}
+
 Result<std::vector<OffsetRow>> offset_rows(LogEnds& ends, const GroupView& group,
                                            const std::vector<TopicChoice>& choices) {
   std::map<TopicPartition, OffsetRow> rows;

@@ -75,6 +75,9 @@ class LogEnds {
 [[nodiscard]] std::set<std::string> topics_of(const GroupView& group,
                                               const std::vector<TopicChoice>& choices);
 
+/// Whether members still await their assignment, so that the group's topics may be incomplete.
+[[nodiscard]] bool has_joining_members(const GroupView& group);
+
 /// The partitions that a group has an offset of, reads, or has not begun to read although they hold
 /// records of its topics; of the topics in `choices`, all. The rows borrow `group`.
 [[nodiscard]] Result<std::vector<OffsetRow>> offset_rows(LogEnds& ends, const GroupView& group,

@@ -143,7 +143,9 @@ Result<std::vector<GroupView>> choose_groups(Admin& admin, const Args& args,
     if (!group) failed.emplace(name, group.error());
     if (!group) continue;
     const std::set<std::string> read = topics_of(*group, {});
-    if (command.topics.empty() ||
+    const bool may_read =
+        args.has("until-caught-up") && read.empty() && has_joining_members(*group);
+    if (command.topics.empty() || may_read ||
         std::ranges::any_of(command.topics, [&](const auto& c) { return read.contains(c.topic); }))
       out.push_back(std::move(*group));
   }
@@ -206,6 +208,7 @@ struct Look {
   std::vector<Error> failed;   ///< missing and forbidden groups
   std::vector<Error> unknown;  ///< partitions whose end nobody knows now
   std::size_t partitions = 0;  ///< of which offsets are shown
+  std::string unassigned;      ///< a group whose assignment --until-caught-up waits for
   Watched watched;
 };
 
@@ -244,6 +247,13 @@ Result<Look> look(Admin& admin, LagProbe& probe, const Args& args, const GroupsC
     out.lag = 1;
     return out;
   }
+  // A broker shows a group as Empty between the two JoinGroup requests of its first member.
+  const bool named = !command.names.empty() && !args.has("regex");
+  for (const GroupView& g : groups)
+    if (waits && (has_joining_members(g) || (named && topics_of(g, command.topics).empty()))) {
+      out.unassigned = g.name;
+      return out;
+    }
   for (auto& [name, error] : failed) {
     if (command.watch_ms && name.find_first_not_of("0123456789") == std::string::npos)
       error.hints.push_back("for an interval, write --watch=" + name);
@@ -313,9 +323,14 @@ Result<int> describe_groups(Admin& admin, const Args& args, const GroupsCommand&
   for (;;) {
     TRY_ASSIGN(Look seen, look(admin, probe, args, command, before ? &*before : nullptr));
     const auto denied = [](const Error& error) { return error.code == Errc::kDenied; };
-    if (waits && (seen.lag > 0 || !std::ranges::all_of(seen.unknown, denied))) {
+    if (waits &&
+        (seen.lag > 0 || !seen.unassigned.empty() || !std::ranges::all_of(seen.unknown, denied))) {
       if (common.timeout_ms && steady_ms() - begin >= *common.timeout_ms) {
-        console().error(fmt::format("not caught up after {} ms", *common.timeout_ms));
+        const std::string why =
+            seen.unassigned.empty()
+                ? ""
+                : fmt::format(": group '{}' is waiting for its assignment", seen.unassigned);
+        console().error(fmt::format("not caught up after {} ms{}", *common.timeout_ms, why));
         return status::kTimeout;
       }
       if (!pause_for(kCatchUpMs)) die_of(pending_signal());

@@ -197,8 +197,9 @@ Result<GroupMember::Next> GroupMember::after(ErrorCode error) {
     case ErrorCode::kInconsistentGroupProtocol:
       return fail(
           Errc::kConflict,
-          fmt::format("cannot join group '{}': its members do not support spool's assignor '{}'",
-                      options_.group, kRange),
+          fmt::format(
+              "cannot join group '{}': its members do not support spool's assignors '{}' and '{}'",
+              options_.group, kRange, kRoundRobinAssignor),
           {"use another group"});
     default:
       return fail(kafka::local_error_of(error, fmt::format("group '{}'", options_.group)));
@@ -219,7 +220,8 @@ Result<GroupMember::Next> GroupMember::join() {
   request.rebalance_timeout_ms = options_.rebalance_timeout_ms;
   request.member_id = member_id_;
   request.protocol_type = kConsumerProtocol;
-  request.protocols.push_back({kRange, as_bytes(subscription)});
+  for (const char* assignor : {kRange, kRoundRobinAssignor})
+    request.protocols.push_back({assignor, as_bytes(subscription)});
   TRY_ASSIGN(const auto told, connection_->call<kafka::JoinGroupResponse>(request));
   if (told.error_code == ErrorCode::kMemberIdRequired) member_id_ = told.member_id;
   if (told.error_code != ErrorCode::kNone) return after(told.error_code);
@@ -254,7 +256,10 @@ Result<GroupMember::Next> GroupMember::sync(const Joined& joined) {
         TRY_ASSIGN(counts_[topic], options_.partitions(topic));
       }
     counted_ms_ = steady_ms();
-    for (const auto& [id, share] : assign_ranges(joined.members, counts_)) {
+    const auto assigned = joined.protocol == kRoundRobinAssignor
+                              ? assign_round_robin(joined.members, counts_)
+                              : assign_ranges(joined.members, counts_);
+    for (const auto& [id, share] : assigned) {
       TRY_ASSIGN(shares[id], encode_share(share));
     }
     for (const auto& [id, bytes] : shares)

@@ -1,7 +1,7 @@
 #pragma once
 /// A member of a group that a server keeps by the classic consumer protocol: it joins, says that it
-/// is alive, and as the leader shares the partitions out among all members, by `range`. It knows
-/// nothing of records and offsets.
+/// is alive, and as the leader shares the partitions out among all members, by `range` or
+/// `roundrobin`. It knows nothing of records and offsets.
 ///
 /// A thread of its own speaks with the server, so that the member stays one while its user waits
 /// for something else. The user looks at what it is told, state by state:

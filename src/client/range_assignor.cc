@@ -8,6 +8,10 @@
 
 namespace spool::client {
 
+static auto assignment_order(const Subscriber& s) {
+  return std::tuple(!s.instance_id.has_value(), s.instance_id.value_or(""), s.member_id);
+}
+
 std::map<std::string, Share> assign_ranges(const std::vector<Subscriber>& subscribers,
                                            const std::map<std::string, std::int32_t>& partitions) {
   std::map<std::string, Share> out;
@@ -26,9 +30,7 @@ std::map<std::string, Share> assign_ranges(const std::vector<Subscriber>& subscr
   for (auto& [topic, members] : readers) {
     const auto known = partitions.find(topic);
     if (known == partitions.end()) continue;
-    std::ranges::sort(members, {}, [](const Subscriber* s) {
-      return std::tuple(!s->instance_id.has_value(), s->instance_id.value_or(""), s->member_id);
-    });
+    std::ranges::sort(members, {}, [](const Subscriber* s) { return assignment_order(*s); });
     const auto count = static_cast<std::int32_t>(members.size());
     const std::int32_t least = known->second / count;
     const std::int32_t extra = known->second % count;
@@ -43,6 +45,27 @@ std::map<std::string, Share> assign_ranges(const std::vector<Subscriber>& subscr
         mine.push_back(next);
     }
   }
+  return out;
+}
+
+std::map<std::string, Share> assign_round_robin(
+    std::vector<Subscriber> subscribers, const std::map<std::string, std::int32_t>& partitions) {
+  std::ranges::sort(subscribers, {}, assignment_order);
+  std::map<std::string, Share> out;
+  std::map<std::string, std::vector<std::size_t>> readers;
+  for (std::size_t i = 0; i < subscribers.size(); ++i) {
+    out[subscribers[i].member_id];
+    for (const std::string& topic : subscribers[i].topics)
+      if (partitions.contains(topic)) readers[topic].push_back(i);
+  }
+  std::size_t next = 0;
+  for (const auto& [topic, members] : readers)
+    for (std::int32_t p = 0; p < partitions.at(topic); ++p) {
+      const auto found = std::ranges::lower_bound(members, next);
+      const std::size_t owner = found == members.end() ? members.front() : *found;
+      out[subscribers[owner].member_id][topic].push_back(p);
+      next = owner + 1;
+    }
   return out;
 }
 

@@ -1,6 +1,7 @@
 #pragma once
-/// The assignor `range` of the classic consumer protocol, as Java's clients have it: each topic is
-/// cut into ranges by itself, one for each member that reads it, in the order of their ids.
+/// The assignors of the classic consumer protocol, as Java's clients have them. `range` cuts each
+/// topic into one range for each member that reads it, in the order of their ids. `roundrobin`
+/// deals out the partitions of all topics in turn, skipping members that do not read the topic.
 
 #include <cstdint>
 #include <map>
@@ -14,6 +15,7 @@ namespace spool::client {
 
 inline constexpr const char* kConsumerProtocol = "consumer";
 inline constexpr const char* kRange = "range";
+inline constexpr const char* kRoundRobinAssignor = "roundrobin";
 
 struct Subscriber {
   std::string member_id;
@@ -29,6 +31,8 @@ using Share = std::map<std::string, std::vector<std::int32_t>>;
 [[nodiscard]] std::map<std::string, Share> assign_ranges(
     const std::vector<Subscriber>& subscribers,
     const std::map<std::string, std::int32_t>& partitions);
+[[nodiscard]] std::map<std::string, Share> assign_round_robin(
+    std::vector<Subscriber> subscribers, const std::map<std::string, std::int32_t>& partitions);
 
 // What members tell each other, as bytes of the protocol.
 [[nodiscard]] Result<std::string> encode_subscription(const std::vector<std::string>& topics);

@@ -64,5 +64,15 @@ TEST(RangeAssignor, WhatMembersTellEachOtherIsTheProtocolsBytes) {
   EXPECT_FALSE(decode_subscription("\0"));
 }
 
+TEST(RoundRobinAssignor, ContinuesAcrossTopicsAndSkipsOtherSubscriptions) {
+  EXPECT_EQ(text(assign_round_robin({reads("b", {"t", "u"}), reads("a", {"u", "t", "t"})},
+                                    {{"t", 3}, {"u", 3}})),
+            "a=t02u1 b=t1u02 ");
+  EXPECT_EQ(
+      text(assign_round_robin({reads("a", {"t"}), reads("b", {"t", "u"}), reads("c", {"gone"})},
+                              {{"t", 3}, {"u", 2}})),
+      "a=t02 b=t1u01 c= ");
+}
+
 }  // namespace
 }  // namespace spool::client

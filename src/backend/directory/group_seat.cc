@@ -1,6 +1,7 @@
 #include "backend/directory/group_seat.h"
 
 #include <algorithm>
+#include <limits>
 #include <unistd.h>
 #include <utility>
 
@@ -28,6 +29,7 @@ constexpr int kHastyLookMs = 5;
 constexpr int kPatientLookMs = 100;
 /// A broker serves a new partition only once it is synced, but its files are visible earlier.
 constexpr std::int64_t kNewPartitionServedMs = 60'000;
+constexpr std::int64_t kResetCheckMs = 1000;
 
 std::set<TopicPartition> flat(const client::Share& share) {
   std::set<TopicPartition> out;
@@ -128,6 +130,24 @@ Result<bool> GroupSeat::others_went_on() {
   TRY_ASSIGN(const std::int32_t now, offsets_.generation(group_));
   const std::lock_guard guard(mutex_);
   return now != names_.generation;
+}
+
+/// A commit reveals a forced reset, but an idle member makes none and would keep its partitions.
+Result<void> GroupSeat::check_not_reset() {
+  if (steady_ms() < reset_check_ms_) return {};
+  reset_check_ms_ = steady_ms() + kResetCheckMs;
+  Names names;
+  {
+    const std::lock_guard guard(mutex_);
+    if (lost_ || topics_.empty()) return {};
+    names = names_;
+  }
+  TRY_ASSIGN(const std::int32_t now, offsets_.generation(group_));
+  if (now <= names.generation) return {};
+  const auto judged = judge_here(
+      names, fail(Errc::kConflict, fmt::format("group '{}' was reset by another process", group_),
+                  {"restart the consumer"}));
+  return judged.error().code == Errc::kRebalancing ? Result<void>() : judged;
 }
 
 Result<void> GroupSeat::refuse_among_members() {
@@ -286,7 +306,7 @@ Result<GroupSeat::Change> GroupSeat::look() {
   switch (phase) {
     case Phase::kLocal: {
       TRY_ASSIGN(const bool served, client::is_served(store_.env().fs, store_.root()));
-      if (served) TRY(follow_server());
+      TRY(served ? follow_server() : check_not_reset());
       settled_ = is_static_ || !served;
       break;
     }
@@ -355,7 +375,11 @@ Result<void> GroupSeat::commit(const std::vector<OffsetChange>& changes,
 
 Result<void> GroupSeat::commit_here(const Names& names, const std::vector<OffsetChange>& changes,
                                     const std::function<Result<void>()>& still) {
-  return judge_here(names, offsets_.commit(group_, names.generation, changes, still));
+  // The commit locks the offset store, for which the reading thread should not wait.
+  reset_check_ms_ = std::numeric_limits<std::int64_t>::max();
+  auto done = offsets_.commit(group_, names.generation, changes, still);
+  reset_check_ms_ = steady_ms() + kResetCheckMs;
+  return judge_here(names, std::move(done));
 }
 
 /// What it means that a commit to the files went so.

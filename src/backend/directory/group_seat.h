@@ -96,6 +96,7 @@ class GroupSeat {
   void lose();
   [[nodiscard]] bool is_lost() const;
   [[nodiscard]] Result<bool> others_went_on();
+  [[nodiscard]] Result<void> check_not_reset();
   [[nodiscard]] Result<void> follow_server();
   [[nodiscard]] Result<void> go_on_alone();
   [[nodiscard]] Result<void> begin_anew();
@@ -127,8 +128,9 @@ class GroupSeat {
   Membership membership_;
   MembersFile members_file_;
   std::int64_t between_since_ms_ = 0;
-  std::atomic<std::int64_t> servers_begun_{0};  ///< when we last were alone
-  std::atomic<std::int64_t> subscribed_ms_{0};  ///< when partitions were last added
+  std::atomic<std::int64_t> servers_begun_{0};   ///< when we last were alone
+  std::atomic<std::int64_t> subscribed_ms_{0};   ///< when partitions were last added
+  std::atomic<std::int64_t> reset_check_ms_{0};  ///< when check_not_reset() is next due
   std::atomic<bool> look_now_{false};
   std::atomic<bool> met_server_{false};
 

@@ -258,7 +258,7 @@ ErrorCode GroupService::check_upgraded(const std::string& group, GroupTime at) {
 }
 
 void GroupService::consumer_heartbeat(const Context& context, ConsumerHeartbeatEvent event) {
-  event.token = park(context);
+  event.token = park(context, event.group_id);
   run([this, context, event = std::move(event)](Groups& groups, GroupTime at,
                                                 GroupActions& out) mutable {
     if (const ErrorCode error = check_upgraded(event.group_id, at); error != ErrorCode::kNone) {
@@ -328,6 +328,7 @@ void GroupService::reply(const JoinReply& r) {
     const std::lock_guard guard(mutex_);
     seats_[context->connection.get()] = {parked->joins, r.member_id};
   }
+  if (r.error == ErrorCode::kNone) removed_members_.accepted(*context, parked->joins, r.member_id);
   kafka::JoinGroupResponse out;
   out.error_code = r.error;
   out.generation_id = r.generation;
@@ -358,6 +359,8 @@ void GroupService::reply(const SyncReply& r) {
 void GroupService::reply(const ConsumerHeartbeatReply& r) {
   const auto parked = take(r.token);
   if (!parked) return;
+  if (r.error == ErrorCode::kNone && r.member_id && r.member_epoch > 0)
+    removed_members_.accepted(parked->context, parked->joins, *r.member_id);
   kafka::ConsumerGroupHeartbeatResponse out;
   out.error_code = r.error;
   out.error_message = r.message;

@@ -14,6 +14,7 @@
 #include "broker/context.h"
 #include "broker/group/groups.h"
 #include "broker/group/regex_topics.h"
+#include "broker/group/removed_members.h"
 #include "group/commit_witness.h"
 #include "net/loop.h"
 #include "net/workers.h"
@@ -68,6 +69,8 @@ class GroupService {
   /// its own offsets over that when it goes on.
   [[nodiscard]] bool must_raise(const std::string& group);
 
+  [[nodiscard]] RemovedMembers& removed_members() { return removed_members_; }
+
  private:
   void turn(const Turn& turn);
   void act(GroupActions& actions);
@@ -91,6 +94,7 @@ class GroupService {
   Groups groups_;                                ///< in the loop's thread, as `timer_`
   RegexTopics regex_topics_;                     ///< in the loop's thread
   std::optional<GroupTime> not_upgraded_since_;  ///< in the loop's thread
+  RemovedMembers removed_members_;
   net::Loop* loop_ = nullptr;
   std::optional<net::Loop::TimerId> timer_;
   std::atomic<bool> ends_{false};

@@ -56,6 +56,9 @@ void answer(const Context& context, const Commit& commit) {
 
 void write(const Context& context, const std::shared_ptr<Commit>& commit) {
   context.broker.groups().write([context, commit] {
+    // A forced reset may have overtaken the commit while it waited for the disk.
+    if (context.broker.groups().removed_members().is_fenced(context, commit->group))
+      commit->fail_all(ErrorCode::kUnknownMemberId);
     std::vector<OffsetChange> changes;
     for (const CommitTopic& t : commit->topics)
       for (const CommitRow& r : t.rows)
@@ -363,7 +366,8 @@ void handle(const Context& context, const kafka::OffsetCommitRequest& request) {
       context, Use::kRead, std::move(partitions), [context, commit, caller = std::move(caller)] {
         context.broker.groups().run(
             [context, commit, caller](Groups& groups, GroupTime now, GroupActions&) {
-              const ErrorCode no = groups.admit_commit(caller, context.header.api_version, now);
+              const ErrorCode no = context.broker.groups().removed_members().check(
+                  context, caller, groups.admit_commit(caller, context.header.api_version, now));
               if (no == ErrorCode::kNone) return sync_then_write(context, commit);
               commit->fail_all(no);
               answer(context, *commit);

@@ -93,7 +93,8 @@ void handle(const Context& context, const kafka::HeartbeatRequest& request) {
   context.broker.groups().run(
       [context, caller = std::move(caller)](Groups& groups, GroupTime now, GroupActions&) {
         kafka::HeartbeatResponse out;
-        out.error_code = groups.heartbeat(caller, now);
+        out.error_code = context.broker.groups().removed_members().check(
+            context, caller, groups.heartbeat(caller, now));
         context.reply(out);
       });
 }
@@ -105,17 +106,20 @@ void handle(const Context& context, const kafka::LeaveGroupRequest& request) {
   if (one) event.members.push_back({std::string(request.member_id), std::nullopt});
   for (const auto& m : request.members)
     event.members.push_back({std::string(m.member_id), copy(m.group_instance_id)});
-  context.broker.groups().run(
-      [context, one, event = std::move(event)](Groups& groups, GroupTime now, GroupActions& out) {
-        const LeaveReply left = groups.leave(event, now, out);
-        kafka::LeaveGroupResponse reply;
-        reply.error_code = left.error;
-        if (one && left.error == ErrorCode::kNone && !left.members.empty())
-          reply.error_code = left.members.front().error;
-        for (const LeaveReply::Member& m : left.members)
-          reply.members.push_back({m.member_id, m.instance_id, m.error});
-        context.reply(reply);
-      });
+  context.broker.groups().run([context, one, event = std::move(event)](
+                                  Groups& groups, GroupTime now, GroupActions& out) {
+    const LeaveReply left = groups.leave(event, now, out);
+    for (const LeaveReply::Member& m : left.members)
+      if (m.error == ErrorCode::kNone)
+        context.broker.groups().removed_members().left(context, event.group_id, m.member_id, now);
+    kafka::LeaveGroupResponse reply;
+    reply.error_code = left.error;
+    if (one && left.error == ErrorCode::kNone && !left.members.empty())
+      reply.error_code = left.members.front().error;
+    for (const LeaveReply::Member& m : left.members)
+      reply.members.push_back({m.member_id, m.instance_id, m.error});
+    context.reply(reply);
+  });
 }
 
 void handle(const Context& context, const kafka::DescribeGroupsRequest& request) {

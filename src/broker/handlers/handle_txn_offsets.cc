@@ -61,6 +61,8 @@ ErrorCode told(const Context& context, const TxnReply& reply) {
 
 void write_in_transaction(const Context& context, const TxnOffsetsPtr& commit) {
   context.broker.groups().write([context, commit] {
+    if (context.broker.groups().removed_members().is_fenced(context, commit->caller.group_id))
+      return answer(context, commit, ErrorCode::kUnknownMemberId);
     std::vector<OffsetChange> changes;
     commit->each([&](const TxnOffsetRow& row) {
       changes.push_back(context.broker.groups().witnessed(row.change, *row.partition));
@@ -172,7 +174,8 @@ void handle(const Context& context, const kafka::TxnOffsetCommitRequest& request
   if (partitions.empty()) return answer(context, commit, ErrorCode::kNone);
   when_open(context, Use::kRead, std::move(partitions), [context, commit] {
     context.broker.groups().run([context, commit](Groups& groups, GroupTime now, GroupActions&) {
-      const ErrorCode no = groups.admit_txn_commit(commit->caller, now);
+      const ErrorCode no = context.broker.groups().removed_members().check(
+          context, commit->caller, groups.admit_txn_commit(commit->caller, now));
       if (no != ErrorCode::kNone) return answer(context, commit, no);
       join_transaction(context, commit);
     });

@@ -185,8 +185,8 @@ def text_at(raw, at):
 class NetworkMember:
     """A consumer of the classic protocol, in versions before the flexible ones; never leads."""
 
-    def __init__(self, server, topic, group="g"):
-        self.client, self.topic, self.group = Client(server), topic, group
+    def __init__(self, server, topic, group="g", assignor="range"):
+        self.client, self.topic, self.group, self.assignor = Client(server), topic, group, assignor
         self.member, self.generation = "", -1
 
     def enter(self):
@@ -195,7 +195,7 @@ class NetworkMember:
         while True:
             reply = self.client.ask(11, 5, string(self.group) + struct.pack(">ii", 10000, 60000) +
                                     string(self.member) + struct.pack(">h", -1) +
-                                    string("consumer") + struct.pack(">i", 1) + string("range") +
+                                    string("consumer") + struct.pack(">i", 1) + string(self.assignor) +
                                     struct.pack(">i", len(metadata)) + metadata)
             _, error, self.generation = struct.unpack(">ihi", reply[:10])
             protocol, at = text_at(reply, 10)
@@ -203,7 +203,7 @@ class NetworkMember:
             self.member, at = text_at(reply, at)
             if error == 79:  # MEMBER_ID_REQUIRED
                 continue
-            equal((error, protocol), (0, "range"))
+            equal((error, protocol), (0, self.assignor))
             return leader
 
     def join(self):
@@ -525,6 +525,70 @@ def test_force(root):
     equal(member.lines(), [b"0", b"1", b"2", b"1", b"2"])
     equal(member.end(), -signal.SIGTERM)
     equal(server.end(), (0, b"", b""))
+
+
+def force_to_start(log):
+    subprocess.run([SPOOL, "reset-offsets", "-d", log, "-g", "g", "-t", "t", "--to-earliest",
+                    "--force", "--execute"], capture_output=True, check=True)
+
+
+def test_a_removed_member_cannot_undo_a_reset(root):
+    log = os.path.join(root, "log")
+    spool(log, "produce", "t", input=b"0\n1\n2\n")
+    server = Server(log)
+    for reconnects in (False, True):
+        member = NetworkMember(server, "t")
+        member.enter()
+        force_to_start(log)
+        if reconnects:
+            member.client = Client(server)
+            equal(member.commit(0, 3), 25)  # UNKNOWN_MEMBER_ID
+        member.member, member.generation = "", -1
+        equal(member.commit(0, 3), 25)
+        equal(spool(log, "groups", "export", "g"), b"t,0,0\n")
+        equal(member.client.ask(8, 7, commit_body("t", 1, "other"))[-2:], b"\0\0")
+        equal(NetworkMember(server, "t").commit(0, 1), 0)
+        member.enter()
+        member.leave()
+        member.member, member.generation = "", -1
+        equal(member.commit(0, 2), 0)
+
+
+def test_idle_members_notice_a_reset_without_a_broker(root):
+    """One of the two has no partition."""
+    log = os.path.join(root, "log")
+    spool(log, "produce", "t", input=b"0\n")
+    members = [Member(root, name, "t", "-g", "g", "-f") for name in "ab"]
+    eventually("both members", lambda: b"g,Stable,2" in spool(log, "groups", "list", "--format", "csv"))
+    caught_up(log)
+    force_to_start(log)
+    for member in members:
+        equal(member.process.wait(timeout=PATIENCE), 4)
+        equal(member.said().count(b"was reset by another process"), 1)
+    equal(spool(log, "groups", "export", "g"), b"t,0,0\n")
+
+
+def test_not_caught_up_while_members_join(root):
+    log = os.path.join(root, "log")
+    for topic in "tu":
+        spool(log, "produce", topic, input=b"0\n")
+    spool(log, "consume", "u", "-g", "old")
+    server = Server(log)
+    for group in ("new", "old"):
+        NetworkMember(server, "t", group).enter()
+        done = subprocess.run([SPOOL, "groups", "describe", group, "-d", log, "--until-caught-up",
+                               "--timeout", "200ms"], capture_output=True, check=False)
+        assert done.returncode == 124 and b"waiting for its assignment" in done.stderr, done
+
+
+def test_leads_a_roundrobin_group(root):
+    log = os.path.join(root, "log")
+    spool(log, "topics", "create", "t", "-p", "4")
+    spool(log, "produce", "t", input=b"0\n")
+    server = Server(log)
+    member = Member(root, "a", "t", "-g", "g", "-f")
+    eventually("the record", member.lines)
+    equal(NetworkMember(server, "t", assignor="roundrobin").join(), [1, 3])
 
 
 def test_a_stopped_member(root):
