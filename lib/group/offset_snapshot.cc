@@ -180,8 +180,6 @@ std::optional<OffsetSnapshot> parse_snapshot_file(std::string_view in) {
   constexpr std::string_view kTopicWord = "topic ";
   constexpr std::string_view kPartition = "partition ";
   OffsetSnapshot out;
-  if (!in.starts_with(kOffsetsHead)) return std::nullopt;
-  in.remove_prefix(kOffsetsHead.size());
   const std::string_view topic = take_line(in);
   if (!topic.starts_with(kTopicWord)) return std::nullopt;
   out.topic_id = topic.substr(kTopicWord.size());
@@ -213,7 +211,7 @@ std::optional<OffsetSnapshot> read_offset_snapshot(Fs& fs, const std::string& ro
   const std::string path = join_path(root, kSnapshotFile);
   const auto text = read_file(fs, path, kSnapshotBytesMax);
   if (!text) return std::nullopt;
-  const auto body = without_checksum(*text, path);
+  const auto body = version_1_body(*text, "offsets", path);
   if (!body) return std::nullopt;
   return parse_snapshot_file(*body);
 }

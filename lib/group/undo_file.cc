@@ -19,7 +19,7 @@ std::string hex(const std::string& bytes) {
   return out;
 }
 std::string head_of(const std::string& group) {
-  return fmt::format("{}group {}\n", kUndoHead, hex(group));
+  return fmt::format("group {}\n", hex(group));
 }
 
 std::string_view take_word(std::string_view& line) {
@@ -39,11 +39,11 @@ UndoFile::UndoFile(Fs& files, const std::string& dir, std::uint32_t file_mode,
 
 Result<OffsetsBefore> UndoFile::read() const {
   TRY_ASSIGN(const std::string text, read_file(fs, path));
-  TRY_ASSIGN(std::string_view body, without_checksum(text, path));
+  TRY_ASSIGN(std::string_view body, version_1_body(text, "undo", path));
   const std::string head = head_of(group);
   if (!body.starts_with(head))
     return fail(Errc::kCorrupt,
-                fmt::format("'{}' is not an undo file that this version of spool can read", path));
+                fmt::format("'{}' is not the undo file of group '{}'", path, group));
   body.remove_prefix(head.size());
   OffsetsBefore out;
   while (!body.empty()) {
@@ -61,7 +61,7 @@ Result<OffsetsBefore> UndoFile::read() const {
 }
 
 Result<void> UndoFile::write(const OffsetsBefore& before) const {
-  std::string body = head_of(group);
+  std::string body = std::string(kUndoHead) + head_of(group);
   for (const auto& [at, entry] : before)
     body += fmt::format("{} {} {} {}\n", at.topic, at.partition.value(),
                         entry.offset ? std::to_string(entry.offset->value()) : "-",

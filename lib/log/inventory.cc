@@ -19,9 +19,9 @@ std::optional<Inventory> read_inventory(const LogEnv& env, const PartitionPlace&
   const std::string path = join_path(place.dir, kInventoryFile);
   const auto text = read_file(env.fs, path, kInventoryBytesMax);
   if (!text) return std::nullopt;
-  const auto body = without_checksum(*text, path);
-  if (!body || !body->starts_with(kInventoryHeader)) return std::nullopt;
-  std::istringstream lines(std::string(body->substr(kInventoryHeader.size())));
+  const auto body = version_1_body(*text, "segments", path);
+  if (!body) return std::nullopt;
+  std::istringstream lines{std::string(*body)};
   Inventory out;
   for (std::int64_t base = 0, bytes = 0; lines >> base >> bytes;)
     out.emplace(Offset(base), bytes);

@@ -1,12 +1,12 @@
 #include "store/producer_ids.h"
 
-#include <charconv>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include <fmt/format.h>
 
+#include "base/text_file.h"
 #include "io/atomic_file.h"
 
 namespace spool {
@@ -26,20 +26,15 @@ Result<std::optional<std::int64_t>> read_next(const LogEnv& env, const std::stri
   const auto text = read_file(env.fs, path);
   if (!text && text.error().code == Errc::kNotFound) return std::optional<std::int64_t>();
   if (!text) return fail(text.error());
-  const auto body = without_checksum(*text, path);
-  if (!body) {
-    env.reporter.event(fmt::format(
-        "'{}' is damaged: new producer ids will start above all that were issued", path));
-    return std::optional<std::int64_t>();
-  }
-  std::int64_t next = -1;
-  const char* const end = body->data() + body->size();
-  if (body->starts_with(kHead)) {
-    const auto parsed = std::from_chars(body->data() + kHead.size(), end, next);
-    if (parsed.ec == std::errc() && parsed.ptr + 1 == end && next >= 0) return std::optional(next);
-  }
-  return fail(Errc::kUnsupported, fmt::format("'{}' was written by a newer version of spool", path),
-              {"upgrade spool"});
+  const auto body = version_1_body(*text, "producer-ids", path);
+  if (!body && body.error().code == Errc::kUnsupported) return fail(body.error());
+  std::string_view lines = body.value_or("");
+  std::string_view line = next_line(lines);
+  if (std::int64_t next = -1; take_field(line) == "next" && number(line, next) && next >= 0)
+    return std::optional(next);
+  env.reporter.event(
+      fmt::format("'{}' is damaged: new producer ids will start above all that were issued", path));
+  return std::optional<std::int64_t>();
 }
 
 }  // namespace

@@ -122,9 +122,9 @@ std::optional<std::string> upkeep_failure(Fs& fs, const std::string& dir) {
   const std::string path = join_path(dir, kUpkeepFile);
   const auto text = read_file(fs, path, kUpkeepBytesMax);
   if (!text) return std::nullopt;
-  const auto body = without_checksum(*text, path);
-  if (!body || !body->starts_with(kUpkeepHead) || !body->ends_with('\n')) return std::nullopt;
-  std::string sentence(body->substr(kUpkeepHead.size()));
+  const auto body = version_1_body(*text, "upkeep", path);
+  if (!body || !body->ends_with('\n')) return std::nullopt;
+  std::string sentence(*body);
   sentence.pop_back();
   return sentence;
 }

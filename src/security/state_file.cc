@@ -30,13 +30,11 @@ tl::unexpected<Error> unusable_state(const LogEnv& env, const std::string& probl
 
 Result<StateFile> parse_state_file(const LogEnv& env, const std::string& path,
                                    std::string_view text) {
-  const auto checked = without_checksum(text, path);
+  const auto checked = version_1_body(text, "security", path);
+  if (!checked && checked.error().code == Errc::kUnsupported)
+    return fail(Errc::kCorrupt, checked.error().context, checked.error().hints);
   if (!checked) return unusable_state(env, checked.error().message());
   std::string_view body = *checked;
-  if (!body.starts_with(kSecurityHeader))
-    return fail(Errc::kCorrupt, fmt::format("'{}' has an unknown or newer format", path),
-                {"upgrade spool"});
-  body.remove_prefix(kSecurityHeader.size());
   const bool replicated = body.starts_with(kReplicatedLine);
   if (replicated) body.remove_prefix(kReplicatedLine.size());
   Records records;

@@ -139,10 +139,6 @@ template <class T>
 inline constexpr bool kIsOptional = false;
 template <class T>
 inline constexpr bool kIsOptional<std::optional<T>> = true;
-/// Numbers as they are on the wire.
-template <class T>
-inline constexpr bool kIsNumber =
-    (std::is_integral_v<T> && !std::is_same_v<T, bool>) || std::is_enum_v<T>;
 /// Everything else is a struct with `fields`.
 template <class T>
 inline constexpr bool kIsStruct =

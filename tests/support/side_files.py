@@ -8,5 +8,9 @@ XXH3.restype = ctypes.c_uint64
 
 
 def version_1(kind, *lines):
-    text = "".join(f"{line}\n" for line in (f"spool {kind} 1", *lines))
+    return versioned(kind, 1, *lines)
+
+
+def versioned(kind, version, *lines):
+    text = "".join(f"{line}\n" for line in (f"spool {kind} {version}", *lines))
     return f"{text}xxh3 {XXH3(text.encode(), len(text)):016x}\n"

@@ -461,5 +461,19 @@ TEST(QuorumMessages, OutcomesKeepTheirError) {
   EXPECT_FALSE(decode_outcome("\xff"));
 }
 
+// Nodes of different releases exchange these numbers, so new values of Errc go at its end.
+TEST(QuorumOutcome, ErrorCodesKeepTheirNumbers) {
+  char number = 0;
+  for (const Errc code :
+       {Errc::kIo, Errc::kNoSpace, Errc::kDenied, Errc::kCorrupt, Errc::kNotFound, Errc::kDeleted,
+        Errc::kExists, Errc::kConflict, Errc::kServed, Errc::kRebalancing, Errc::kUnreachable,
+        Errc::kOutOfRange, Errc::kUnsupported, Errc::kInvalid, Errc::kTooLarge, Errc::kTimeout,
+        Errc::kCancelled, Errc::kUsage}) {
+    const std::string sent = encode(Result<std::uint64_t>(fail(code, "why")));
+    EXPECT_EQ(sent.front(), ++number);
+    EXPECT_EQ(decode_outcome(sent).error().code, code);
+  }
+}
+
 }  // namespace
 }  // namespace spool::quorum

@@ -65,7 +65,8 @@ Result<void> Settings::load(const LogEnv& env) {
   const auto text = read_file(env.fs, path, kBytesMax);
   if (!text && text.error().code == Errc::kNotFound) return {};
   if (!text) return fail(text.error());
-  const auto intact = without_checksum(*text, path);
+  const auto intact = version_1_body(*text, "configs", path);
+  if (!intact && intact.error().code == Errc::kUnsupported) return fail(intact.error());
   if (!intact)
     return fail(Errc::kCorrupt, fmt::format("'{}' is damaged", path),
                 {"delete it, and set the dynamic broker configs again, which a cluster node does "
@@ -76,8 +77,6 @@ Result<void> Settings::load(const LogEnv& env) {
         Errc::kCorrupt,
         fmt::format("'{}' is not a valid broker config file: unexpected line '{}'", path, what));
   };
-  if (!body.starts_with(kHead)) return bad(body.substr(0, body.find('\n')));
-  body.remove_prefix(kHead.size());
   while (!body.empty()) {
     const std::string_view line = body.substr(0, body.find('\n'));
     body.remove_prefix(std::min(line.size() + 1, body.size()));

@@ -42,12 +42,12 @@ Result<std::string> standalone_cluster_id(const LogEnv& env) {
   const auto text = read_file(env.fs, path);
   if (!text && text.error().code == Errc::kNotFound) return create_cluster_id(env, path);
   if (!text) return fail(text.error());
-  const std::string_view body = without_checksum(*text, path).value_or("");
-  if (!body.starts_with(kClusterIdHeader) || body.size() < kClusterIdHeader.size() + 2)
-    return fail(Errc::kCorrupt, fmt::format("'{}' is damaged or from a newer version", path),
+  const auto body = version_1_body(*text, "cluster-id", path);
+  if (!body && body.error().code == Errc::kUnsupported) return fail(body.error());
+  if (!body || body->size() < 2)
+    return fail(Errc::kCorrupt, fmt::format("'{}' is damaged", path),
                 {"restore it, or delete it to get a new cluster id"});
-  return std::string(
-      body.substr(kClusterIdHeader.size(), body.size() - kClusterIdHeader.size() - 1));
+  return std::string(body->substr(0, body->size() - 1));
 }
 
 }  // namespace spool::broker

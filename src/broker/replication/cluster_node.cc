@@ -90,7 +90,9 @@ Result<void> ClusterNode::read_node_file() {
     directory_ = Uuid::random();
     return write_node_file();
   }
-  std::string_view body = without_checksum(*text, path).value_or("");
+  const auto intact = version_1_body(*text, "node", path);
+  if (!intact && intact.error().code == Errc::kUnsupported) return fail(intact.error());
+  std::string_view body = intact.value_or("");
   const auto line = [&body](std::string_view head) -> std::optional<std::string_view> {
     const std::size_t end = body.find('\n');
     if (!body.starts_with(head) || end == std::string_view::npos) return std::nullopt;
@@ -98,8 +100,7 @@ Result<void> ClusterNode::read_node_file() {
     body.remove_prefix(end + 1);
     return out;
   };
-  const bool known = line(kNodeHead).has_value();
-  const auto id = known ? line(kDirectoryHead) : std::nullopt;
+  const auto id = line(kDirectoryHead);
   const auto directory = id ? Uuid::parse(*id) : std::nullopt;
   if (!directory)
     return fail(Errc::kCorrupt, fmt::format("'{}' is damaged", path),

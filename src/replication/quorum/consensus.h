@@ -157,11 +157,10 @@ void consensus_step_down(struct consensus* c);
 const char* consensus_propose(struct consensus* c, const void* command, size_t size,
                               uint64_t* index);
 const char* consensus_add(struct consensus* c, uint64_t id, const char* address);
-/* To make a voter takes until it has caught up; see consensus_catching_up(). */
+/* To make a voter takes until it has caught up. */
 const char* consensus_assign(struct consensus* c, uint64_t id, enum consensus_role role);
 const char* consensus_remove(struct consensus* c, uint64_t id);
 const char* consensus_transfer(struct consensus* c, uint64_t id); /* 0: to whom it fits best */
-int consensus_catching_up(const struct consensus* c, uint64_t id);
 
 void consensus_get_status(const struct consensus* c, struct consensus_status* status);
 /* The members as this node acts on them, committed or not. 0 when there is no such one. */

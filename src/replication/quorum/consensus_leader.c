@@ -72,10 +72,6 @@ const char* consensus_transfer(struct consensus* c, uint64_t id) {
   return outcome(c, raft_transfer(&c->raft, &c->transfer, id, NULL));
 }
 
-int consensus_catching_up(const struct consensus* c, uint64_t id) {
-  return c->raft.state == RAFT_LEADER && c->raft.leader_state.promotee_id == id;
-}
-
 void consensus_get_status(const struct consensus* c, struct consensus_status* status) {
   struct raft* r = (struct raft*)(uintptr_t)&c->raft; /* it only looks */
   raft_id leader = 0;
