@@ -322,8 +322,9 @@ Result<void> ResumeChecks::prepare_to_count() {
 
 Result<void> ResumeChecks::check_overtaken(const kafka::TxnProducer& taken) {
   if (latest_ && !file_.state().legacy) {
-    // Aborting a transaction takes an epoch too.
-    const int steps = latest_->state == kafka::TxnState::kOngoing ? 2 : 1;
+    // Aborting a transaction takes an epoch too, as does a killed run's request that awaits that.
+    using enum kafka::TxnState;
+    const int steps = latest_->state == kOngoing || latest_->state == kPrepareAbort ? 2 : 1;
     TRY(search_later_commits(taken.id == latest_->producer.id &&
                              taken.epoch > latest_->producer.epoch + steps));
   }
