@@ -142,10 +142,11 @@ int leave_cluster(const Common& common) {
 }  // namespace
 
 int run_serve(const Args& args) {
-  const auto common = read_common(args);
+  auto common = read_common(args);
   if (!common) return usage_error("serve", common.error());
   auto serve = read_serve_options(args, common->dir);
   if (!serve) return usage_error("serve", serve.error());
+  common->dir = serve->dir;
   if (serve->remove_node || serve->transfer_leader) return give_order(*serve, kOrderMs);
   if (serve->leave_cluster) return leave_cluster(*common);
   install_signals();

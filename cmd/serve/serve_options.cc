@@ -4,16 +4,19 @@
 #include <charconv>
 #include <fcntl.h>
 #include <filesystem>
+#include <set>
 #include <strings.h>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
-#include "base/nearest.h"
 #include "base/properties.h"
 #include "broker/config/group_configs.h"
-#include "io/posix_fs.h"
+#include "cli/console.h"
+#include "cli/context.h"
 #include "security/config_defs.h"
 #include "security/server_properties.h"
+#include "serve/unknown_configs.h"
 
 namespace spool {
 
@@ -39,22 +42,23 @@ Result<Number> parse_number(std::string_view name, std::string_view text, Number
   return out;
 }
 
-Result<std::vector<Said>> read_properties(const std::string& path, const std::string& dir) {
-  TRY_ASSIGN(const std::string text, read_file(posix_fs(), path, kPropertiesBytesMax));
-  TRY_ASSIGN(const auto lines, parse_properties(text, path));
-  std::vector<Said> out;
-  for (const PropertyLine& p : lines) {
-    const std::string where = fmt::format("{}:{}: ", path, p.line);
-    if (p.name.empty() || (p.separator == 0 && !broker::is_idle_broker_config(p.name)))
-      return fail(Errc::kUsage, where + "the line is not in the form NAME=VALUE");
-    // A backslash in the name of the served directory need not be escaped.
-    const bool literal = p.name.starts_with("log.dir") && real_folder(p.raw) == real_folder(dir);
-    if (!literal && !p.value)
-      return fail(Errc::kUsage, where + R"(malformed \uXXXX escape)",
-                  {R"(write a backslash as \\)"});
-    out.push_back({p.name, literal ? p.raw : *p.value, where});
-  }
-  return out;
+Result<Said> config_of_line(const PropertyLine& p, const std::string& path,
+                            const std::string& dir) {
+  const std::string where = fmt::format("{}:{}: ", path, p.line);
+  if (p.name.empty() || (p.separator == 0 && !broker::is_idle_broker_config(p.name)))
+    return fail(Errc::kUsage, where + "the line is not in the form NAME=VALUE");
+  // A backslash in the name of the served directory need not be escaped.
+  const bool literal = p.name.starts_with("log.dir") && real_folder(p.raw) == real_folder(dir);
+  if (!literal && !p.value)
+    return fail(Errc::kUsage, where + R"(malformed \uXXXX escape)", {R"(write a backslash as \\)"});
+  return Said{p.name, literal ? p.raw : *p.value, where};
+}
+
+Result<Said> config_of_option(const std::string& text) {
+  const std::size_t equal = text.find('=');
+  if (equal == std::string::npos)
+    return fail(Errc::kUsage, fmt::format("-c needs NAME=VALUE, not '{}'", text));
+  return Said{text.substr(0, equal), text.substr(equal + 1), ""};
 }
 
 Result<security::ListenerFlags> read_listener_flags(const Args& args) {
@@ -93,51 +97,54 @@ Result<void> check_peer_security(const security::ServerSecurity& server, ServeOp
   return {};
 }
 
-tl::unexpected<Error> unknown_broker_config(const std::string& name) {
-  Nearest nearest(name);
-  for (const broker::BrokerConfigDef& def : broker::broker_config_defs())
-    nearest.offer(def.name);
-  for (const security::ConfigDef& def : security::config_defs())
-    nearest.offer(def.name);
-  for (const char* const of_a_node : {"broker.session.timeout.ms", "replica.lag.time.max.ms"})
-    nearest.offer(of_a_node);
-  return fail(
-      Errc::kUsage,
-      fmt::format("broker config '{}' is unknown or not supported{}", name, nearest.question()),
-      {"see spool-serve(8)"});
-}
-
 /// Takes in what was said, one config after the other; the last one of a name wins.
 class Reader {
  public:
-  Reader(ServeOptions& out, std::string dir) : out_(out), dir_(std::move(dir)) {}
+  explicit Reader(ServeOptions& out) : out_(out) {}
 
-  [[nodiscard]] Result<void> take(const std::vector<Said>& all) {
-    for (const Said& s : all)
-      if (const auto taken = take(s); !taken)
-        return fail(taken.error().code, s.where + (s.where.empty() || resembles_property(s.name)
-                                                       ? taken.error().message()
-                                                       : std::string(kWithheldName)));
-    return {};
+  void add(const Result<Said>& s) {
+    if (!s) return errors_.push_back(s.error());
+    const auto taken = take(*s);
+    if (taken) return;
+    Error& error = errors_.emplace_back(taken.error());
+    if (!s->where.empty() && !resembles_property(s->name)) error.context = kWithheldName;
+    error.context.insert(0, s->where);
   }
 
-  [[nodiscard]] Result<void> finish(const security::ListenerFlags& flags) {
-    TRY_ASSIGN(auto server, security::read_server_security(security_, flags));
+  /// Returns all errors.
+  [[nodiscard]] std::vector<Error> finish(const security::ListenerFlags& flags) {
+    auto server = security::read_server_security(security_, flags);
+    errors_.insert(errors_.end(), server.errors.begin(), server.errors.end());
     out_.notes = std::move(server.warnings);
-    TRY(check_peer_security(server, out_));
+    for (const auto& checked :
+         {check_placeholders(), check_peer_security(server, out_), check_groups()})
+      if (!checked) errors_.push_back(checked.error());
     out_.broker.listeners = std::move(server.listeners);
     out_.broker.security = std::move(server.config);
-    TRY(check_groups());
     idle_.insert(idle_.end(), server.unused.begin(), server.unused.end());
-    if (idle_.empty()) return {};
-    std::string names;
-    for (const std::string& name : idle_)
-      names += (names.empty() ? "" : ", ") + name;
-    out_.notes.push_back("these configs have no effect in spool: " + names);
-    return {};
+    if (!idle_.empty())
+      out_.notes.push_back(
+          fmt::format("these configs have no effect in spool: {}", fmt::join(idle_, ", ")));
+    if (!ignored_.empty())
+      out_.notes.push_back(
+          fmt::format("ignoring unknown or unsupported configs: {}", fmt::join(ignored_, ", ")));
+    return std::move(errors_);
   }
 
  private:
+  /// Otherwise the text of a placeholder could become a password.
+  [[nodiscard]] Result<void> check_placeholders() const {
+    for (const Said& s : security_)
+      if (ignored_.contains("config.providers") && s.value.find("${") != std::string::npos)
+        return fail(
+            Errc::kUsage,
+            fmt::format(
+                "{}broker config '{}' has a placeholder, but config.providers is not supported",
+                s.where, s.name),
+            {"substitute the value; --properties also reads a pipe"});
+    return {};
+  }
+
   [[nodiscard]] Result<void> check_groups() {
     constexpr std::string_view kName = "group.coordinator.rebalance.protocols";
     const broker::Settings settings(out_.broker.configs, out_.broker.node_id);
@@ -174,11 +181,11 @@ class Reader {
       return {};
     }
     if (s.name == "log.dirs" || s.name == "log.dir") {
-      if (real_folder(s.value) == real_folder(dir_)) return {};
-      return fail(
-          Errc::kUsage,
-          fmt::format("{} is '{}', but the directory being served is '{}'", s.name, s.value, dir_),
-          {"choose the directory with -d"});
+      if (real_folder(s.value) == real_folder(out_.dir)) return {};
+      return fail(Errc::kUsage,
+                  fmt::format("{} is '{}', but the directory being served is '{}'", s.name, s.value,
+                              out_.dir),
+                  {"choose the directory with -d"});
     }
     if (out_.cluster && s.name == "default.replication.factor") {
       TRY_ASSIGN(out_.cluster->replication_factor,
@@ -198,6 +205,15 @@ class Reader {
                          s.name == "transaction.state.log.replication.factor" ||
                          s.name == "transaction.state.log.min.isr"))
       return take_internal_replicas(s);
+    const bool in_file = !s.where.empty();
+    if (in_file && (s.name == "offsets.topic.num.partitions" ||
+                    s.name == "transaction.state.log.num.partitions")) {
+      TRY_ASSIGN(const auto count, parse_number<std::int32_t>(s.name, s.value, 1, INT32_MAX));
+      if (count > 1) {
+        ignored_.insert(s.name + " (always 1)");
+        return {};
+      }
+    }
     if (const broker::BrokerConfigDef* def = broker::find_broker_config(s.name)) {
       std::string value = s.value;
       for (const char* const boolean : {"true", "false"})
@@ -207,33 +223,49 @@ class Reader {
       if (!broker::no_effect_reason(s.name).empty()) idle_.push_back(s.name);
       return {};
     }
-    if (!broker::is_idle_broker_config(s.name)) return unknown_broker_config(s.name);
-    idle_.push_back(s.name);
+    if (broker::is_idle_broker_config(s.name)) {
+      idle_.push_back(s.name);
+      return {};
+    }
+    if (!in_file || !may_ignore_config(s.name)) return fail(unknown_broker_config(s.name));
+    ignored_.insert(s.name);
     return {};
   }
 
   ServeOptions& out_;
-  const std::string dir_;
   std::vector<Said> security_;
   std::vector<std::string> idle_;
+  std::set<std::string> ignored_;
+  std::vector<Error> errors_;
 };
 
-Result<void> read_configs(const Args& args, const std::string& dir, ServeOptions& out) {
-  Reader reader(out, dir);
-  if (const auto path = args.value("properties")) {
-    TRY_ASSIGN(const auto said, read_properties(*path, dir));
-    TRY(reader.take(said));
-  }
-  std::vector<Said> said;
-  for (const std::string& text : args.list("config")) {
-    const std::size_t equal = text.find('=');
-    if (equal == std::string::npos)
-      return fail(Errc::kUsage, fmt::format("-c needs NAME=VALUE, not '{}'", text));
-    said.push_back({text.substr(0, equal), text.substr(equal + 1), ""});
-  }
-  TRY(reader.take(said));
+/// The directory of a file that names exactly one.
+std::optional<std::string> log_dir_of(const std::vector<PropertyLine>& lines) {
+  for (const PropertyLine& p : lines)
+    if ((p.name == "log.dirs" || p.name == "log.dir") && !p.raw.empty() &&
+        p.raw.find_first_of(",\\$") == std::string::npos)
+      return p.raw;
+  return std::nullopt;
+}
+
+Result<void> read_configs(const Args& args, ServeOptions& out) {
   TRY_ASSIGN(const auto flags, read_listener_flags(args));
-  return reader.finish(flags);
+  Reader reader(out);
+  if (const auto path = args.value("properties")) {
+    TRY_ASSIGN(const std::string text, read_config_file(*path));
+    TRY_ASSIGN(const auto lines, parse_properties(text, *path));
+    if (!args.has("dir") && !environment("SPOOL_DIR"))
+      out.dir = log_dir_of(lines).value_or(out.dir);
+    for (const PropertyLine& line : lines)
+      reader.add(config_of_line(line, *path, out.dir));
+  }
+  for (const std::string& text : args.list("config"))
+    reader.add(config_of_option(text));
+  const std::vector<Error> errors = reader.finish(flags);
+  if (errors.empty()) return {};
+  for (const Error& error : std::span(errors).first(errors.size() - 1))
+    console().report(Level::kError, error);
+  return fail(errors.back());
 }
 
 /// "N@HOST:PORT,..".
@@ -336,6 +368,7 @@ Result<void> check_member(const ServeOptions& options) {
 
 Result<ServeOptions> read_serve_options(const Args& args, const std::string& dir) {
   ServeOptions out;
+  out.dir = dir;
   if (!args.words().empty())
     return fail(Errc::kUsage, fmt::format("unexpected '{}'", args.words().front()));
   TRY_ASSIGN(out.cluster, read_cluster_options(args));
@@ -346,7 +379,7 @@ Result<ServeOptions> read_serve_options(const Args& args, const std::string& dir
   if (out.leave_cluster && out.cluster)
     return fail(Errc::kUsage, "--leave-cluster cannot be used with --peers or --join");
   if (out.remove_node || out.transfer_leader || out.leave_cluster) return out;
-  TRY(read_configs(args, dir, out));
+  TRY(read_configs(args, out));
   TRY(read_rack(args, out));
   if (const auto text = args.value("node-id")) {
     TRY_ASSIGN(out.broker.node_id, parse_number<std::int32_t>("--node-id", *text, 0, INT32_MAX));

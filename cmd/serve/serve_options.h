@@ -14,6 +14,7 @@
 namespace spool {
 
 struct ServeOptions {
+  std::string dir;
   broker::BrokerOptions broker;
   std::optional<broker::ClusterOptions> cluster;  ///< none: there is this server only
   /// Orders for the cluster, from a command that serves nothing.
@@ -28,8 +29,10 @@ struct ServeOptions {
   std::vector<std::string> notes;
 };
 
-/// The command line wins over the file. `dir` is the log directory, which the file may name too.
-/// Errc::kUsage, with the file and the line where that is what is wrong.
+/// The command line wins over the file. `dir` is the log directory, unless it is only the default
+/// and the file names another.
+/// Errc::kUsage, with the file and the line where that is what is wrong. Of several errors in the
+/// configs it prints all but the last, which it returns.
 [[nodiscard]] Result<ServeOptions> read_serve_options(const Args& args, const std::string& dir);
 
 }  // namespace spool

@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
+#include <cerrno>
 #include <cstdint>
+#include <fcntl.h>
+#include <unistd.h>
 
 #include <fmt/format.h>
 
@@ -107,7 +110,29 @@ std::string take_jaas_value(std::string_view& text, JaasEntry& entry) {
   return out;
 }
 
+Result<std::string> read_config_stream(int fd, const std::string& path) {
+  std::string out;
+  std::array<char, 4096> block{};
+  while (out.size() <= kPropertiesBytesMax) {
+    const ssize_t n = ::read(fd, block.data(), block.size());
+    if (n < 0) return fail(system_error(errno, fmt::format("cannot read '{}'", path)));
+    if (n == 0) return out;
+    out.append(block.data(), static_cast<std::size_t>(n));
+  }
+  return fail(Errc::kTooLarge, fmt::format("'{}' is too large", path));
+}
+
 }  // namespace
+
+Result<std::string> read_config_file(const std::string& path) {
+  // Standard input may be a socket, which cannot be opened again.
+  const int fd = path == "/dev/stdin" ? ::fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
+                                      : ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOCTTY);
+  if (fd < 0) return fail(system_error(errno, fmt::format("cannot open '{}'", path)));
+  auto text = read_config_stream(fd, path);
+  ::close(fd);
+  return text;
+}
 
 Result<std::vector<PropertyLine>> parse_properties(std::string_view bytes, std::string_view name) {
   const auto decoded = decode_text(bytes, name);

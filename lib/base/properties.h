@@ -23,6 +23,9 @@ struct PropertyLine {
   std::optional<std::string> value;  ///< as Java reads it; nullopt for a malformed Unicode escape
 };
 
+/// Reads a file or a pipe of up to kPropertiesBytesMax.
+[[nodiscard]] Result<std::string> read_config_file(const std::string& path);
+
 /// Every line that is not blank or a comment (`#`, `!` or `;`). Values are trimmed, as in Kafka.
 /// Errc::kUsage, naming the file `name`, if it is not text or has too many properties.
 [[nodiscard]] Result<std::vector<PropertyLine>> parse_properties(std::string_view bytes,

@@ -229,7 +229,8 @@ void Broker::join_cluster(ClusterOptions options) {
 }
 
 bool Broker::ready() const {
-  return ready_ && !monitor_.disk_stalled() && (!cluster_ || cluster_->serving());
+  return ready_ && !monitor_.disk_stalled() && !monitor_.directory_lost() &&
+         (!cluster_ || cluster_->serving());
 }
 
 std::string Broker::why_not_ready() const {
@@ -237,6 +238,9 @@ std::string Broker::why_not_ready() const {
     return fmt::format("the disk of '{}' has not answered for {} s{}", store_.root(),
                        monitor_.disk_wait_ms() / 1000,
                        cluster_ ? "; the other nodes take over until it does" : "");
+  if (ready_ && monitor_.directory_lost())
+    return fmt::format("the directory '{}', or its lock file or socket, was removed or replaced",
+                       store_.root());
   return ready_ && cluster_ ? cluster_->why_not_serving() : "starting or stopping";
 }
 

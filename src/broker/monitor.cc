@@ -47,6 +47,9 @@ net::HttpAnswer answer_in_sync(const ClusterNode* node) {
 
 Result<void> Monitor::start() {
   const BrokerOptions& options = broker_.options();
+  const LogEnv& env = broker_.store().env();
+  TRY_ASSIGN(lock_file_, env.fs.stat(join_path(env.root, ".lock")));
+  had_socket_ = env.fs.stat(join_path(env.root, "spool.sock")).has_value();
   if (options.metrics) {
     scraper_.emplace(1);
     const auto handle = [this](const std::string& path, const Answer& answer) {
@@ -59,11 +62,8 @@ Result<void> Monitor::start() {
     servers_.push_back(std::move(server));
   }
   if (options.health) {
-    const auto handle = [this](const std::string& path, const Answer& answer) {
-      if (!broker_.ready()) return answer({503, {}, broker_.why_not_ready() + '\n'});
-      if (path == "/in-sync") return answer(answer_in_sync(broker_.cluster()));
-      answer({200, {}, "ready\n"});
-    };
+    prober_.emplace(1);
+    const auto handle = std::bind_front(&Monitor::check_health, this);
     TRY_ASSIGN(auto server, net::HttpServer::open(loop_, *options.health, handle));
     servers_.push_back(std::move(server));
   }
@@ -79,6 +79,37 @@ void Monitor::stop() {
   }
   servers_.clear();
   if (scraper_) scraper_->stop();
+  if (prober_) prober_->stop();
+}
+
+/// On a worker. `rm -r DIR/*` spares the lock file, but not the socket.
+void Monitor::look_at_directory() {
+  const LogEnv& env = broker_.store().env();
+  const auto is_gone = [](const Result<FileStat>& file) {
+    return !file && file.error().code == Errc::kNotFound;
+  };
+  const auto lock = env.fs.stat(join_path(env.root, ".lock"));
+  const bool lost = is_gone(lock) || (lock && !lock->same_file(lock_file_)) ||
+                    (had_socket_ && is_gone(env.fs.stat(join_path(env.root, "spool.sock"))));
+  const bool was_ready = broker_.ready();  // a broker that stops removes the socket itself
+  lost_ = lost;
+  if (lost && was_ready) broker_.log(broker_.why_not_ready(), LogLevel::kError);
+}
+
+/// Answers after a look at the directory, or without one if the disk is slow.
+void Monitor::check_health(const std::string& path, const Answer& answer) {
+  const auto finish = [this, path, answer, answered = std::make_shared<std::atomic<bool>>()] {
+    if (answered->exchange(true)) return;
+    if (!broker_.ready()) return answer({503, {}, broker_.why_not_ready() + '\n'});
+    if (path == "/in-sync") return answer(answer_in_sync(broker_.cluster()));
+    answer({200, {}, "ready\n"});
+  };
+  if (stalled_) return finish();
+  loop_.after(kDiskLookMs, finish);
+  prober_->run([this, finish] {
+    look_at_directory();
+    finish();
+  });
 }
 
 void Monitor::look_at_disk() {
@@ -115,6 +146,7 @@ void Monitor::scrape(const Answer& answer) {
   scrape->answer = answer;
   if (stalled_) return;  // the next look answers
   scraper_->run([this, scrape] {
+    look_at_directory();
     if (!scrape->answered) scrape->finish(metrics_.read());
   });
 }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "broker/metrics.h"
+#include "io/fs.h"
 #include "net/http.h"
 #include "net/loop.h"
 #include "net/workers.h"
@@ -28,6 +29,8 @@ class Monitor {
 
   /// The disk has not answered for log.stall.timeout.ms.
   [[nodiscard]] bool disk_stalled() const { return stalled_; }
+  /// As of the last health check or scrape, the directory's path no longer leads to its files.
+  [[nodiscard]] bool directory_lost() const { return lost_; }
   /// The age of the oldest call to the disk that is under way.
   [[nodiscard]] std::int64_t disk_wait_ms() const { return wait_ms_; }
 
@@ -39,6 +42,8 @@ class Monitor {
     void finish(std::string text);
   };
   void look_at_disk();
+  void look_at_directory();
+  void check_health(const std::string& path, const Answer& answer);
   void scrape(const Answer& answer);
 
   Broker& broker_;
@@ -47,6 +52,10 @@ class Monitor {
   std::thread thread_;
   std::vector<std::unique_ptr<net::HttpServer>> servers_;
   std::optional<net::Workers> scraper_;  ///< reads folders, one scrape at a time
+  std::optional<net::Workers> prober_;   ///< looks at the directory for health checks
+  FileStat lock_file_;  ///< the broker keeps it open, so no new file gets its inode
+  bool had_socket_ = false;
+  std::atomic<bool> lost_{false};
   std::atomic<bool> stalled_{false};
   std::atomic<std::int64_t> wait_ms_{0};
 

@@ -64,18 +64,20 @@ class SecurityReader {
  public:
   explicit SecurityReader(const ListenerFlags& flags) : flags_(flags) {}
 
-  [[nodiscard]] Result<ServerSecurity> read(const std::vector<Property>& properties) {
+  [[nodiscard]] ServerSecurity read(const std::vector<Property>& properties) {
     for (const Property& property : properties)
-      TRY(add(property));
+      passes(add(property));
     for (const std::string_view name : split_config(text("controller.listener.names")))
       controllers_.insert(upper_case(name));
-    TRY(read_listeners());
-    for (ListenerConfig& listener : out_.listeners)
-      TRY(secure(listener));
-    TRY(read_advertised());
-    TRY(read_authorizer());
+    passes(read_authorizer());
     read_peer_protocols();
-    TRY(check_unused());
+    if (!passes(read_listeners())) return std::move(out_);
+    bool secured = true;
+    for (ListenerConfig& listener : out_.listeners)
+      secured = passes(secure(listener)) && secured;
+    passes(read_advertised());
+    for (const auto& [key, property] : set_)
+      if (secured && !used_.contains(property)) passes(check_unused(key, property));
     describe();
     return std::move(out_);
   }
@@ -83,6 +85,11 @@ class SecurityReader {
  private:
   using Key =
       std::tuple<std::string_view, std::string, std::string>;  ///< name, listener, mechanism
+
+  bool passes(const Result<void>& step) {
+    if (!step) out_.errors.push_back(step.error());
+    return step.has_value();
+  }
 
   [[nodiscard]] Result<void> add(const Property& property) {
     const ConfigName name = parse_config_name(property.name);
@@ -377,27 +384,23 @@ class SecurityReader {
   }
 
   /// An unused TLS or SASL config is an error if it suggests that a listener is protected.
-  [[nodiscard]] Result<void> check_unused() {
-    for (const auto& [key, property] : set_) {
-      if (used_.contains(property)) continue;
-      const auto& [name, prefix, mechanism] = key;
-      const bool tls = name.starts_with("ssl.");
-      const bool sasl = name.starts_with("sasl.");
-      if (prefix.empty()) {
-        if ((tls || sasl) && !any_secured() && out_.secures_peers.empty())
-          return bad_property(
-              *property,
-              "no listener uses TLS or SASL; set listeners, or use --tls-cert or --sasl");
-      } else if (!controllers_.contains(prefix)) {
-        const ListenerConfig* const listener = named(prefix);
-        if (listener == nullptr)
-          return bad_property(*property, fmt::format("there is no listener named {}", prefix));
-        if ((tls && !listener->tls) || (sasl && !listener->uses_sasl()))
-          return bad_property(*property, fmt::format("the protocol of listener {} is {}", prefix,
-                                                     listener->protocol()));
-      }
-      out_.unused.push_back(property->name);
+  [[nodiscard]] Result<void> check_unused(const Key& key, const Property* property) {
+    const auto& [name, prefix, mechanism] = key;
+    const bool tls = name.starts_with("ssl.");
+    const bool sasl = name.starts_with("sasl.");
+    if (prefix.empty()) {
+      if ((tls || sasl) && !any_secured() && out_.secures_peers.empty())
+        return bad_property(
+            *property, "no listener uses TLS or SASL; set listeners, or use --tls-cert or --sasl");
+    } else if (!controllers_.contains(prefix)) {
+      const ListenerConfig* const listener = named(prefix);
+      if (listener == nullptr)
+        return bad_property(*property, fmt::format("there is no listener named {}", prefix));
+      if ((tls && !listener->tls) || (sasl && !listener->uses_sasl()))
+        return bad_property(*property, fmt::format("the protocol of listener {} is {}", prefix,
+                                                   listener->protocol()));
     }
+    out_.unused.push_back(property->name);
     return {};
   }
 
@@ -438,8 +441,8 @@ class SecurityReader {
 
 }  // namespace
 
-Result<ServerSecurity> read_server_security(const std::vector<Property>& properties,
-                                            const ListenerFlags& flags) {
+ServerSecurity read_server_security(const std::vector<Property>& properties,
+                                    const ListenerFlags& flags) {
   return SecurityReader(flags).read(properties);
 }
 

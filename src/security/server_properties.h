@@ -25,6 +25,9 @@ struct ListenerFlags {
 };
 
 struct ServerSecurity {
+  /// Errc::kUsage, with the place, for each config that is invalid or asks for protection that
+  /// would not be given. If there is any, the broker must not start.
+  std::vector<Error> errors;
   std::vector<ListenerConfig> listeners;
   SecurityConfig config;
   std::vector<std::string> warnings;
@@ -33,9 +36,8 @@ struct ServerSecurity {
   std::string secures_peers;
 };
 
-/// parse_config_name() must know all `properties`; the last one of a name wins. Errc::kUsage,
-/// with the place, for one that is invalid or asks for protection that would not be given.
-[[nodiscard]] Result<ServerSecurity> read_server_security(const std::vector<Property>& properties,
-                                                          const ListenerFlags& flags);
+/// parse_config_name() must know all `properties`; the last one of a name wins.
+[[nodiscard]] ServerSecurity read_server_security(const std::vector<Property>& properties,
+                                                  const ListenerFlags& flags);
 
 }  // namespace spool::security

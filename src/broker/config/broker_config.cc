@@ -403,6 +403,10 @@ const BrokerConfigDef* find_broker_config(std::string_view name) {
   return at != defs.end() && at->name == name ? &*at : nullptr;
 }
 
+std::span<const std::string_view> idle_broker_configs() {
+  return kIdle;
+}
+
 bool is_idle_broker_config(std::string_view name) {
   return std::ranges::any_of(kIdle, [&](std::string_view idle) {
     return idle.ends_with('.') ? name.starts_with(idle) : name == idle;

@@ -43,6 +43,8 @@ struct BrokerConfigDef {
 /// the quorum of controllers. They may stand in a file, and do nothing. A few of these names are
 /// defined too: they take effect at startup, and only a dynamic change does nothing.
 [[nodiscard]] bool is_idle_broker_config(std::string_view name);
+/// Their names, and prefixes that end with a dot.
+[[nodiscard]] std::span<const std::string_view> idle_broker_configs();
 
 /// Errc::kUsage, naming the config.
 [[nodiscard]] Result<void> validate_broker_config(const BrokerConfigDef& def,

@@ -4,7 +4,6 @@
 #include <array>
 #include <cerrno>
 #include <cstdlib>
-#include <fcntl.h>
 #include <filesystem>
 #include <map>
 #include <regex.h>
@@ -19,18 +18,6 @@ namespace spool::remote {
 namespace {
 
 constexpr std::string_view kProviders = "config.providers";
-
-Result<std::string> read_config_stream(int fd, const std::string& path) {
-  std::string out;
-  std::array<char, 4096> block{};
-  while (out.size() <= kPropertiesBytesMax) {
-    const ssize_t n = ::read(fd, block.data(), block.size());
-    if (n < 0) return fail(system_error(errno, fmt::format("cannot read '{}'", path)));
-    if (n == 0) return out;
-    out.append(block.data(), static_cast<std::size_t>(n));
-  }
-  return fail(Errc::kTooLarge, fmt::format("'{}' is too large", path));
-}
 
 std::vector<std::string> comma_separated(std::string_view list) {
   std::vector<std::string> out;
@@ -185,12 +172,7 @@ Result<std::string> expand_value(const Settings& settings, const std::vector<std
 Result<std::string> read_config_once(const std::string& path) {
   static std::map<std::string, std::string> cache;  // only the main thread reads settings
   if (const auto at = cache.find(path); at != cache.end()) return at->second;
-  // Standard input may be a socket, which cannot be opened again.
-  const int fd = path == "/dev/stdin" ? ::fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
-                                      : ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOCTTY);
-  if (fd < 0) return fail(system_error(errno, fmt::format("cannot open '{}'", path)));
-  auto text = read_config_stream(fd, path);
-  ::close(fd);
+  auto text = read_config_file(path);
   if (text) cache.emplace(path, *text);
   return text;
 }
