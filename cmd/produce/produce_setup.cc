@@ -2,6 +2,7 @@
 
 #include <csignal>
 
+#include "backend/deletion/broker_defaults.h"
 #include "base/clock.h"
 #include "commands.h"
 #include "endpoint/endpoint.h"
@@ -55,6 +56,8 @@ int produce_at(const Endpoint& given, const Args& args) {
   begin_account(*endpoint.common.account, args);
   options->producer.folds_partitions = options->framing.mode == FramingOptions::Mode::kJson;
   options->producer.default_partitioner = endpoint.partitioner;
+  options->producer.crc32_hint =
+      "use --partitioner crc32 to match librdkafka, or --partitioner murmur2 to keep the default";
   options->framing.padded = true;  // by take_records()
   auto framer = Framer::make(options->of_input().framing);
   if (!framer) return usage_error("produce", framer.error());
@@ -79,9 +82,12 @@ int produce_at(const Endpoint& given, const Args& args) {
       return report_failure("produce", ready.error());
   ProduceRun run{Restarts(endpoint.common, options->follow, "loading")};
   run.restarts.dead_letters_in_target = true;
-  options->producer.on_created = [&](const std::string& topic) {
+  PartitionDefault partition_default(endpoint.common.reporter, "--partitions");
+  const auto on_created = [&](Backend* backend, const std::string& topic) {
     run.topics.insert(topic);
     if (endpoint.common.on_created) endpoint.common.on_created(topic);
+    if (!args.has("partitions") && topic != options->dead_letter)
+      partition_default.note_created(*backend, topic);
   };
   if (options->resume) {
     run.restarts.attach(endpoint);
@@ -98,6 +104,7 @@ int produce_at(const Endpoint& given, const Args& args) {
     const auto backend = endpoint.open(options->producer.create ? Intent::kCreate : Intent::kWrite);
     if (!backend) return not_opened(backend.error());
     run.restarts.prepare(options->producer.resume);
+    options->producer.on_created = std::bind_front(on_created, backend->get());
     auto producer = (*backend)->producer(options->producer);
     if (!producer) return not_opened(producer.error());
     const auto program = options->program.exec

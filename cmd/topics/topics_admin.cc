@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "backend/deletion/broker_defaults.h"
 #include "cli/config_values.h"
 #include "cli/confirm.h"
 #include "cli/console.h"
@@ -192,6 +193,7 @@ Result<int> topics_create(TopicsCall& call) {
   // Every name is free in a directory that does not exist yet.
   if (!opened && (!dry_run || opened.error().code != Errc::kNotFound)) return fail(opened.error());
   std::string created;
+  PartitionDefault partition_default(console(), "--partitions");
   for (const std::string& name : call.words) {
     Result<void> made;
     if (opened)
@@ -199,6 +201,7 @@ Result<int> topics_create(TopicsCall& call) {
                                       static_cast<std::int32_t>(replicas), config, dry_run);
     if (made) {
       created += name + '\n';
+      if (!wanted.partitions && !dry_run) partition_default.note_created(*call.backend, name);
     } else if (made.error().code != Errc::kExists || !call.args.has("if-not-exists")) {
       call.failed(made.error());
     }

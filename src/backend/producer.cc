@@ -83,6 +83,19 @@ void TopicProducer::derive_settings() {
   expired_before_ = TimestampMs(INT64_MAX);
 }
 
+void TopicProducer::sample_keys() {
+  sampled_keys_ = true;
+  if (options_.partitioner || options_.crc32_hint.empty() || !options_.has_crc32_keys ||
+      partition_count() == 1 || producer_->created_.contains(name()) ||
+      !options_.has_crc32_keys(info_))
+    return;
+  options_.reporter.warning(
+      fmt::format("compacted topic '{}' has keys partitioned by crc32, which records partitioned "
+                  "by murmur2 may not replace",
+                  name()),
+      {options_.crc32_hint});
+}
+
 /// A cluster does not announce that a limit was lifted. Returns whether the config has changed.
 bool TopicProducer::renew_before_refusing() {
   const std::int64_t began = steady_ms();

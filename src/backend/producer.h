@@ -76,6 +76,10 @@ struct ProducerOptions {
   std::optional<PartitionId> partition;        ///< of every record
   std::optional<PartitionerKind> partitioner;  ///< overrides the partition that a record names
   PartitionerKind default_partitioner = PartitionerKind::kMurmur2;
+  /// The command's remedy for a topic whose keys were placed by crc32. Empty: do not look for that.
+  std::string crc32_hint;
+  /// Set by the backend, unless its properties ask for murmur2; see key_sample.h.
+  std::function<bool(const TopicInfo&)> has_crc32_keys;
 
   bool create = true;  ///< missing topics, as the next says
   TopicSpec new_topic;
@@ -200,7 +204,14 @@ class TopicProducer {
                                            std::optional<PartitionId> named, std::string_view hint);
   [[nodiscard]] PartitionId partition_for(const std::optional<std::string_view>& key) {
     if (options_.partition) return *options_.partition;
+    if (needs_key_ && key && options_.default_partitioner == PartitionerKind::kMurmur2)
+      note_murmur2_key();
     return info_.partitions[static_cast<std::size_t>(partitioner_.choose(key).value())];
+  }
+  /// Warns once if the topic is compacted and has its keys elsewhere, where a new record does not
+  /// replace them.
+  void note_murmur2_key() {
+    if (needs_key_ && !sampled_keys_) sample_keys();
   }
   [[nodiscard]] std::size_t partition_count() const { return info_.partitions.size(); }
   /// The same partition for all records that come from `source` of another topic.
@@ -269,6 +280,7 @@ class TopicProducer {
   /// A directory takes any timestamp.
   [[nodiscard]] virtual bool limits_timestamps() const { return false; }
   void derive_settings();
+  void sample_keys();
   [[nodiscard]] bool renew_before_refusing();
   [[nodiscard]] bool fits_large(const ProducerRecord& record);
   [[nodiscard]] bool fits_compressed(const ProducerRecord& record) const;
@@ -289,6 +301,7 @@ class TopicProducer {
   Producer* producer_ = nullptr;
   std::int64_t next_renewal_ms_ = 0;  ///< of renew_before_refusing()
   bool needs_key_ = false;
+  bool sampled_keys_ = false;
   std::int64_t before_max_ms_ = INT64_MAX;  ///< message.timestamp.before.max.ms
   std::int64_t after_max_ms_ = INT64_MAX;
   std::size_t record_bytes_max_ = SIZE_MAX;

@@ -3,4 +3,4 @@ spool_library(spool_pipeline
       pipe_*.cc program_output.cc program_stage.cc result*.cc runner_sink.cc stream/*.cc
   USES_BACKEND FEWER_CHECKS
   PUBLIC spool_reading
-  PRIVATE PkgConfig::XXHASH)
+  PRIVATE spool_backend PkgConfig::XXHASH)

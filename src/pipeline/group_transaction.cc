@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/deletion/broker_defaults.h"
 #include "base/check.h"
 #include "pipeline/dead_letter.h"
 
@@ -41,7 +42,14 @@ Result<void> GroupTransaction::open() {
   producing.transactional = producing.commits_offsets = true;  // opens no partition
   producing.transactional_name = transactional_name_of(group);
   producing.reporter = context_.reporter();
-  producing.on_created = context_.common.on_created;
+  producing.crc32_hint = "to match librdkafka, use -b with -X partitioner=crc32";
+  PartitionDefault partition_default(context_.reporter(), {});
+  producing.on_created = [this, &group, keeps_partition,
+                          partition_default](const std::string& topic) mutable {
+    if (context_.common.on_created) context_.common.on_created(topic);
+    if (!keeps_partition && topic != group.dead_letter && topic != group.state)
+      partition_default.note_created(backend_, topic);
+  };
   TRY_ASSIGN(auto producer, backend_.producer(producing));
   if (group.to_may_be_time)
     if (const auto topic = producer->find_topic(*group.to);

@@ -1,5 +1,7 @@
 #include "backend/deletion/broker_defaults.h"
 
+#include <fmt/format.h>
+
 #include "backend/directory/local_server.h"
 #include "backend/directory/server_options.h"
 #include "backend/kafka/kafka_backend.h"
@@ -25,9 +27,31 @@ std::optional<std::int64_t> coarse_retention_ms(const kafka::DescribeConfigsResp
 }
 
 /// `call(request, response)` returns a response of that type, valid until the next call.
+Result<kafka::DescribeConfigsResponse> ask_broker_configs(
+    const std::vector<std::string_view>& names, const auto& call) {
+  // A broker describes only itself, so all ids are asked for.
+  TRY_ASSIGN(const auto metadata, call(kafka::MetadataRequest(), kafka::MetadataResponse()));
+  std::vector<std::string> ids;
+  for (const auto& broker : metadata.brokers)
+    ids.push_back(std::to_string(broker.node_id));
+  kafka::DescribeConfigsRequest request;
+  for (const std::string& id : ids)
+    request.resources.push_back({kafka::kBrokerResource, id, names});
+  return call(request, kafka::DescribeConfigsResponse());
+}
+
+Result<std::optional<std::int32_t>> ask_num_partitions(const auto& call) {
+  TRY_ASSIGN(const auto reply, ask_broker_configs({"num.partitions"}, call));
+  for (const auto& result : reply.results)
+    for (const auto& config : result.configs)
+      if (std::int32_t n = 0;
+          config.name == "num.partitions" && number(config.value.value_or(""), n))
+        return n;
+  return std::nullopt;
+}
+
 Result<std::optional<TopicConfig>> ask_defaults(const std::string& topic, const auto& call) {
   constexpr std::int8_t kSetOnTopic = 1;
-  using Names = std::vector<std::string_view>;
   kafka::DescribeConfigsRequest request;
   request.include_synonyms = true;
   request.resources.push_back({kafka::kTopicResource, topic, std::nullopt});
@@ -50,39 +74,58 @@ Result<std::optional<TopicConfig>> ask_defaults(const std::string& topic, const 
   }
   if (out.is_set("retention.ms")) return out;
 
-  // The synonyms omit the other units. A broker describes only itself, so all ids are asked for.
-  TRY_ASSIGN(const auto metadata, call(kafka::MetadataRequest(), kafka::MetadataResponse()));
-  std::vector<std::string> ids;
-  for (const auto& broker : metadata.brokers)
-    ids.push_back(std::to_string(broker.node_id));
-  request.resources.clear();
-  for (const std::string& id : ids)
-    request.resources.push_back(
-        {kafka::kBrokerResource, id, Names{"log.retention.minutes", "log.retention.hours"}});
-  TRY_ASSIGN(const auto brokers, call(request, kafka::DescribeConfigsResponse()));
+  // The synonyms omit the other units.
+  TRY_ASSIGN(const auto brokers,
+             ask_broker_configs({"log.retention.minutes", "log.retention.hours"}, call));
   if (const auto ms = coarse_retention_ms(brokers)) out.keep("retention.ms", std::to_string(*ms));
   return out;
+}
+
+/// Gives `ask` such a `call` to the backend's broker; nullopt for a directory without one.
+template <class T>
+Result<std::optional<T>> ask_broker(Backend& backend, bool best_effort, const auto& ask) {
+  constexpr std::int64_t kBestEffortMs = 3000;
+  if (const Store* const store = backend.store()) {
+    TRY_ASSIGN(const auto broker,
+               client::connect_local(store->env().fs, store->root(), server_options()));
+    if (!broker) return std::nullopt;
+    return ask([&](const auto& request, auto response) {
+      return broker->call<decltype(response)>(request);
+    });
+  }
+  auto& cluster = dynamic_cast<KafkaBackend&>(backend);
+  TRY(cluster.require_native("reading the broker's defaults"));
+  const auto options = best_effort ? cluster.best_effort_options(kBestEffortMs) : cluster.options();
+  TRY_ASSIGN(auto channel, remote::AdminChannel::to_cluster(options, options.reach_ms));
+  return ask([&](const auto& request, auto response) {
+    return channel.call<decltype(response)>(request, [](const auto&) { return Result<void>(); });
+  });
 }
 
 }  // namespace
 
 Result<std::optional<TopicConfig>> broker_topic_defaults(Backend& backend,
                                                          const std::string& topic) {
-  if (const Store* const store = backend.store()) {
-    TRY_ASSIGN(const auto broker,
-               client::connect_local(store->env().fs, store->root(), server_options()));
-    if (!broker) return std::nullopt;
-    return ask_defaults(topic, [&](const auto& request, auto response) {
-      return broker->call<decltype(response)>(request);
-    });
+  return ask_broker<TopicConfig>(backend, /*best_effort=*/false,
+                                 [&](const auto& call) { return ask_defaults(topic, call); });
+}
+
+void PartitionDefault::note_created(Backend& backend, const std::string& topic) {
+  if (!reporter_.shows(Level::kEvent)) return;
+  if (!count_) {
+    const auto told = ask_broker<std::int32_t>(
+        backend, /*best_effort=*/true, [](const auto& call) { return ask_num_partitions(call); });
+    count_ = told ? told->value_or(1) : 1;
   }
-  auto& cluster = dynamic_cast<KafkaBackend&>(backend);
-  TRY(cluster.require_native("reading the broker's defaults"));
-  TRY_ASSIGN(auto channel,
-             remote::AdminChannel::to_cluster(cluster.options(), cluster.options().reach_ms));
-  return ask_defaults(topic, [&](const auto& request, auto response) {
-    return channel.call<decltype(response)>(request, [](const auto&) { return Result<void>(); });
-  });
+  if (*count_ == 1) return;
+  // Not advice, which a job would drop if it creates the topic in a run without records.
+  reporter_.event(
+      fmt::format(
+          "topic '{}' was created with 1 partition, although the broker has num.partitions={}",
+          topic, *count_),
+      {option_.empty()
+           ? "to choose the count, create the topic first"
+           : fmt::format("to choose the count of a new topic, give {} {}", option_, *count_)});
 }
 
 Result<std::optional<EffectiveConfigs>> served_configs(Backend& backend, const std::string& topic) {

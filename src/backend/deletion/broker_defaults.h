@@ -18,4 +18,19 @@ namespace spool {
 [[nodiscard]] Result<std::optional<EffectiveConfigs>> served_configs(Backend& backend,
                                                                      const std::string& topic);
 
+/// Tells of new topics that got one partition by default, if the broker's num.partitions differs.
+/// Asks the broker once, and says nothing if there is none or it does not reveal the config.
+class PartitionDefault {
+ public:
+  /// `option` sets the count; empty if the command has none.
+  PartitionDefault(Reporter reporter, std::string_view option)
+      : reporter_(std::move(reporter)), option_(option) {}
+  void note_created(Backend& backend, const std::string& topic);
+
+ private:
+  Reporter reporter_;
+  std::string option_;
+  std::optional<std::int32_t> count_;
+};
+
 }  // namespace spool

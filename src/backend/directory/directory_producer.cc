@@ -7,6 +7,7 @@
 #include "backend/directory/replay_writer.h"
 #include "backend/directory/server_options.h"
 #include "backend/directory/transaction.h"
+#include "backend/key_sample.h"
 #include "base/clock.h"
 #include "group/offsets_ahead.h"
 #include "store/catalogue_watch.h"
@@ -185,7 +186,9 @@ class DirectoryProducer final : public Producer {
 
 }  // namespace
 
-Result<std::unique_ptr<Producer>> DirectoryBackend::producer(const ProducerOptions& options) {
+Result<std::unique_ptr<Producer>> DirectoryBackend::producer(const ProducerOptions& given) {
+  ProducerOptions options = given;
+  options.has_crc32_keys = [this](const TopicInfo& topic) { return has_crc32_keys(*this, topic); };
   if (options.resume || options.copy != ProducerOptions::Copy::kNothing)
     return ReplayWriter::open(*store_, options);
   return std::make_unique<DirectoryProducer>(*store_, options);

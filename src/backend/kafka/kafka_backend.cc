@@ -28,6 +28,18 @@ KafkaBackend::KafkaBackend(remote::Client::Options options, NativeClient native,
       idle_timeout_ms_(idle_timeout_ms),
       capabilities_{native_obstacle(options_.settings, native)} {}
 
+remote::Client::Options KafkaBackend::best_effort_options(std::int64_t limit_ms) const {
+  remote::Client::Options out = options_;
+  out.reporter = {};
+  out.on_outage = {};
+  out.log = false;
+  out.reach_ms = std::min(out.reach_ms, limit_ms);
+  out.give_up = [cancelled = options_.give_up, end_ms = steady_ms() + limit_ms] {
+    return (cancelled && cancelled()) || steady_ms() > end_ms;
+  };
+  return out;
+}
+
 ClientChoice KafkaBackend::choice(ClientRole role, const SendNeeds& needs) {
   ClientChoice out = choose_client(role, options_.settings, native_mode_, needs);
   if (out.client == ClientKind::kNative && !capabilities_.native())

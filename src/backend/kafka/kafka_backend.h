@@ -51,6 +51,8 @@ class KafkaBackend final : public Backend {
   std::string scratch_dir() const override { return scratch_dir_; }
 
   [[nodiscard]] const remote::Client::Options& options() const { return options_; }
+  /// For a client whose failure does not matter: it reports nothing, and gives up after `limit_ms`.
+  [[nodiscard]] remote::Client::Options best_effort_options(std::int64_t limit_ms) const;
   /// Holds the undo points of all clusters; empty if the user has no state directory.
   [[nodiscard]] const std::string& undo_dir() const { return undo_dir_; }
   /// How long to wait for the next acknowledgement, if there is a limit.

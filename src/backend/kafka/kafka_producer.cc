@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/key_sample.h"
 #include "backend/signals.h"
 #include "base/clock.h"
 #include "base/long_wait.h"
@@ -426,8 +427,13 @@ Result<std::unique_ptr<Producer>> KafkaBackend::producer(const ProducerOptions& 
   if (options.commits_offsets || options.copy != ProducerOptions::Copy::kNothing)
     (void)::mallopt(M_MMAP_THRESHOLD, kMappedBlockBytes);  // NOLINT(concurrency-mt-unsafe)
   ProducerOptions configured = options;
-  if (const auto kind = remote::configured_partitioner(options_.settings))
-    configured.default_partitioner = *kind;
+  const auto kind = remote::configured_partitioner(options_.settings);
+  if (kind) configured.default_partitioner = *kind;
+  if (kind != PartitionerKind::kMurmur2)
+    configured.has_crc32_keys = [this](const TopicInfo& topic) {
+      KafkaBackend reader(best_effort_options(kKeySampleMs), native_mode_, scratch_dir_, {});
+      return has_crc32_keys(reader, topic);
+    };
   auto out = options.resume ? make_resuming_producer(*this, configured)
                             : std::make_unique<KafkaProducer>(*this, configured);
   TRY(out->open());
