@@ -66,7 +66,7 @@ Result<NativeClient> read_native_client() {
 /// Adds -X and --connect-to, and expands placeholders.
 Result<remote::Settings> complete_settings(const Args& args, remote::Settings settings,
                                            const std::vector<std::string>& properties,
-                                           std::string_view servers_option) {
+                                           std::string_view servers_option, bool uses_registry) {
   for (const std::string& text : properties) {
     TRY_ASSIGN(auto property, remote::parse_property(text));
     settings.set(std::move(property.first), std::move(property.second));
@@ -78,14 +78,14 @@ Result<remote::Settings> complete_settings(const Args& args, remote::Settings se
   }
   TRY(remote::expand_placeholders(settings, [&](std::string_view name) {
     if (name == "bootstrap.servers") return !args.has(servers_option);
-    if (schema::is_registry_property(name)) return names_schema(args);
+    if (schema::is_registry_property(name)) return uses_registry;
     return !name.starts_with("confluent.");  // skipped as Java-only
   }));
   return settings;
 }
 
 /// The config file, then the environment, then -X.
-Result<remote::Settings> read_client_settings(const Args& args) {
+Result<remote::Settings> read_client_settings(const Args& args, bool uses_registry) {
   remote::Settings settings;
   const bool overridden = args.has("profile") || args.has("dir") || args.has("bootstrap-server");
   const auto profile = overridden ? args.value("profile") : environment("SPOOL_PROFILE");
@@ -97,7 +97,25 @@ Result<remote::Settings> read_client_settings(const Args& args) {
       args.has("profile") || (args.has("command-config") && !settings.servers.empty());
   if (const auto set = environment("SPOOL_BOOTSTRAP_SERVER"); set && !named)
     settings.servers = *set;
-  return complete_settings(args, std::move(settings), args.list("property"), "bootstrap-server");
+  return complete_settings(args, std::move(settings), args.list("property"), "bootstrap-server",
+                           uses_registry);
+}
+
+/// For --to-profile or --to-command-config.
+Result<remote::Settings> read_target_settings(const Args& args, const Endpoint& source,
+                                              bool uses_registry) {
+  const auto file = args.value("to-command-config");
+  remote::Settings own;
+  TRY(read_settings_file(file ? file : args.value("command-config"), args.value("to-profile"),
+                         own));
+  // -X belongs to the source, if that is a cluster.
+  const auto properties = source.cluster ? std::vector<std::string>() : args.list("property");
+  return complete_settings(args, std::move(own), properties, "to-bootstrap-server", uses_registry);
+}
+
+std::string registry_url_of(const remote::Settings& settings) {
+  const std::string* const url = settings.find("schema.registry.url");
+  return url != nullptr ? *url : std::string();
 }
 
 Result<Endpoint> endpoint_from(const Args& args, remote::Settings given,
@@ -167,7 +185,7 @@ Result<Endpoint> directory_endpoint(const Args& args) {
 
 /// With a schema, the client properties also configure the registry, even for a directory.
 Result<Endpoint> schema_endpoint(const Args& args, bool on_cluster, bool writing) {
-  TRY_ASSIGN(remote::Settings settings, read_client_settings(args));
+  TRY_ASSIGN(remote::Settings settings, read_client_settings(args, names_schema(args)));
   schema::SerdeOptions schemas{.key_schema = args.value("key-schema"),
                                .value_schema = args.value("value-schema"),
                                .registry_url = args.value("schema-registry"),
@@ -376,7 +394,7 @@ Result<Endpoint> read_endpoint(std::string_view command, const Args& args) {
 }
 
 Result<Endpoint> cluster_endpoint(const Args& args, const std::optional<std::string>& servers) {
-  TRY_ASSIGN(remote::Settings settings, read_client_settings(args));
+  TRY_ASSIGN(remote::Settings settings, read_client_settings(args, names_schema(args)));
   if (names_schema(args)) erase_registry_properties(settings);
   return endpoint_from(args, std::move(settings), servers);
 }
@@ -395,17 +413,38 @@ Result<Endpoint> target_cluster_endpoint(const Args& args, const Endpoint& sourc
         return fail(Errc::kUsage, fmt::format("--{} is not used, because the source is a directory "
                                               "and the target has its own properties",
                                               name));
-  remote::Settings own;
-  TRY(read_settings_file(file ? file : args.value("command-config"), args.value("to-profile"),
-                         own));
-  // -X belongs to the source, if that is a cluster.
-  const auto properties = source.cluster ? std::vector<std::string>() : args.list("property");
-  TRY_ASSIGN(own, complete_settings(args, std::move(own), properties, "to-bootstrap-server"));
+  TRY_ASSIGN(remote::Settings own, read_target_settings(args, source, names_schema(args)));
+  schema::SerdeOptions results;
+  if (!registry_url_of(own).empty() && !args.has("schema-registry")) {
+    results = source.result_schemas;
+    results.properties = own.properties;
+  }
   erase_registry_properties(own);
   if (!servers && own.servers.empty())
     return fail(Errc::kUsage, "the target's properties have no bootstrap.servers",
                 {"add that, or give --to-bootstrap-server HOST:PORT"});
-  return endpoint_from(args, std::move(own), servers);
+  TRY_ASSIGN(Endpoint out, endpoint_from(args, std::move(own), servers));
+  out.result_schemas = std::move(results);
+  return out;
+}
+
+std::unique_ptr<schema::CopiedIds> watch_copied_ids(const Args& args, const Endpoint& source) {
+  if (!args.has("to-command-config") && !args.has("to-profile")) return nullptr;
+  // A registry's secrets are looked up only if there are two, and a copy does not depend on them.
+  const auto url = args.value("schema-registry");
+  const auto from = read_client_settings(args, false);
+  const auto to = read_target_settings(args, source, false);
+  if (!from || !to || url.value_or(registry_url_of(*from)).empty() || registry_url_of(*to).empty())
+    return nullptr;
+  const auto registry =
+      [](const Result<remote::Settings>& settings,
+         const std::optional<std::string>& given) -> Result<schema::SerdeOptions> {
+    if (!settings) return fail(settings.error());
+    return schema::SerdeOptions{.registry_url = given, .properties = settings->properties};
+  };
+  return schema::CopiedIds::between(registry(read_client_settings(args, true), url),
+                                    registry(read_target_settings(args, source, true), {}),
+                                    source.common.reporter);
 }
 
 int print_properties() {

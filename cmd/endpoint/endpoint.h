@@ -12,6 +12,7 @@
 #include "cli/console.h"
 #include "cli/context.h"
 #include "client/config/settings.h"
+#include "schema/copied_ids.h"
 #include "schema/serde.h"
 #include "store/partitioner.h"
 
@@ -46,8 +47,12 @@ struct Endpoint {
 [[nodiscard]] Result<Endpoint> cluster_endpoint(const Args& args,
                                                 const std::optional<std::string>& servers);
 /// The cluster that replay writes to. --to-profile or --to-command-config give it properties of
-/// its own; otherwise it has those of the source.
+/// its own; otherwise it has those of the source. It has `result_schemas` only if the results are
+/// for a registry of its own.
 [[nodiscard]] Result<Endpoint> target_cluster_endpoint(const Args& args, const Endpoint& source);
+/// Null unless the source and the target of a replay have different schema registries.
+[[nodiscard]] std::unique_ptr<schema::CopiedIds> watch_copied_ids(const Args& args,
+                                                                  const Endpoint& source);
 [[nodiscard]] bool names_target_cluster(const Args& args);
 /// `-X list`. Returns the exit status.
 [[nodiscard]] int print_properties();

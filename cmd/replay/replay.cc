@@ -222,6 +222,11 @@ Result<bool> Replayer::emit(ReplaySource& source, const RecordView& record, Part
     source.done = record.offset;  // nothing lies between
     TRY(checkpoint(Producer::Save::kNow));
   }
+  if (record.key && !source.rule->keep) source.target->note_murmur2_key();
+  if (const auto& ids = run_.copied_ids) {
+    ids->note_read(source.at().topic, source.target->name(), {out.key, out.value, out.headers});
+    ids->note_written({out.key, out.value, out.headers});
+  }
   source.first_unsaved = std::min(source.first_unsaved, record.offset);
   run_.bytes += static_cast<std::int64_t>(bytes);
   account().write();

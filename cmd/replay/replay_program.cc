@@ -26,9 +26,13 @@ Result<void> Replayer::start_program() {
   job.rules = rules_for_topics(options);
   job.rules.rerun_repeats = !options_.resume;
   job.rules.options.other_outputs.clear();  // a result cannot choose among them
-  if (options_.timestamps_now)
+  if (options_.timestamps_now || run_.copied_ids)
     job.rules.shape = [this](Offset /*offset*/, ProducerRecord& record) -> Result<bool> {
-      record.timestamp = clock_.now();
+      if (options_.timestamps_now) record.timestamp = clock_.now();
+      if (run_.copied_ids)
+        run_.copied_ids->note_written({record.key,
+                                       result_schemas.value_schema ? std::nullopt : record.value,
+                                       record.headers});
       return true;
     };
   return program_->start(std::move(job));
@@ -47,6 +51,9 @@ Result<void> Replayer::feed_program(ReplaySource& source, const RecordView& show
   RecordView decoded = shown;
   if (options_.origin_headers)
     stored.headers = decoded.headers = &origin_headers_.with(source, stored);
+  if (run_.copied_ids)
+    run_.copied_ids->note_read(source.at().topic, source.target->name(),
+                               {stored.key, stored.value, *stored.headers});
   InputRecord record{source.input, source.at(), stored};
   std::optional<Failure> rejected;
   if (undecodable) rejected = Failure{undecodable->message()};

@@ -140,6 +140,8 @@ Result<void> ReplayCommand::prepare(const Args& args) {
   if (options_.read.group.exec) TRY(prepare_program(options_.read.group, from_.common));
   if (options_.to_cluster && !options_.backlog) {
     TRY_ASSIGN(to_, target_cluster_endpoint(args, from_));
+    if (to_->result_schemas.value_schema) from_.result_schemas = to_->result_schemas;
+    run_.copied_ids = watch_copied_ids(args, from_);
     to_->common.fs = from_.common.fs;
     to_->common.transport = from_.common.transport;
   } else if (options_.to_dir) {
@@ -292,6 +294,7 @@ Result<Replayer::Outcome> ReplayCommand::attempt() {
     ProducerOptions writing;
     run_.restarts.prepare(options_.resume);
     writing.resume = options_.resume;
+    writing.crc32_hint = "to match librdkafka, pipe consume -J into produce -J --partitioner crc32";
     writing.location = target_location_;
     writing.outlasts_outages = read.follow;
     writing.on_created = (to_ ? *to_ : from_).common.on_created;

@@ -32,6 +32,7 @@
 #include "replay/replay_options.h"
 #include "runtime/commit_policy.h"
 #include "runtime/output.h"
+#include "schema/copied_ids.h"
 
 namespace spool {
 
@@ -91,6 +92,7 @@ struct ReplayRun {
   std::map<TopicPartition, Offset> counted = {};  ///< for RecordDecoder::select()
   bool begun = false;                             ///< the start positions were used
   bool timed_out = false;
+  std::unique_ptr<schema::CopiedIds> copied_ids = {};  ///< between two registries
 };
 
 /// Where a replay reads and writes. The pointers are borrowed.

@@ -61,11 +61,6 @@ class ProtobufPayload final : public Codec {
       if (index < 0) return malformed();
     }
     if (read_.size() == 1 && read_[0] == 0) read_.clear();
-    if (!named_.empty() && read_ != written_)
-      reporter_.warning(fmt::format("a record's framing selects another message of the file than "
-                                    "'{}', and it is decoded as that one",
-                                    std::exchange(named_, {})),
-                        {"the file must have the writer's messages in the writer's order"});
     TRY_ASSIGN(Codec* const codec, codec_at(read_));
     return codec->decode(data, out);
   }
@@ -87,14 +82,21 @@ class ProtobufPayload final : public Codec {
   Result<Codec*> codec_at(const std::vector<std::int32_t>& indexes) {
     if (const auto known = codecs_.find(indexes); known != codecs_.end())
       return known->second.get();
-    TRY_ASSIGN(auto codec, schema_->codec_at(indexes));
+    const bool is_named = !named_.empty() && schema_->python_selects(indexes, named_);
+    if (!named_.empty() && !is_named && indexes != written_)
+      std::exchange(reporter_, {})
+          .warning(fmt::format("a record's framing selects another message of the file than "
+                               "'{}', and it is decoded as that one",
+                               named_),
+                   {"the file must have the writer's messages in the writer's order"});
+    TRY_ASSIGN(auto codec, is_named ? schema_->codec(named_) : schema_->codec_at(indexes));
     return codecs_.emplace(indexes, std::move(codec)).first->second.get();
   }
 
   std::shared_ptr<ProtoSchema> schema_;
   std::vector<std::int32_t> written_;
-  std::string named_;  ///< by the user; empty after the warning
-  const Reporter reporter_;
+  const std::string named_;  ///< by the user
+  Reporter reporter_;        ///< for one warning
   std::vector<std::int32_t> read_;
   std::map<std::vector<std::int32_t>, std::unique_ptr<Codec>> codecs_;
 };
@@ -134,6 +136,12 @@ class AvroBytesPayload final : public Codec {
 
 class JsonSchemaPayload final : public Codec {
  public:
+  explicit JsonSchemaPayload(const std::string& schema) {
+    simdjson::dom::parser parser;
+    if (std::string_view type; parser.parse(schema)["type"].get(type) == simdjson::SUCCESS)
+      type_ = type;
+  }
+
   Result<> decode(std::string_view data, std::string& out) override {
     if (const auto at = json_error_position(data))
       return fail(Errc::kInvalid, fmt::format("invalid JSON at byte {}", *at + 1));
@@ -147,9 +155,21 @@ class JsonSchemaPayload final : public Codec {
     return {};
   }
 
-  Result<> encode(std::string_view /*json*/, std::string& /*out*/) override {
-    return fail(Errc::kUnsupported, "JSON Schema is supported only for reading");
+  Result<> encode(std::string_view json, std::string& out) override {
+    minified_.clear();
+    TRY(decode(json, minified_));
+    // RecordEncoder adds or removes quotes only after a refusal.
+    if ((type_ == "string" && !minified_.starts_with('"')) ||
+        (type_ == "object" && minified_.starts_with("\"{")) ||
+        (type_ == "array" && minified_.starts_with("\"[")))
+      return fail(Errc::kInvalid, fmt::format("expected a JSON {}", type_));
+    out += json;
+    return {};
   }
+
+ private:
+  std::string type_;  ///< of the whole schema, if it has just one
+  std::string minified_;
 };
 
 }  // namespace
@@ -157,13 +177,14 @@ class JsonSchemaPayload final : public Codec {
 Result<std::unique_ptr<Codec>> open_confluent_payload(std::string_view type, const Source& schema,
                                                       std::span<const Source> references,
                                                       const Reporter& reporter,
-                                                      const std::optional<std::string>& message) {
-  if (type == "JSON") return std::make_unique<JsonSchemaPayload>();
+                                                      const std::optional<std::string>& message,
+                                                      std::string_view expected) {
+  if (type == "JSON") return std::make_unique<JsonSchemaPayload>(schema.text);
   if (type == "PROTOBUF") {
     TRY_ASSIGN(auto parsed, parse_proto(schema, references));
     if (message) return open_confluent_payload(std::move(parsed), *message, reporter);
-    return std::make_unique<ProtobufPayload>(std::move(parsed), std::vector<std::int32_t>(), "",
-                                             reporter);
+    return std::make_unique<ProtobufPayload>(std::move(parsed), std::vector<std::int32_t>(),
+                                             expected, Reporter());
   }
   if (type != "AVRO")
     return fail(Errc::kInvalid, fmt::format("unsupported schema type '{}'", printable(type)));

@@ -17,10 +17,11 @@
 namespace spool::schema {
 
 /// The codec of the payload. `type` is AVRO, PROTOBUF (encodes `message`, by default the first) or
-/// JSON (only decodes).
+/// JSON (does not validate). `expected` is the message that ambiguous indexes are taken to mean.
 Result<std::unique_ptr<Codec>> open_confluent_payload(
     std::string_view type, const Source& schema, std::span<const Source> references,
-    const Reporter& reporter, const std::optional<std::string>& message = {});
+    const Reporter& reporter, const std::optional<std::string>& message = {},
+    std::string_view expected = {});
 /// Encodes `message`, and decodes the message that the payload's indexes select.
 Result<std::unique_ptr<Codec>> open_confluent_payload(std::shared_ptr<ProtoSchema> schema,
                                                       std::string_view message,

@@ -34,6 +34,9 @@ class ProtoSchema {
   /// The message indexes of `message`, never empty. Fails for a message of an imported file.
   [[nodiscard]] virtual Result<std::vector<std::int32_t>> indexes(
       std::string_view message) const = 0;
+  /// Whether the indexes lead to `message` if map entries are counted, as Python's serializer does.
+  [[nodiscard]] virtual bool python_selects(std::span<const std::int32_t> indexes,
+                                            std::string_view message) const = 0;
   /// Every file follows those that it imports, so the root is last.
   [[nodiscard]] virtual const std::vector<ProtoFile>& files() const = 0;
 };

@@ -227,11 +227,22 @@ class RegistrySerde final : public Serde {
                            choice_.id ? fmt::format("schema id {}", *choice_.id)
                                       : fmt::format("subject '{}'", printable(subject)),
                            found.error());
+    if (found->type == "JSON") advise_unvalidated(topic, found->id);
     by_topic_.emplace(topic, std::move(*found));
     return {};
   }
 
  private:
+  /// --schema-id accepts this, so that a repeated command can be silent.
+  void advise_unvalidated(std::string_view topic, std::uint32_t id) const {
+    Diagnostic note{choice_.id ? Level::kRoutine : Level::kAdvice,
+                    fmt::format("{}s for topic '{}' are not validated against its JSON Schema",
+                                choice_.part, topic)};
+    if (!choice_.id && choice_.option == "--value-schema")
+      note.hints.push_back(fmt::format("if they are known to match it, give --schema-id {}", id));
+    choice_.reporter.report(note);
+  }
+
   /// Only the writer's schema can decode a record: the file may be another version.
   Result<> decode_payload(std::string_view topic, const ConfluentFrame& frame, std::string& out) {
     TRY_ASSIGN(const RegisteredCodec* const writer, for_frame(topic, frame));
@@ -316,8 +327,6 @@ class RegistrySerde final : public Serde {
   }
 
   static Result<> check_writable(const registry::Schema& schema) {
-    if (schema.type == "JSON")
-      return fail(Errc::kUsage, "JSON Schema is supported only for reading");
     if (schema.encrypted)
       return fail(Errc::kUsage,
                   "the schema requires client-side encryption, which is not supported");
@@ -333,8 +342,8 @@ class RegistrySerde final : public Serde {
         references.push_back({std::move(name), std::move(text)});
     }
     const Source source{"registered schema", schema.text};
-    TRY_ASSIGN(auto codec,
-               open_confluent_payload(schema.type, source, references, choice_.reporter, message));
+    TRY_ASSIGN(auto codec, open_confluent_payload(schema.type, source, references, choice_.reporter,
+                                                  message, choice_.message.value_or("")));
     return RegisteredCodec{static_cast<std::uint32_t>(schema.id), schema.type, std::move(codec)};
   }
 

@@ -315,6 +315,11 @@ class ParsedSchema final : public ProtoSchema {
     return path;
   }
 
+  bool python_selects(std::span<const std::int32_t> path, std::string_view message) const override {
+    const auto type = named(message);
+    return type && *type == at(path, /*with_map_entries=*/true);
+  }
+
   const std::vector<ProtoFile>& files() const override { return files_; }
 
  private:
