@@ -199,7 +199,7 @@ TEST_F(QuorumConsensus, ASoleVoterWithASpareLeadsInANewTerm) {
   start({{1, kVoter}, {2, kSpareRole}});
   EXPECT_EQ(status().leads, 1);
   EXPECT_EQ(status().term, 4);
-  EXPECT_EQ(promises, (std::vector<std::pair<std::uint64_t, std::uint64_t>>{{4, 0}}));
+  EXPECT_EQ(promises, (std::vector<std::pair<std::uint64_t, std::uint64_t>>{{4, 1}}));
 }
 
 TEST_F(QuorumConsensus, OneMemberAloneNeedsNeitherNewTermNorTimer) {

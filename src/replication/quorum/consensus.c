@@ -300,7 +300,8 @@ static int fsm_restore(struct raft_fsm* fsm, struct raft_buffer* state) {
 /* --- life */
 
 /* A sole voter elects itself without a new term. What it sent to a spare before a crash, and did
- * not write itself, would then share its term with another entry at its index. */
+ * not write itself, would then share its term with another entry at its index. It must also vote
+ * for itself, or it would elect a second leader: a spare whose promotion it has lost. */
 static int renew_term(struct consensus* c, const struct consensus_options* options) {
   struct raft_configuration members;
   struct raft_buffer last = {NULL, 0};
@@ -316,8 +317,8 @@ static int renew_term(struct consensus* c, const struct consensus_options* optio
   if (raft_configuration_decode(&last, &members) != 0) return RAFT_MALFORMED;
   if (members_sole_voter(&members, options->id)) {
     ++c->term;
-    c->vote = 0;
-    c->host.promise(c->host.self, c->term, 0);
+    c->vote = options->id;
+    c->host.promise(c->host.self, c->term, c->vote);
   }
   raft_configuration_close(&members);
   return 0;
@@ -439,8 +440,11 @@ void consensus_tick(struct consensus* c) {
   /* See renew_term(): it also becomes the leader so when the last other voter was removed. */
   if (raft_state(&c->raft) == RAFT_FOLLOWER &&
       members_sole_voter(&c->raft.configuration, c->raft.id) &&
-      c->host.now(c->host.self) >= raft_timeout(&c->raft))
+      c->host.now(c->host.self) >= raft_timeout(&c->raft)) {
     raise_term(c);
+    c->raft.voted_for = c->raft.id;
+    io_set_vote(&c->io, c->raft.id);
+  }
   /* A candidate that was not elected would stand again and again, each time in a new term. One that
    * lacks entries then keeps the others from standing, for ever: it has to ask first again. */
   if (raft_state(&c->raft) == RAFT_CANDIDATE && c->host.now(c->host.self) >= raft_timeout(&c->raft))
@@ -646,6 +650,8 @@ enum consensus_received consensus_receive(struct consensus* c, uint64_t from, co
       break;
     }
     case CONSENSUS_TAKE_OVER:
+      /* A sole voter would lead in the same term; consensus_tick() elects it in a new one. */
+      if (members_sole_voter(&c->raft.configuration, c->raft.id)) break;
       m.timeout_now = (struct raft_timeout_now){
           .term = in->term, .last_log_index = in->index, .last_log_term = in->index_term};
       c->receive(&c->io, &m);
