@@ -114,8 +114,9 @@ Result<Appender::Appended> Appender::place_and_write(MutableBytes batch) {
 
 Result<Appender::Appended> Appender::append_as_it_stands(Bytes batch, Offset end) {
   // Before the first batch behind a gap, and before the append byte: from then on none is taken for
-  // damage. Nothing is in front of a log's very first batch.
-  if (place_.dense && end > Offset(0) && BatchHeader::decode(batch.data()).base_offset > end) {
+  // damage. Nothing is in front of a copy's very first batch, but a replica keeps the agreed start.
+  if (place_.dense && (end > Offset(0) || place_.replicated) &&
+      BatchHeader::decode(batch.data()).base_offset > end) {
     if (place_.allow_gaps) TRY(place_.allow_gaps());
     place_.dense = false;
   }
@@ -138,7 +139,7 @@ Result<Appender::Appended> Appender::append_as_it_stands_now(Bytes batch, Offset
         fmt::format("{} has log end offset {}, expected {}: another producer is writing to it",
                     place_.name(), tail_.next_offset.value(), end.value()));
   CHECK(header.base_offset >= end);
-  if (header.base_offset > end) TRY(begin_behind(header.base_offset));
+  if (header.base_offset > end && !place_.replicated) TRY(begin_behind(header.base_offset));
   TRY(roll_for(header, header.base_offset));
   if (header.leader_epoch > epoch_) {
     epoch_ = header.leader_epoch;
@@ -489,7 +490,9 @@ Result<void> Appender::adopt_tail(Tail tail, bool take_over) {
   ours_from_ = tail_.size;  // what came in between is others'
   TRY_ASSIGN(const auto epochs, read_epochs(env_.fs, place_.dir));
   const Epoch known = epochs.empty() ? Epoch(-1) : epochs.back().epoch;
-  epoch_ = std::max({known, tail_.epoch, Epoch(0)});
+  // No CRC covers a batch's epoch, and a damaged one must not win this replica an election.
+  const bool file_decides = place_.replicated && !epochs.empty();
+  epoch_ = std::max({known, file_decides ? known : tail_.epoch, Epoch(0)});
   if ((tail_.cut || take_over) && !in_cluster(env_, place_)) epoch_ += 1;
   epoch_is_new_ = epoch_ != known;
   return {};

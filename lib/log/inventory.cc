@@ -48,19 +48,18 @@ Result<void> keep_inventory(const LogEnv& env, const PartitionPlace& place) {
   TRY_ASSIGN(const auto operation, env.locks.begin());
   TRY_ASSIGN(const auto lock, env.locks.lock_append(place.topic, place.partition));
   TRY_ASSIGN(const PartitionFiles files, list_partition(env.fs, place.dir));
-  if (auto known = read_inventory(env, place)) {
-    const auto is_deleted = [&](const auto& entry) {
-      return !files.segments.empty() && entry.first < files.segments.front();
-    };
-    if (std::erase_if(*known, is_deleted) == 0) return {};
-    return write_inventory(env, place, *known, Durability::kNone);
-  }
-  Inventory inventory;
+  const auto known = read_inventory(env, place);
+  Inventory inventory = known.value_or(Inventory());
+  if (!files.segments.empty())
+    inventory.erase(inventory.begin(), inventory.lower_bound(files.segments.front()));
   for (std::size_t i = 0; i + 1 < files.segments.size(); ++i) {
+    if (inventory.contains(files.segments[i])) continue;
     TRY_ASSIGN(const FileStat log, stat_segment_log(env.fs, place.dir, files.segments[i]));
     inventory.emplace(files.segments[i], log.size);
   }
-  return write_inventory(env, place, inventory, Durability::kNone);
+  if (inventory == known) return {};
+  return write_inventory(env, place, inventory,
+                         inventory.empty() ? Durability::kNone : Durability::kNamed);
 }
 
 Result<void> edit_inventory(const LogEnv& env, const PartitionPlace& place, Offset from, Offset to,
@@ -69,10 +68,9 @@ Result<void> edit_inventory(const LogEnv& env, const PartitionPlace& place, Offs
   if (!inventory) return {};
   const auto first = inventory->lower_bound(from);
   const auto last = inventory->lower_bound(to);
-  const Durability durability = first == last ? Durability::kNone : Durability::kNamed;
   inventory->erase(first, last);
   inventory->insert(entries.begin(), entries.end());
-  return write_inventory(env, place, *inventory, durability);
+  return write_inventory(env, place, *inventory, Durability::kNamed);
 }
 
 Result<void> check_inventory(const LogEnv& env, const PartitionPlace& place, Offset from,

@@ -23,12 +23,12 @@ inline constexpr Offset kOffsetMax{std::numeric_limits<std::int64_t>::max()};
 /// Sizes of .log files by base offset.
 using Inventory = std::map<Offset, std::int64_t>;
 
-/// Lists the present segments or, if there is an inventory, drops its entries before the first one.
+/// Adds the closed segments that are not listed, and drops the entries before the first one.
 /// Takes the append lock.
 [[nodiscard]] Result<void> keep_inventory(const LogEnv& env, const PartitionPlace& place);
 
-/// Replaces the entries in [from, to), if there is an inventory. Needs the append lock. Removing
-/// entries is durable on return.
+/// Replaces the entries in [from, to), if there is an inventory. Needs the append lock. Durable on
+/// return.
 [[nodiscard]] Result<void> edit_inventory(const LogEnv& env, const PartitionPlace& place,
                                           Offset from, Offset to, const Inventory& entries);
 

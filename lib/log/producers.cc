@@ -66,6 +66,7 @@ Result<void> Producers::load(const LogEnv& env, const PartitionPlace& place, Off
     if (!text || !replay.load(*text, path)) continue;
     for (const auto& [id, e] : replay.producers()) {
       BatchHeader h;
+      h.leader_epoch = Epoch(-1);  // a snapshot does not have it
       h.producer_id = id;
       h.producer_epoch = e.epoch;
       h.base_offset = e.last_offset + -std::int64_t{e.offset_delta};
@@ -80,7 +81,7 @@ Result<void> Producers::load(const LogEnv& env, const PartitionPlace& place, Off
   Cursor cursor(env, place, from);
   while (cursor.next_offset() < upto) {
     TRY(env.go_on());
-    TRY_ASSIGN(const Cursor::Step step, cursor.next());
+    TRY_ASSIGN(const Cursor::Step step, next_whole(cursor));
     if (step == Cursor::Step::kEnd) break;
     if (cursor.batch().header.base_offset >= upto) break;
     if (cursor.batch().header.base_offset >= from) note(cursor.batch().header);

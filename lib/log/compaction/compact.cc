@@ -9,6 +9,7 @@
 #include "log/appender.h"
 #include "log/check/leftovers.h"
 #include "log/checkpoint.h"
+#include "log/cluster_member.h"
 #include "log/cursor.h"
 #include "log/cut_segment.h"
 #include "log/inventory.h"
@@ -158,6 +159,7 @@ class Compaction {
                                    const std::map<std::int64_t, ProducerEntry>& producers) const;
   [[nodiscard]] Result<void> tidy();
   [[nodiscard]] Result<void> end_segment();
+  [[nodiscard]] Result<void> verify_replica(const CompactPlan& plan);
   /// One map of keys and what follows from it; nullopt when there was nothing to do.
   [[nodiscard]] Result<std::optional<Offset>> pass(const CompactPlan& plan);
   [[nodiscard]] Result<Offset> map_keys(const CompactPlan& plan, KeyMap& keys);
@@ -208,6 +210,26 @@ Result<void> Compaction::end_segment() {
   if (!older) return {};
   Appender appender(env_, without_retention(place_));
   return appender.end_segment();
+}
+
+/// A repair restores only the damaged segment. It cannot undo what compaction did to the others
+/// without the tombstones and transaction markers in that one.
+Result<void> Compaction::verify_replica(const CompactPlan& plan) {
+  {
+    TRY_ASSIGN(const auto operation, env_.locks.begin());
+    TRY_ASSIGN(const auto byte, env_.locks.lock_append(place_.topic, place_.partition));
+    TRY_ASSIGN(const PartitionFiles files, list_partition(env_.fs, place_.dir));
+    if (!files.segments.empty())
+      TRY(check_inventory(env_, place_, files.segments.front(), files.segments.back()));
+  }
+  TRY_ASSIGN(const auto state, read_state(env_.fs, place_.dir));
+  if (state && state->plain) return {};
+  for (Cursor cursor(env_, place_, plan.log_start); cursor.next_offset() < plan.log_end;) {
+    TRY(env_.go_on());
+    TRY_ASSIGN(const Cursor::Step step, cursor.next());
+    if (step == Cursor::Step::kEnd) break;
+  }
+  return {};
 }
 
 Result<Compacted> Compaction::run() {
@@ -407,6 +429,7 @@ Result<Compacted> Compaction::predict(Offset log_start) {
 Result<std::optional<Offset>> Compaction::pass(const CompactPlan& plan) {
   const auto& bases = plan.files.segments;
   if (bases.size() < 2) return std::optional<Offset>();
+  if (result_.passes == 0 && in_cluster(env_, place_)) TRY(verify_replica(plan));
   ++result_.passes;
   done_bytes_ = 0;
   total_bytes_ = plan.clean_bytes + 2 * plan.dirty_bytes;

@@ -110,7 +110,8 @@ Result<CompactFilter::Verdict> CompactFilter::judge_records(const BatchView& bat
   records_out_ += left;
   if (left == 0) return may_stay_empty ? empty(h) : Verdict::kDrop;
   if (tombstones && !h.control() && !has_horizon(h) && h.next_offset() <= scope_.mapped_from) {
-    first_unmapped_ = first_unmapped_.value_or(h.base_offset);
+    // No pass maps what is below the log start, so the checkpoint must not wait for it.
+    if (!first_unmapped_ && h.next_offset() > scope_.log_start) first_unmapped_ = h.base_offset;
     tombstones = false;
   }
   const bool set_horizon = (tombstones || marker_without_data) && !has_horizon(h);
