@@ -9,16 +9,18 @@
 #include <thread>
 #include <vector>
 
+#include "net/executor.h"
+
 namespace spool::net {
 
 /// Thread-safe.
-class Workers {
+class Workers final : public Executor {
  public:
   explicit Workers(std::size_t threads);
   /// As stop().
-  ~Workers();
+  ~Workers() override;
   /// Jobs begin in the order of the calls; after stop() they are dropped.
-  void run(std::function<void()> job);
+  void run(std::function<void()> job) override;
   /// Waits for the jobs that were begun or wait.
   void stop();
 

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "broker/partition/partition.h"
+#include "net/workers.h"
 #include "support/fault_fs.h"
 #include "support/log_fixture.h"
 

@@ -34,7 +34,7 @@ Result<bool> was_never_written(const LogEnv& env, const PartitionPlace& place) {
 }  // namespace
 
 Partition::Partition(const LogEnv& env, PartitionPlace place, const TopicConfig& config,
-                     net::Workers& workers, Descriptors& descriptors)
+                     net::Executor& workers, Descriptors& descriptors)
     : env_(env),
       workers_(workers),
       descriptors_(descriptors),
@@ -265,6 +265,14 @@ void Partition::note_placed(const BatchView& placed, const Appender::End& before
   (void)look_at_start();  // it stays where it was; the next segment looks again
 }
 
+/// Needs the mutex, after a failed write. A roll syncs too, and an appender whose sync has failed
+/// refuses every call, so the log must be opened again.
+void Partition::close_if_sync_failed() {
+  const bool failed = appender_ && !appender_->open() && !appender_->sync();
+  close_if_end_is_lost();
+  if (failed) appender_.reset();
+}
+
 /// Appends what was judged; needs the mutex.
 Appended Partition::place(MutableBytes batch) {
   Appended out;
@@ -277,7 +285,7 @@ Appended Partition::place(MutableBytes batch) {
       tell_again_ms_ = now + kAppendErrorLogMs;
       env_.reporter.warning(place_.name() + ": cannot append: " + done.error().message());
     }
-    close_if_end_is_lost();
+    close_if_sync_failed();
     return refused(code == ErrorCode::kUnknownServerError ? ErrorCode::kKafkaStorageError : code,
                    done.error().message());
   }
@@ -314,7 +322,11 @@ Appended Partition::append(MutableBytes records, Rules rules,
       no = refused_without_log();
       no->takes_long = true;
     }
-    if (!no && header.producer_id >= 0) no = producers_.check(header);
+    if (!no && header.producer_id >= 0) {
+      no = producers_.check(header);
+      if (sequences_await_repair())
+        no = refused(ErrorCode::kNotLeaderOrFollower, "the log is being repaired");
+    }
     out = no ? std::move(*no) : place(records);
     out.unpacked_bytes = unpacked;
   }
@@ -455,7 +467,15 @@ Result<Slice> Partition::read(Offset offset, std::int64_t bytes_max, bool whole_
   const std::lock_guard guard(mutex_);
   if (!appender_ && !parked_) return fail(Errc::kIo, place_.name() + " was closed");
   if (offset < start_) return fail(Errc::kOutOfRange, "the offset is below the log start offset");
-  const Appender::End& end = committed ? stable() : shown();
+  Appender::End end = committed ? stable() : shown();
+  if (const auto* const hole = committed ? producers_.hole_after(offset) : nullptr) {
+    if (offset >= hole->undecided.next_offset)
+      return fail(Errc::kCorrupt,
+                  fmt::format("'{}' is damaged at offset {}, so the outcome of a transaction "
+                              "before it is unknown",
+                              place_.dir, hole->offset.value()));
+    if (hole->undecided.next_offset < end.next_offset) end = hole->undecided;
+  }
   if (offset < end.next_offset) used_ms_ = steady_ms();
   return find_slice(offset, bytes_max, whole_first, end);
 }
@@ -547,7 +567,7 @@ Result<void> Partition::end_segment() {
   const std::lock_guard guard(mutex_);
   if (!appender_) return fail(Errc::kIo, place_.name() + " was closed");
   const auto rolled = appender_->end_segment();
-  close_if_end_is_lost();
+  if (!rolled) close_if_sync_failed();
   TRY(rolled);
   const Offset ended = end_.segment;
   end_ = appender_->end();
@@ -581,7 +601,20 @@ void Partition::look_again() {
   if (!slices_) return;
   slices_->forget();
   (void)look_at_start();
+  locate_read_limits();
+}
+
+/// Needs the mutex. Reads end at file positions, which move when a closed segment is rewritten.
+void Partition::locate_read_limits() {
   producers_.locate_open_transactions();
+  if (!replicas_) return;
+  replicas_->relocate([this](Appender::End& limit) {
+    if (limit.segment >= end_.segment) return;
+    const auto next = slices_->find(limit.next_offset, 0, true, end_);
+    if (!next) return;
+    limit.segment = next->file ? next->segment : end_.segment;
+    limit.position = next->file ? next->position : end_.position;
+  });
 }
 
 void Partition::compacted_to(Offset offset) {

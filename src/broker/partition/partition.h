@@ -59,7 +59,7 @@ enum class DamageState : std::uint8_t {
 class Partition : public std::enable_shared_from_this<Partition> {
  public:
   Partition(const LogEnv& env, PartitionPlace place, const TopicConfig& config,
-            net::Workers& workers, Descriptors& descriptors);
+            net::Executor& workers, Descriptors& descriptors);
 
   [[nodiscard]] PartitionPlace place() const {
     const std::lock_guard guard(mutex_);
@@ -126,6 +126,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
   void flush();
 
   [[nodiscard]] Bounds bounds();
+  /// Names the first rule that this partition's offsets break, which is a bug. Reads no file. For
+  /// the simulator: no other call may be in progress.
+  [[nodiscard]] Result<void> check_invariants() const;
   /// Has looked at its log. One that follows, or waits for a leader, may be open without that.
   [[nodiscard]] bool knows_log() const {
     const std::lock_guard guard(mutex_);
@@ -293,7 +296,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   void begin_full_copy();
   [[nodiscard]] Result<bool> take_for_resync(const ReplicaNews& news);
   [[nodiscard]] Result<Comparison> compare_batches(Bytes& theirs);
-  [[nodiscard]] Result<void> stage_batches(Bytes batches, Offset high);
+  [[nodiscard]] Result<void> stage_batches(Bytes batches, const ReplicaNews& news);
   [[nodiscard]] bool install_replacement();
   void end_resync();
 
@@ -306,7 +309,10 @@ class Partition : public std::enable_shared_from_this<Partition> {
   [[nodiscard]] Result<bool> mend_epochs(Offset offset, Bytes theirs);
   [[nodiscard]] Error lost_start() const;
   void note_lost_end();
+  [[nodiscard]] bool sequences_await_repair();
+  void locate_read_limits();
   void close_if_end_is_lost();
+  void close_if_sync_failed();
   void close_if_folder_is_lost();
   void close_as_lost();
   [[nodiscard]] Result<void> open_now();
@@ -344,7 +350,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   [[nodiscard]] Result<void> take_batches(Bytes batches);
 
   const LogEnv& env_;
-  net::Workers& workers_;
+  net::Executor& workers_;
   Descriptors& descriptors_;
   Traffic traffic_;
   std::mutex open_mutex_;     ///< taken before mutex_, for an open()

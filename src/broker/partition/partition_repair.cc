@@ -38,9 +38,25 @@ bool is_intact_in_store(const LogEnv& env, const PartitionPlace& place, const Pa
 
 kafka::ErrorCode Partition::report_damage(Offset offset, const Error& error) {
   if (!listeners_.damage) return kafka::ErrorCode::kCorruptMessage;
+  {
+    // The read may have failed for damage further on, whose repair checks the whole log.
+    const std::lock_guard guard(mutex_);
+    const auto* const hole = producers_.hole_after(offset);
+    if (hole != nullptr && offset >= hole->undecided.next_offset) offset = hole->offset;
+  }
   return listeners_.damage(offset, error.message()) == DamageState::kRepairing
              ? kafka::ErrorCode::kNotLeaderOrFollower
              : kafka::ErrorCode::kCorruptMessage;
+}
+
+/// Needs the mutex. A retry of a batch that is in a damaged part would be stored twice.
+bool Partition::sequences_await_repair() {
+  return std::ranges::any_of(producers_.holes(), [this](const ProducerState::Hole& hole) {
+    return hole.offset >= log_start_ && listeners_.damage &&
+           listeners_.damage(hole.offset, fmt::format("'{}' is damaged at offset {}", place_.dir,
+                                                      hole.offset.value())) ==
+               DamageState::kRepairing;
+  });
 }
 
 /// Needs the mutex. The log must not start after this in either tier.
@@ -61,7 +77,7 @@ void Partition::check_start() {
   const Offset due = due_local_start();
   start_lost_ = due != kOffsetMax && (start_ > due_start() || log_start_ > due);
   if (!start_lost_) return;
-  (void)report_damage(std::min(due, log_start_), lost_start());
+  if (listeners_.damage) listeners_.damage(std::min(due, log_start_), lost_start().message());
   start_ = std::min(start_, due_start());
 }
 
@@ -72,8 +88,10 @@ Error Partition::lost_start() const {
 }
 
 /// Needs the mutex. Not before the upgrade is complete: an older release would not update the file.
+/// It must exist before the first compaction, after which an earlier loss would look like a gap.
 void Partition::renew_inventory() {
-  if (agreed_start_ && !place_.dense_now()) (void)keep_inventory(env_, place_);  // or next time
+  if (agreed_start_ && (place_.config.compact || !place_.dense_now()))
+    (void)keep_inventory(env_, place_);  // or next time
 }
 
 bool Partition::set_agreed_start(Offset start) {
@@ -159,10 +177,18 @@ void Partition::load_epochs(Appender* appender) {
     return BatchHeader::decode(raw.data());
   };
   const EpochSource log{log_start_, end_.next_offset, batch_at};
+  // Headers are enough to confirm the file, but only intact batches may overrule it.
+  const auto intact_at = [this](Offset offset) -> std::optional<BatchHeader> {
+    const auto slice = slices_->find(offset, 0, true, end_, /*strict=*/true);
+    std::string batch;
+    if (!slice || !slice->file || !read_intact(*slice, offset, {}, batch)) return std::nullopt;
+    return BatchHeader::decode(as_bytes(batch).data());
+  };
+  const EpochSource evidence = epochs.empty() ? log : EpochSource{log.start, log.end, intact_at};
   slices_->forget();
-  const bool fits = epochs_fit(epochs, log);
+  const bool fits = epochs_fit(epochs, log) || epochs_fit(epochs, evidence);
   const Epoch current(replicas_->state().leader_epoch);
-  auto rebuilt = fits ? std::nullopt : epochs_of_batches(log, current);
+  auto rebuilt = fits ? std::nullopt : epochs_of_batches(evidence, current);
   slices_->forget();
   if (!rebuilt) return;  // if a batch is wrong, the scrub replaces it
   env_.note_rebuilt(join_path(place_.dir, kEpochFile));
@@ -232,6 +258,10 @@ Result<void> Partition::refetch(Offset offset, const BatchSource& peers) {
   };
   // Only closed segments are rewritten. A lost end shows here, and is replicated again.
   if (active()) TRY(end_segment());
+  // The other replicas may have compacted before this one ever did.
+  if (const PartitionPlace here = place();
+      here.config.compact && here.allow_gaps && here.dense_now())
+    TRY(here.allow_gaps());
   TRY_ASSIGN(const auto cleaner,
              env_.locks.try_byte(DirLocks::compact_name(place().topic, place().partition.value())));
   if (!cleaner) return fail(Errc::kConflict, "the log cleaner is running");
@@ -252,6 +282,7 @@ Result<void> Partition::refetch(Offset offset, const BatchSource& peers) {
     if (truncations_ != truncations) return fail(Errc::kConflict, "the log was truncated");
     const Result<void> done = step();
     slices_->forget();
+    locate_read_limits();
     TRY(done);
     return look_at_start();
   };

@@ -134,6 +134,9 @@ Result<cluster::LogTold> Partition::tell_log() {
     out.high = std::max(r.checkpoint(), r.high().next_offset);
     out.unsure = r.end_in_doubt(out.end);
     cut = cut_path(place_, out.end);
+    // After a power cut, only its index may show that the newest segment is missing.
+    if (end_.segment < out.end && env_.fs.stat(segment_path(place_.dir, out.end, kIndexSuffix)))
+      out.unsure = true;
   }
   // What was cut there by a recovery may have been half a batch, or one that has rotted since it
   // was acknowledged.
@@ -521,6 +524,7 @@ void Partition::take(const ReplicaAsk& asked, const ReplicaNews& news,
       raise_high(std::min(news.high, end_.next_offset), later);
     }
     if (!taken) discard_malformed_epochs(place_.dir);
+    if (!taken) close_if_sync_failed();
     close_if_end_is_lost();
   }
   run_all(later);

@@ -124,7 +124,7 @@ Result<bool> Partition::take_for_resync(const ReplicaNews& news) {
     resync_->phase = Phase::kStaging;
     resync_->from = resync_->next;
   }
-  auto staged = stage_batches(batches, news.high);
+  auto staged = stage_batches(batches, news);
   if (staged) return true;
   // The fetch offset may have reached the high watermark, and the other partitions need the space.
   resync_ = Resync{.phase = cause == Resync::Cause::kCopy ? Phase::kComparing : Phase::kStaging,
@@ -183,8 +183,8 @@ Result<Partition::Comparison> Partition::compare_batches(Bytes& theirs) {
   return Comparison::kComplete;
 }
 
-/// Needs the mutex. Truncates the log once the staged batches reach `high`.
-Result<void> Partition::stage_batches(Bytes batches, Offset high) {
+/// Needs the mutex. Truncates the log once the staged batches reach the high watermark.
+Result<void> Partition::stage_batches(Bytes batches, const ReplicaNews& news) {
   Resync& resync = *resync_;
   CHECK(resync.phase == Resync::Phase::kStaging);
   const std::string path = join_path(place_.dir, kStagedFile);
@@ -199,9 +199,15 @@ Result<void> Partition::stage_batches(Bytes batches, Offset high) {
     resync.next = staged.next_offset();
     resync.last = staged.leader_epoch;
   }
-  if (resync.next < high) return {};
+  if (resync.next < news.high) return {};
   TRY(env_.fs.sync_dir(place_.dir));
-  TRY(resync.cause == Resync::Cause::kPurged ? begin_anew(resync.from, true) : cut(resync.from));
+  const bool purged = resync.cause == Resync::Cause::kPurged;
+  TRY(purged || resync.from <= news.log_start ? begin_anew(resync.from, purged) : cut(resync.from));
+  // After a truncation that went further, the replacement would leave a gap.
+  if (end_.next_offset < resync.from) {
+    end_resync();
+    return {};
+  }
   TRY(env_.fs.rename(path, join_path(place_.dir, kReplacementFile)));
   TRY(env_.fs.sync_dir(place_.dir));
   resync.phase = Resync::Phase::kInstalling;
@@ -227,6 +233,7 @@ bool Partition::install_replacement() {
         return false;
       }
       TRY(take_batches(reader.view().bytes));
+      if (end_.next_offset < reader.view().header.next_offset()) return false;  // it was truncated
     }
     resync_->position = reader.position();
     return true;
@@ -234,7 +241,7 @@ bool Partition::install_replacement() {
   const auto more = append_part();
   if (!more) env_.reporter.event(more.error().message());  // the rest is fetched again
   if (!more.value_or(false)) end_resync();
-  close_if_end_is_lost();
+  if (!more) close_if_sync_failed();
   return true;
 }
 

@@ -8,6 +8,7 @@
 #include "base/text_file.h"
 #include "io/atomic_file.h"
 #include "log/cursor.h"
+#include "log/inventory.h"
 #include "log/old_format.h"
 #include "log/remove_segments.h"
 #include "log/segment.h"
@@ -71,10 +72,27 @@ Result<void> ProducerState::load() {
       if (*due > from && !std::ranges::binary_search(intact, *due))
         missing.emplace(*due, known.replay.snapshot());
   };
+  holes_.clear();
+  const bool incomplete = lacks_segments(Offset(0), end_.segment);
+  const auto segment_of = [&](Offset offset) {
+    const auto next = std::ranges::upper_bound(files.segments, offset);
+    return next == files.segments.begin() ? offset : next[-1];
+  };
   Cursor cursor(env_, place_, from);
   while (cursor.next_offset() < end_.next_offset) {
     TRY(env_.go_on());
-    TRY_ASSIGN(const Cursor::Step step, next_whole(cursor));
+    const Offset expected = cursor.next_offset();
+    const auto step = cursor.next();
+    if (!step && step.error().code == Errc::kCorrupt && cursor.at_local_damage()) {
+      cursor.skip_damage();
+      if (cursor.next_offset() > expected) note_hole(expected, known.replay);
+      continue;
+    }
+    TRY(step);
+    const Offset found =
+        step == Cursor::Step::kEnd ? end_.next_offset : cursor.batch().header.base_offset;
+    if (incomplete && found > expected && lacks_segments(segment_of(expected), segment_of(found)))
+      note_hole(expected, known.replay);
     if (step == Cursor::Step::kEnd) break;
     const BatchView& batch = cursor.batch();
     if (batch.header.producer_id < 0 || batch.header.base_offset < from) continue;
@@ -107,6 +125,32 @@ bool ProducerState::catch_up() {
     appended(batch, {end_.segment, cursor.batch_position(), batch.header.base_offset, end_.epoch});
   }
   return true;
+}
+
+/// In a compacted log, a cursor takes a lost segment for a gap.
+bool ProducerState::lacks_segments(Offset from, Offset to) const {
+  const auto check = [&]() -> Result<void> {
+    TRY_ASSIGN(const auto operation, env_.locks.begin());
+    TRY_ASSIGN(const auto lock, env_.locks.lock_append(place_.topic, place_.partition));
+    return check_inventory(env_, place_, from, to);
+  };
+  const auto checked = place_.replicated && from < to ? check() : Result<void>();
+  return !checked && checked.error().code == Errc::kCorrupt;
+}
+
+void ProducerState::note_hole(Offset offset, const ProducerReplay& replay) {
+  if (!place_.replicated) return;
+  Hole& hole = holes_.emplace_back(Hole{offset, {}});
+  Offset& first = hole.undecided.next_offset = offset;
+  for (const auto& [id, p] : replay.producers())
+    if (p.first_offset >= Offset(0)) first = std::min(first, p.first_offset);
+}
+
+const ProducerState::Hole* ProducerState::hole_after(Offset offset) const {
+  const auto at = std::ranges::find_if(holes_, [offset](const Hole& hole) {
+    return hole.offset > std::max(offset, hole.undecided.next_offset);
+  });
+  return at == holes_.end() ? nullptr : &*at;
 }
 
 Result<void> ProducerState::load_for_readers() {
@@ -147,6 +191,11 @@ bool ProducerState::load_aborted(const PartitionFiles& files, Offset upto) {
   const bool trusted = !place_.ours && first && !refuse_old_format(**first, 0);
   auto sums = trusted ? std::nullopt : read_aborted_sums(env_, place_, upto);
   if (!sums && !trusted) return false;
+  const auto is_lost = [&](const auto& sum) {
+    return sum.first > files.segments.front() &&
+           !std::ranges::binary_search(files.segments, sum.first);
+  };
+  if (sums && std::ranges::any_of(*sums, is_lost)) return false;
   for (const Offset segment : files.segments) {
     if (segment >= upto) break;
     const std::string path = segment_path(place_.dir, segment, kTxnIndexSuffix);
@@ -180,7 +229,7 @@ void ProducerState::save(const Snapshots& snapshots, bool scrubbing) {
     return transactions && !files.segments.empty() ? save_txn_indexes(files, scrubbing)
                                                    : Result<void>();
   };
-  if (const auto saved = producers_ ? save_all() : Result<void>(); !saved)
+  if (const auto saved = producers_ && holes_.empty() ? save_all() : Result<void>(); !saved)
     env_.reporter.event(fmt::format("{}: cannot save the producer state: {}", place_.name(),
                                     saved.error().message()));
 }
@@ -224,6 +273,7 @@ void ProducerState::save_snapshot() {
 }
 
 void ProducerState::scrub_files() {
+  if (!holes_.empty() && !load()) unload();  // a trim or an interrupted repair may have closed them
   save({}, /*scrubbing=*/true);
 }
 
@@ -247,12 +297,16 @@ void ProducerState::expire(Known& known) {
 /// Where the open transactions begin in the files as they are now: at the log start, where that is
 /// behind their first record.
 void ProducerState::locate_open_transactions() {
-  for (auto& [first, begin] : open_) {
+  const auto locate = [this](Offset first, Appender::End& begin) {
     const Offset from = std::max(first, log_start_);
     begin = {log_start_, 0, from, end_.epoch};  // nothing can be read, where it is not found
     if (const auto at = slices_->find(from, 1, true, end_))
       begin = {at->segment, at->position, from, end_.epoch};
-  }
+  };
+  for (auto& [first, begin] : open_)
+    locate(first, begin);
+  for (Hole& hole : holes_)
+    locate(hole.undecided.next_offset, hole.undecided);
 }
 
 std::optional<Appended> ProducerState::check(const BatchHeader& header) {
@@ -350,6 +404,7 @@ std::optional<Appended> ProducerState::accept_marker(const TxnMarker& marker) {
 
 void ProducerState::unload() {
   producers_.reset();
+  holes_.clear();
   open_.clear();
   aborted_.clear();
   compacted_to_ = Offset(0);

@@ -57,6 +57,17 @@ class ProducerState {
     return open_.begin()->second;
   }
   [[nodiscard]] std::vector<AbortedEntry> aborted(Offset from, Offset to) const;
+
+  /// Damage in a replica that loading has passed over. It may hide the markers of the transactions
+  /// that were open there, so a later marker says nothing about their records.
+  struct Hole {
+    Offset offset;
+    Appender::End undecided;  ///< the start of those transactions
+  };
+  [[nodiscard]] const std::vector<Hole>& holes() const { return holes_; }
+  /// The first one that has such transactions, or nullptr.
+  [[nodiscard]] const Hole* hole_after(Offset offset) const;
+
   /// Requires ensure_loaded().
   [[nodiscard]] const auto& entries() const { return producers_->replay.producers(); }
   [[nodiscard]] Admissions& verifications() { return admitted_; }
@@ -69,6 +80,8 @@ class ProducerState {
   };
   using Snapshots = std::map<Offset, std::string>;
   [[nodiscard]] Result<void> load();
+  [[nodiscard]] bool lacks_segments(Offset from, Offset to) const;
+  void note_hole(Offset offset, const ProducerReplay& replay);
   [[nodiscard]] std::vector<Offset> intact_snapshots(const PartitionFiles& files) const;
   [[nodiscard]] bool load_aborted(const PartitionFiles& files, Offset upto);
   [[nodiscard]] Result<bool> may_have_transactions() const;
@@ -89,6 +102,7 @@ class ProducerState {
   std::map<Offset, Appender::End> open_;  ///< where each open transaction starts
   std::vector<AbortedEntry> aborted_;     ///< sorted by last offset
   Offset compacted_to_{0};                ///< entries below it are in no index
+  std::vector<Hole> holes_;               ///< ascending; nothing is saved until they are repaired
   Admissions admitted_;
 };
 

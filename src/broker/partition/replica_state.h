@@ -7,7 +7,7 @@
 
 #include "broker/partition/replication.h"
 #include "broker/partition/waiting_requests.h"
-#include "net/workers.h"
+#include "net/executor.h"
 #include "replication/controller/leader_state.h"
 #include "replication/controller/replication_window.h"
 
@@ -19,7 +19,7 @@ using DeferredCalls = std::vector<std::function<void()>>;
 /// Does no I/O. Guarded by the partition's mutex.
 class ReplicaState {
  public:
-  ReplicaState(NodeId me, net::Workers& workers) : me_(me), workers_(workers) {}
+  ReplicaState(NodeId me, net::Executor& workers) : me_(me), workers_(workers) {}
 
   [[nodiscard]] NodeId me() const { return me_; }
   [[nodiscard]] const cluster::PartitionState& state() const { return state_; }
@@ -68,6 +68,11 @@ class ReplicaState {
   /// The log was opened or its files changed. `locate` finds an offset's batch boundary.
   void reopened(Offset start, const Appender::End& end,
                 const std::function<Appender::End(Offset)>& locate);
+  /// Lets `update` correct the file positions of the high watermark and of the batches beyond it.
+  void relocate(const std::function<void(Appender::End&)>& update) {
+    update(high_);
+    std::ranges::for_each(ends_, update);
+  }
   [[nodiscard]] std::vector<EpochStart>& epochs() { return epochs_; }
 
   void when_replicated(PendingAcks::Ack ack) { acks_.add(std::move(ack)); }
@@ -86,7 +91,7 @@ class ReplicaState {
 
  private:
   const NodeId me_;
-  net::Workers& workers_;
+  net::Executor& workers_;
   cluster::PartitionState state_;
   std::optional<cluster::LeaderState> leader_;
   bool follows_ = false;

@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "broker/partition/partition.h"
+#include "net/workers.h"
 
 namespace spool::broker {
 
