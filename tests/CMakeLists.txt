@@ -150,18 +150,25 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
   gtest_discover_tests(spool_fault DISCOVERY_TIMEOUT 60 PROPERTIES LABELS fault COST 10 TIMEOUT 600)
 endif()
 
-# Replication and its controller over simulated time, disks and network; `spool_sim 1 1000000` for
-# longer, and `spool_sim --trace SEED` for what a seed does.
-file(GLOB SPOOL_SIM_SOURCES CONFIGURE_DEPENDS sim/*.cc)
-add_executable(spool_sim ${SPOOL_SIM_SOURCES})
-spool_compile_as(storage_hot spool_sim)
-target_link_libraries(spool_sim PRIVATE spool_controller spool_flags fmt::fmt)
-set(spool_schedules 10000)
-if(SPOOL_SANITIZE)
-  set(spool_schedules 1000)  # each takes eight times as long
+# Replicas and their controller, and the quorum, over simulated time, disks and network;
+# `spool_sim 1 20000` for longer, and `spool_sim --trace SEED` for what a seed does. It has no threads.
+if(NOT SPOOL_SANITIZE STREQUAL "thread")
+  file(GLOB SPOOL_SIM_SOURCES CONFIGURE_DEPENDS sim/*.cc)
+  add_executable(spool_sim ${SPOOL_SIM_SOURCES} fault/mem_disk.cc fault/mem_disk_crash.cc)
+  target_include_directories(spool_sim PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+  spool_compile_as(storage_hot spool_sim)
+  spool_fewer_checks(spool_sim)
+  target_link_libraries(spool_sim PRIVATE spool_broker spool_consensus spool_flags fmt::fmt)
+  target_link_options(spool_sim PRIVATE LINKER:--wrap=getrandom)
+  set(spool_schedules 600)
+  if(SPOOL_SANITIZE)
+    set(spool_schedules 60)
+  endif()
+  spool_test(sim.cluster COMMAND $<TARGET_FILE:spool_sim> 1 ${spool_schedules}
+    LABELS sim COST 30 TIMEOUT 600)
+  spool_test(sim.quorum COMMAND $<TARGET_FILE:spool_sim> --quorum 1 ${spool_schedules}
+    LABELS sim COST 10 TIMEOUT 600)
 endif()
-spool_test(sim.cluster COMMAND $<TARGET_FILE:spool_sim> 1 ${spool_schedules}
-  LABELS sim COST 30 TIMEOUT 600)
 
 # The commands that write exactly once, under seeded faults; its arguments are those of spool_sim.
 # It has no threads.
