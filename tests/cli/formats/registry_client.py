@@ -162,7 +162,8 @@ def test_interop_json_schema(root):
         data = JSONSerializer(schema, client, conf=BY_TOPIC)(value, t.context)
         t.put(data, data[:5] + b'{\n "n": 123456789012345678901234567890\n}', data[:-1], data[:5] + b'"\xff"')
         equal(t.read(SKIP, says="invalid JSON"), [value, {"n": 123456789012345678901234567890}])
-        t.write(value, status=2, says="only for reading")
+        t.write(value, says="not validated")
+        equal(t.raw()[-1], data[:5] + json.dumps(value).encode())
         t.read(schema=t.file("a.avsc", '"int"'), status=5, says="its type is JSON")
 
 
