@@ -112,12 +112,18 @@ def upgrade(cluster, pool, stop_producer, stop_group):
         eventually("more records", lambda: len(seen) >= wanted)
         healthy(cluster)
 
+    def delete_a_topic():
+        run("produce", "gone", "-b", cluster.brokers, stdin="x\n")
+        run("topics", "delete", "gone", "-y", "-b", cluster.brokers)
+
     old_has_users = "users" in subprocess.run([os.environ["SPOOL_OLD"], "serve", "--help"], capture_output=True,
                                               text=True, check=True).stdout
     run("produce", "trimmed", "-b", cluster.brokers, stdin="x\n" * 10)
+    delete_a_topic()
     make_progress()
     log = pathlib.Path(cluster.directory(1), "spool.quorum-log")
     old_has_version_6 = b"#enabled" in log.read_bytes()
+    old_has_version_7 = b"#deleted/" in log.read_bytes()
     for node in NODES:
         cluster.start(node, SPOOL)
         make_progress()
@@ -126,10 +132,9 @@ def upgrade(cluster, pool, stop_producer, stop_group):
         run("topics", "trim", "trimmed", "-o", str(node), "-y", "-b", cluster.brokers)
         for other in NODES:
             equal(run("-d", cluster.directory(other), "consume", "trimmed").stdout, "x\n" * (10 - node))
-        run("produce", "gone", "-b", cluster.brokers, stdin="x\n")
-        run("topics", "delete", "gone", "-y", "-b", cluster.brokers)
+        delete_a_topic()
         equal(b"#enabled" in log.read_bytes(), old_has_version_6 or node == NODES[-1])
-        equal(b"#deleted/" in log.read_bytes(), node == NODES[-1])
+        equal(b"#deleted/" in log.read_bytes(), old_has_version_7 or node == NODES[-1])
         equal(list(pathlib.Path(cluster.root).glob("*/spool.orphans")), [])
     stop_producer.set()
     expected = list(range(1, produced.result() + 1))

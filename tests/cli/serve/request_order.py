@@ -11,8 +11,8 @@ from serve import Client, Server, batch, equal, string, values
 from serve_groups import commit_body, eventually
 
 TOPIC = struct.pack(">i", 1) + string("t")
-CREATE = 19, 0, TOPIC + struct.pack(">ihiii", 1, 1, 0, 0, 60000)
-DELETE = 20, 0, TOPIC + struct.pack(">i", 60000)
+CREATE = 19, 2, TOPIC + struct.pack(">ihiiib", 1, 1, 0, 0, 60000, 0)
+DELETE = 20, 1, TOPIC + struct.pack(">i", 60000)
 
 
 def send_together(client, *requests):
@@ -41,7 +41,7 @@ def test_life_of_a_topic(root):
     replies = ask_together(client, *life * 3)
     while replies:
         created, a, b, trimmed, start, committed, group_deleted, c, deleted, *replies = replies
-        equal([r[-2:] for r in (created, trimmed, committed, group_deleted, deleted)], [bytes(2)] * 5)
+        equal([r[-2:] for r in (created[:13], trimmed, committed, group_deleted, deleted)], [bytes(2)] * 5)
         equal([client.produced("t", r) for r in (a, b, c)], [(0, 0), (0, 1), (0, 2)])
         equal(start[-8:], struct.pack(">q", 1))
 
