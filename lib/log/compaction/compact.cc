@@ -17,6 +17,7 @@
 #include "log/record_stream.h"
 #include "log/remove_segments.h"
 #include "log/retention.h"
+#include "log/slices.h"
 #include "log/swap.h"
 #include "log/transactions.h"
 
@@ -25,6 +26,7 @@ namespace spool {
 namespace {
 
 constexpr int kCompactAttempts = 5;
+constexpr std::int64_t kReplicaCheckBytes = std::int64_t{1} << 20;
 
 /// By base offset: the segments of a prediction that a cut has yet to write.
 using PlannedPieces = std::map<Offset, SegmentPiece>;
@@ -215,19 +217,27 @@ Result<void> Compaction::end_segment() {
 /// A repair restores only the damaged segment. It cannot undo what compaction did to the others
 /// without the tombstones and transaction markers in that one.
 Result<void> Compaction::verify_replica(const CompactPlan& plan) {
-  {
-    TRY_ASSIGN(const auto operation, env_.locks.begin());
-    TRY_ASSIGN(const auto byte, env_.locks.lock_append(place_.topic, place_.partition));
-    TRY_ASSIGN(const PartitionFiles files, list_partition(env_.fs, place_.dir));
-    if (!files.segments.empty())
-      TRY(check_inventory(env_, place_, files.segments.front(), files.segments.back()));
-  }
+  PartitionPlace replica = place_;
+  replica.replicated = true;  // so that the inventory is checked
+  const Offset active = plan.files.segments.back();
+  TRY_ASSIGN(const FileStat log, stat_segment_log(env_.fs, place_.dir, active));
+  const Appender::End end{active, log.size, plan.log_end, {}};
   TRY_ASSIGN(const auto state, read_state(env_.fs, place_.dir));
-  if (state && state->plain) return {};
-  for (Cursor cursor(env_, place_, plan.log_start); cursor.next_offset() < plan.log_end;) {
+  // Without transactions the headers suffice: the pass checks the CRCs of all that it depends on.
+  const bool plain = state && state->plain;
+  Slices slices(env_, replica);
+  std::string batches;
+  for (Offset next = plan.log_start; next < (plain ? plan.upto : plan.log_end);) {
     TRY(env_.go_on());
-    TRY_ASSIGN(const Cursor::Step step, cursor.next());
-    if (step == Cursor::Step::kEnd) break;
+    TRY_ASSIGN(const Slice slice,
+               slices.find(next, kReplicaCheckBytes, true, end, /*strict=*/true));
+    if (slice.bytes == 0) break;
+    if (plain) {
+      (void)sendable_bytes(slice, &next);
+    } else {
+      TRY_ASSIGN(const IntactBatches intact, read_intact(slice, next, {}, batches));
+      next = intact.end;
+    }
   }
   return {};
 }

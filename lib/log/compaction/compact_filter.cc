@@ -70,7 +70,9 @@ Result<CompactFilter::Verdict> CompactFilter::judge(const BatchView& batch) {
     if (!holds_state(h)) return Verdict::kDrop;
     return empty(h);
   }
-  return judge_records(batch, holds_state(h), h.control() && gone);
+  // A broker forgets an aborted transaction only after a run has passed its marker.
+  const bool marker_expires = h.control() && gone && h.base_offset < scope_.mapped_to;
+  return judge_records(batch, holds_state(h), marker_expires);
 }
 
 /// A batch that stays without its records.

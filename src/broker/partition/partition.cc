@@ -467,17 +467,16 @@ Result<Slice> Partition::read(Offset offset, std::int64_t bytes_max, bool whole_
   const std::lock_guard guard(mutex_);
   if (!appender_ && !parked_) return fail(Errc::kIo, place_.name() + " was closed");
   if (offset < start_) return fail(Errc::kOutOfRange, "the offset is below the log start offset");
-  Appender::End end = committed ? stable() : shown();
-  if (const auto* const hole = committed ? producers_.hole_after(offset) : nullptr) {
-    if (offset >= hole->undecided.next_offset)
-      return fail(Errc::kCorrupt,
-                  fmt::format("'{}' is damaged at offset {}, so the outcome of a transaction "
-                              "before it is unknown",
-                              place_.dir, hole->offset.value()));
-    if (hole->undecided.next_offset < end.next_offset) end = hole->undecided;
-  }
+  const Appender::End& end = committed ? stable() : shown();
   if (offset < end.next_offset) used_ms_ = steady_ms();
-  return find_slice(offset, bytes_max, whole_first, end);
+  const auto* const hole = committed ? producers_.hole_after(offset) : nullptr;
+  if (hole == nullptr || hole->undecided.next_offset >= end.next_offset)
+    return find_slice(offset, bytes_max, whole_first, end);
+  auto slice = find_slice(offset, bytes_max, whole_first, hole->undecided);
+  if (!slice || slice->bytes > 0 || !whole_first) return slice;
+  return fail(Errc::kCorrupt, fmt::format("'{}' is damaged at offset {}, so the outcome of a "
+                                          "transaction before it is unknown",
+                                          place_.dir, hole->offset.value()));
 }
 
 /// Needs the mutex.

@@ -42,7 +42,9 @@ kafka::ErrorCode Partition::report_damage(Offset offset, const Error& error) {
     // The read may have failed for damage further on, whose repair checks the whole log.
     const std::lock_guard guard(mutex_);
     const auto* const hole = producers_.hole_after(offset);
-    if (hole != nullptr && offset >= hole->undecided.next_offset) offset = hole->offset;
+    if (hole != nullptr && offset < hole->undecided.next_offset)
+      listeners_.damage(offset, error.message());
+    if (hole != nullptr) offset = hole->offset;
   }
   return listeners_.damage(offset, error.message()) == DamageState::kRepairing
              ? kafka::ErrorCode::kNotLeaderOrFollower
