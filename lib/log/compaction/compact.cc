@@ -93,7 +93,8 @@ Result<CompactPlan> plan_for_view(const LogEnv& env, const PartitionPlace& place
     plan.dirty_from = *checkpoint;
   if (compacted_to <= plan.log_end) plan.dirty_from = std::max(plan.dirty_from, compacted_to);
   TRY_ASSIGN(const Offset stable, last_stable_offset(env, place, view.log_start, view.log_end));
-  plan.upto = std::min(stable, bases.back());
+  plan.upto =
+      std::min(stable, bases[segment_of(plan.files, rules.high_watermark.value_or(kOffsetMax))]);
   const std::int64_t now = env.clock.now().value();
   const std::size_t dirty = segment_of(plan.files, plan.dirty_from);
   for (std::size_t i = dirty; rules.min_lag_ms > 0 && bases[i] < plan.upto; ++i) {

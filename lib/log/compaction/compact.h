@@ -34,6 +34,8 @@ struct CompactRules {
   /// Of a replica: tombstones and markers go only below this offset. The others may have removed
   /// them already, so compaction is due until it has got there.
   std::optional<Offset> purge_below = {};
+  /// Of a replica: segments that reach beyond it may be truncated yet, so they supersede nothing.
+  std::optional<Offset> high_watermark = {};
 };
 
 /// What a run would find.

@@ -616,9 +616,9 @@ void Partition::locate_read_limits() {
   });
 }
 
-void Partition::compacted_to(Offset offset) {
+void Partition::compacted_to(Offset offset, Offset earlier) {
   const std::lock_guard guard(mutex_);
-  producers_.compacted_to(offset);
+  producers_.compacted_to(offset, earlier);
 }
 
 void Partition::configure(PartitionPlace place, const TopicConfig& config) {

@@ -179,8 +179,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   [[nodiscard]] Offset agreed();
   /// After the log start was moved, or segments were replaced.
   void look_again();
-  /// After look_again(), for a compaction that has reached `offset`.
-  void compacted_to(Offset offset);
+  /// After look_again(), for a compaction that has reached `offset`, from `earlier` on.
+  void compacted_to(Offset offset, Offset earlier);
   /// The server has appended with another appender: readers are told. Waits for the disk.
   void follow_end();
   /// The topic's configs are other ones now: the next append opens the log with them.

@@ -46,7 +46,9 @@ void Partition::know_end(Appender* opened) {
     cluster::cut_epochs(r.epochs(), end_.next_offset);
     r.epochs().push_back({end_.epoch, end_.next_offset});
   }
-  r.reopened(log_start_, end_, [this](Offset offset) { return end_at(offset); });
+  // Deleted records were committed, but lost ones may not have been.
+  const Offset start = start_lost_ ? std::min(log_start_, due_local_start()) : log_start_;
+  r.reopened(start, end_, [this](Offset offset) { return end_at(offset); });
 }
 
 /// Needs the mutex. As an end, `offset` or, where no batch begins there, what is before it. Where

@@ -154,6 +154,8 @@ Result<Partition::Comparison> Partition::compare_batches(Bytes& theirs) {
         TRY_ASSIGN(const Slice slice, find_slice(read_to, kResyncChunkBytes, true, end_));
         if (slice.bytes == 0) break;
         TRY_ASSIGN(const IntactBatches intact, read_intact(slice, read_to, {}, buffer));
+        // Where two segments overlap, readers get either one, and only one would be compared.
+        if (intact.end > slice.limits.end) return Comparison::kDiffers;
         read_to = intact.end;
         own = as_bytes(buffer);
       }

@@ -279,8 +279,9 @@ void ProducerState::scrub_files() {
 
 /// An entry must not outlive its marker, or readers would drop the producer's later records. It
 /// stays for one more run, though, for readers that still have the old segments open.
-void ProducerState::compacted_to(Offset offset) {
-  std::erase_if(aborted_, [this](const AbortedEntry& e) { return e.last < compacted_to_; });
+void ProducerState::compacted_to(Offset offset, Offset earlier) {
+  const Offset gone = std::max(compacted_to_, std::min(earlier, offset));
+  std::erase_if(aborted_, [gone](const AbortedEntry& e) { return e.last < gone; });
   compacted_to_ = offset;
   save({});
 }

@@ -44,8 +44,8 @@ class ProducerState {
   void save_snapshot();
   /// Rewrites the files that differ from what is loaded.
   void scrub_files();
-  /// Compaction has removed the aborted records below `offset`.
-  void compacted_to(Offset offset);
+  /// Compaction has removed the aborted records below `offset`, and earlier runs below `earlier`.
+  void compacted_to(Offset offset, Offset earlier);
   void locate_open_transactions();
   void drop_aborted_before_start() {
     std::erase_if(aborted_, [&](const AbortedEntry& e) { return e.last < log_start_; });

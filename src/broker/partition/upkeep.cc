@@ -240,7 +240,10 @@ Result<void> Upkeep::compact(const Topic& topic, Partition& partition, Partition
   CompactRules rules = compact_rules(before);
   rules.producers.transactional_ms = broker_.topics().transactional_expiry_ms();
   rules.map_bytes = static_cast<std::size_t>(settings.number("log.cleaner.dedupe.buffer.size"));
-  if (node != nullptr) rules.purge_below = node->begin_purge(partition);
+  if (node != nullptr) {
+    rules.purge_below = node->begin_purge(partition);
+    rules.high_watermark = partition.agreed();
+  }
   const auto plan = plan_compaction(env, upkeep_place(broker_.store(), before, number), rules);
   if (!plan && plan.error().code == Errc::kNotFound) return {};
   if (!plan) return fail(plan.error());
@@ -276,7 +279,7 @@ Result<void> Upkeep::compact(const Topic& topic, Partition& partition, Partition
   if (!done && node != nullptr && is_damage(done.error()))
     node->scrubber().check({*info.id, number.value()});
   if (!done) return fail(done.error());
-  if (done->passes > 0) partition.compacted_to(done->reached);
+  if (done->passes > 0) partition.compacted_to(done->reached, plan->dirty_from);
   if (node != nullptr) node->propose_purge(partition, done->purge_wanted);
   return {};
 }
