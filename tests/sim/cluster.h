@@ -34,6 +34,7 @@ class Cluster {
   [[nodiscard]] const TopicPlan& topic() const { return topic_; }
   [[nodiscard]] std::array<Machine, 3>& machines() { return machines_; }
   [[nodiscard]] Machine& machine(NodeId id) { return machines_[static_cast<std::size_t>(id - 1)]; }
+  [[nodiscard]] std::int64_t metadata_version() const { return committed_.version(); }
   /// Any node that takes itself for the leader, or nullptr.
   [[nodiscard]] Node* any_leader();
 

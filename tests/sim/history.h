@@ -39,6 +39,7 @@ class History {
   void appended(Epoch epoch, Offset base, const std::vector<Record>& records);
   void acknowledged(Offset base, const std::vector<Record>& records);
   void allow_trim(Offset start) { trimmed_ = std::max(trimmed_, start); }
+  [[nodiscard]] Offset committed_end() const { return Offset(std::ssize(committed_)); }
   [[nodiscard]] Offset trimmed() const { return trimmed_; }
 
   /// Commits what a leader's high watermark has passed, and checks the replica's offsets.

@@ -66,7 +66,7 @@ PartitionPlace Node::place() const {
 }
 
 void Node::run(std::function<void()> job) {
-  after(cluster_.delay_ms(600), std::move(job));
+  after(std::max(cluster_.delay_ms(600), stalled_until_ms_ - world_.ms()), std::move(job));
 }
 
 const PartitionState* Node::current_state() const {
@@ -255,7 +255,7 @@ void Node::serve(const std::shared_ptr<Fetch>& request, bool expired) {
                          });
   if (!request->wake) after(kFetchWaitMs, [this, request] { serve(request, true); });
   request->wake = std::make_shared<std::function<void()>>([this, weak = std::weak_ptr(request)] {
-    run([this, waiting = weak.lock()] { serve(waiting, false); });
+    after(cluster_.delay_ms(600), [this, waiting = weak.lock()] { serve(waiting, false); });
   });
   replica_->when_longer(ask.offset, request->wake);
 }

@@ -31,6 +31,8 @@ class Node final : public net::Executor {
   ~Node() override { world_.cancel(this); }
 
   void run(std::function<void()> job) override;
+  /// Delays the jobs, and so the syncs, that start in that time.
+  void stall(std::int64_t ms) { stalled_until_ms_ = world_.ms() + ms; }
   /// The call is dropped if the process ends first.
   void after(std::int64_t ms, std::function<void()> call) {
     world_.after(ms, std::move(call), this);
@@ -109,6 +111,7 @@ class Node final : public net::Executor {
   NodeId followed_ = cluster::kNobody;
   std::int32_t followed_epoch_ = -1;
   std::uint64_t turn_ = 0;  ///< raising it drops the fetch in progress
+  std::int64_t stalled_until_ms_ = 0;
   std::set<Offset> damage_;
 };
 

@@ -29,7 +29,8 @@ Result<void> Node::run_cleaner() {
   const CompactRules rules{
       .delete_retention_ms = cluster_.topic().delete_retention_ms,
       .min_dirty_ratio = 0,
-      .purge_below = replica_->begin_purge(cluster::has_replica_catching_up(image_, key_))};
+      .purge_below = replica_->begin_purge(cluster::has_replica_catching_up(image_, key_)),
+      .high_watermark = replica_->agreed()};
   TRY_ASSIGN(const CompactPlan plan, plan_compaction(store_->env(), place(), rules));
   if (const auto& bases = plan.files.segments;
       !bases.empty() && bases.back() < purged && purged <= plan.log_end)
@@ -43,7 +44,7 @@ Result<void> Node::run_cleaner() {
   world_.count("compactions");
   world_.trace("node {} has compacted from {} to {}, and purged below {}", id_,
                plan.dirty_from.value(), done->reached.value(), rules.purge_below->value());
-  if (done->passes > 0) replica_->compacted_to(done->reached);
+  if (done->passes > 0) replica_->compacted_to(done->reached, plan.dirty_from);
   const cluster::StartVote vote{id_, key_, done->purge_wanted};
   if (vote.start > purged && vote.start <= replica_->agreed())
     cluster_.ask_controller(id_, [vote](Controller& c) { return c.vote_purge(vote); });

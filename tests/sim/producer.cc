@@ -63,9 +63,10 @@ void Producer::send() {
   // A process that dies in a write may leave the whole batch.
   if (stored ? result.upto > end : !machine.running())
     cluster_.history().appended(leader.bounds().epoch, end, records);
-  // A replica may know only the marker of a trimmed transaction. Clients then bump their epoch.
+  // A trim can remove a producer's last batch, and so can compaction if the next one is truncated
+  // afterwards. Clients then bump their epoch.
   if (result.error == kafka::ErrorCode::kOutOfOrderSequenceNumber &&
-      last_batch_ < cluster_.history().trimmed()) {
+      (last_batch_ < cluster_.history().trimmed() || cluster_.topic().compacted)) {
     ++epoch_;
     sequence_ = 0;
     request_.clear();

@@ -177,6 +177,7 @@ class Quorum {
   std::vector<Fault> faults_;
   std::int64_t loss_percent_ = 0;
   bool replacing_ = false;
+  bool receiving_stale_ = false;
   std::int64_t commands_ = 0;
 
   std::map<Term, MemberId> leaders_;
@@ -356,10 +357,11 @@ void Quorum::store_snapshot(Member& m, const Snapshot& snapshot, bool installed,
 void Quorum::send(Member& from, MemberId to, const consensus_message& head) {
   world_.must(head.trial != 0 || head.term <= from.files.term,
               "{} sends in a term that is not on its disk", from.id);
-  if (head.type == CONSENSUS_APPENDED && head.other == 0 && leaders_.contains(head.term) &&
-      leaders_[head.term] == to)
+  if (head.type == CONSENSUS_APPENDED && head.other == 0) {
+    world_.must(!receiving_stale_, "{} acknowledges a message of an earlier term", from.id);
     world_.must(head.index < from.memory.next, "{} acknowledges index {}, which it lacks", from.id,
                 head.index);
+  }
   const auto receiver = std::ranges::find(members_, to, &Member::id);
   if (receiver == members_.end() || receiver->memory.raft == nullptr) return;
   Link& link = from.link_to(*receiver);
@@ -394,8 +396,10 @@ void Quorum::receive(Member& m, const Message& message) {
                kNames.at(static_cast<std::size_t>(in.type)), in.term, in.index, in.index_term,
                in.other, in.entry_count, in.yes != 0 ? ", yes" : "",
                in.trial != 0 ? ", trial" : "");
+  receiving_stale_ = in.term < m.status().term;
   const auto result =
       consensus_receive(m.memory.raft, message.from, std::to_string(message.from).c_str(), &in);
+  receiving_stale_ = false;
   if (result == CONSENSUS_LATER) m.memory.held = message;
   world_.must(result != CONSENSUS_CONFLICT, "{} contradicts a committed entry", message.from);
   world_.must(result != CONSENSUS_INVALID, "{} sends an invalid message", message.from);
@@ -446,6 +450,11 @@ void Quorum::check(Member& m) {
     world_.count("committed entries");
   }
   const Snapshot& expected = committed_.at(status.applied);
+  world_.must(status.members_index >= expected.members_index,
+              "{} misses the committed members of index {}", m.id, expected.members_index);
+  for (Index at = status.applied + 1; status.changing == 0 && at < m.memory.next; ++at)
+    world_.must(!m.memory.log.contains(at) || m.memory.log[at].type != CONSENSUS_MEMBERS,
+                "{} takes the members of index {} for committed", m.id, at);
   const auto last = m.memory.log.find(status.applied);
   world_.must(m.memory.state == expected.state &&
                   (last == m.memory.log.end() || last->second.term == expected.term),

@@ -46,6 +46,7 @@ class Schedule {
   void crash_within_a_call() { plan_crash(any_machine()); }
   void plan_crash(Machine& machine);
   void cut_all_power();
+  void stall_disk();
   void fail_a_call();
   void cut_link();
   void lose_controller() { cluster_.lose_controller(); }
@@ -80,6 +81,7 @@ Schedule::Schedule(World& world)
   allow(50, &Schedule::crash_leader);
   allow(50, &Schedule::crash_within_a_call);
   allow(30, &Schedule::cut_all_power);
+  allow(40, &Schedule::stall_disk);
   allow(30, &Schedule::fail_a_call);
   allow(50, &Schedule::cut_link);
   allow(30, &Schedule::lose_controller);
@@ -156,6 +158,15 @@ void Schedule::plan_crash(Machine& machine) {
 void Schedule::cut_all_power() {
   for (Machine& m : cluster_.machines())
     stop(m, true);
+}
+
+void Schedule::stall_disk() {
+  Machine& m = any_machine();
+  if (!m.node) return;
+  const std::int64_t ms = world_.pick(200, 1000);
+  world_.trace("node {} cannot sync for {} ms", m.id, ms);
+  m.node->stall(ms);
+  if (world_.chance(50)) world_.after(ms - 1, [this] { cut_all_power(); }, this);
 }
 
 void Schedule::fail_a_call() {
@@ -237,6 +248,11 @@ void Schedule::check_step() {
     }
     if (m.node) cluster_.history().observe(m.id, m.node->replica());
   }
+  for (Machine& m : cluster_.machines())
+    if (m.node && &m != &bad_disk_.machine() &&
+        m.node->replica().log_end() < cluster_.history().committed_end())
+      world_.must(m.node->metadata_version() < cluster_.metadata_version() || !m.node->in_sync(),
+                  "node {} is in the ISR without all committed records", m.id);
 }
 
 std::string Schedule::unrecovered() {
@@ -268,7 +284,17 @@ void Schedule::run() {
   repeat(300, &Schedule::produce);
   repeat(1000, &Schedule::consume);
   repeat(600, &Schedule::maintain);
-  repeat(world_.pick(1000, 4000), &Schedule::inject_fault);
+  if (cluster_.topic().compacted && world_.chance(30)) {
+    // Tombstones are purged only after several undisturbed compactions, which one node misses.
+    world_.after(world_.pick(1000, 4000), [this] { cluster_.stop(any_machine(), false); });
+    world_.after(kFaultsMs * 3 / 4, [this] {
+      for (Machine& m : cluster_.machines())
+        cluster_.start(m);
+      repeat(700, &Schedule::inject_fault);
+    });
+  } else {
+    repeat(world_.pick(1000, 4000), &Schedule::inject_fault);
+  }
   world_.after(world_.pick(0, kFaultsMs / 2), [this] { bad_disk_.back_up(); });
   world_.run_for(kFaultsMs, check);
 
