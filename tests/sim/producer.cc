@@ -48,6 +48,10 @@ void Producer::send() {
   if (!leader.takes_appends() && !leader.open()) return;
   if (request_.empty())
     transaction_ != nullptr&& world_.chance(50) ? prepare_marker() : prepare_batch();
+  // A replaced leader would apply it to an earlier transaction. In a broker its lease has expired.
+  if (request_.front().kind == Record::Kind::kMarker &&
+      node->metadata_version() < cluster_.metadata_version())
+    return;
   const Offset end = leader.log_end();
   const broker::Appended result = append_to(leader);
   const std::vector<Record> records =

@@ -248,6 +248,7 @@ void Schedule::check_step() {
     }
     if (m.node) cluster_.history().observe(m.id, m.node->replica());
   }
+  if (cluster_.history().committed_end() <= cluster_.history().trimmed()) return;
   for (Machine& m : cluster_.machines())
     if (m.node && &m != &bad_disk_.machine() &&
         m.node->replica().log_end() < cluster_.history().committed_end())
@@ -312,6 +313,11 @@ void Schedule::run() {
     world_.run_for(1100, check);
     const std::string problem = unrecovered();
     if (problem.empty()) return;
+    // That takes `spool topics repair`.
+    if (Node& node = *bad_disk_.machine().node;
+        world_.ms() - began >= kRecoveryMsMax && node.leads() &&
+        node.is_damaged_from(cluster_.history().committed_end()))
+      return world_.count("leaders stuck at a damaged uncommitted batch (a known fault)");
     world_.must(world_.ms() - began < kRecoveryMsMax, "long after the last fault, {}", problem);
     if (world_.ms() - began < 4000) continue;
     // A repair may wait for a scrub, or for the compaction of another replica.

@@ -614,6 +614,7 @@ void Partition::locate_read_limits() {
     limit.segment = next->file ? next->segment : end_.segment;
     limit.position = next->file ? next->position : end_.position;
   });
+  slices_->forget();
 }
 
 void Partition::compacted_to(Offset offset, Offset earlier) {

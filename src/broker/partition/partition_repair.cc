@@ -350,7 +350,8 @@ Result<void> Partition::refetch(Offset offset, const BatchSource& peers) {
   for (auto end = std::ranges::upper_bound(bases, first); end <= next; from = *end++)
     TRY(refetch_segment(env_, place, {from, *end, source, exclusively}));
   return exclusively([&]() -> Result<void> {
-    if (first > base && stat_segment_log(env_.fs, place.dir, base)) {
+    // An interrupted repair may have left the damaged segment in front of its replacement.
+    if (first > bases.front() && first <= std::min(view.local_start, due)) {
       TRY_ASSIGN(const auto operation, env_.locks.begin());
       TRY_ASSIGN(const auto lock, env_.locks.lock_append(place.topic, place.partition));
       TRY_ASSIGN(const PartitionFiles files, list_partition(env_.fs, place.dir));

@@ -134,7 +134,7 @@ Result<cluster::LogTold> Partition::tell_log() {
     out.end = end_.next_offset;
     out.last = cluster::epoch_before(r.epochs(), out.end);
     out.high = std::max(r.checkpoint(), r.high().next_offset);
-    out.unsure = r.end_in_doubt(out.end);
+    out.unsure = r.end_in_doubt(out.end) || start_lost_;
     cut = cut_path(place_, out.end);
     // After a power cut, only its index may show that the newest segment is missing.
     if (end_.segment < out.end && env_.fs.stat(segment_path(place_.dir, out.end, kIndexSuffix)))
@@ -407,7 +407,9 @@ Result<void> Partition::cut(Offset end) {
                   "the removed records are kept in '{}'",
                   place_.name(), end_.next_offset.value(), end.value(), cut_path(place_, end)));
   const Offset high = replicas_->high().next_offset;
-  TRY(appender_->cut_back(end));
+  const auto done = appender_->cut_back(end);
+  if (!done) appender_.reset();  // the next open() finds what is left
+  TRY(done);
   // Damage before `end` makes the truncation go further.
   if (appender_->next_offset() < high && end >= high) note_lost_end();
   return look_at_cut();
@@ -427,7 +429,9 @@ Result<void> Partition::begin_anew(Offset start, bool expired) {
              place_.name(), start.value(), log_start_.value(), end_.next_offset.value() - 1,
              expired ? "" : fmt::format("; they are kept in '{}/spool.cut-*'", place_.dir))});
   }
-  TRY(appender_->begin_anew(start, !expired));
+  const auto done = appender_->begin_anew(start, !expired);
+  if (!done) appender_.reset();
+  TRY(done);
   on_disk_ = restarted_at_ = start;
   return look_at_cut();
 }
@@ -577,10 +581,10 @@ ReplicaNews Partition::tell(NodeId follower, std::int64_t life, const ReplicaAsk
     }
     out.diverging = cluster::diverging(r.epochs(), end_.next_offset, asked.offset, asked.last);
     if (out.diverging) return out;
-    if (asked.offset <= out.log_start) r.copiers().insert(follower);
+    if (asked.offset <= out.log_start) r.copiers().emplace(follower, life);
     // It may have records whose tombstone or marker it would never get.
     if (asked.offset < std::min(agreed_purge_, end_.next_offset) &&
-        !r.copiers().contains(follower) && !cluster::contains(r.state().isr, follower)) {
+        !r.copiers().contains({follower, life}) && !cluster::contains(r.state().isr, follower)) {
       out.error = ErrorCode::kOffsetOutOfRange;
       return out;
     }

@@ -147,7 +147,7 @@ Result<Partition::Comparison> Partition::compare_batches(Bytes& theirs) {
   std::string buffer;
   Bytes own;
   const auto compare = [&](const BatchHeader& wanted) -> Result<Comparison> {
-    bool found = wanted.count == 0 || wanted.next_offset() <= log_start_ ||
+    bool found = wanted.count == 0 || (wanted.next_offset() <= log_start_ && !start_lost_) ||
                  wanted.base_offset >= end_.next_offset;
     while (!own.empty() || read_to < std::min(wanted.next_offset(), end_.next_offset)) {
       if (own.empty()) {
@@ -234,6 +234,10 @@ bool Partition::install_replacement() {
         TRY(appender_->sync());
         return false;
       }
+      // After a restart, a gap before the first batch may be an end that the log has lost since.
+      if (resync_->next == Offset(0) && reader.batch_position() == 0 &&
+          end_.next_offset > log_start_ && reader.view().header.base_offset > end_.next_offset)
+        return false;
       TRY(take_batches(reader.view().bytes));
       if (end_.next_offset < reader.view().header.next_offset()) return false;  // it was truncated
     }

@@ -308,6 +308,7 @@ void ProducerState::locate_open_transactions() {
     locate(first, begin);
   for (Hole& hole : holes_)
     locate(hole.undecided.next_offset, hole.undecided);
+  slices_->forget();  // a read checks the inventory only when it opens a segment
 }
 
 std::optional<Appended> ProducerState::check(const BatchHeader& header) {

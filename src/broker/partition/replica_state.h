@@ -87,7 +87,8 @@ class ReplicaState {
   void follower_starts_at(NodeId follower, Offset start) { starts_[follower] = start; }
   [[nodiscard]] bool trimmed_everywhere(Offset start) const;
   /// The followers that have copied this log from its start since tombstones were last removed.
-  [[nodiscard]] std::set<NodeId>& copiers() { return copiers_; }
+  /// With their broker epochs, because a restart can bring back the log from before the copy.
+  [[nodiscard]] auto& copiers() { return copiers_; }
 
  private:
   const NodeId me_;
@@ -107,7 +108,7 @@ class ReplicaState {
   std::vector<EpochStart> epochs_;
   PendingAcks acks_;
   std::multimap<Offset, cluster::ReplicationWindows::Reservation> reservations_;  ///< by batch end
-  std::set<NodeId> copiers_;
+  std::set<std::pair<NodeId, std::int64_t>> copiers_;
   std::map<NodeId, Offset> sent_;
   std::map<NodeId, Offset> starts_;  ///< the followers' log start offsets
 };

@@ -89,7 +89,10 @@ bool number(const PartitionState& before, PartitionState& after) {
   after.leader_epoch = before.leader_epoch;
   after.partition_epoch = before.partition_epoch;
   if (after == before) return false;
-  if (after.leader != before.leader) ++after.leader_epoch;
+  // A removed replica deletes its log. If it is added again, its earlier fetches must not count.
+  const auto stays = [&](NodeId id) { return contains(after.replicas, id); };
+  if (after.leader != before.leader || !std::ranges::all_of(before.replicas, stays))
+    ++after.leader_epoch;
   ++after.partition_epoch;
   return true;
 }
