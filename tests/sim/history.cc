@@ -73,6 +73,16 @@ void History::commit(const Record& record) {
   committed_.push_back(record);
 }
 
+void History::commit_below(Epoch epoch, Offset high_watermark) {
+  const std::size_t high = index_of(high_watermark);
+  auto& [node, log, at] = epochs_.at(epoch);
+  world_.must(high <= log.size(), "node {} commits records that nobody wrote", node);
+  for (; at < high; ++at) {
+    if (at == committed_.size()) commit(log[at]);
+    world_.must(committed_[at].id == log[at].id, "node {} replaces committed offset {}", node, at);
+  }
+}
+
 void History::observe(NodeId node, broker::Partition& replica) {
   using Standing = broker::Partition::Standing;
   if (const auto holds = replica.check_invariants(); !holds)
@@ -81,12 +91,7 @@ void History::observe(NodeId node, broker::Partition& replica) {
   if (standing == Standing::kElsewhere) return;
   const broker::Bounds bounds = replica.bounds();
   const std::size_t high = index_of(bounds.end);
-  auto& [leader, log, at] = epochs_.at(bounds.epoch);
-  world_.must(high <= log.size(), "node {} commits records that nobody wrote", node);
-  for (; at < high; ++at) {
-    if (at == committed_.size()) commit(log[at]);
-    world_.must(committed_[at].id == log[at].id, "node {} replaces committed offset {}", node, at);
-  }
+  commit_below(bounds.epoch, bounds.end);
   if (standing == Standing::kLeads && bounds.epoch == epochs_.rbegin()->first)
     world_.must(high == committed_.size(), "node {} leads with {} of {} committed records", node,
                 high, committed_.size());

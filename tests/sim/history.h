@@ -38,6 +38,7 @@ class History {
   void elected(NodeId leader, const cluster::LogTold& log);
   void appended(Epoch epoch, Offset base, const std::vector<Record>& records);
   void acknowledged(Offset base, const std::vector<Record>& records);
+  void commit_below(Epoch epoch, Offset high_watermark);
   void allow_trim(Offset start) { trimmed_ = std::max(trimmed_, start); }
   [[nodiscard]] Offset committed_end() const { return Offset(std::ssize(committed_)); }
   [[nodiscard]] Offset trimmed() const { return trimmed_; }

@@ -245,6 +245,9 @@ void Node::serve(const std::shared_ptr<Fetch>& request, bool expired) {
   const ReplicaAsk& ask = request->ask;
   const ReplicaNews news = replica_->tell(request->follower.id, request->broker_epoch, ask,
                                           world_.pick(1, 1500), world_.ms());
+  // A new leader may tell its followers a higher watermark than its consumers.
+  if (news.high > Offset(0) && machine_.running())
+    cluster_.history().commit_below(Epoch(ask.leader_epoch), news.high);
   if (news.error == ErrorCode::kNone) propose_isr();
   request->answered = expired || news.error != ErrorCode::kNone || news.diverging ||
                       !news.records.empty() || news.log_start > ask.start;
