@@ -100,7 +100,9 @@ bool Partition::set_agreed_start(Offset start) {
   const std::lock_guard guard(mutex_);
   if (agreed_start_ < start) {
     const bool first = !std::exchange(agreed_start_, start);
-    if (slices_ && (first || start_lost_)) (void)look_at_start();
+    const bool was_lost = start_lost_;
+    if (slices_ && (first || was_lost)) (void)look_at_start();
+    if (was_lost && (appender_ || parked_)) know_end();  // the high watermark follows the start
     if (appender_ && first) renew_inventory();
   }
   return (appender_ || parked_) && start_ < start;
