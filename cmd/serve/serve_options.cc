@@ -107,7 +107,8 @@ class Reader {
     const auto taken = take(*s);
     if (taken) return;
     Error& error = errors_.emplace_back(taken.error());
-    if (!s->where.empty() && !resembles_property(s->name)) error.context = kWithheldName;
+    if (!s->where.empty() && !resembles_property(s->name))
+      error.context = withheld_config_message(s->name);
     error.context.insert(0, s->where);
   }
 
@@ -115,7 +116,7 @@ class Reader {
   [[nodiscard]] std::vector<Error> finish(const security::ListenerFlags& flags) {
     auto server = security::read_server_security(security_, flags);
     errors_.insert(errors_.end(), server.errors.begin(), server.errors.end());
-    out_.notes = std::move(server.warnings);
+    out_.notes.insert(out_.notes.end(), server.warnings.begin(), server.warnings.end());
     for (const auto& checked :
          {check_placeholders(), check_peer_security(server, out_), check_groups()})
       if (!checked) errors_.push_back(checked.error());
@@ -182,6 +183,9 @@ class Reader {
     }
     if (s.name == "log.dirs" || s.name == "log.dir") {
       if (real_folder(s.value) == real_folder(out_.dir)) return {};
+      if (s.value.find(',') != std::string::npos)
+        return fail(Errc::kUsage, fmt::format("{} is the list '{}', but spool serves one directory",
+                                              s.name, s.value));
       return fail(Errc::kUsage,
                   fmt::format("{} is '{}', but the directory being served is '{}'", s.name, s.value,
                               out_.dir),
@@ -239,13 +243,13 @@ class Reader {
   std::vector<Error> errors_;
 };
 
-/// The directory of a file that names exactly one.
-std::optional<std::string> log_dir_of(const std::vector<PropertyLine>& lines) {
-  for (const PropertyLine& p : lines)
-    if ((p.name == "log.dirs" || p.name == "log.dir") && !p.raw.empty() &&
-        p.raw.find_first_of(",\\$") == std::string::npos)
-      return p.raw;
-  return std::nullopt;
+/// As in Kafka, the last log.dirs counts, or else the last log.dir.
+const PropertyLine* log_dir_line(const std::vector<PropertyLine>& lines) {
+  const PropertyLine* out = nullptr;
+  for (const char* const name : {"log.dir", "log.dirs"})
+    for (const PropertyLine& line : lines)
+      if (line.name == name) out = &line;
+  return out;
 }
 
 Result<void> read_configs(const Args& args, ServeOptions& out) {
@@ -254,10 +258,20 @@ Result<void> read_configs(const Args& args, ServeOptions& out) {
   if (const auto path = args.value("properties")) {
     TRY_ASSIGN(const std::string text, read_config_file(*path));
     TRY_ASSIGN(const auto lines, parse_properties(text, *path));
-    if (!args.has("dir") && !environment("SPOOL_DIR"))
-      out.dir = log_dir_of(lines).value_or(out.dir);
-    for (const PropertyLine& line : lines)
-      reader.add(config_of_line(line, *path, out.dir));
+    // The command that should have filled the pipe has probably failed.
+    if (std::error_code ignored; text.empty() && std::filesystem::is_fifo(*path, ignored))
+      out.notes.push_back(fmt::format("--properties: the pipe '{}' was empty", *path));
+    const PropertyLine* const dir = log_dir_line(lines);
+    if (dir != nullptr && !args.has("dir") && !environment("SPOOL_DIR") && !dir->raw.empty() &&
+        dir->raw.find_first_of(",\\$") == std::string::npos)
+      out.dir = dir->raw;
+    for (const PropertyLine& line : lines) {
+      if (&line == dir || (line.name != "log.dirs" && line.name != "log.dir")) {
+        reader.add(config_of_line(line, *path, out.dir));
+      } else if (line.name != dir->name && real_folder(line.raw) != real_folder(out.dir)) {
+        out.notes.push_back(fmt::format("{}:{}: log.dirs overrides log.dir", *path, line.line));
+      }
+    }
   }
   for (const std::string& text : args.list("config"))
     reader.add(config_of_option(text));

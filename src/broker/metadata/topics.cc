@@ -72,8 +72,11 @@ Result<void> Topics::load() {
 Result<TopicPtr> Topics::create(const std::string& name, std::int32_t partitions,
                                 const TopicConfig& config) {
   const std::lock_guard one(change_mutex_);
-  TRY_ASSIGN(const TopicInfo info, store_.create_topic(name, partitions, config));
-  return add(info, {});
+  auto info = store_.create_topic(name, partitions, config);
+  if (info) return add(*info, {});
+  // A missing directory must not reach the client as a missing topic.
+  if (info.error().code == Errc::kNotFound) info.error().code = Errc::kIo;
+  return fail(info.error());
 }
 
 Result<TopicPtr> Topics::adopt(const std::string& name, const Uuid& id, std::int32_t partitions,

@@ -45,6 +45,17 @@ def test_all_errors_at_once(root):
     assert not os.path.exists(root + "/log")
 
 
+def test_typos_that_are_not_shown(root):
+    for typed, meant in (("listners", "listeners"), ("KAFKA_NODE_ID", "node.id"), ("Num-Partition", "num.partitions")):
+        (error,) = start(root, [typed + "=1"], status=2)
+        assert f"did you mean '{meant}'" in error and typed not in error, error
+
+
+def test_empty_pipe(root):
+    (warning,) = start(root, [])
+    assert "was empty" in warning, warning
+
+
 def test_placeholder_is_no_password(root):
     (error,) = start(root, ["config.providers=env", "listener.name.sasl_plaintext.plain.sasl.jaas.config="
                             'org.apache.kafka.common.security.plain.PlainLoginModule required user_a="${env:A}";'],
@@ -54,7 +65,10 @@ def test_placeholder_is_no_password(root):
 
 def test_log_dirs(root):
     start(root, ["log.dirs=kraft"], status=2)
-    start(root, ["log.dirs=kraft,second"], directory=(), status=2)
+    assert "one directory" in start(root, ["log.dirs=kraft,second"], directory=(), status=2)[0]
+    equal(start(root, ["log.dirs=sample", "log.dirs=kraft"], directory=()), [])
+    for lines in (["log.dir=other", "log.dirs=kraft"], ["log.dirs=kraft", "log.dir=other"]):
+        assert "overrides log.dir" in start(root, lines, directory=())[0]
     start(root, ["log.dirs=kraft"], directory=())
     equal(os.listdir(root), ["kraft"])
 
@@ -75,6 +89,14 @@ def test_removed_directory(root):
             raise AssertionError(f"healthy after {removal}")
         assert "\nspool_ready 0\n" in get(metrics, "/metrics")
         assert b"removed or replaced" in server.end()[2]
+
+
+def test_create_in_removed_directory(root):
+    server = Server(root + "/log")
+    os.rename(root + "/log", root + "/moved")
+    done = subprocess.run([SPOOL, "topics", "create", "t", "-b", f"127.0.0.1:{server.port}"],
+                          capture_output=True, text=True, check=False)
+    assert done.returncode == 1 and root + "/log" in done.stderr, done
 
 
 if __name__ == "__main__":
