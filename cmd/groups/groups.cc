@@ -208,7 +208,7 @@ struct Look {
   std::vector<Error> failed;   ///< missing and forbidden groups
   std::vector<Error> unknown;  ///< partitions whose end nobody knows now
   std::size_t partitions = 0;  ///< of which offsets are shown
-  std::string unassigned;      ///< a group whose assignment --until-caught-up waits for
+  std::string not_started;     ///< why --until-caught-up cannot judge the lag yet
   Watched watched;
 };
 
@@ -242,16 +242,16 @@ Result<Look> look(Admin& admin, LagProbe& probe, const Args& args, const GroupsC
   TRY_ASSIGN(const auto groups, choose_groups(admin, args, command, failed));
   const bool waits = args.has("until-caught-up");
   // A group that has just been started may not exist yet.
-  if (waits &&
-      std::ranges::any_of(failed, [](const auto& f) { return f.second.code == Errc::kNotFound; })) {
-    out.lag = 1;
-    return out;
-  }
+  for (const auto& [name, error] : failed)
+    if (waits && error.code == Errc::kNotFound) {
+      out.not_started = error.summary();
+      return out;
+    }
   // A broker shows a group as Empty between the two JoinGroup requests of its first member.
   const bool named = !command.names.empty() && !args.has("regex");
   for (const GroupView& g : groups)
     if (waits && (has_joining_members(g) || (named && topics_of(g, command.topics).empty()))) {
-      out.unassigned = g.name;
+      out.not_started = fmt::format("group '{}' is waiting for its assignment", g.name);
       return out;
     }
   for (auto& [name, error] : failed) {
@@ -271,8 +271,14 @@ Result<Look> look(Admin& admin, LagProbe& probe, const Args& args, const GroupsC
     topics.merge(topics_of(g, command.topics));
   if (needs_rows) ends.load(topics);
   TRY(check_choices(ends, groups, command.topics));
-  if (groups.empty() && !command.topics.empty() && before == nullptr)
-    console().routine(fmt::format("no group reads topic '{}'", command.topics.front().topic));
+  if (groups.empty() && before == nullptr) {
+    if (waits) {
+      console().event("found no group to wait for",
+                      {"to wait for a group that has not started yet, name it"});
+    } else if (!command.topics.empty()) {
+      console().routine(fmt::format("no group reads topic '{}'", command.topics.front().topic));
+    }
+  }
   OffsetsPage page({format, ages, command.watch_ms.has_value(), before});
   for (const GroupView& g : groups) {
     if (!g.member_count() && args.has("members") && before == nullptr && !waits)
@@ -306,6 +312,14 @@ Result<Look> look(Admin& admin, LagProbe& probe, const Args& args, const GroupsC
   return out;
 }
 
+std::optional<std::string> why_not_caught_up(const Look& seen) {
+  if (!seen.not_started.empty()) return seen.not_started;
+  if (seen.lag > 0) return fmt::format("group '{}' has a lag of {}", seen.group, seen.lag);
+  for (const Error& error : seen.unknown)
+    if (error.code != Errc::kDenied) return error.summary();
+  return std::nullopt;
+}
+
 /// Sleeps, or until a signal comes: false then.
 bool pause_for(std::int64_t ms) {
   pollfd signalled{signal_fd(), POLLIN, 0};
@@ -322,15 +336,9 @@ Result<int> describe_groups(Admin& admin, const Args& args, const GroupsCommand&
   LagProbe probe(admin);
   for (;;) {
     TRY_ASSIGN(Look seen, look(admin, probe, args, command, before ? &*before : nullptr));
-    const auto denied = [](const Error& error) { return error.code == Errc::kDenied; };
-    if (waits &&
-        (seen.lag > 0 || !seen.unassigned.empty() || !std::ranges::all_of(seen.unknown, denied))) {
+    if (const auto why = why_not_caught_up(seen); waits && why) {
       if (common.timeout_ms && steady_ms() - begin >= *common.timeout_ms) {
-        const std::string why =
-            seen.unassigned.empty()
-                ? ""
-                : fmt::format(": group '{}' is waiting for its assignment", seen.unassigned);
-        console().error(fmt::format("not caught up after {} ms{}", *common.timeout_ms, why));
+        console().error(fmt::format("not caught up after {} ms: {}", *common.timeout_ms, *why));
         return status::kTimeout;
       }
       if (!pause_for(kCatchUpMs)) die_of(pending_signal());

@@ -200,7 +200,9 @@ Result<GroupMember::Next> GroupMember::after(ErrorCode error) {
           fmt::format(
               "cannot join group '{}': its members do not support spool's assignors '{}' and '{}'",
               options_.group, kRange, kRoundRobinAssignor),
-          {"use another group"});
+          {"if they use cooperative-sticky, connect with -b and -X "
+           "partition.assignment.strategy=cooperative-sticky",
+           "or use another group"});
     default:
       return fail(kafka::local_error_of(error, fmt::format("group '{}'", options_.group)));
   }

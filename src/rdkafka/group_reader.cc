@@ -166,7 +166,14 @@ Result<void> GroupReader::poll(bool released) {
       if (message->err == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED)
         return fail(error_of(rd_, message->err, fmt::format("group '{}'", group()), {},
                              {on_group("READ", group())}));
-      const Error error = problem_of(rd_, *message);
+      Error error = problem_of(rd_, *message);
+      if (message->err == RD_KAFKA_RESP_ERR_INCONSISTENT_GROUP_PROTOCOL) {
+        error.context = fmt::format(
+            "cannot join group '{}': its members use another assignor or protocol", group());
+        error.hints = {
+            "name their assignor, as in -X partition.assignment.strategy=cooperative-sticky",
+            "or use another group"};
+      }
       // librdkafka reconnects, and reading reports a deleted topic.
       if (error.code != Errc::kUnreachable && error.code != Errc::kDeleted) return fail(error);
     } else if (pending_ && released) {

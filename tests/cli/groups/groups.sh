@@ -43,6 +43,15 @@ expect_status 1
 expect_err_has "group 'half' has a lag of 4"
 run spool groups describe half -t u --format csv
 expect_out 'group,topic,partition,current_offset,log_start_offset,log_end_offset,lag,consumer_id,host,client_id\nhalf,u,0,,0,4,4,,,\n'
+run spool groups describe half -t u --until-caught-up --timeout 1ms
+expect_status 124
+expect_err_has "group 'half' has a lag of 4"
+run spool groups describe hlaf --until-caught-up --timeout 1ms
+expect_status 124
+expect_err_has "group 'hlaf' does not exist"
+run spool groups describe --regex 'hlaf.*' --until-caught-up
+expect_status 0
+expect_err_has 'no group to wait for'
 for wait in '' --until-caught-up; do
 	run spool groups describe half -t nothing $wait
 	expect_status 3

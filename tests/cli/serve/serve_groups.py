@@ -591,6 +591,17 @@ def test_leads_a_roundrobin_group(root):
     equal(NetworkMember(server, "t", assignor="roundrobin").join(), [1, 3])
 
 
+def test_group_with_another_assignor(root):
+    log = os.path.join(root, "log")
+    spool(log, "produce", "t", input=b"0\n")
+    server = Server(log)
+    other = NetworkMember(server, "t", assignor="cooperative-sticky")
+    other.enter()
+    for place, status in ((("-d", log), 4), (("-b", f"127.0.0.1:{server.port}"), 1)):
+        done = subprocess.run([SPOOL, "consume", "t", "-g", "g", *place], capture_output=True, check=False)
+        assert done.returncode == status and b"strategy=cooperative-sticky" in done.stderr, done
+
+
 def test_a_stopped_member(root):
     """Somebody set the offsets while it was stopped: it goes on there, and puts nothing back."""
     log = os.path.join(root, "log")
