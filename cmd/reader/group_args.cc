@@ -42,7 +42,10 @@ Result<void> read_to(const Args& args, GroupOptions& out) {
   out.to = args.value("to");
   const bool stores = out.to || names_replay_target(args);
   if (out.keep_metadata && !stores) return fail(Errc::kUsage, "--keep-metadata requires --to");
-  if (args.has("to-value-schema") && !(stores && out.exec))
+  if (args.has("to-value-schema") && stores && !out.exec)
+    return fail(Errc::kUsage, "--to-value-schema encodes the results of a program",
+                {"to encode the records themselves, add -J --pipe cat"});
+  if (args.has("to-value-schema") && !stores)
     return fail(Errc::kUsage, fmt::format("--to-value-schema requires {} and --to", out.flag()));
   if (!out.to) return {};
   if (const auto bound = parse_bound(*out.to, SystemClock().now())) {

@@ -278,7 +278,8 @@ class RegistrySerde final : public Serde {
     auto schema = choice_.id ? client_->by_id(*choice_.id, subject) : client_->latest(subject);
     if (!schema && !choice_.id && schema.error().code == Errc::kNotFound)
       schema.error().hints.emplace_back(
-          "to create the subject, give produce a schema file and --register");
+          "to create the subject, give produce an Avro or Protobuf file and --register; register a "
+          "JSON Schema through the registry's API");
     if (!schema) return fail(schema.error());
     TRY(check_writable(*schema));
     TRY(check_type(schema->type));
