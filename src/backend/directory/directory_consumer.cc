@@ -67,6 +67,7 @@ class DirectoryConsumer final : public Consumer {
     const std::lock_guard guard(mutex_);
     deleted_.erase(topic);
     witnesses_ = {};
+    std::erase_if(folders_, [&](const auto& entry) { return entry.first.topic == topic; });
     std::erase_if(places_, [&](const auto& entry) { return entry.first.topic == topic; });
   }
 
@@ -77,7 +78,10 @@ class DirectoryConsumer final : public Consumer {
   }
 
   std::unique_ptr<Fetcher> fetcher(const TopicInfo& topic, PartitionId partition) override {
-    return std::make_unique<DirectoryFetcher>(reads_, store_.place(topic, partition));
+    const auto folder = std::make_shared<FolderIdentity>();
+    const std::lock_guard guard(mutex_);
+    if (options.resumable) folders_.try_emplace({topic.name, partition}, folder);
+    return std::make_unique<DirectoryFetcher>(reads_, store_.place(topic, partition), folder);
   }
 
   Result<void> load_offsets(const std::vector<Fetcher*>& fetchers, OffsetsQuery query) override {
@@ -160,6 +164,7 @@ class DirectoryConsumer final : public Consumer {
     const std::lock_guard guard(mutex_);
     return places_.at(at);
   }
+  Result<void> check_not_restored(const TopicPartition& at);
 
   Store& store_;
   DirectoryReads reads_;
@@ -170,6 +175,7 @@ class DirectoryConsumer final : public Consumer {
   std::map<TopicPartition, OffsetValue> group_commits_;
   std::mutex mutex_;  ///< guards the members below, which commit() uses
   std::map<TopicPartition, PartitionPlace> places_;
+  std::map<TopicPartition, std::shared_ptr<FolderIdentity>> folders_;
   std::set<std::string> deleted_;
   CommitWitnesses witnesses_;
 };
@@ -244,6 +250,16 @@ Result<void> DirectoryConsumer::check_exists(const PartitionPlace& place) {
   return fail(topic_deleted(place.topic));
 }
 
+/// A commit must be for the folder that the fetcher has read.
+Result<void> DirectoryConsumer::check_not_restored(const TopicPartition& at) {
+  const std::lock_guard guard(mutex_);
+  const auto folder = folders_.find(at);
+  if (folder == folders_.end()) return {};
+  auto same = folder->second->check(store_.env(), places_.at(at));
+  if (!same) deleted_.insert(at.topic);
+  return same;
+}
+
 std::string DirectoryConsumer::witness(const TopicPartition& at, Offset committed) {
   const std::lock_guard guard(mutex_);
   const auto log = places_.find(at);
@@ -265,14 +281,17 @@ Result<void> DirectoryConsumer::commit(const PartitionOffsets& offsets,
     for (const auto& [at, offset] : offsets)
       if (auto synced = sync_.sync(place(at), offset); !synced) {
         TRY(check_exists(place(at)));
+        TRY(check_not_restored(at));
         return synced;
       }
   // An offset of a deleted topic would apply to a later topic of the same name.
   const auto topics_exist = [&]() -> Result<void> {
     std::string_view checked;
-    for (const auto& [at, offset] : offsets)
+    for (const auto& [at, offset] : offsets) {
       if (std::exchange(checked, at.topic) != at.topic && place(at).confirm)
         TRY(check_exists(place(at)));
+      TRY(check_not_restored(at));
+    }
     return {};
   };
   if (target.store) {

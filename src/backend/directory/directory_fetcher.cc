@@ -74,15 +74,18 @@ bool DirectoryReads::abort_abandoned() {
   return store && client::end_abandoned(**store, server_options()).value_or(0) > 0;
 }
 
-DirectoryFetcher::DirectoryFetcher(DirectoryReads& reads, PartitionPlace place)
+DirectoryFetcher::DirectoryFetcher(DirectoryReads& reads, PartitionPlace place,
+                                   std::shared_ptr<FolderIdentity> folder)
     : Fetcher({place.topic, place.partition}),
       reads_(reads),
       env_(reads.env_),
       options_(reads.options_),
       place_(std::move(place)),
+      folder_(std::move(folder)),
       token_(reads.next_token_++) {}
 
 Result<void> DirectoryFetcher::load_offsets(bool find_last_stable) {
+  TRY(folder_->check(env_, place_));
   TRY_ASSIGN(view_, view_partition(env_, place_));
   log_start = view_.log_start;
   local_start = view_.local_start;
@@ -128,6 +131,16 @@ std::size_t DirectoryFetcher::reclaimable_bytes() const {
   return chunk_bytes_ + static_cast<std::size_t>(stream_->batch().size());
 }
 
+/// After a read, and before its result is used. Batches within one millisecond share a check,
+/// because a restore takes longer.
+Result<void> DirectoryFetcher::check_folder(bool got_batch) {
+  const std::int64_t now = steady_ms();
+  if (got_batch && now == folder_checked_ms_) return {};
+  TRY(folder_->check(env_, place_));
+  folder_checked_ms_ = got_batch ? now : -1;
+  return {};
+}
+
 /// Returns the error, unless it is damage that the user asked to skip.
 Result<void> DirectoryFetcher::tolerate(const Error& error) const {
   if (error.code == Errc::kDeleted && is_cluster_node(env_) && place_.confirm && place_.confirm())
@@ -145,6 +158,7 @@ Result<Fetcher::Batch> DirectoryFetcher::next(Offset end) {
   while (position() < end) {
     const Offset before = position();
     const auto step = stream_->next();
+    TRY(check_folder(step == Step::kRecord));
     blocked_ = step && *step == Step::kUndecided;
     if (stream_->take_gone() > 0) {
       // The stream may begin below its position, to see open transactions.
@@ -180,6 +194,7 @@ Result<std::optional<BatchView>> DirectoryFetcher::next_stored(Offset end) {
   for (;;) {
     const Offset before = stored_->next_offset();
     const auto step = stored_->next();
+    TRY(check_folder(step == Cursor::Step::kBatch));
     TRY(options_.overtaken(name(), before, std::min(before + stored_->take_gone(), end)));
     if (step == Cursor::Step::kEnd) break;
     if (step) return stored_->batch();

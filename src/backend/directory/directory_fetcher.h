@@ -6,6 +6,7 @@
 
 #include "backend/consumer.h"
 #include "backend/directory/directory_backend.h"
+#include "backend/directory/folder_identity.h"
 #include "backend/worker.h"
 #include "io/watch.h"
 
@@ -40,7 +41,8 @@ class DirectoryReads {
 
 class DirectoryFetcher final : public Fetcher {
  public:
-  DirectoryFetcher(DirectoryReads& reads, PartitionPlace place);
+  DirectoryFetcher(DirectoryReads& reads, PartitionPlace place,
+                   std::shared_ptr<FolderIdentity> folder);
   ~DirectoryFetcher() override { close(); }
 
   [[nodiscard]] Result<void> load_offsets(bool find_last_stable);
@@ -75,12 +77,15 @@ class DirectoryFetcher final : public Fetcher {
     kRoot,    ///< it has no folder yet; the watch on the directory reports its creation
   };
   void watch();
+  [[nodiscard]] Result<void> check_folder(bool got_batch);
   [[nodiscard]] Result<void> tolerate(const Error& error) const;
 
   DirectoryReads& reads_;
   const LogEnv& env_;
   const ConsumerOptions& options_;
   const PartitionPlace place_;
+  const std::shared_ptr<FolderIdentity> folder_;
+  std::int64_t folder_checked_ms_ = -1;
   const int token_;
   PartitionView view_;
   std::optional<RecordStream> stream_;
