@@ -46,6 +46,12 @@ bool has_other_names(const std::string& path) {
   return std::filesystem::hard_link_count(path, problem) > 1 && !problem;
 }
 
+/// A temporary file ends with its process, so no option can continue from it.
+Hints start_over_hints() {
+  return {"run the command again to start over, which repeats the records that the target has",
+          "add --resume FILE, so that later runs can continue"};
+}
+
 }  // namespace
 
 std::int64_t directory_job(const ResumeState& state) {
@@ -368,12 +374,15 @@ Result<void> ResumeFile::check_target(const std::string& name, const TopicInfo* 
   const auto is_its_end = [&](const auto& end) { return end.first.topic == name; };
   // As rewind_job() leaves a topic that is to be created again.
   if (!target->second.id && std::ranges::none_of(target_.ends, is_its_end)) return {};
+  if (!options.is_users && !options.resend_doubtful)
+    return fail(Errc::kConflict, fmt::format("topic '{}' was deleted", name), start_over_hints());
   const std::string doubt = fmt::format("topic '{}' was deleted{} after '{}' was saved", name,
                                         found == nullptr ? "" : " and created again", options.path);
   if (!options.resend_doubtful)
     return fail(Errc::kConflict, doubt,
                 {"if it was not, check the directory or cluster: the file is for a different topic "
                  "of that name",
+                 "if you have a backup, first bring the topic back with 'spool topics restore'",
                  "run once with --resend-doubtful to store its records again"});
   reporter_.warning(doubt, {fmt::format("spool will {}", kStoreAgain)});
   return rewind_job(*this, {.topic = name, .extent = TargetLoss::Extent::kTopic});
@@ -444,6 +453,7 @@ Result<ResumeFile::Answer> ResumeFile::decide(const std::string& doubt, std::str
     skipped_doubtful = skipped_doubtful || !resend;
     return resend ? Answer::kResend : Answer::kSkip;
   }
+  if (!options.is_users) return fail(Errc::kConflict, doubt, start_over_hints());
   Hints ways;
   if (!if_resent.empty())
     ways.push_back(fmt::format("run once with --resend-doubtful to {}", if_resent));

@@ -106,7 +106,9 @@ Result<void> BackupUpdate::check_owner() {
   return fail(Errc::kConflict,
               fmt::format("'{}' is a backup of another directory, and shares no topic with '{}'",
                           backup_.root(), source_.root()),
-              {"back up into an empty directory"});
+              {"back up into an empty directory",
+               "or, if the source has lost its topics, run: " +
+                   spool_command("topics restore " + shell_word(backup_.root()))});
 }
 
 void BackupUpdate::keep_intact_files() {

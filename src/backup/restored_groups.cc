@@ -139,7 +139,7 @@ void GroupAdvisor::advise_reader(const TopicInfo& topic, const std::string& grou
         {reader.known ? Level::kWarning : Level::kEvent,
          fmt::format("group '{}' may repeat work if the later records of '{}' are written again",
                      group, topic.name),
-         {fmt::format("'{}' would then skip them",
+         {fmt::format("'{}' would then skip them, but also any new records that it has not read",
                       spool_command(fmt::format("reset-offsets -g {} -t {} --to-latest --execute",
                                                 shell_word(group), topic.name)))}});
   } else {
