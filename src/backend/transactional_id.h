@@ -12,6 +12,10 @@ namespace spool {
   return state.legacy || state.pending || state.commits || state.producer_id >= 0;
 }
 
+/// A job that moves to a directory gives this timeout to the transactional id that it leaves. That
+/// tells a run with an older copy of the file that the coordinator has not counted everything.
+inline constexpr std::int32_t kMovedJobTimeoutMs = 9'973;
+
 /// What the producer ids of the job's sources share in a directory. For the file of a cluster it
 /// follows from the transactional id, so that an older copy recognizes the batches of later runs.
 [[nodiscard]] std::int64_t directory_job(const ResumeState& state);

@@ -5,8 +5,12 @@
 #include <fmt/format.h>
 
 #include "backend/directory/directory_batches.h"
+#include "backend/directory/local_server.h"
+#include "backend/directory/server_options.h"
 #include "backend/directory/txn_log.h"
 #include "backend/transactional_id.h"
+#include "client/txn_calls.h"
+#include "log/cluster_member.h"
 #include "record/marker.h"
 
 namespace spool {
@@ -91,6 +95,22 @@ Result<void> check_broker_commits(Store& store, ResumeFile& file) {
         fmt::format("'{}' may be older than records that topic '{}' has since removed",
                     file.options.path, unsure),
         {"if that file was restored or copied, records are stored a second time"});
+  return {};
+}
+
+Result<void> retire_transactional_id(Store& store, const std::string& id) {
+  if (is_cluster_node(store.env())) return {};  // the coordinator may be another node
+  client::TxnLog log(store);
+  TRY_ASSIGN(const client::TxnLog::Known* const known, log.find(id));
+  if (known == nullptr || known->record.timeout_ms == kMovedJobTimeoutMs) return {};
+  kafka::TxnRecord retired = known->record;
+  retired.timeout_ms = kMovedJobTimeoutMs;
+  auto written = log.put(id, retired, known->at, /*synced=*/true);
+  if (written || written.error().code != Errc::kServed) return written;
+  TRY_ASSIGN(const auto broker,
+             client::connect_local(store.env().fs, store.root(), server_options()));
+  if (!broker) return written;
+  TRY(client::begin_producer(*broker, id, kMovedJobTimeoutMs));
   return {};
 }
 

@@ -9,4 +9,7 @@ namespace spool {
 /// file of a cluster must have no pending checkpoint.
 [[nodiscard]] Result<void> check_broker_commits(Store& store, ResumeFile& file);
 
+/// Before the file of a cluster moves to the directory; see kMovedJobTimeoutMs.
+[[nodiscard]] Result<void> retire_transactional_id(Store& store, const std::string& id);
+
 }  // namespace spool

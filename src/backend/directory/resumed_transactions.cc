@@ -29,15 +29,18 @@ std::int64_t read_commit_count(Store& store, const ResumeFile& file) {
   return number(next_line(body), count) ? count : 0;
 }
 
+void warn_unless_noted(const ResumeFile& file, const Result<void>& noted) {
+  if (!noted)
+    file.reporter().warning("an outdated resume file may go unnoticed: " + noted.error().message());
+}
+
 /// After step 4.
 void write_commit_count(Store& store, const ResumeFile& file) {
   const auto counted =
       replace_file(store.env().fs, commit_count_path(store, file),
                    with_checksum(fmt::format("spool commits 1\n{}\n", *file.state().commits)),
                    store.env().file_mode, Durability::kSynced);
-  if (!counted)
-    file.reporter().warning("an outdated resume file may go unnoticed: " +
-                            counted.error().message());
+  warn_unless_noted(file, counted);
 }
 
 /// The topics of the pending checkpoint.
@@ -70,7 +73,10 @@ Result<void> settle_transactions(Store& store, ResumeFile& file) {
     TRY(settle_by_markers(log, file, targets));
   }
   TRY(check_broker_commits(store, file));
-  if (file.is_for_cluster()) file.move_to_directory();
+  if (file.is_for_cluster()) {
+    warn_unless_noted(file, retire_transactional_id(store, state.transactional_id));
+    file.move_to_directory();
+  }
   const std::int64_t counted = read_commit_count(store, file);
   const std::int64_t known = state.commits.value_or(0) + (state.pending ? 1 : 0);
   if (counted > known) {

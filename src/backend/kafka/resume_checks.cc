@@ -255,7 +255,7 @@ Result<void> ResumeChecks::search_later_commits(bool thorough) {
       return file_.accept_outdated(fmt::format("offset {} of {} is from a later run",
                                                search.found->value(), remote::name_of(at)));
     if (!search.complete || hidden(at) || start > from.at(at) + 1 ||
-        (search.others && !same_producer))
+        (search.others && (!same_producer || moved_away_)))
       unsure = at;
   }
   if (!unsure || !thorough) return {};
@@ -271,8 +271,8 @@ Result<void> ResumeChecks::search_later_commits(bool thorough) {
   return {};
 }
 
-/// The coordinator does not count what a later run has stored without -b. Every start on a shared
-/// topic pays for this search, so it looks only just beyond the checkpoint.
+/// For a later run without -b that could not retire the id, as on a cluster node. Every start on a
+/// shared topic pays for this search, so it looks only just beyond the checkpoint.
 Result<void> ResumeChecks::search_directory_run(const std::map<TopicPartition, Offset>& stable) {
   constexpr std::int64_t kNoProducer = INT64_MAX;
   constexpr std::int64_t kBytesPerPartition = std::int64_t{256} << 10;
@@ -297,6 +297,7 @@ Result<void> ResumeChecks::check_newest() {
   TRY_ASSIGN(auto stable, log_.offsets(partitions(), Edge::kLastStable));
   if (file_.state().commits && may_read_) TRY(search_directory_run(stable));
   TRY_ASSIGN(latest_, describe());
+  moved_away_ = latest_ && latest_->timeout_ms == kMovedJobTimeoutMs;
   const auto more = latest_ ? unknown_commits(*latest_) : std::nullopt;
   if (more > 0) TRY(file_.accept_outdated("a later run has used its transactional id"));
   if (!more && !file_.state().legacy) {

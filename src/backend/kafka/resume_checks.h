@@ -72,6 +72,7 @@ class ResumeChecks {
   std::map<TopicPartition, Offset> starts_;
   std::map<TopicPartition, Offset> checked_;  ///< no commit below these is unknown
   std::optional<Latest> latest_;              ///< as check_newest() found it
+  bool moved_away_ = false;                   ///< a run in the directory has retired the id
   bool may_read_ = true;                      ///< until the cluster denies it
   bool described_ = false;
 };

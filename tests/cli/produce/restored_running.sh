@@ -124,4 +124,30 @@ older "-b$b" "-d$D" "-d$D" 0
 older "-d$D" "-b$b" "-d$D" 4
 older "-d$D" "-b$b" "-b$b" 4
 older "-d$D" "-d$D" "-b$b" 0
+
+# outdated FIRST SERVED OPTION: the second run is in the directory, after many records of others.
+outdated() {
+	spool topics delete -d "$D" t -y -q
+	rm -f state*
+	seq 3 >a.log
+	spool produce t a.log --resume state "$1" "$3"
+	cp state first
+	seq -f other%g 100000 | spool produce -d "$D" t
+	seq 4 6 >>a.log
+	"$2" || stop_broker
+	run spool produce t a.log --resume state -d "$D" "$3"
+	expect_ok
+	"$2" || { rm -f address && serve_cluster "$D"; }
+	cp first state
+	run spool produce t a.log --resume state -b "$b" "$3"
+}
+for served in true false; do
+	outdated "-b$b" "$served" --lines
+	expect_status 4
+	expect_err_has 'older than the target'
+	outdated "-b$b" "$served" --transaction
+	expect_err_has 'stored a second time'
+done
+outdated "-d$D" true --transaction
+expect_err_has 'stored a second time'
 stop_broker
