@@ -4,6 +4,7 @@
 
 #include "cluster.h"
 #include "replication/controller/config_records.h"
+#include "replication/controller/pack.h"
 
 namespace spool::sim {
 
@@ -195,7 +196,8 @@ void Node::tell_log() {
   log->unsure = log->unsure || restored_;
   world_.trace("node {} reports end {} in epoch {}, high {}, unsure {}", id_, log->end.value(),
                log->last.value(), log->high.value(), log->unsure);
-  const cluster::LogsTold told{id_, broker_epoch_, {*log}};
+  const auto told = *cluster::unpack<cluster::LogsTold>(
+      cluster::pack(cluster::LogsTold{id_, broker_epoch_, {*log}}));
   cluster_.ask_controller(id_, [told](Controller& c) { return c.tell_logs(told); });
 }
 

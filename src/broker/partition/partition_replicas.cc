@@ -134,7 +134,8 @@ Result<cluster::LogTold> Partition::tell_log() {
     out.end = end_.next_offset;
     out.last = cluster::epoch_before(r.epochs(), out.end);
     out.high = std::max(r.checkpoint(), r.high().next_offset);
-    out.unsure = r.end_in_doubt(out.end) || start_lost_;
+    out.original = !uncompared_ && (!resync_ || resync_->cause != Resync::Cause::kCopy);
+    out.unsure = r.end_in_doubt(out.end) || start_lost_ || !out.original;
     cut = cut_path(place_, out.end);
     // After a power cut, only its index may show that the newest segment is missing.
     if (end_.segment < out.end && env_.fs.stat(segment_path(place_.dir, out.end, kIndexSuffix)))

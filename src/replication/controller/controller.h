@@ -110,10 +110,18 @@ struct LogTold {
   std::int32_t leader_epoch = 0;  ///< in which nobody leads
   Epoch last{-1};                 ///< epoch of the last record
   Offset end{0};                  ///< of the log
-  Offset high{0};       ///< all below was acknowledged, and here once; it may be behind the end
-  bool unsure = false;  ///< the log may have lost its end, and nobody can tell from it
+  Offset high{0};         ///< all below was acknowledged, and here once; it may be behind the end
+  bool unsure = false;    ///< the log may have lost its end, and nobody can tell from it
+  bool original = false;  ///< with `unsure`: but it is not an uncompared copy
+  [[nodiscard]] bool may_be_copy() const { return unsure && !original; }
   static void fields(auto& io, auto& m) {
-    io(m.topic, m.partition, m.leader_epoch, m.last, m.end, m.high, m.unsure);
+    // Both flags share a number, which 0.4.0 reads as `unsure` unless it is 0.
+    std::int32_t doubt = m.may_be_copy() ? 1 : m.unsure ? 2 : 0;
+    io(m.topic, m.partition, m.leader_epoch, m.last, m.end, m.high, doubt);
+    if constexpr (requires { m.unsure = true; }) {
+      m.unsure = doubt != 0;
+      m.original = doubt == 2;
+    }
   }
 };
 

@@ -21,6 +21,7 @@ bool Controller::choose(const Leaderless& told, const TopicState& topic, Partiti
   };
   Fullest eligible;
   Fullest any;
+  Fullest original;
   bool eligible_told = true;
   bool all_told = true;
   bool running_told = true;
@@ -41,6 +42,7 @@ bool Controller::choose(const Leaderless& told, const TopicState& topic, Partiti
     }
     const LogTold& log = at->second.second;
     any.look_at(id, log);
+    if (!log.may_be_copy()) original.look_at(id, log);
     if (!counts) continue;
     eligible.look_at(id, log);
     if (!log.unsure) surely = std::max(surely, log.end);
@@ -52,7 +54,9 @@ bool Controller::choose(const Leaderless& told, const TopicState& topic, Partiti
   // The last eligible replica may be a backup, and older than those that were restored before it.
   if (state.eligible.size() == 1 && has_all(eligible) && eligible.log->unsure) {
     if (!running_told && !waited) return false;
-    if (has_all(any)) eligible.look_at(any.id, *any.log);
+    // An uncompared copy may have gaps however long it is, so it displaces no original records.
+    const Fullest& rival = eligible.log->original && eligible.log->end > Offset(0) ? original : any;
+    if (has_all(rival)) eligible.look_at(rival.id, *rival.log);
     state.eligible.clear();
   }
   if (has_all(eligible) && (eligible_told || waited || surely >= high)) {
