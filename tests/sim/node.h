@@ -50,9 +50,6 @@ class Node final : public net::Executor {
   // node_upkeep.cc
   /// Verifies the log, and returns whether it is intact. Damage is repaired later.
   bool scrub();
-  [[nodiscard]] bool is_damaged_from(Offset offset) const {
-    return damage_.lower_bound(offset) != damage_.end();
-  }
   void compact();
   void delete_records(Offset start);
 

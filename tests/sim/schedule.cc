@@ -313,11 +313,6 @@ void Schedule::run() {
     world_.run_for(1100, check);
     const std::string problem = unrecovered();
     if (problem.empty()) return;
-    // That takes `spool topics repair`.
-    if (Node& node = *bad_disk_.machine().node;
-        world_.ms() - began >= kRecoveryMsMax && node.leads() &&
-        node.is_damaged_from(cluster_.history().committed_end()))
-      return world_.count("leaders stuck at a damaged uncommitted batch (a known fault)");
     world_.must(world_.ms() - began < kRecoveryMsMax, "long after the last fault, {}", problem);
     if (world_.ms() - began < 4000) continue;
     // A repair may wait for a scrub, or for the compaction of another replica.

@@ -612,6 +612,10 @@ ReplicaNews Partition::tell(NodeId follower, std::int64_t life, const ReplicaAsk
   out.error = ErrorCode::kKafkaStorageError;
   if (is_damage(intact.error())) {
     (void)report_damage(asked.offset, intact.error());
+    const std::lock_guard guard(mutex_);
+    ReplicaState& r = *replicas_;
+    if (asked.start >= Offset(0) && r.leads_in(asked.leader_epoch))
+      r.leader()->blocked(follower, cluster::contains(r.state().eligible, follower), now_ms);
   } else {
     env_.reporter.warning(intact.error().message());
   }

@@ -64,6 +64,7 @@ bool LeaderState::synced(Offset end) {
 bool LeaderState::fetched(NodeId follower, std::int64_t life, Offset end, std::int64_t now_ms) {
   Follower* const f = find(follower);
   if (f == nullptr || life < f->life) return false;
+  if (life > f->life || end != f->end) f->blocked_since_ms.reset();
   if (life > f->life) {
     f->life = life;
     f->targets.clear();
@@ -84,6 +85,17 @@ bool LeaderState::fetched(NodeId follower, std::int64_t life, Offset end, std::i
   return raise();
 }
 
+void LeaderState::blocked(NodeId follower, bool eligible, std::int64_t now_ms) {
+  Follower* const f = find(follower);
+  if (f == nullptr) return;
+  // Earlier leaders may have committed more than this one knows, but eligible replicas have that.
+  if (!eligible && f->end < began_at_) {
+    f->blocked_since_ms.reset();
+  } else if (!f->blocked_since_ms) {
+    f->blocked_since_ms = now_ms;
+  }
+}
+
 std::optional<IsrProposal> LeaderState::propose(std::int64_t lag_ms, std::int64_t now_ms,
                                                 const std::function<bool(NodeId)>& may_join) {
   if (in_flight_ || now_ms < not_before_ms_) return std::nullopt;
@@ -101,9 +113,12 @@ std::optional<IsrProposal> LeaderState::propose(std::int64_t lag_ms, std::int64_
     if (f == nullptr || !behind(*f)) out.isr.push_back({id, f == nullptr ? -1 : f->life});
   }
   const std::size_t stay = out.isr.size();
-  for (const Follower& f : followers_) {
-    const bool caught_up = f.end >= high_ && f.end >= began_at_ && !behind(f);
+  for (Follower& f : followers_) {
+    const bool takes_over =
+        !enough() && f.blocked_since_ms && now_ms - *f.blocked_since_ms > lag_ms;
+    const bool caught_up = f.end >= high_ && (takes_over || (f.end >= began_at_ && !behind(f)));
     if (contains(isr_, f.id) || !caught_up || !may_join(f.id)) continue;
+    f.blocked_since_ms.reset();
     out.isr.push_back({f.id, f.life});
     if (!contains(joining_, f.id)) joining_.push_back(f.id);
   }

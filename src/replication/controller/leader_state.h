@@ -74,6 +74,10 @@ class LeaderState {
     kUnknown,   ///< it may be, even much later
   };
   void answered(const IsrProposal& proposal, Answer answer, std::int64_t now_ms);
+  /// After fetched(): this log is damaged where the follower's ends, so it cannot catch up. If it
+  /// has all committed records, it joins the ISR anyway, and the controller lets it take over.
+  /// Replicas with more records get the lag time to join first.
+  void blocked(NodeId follower, bool eligible, std::int64_t now_ms);
 
  private:
   /// The leader's log end offset at the time of a fetch.
@@ -90,6 +94,7 @@ class LeaderState {
     /// fetches that took.
     std::vector<EndAtFetch> targets;
     bool waiting = false;  ///< its last fetch was at the log end, and may have been held for long
+    std::optional<std::int64_t> blocked_since_ms = std::nullopt;
 
     /// It lags from when it is first seen to lack records.
     void notice(Offset log_end, std::int64_t now_ms) {
