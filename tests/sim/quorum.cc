@@ -513,9 +513,6 @@ void Quorum::change_members(Member& leader) {
   if (known.id == 0) {
     if (m.wanted) traced("adds", consensus_add(raft, m.id, std::to_string(m.id).c_str()));
   } else if (known.id != m.id || !m.wanted) {
-    // A member that is left alone keeps the term, which these checks would take for two leaders.
-    consensus_member third{};
-    if (&m == &leader && consensus_get_member(raft, 2, &third) == 0) return;
     if (has_other_voter) traced("removes", consensus_remove(raft, known.id));
   } else if (known.role != CONSENSUS_VOTER) {
     traced("promotes", consensus_assign(raft, m.id, CONSENSUS_VOTER));
@@ -600,13 +597,6 @@ void Quorum::run() {
     m.wanted = true;
   for (const Index last = committed_.rbegin()->first;
        committed_.rbegin()->first == last || !is_complete();) {
-    // libraft lets a leader neither vote nor stand once it has appended its own removal. If it
-    // loses the leadership before that is committed, the others may lack a majority for good.
-    const auto removes_itself = [](const Member& m) {
-      return m.status().changing != 0 && m.find(m).id == 0;
-    };
-    if (world_.ms() >= kRecoveredByMs && std::ranges::any_of(members_, removes_itself))
-      return world_.count("quorums stuck after a leader removed itself (a known fault)");
     world_.must(world_.ms() < kRecoveredByMs, "the quorum does not recover after the last fault");
     world_.after(0, [this] { propose(); });
     run_for(300);

@@ -14,6 +14,10 @@ Result<void> done() {
   return {};
 }
 
+Result<void> no_successor() {
+  return fail(Errc::kUnreachable, "no other node took over as quorum leader");
+}
+
 }  // namespace
 
 void Changes::admit(MemberId member, const std::string& address) {
@@ -82,8 +86,7 @@ Changes::Outcome Changes::admit(Change& change) {
 }
 
 Changes::Outcome Changes::transfer(Change& change) {
-  if (change.asked++ > 0)
-    return Result<void>(fail(Errc::kUnreachable, "no other node took over as quorum leader"));
+  if (change.asked++ > 0) return no_successor();
   if (change.node == engine_.promise().node) return done();
   const auto to = change.node == kNobody ? std::nullopt : find(change.node);
   if (change.node != kNobody && (!to || to->role != CONSENSUS_VOTER))
@@ -103,7 +106,8 @@ Changes::Outcome Changes::remove(Change& change) {
   if (member->role == CONSENSUS_VOTER && voters() == 1)
     return Result<void>(
         fail(Errc::kConflict, fmt::format("node {} is the only voter", change.node)));
-  ++change.asked;
+  // The leader hands over instead, which cancels the order, and the caller asks its successor.
+  if (change.asked++ > 0 && member->id == engine_.self()) return no_successor();
   return ask([&member](consensus* c) { return consensus_remove(c, member->id); });
 }
 
@@ -155,8 +159,7 @@ void Changes::fail_all(const consensus_status& status) {
   for (const Change& change : std::exchange(waiting_, {})) {
     if (!change.done) continue;
     const bool handed_over = change.kind == Kind::kTransfer && change.asked > 0;
-    const bool removed = change.kind == Kind::kRemove && change.asked > 0 && !find(change.node);
-    if (handed_over || removed) {
+    if (handed_over) {
       change.done(status.members_index);
     } else {
       change.done(fail(

@@ -159,6 +159,7 @@ const char* consensus_propose(struct consensus* c, const void* command, size_t s
 const char* consensus_add(struct consensus* c, uint64_t id, const char* address);
 /* To make a voter takes until it has caught up. */
 const char* consensus_assign(struct consensus* c, uint64_t id, enum consensus_role role);
+/* For its own ID the leader only transfers the leadership: ask its successor again. */
 const char* consensus_remove(struct consensus* c, uint64_t id);
 const char* consensus_transfer(struct consensus* c, uint64_t id); /* 0: to whom it fits best */
 

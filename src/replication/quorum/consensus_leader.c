@@ -63,6 +63,9 @@ const char* consensus_remove(struct consensus* c, uint64_t id) {
   const char* problem = cannot_change(c);
   if (problem != NULL) return problem;
   if (members_find(&c->raft.configuration, id) == NULL) return "no such member";
+  /* The library lets a member neither vote nor stand once it has appended its own removal. If it
+   * lost the leadership before the commit, the others could lack a majority for good. */
+  if (id == c->raft.id) return consensus_transfer(c, 0);
   return outcome(c, raft_remove(&c->raft, &c->change, id, NULL));
 }
 

@@ -237,10 +237,6 @@ void Node::carry_out(const Order& order, Done done) {
   if (order.wish == Wish::kRemove || order.wish == Wish::kForceRemove)
     done = [this, node = order.node, done = std::move(done)](const Result<std::uint64_t>& index) {
       if (!index) return done(index);
-      if (node == channel_.self()) {
-        refuse_as_removed();
-        return done(index);
-      }
       channel_.call(node, peer::Kind::kRaft, std::string(1, static_cast<char>(kRemoved)),
                     kRemovedMs, [done, index](const Result<std::string>&) { done(index); });
     };
