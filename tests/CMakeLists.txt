@@ -166,6 +166,11 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
   endif()
   spool_test(sim.cluster COMMAND $<TARGET_FILE:spool_sim> 1 ${spool_schedules}
     LABELS sim COST 30 TIMEOUT 600)
+  # Rare schedules: a restored copy with the longest log, and damaged uncommitted batches.
+  foreach(seed 4485 6236 11658)
+    spool_test(sim.cluster.${seed} COMMAND $<TARGET_FILE:spool_sim> ${seed} 1
+      LABELS sim COST 1 TIMEOUT 600)
+  endforeach()
   spool_test(sim.quorum COMMAND $<TARGET_FILE:spool_sim> --quorum 1 ${spool_schedules}
     LABELS sim COST 10 TIMEOUT 600)
 endif()
