@@ -114,6 +114,7 @@ void Node::refuse_as_removed() {
                       "records, delete the spool.quorum* files in '{}' and start it again. After "
                       "--new-cluster on another node, start it with an empty directory instead",
                       channel_.self(), options_.dir)});
+  if (own_removal_) own_removal_(engine_.status().members_index);
 }
 
 // --- commands
@@ -218,6 +219,13 @@ void Node::want(const Order& order, Done done) {
     if (closing_) return done(fail(Errc::kCancelled, "this node is shutting down"));
     if (told_.ready || told_.leader == kNobody || told_.leader == channel_.self())
       return carry_out(order, std::move(done));
+    // Once removed, this node may end before the leader's answer arrives.
+    if (order.node == channel_.self() &&
+        (order.wish == Wish::kRemove || order.wish == Wish::kForceRemove)) {
+      done = [once = std::make_shared<std::once_flag>(), done = std::move(done)](
+                 const Result<std::uint64_t>& outcome) { std::call_once(*once, done, outcome); };
+      own_removal_ = done;
+    }
     channel_.call(told_.leader, peer::Kind::kRaft, encode(order), kOrderMs,
                   [loop = loop_, done = std::move(done)](const Result<std::string>& got) {
                     auto outcome =

@@ -84,6 +84,7 @@ class Node final : public Quorum {
   // Of the loop's thread.
   Engine engine_;
   Changes changes_;
+  Done own_removal_;  ///< of the latest such order that was passed on to the leader
   bool closing_ = false;
   std::deque<Proposal> proposals_;
   std::vector<std::pair<Done, std::uint64_t>> applied_;  ///< to be told after this step

@@ -94,6 +94,18 @@ def test_removal_strands_nothing_in_silence():
         equal(cluster.servers.pop(3).process.wait(), 4)
 
 
+def test_the_controller_can_be_removed():
+    with nodes() as cluster:
+        active = "kafka_controller_kafkacontroller_activecontrollercount"
+        for _ in range(2):
+            node = eventually("a controller",
+                              lambda: next((n for n in cluster.servers if cluster.metric(n, active)), None))
+            cluster.run("serve", "--peers", f"{node}@127.0.0.1:{cluster.ports[node]}", "--remove-node", str(node))
+            equal(cluster.servers.pop(node).process.wait(), 4)
+        (last,) = cluster.servers
+        equal(create(cluster.servers[last], "t", assignment=[last]), 0)
+
+
 def test_new_cluster_and_plain_directory_keep_the_archive():
     with nodes() as cluster:
         store = f"file://{cluster.root}/store"
