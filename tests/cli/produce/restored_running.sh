@@ -128,6 +128,7 @@ older "-d$D" "-d$D" "-b$b" 0
 # outdated FIRST SERVED OPTION: the second run is in the directory, after many records of others.
 outdated() {
 	spool topics delete -d "$D" t -y -q
+	spool topics create -d "$D" t -c retention.ms=-1
 	rm -f state*
 	seq 3 >a.log
 	spool produce t a.log --resume state "$1" "$3"

@@ -38,7 +38,7 @@ done
 
 # A slow program must not commit its position to the restored topic.
 slow='cat; touch busy; until [ -e go ]; do sleep 0.05; done'
-for option in --to=results --commit=end; do
+for option in --to=results --commit=each; do
 	fresh
 	start spool consume t -g g "$option" --pipe "$slow" >seen 2>said
 	eventually 30 test -e busy
