@@ -106,6 +106,14 @@ void KafkaFetcher::note_read(const RecordView& record) {
     last_read_ = Witness{record.offset, source_checksum(record)};
 }
 
+bool KafkaFetcher::begin_reread() {
+  // Once for each position, or connections that last for one response would allow no progress.
+  if (!last_read_ || rereading_ || std::exchange(reread_at_, position_) == position_) return false;
+  fetched_ = last_read_->offset;
+  rereading_ = true;
+  return true;
+}
+
 Result<void> KafkaFetcher::check_reread(const BatchView& batch) {
   if (!rereading_ || batch.header.next_offset() <= last_read_->offset) return {};
   rereading_ = false;

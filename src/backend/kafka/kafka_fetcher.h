@@ -94,6 +94,8 @@ class KafkaFetcher : public Fetcher {
   [[nodiscard]] Result<void> skip_deleted(Offset end);
   /// A log loses whole batches, so one record of each stored batch is enough.
   void note_read(const RecordView& record);
+  /// After a reconnect: moves `fetched_` back to that record, to compare it. False if it has not.
+  [[nodiscard]] bool begin_reread();
   [[nodiscard]] Result<void> check_short_log();
   [[nodiscard]] bool log_is_short() const { return short_since_ms_.has_value(); }
   [[nodiscard]] bool is_scanned() const { return scanned_; }
@@ -113,6 +115,7 @@ class KafkaFetcher : public Fetcher {
   std::optional<std::int64_t> short_since_ms_;  ///< the leader has less than it once had
   Offset empty_tail_start_ = kNoLimit;
   Offset empty_tail_end_{-1};
+  Offset reread_at_{-1};  ///< the position at the last begin_reread()
 
   Buffer scratch_;
   BatchHeader header_;

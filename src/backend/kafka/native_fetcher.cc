@@ -72,6 +72,7 @@ class NativeFetcher final : public KafkaFetcher {
   Access access_ = Access::kSequential;
   remote::ReadEpochs epochs_;  ///< outlasts each range
   std::optional<remote::RawBatches> batches_;
+  std::int64_t connection_id_ = 0;  ///< of the last batch
 };
 
 Error NativeReads::timed_out(Error error) const {
@@ -236,7 +237,13 @@ KafkaFetcher::MaybeBatch NativeFetcher::next_batch(Offset end) {
                         (access_ != Access::kInterleaved || end != kNoLimit);
     if (fetched_ >= end || at_end || must_wait()) return std::nullopt;
     auto batch = fetch();
-    if (batch && *batch) return batch;
+    if (batch && *batch) {
+      // The leader's epoch has been checked by now, but a restore need not change that.
+      const std::int64_t id = batches_->connection_id();
+      if (std::exchange(connection_id_, id) == id || !begin_reread()) return batch;
+      stop_fetching();
+      continue;
+    }
     position_ = std::max(position_, fetched_);
     if (batch && batches_) {
       // An unclean election may have removed records that were still to be read.

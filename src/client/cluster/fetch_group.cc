@@ -201,6 +201,7 @@ Result<void> FetchGroup::send(std::int32_t node, const std::vector<Stream*>& str
   Link& link = links_.at(node);
   if (!link.connection) {
     TRY_ASSIGN(link.connection, session_.take_connection(node));
+    link.connection_id = ++last_connection_id_;
   }
   std::vector<Stream*> unchecked;
   for (Stream* s : streams)
@@ -429,6 +430,7 @@ void FetchGroup::deliver(Link& link, Stream& s, const kafka::FetchResponse::Part
   }
   chunk.from = std::exchange(s.next, end);
   chunk.arrived_ms = steady_ms();
+  chunk.connection_id = link.connection_id;
   if (row.aborted_transactions)
     for (const auto& a : *row.aborted_transactions)
       chunk.aborted.insert({Offset(a.first_offset), a.producer_id});

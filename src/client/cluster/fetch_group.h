@@ -47,6 +47,7 @@ class FetchGroup {
     Offset from;
     std::set<Aborted> aborted;
     std::int64_t arrived_ms = 0;
+    std::int64_t connection_id = 0;
   };
   struct Stream {
     TopicPartition at;
@@ -124,6 +125,7 @@ class FetchGroup {
   };
   struct Link {
     std::unique_ptr<client::Connection> connection;
+    std::int64_t connection_id = 0;
     Streams asked;  ///< by the outstanding request; a stream that was removed is null
     kafka::ApiKey request = kafka::ApiKey::kFetch;  ///< or OffsetForLeaderEpoch
     const Stream* first = nullptr;
@@ -162,6 +164,7 @@ class FetchGroup {
   Limits limits_;
   std::list<Stream*> streams_;  ///< in the order in which they get a response's space
   std::map<std::int32_t, Link> links_;
+  std::int64_t last_connection_id_ = 0;
   std::size_t queued_bytes_ = 0;
   Buffer spare_;
   std::int32_t share_bytes_ = 0;  ///< for each stream that is read together with others

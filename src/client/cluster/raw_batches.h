@@ -52,6 +52,8 @@ class RawBatches {
   /// After the last batch that was returned or skipped.
   [[nodiscard]] Offset position() const { return position_; }
   [[nodiscard]] const FetchGroup::Stream& stream() const { return stream_; }
+  /// Of the connection that has brought the batch that was just returned.
+  [[nodiscard]] std::int64_t connection_id() const { return chunk_.connection_id; }
   /// If it yields: whether next() has something to do.
   [[nodiscard]] bool has_news() const;
   /// The topic is compacted, and its leader keeps returning nothing from position() up to this
