@@ -99,7 +99,10 @@ Result<void> check_broker_commits(Store& store, ResumeFile& file) {
 }
 
 Result<void> retire_transactional_id(Store& store, const std::string& id) {
-  if (is_cluster_node(store.env())) return {};  // the coordinator may be another node
+  if (is_cluster_node(store.env()))
+    return fail(Errc::kUnsupported,
+                "a run in the directory of a cluster node cannot tell the transaction coordinator "
+                "that the job has moved");
   client::TxnLog log(store);
   TRY_ASSIGN(const client::TxnLog::Known* const known, log.find(id));
   if (known == nullptr || known->record.timeout_ms == kMovedJobTimeoutMs) return {};
