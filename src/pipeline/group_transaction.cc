@@ -47,8 +47,9 @@ Result<void> GroupTransaction::open() {
   producing.on_created = [this, &group, keeps_partition,
                           partition_default](const std::string& topic) mutable {
     if (context_.common.on_created) context_.common.on_created(topic);
-    if (!keeps_partition && topic != group.dead_letter && topic != group.state)
-      partition_default.note_created(backend_, topic);
+    if (topic == group.dead_letter || topic == group.state) return;
+    subscription_.created_outputs.push_back(topic);
+    if (!keeps_partition) partition_default.note_created(backend_, topic);
   };
   TRY_ASSIGN(auto producer, backend_.producer(producing));
   if (group.to_may_be_time)

@@ -359,6 +359,21 @@ Result<Start::Reason> Subscription::choose_start(ConsumedPartition& p,
   return start.reason;
 }
 
+void Subscription::report_created_outputs(const Starts& starts) {
+  if (starts.empty()) return;
+  const auto topics = std::exchange(created_outputs, {});
+  const auto resumes = [](const auto& s) {
+    return s.second == Start::Reason::kCommitted && s.first->start > Offset(0);
+  };
+  if (!group_.name || std::ranges::none_of(starts, resumes)) return;
+  for (const std::string& topic : topics)
+    reporter().warning(
+        fmt::format("topic '{}' had to be created, so it has no results for the records that group "
+                    "'{}' has already committed",
+                    topic, *group_.name),
+        {"if it was deleted, restore it from a backup, or move the group back with reset-offsets"});
+}
+
 /// A start that the options give overrides the committed offset each time the command runs.
 void Subscription::report_move(const Starts& starts, const PartitionOffsets& committed) const {
   std::int64_t skipped = 0;
@@ -543,6 +558,7 @@ Result<void> Subscription::try_start_assigned() {
   if (undo) TRY(record_undo(starts, offsets));
   if (group_.rule() != CommitRule::kNever) report_move(starts, offsets);
   report_uncommitted(starts, offsets);
+  report_created_outputs(starts);
   for (const auto& [p, reason] : starts) {
     p->explicit_start = false;
     p->stuck_at_ms = INT64_MAX;

@@ -72,6 +72,8 @@ class Subscription {
 
   /// Set if commits move a group, before any partition is started.
   std::optional<StartUndo> undo;
+  /// The topics of --to that this run had to create, until its first partitions start.
+  std::vector<std::string> created_outputs;
   /// --offsets-from: positions that win over the committed ones; nullopt to be asked again later.
   std::function<Result<std::optional<PartitionOffsets>>()> own_offsets;
   /// For --state: is asked before partitions start that have no committed offset.
@@ -158,6 +160,7 @@ class Subscription {
                                                    const PartitionOffsets& at_reset_time);
   using Starts = std::vector<std::pair<ConsumedPartition*, Start::Reason>>;
   void report_move(const Starts& starts, const PartitionOffsets& committed) const;
+  void report_created_outputs(const Starts& starts);
   void report_uncommitted(const Starts& starts, const PartitionOffsets& committed);
   [[nodiscard]] Result<void> record_undo(const Starts& starts, const PartitionOffsets& committed);
   [[nodiscard]] Result<bool> others_finished(const std::vector<ConsumedPartition*>& others);
