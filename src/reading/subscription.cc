@@ -363,7 +363,7 @@ void Subscription::report_created_outputs(const Starts& starts) {
   if (starts.empty()) return;
   const auto topics = std::exchange(created_outputs, {});
   const auto resumes = [](const auto& s) {
-    return s.second == Start::Reason::kCommitted && s.first->start > Offset(0);
+    return s.second == Start::Reason::kCommitted && s.first->start > s.first->fetcher->log_start;
   };
   if (!group_.name || std::ranges::none_of(starts, resumes)) return;
   for (const std::string& topic : topics)
