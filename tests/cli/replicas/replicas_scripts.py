@@ -53,6 +53,19 @@ def test_commands_follow_the_leaders():
         assert follower.returncode == 4 and "has moved" in said and "deleted" not in said, said
 
 
+def test_a_job_warns_once_when_it_moves_to_a_node():
+    with nodes() as cluster:
+        source = cluster.root / "input"
+        source.write_text("0\n")
+        load = ("produce", "t", str(source), "--resume", str(cluster.root / "state"))
+        equal(create(cluster.servers[1], "t", assignment=[1]), 0)
+        cluster.leader("t")
+        cluster.remote(*load)
+        for warnings in 1, 0:
+            source.write_text(f"{source.read_text()}more\n")
+            equal(cluster.spool(1, *load).stderr.count("may go unnoticed"), warnings)
+
+
 def test_login():
     with nodes("--sasl", "--peer-plaintext", "-c", "super.users=User:ann", start=False) as cluster:
         config = cluster.root / "config"
