@@ -7,7 +7,7 @@ source=$1
 output=$2
 here=$(dirname "$0")
 page=$(basename "$source" .md)
-version=$(sed -n '1s/.*(\(.*\)).*/\1/p' "$here/../changelog")
+version=$(sed -n '/) unstable;/{s/.*(\(.*\)).*/\1/p;q;}' "$here/../changelog")
 date=$(date -u -d "$(sed -n '/^ -- /{s/.*>  //p;q;}' "$here/../changelog")" +%F)
 
 mkdir -p "$(dirname "$output")"

@@ -7,7 +7,7 @@ need_librdkafka
 run spool --version
 expect_ok
 first=$(cat out)
-expect_eq "spool $(sed -n '1s/.*(\(.*\)).*/\1/p' "${script%/*}/../../../.packaging/changelog")" "$first"
+expect_eq "spool $(sed -n '/) unstable;/{s/.*(\(.*\)).*/\1/p;q;}' "${script%/*}/../../../.packaging/changelog")" "$first"
 
 run spool --version -v
 expect_ok
