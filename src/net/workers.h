@@ -25,10 +25,18 @@ class Workers final : public Executor {
   void stop();
 
  private:
-  void work();
+  struct Worker {
+    std::condition_variable wake;
+    bool idle = false;  ///< it is in `idle_`
+  };
+
+  void work(Worker& self);
 
   std::mutex mutex_;  ///< guards all below
-  std::condition_variable changed_;
+  std::vector<Worker> workers_;
+  /// The last one is woken first, so a light load stays on few threads. malloc keeps a cache and
+  /// freed pages for each thread that has worked.
+  std::vector<Worker*> idle_;
   std::deque<std::function<void()>> jobs_;
   bool stop_ = false;
   std::vector<std::thread> threads_;
