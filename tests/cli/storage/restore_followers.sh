@@ -44,9 +44,11 @@ all_have 6 || fail 'records after the gap were delivered'
 
 # The results of a group are deleted.
 for place in "-d$D" "-b$b"; do
-	run spool consume t "$place" -g g -o beginning --to results
+	run spool consume t "$place" -g g -o 0 --to results
+	expect_status 0
 	! grep 'had to be created' err || fail 'no results are missing'
 	spool topics delete results "$place" -y
+	echo new | spool produce t "$place"
 	run spool consume t "$place" -g g --to results
 	expect_status 0
 	expect_err_has "topic 'results' had to be created"
