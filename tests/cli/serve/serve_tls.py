@@ -110,6 +110,7 @@ def test_transport():
         assert not served(broker, ca="stranger")
         logs(broker, "broker's certificate")
         client = connect(broker, VERSIONS[1])
+        assert client.fetch(topic, 9)[0] == 0  # so the broker has finished the handshake too
         os.write(client.socket.fileno(), b"\x17\x03\x03\x00\x20" + bytes(32))
         logs(broker, "TLS error")
 

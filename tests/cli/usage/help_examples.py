@@ -43,6 +43,9 @@ def run_example(example, fixture):
         cwd = Path(name)
         subprocess.run(["cp", "-a", f"{fixture}/.", name], check=True)
         example = example.replace("s3://my-bucket/spool", f"file://{cwd}/store")
+        if "/mnt/nightly" in example:
+            example = example.replace("/mnt/nightly", "nightly")
+            output("spool topics backup nightly; spool topics delete events -y", cwd)
         if " -b 127.0.0.1:9092" in example:
             with shell("exec spool serve -q --listen 127.0.0.1:0 --print-address", cwd) as broker:
                 try:

@@ -48,7 +48,10 @@ NOT_REPEATABLE = {
 }
 # Blocks without prompts, which get a broker for their directory.
 CLUSTER_SCRIPTS = ["--to-dir cluster-copy"]
-ONLY_ONCE = {"spool produce days day ": "its file is then compressed"}
+ONLY_ONCE = {
+    "spool produce days day ": "its file is then compressed",
+    "spool topics restore ": "follows an accident",
+}
 # Commands with a bad record, and the lines that they may print.
 MAY_PRINT = {
     "test $n -ne 4": r"jobs-0|jobs\.dlq",
