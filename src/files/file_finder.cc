@@ -82,6 +82,17 @@ FileFinder::FileFinder(Options options)
     if (const auto version = version_of(fd)) own_output_.push_back(version->id);
 }
 
+std::optional<std::string> FileFinder::expected_log(const TrackedFile& file) const {
+  for (const std::string& base : rotation_bases(unpacked_name(file.path))) {
+    if (base_name(base) == base_name(file.home)) break;
+    for (const Argument& a : arguments_)
+      if (a.glob && file_glob_matches(a.absolute, beside(base, a.absolute)) &&
+          !file_glob_matches(a.absolute, beside(file.path, a.absolute)))
+        return base;
+  }
+  return std::nullopt;
+}
+
 bool FileFinder::covers(const std::string& origin) const {
   const auto matches = [&](const Argument& a) {
     return a.glob && file_glob_matches(a.absolute, origin) &&

@@ -3,6 +3,7 @@
 /// that such a file may have been rotated to. Reads no content.
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -68,6 +69,9 @@ class FileFinder {
 
   /// Whether an argument is, or matches, this absolute name.
   [[nodiscard]] bool covers(const std::string& origin) const;
+  /// For a rotation whose log does not exist now: its path without the number, if a pattern would
+  /// match a log of that name but not the rotation.
+  [[nodiscard]] std::optional<std::string> expected_log(const TrackedFile& file) const;
   /// For a file that no argument matches.
   [[nodiscard]] bool excludes(const std::string& path) const;
   /// `all`: also look for the tracked files that the arguments do not cover.

@@ -638,8 +638,9 @@ std::vector<TrackedFile*> FileTracker::in_reading_order(const FileSnapshot& snap
         packed != nullptr && unpacked_name(f->path) == f->home && homes_.with(f->home).size() == 1)
       ranks[i] = packed->rank + 1;
     places[i] = {ranks[i], f->rotated() ? 1 : 2, 0, {}};
-    const std::string* const log = snapshot.log_of(f->path);
-    if (log == nullptr || *log == f->home) continue;
+    const std::string* const known = snapshot.log_of(f->path);
+    const auto log = known != nullptr ? std::optional(*known) : finder_.expected_log(*f);
+    if (!log || *log == f->home) continue;
     const FoundFile* const active = snapshot.at(*log);
     // part.1.csv may just as well follow part.csv.
     if (!is_rotation_of(beside(f->path, *log), *log) &&

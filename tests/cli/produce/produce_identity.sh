@@ -147,6 +147,13 @@ for pattern in 'old/log*' 'old/*.gz'; do
 	done
 done
 
+# The log has not been created again.
+scene nocreate
+for day in 1 2 3; do
+	echo "$day" >"old/app.log.$((4 - day))"
+done
+loaded '1 2 3' 'in/*.log' 'old/*' --transaction --settle 0s
+
 # Rotations from before the job are compressed while they settle, and so is the unread log.
 scene dated
 echo a | gzip >old/log-20260101.gz
