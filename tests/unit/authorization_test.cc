@@ -5,7 +5,6 @@
 #include <map>
 #include <mutex>
 #include <set>
-#include <thread>
 
 #include "broker/security/security_service.h"
 #include "support/api_cases.h"
@@ -25,6 +24,7 @@ class AuthorizationThreads : public LogTest {
   void SetUp() override {
     process_ = new_process();
     broker::BrokerOptions options;
+    options.loops = 1;
     security::ListenerConfig& listener = options.listeners.emplace_back();
     listener.address = {"127.0.0.1", 0};
     listener.mechanisms.push_back({"PLAIN"});
@@ -333,10 +333,9 @@ TEST_F(AuthorizationThreads, RevocationReachesAWaitingFetch) {
   request.min_bytes = 1;
   request.max_wait_ms = 600'000;
   must(bob_->send(request));
-  // Requests start in order: once the next one has been denied, the fetch is waiting.
-  must(bob_->send(kafka::DescribeLogDirsRequest()));
-  while (broker_->security().denials() == 0)
-    std::this_thread::yield();
+  // The one loop reads the fetch no later than in the turn in which it reads the first of these.
+  ask(*admin_, "Metadata");
+  ask(*admin_, "Metadata");
   grant({});
   ask(*admin_, "Produce");
   expect_denied(must(bob_->receive<kafka::FetchResponse>()));
