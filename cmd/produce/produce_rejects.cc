@@ -57,6 +57,7 @@ Result<bool> ProduceLoop::admit(ProducerRecord& record, PartitionId partition,
   const auto& refusals = run_.restarts.refusals;
   if (const auto refusal = refusals.find(number); refusal != refusals.end()) {
     saves_refusal_ = true;
+    if (program_ == nullptr) TRY(topic_->leave_out(partition, {number.first, number.second}));
     TRY(refuse(record, refusal->second, true));
     return false;
   }
@@ -70,8 +71,9 @@ Result<bool> ProduceLoop::admit(ProducerRecord& record, PartitionId partition,
   const bool left_out = fate == EarlierFate::kLeftOut && !file.options.resend_doubtful &&
                         is_of_refused_kind(file, record);
   if (allowed && (is_letter || left_out))
-    allowed = fail(Errc::kInvalid, "the record was left out before the load was interrupted");
+    allowed = fail(Errc::kInvalid, "the interrupted load went on without this record");
   if (allowed) return true;
+  TRY(topic_->leave_out(partition, record.origin));
   TRY(refuse(record, allowed.error(), true));
   return false;
 }

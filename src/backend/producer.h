@@ -159,8 +159,8 @@ class BulkWriter {
 enum class EarlierFate : std::uint8_t {
   kUnknown,
   kStored,
-  kLeftOut,   ///< it stored a later one in that partition
-  kReplaced,  ///< it stored another record of that origin
+  kLeftOut,   ///< the next one that it stored in that partition is a later one
+  kReplaced,  ///< it may have stored another record of that origin
 };
 
 /// One topic of a Producer, which owns it.
@@ -254,6 +254,12 @@ class TopicProducer {
   [[nodiscard]] virtual Result<EarlierFate> earlier_fate(PartitionId /*partition*/,
                                                          const ProducerRecord& /*record*/) {
     return EarlierFate::kUnknown;
+  }
+  /// In place of sending a record, so that a rerun finds it EarlierFate::kLeftOut.
+  /// Errc::kConflict if an earlier run has stored another one for it.
+  [[nodiscard]] virtual Result<void> leave_out(PartitionId /*partition*/,
+                                               const RecordOrigin& /*origin*/) {
+    return {};
   }
   /// Calls `run` with a writer for each of two threads, if the backend and the options allow it.
   using BulkRun = std::function<void(BulkWriter&, BulkWriter&)>;

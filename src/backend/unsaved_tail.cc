@@ -246,10 +246,36 @@ Result<EarlierFate> UnsavedTail::fate_of(const TopicInfo& topic, PartitionId par
   if (std::ranges::find(found->checksums, record_checksum(record.key, record.value)) !=
       found->checksums.end())
     return EarlierFate::kStored;
-  if (found->aligned && !found->missed && file_.options.kind == ResumeKind::kProduce)
-    found->missed = record.origin.offset;
-  return record.origin.offset < found->batches.front().source_last ? EarlierFate::kLeftOut
-                                                                   : EarlierFate::kReplaced;
+  // Only the last record of a batch has a known number.
+  return found->checksums.size() == 1 && !batch_ending_at(topic, record.origin)
+             ? EarlierFate::kLeftOut
+             : EarlierFate::kReplaced;
+}
+
+/// The partition with a batch whose last record has this origin.
+std::optional<PartitionId> UnsavedTail::batch_ending_at(const TopicInfo& topic,
+                                                        const RecordOrigin& origin) const {
+  for (const auto& [at, found] : ahead_.at(origin.source).partitions) {
+    if (at.topic != topic.name || partitions_.at(at).thinned) continue;
+    const auto batch = std::ranges::find_if(
+        found.batches, [&](const FoundBatch& b) { return b.source_last >= origin.offset; });
+    if (batch != found.batches.end() && batch->source_last == origin.offset) return at.partition;
+  }
+  return std::nullopt;
+}
+
+Result<void> UnsavedTail::note_left_out(const TopicInfo& topic, PartitionId partition,
+                                        const RecordOrigin& origin) {
+  if (!is_ahead(origin) || ahead_.at(origin.source).trusted) return {};
+  if (const auto stored_in = batch_ending_at(topic, origin)) {
+    TRY(accept_change(topic, *stored_in, origin, origin.offset));
+    return {};
+  }
+  // With another key it may have gone to any partition. In its own, no batch spans a gap.
+  for (auto& [at, found] : ahead_.at(origin.source).partitions)
+    if (at.topic == topic.name && !found.missed && (found.aligned || at.partition == partition))
+      found.missed = origin.offset;
+  return {};
 }
 
 Result<bool> UnsavedTail::has(const TopicInfo& topic, PartitionId partition,
@@ -259,18 +285,26 @@ Result<bool> UnsavedTail::has(const TopicInfo& topic, PartitionId partition,
   if (covering == nullptr) return false;
   Found& found = *covering;
   if (!found.loaded) return true;
-  Ahead& ahead = ahead_.at(origin.source);
   // Stored records may be passed over: they precede the checkpoint, or have left the source since.
   const auto equal = std::ranges::find(found.checksums, record_checksum(record.key, record.value));
-  // But one that is left over where a record was missed shows that this was edited, not refused.
-  const auto missed = std::exchange(found.missed, std::nullopt);
-  const bool is_stored = equal != found.checksums.end();
-  if (is_stored && (!missed || equal == found.checksums.begin())) {
+  if (equal == found.checksums.end()) return accept_change(topic, partition, origin, origin.offset);
+  // But one that is left over where a record was left out shows that this was edited.
+  const bool ends_batch = origin.offset == found.batches.front().source_last;
+  if (found.missed && (ends_batch ? found.checksums.size() > 1 : equal != found.checksums.begin()))
+    return accept_change(topic, partition, origin, *found.missed);
+  found.checksums.erase(found.checksums.begin(), equal + 1);
+  if (ends_batch) {
     found.aligned = true;
-    found.checksums.erase(found.checksums.begin(), equal + 1);
-    return true;
+    found.missed.reset();
   }
-  const Offset changed = is_stored ? missed.value_or(origin.offset) : origin.offset;
+  return true;
+}
+
+/// A record from `changed` up to `origin` is not the stored one. Returns whether to drop it and all
+/// that were found after it, if the user has chosen.
+Result<bool> UnsavedTail::accept_change(const TopicInfo& topic, PartitionId partition,
+                                        const RecordOrigin& origin, Offset changed) {
+  Ahead& ahead = ahead_.at(origin.source);
   const TopicPartition& source = file_.source(origin.source).at;
   const std::string which = file_.options.kind == ResumeKind::kProduce
                                 ? fmt::format("record {} of the file{}", changed.value() + 1,

@@ -5,6 +5,9 @@
 /// one source only, its producer id names that source, and its last sequence number is the source
 /// offset of its last record modulo 2^31. A rerun finds these batches, reads the same records from
 /// the sources again, and drops each one that is equal to a stored one.
+///
+/// Where produce leaves out a refused record, the next one in that partition has a batch of its
+/// own. Its number is thus known, which tells a gap from a record that was edited since.
 
 #include <deque>
 #include <map>
@@ -52,6 +55,9 @@ class UnsavedTail {
                                                   std::optional<PartitionId> partition) const;
   [[nodiscard]] Result<EarlierFate> fate_of(const TopicInfo& topic, PartitionId partition,
                                             const ProducerRecord& record);
+  /// The record will not be sent. If another one was stored for it, this or a later has() fails.
+  [[nodiscard]] Result<void> note_left_out(const TopicInfo& topic, PartitionId partition,
+                                           const RecordOrigin& origin);
   /// Whether to drop the record. Errc::kConflict if another one was stored in its place.
   [[nodiscard]] Result<bool> has(const TopicInfo& topic, PartitionId partition,
                                  const ProducerRecord& record);
@@ -81,7 +87,7 @@ class UnsavedTail {
     std::deque<std::uint64_t> checksums;  ///< of the first batch's unmatched records
     bool loaded = false;                  ///< they are
     bool aligned = false;                 ///< no unmatched record precedes the checkpoint
-    std::optional<Offset> missed;  ///< the first record since the last match that was not found
+    std::optional<Offset> missed;  ///< the first record left out since the last complete batch
   };
   struct Ahead {
     std::map<TopicPartition, Found> partitions;
@@ -103,6 +109,10 @@ class UnsavedTail {
   [[nodiscard]] Result<void> load(const TopicInfo& topic, PartitionId partition, Found& found);
   [[nodiscard]] Result<Found*> seek(const TopicInfo& topic, PartitionId partition,
                                     const RecordOrigin& origin);
+  [[nodiscard]] std::optional<PartitionId> batch_ending_at(const TopicInfo& topic,
+                                                           const RecordOrigin& origin) const;
+  [[nodiscard]] Result<bool> accept_change(const TopicInfo& topic, PartitionId partition,
+                                           const RecordOrigin& origin, Offset changed);
 
   StoredBatches& log_;
   ResumeFile& file_;

@@ -1,6 +1,7 @@
 #include "backend/directory/replay_writer.h"
 
 #include <algorithm>
+#include <set>
 
 #include <fmt/format.h>
 
@@ -69,6 +70,14 @@ class ReplayWriter::Topic final : public TopicProducer {
   Result<EarlierFate> earlier_fate(PartitionId partition, const ProducerRecord& record) override {
     return owner_.tail_ ? owner_.tail_->fate_of(info_, partition, record) : EarlierFate::kUnknown;
   }
+  Result<void> leave_out(PartitionId partition, const RecordOrigin& origin) override {
+    if (!owner_.tail_ || owner_.transactions_ || !owner_.status_) return {};
+    gaps_.emplace(partition, origin.source);
+    Slot& slot = slots[partition];
+    if (owner_.note(owner_.tail_->note_left_out(info_, partition, origin)) && slot.builder)
+      owner_.note(owner_.append(*this, partition, slot));
+    return owner_.status_;
+  }
   std::int64_t sent() override { return sent_; }
   std::int64_t acknowledged() override { return owner_.status_ ? sent_ : 0; }
 
@@ -94,7 +103,10 @@ class ReplayWriter::Topic final : public TopicProducer {
                owner_.slot_for(*this, partition, r.origin, r.bytes() + kRecordOverhead));
     const std::size_t before = slot->builder->size();
     slot->builder->add(r.timestamp, r.key, r.value, r.headers);
-    return owner_.grown(*this, partition, *slot, before);
+    TRY(owner_.grown(*this, partition, *slot, before));
+    if (gaps_.empty() || gaps_.erase({partition, r.origin.source}) == 0 || !slot->builder)
+      return {};
+    return owner_.append(*this, partition, *slot);
   }
 
   std::optional<BatchBuilder::Taken> write_delimited(PartitionId partition,
@@ -106,7 +118,8 @@ class ReplayWriter::Topic final : public TopicProducer {
     // The last value may exceed the batch size, but must not take the batch past the topic's limit.
     value_max = std::min(value_max, batch_bytes / 2);
     if (batch_bytes < 4 * kRecordOverhead || text.find(delimiter) > value_max ||
-        (owner_.tail_ && owner_.tail_->is_ahead(first)))
+        (owner_.tail_ && owner_.tail_->is_ahead(first)) ||
+        gaps_.contains({partition, first.source}))
       return BatchBuilder::Taken{};
     BatchBuilder::Taken taken;
     const auto add_all = [&]() -> Result<void> {
@@ -123,6 +136,8 @@ class ReplayWriter::Topic final : public TopicProducer {
 
   ReplayWriter& owner_;
   std::int64_t sent_ = 0;
+  /// Where the last record of a source was left out, so that its next one gets a batch of its own.
+  std::set<std::pair<PartitionId, std::int32_t>> gaps_;
 };
 
 ReplayWriter::ReplayWriter(Store& store, const ProducerOptions& options)

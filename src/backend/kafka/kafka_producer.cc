@@ -53,6 +53,9 @@ class KafkaProducer::Topic final : public TopicProducer {
   Result<EarlierFate> earlier_fate(PartitionId partition, const ProducerRecord& record) override {
     return owner_.tail_ ? owner_.tail_->fate_of(info_, partition, record) : EarlierFate::kUnknown;
   }
+  Result<void> leave_out(PartitionId partition, const RecordOrigin& origin) override {
+    return owner_.tail_ ? owner_.tail_->note_left_out(info_, partition, origin) : Result<void>();
+  }
 
   bool write(PartitionId partition, const ProducerRecord& record) override {
     if (is_ahead(record.origin)) {
