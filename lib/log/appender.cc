@@ -597,7 +597,7 @@ Result<void> Appender::sync() {
   if (!state_ || (synced_file ? synced_file != synced_file_ : file != tail_.file)) return {};
   synced_offset_ = std::max(synced_offset_, end);
   // The records are stored either way: a failure only leaves an older recovery point.
-  if (synced_file) (void)write_synced_end(*synced_file, *state_, end);
+  synced_recorded_ = synced_file && write_synced_end(*synced_file, *state_, end);
   return {};
 }
 
@@ -649,6 +649,8 @@ Result<void> Appender::lower_recovery_point(Offset limit) {
 Result<void> Appender::close(std::int64_t least_bytes, bool only_then) {
   const std::lock_guard guard(mutex_);
   if (failed_ || !open_ || !state_ || state_->checkpoint >= synced_offset_) return {};
+  const bool may_skip = only_then && synced_recorded_;
+  if (may_skip && synced_end_ < least_bytes) return {};
   if (parked_ && !unpark()) {
     open_ = false;
     return {};
@@ -657,7 +659,7 @@ Result<void> Appender::close(std::int64_t least_bytes, bool only_then) {
   const std::int64_t from =
       point <= tail_.base ? 0 : position_for(env_.fs, place_.dir, tail_.base, *tail_.file, point);
   const bool much = synced_end_ - from >= least_bytes;
-  if (only_then && !much) return {};
+  if (may_skip && !much) return {};
   TRY_ASSIGN(const auto operation, env_.locks.begin());
   TRY_ASSIGN(const auto byte, env_.locks.lock_append(place_.topic, place_.partition));
   // Only the folder that was written to: it may have been deleted and made again since.

@@ -111,7 +111,7 @@ class Appender {
   static constexpr std::int64_t kMuch = std::int64_t{1} << 20;
   /// Makes the recovery point of the last sync() durable. Leaving it out costs time after a power
   /// cut, never safety. The indexes are synced with it where that spares `least_bytes` of checking;
-  /// with `only_then` nothing is done otherwise.
+  /// with `only_then` nothing is done otherwise, provided that spool.synced has that point.
   [[nodiscard]] Result<void> close(std::int64_t least_bytes = kMuch, bool only_then = false);
 
   /// Closes the files until the next call, which finds them again without reading the log. What is
@@ -220,6 +220,7 @@ class Appender {
   /// is ours.
   std::int64_t synced_end_ = 0;
   std::int64_t ours_from_ = 0;
+  bool synced_recorded_ = false;       ///< spool.synced has the end of the last sync()
   Offset synced_offset_;               ///< the log end that the last successful sync() covered
   std::shared_ptr<File> synced_file_;  ///< spool.synced; null if it could not be opened
 

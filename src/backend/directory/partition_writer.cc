@@ -283,7 +283,7 @@ Result<void> PartitionWriter::sync_there(const Unsynced& what) {
 }
 
 Result<void> PartitionWriter::close() {
-  auto closed = appender_.close();
+  auto closed = appender_.close(Appender::kMuch, true);
   // How far the log is on disk is the server's to write down then.
   if (!closed && is_servers(closed.error(), true)) return {};
   return closed;
