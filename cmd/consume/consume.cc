@@ -12,6 +12,7 @@
 #include "backend/time_merge.h"
 #include "cli/progress.h"
 #include "commands.h"
+#include "consume/batch_search.h"
 #include "endpoint/endpoint.h"
 #include "endpoint/offset_reset.h"
 #include "pipeline/command.h"
@@ -92,7 +93,7 @@ class ConsumeLoop {
   }
   Result<void> apply_tail(const std::string& topic);
   bool skips(ConsumedPartition& p);
-  void deliver(ConsumedPartition& p, bool bulk);
+  void deliver(ConsumedPartition& p, bool bulk, bool may_match = true);
   Result<void> read_turn(ConsumedPartition& p);
   Result<void> read_round();
   Result<void> start_assigned() {
@@ -176,8 +177,8 @@ bool ConsumeLoop::skips(ConsumedPartition& p) {
   return true;
 }
 
-void ConsumeLoop::deliver(ConsumedPartition& p, bool bulk) {
-  if (const auto record = decoder_.select(p, p.counted); !record) {
+void ConsumeLoop::deliver(ConsumedPartition& p, bool bulk, bool may_match) {
+  if (const auto record = decoder_.select(p, p.counted, may_match); !record) {
     const auto why = group_.dead_letter ? decoder_.take_undecodable() : std::nullopt;
     if (!why) decode_error_ = record.error();
     if (!why || !sink_->reject(p, *why)) stop_ = true;
@@ -196,6 +197,18 @@ Result<void> ConsumeLoop::read_turn(ConsumedPartition& p) {
   bool active = bulk && (!context_.printer.filters() || context_.account().has_taken()) &&
                 sink_->deliver_segments(p);
   const std::int64_t turn_end = p.bytes() + (group_.commits() ? kGroupTurnBytes : kTurnBytes);
+  const std::string_view literal = bulk && !options_.schemas.any() && context_.account().has_taken()
+                                       ? context_.printer.required()
+                                       : "";
+  BatchSearch search(literal);
+  Offset searched(-1);
+  const auto may_match = [&] {
+    const RecordIterator* const rest = literal.empty() ? nullptr : p.rest_of_batch();
+    if (rest == nullptr) return true;
+    if (const Offset base = p.batch().base_offset; std::exchange(searched, base) != base)
+      search = BatchSearch(literal);
+    return search.may_match(p.record(), *rest);
+  };
   for (bool more = !active; more;) {
     auto next = p.next();
     // The sink completes the records before a loss that --strict does not pass.
@@ -207,7 +220,7 @@ Result<void> ConsumeLoop::read_turn(ConsumedPartition& p) {
     TRY_ASSIGN(more, std::move(next));
     if (!more) break;
     active = true;
-    if (bulk || !skips(p)) deliver(p, bulk);
+    if (bulk || !skips(p)) deliver(p, bulk, may_match());
     more = !stop_ && context_.records != options_.count && sink_->accepts(p) &&
            (p.bytes() < turn_end || !p.between_batches());
   }
@@ -387,6 +400,7 @@ void ConsumeLoop::report_blocked() {
 /// Waits while the downstream process drains the pipe. Returns the records that it left there.
 std::int64_t ConsumeLoop::await_pipe_reader() {
   std::int64_t before = -1;
+  int pause_ms = 1;
   std::optional<LongWait> waiting;
   for (std::int64_t since = steady_ms();;) {
     // Checked first, so that a reader that takes the last record and exits has left nothing.
@@ -409,7 +423,8 @@ std::int64_t ConsumeLoop::await_pipe_reader() {
       const auto released = subscription_.release_revoked([](int /*id*/) { return false; });
       if (!released) return left;
     }
-    wait_for({}, Committer::kPipeTickMs);
+    wait_for({}, pause_ms);
+    pause_ms = std::min(2 * pause_ms, Committer::kPipeTickMs);
   }
 }
 

@@ -7,7 +7,7 @@
 
 #include "backend/relay.h"
 #include "backend/signals.h"
-#include "format/byte_scan.h"
+#include "consume/batch_search.h"
 #include "format/parsed_record.h"
 #include "log/find_batch.h"
 #include "record/batch.h"
@@ -40,6 +40,7 @@ struct Reached {
 
 /// What both threads share, each at its turn.
 struct Run {
+  RecordStream& stream;
   const Cursor& cursor;
   const TopicPartition& at;
   const std::string_view required;
@@ -55,7 +56,7 @@ struct Run {
 
 class PrintHand {
  public:
-  PrintHand(Run& run, const Printer& printer) : run_(run), printer_(printer) {
+  PrintHand(Run& run, const Printer& printer) : run_(run), printer_(printer), done_(run.printed) {
     if (!printer.plain()) formatted_.reserve(2 * kFormattedMax);
   }
 
@@ -76,6 +77,7 @@ class PrintHand {
       there += *rest;
     }
     begin_ = run_.taken;
+    delivers_.clear();
     std::size_t whole = 0;
     while (there - whole >= kBatchHeaderBytes) {
       const BatchHeader h = BatchHeader::decode(in_.data() + whole);
@@ -84,6 +86,11 @@ class PrintHand {
       if (offset_grown(run_.file, h, run_.taken.position + static_cast<std::int64_t>(end),
                        run_.taken.next, in_.bytes().first(there).subspan(end)))
         break;  // the cursor tells
+      // This thread's last piece is printed; that of the other may still end the run.
+      using Verdict = TransactionFilter::Verdict;
+      const Verdict verdict = run_.stream.verdict(h, done_.next).value_or(Verdict::kUndecided);
+      if (verdict == Verdict::kUndecided || (verdict == Verdict::kDeliver && h.control())) break;
+      delivers_.push_back(verdict == Verdict::kDeliver);
       whole = end;
       run_.taken.next = h.next_offset();
       if (!printer_.plain() && h.codec() != Codec::kNone && whole >= kCompressedPiece) break;
@@ -100,9 +107,10 @@ class PrintHand {
     done_ = begin_;
     done_.records = done_.read = 0;
     Bytes left = in_.bytes();
-    for (sound_ = true; sound_ && !left.empty();) {
-      sound_ = print_batch(left);
-      if (sound_) complete_ = text().size();
+    for (const bool delivers : delivers_) {
+      sound_ = pass_batch(left, delivers);
+      if (!sound_) break;
+      complete_ = text().size();
     }
   }
 
@@ -124,15 +132,23 @@ class PrintHand {
   }
 
   [[nodiscard]] bool takes(const BatchHeader& h, Offset due) const {
-    return h.plausible() && h.size() <= kPrintedBatchMax && !h.control() && !h.transactional() &&
-           run_.cursor.accepts(h, due) && h.next_offset() <= run_.limit;
+    return h.plausible() && h.size() <= kPrintedBatchMax && run_.cursor.accepts(h, due) &&
+           h.next_offset() <= run_.limit;
   }
 
   /// The batch at the front of `left`; false when something is wrong with it.
-  [[nodiscard]] bool print_batch(Bytes& left) {
+  [[nodiscard]] bool pass_batch(Bytes& left, bool delivers) {
     BatchView batch;
     if (check_batch(left, batch.header) != BatchState::kWhole) return false;
     batch.bytes = left.first(static_cast<std::size_t>(batch.header.size()));
+    if (delivers && !print_batch(batch)) return false;
+    left = left.subspan(batch.bytes.size());
+    done_.position += batch.header.size();
+    done_.next = batch.header.next_offset();
+    return true;
+  }
+
+  [[nodiscard]] bool print_batch(const BatchView& batch) {
     auto records = open_records(batch, decompressor_,
                                 printer_.plain() ? kDecompressedMax : kFormattedMax, scratch_);
     if (!records) return false;
@@ -145,9 +161,6 @@ class PrintHand {
       return false;
     }
     if (!records->ok()) return false;
-    left = left.subspan(batch.bytes.size());
-    done_.position += batch.header.size();
-    done_.next = batch.header.next_offset();
     done_.records += count;
     done_.read += batch.header.count;
     return true;
@@ -169,18 +182,9 @@ class PrintHand {
       if (!run_.values_only) return records.next();
       return records.next_value(bare.value) ? &bare : nullptr;
     };
-    // One search of the batch rules out all values before the next occurrence of the literal.
-    const std::string_view required = run_.required;
-    const char* found = nullptr;
+    BatchSearch search(run_.required);
     while (const RecordView* const record = next()) {
-      if (!required.empty() && record->value) {
-        const char* const value = record->value->data();
-        if (found == nullptr || found < value) {
-          const std::string_view rest(value, reinterpret_cast<const char*>(records.block_end()));
-          found = value + std::min(find_literal(rest, required), rest.size());
-        }
-        if (found >= value + record->value->size()) continue;
-      }
+      if (!search.may_match(*record, records)) continue;
       if (printer_.judge(*record) != Printer::Verdict::kWanted) continue;
       if (formatted_.size() > kFormattedMax ||
           content_bytes(record->key, record->value, *record->headers) > kFormattedRecordMax)
@@ -195,9 +199,10 @@ class PrintHand {
   Run& run_;
   const Printer& printer_;
   Buffer in_;
-  Buffer out_;                ///< output of a plain printer
-  std::string formatted_;     ///< output of any other
-  std::size_t complete_ = 0;  ///< bytes of output from complete batches
+  std::vector<bool> delivers_;  ///< for each batch of in_: false if it is aborted or a marker
+  Buffer out_;                  ///< output of a plain printer
+  std::string formatted_;       ///< output of any other
+  std::size_t complete_ = 0;    ///< bytes of output from complete batches
   Buffer scratch_;
   Decompressor decompressor_;
   Reached begin_;
@@ -235,8 +240,8 @@ std::optional<PrintRun::Counts> PrintRun::print(RecordStream& stream, const Topi
   const auto st = place->file->stat();
   if (!st || st->size - place->position < kRunBytesMin) return std::nullopt;
   const Reached begin{place->position, place->next, 0};
-  Run run{*cursor,     at,    required_,       values_only_, output_, before_write_,
-          place->file, limit, place->position, begin,        begin};
+  Run run{stream,        *cursor,     at,    required_,       values_only_, output_,
+          before_write_, place->file, limit, place->position, begin,        begin};
   PrintHand one(run, printers_[0]);
   PrintHand other(run, printers_[1]);
   Relay().run(one, other);

@@ -3,8 +3,8 @@
 /// takes whole pieces of the log from reading to writing: a piece that went from thread to thread
 /// would go from one processor's cache to the other's, which can take longer than all the rest.
 ///
-/// Only what is plainly in order is taken: whole batches without a transaction, each where it is
-/// due. Whatever else comes, and whatever is wrong, ends the run before it, and is the caller's.
+/// Only what is plainly in order is taken: whole batches outside open transactions, each where it
+/// is due. Whatever else comes, and whatever is wrong, ends the run before it, and is the caller's.
 
 #include <cstdint>
 #include <functional>

@@ -48,21 +48,24 @@ Result<RecordStream::Step> RecordStream::next() {
   }
 }
 
+Result<TransactionFilter::Verdict> RecordStream::verdict(const BatchHeader& header,
+                                                         Offset keep_from) {
+  if (header.control() ? options_.control : !options_.read_committed)
+    return TransactionFilter::Verdict::kDeliver;
+  return filter_.judge(header, cursor_.remote_segment(), keep_from);
+}
+
 /// Decides about the cursor's batch; opens it when its records are to be given out.
 Result<std::optional<RecordStream::Step>> RecordStream::open_batch() {
   const BatchHeader& h = batch();
   held_ = true;  // until it is decided: after an error it is asked again
-  bool wanted = !h.control() || options_.control;
-  if (!h.control() && options_.read_committed) {
-    TRY_ASSIGN(const auto verdict, filter_.judge(h, cursor_.remote_segment()));
-    if (verdict == TransactionFilter::Verdict::kUndecided) {
-      position_ = std::max(position_, h.base_offset);
-      return std::optional(Step::kUndecided);
-    }
-    wanted = verdict == TransactionFilter::Verdict::kDeliver;
+  TRY_ASSIGN(const auto decided, verdict(h, h.base_offset));
+  if (decided == TransactionFilter::Verdict::kUndecided) {
+    position_ = std::max(position_, h.base_offset);
+    return std::optional(Step::kUndecided);
   }
   held_ = false;
-  if (!wanted || h.next_offset() <= position_) {
+  if (decided == TransactionFilter::Verdict::kDrop || h.next_offset() <= position_) {
     position_ = std::max(position_, h.next_offset());
     return std::optional<Step>();
   }

@@ -44,6 +44,10 @@ class RecordStream {
   /// where next() has to go on first. go_on() is to be called here, with the bytes that were read.
   [[nodiscard]] const Cursor* at_next_batch();
   void go_on(std::int64_t position, Offset next, std::int64_t bytes);
+  /// Whether the stream would deliver a batch of the cursor's segment. Such a reader asks for each
+  /// batch in order, and calls go_on() with `keep_from` or a later offset.
+  [[nodiscard]] Result<TransactionFilter::Verdict> verdict(const BatchHeader& header,
+                                                           Offset keep_from);
 
   /// Whether the records of the batch at hand are all given out.
   [[nodiscard]] bool between_batches() const { return !records_ || records_->left() == 0; }

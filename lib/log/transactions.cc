@@ -1,6 +1,7 @@
 #include "log/transactions.h"
 
 #include <algorithm>
+#include <array>
 
 #include <fmt/format.h>
 
@@ -20,18 +21,21 @@ constexpr std::size_t kSnapshotHeadBytes = 10;
 constexpr std::size_t kFirstOffsetField = 38;
 constexpr std::size_t kScanAheadChunk = std::size_t{32} << 10;
 constexpr std::int64_t kCatchUpBytesMax = std::int64_t{128} << 10;
+/// Reading a smaller batch costs less than a system call for its header.
+constexpr std::int64_t kSkippedBatchMin = std::int64_t{8} << 10;
 
 }  // namespace
 
-std::optional<bool> TransactionFilter::known(std::int64_t producer_id, Offset at) {
+std::optional<bool> TransactionFilter::known(std::int64_t producer_id, Offset at,
+                                             Offset keep_from) {
   const auto found = ends_.find(producer_id);
   if (found == ends_.end()) return std::nullopt;
   auto& ends = found->second;
-  // Batches come in order: an end before this one will not be asked for again.
-  while (!ends.empty() && ends.front().marker <= at)
+  while (!ends.empty() && ends.front().marker <= keep_from)
     ends.pop_front();
-  if (!ends.empty()) return ends.front().committed;
-  ends_.erase(found);
+  const auto end = std::ranges::upper_bound(ends, at, {}, &End::marker);
+  if (end != ends.end()) return end->committed;
+  if (ends.empty()) ends_.erase(found);
   return std::nullopt;
 }
 
@@ -42,8 +46,36 @@ void TransactionFilter::drop_ends_below(Offset offset) {
   ends_max_ = std::max(kFewProducers, 2 * ends_.size());
 }
 
+/// Moves ahead_ past data batches by their headers. No CRC is checked, so the next header must
+/// confirm each length. Beyond the recovery point, a torn batch may void the markers after it.
+void TransactionFilter::skip_large_batches() {
+  const auto from = ahead_->next_place();
+  if (!from || ahead_->remote_segment() != nullptr) return;
+  if (!recovery_point_) {
+    const auto state = read_state(env_.fs, place_.dir);
+    recovery_point_ = state && *state ? (*state)->trusted_point() : Offset(0);
+  }
+  Cursor::Place reached = *from;
+  std::int64_t position = from->position;
+  for (Offset due = from->next; due <= *recovery_point_;) {
+    std::array<std::byte, kBatchHeaderBytes> raw{};
+    if (from->file->read_at(raw, position).value_or(0) < raw.size()) break;
+    const BatchHeader header = BatchHeader::decode(raw.data());
+    if (!header.plausible() || header.base_offset != due) break;
+    reached.position = position;
+    reached.next = due;
+    if (header.control() || header.size() < kSkippedBatchMin) break;
+    position += header.size();
+    due = header.next_offset();
+  }
+  // Anything nearer may be in the cursor's buffer.
+  if (reached.position - from->position >= std::int64_t{kScanAheadChunk})
+    ahead_->go_on(reached.position, reached.next);
+}
+
 Result<TransactionFilter::Verdict> TransactionFilter::judge(const BatchHeader& header,
-                                                            const RemoteSegment* remote) {
+                                                            const RemoteSegment* remote,
+                                                            std::optional<Offset> keep_from) {
   if (header.control()) return Verdict::kDrop;
   if (!header.transactional()) return Verdict::kDeliver;
   if (remote != nullptr) {
@@ -60,14 +92,16 @@ Result<TransactionFilter::Verdict> TransactionFilter::judge(const BatchHeader& h
                          at->second <= header.base_offset;
     return aborted ? Verdict::kDrop : Verdict::kDeliver;
   }
-  for (;;) {
-    if (const auto committed = known(header.producer_id, header.base_offset))
+  const Offset oldest = keep_from.value_or(header.base_offset);
+  for (std::int64_t last_size = header.size();;) {
+    if (const auto committed = known(header.producer_id, header.base_offset, oldest))
       return *committed ? Verdict::kDeliver : Verdict::kDrop;
     // Catching up is cheaper than a new cursor, unless the reader has gone far ahead.
     if (!ahead_ || (passed_bytes_ > kCatchUpBytesMax && ahead_->next_offset() < header.base_offset))
       ahead_.emplace(env_, place_, header.base_offset, kScanAheadChunk);
     TRY(env_.go_on());
     const bool behind = ahead_->next_offset() < header.base_offset;
+    if (!behind && last_size >= kSkippedBatchMin) skip_large_batches();
     const auto stepped = next_whole(*ahead_);
     if (!stepped && behind) {  // what lies between may have been offloaded
       ahead_.reset();
@@ -76,6 +110,7 @@ Result<TransactionFilter::Verdict> TransactionFilter::judge(const BatchHeader& h
     TRY_ASSIGN(const Cursor::Step step, stepped);
     if (step == Cursor::Step::kEnd) return Verdict::kUndecided;
     const BatchView& batch = ahead_->batch();
+    last_size = batch.header.size();
     const bool passed = batch.header.base_offset < header.base_offset;
     passed_bytes_ = passed ? passed_bytes_ + batch.header.size() : 0;
     if (passed) continue;
@@ -86,7 +121,7 @@ Result<TransactionFilter::Verdict> TransactionFilter::judge(const BatchHeader& h
     if (!type) continue;  // a marker that cannot be read ends nothing
     if (*type != kControlAbort && *type != kControlCommit) continue;
     ends_[batch.header.producer_id].push_back({batch.header.base_offset, *type == kControlCommit});
-    if (ends_.size() > ends_max_) drop_ends_below(header.base_offset);
+    if (ends_.size() > ends_max_) drop_ends_below(oldest);
   }
 }
 

@@ -26,9 +26,11 @@ class TransactionFilter {
     kDrop,       ///< aborted, or a control batch
     kUndecided,  ///< its transaction has no end yet: the reader stops here
   };
-  /// Batches must be asked for in offset order. `remote` is the segment of an offloaded batch.
+  /// Batches must be asked for in offset order, but those from `keep_from` on may be asked for
+  /// again. `remote` is the segment of an offloaded batch.
   [[nodiscard]] Result<Verdict> judge(const BatchHeader& header,
-                                      const RemoteSegment* remote = nullptr);
+                                      const RemoteSegment* remote = nullptr,
+                                      std::optional<Offset> keep_from = {});
   /// Gives file and memory back until the next call of judge().
   void park() {
     if (ahead_) ahead_->park();
@@ -39,12 +41,14 @@ class TransactionFilter {
     Offset marker;
     bool committed = false;
   };
-  [[nodiscard]] std::optional<bool> known(std::int64_t producer_id, Offset at);
+  [[nodiscard]] std::optional<bool> known(std::int64_t producer_id, Offset at, Offset keep_from);
+  void skip_large_batches();
   void drop_ends_below(Offset offset);
 
   const LogEnv& env_;
   const PartitionPlace& place_;
   std::optional<Cursor> ahead_;
+  std::optional<Offset> recovery_point_;
   std::int64_t passed_bytes_ = 0;  ///< that ahead_ has read in a row while behind the reader
   std::map<std::int64_t, std::deque<End>> ends_;  ///< per producer, ascending
   std::size_t ends_max_ = 0;    ///< above this count, passed producers are dropped

@@ -22,8 +22,11 @@ class RecordDecoder {
   /// The reader's current record in the form to print, valid until the next call; the caller must
   /// settle it. Null if it is filtered out or skipped, which is counted once: `counted` is the
   /// partition's offset after the last such record. An error names the record.
-  [[nodiscard]] Result<const RecordView*> select(const PartitionReader& reader, Offset& counted) {
-    TRY_ASSIGN(const Printer::Verdict verdict, judge(reader));
+  /// `may_match` is false if the caller knows that --grep rejects it.
+  [[nodiscard]] Result<const RecordView*> select(const PartitionReader& reader, Offset& counted,
+                                                 bool may_match = true) {
+    TRY_ASSIGN(const Printer::Verdict verdict,
+               may_match ? judge(reader) : Printer::Verdict::kFiltered);
     if (verdict != Printer::Verdict::kWanted) {
       TRY(drop(reader, verdict, counted));
       return nullptr;

@@ -27,6 +27,8 @@ namespace {
 /// A little more than a broker waits before it aborts the transaction of a dead producer.
 constexpr std::int64_t kUnstableOffsetsMaxMs = 70'000;
 constexpr int kUnstableOffsetsPollMs = 20;
+/// Closing an inotify watch delays the exit, so a shorter run polls for other members instead.
+constexpr std::int64_t kWatchMembersAfterMs = 1000;
 
 class DirectoryConsumer final : public Consumer {
  public:
@@ -105,7 +107,7 @@ class DirectoryConsumer final : public Consumer {
   void prepare_wait(WaitSet& wait) override {
     reads_.prepare_wait(wait);
     if (!member_) return;
-    member_->watch();
+    if (options.follow || steady_ms() - opened_ms_ >= kWatchMembersAfterMs) member_->watch();
     member_->add_fds(wait.fds);
     wait.at_most(member_->due_in_ms());
   }
@@ -166,6 +168,7 @@ class DirectoryConsumer final : public Consumer {
   }
   Result<void> check_not_restored(const TopicPartition& at);
 
+  const std::int64_t opened_ms_ = steady_ms();
   Store& store_;
   DirectoryReads reads_;
   OffsetStore offsets_;
