@@ -131,14 +131,17 @@ Result<bool> Replayer::push_out() {
 }
 
 Result<Replayer::Flow> Replayer::wait_until_due(const RecordView& record) {
-  if (!pacer_.paces()) {
-    looks_ += 1 + (record.value ? std::ssize(*record.value) / kBytesPerCount : 0);
-    if (looks_ >= kRecordsPerLook) TRY(look_after(Pacer::now_ns()));
-    return Flow::kOn;
+  if (!pacer_.is_overdue(record.timestamp)) {
+    const std::int64_t now = Pacer::now_ns();
+    if (const std::int64_t due = pacer_.due_ns(record.timestamp, now); due > now) return wait(due);
   }
+  looks_ += 1 + (record.value ? std::ssize(*record.value) / kBytesPerCount : 0);
+  return looks_ < kRecordsPerLook ? Flow::kOn : end_block();
+}
+
+/// After kRecordsPerLook records without a wait.
+Result<Replayer::Flow> Replayer::end_block() {
   const std::int64_t now = Pacer::now_ns();
-  const std::int64_t due = pacer_.due_ns(record.timestamp, now);
-  if (due > now) return wait(due);
   if (open_since_ns_ != 0 && now - open_since_ns_ > kLingerNs) {
     TRY_ASSIGN(const bool good, push_out());
     if (!good) return Flow::kStop;
@@ -149,6 +152,7 @@ Result<Replayer::Flow> Replayer::wait_until_due(const RecordView& record) {
 
 /// Waits for the next record's time; what is done stays where it can be seen.
 Result<Replayer::Flow> Replayer::wait(std::int64_t due) {
+  last_record_ns_ = Pacer::now_ns();
   TRY_ASSIGN(const bool good, push_out());
   if (!good) return Flow::kStop;
   for (;;) {
@@ -266,12 +270,10 @@ Result<Replayer::Flow> Replayer::handle(ReplaySource& source) {
       TRY_ASSIGN(const bool good, emit(source, target_ == nullptr ? *selected : record, partition));
       if (!good) return Flow::kStop;
     }
-    if (pacer_.paces()) {
-      last_record_ns_ = Pacer::now_ns();
-      if (open_since_ns_ == 0) open_since_ns_ = last_record_ns_;
-    }
+    if (pacer_.paces() && open_since_ns_ == 0) open_since_ns_ = Pacer::now_ns();
   } else if (++looks_ >= kRecordsPerLook) {
-    TRY(look_after(Pacer::now_ns()));
+    TRY_ASSIGN(const Flow flow, end_block());
+    if (flow == Flow::kStop) return flow;
   }
   // A log loses whole batches, so one record of each is witness enough.
   if (file_ != nullptr && (!source.last || source.last->offset < source.batch().base_offset ||

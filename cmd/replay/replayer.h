@@ -202,6 +202,7 @@ class Replayer {
   [[nodiscard]] Result<void> checkpoint(Producer::Save save = Producer::Save::kBeside);
   [[nodiscard]] Result<Flow> handle(ReplaySource& source);
   [[nodiscard]] Result<Flow> wait_until_due(const RecordView& record);
+  [[nodiscard]] Result<Flow> end_block();
   [[nodiscard]] Result<Flow> wait(std::int64_t due);
   [[nodiscard]] Result<bool> emit(ReplaySource& source, const RecordView& record,
                                   PartitionId partition);

@@ -47,23 +47,33 @@ void TimeMerge::account(PartitionReader& reader) {
 
 Result<void> TimeMerge::advance(PartitionReader& reader) {
   TRY_ASSIGN(const bool got, reader.next());
-  if (got) {
+  enqueue(reader, got);
+  return {};
+}
+
+void TimeMerge::enqueue(PartitionReader& reader, bool has_record) {
+  if (has_record) {
     heads_.push({reader.time(), &reader});
   } else {
     reader.close();
   }
   account(reader);
-  return {};
 }
 
 Result<PartitionReader*> TimeMerge::next() {
+  if (PartitionReader* const reader = std::exchange(current_, nullptr)) {
+    const bool same_batch = !reader->between_batches();
+    TRY_ASSIGN(const bool got, reader->next());
+    if (got && same_batch && (heads_.empty() || heads_.top() > Head{reader->time(), reader}))
+      return current_ = reader;
+    enqueue(*reader, got);
+  }
   for (PartitionReader* reader : unopened_)
     reader->expect(Access::kMerged);
   for (PartitionReader* reader : std::exchange(unopened_, {})) {
     TRY(reader->open(reader->start, Access::kMerged, open_max_));
     TRY(advance(*reader));
   }
-  if (current_ != nullptr) TRY(advance(*std::exchange(current_, nullptr)));
   while (!heads_.empty()) {
     const Head head = heads_.top();
     heads_.pop();

@@ -33,6 +33,7 @@ class TimeMerge {
   };
 
   [[nodiscard]] Result<void> advance(PartitionReader& reader);
+  void enqueue(PartitionReader& reader, bool has_record);
   void account(PartitionReader& reader);
 
   std::vector<PartitionReader*> unopened_;

@@ -22,6 +22,7 @@ std::int64_t Pacer::now_ns() {
 
 std::int64_t Pacer::due_ns(TimestampMs timestamp, std::int64_t now) {
   if (!speed_ || timestamp == kNoTimestamp) return 0;
+  last_ns_ = now;
   if (!origin_ns_) {
     origin_ns_ = now;
     first_ = timestamp;

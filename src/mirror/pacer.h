@@ -19,6 +19,11 @@ class Pacer {
   /// When a record of this time is due, in nanoseconds of the monotonic clock; never negative. The
   /// first one is due now. A record without a time, or older than the first, is due at once.
   [[nodiscard]] std::int64_t due_ns(TimestampMs timestamp, std::int64_t now);
+  /// Whether such a record was already due at the last due_ns(), which spares reading the clock.
+  [[nodiscard]] bool is_overdue(TimestampMs timestamp) {
+    return !speed_ || timestamp == kNoTimestamp ||
+           (origin_ns_ && due_ns(timestamp, last_ns_) <= last_ns_);
+  }
 
   /// The monotonic clock.
   [[nodiscard]] static std::int64_t now_ns();
@@ -28,6 +33,7 @@ class Pacer {
  private:
   std::optional<double> speed_;
   std::optional<std::int64_t> origin_ns_;
+  std::int64_t last_ns_ = 0;
   TimestampMs first_;
 };
 
