@@ -44,6 +44,8 @@ class ExecRunner final : public Runner {
 
   bool take(const InputRecord& record) override;
   void reject(const InputRecord& record, const Failure& why) override;
+  std::int64_t lines_wanted(int id) const override;
+  void take_lines(const InputLines& lines) override;
   void end_run() override {
     for (auto& [id, lane] : lanes_)
       lane.jobs.back().close();
@@ -78,6 +80,8 @@ class ExecRunner final : public Runner {
   }
   bool caught_up() const { return lanes_.empty() && !context_.input.has_records(); }
   std::int64_t commands_max() const { return options_.jobs.value_or(kParallelPartitions); }
+  Job& filling_job(JobLane& lane, const TopicPartition& at);
+  void note_added(JobLane& lane, Job& job);
   void find_runnable(int id, JobLane& lane, std::vector<std::pair<Job*, int>>& out);
   Result<void> start_jobs();
   Result<void> start(JobLane& lane, Job& job);
@@ -110,7 +114,13 @@ class ExecRunner final : public Runner {
   bool told_unread_ = false;
   bool told_short_batch_ = false;
   Buffer output_;
+  Job::Buffers spare_;
 };
+
+LaneJob& ExecRunner::filling_job(JobLane& lane, const TopicPartition& at) {
+  if (!fills(lane)) lane.add(options_, at, ++serial_).reuse(std::exchange(spare_, {}));
+  return lane.jobs.back();
+}
 
 bool ExecRunner::take(const InputRecord& record) {
   if (const auto refusal = results_.refusal(record)) {
@@ -119,16 +129,36 @@ bool ExecRunner::take(const InputRecord& record) {
   }
   results_.records.warn_if_split(record, options_.batch > 1);
   JobLane& lane = lanes_[record.id];
-  Job& job = fills(lane) ? lane.jobs.back() : lane.add(options_, record.at, ++serial_);
+  Job& job = filling_job(lane, record.at);
   job.add(record, record.shown_key && results_.records.needs_keys(record.id));
   if (record.shown_key && !in_order()) lane.add_key(*record.shown_key);
+  note_added(lane, job);
+  return true;
+}
+
+std::int64_t ExecRunner::lines_wanted(int id) const {
+  if (options_.batch == 1 || options_.dead_letter || options_.keep_metadata ||
+      context_.rules.key_delimiter)
+    return 0;
+  const auto found = lanes_.find(id);
+  if (found == lanes_.end() || !fills(found->second)) return options_.batch;
+  return found->second.jobs.back().lines_wanted();
+}
+
+void ExecRunner::take_lines(const InputLines& lines) {
+  JobLane& lane = lanes_[lines.id];
+  Job& job = filling_job(lane, lines.at);
+  job.add_lines(lines, context_.rules.delimiter.front());
+  note_added(lane, job);
+}
+
+void ExecRunner::note_added(JobLane& lane, Job& job) {
   lane.recount(job);
   if (options_.pipe && job.fills_memory() && job.count() < options_.batch &&
       !std::exchange(told_short_batch_, true))
     context_.reporter().event(
         fmt::format("--batch {}: a run ends after {} records, to bound its memory", options_.batch,
                     job.count()));
-  return true;
 }
 
 void ExecRunner::reject(const InputRecord& record, const Failure& why) {
@@ -420,7 +450,10 @@ Result<void> ExecRunner::complete_front(int id, JobLane& lane) {
   }
   job.advance();
   job.schedule(Stage::kWaiting);
-  if (job.remaining() == 0) lane.drop_front();
+  if (job.remaining() > 0) return {};
+  lane.finish(job);
+  if (options_.batch > 1) spare_ = job.release_buffers();
+  lane.drop_front();
   return {};
 }
 

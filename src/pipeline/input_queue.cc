@@ -173,7 +173,7 @@ bool InputQueue::deliver_lines(Runner& runner, int id, const Entry& entry) {
   const char delimiter = rules_.delimiter.front();
   const Offset first = std::max(p.delivered, entry.first());
   const TimestampMs timestamp(entry.head.timestamp);
-  const std::int64_t wanted = runner.lines_wanted();
+  const std::int64_t wanted = runner.lines_wanted(id);
   const std::int64_t count = std::clamp<std::int64_t>(wanted, 1, entry.next() - first);
   std::string_view text = entry.lines().substr(p.within);
   if (first + count < entry.next())

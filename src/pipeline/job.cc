@@ -7,6 +7,8 @@ namespace {
 
 constexpr std::size_t kJobBytesMax = std::size_t{4} << 20;
 constexpr std::size_t kJobOriginalBytesMax = std::size_t{8} << 20;
+/// More than a block of InputLines has before its last line.
+constexpr std::size_t kJobBlockBytesMax = std::size_t{512} << 10;
 
 }  // namespace
 
@@ -26,6 +28,33 @@ void ExecJob::add(const InputRecord& record, bool traces_key) {
   input_.append(record.text).append(record.ending);
   traced_.add(record.partition, traces_key ? record.shown_key : std::nullopt);
   has_keys_ = has_keys_ || stored.key;
+}
+
+void ExecJob::add_lines(const InputLines& lines, char delimiter) {
+  if (entries_.empty()) partition_ = lines.partition;
+  std::size_t begin = 0;
+  for (std::int64_t i = 0; i < lines.count; ++i) {
+    entries_.push_back({lines.first + i, lines.timestamp, input_.size() + begin, std::nullopt});
+    begin = lines.text.find(delimiter, begin) + 1;
+  }
+  input_.append(lines.text);
+  traced_.add(lines.partition);
+}
+
+std::int64_t ExecJob::lines_wanted() const {
+  return input_.size() + kJobBlockBytesMax < kJobBytesMax ? options_.batch - remaining() : 0;
+}
+
+ExecJob::Buffers ExecJob::release_buffers() {
+  if (input_.capacity() > 3 * input_.size() || entries_.capacity() > 3 * entries_.size()) return {};
+  input_.clear();
+  entries_.clear();
+  return {std::move(input_), std::move(entries_)};
+}
+
+void ExecJob::reuse(Buffers buffers) {
+  input_ = std::move(buffers.input);
+  entries_ = std::move(buffers.entries);
 }
 
 bool ExecJob::fills_memory() const {

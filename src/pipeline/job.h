@@ -18,6 +18,13 @@ namespace spool {
 /// The command runs on the current range, which is the whole job at first. With --dead-letter, a
 /// range that fails is bisected. Ranges complete in offset order, so each can be committed.
 class ExecJob {
+  struct Entry {
+    Offset offset;
+    TimestampMs timestamp;
+    std::size_t input_begin = 0;
+    std::optional<std::string> key;
+  };
+
  public:
   ExecJob(const GroupOptions& options, TopicPartition partition)
       : at(std::move(partition)), options_(options) {}
@@ -27,6 +34,10 @@ class ExecJob {
 
   /// Only before the first run. `traces_key`: as ResultRecords::needs_keys().
   void add(const InputRecord& record, bool traces_key);
+  /// As add(), for at most lines_wanted() records. Not with --dead-letter or --keep-metadata.
+  void add_lines(const InputLines& lines, char delimiter);
+  /// 0 if it might become full in the middle of a block.
+  [[nodiscard]] std::int64_t lines_wanted() const;
   /// It takes no further record.
   void close() { closed_ = true; }
   [[nodiscard]] bool fills_memory() const;
@@ -64,13 +75,17 @@ class ExecJob {
   /// Completes the current range.
   void advance();
 
- private:
-  struct Entry {
-    Offset offset;
-    TimestampMs timestamp;
-    std::size_t input_begin = 0;
-    std::optional<std::string> key;
+  /// The memory of a completed job. If it were freed, the next job would fault it in again.
+  struct Buffers {
+    std::string input;
+    std::vector<Entry> entries;
   };
+  /// The last call. Returns nothing that was much too large for this job.
+  [[nodiscard]] Buffers release_buffers();
+  /// Before the first record.
+  void reuse(Buffers buffers);
+
+ private:
   [[nodiscard]] std::size_t end() const {
     return splits_.empty() ? entries_.size() : splits_.back();
   }

@@ -45,7 +45,7 @@ class PipeRunner final : public Runner {
   }
   bool accepts(int id) const override;
   bool take(const InputRecord& record) override;
-  std::int64_t lines_wanted() const override { return INT64_MAX; }
+  std::int64_t lines_wanted(int /*id*/) const override { return INT64_MAX; }
   void take_lines(const InputLines& lines) override;
   void end_run() override {
     if (phase_ == Phase::kTaking) close();

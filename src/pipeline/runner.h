@@ -135,7 +135,7 @@ class Runner {
   virtual void reject(const InputRecord& /*record*/, const Failure& /*why*/) { CHECK(false); }
   /// If it accepts(): how many records it takes without being asked again, singly or as
   /// InputLines. 0 if it needs each record by itself.
-  [[nodiscard]] virtual std::int64_t lines_wanted() const { return 0; }
+  [[nodiscard]] virtual std::int64_t lines_wanted(int /*id*/) const { return 0; }
   virtual void take_lines(const InputLines& /*lines*/) { CHECK(false); }
   /// With --pipe: the next record is not for the same command as the last.
   virtual void end_run() {}

@@ -164,7 +164,7 @@ bool RunnerSink::deliver_one(ConsumedPartition& p, const RecordView& shown) {
 bool RunnerSink::deliver(ConsumedPartition& p, const RecordView& record, bool bulk) {
   if (record.offset < p.overridden) context_.subscription.report_return(p);
   if (bulk && !record.key && context_.printer.plain())
-    if (const std::int64_t wanted = runner_->lines_wanted(); wanted > 1 && is_line(record))
+    if (const std::int64_t wanted = runner_->lines_wanted(p.id); wanted > 1 && is_line(record))
       return deliver_lines(p, wanted);
   return deliver_one(p, record);
 }

@@ -40,7 +40,7 @@ class StreamRunner final : public Runner {
 
   bool take(const InputRecord& record) override;
   void reject(const InputRecord& record, const Failure& why) override;
-  std::int64_t lines_wanted() const override {
+  std::int64_t lines_wanted(int /*id*/) const override {
     const bool singly =
         options_.tagged || options_.jobs > 1 || options_.dead_letter || options_.joblog;
     return singly || would_fill(kBlockBytesMax) ? 0 : allowed_ - sent_;
