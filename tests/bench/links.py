@@ -4,8 +4,8 @@
     links.py [--spool PROGRAM] [--quick] [--check] [--json] [--only NAME].. [--list]
 
 Options and output are those of run.py; --only runs single rows. The requests of each API go to stderr. The cluster
-is the warm one on loopback at $BENCH_BOOTSTRAP, where topics are created and deleted; or a new one of the `start`
-script beside $SPOOL_KAFKA, as in tests/kafka; or else spool serve. Needs kcat, strace and a C compiler.
+is the warm one on loopback at $BENCH_BOOTSTRAP or $BENCH_BROKERS, where topics are created and deleted; or a new one
+of the `start` script beside $SPOOL_KAFKA, as in tests/kafka; or else spool serve. Needs kcat, strace and a C compiler.
 """
 
 import atexit
@@ -38,6 +38,8 @@ KCAT_CONSUME = ["-C", "-e", "-Xqueued.min.messages=10000000", "-Xqueued.max.mess
 KCAT_READ_BYTES = 1024
 # After so many seconds a follower commits a line at once.
 PAUSE = 0.4
+# Seconds between the lines of a steady flow.
+FLOW_GAP = 0.01
 # spool's own defaults.
 KCAT_PRODUCE = ["-P", "-zzstd", "-Xcompression.level=1", "-Xenable.idempotence=true", "-Xpartitioner=murmur2_random"]
 EVERYDAY = ["-Xcompression.type=zstd", "-Xlinger.ms=5", "-Xbatch.size=200000", "-Xenable.idempotence=true",
@@ -47,8 +49,9 @@ EVERYDAY = ["-Xcompression.type=zstd", "-Xlinger.ms=5", "-Xbatch.size=200000", "
 @functools.cache
 def kafka_servers():
     launcher = os.environ.get("SPOOL_KAFKA")
-    if os.environ.get("BENCH_BOOTSTRAP") or not launcher:
-        return os.environ.get("BENCH_BOOTSTRAP")
+    given = os.environ.get("BENCH_BOOTSTRAP") or os.environ.get("BENCH_BROKERS")
+    if given or not launcher:
+        return given
     data = tempfile.mkdtemp(prefix="spool-bench-kafka.")
     atexit.register(shutil.rmtree, data, ignore_errors=True)
     environ = {**os.environ, "KAFKA_DATA": data}
@@ -283,44 +286,62 @@ class Links(run.Bench):
         yield self.ratio(name, self.pairs, lambda: self.seconds(self.ours("produce", topic), stdin=line),
                          lambda: self.seconds(self.kcat("-P", "-t", topic), stdin=line), 1)
 
-    def pipeline_delay(self, stages):
-        """Median seconds from appending a lone line to a file until a consumer of the second topic prints it."""
-        file, (first, second) = Path(self.fresh("followed")), self.topics(2, 1)
+    def pipeline_delay(self, stages, gap):
+        """Appends a line to a file every `gap` seconds. Returns the median milliseconds until a consumer of the
+        last stage's topic prints one, and the largest peak memory of a stage in MB."""
+        file, topics = Path(self.fresh("followed")), self.topics(2, 1)
         file.touch()
-        processes = [self.start(argv) for argv in stages(str(file), first, second)]
-        reader = self.start(self.kcat("-C", "-u", "-t", second, "-o", "beginning"))
-        warm_up, count = 20, 10 if self.quick else 100
+        processes = [self.start(argv) for argv in stages(str(file), *topics)]
+        reader = self.start(self.kcat("-C", "-u", "-t", topics[len(processes) - 1], "-o", "beginning"))
+        warm_up, count = round(8 / gap), max(round(12 / gap), 100) // (10 if self.quick else 1)
         written, delays, rest = [], [], b""
         with file.open("ab", buffering=0) as out:
             due = time.perf_counter()
-            deadline = due + 120 + (warm_up + count) * PAUSE
+            deadline = due + 120 + (warm_up + count) * gap
             while len(delays) < warm_up + count:
                 if time.perf_counter() > deadline:
                     raise SystemExit(f"links.py: only {len(delays)} lines came through the pipeline")
                 if time.perf_counter() >= due:
                     written.append(time.perf_counter())
                     out.write(b"%09d %s\n" % (len(written) - 1, b"x" * (KCAT_READ_BYTES - 11)))
-                    due += PAUSE
+                    due += gap
                 if select.select([reader.stdout], [], [], max(due - time.perf_counter(), 0))[0]:
                     *lines, rest = (rest + reader.stdout.read(1 << 16)).split(b"\n")
                     delays += [time.perf_counter() - written[int(line[:9])] for line in lines]
+        peak_kib = max(int(Path(f"/proc/{process.pid}/status").read_text().split("VmHWM:")[1].split()[0])
+                       for process in processes)
         for process in *processes, reader:
             self.stop(process)
-        return statistics.median(delays[warm_up:])
+        return statistics.median(delays[warm_up:]) * 1e3, peak_kib * 1024 / run.MB
+
+    def two_stages(self, file, first, second, *how):
+        return [self.ours("produce", first, file, "-f", "--resume", self.fresh("state"), *how),
+                self.ours("consume", first, "-f", "-g", self.new_name(), "--stream", "--exec", "cat", "--to", second,
+                          *how)]
+
+    def kcat_pipes(self, file, first, second):
+        return [["sh", "-c", " | ".join(map(shlex.join, commands))] for commands in (
+            [["tail", "-f", "-n+1", file], self.kcat("-P", "-t", first)],
+            [self.kcat("-C", "-u", "-t", first, "-o", "beginning"), ["cat"], self.kcat("-P", "-t", second)])]
+
+    def delay_rows(self, name, gap, ours, reference, limit):
+        delay, memory = self.pipeline_delay(ours, gap)
+        yield self.row(name, "ms", delay, self.pipeline_delay(reference, gap)[0], "ratio", limit)
+        yield self.row(f"{name}-memory", "MB", memory, 0, "most", MEMORY_MB_MAX)
 
     @on_cluster
     def worker_delay(self, name):
-        def ours(file, first, second):
-            return [self.ours("produce", first, file, "-f", "--resume", self.fresh("state")),
-                    self.ours("consume", first, "-f", "-g", self.new_name(), "--stream", "--exec", "cat",
-                              "--to", second)]
+        yield from self.delay_rows(name, PAUSE, self.two_stages, self.kcat_pipes, 2)
 
-        def pipes(file, first, second):
-            return [["sh", "-c", " | ".join(map(shlex.join, commands))] for commands in (
-                [["tail", "-f", "-n+1", file], self.kcat("-P", "-t", first)],
-                [self.kcat("-C", "-u", "-t", first, "-o", "beginning"), ["cat"], self.kcat("-P", "-t", second)])]
+    @on_cluster
+    def flow_stages(self, name):
+        """Two stages against the first alone."""
+        yield from self.delay_rows(name, FLOW_GAP, self.two_stages, lambda *ends: self.two_stages(*ends)[:1], 1.4)
 
-        yield self.row(name, "ms", self.pipeline_delay(ours) * 1e3, self.pipeline_delay(pipes) * 1e3, "ratio", 2)
+    @on_cluster
+    def flow_linger(self, name):
+        yield from self.delay_rows(name, FLOW_GAP, lambda *ends: self.two_stages(*ends, "--linger", 0),
+                                   self.kcat_pipes, 3.5)
 
     @on_cluster
     def resume_syncs(self, name):
@@ -348,7 +369,7 @@ class Links(run.Bench):
              ("everyday-cpu", everyday_cpu),
              ("topics-groups", topics_groups), ("topics-json", topics_json), ("memory-replay", memory_replay),
              ("memory-stream", memory_stream), ("one-line", one_line), ("worker-delay", worker_delay),
-             ("resume-syncs", resume_syncs))
+             ("flow-stages", flow_stages), ("flow-linger", flow_linger), ("resume-syncs", resume_syncs))
 
 
 if __name__ == "__main__":
