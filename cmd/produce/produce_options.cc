@@ -447,10 +447,10 @@ void apply_linger(const Args& args, ProduceOptions& out) {
     if (!out.program.batched) out.producer.linger_ms.reset();
     return;
   }
-  out.commit_linger_ms = out.producer.linger_ms.value_or(0);
+  out.commit_linger_ms = out.producer.linger_ms;
   // A rest must not count as the idle time that ends the command.
   const auto timeout_ms = parse_duration_ms(args.value("timeout").value_or(""));
-  out.rest_ms = std::min(out.commit_linger_ms, timeout_ms.value_or(INT64_MAX) / 2);
+  out.rest_ms = std::min(out.commit_linger_ms.value_or(0), timeout_ms.value_or(INT64_MAX) / 2);
 }
 
 Result<void> read_program(const Args& args, ProduceOptions& out) {

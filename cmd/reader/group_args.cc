@@ -130,8 +130,10 @@ Result<void> read_exec_options(const Args& args, bool produce, GroupOptions& out
   if (const auto linger = args.value("linger"); linger && (out.exec || !produce)) {
     if (out.pipe && !args.has("follow"))
       return fail(Errc::kUsage, "with --pipe, --linger is the time between runs, and requires -f");
-    std::int64_t& linger_ms = out.pipe || out.batched ? out.linger_ms : out.commit_linger_ms;
-    TRY_ASSIGN(linger_ms, read_exec_duration("linger", *linger, 0));
+    TRY_ASSIGN(const std::int64_t ms, read_exec_duration("linger", *linger, 0));
+    const bool delays_runs = out.pipe || out.batched;
+    if (delays_runs) out.linger_ms = ms;
+    if (!delays_runs || ms < CommitPolicy::kIntervalMs) out.commit_linger_ms = ms;
   }
   if (const auto grace = args.value("grace")) {
     TRY_ASSIGN(out.grace_ms, read_exec_duration("grace", *grace, 1));

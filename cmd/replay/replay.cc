@@ -94,6 +94,7 @@ Result<void> Replayer::look_after(std::int64_t now, bool caught_up) {
 }
 
 Result<void> Replayer::checkpoint(Producer::Save save) {
+  const std::int64_t began = Pacer::now_ns();
   TRY(sync_source());
   if (file_ != nullptr)
     for (const ReplaySource& s : sources_) {
@@ -107,7 +108,7 @@ Result<void> Replayer::checkpoint(Producer::Save save) {
   TRY(file_ != nullptr ? downstream_->checkpoint(file_->input(), save)
                        : downstream_->checkpoint({}, save));
   synced_ns_ = Pacer::now_ns();
-  if (had_work) policy_.note_commit(synced_ns_ / kNanosPerMs);
+  if (had_work) policy_.note_commit(synced_ns_ / kNanosPerMs, (synced_ns_ - began) / kNanosPerMs);
   for (ReplaySource& s : sources_)
     if (std::exchange(s.first_unsaved, kNoLimit) != kNoLimit) stored_some_ = true;
   if (stored_some_ && !options_.read.follow) run_.restarts.note_working();

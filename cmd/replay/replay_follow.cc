@@ -24,14 +24,24 @@ bool has_news(const ReplaySource& s) {
 
 }  // namespace
 
+void Replayer::note_input(const ReplaySource& source) {
+  const CommitPolicy::Input input{.is_topic = true,
+                                  .transactional = source.batch().transactional(),
+                                  .partitioned = sources_.size() > 1};
+  policy_.note_input(input);
+  if (program_ != nullptr) program_->note_input(input);
+}
+
 /// The reader that stands at the next record; null after each round.
 Result<PartitionReader*> Replayer::next_in_turn() {
   for (; turn_ != sources_.end(); ++turn_, turn_end_ = -1) {
     ReplaySource& s = *turn_;
     if (!has_news(s)) continue;
-    if (turn_end_ < 0) turn_end_ = s.bytes() + kForwardTurnBytes;
+    const bool begins = turn_end_ < 0;
+    if (begins) turn_end_ = s.bytes() + kForwardTurnBytes;
     if (s.bytes() < turn_end_ || !s.between_batches()) {
       const auto got = s.next();
+      if (begins && got && *got) note_input(s);
       if (got && *got) return &s;
       if (!got && got.error().code != Errc::kDeleted) return fail(got.error());
       if (!got) {
@@ -108,9 +118,10 @@ Result<void> Replayer::tend(bool caught_up) {
 
 /// An open transaction holds up the target's consumers, so --linger passes before the next begins.
 void Replayer::rest() {
+  if (!options_.read.group.commit_linger_ms) return;
   // A rest must not count as the idle time that ends the command.
-  const std::int64_t rest_ms =
-      std::min(options_.read.group.commit_linger_ms, common_.timeout_ms.value_or(INT64_MAX) / 2);
+  const std::int64_t rest_ms = std::min(checkpoint_wait_ns(synced_ns_, true) / kNanosPerMs,
+                                        common_.timeout_ms.value_or(INT64_MAX) / 2);
   while (pending_signal() == 0) {
     const std::int64_t left_ms = rest_ms - (Pacer::now_ns() - synced_ns_) / kNanosPerMs;
     if (left_ms <= 0) return;
@@ -157,7 +168,9 @@ Result<Replayer::Flow> Replayer::await_records() {
   if (unsettled_ && !changed_) until(synced_ns_ + kSettleNs);
   if (groups_) until(next_groups_ns_);
   if (run_.progress.enabled()) until(now + kBacklogEveryNs);
-  if (options_.verbatim) wait.at_most(kVerbatimPollMs + std::ssize(sources_));
+  if (options_.verbatim)
+    wait.at_most(std::clamp(policy_.interval_ms(), kBusySyncPollMs, kVerbatimPollMs) +
+                 std::ssize(sources_));
   wait.add(signal_fd());
   ends_.finder->prepare_wait(wait);
   if (program_ != nullptr) program_->prepare_wait(wait);

@@ -195,6 +195,7 @@ class Replayer {
   [[nodiscard]] Result<PartitionReader*> next_in_turn();
   [[nodiscard]] Result<Flow> await_records();
   [[nodiscard]] Result<void> tend(bool caught_up);
+  void note_input(const ReplaySource& source);
   void rest();
   [[nodiscard]] Result<void> drop_deleted(const std::string& topic);
   [[nodiscard]] Result<void> sync_source();

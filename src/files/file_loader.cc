@@ -19,7 +19,7 @@ using Save = Producer::Save;
 
 /// A checkpoint copies the notes of all files, so with many they are further apart.
 constexpr std::int64_t kFilesPerCheckpointMs = 25;
-/// From the start of one reading to the next, at least.
+/// From the start of one reading to the next, unless --linger is shorter.
 constexpr std::int64_t kLookRestMs = 10;
 /// The kernel does not tell when a writer closes a file, so that is polled: at most so often, and
 /// with many files so much later for each of them.
@@ -119,6 +119,7 @@ Result<void> FileLoader::checkpoint(Save save) {
   }
   if (disposal_) notes_->set_used_folders(tracker_.finder().used_folders());
   notes_->set_deliveries(delivery_notes_);
+  const std::int64_t began = steady_ms();
   const bool changed = notes_->update(tracker_.files());
   const bool had_work = std::exchange(dirty_, false);
   if (save != Save::kBeside || changed) {
@@ -129,7 +130,7 @@ Result<void> FileLoader::checkpoint(Save save) {
     if (file.state().done.target.count > before) taker_.note_working();
   }
   checkpointed_ms_ = steady_ms();
-  if (had_work) policy_.note_commit(checkpointed_ms_);
+  if (had_work) policy_.note_commit(checkpointed_ms_, checkpointed_ms_ - began);
   return {};
 }
 
@@ -528,7 +529,8 @@ bool FileLoader::wait(Written& written) {
   if (!timers_.empty()) until = std::min(until, timers_.begin()->first);
   if (dirty_ && notes_) until = std::min(until, now + checkpoint_wait_ms(true));
   if (!dirty_) taker_.note_working();
-  if (!taker_.pause(std::max({now + 1, pass_ms_ + kLookRestMs, rested_ms_}), -1) ||
+  const std::int64_t look_ms = pass_ms_ + std::min(kLookRestMs, policy_.interval_ms());
+  if (!taker_.pause(std::max({now + 1, look_ms, rested_ms_}), -1) ||
       !taker_.pause(std::max<std::int64_t>(until, 1), watch_.fd()))
     return false;
   written = watch_.take_written();

@@ -35,7 +35,7 @@ struct FileOptions {
   /// With -f and `piped`: between the starts of two passes that find new text. Without `piped`:
   /// after a transaction that has caught up, so that the next one does not stay open for long.
   std::int64_t rest_ms = 0;
-  std::int64_t commit_linger_ms = 0;  ///< for the CommitPolicy
+  std::optional<std::int64_t> commit_linger_ms;  ///< for the CommitPolicy
 
   [[nodiscard]] bool names_one_file() const {
     return files.size() == 1 && !is_file_glob(files.front());

@@ -68,6 +68,7 @@ class ProgramStage final : public Downstream {
   [[nodiscard]] bool drops_input() const { return runner_->drops_input(); }
 
   [[nodiscard]] InputQueue& input() { return queue_; }
+  void note_input(CommitPolicy::Input input) { wiring_.latest_input = input; }
   /// As StageCommits::processed().
   [[nodiscard]] std::optional<Offset> processed(std::int32_t source) const {
     return commits_.processed(source);

@@ -163,7 +163,7 @@ std::int64_t Results::count_processed() const {
   return std::max<std::int64_t>(staged_records_ - records.added.skipped, 0);
 }
 
-void Results::committed() {
+void Results::committed(std::int64_t took_ms) {
   output_.release(staged_);
   records.forget_route();
   for (const auto& [id, next] : staged_)
@@ -186,7 +186,7 @@ void Results::committed() {
     context_.reporter().event(text);
   clear();
   bytes_max_ = output_.bytes_max();
-  policy_.note_commit(steady_ms());
+  policy_.note_commit(steady_ms(), took_ms);
 }
 
 void Results::warn_if_fruitless() {
@@ -220,13 +220,14 @@ Result<void> Results::try_commit() {
   if (staged_.empty()) return {};
   state_ = State::kRefused;
   output_.note_records(count_processed() + std::ssize(notices_));
+  const std::int64_t began = steady_ms();
   auto outcome = output_.commit(staged_);
   if (!outcome && trace_refusal(outcome.error()) && output_.abandon(staged_))
     outcome = Commit::kAbandoned;
   if (!outcome && is_bad_record(outcome.error()) && options_.exec)
     std::ranges::copy(refusal_hints(context_.rules), std::back_inserter(outcome.error().hints));
   TRY(outcome);
-  if (outcome == Commit::kDone) committed();
+  if (outcome == Commit::kDone) committed(steady_ms() - began);
   if (outcome == Commit::kAbandoned) discard();
   return {};
 }

@@ -23,7 +23,7 @@ class Results {
         context_(context),
         options_(context.rules.options),
         output_(context.output),
-        policy_(options_.to ? options_.commit_linger_ms : 0) {}
+        policy_(linger_ms(options_)) {}
 
   ResultRecords records;
 
@@ -70,7 +70,10 @@ class Results {
   [[nodiscard]] bool empty() const { return staged_.empty(); }
 
   /// Records are being processed, or their results wait.
-  void note_work() { policy_.note_work(steady_ms()); }
+  void note_work() {
+    policy_.note_input(context_.latest_input);
+    policy_.note_work(steady_ms());
+  }
   /// Until the next commit: 0 if further work waits for it, else as the CommitPolicy says.
   /// `caught_up`: no record is waiting or being processed.
   [[nodiscard]] std::int64_t commit_wait_ms(bool caught_up) const;
@@ -96,11 +99,16 @@ class Results {
     kRefused,  ///< its commit has to be repeated; then any other
     kSpoiled,  ///< for good
   };
+  /// Without a target, it is the Committer that waits for a long --linger.
+  [[nodiscard]] static std::optional<std::int64_t> linger_ms(const GroupOptions& options) {
+    const auto& ms = options.commit_linger_ms;
+    return options.to || ms < CommitPolicy::kIntervalMs ? ms : std::nullopt;
+  }
   [[nodiscard]] Result<void> add_dead_letter(const Failed& letter);
   [[nodiscard]] bool trace_refusal(const Error& error);
   [[nodiscard]] Result<void> try_commit();
   [[nodiscard]] std::int64_t count_processed() const;
-  void committed();
+  void committed(std::int64_t took_ms = 0);
   void clear();
   void warn_if_fruitless();
 

@@ -17,6 +17,7 @@
 #include "pipeline/program_output.h"
 #include "reading/commit_rule.h"
 #include "reading/consume_options.h"
+#include "runtime/commit_policy.h"
 #include "runtime/common.h"
 #include "runtime/job_advice.h"
 
@@ -95,6 +96,7 @@ struct RunnerContext {
   JobAdvice late_advice{common.reporter};
   /// After Runner::finish(): a record that has failed alone, if all before it are processed.
   std::optional<InputPlace> failed_record = {};
+  CommitPolicy::Input latest_input = {};
 
   /// Warns of CommandEnd::ignored_failure, for the run that began at `first`.
   void report_ignored_failure(const CommandEnd& end, const TopicPartition& at, Offset first) const;

@@ -163,6 +163,9 @@ bool RunnerSink::deliver_one(ConsumedPartition& p, const RecordView& shown) {
 
 bool RunnerSink::deliver(ConsumedPartition& p, const RecordView& record, bool bulk) {
   if (record.offset < p.overridden) context_.subscription.report_return(p);
+  wiring_.latest_input = {.is_topic = true,
+                          .transactional = p.batch().transactional(),
+                          .partitioned = context_.subscription.partitions().size() > 1};
   if (bulk && !record.key && context_.printer.plain())
     if (const std::int64_t wanted = runner_->lines_wanted(p.id); wanted > 1 && is_line(record))
       return deliver_lines(p, wanted);

@@ -31,7 +31,7 @@ bool Delivery::reader_gone() const {
 }
 
 Committer::Committer(CommitRule rule, const Delivery& delivery, Commit commit,
-                     std::int64_t linger_ms)
+                     std::optional<std::int64_t> linger_ms)
     : rule_(rule), delivery_(delivery), commit_(std::move(commit)), policy_(linger_ms) {}
 
 Committer::~Committer() {
@@ -196,9 +196,10 @@ void Committer::run() {
   using std::chrono::milliseconds;
   std::unique_lock guard(mutex_);
   std::int64_t looked = steady_ms();
+  const auto look_ms = std::clamp<std::int64_t>(policy_.interval_ms(), kPipeTickMs, kTickMs);
   while (!stop_) {
     const bool waiting = delivery_.is_pipe() && !marks_.empty();
-    const std::int64_t tick_ms = waiting ? kPipeTickMs : kTickMs;
+    const std::int64_t tick_ms = waiting ? kPipeTickMs : look_ms;
     const std::int64_t due_ms = policy_.wait_ms(steady_ms(), true);
     wake_.wait_for(guard, milliseconds(due_ms > 0 ? std::min(due_ms, tick_ms) : tick_ms),
                    [&] { return stop_; });
@@ -206,7 +207,7 @@ void Committer::run() {
     if (!marks_.empty()) fold(delivery_.taken());
     // What a reader takes last is committed without delay, what he takes in a stream now and then.
     const std::int64_t now = steady_ms();
-    const bool ticks = now - looked >= kTickMs;
+    const bool ticks = now - looked >= look_ms;
     if (!ticks && !marks_.empty()) continue;
     if (ticks) looked = now;
     guard.unlock();

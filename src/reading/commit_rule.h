@@ -80,7 +80,8 @@ class Committer {
   /// tried again with the next commit.
   using Commit = std::function<Result<void>(const std::vector<LaneCommit>&)>;
 
-  Committer(CommitRule rule, const Delivery& delivery, Commit commit, std::int64_t linger_ms = 0);
+  Committer(CommitRule rule, const Delivery& delivery, Commit commit,
+            std::optional<std::int64_t> linger_ms = {});
   ~Committer();
   Committer(const Committer&) = delete;
   Committer& operator=(const Committer&) = delete;
@@ -138,7 +139,7 @@ class Committer {
   [[nodiscard]] std::optional<Torn> torn();
   /// Why committing failed, once it has; nothing is committed after that.
   [[nodiscard]] std::optional<Error> failure();
-  /// Called by the committing thread about every 100 ms.
+  /// Called by the committing thread about every 100 ms, or more often.
   std::function<void()> on_tick;
 
   void stop();

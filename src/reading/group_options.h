@@ -29,10 +29,10 @@ struct GroupOptions {
   std::optional<std::string> exec;
   std::vector<std::string> run;  ///< with --run: the command's words; `exec` is then only set
   std::int64_t batch = 1;
-  bool pipe = false;                  ///< `exec` is the command of --pipe
-  bool batched = false;               ///< --batch is given
-  std::int64_t linger_ms = 0;         ///< with --batch or --pipe
-  std::int64_t commit_linger_ms = 0;  ///< without them, --linger is for the CommitPolicy
+  bool pipe = false;                             ///< `exec` is the command of --pipe
+  bool batched = false;                          ///< --batch is given
+  std::int64_t linger_ms = 0;                    ///< with --batch or --pipe
+  std::optional<std::int64_t> commit_linger_ms;  ///< for the CommitPolicy
   bool stream = false;
   bool tagged = false;
   std::optional<std::int64_t> jobs;

@@ -195,7 +195,7 @@ StreamRunner::StreamRunner(RunnerContext& context)
       answers_(context, results_),
       trials_(options_.tagged, context.rules.follows),
       steering_({options_.jobs.value_or(1), options_.tagged, context.rules.is_live,
-                 options_.exec_timeout_ms, options_.to ? options_.commit_linger_ms : 0,
+                 options_.exec_timeout_ms, options_.to ? options_.commit_linger_ms.value_or(0) : 0,
                  context.reporter()}) {
   reopen();
 }

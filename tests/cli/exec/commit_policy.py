@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # ctest: threads
-"""Every follower commits at once after a pause, at most four times a second in a flow, and whenever work waits."""
+"""Every follower commits at once after a pause, up to four times a second in a flow, and whenever work waits."""
 
 import collections
 import contextlib
@@ -103,7 +103,7 @@ def transactional(root):
 
 def test_a_flow_takes_four_transactions_a_second(root):
     for place, argv in transactional(root):
-        follower = Follower(place, argv)
+        follower = Follower(place, [*argv, *["-Xlinger.ms=0"] * place.remote])
         with follower.running():
             follower.feed()
             follower.wait_until_stored()
@@ -112,6 +112,21 @@ def test_a_flow_takes_four_transactions_a_second(root):
             follower.wait_until_stored()
             most = 4 * (time.monotonic() - began) + STARTUP_COMMITS
         assert follower.transactions() <= most, (follower.argv, follower.transactions(), most)
+
+
+def test_a_stage_without_linger_does_not_speed_up_the_next(root):
+    for place, argv in transactional(root):
+        first = Follower(place, [*argv, "--linger", "0"])
+        second = Follower(place, ["consume", first.target, "-f", "-g", "GROUP", "--to", "OUT"])
+        second.lines = first.lines
+        with first.running(), second.running():
+            first.feed()
+            second.wait_until_stored()
+            began = time.monotonic()
+            first.feed(20)
+            second.wait_until_stored()
+            most = 4 * (time.monotonic() - began) + STARTUP_COMMITS
+        assert second.transactions() <= most, (first.argv, second.transactions(), most)
 
 
 def test_a_flow_takes_four_offset_commits_a_second(root):
