@@ -18,8 +18,8 @@ TIMEOUT = 200 if os.environ.get("SPOOL_SANITIZE") else 20
 SCRAM_HASHES = {"SCRAM-SHA-256": "sha256", "SCRAM-SHA-512": "sha512"}
 
 
-def until(condition):
-    deadline = time.monotonic() + TIMEOUT
+def until(condition, timeout=TIMEOUT):
+    deadline = time.monotonic() + timeout
     while not condition():
         assert time.monotonic() < deadline, "timed out"
         time.sleep(0.02)

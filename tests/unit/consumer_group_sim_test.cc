@@ -155,9 +155,12 @@ class GroupSimulation : public MemoryCoordinator {
     const auto node = replies.extract(c.awaits);
     if (node.empty()) return;
     c.awaits = 0;
+    const auto* beat = std::get_if<ConsumerHeartbeatReply>(&node.mapped());
     if (fault(5)) {
-      c.retry = true;
-    } else if (const auto* beat = std::get_if<ConsumerHeartbeatReply>(&node.mapped())) {
+      // librdkafka goes on with ordinary heartbeats, which are fenced if it has missed an epoch.
+      c.retry = beat == nullptr || beat->error != ErrorCode::kNone ||
+                beat->member_epoch != c.epoch || chance(20);
+    } else if (beat != nullptr) {
       if (failed(c, beat->error)) return;
       EXPECT_GE(beat->member_epoch, c.epoch);
       c.epoch = beat->member_epoch;
@@ -200,8 +203,8 @@ class GroupSimulation : public MemoryCoordinator {
   }
 
   void take(Client& c, const PartitionsById& assignment) {
+    if (c.assigned != assignment) c.acknowledge = true;
     c.assigned = assignment;
-    c.acknowledge = true;
     for (const auto& [topic, partitions] : assignment)
       for (const std::int32_t p : partitions)
         if (c.owned[topic].insert(p).second) expect_sole_owner(c, topic, p);

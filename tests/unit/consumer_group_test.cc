@@ -112,6 +112,49 @@ TEST_F(ConsumerGroupTest, AMemberThatSkipsAnAssignmentNeedNotReportAgain) {
   EXPECT_EQ(beat("b", 2).assignment, of({1}));
 }
 
+TEST_F(ConsumerGroupTest, RepeatsAnAssignmentUntilItIsAcknowledged) {
+  send(joining("a"));
+  EXPECT_EQ(beat("a", 1).assignment, of({0, 1}));
+  EXPECT_FALSE(beat("a", 1, of({0, 1})).assignment);
+  send(joining("b"));
+  EXPECT_EQ(beat("a", 1).assignment, of({0}));
+  EXPECT_EQ(beat("a", 1).assignment, of({0}));
+  EXPECT_FALSE(beat("a", 1, of({0})).assignment);
+}
+
+TEST_F(ConsumerGroupTest, DoesNotUndoAnAssignmentThatTheMemberMayHaveMissed) {
+  topics["t"].partitions = 1;
+  send(joining("a"));
+  beat("a", 1, of({0}));
+  topics["t"].partitions = 2;
+  advance(1000);
+  EXPECT_EQ(beat("a", 1).assignment, of({0, 1}));
+  send(joining("b"));
+  EXPECT_EQ(beat("a", 2).assignment, of({0, 1}));
+  EXPECT_EQ(beat("a", 2, of({0, 1})).assignment, of({0}));
+  EXPECT_EQ(beat("a", 2, of({0})).member_epoch, 3);
+  EXPECT_EQ(beat("b", 3).assignment, of({1}));
+}
+
+TEST_F(ConsumerGroupTest, AwaitsNoAcknowledgementThatAnotherCoordinatorHad) {
+  send(joining("a"));
+  beat("a", 1, of({0, 1}));
+  topics.erase("t");
+  fail_over();
+  EXPECT_EQ(beat("a", 1).assignment, PartitionsById());
+}
+
+TEST_F(ConsumerGroupTest, ExpiresAMemberThatNeverAcknowledges) {
+  send(joining("a"));
+  topics.erase("t");
+  for (int i = 0; i < 2; ++i) {
+    advance(5000);
+    EXPECT_EQ(beat("a", 1).error, ErrorCode::kNone);
+  }
+  advance(5000);
+  EXPECT_EQ(beat("a", 1).error, ErrorCode::kUnknownMemberId);
+}
+
 TEST_F(ConsumerGroupTest, ValidatesRequests) {
   std::vector<ConsumerHeartbeatEvent> bad(9, joining("a"));
   bad[0].member_id.clear();

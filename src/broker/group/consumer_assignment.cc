@@ -125,6 +125,7 @@ std::optional<PartitionsById> ConsumerGroup::trusted_report(const GroupTurn& tur
           turn.now + GroupTime(std::min(kDelayMs, member.metadata.rebalance_timeout_ms / 4));
     }
     member.reported = *owned;
+    member.has_reported = true;
   }
   if (!member.trust_report_at || turn.now < *member.trust_report_at) return std::nullopt;
   member.trust_report_at.reset();
@@ -142,6 +143,13 @@ void ConsumerGroup::reconcile(const GroupTurn& turn, Member& member, std::int32_
       const bool keeps = includes_partition(member.target, topic, partition);
       (keeps ? next.assigned : next.revoking)[topic].insert(partition);
     }
+  // A client reports only changes. If it has missed the current assignment, it would see none in
+  // the next, and never confirm the revocation. So it must acknowledge the current one first.
+  if (!owned && !member.trust_report_at && !next.revoking.empty() && member.has_reported &&
+      next.assigned == member.reported) {
+    if (!member.rebalance_deadline) arm_rebalance(turn, member);
+    return;
+  }
   if (current.epoch <= 0 || !current.revoking.empty() || !next.revoking.empty())
     member.commit_epoch = epoch_;
 

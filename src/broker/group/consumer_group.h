@@ -78,7 +78,8 @@ class ConsumerGroup {
     /// The member has lost no partition since this epoch, so commits from it on are still valid.
     std::int32_t commit_epoch = 0;
     bool resend_assignment = true;
-    PartitionsById reported;  ///< the partitions that the member last said it owns
+    PartitionsById reported;    ///< the partitions that the member last said it owns
+    bool has_reported = false;  ///< to this coordinator: reports are not stored
     /// Set while that report may be out of date; see trusted_report().
     std::optional<GroupTime> trust_report_at;
   };

@@ -172,14 +172,16 @@ void ConsumerGroup::consumer_heartbeat(GroupTurn& turn, const ConsumerHeartbeatE
   set_metadata(member, with_heartbeat(member.metadata, event));
   resolve_regex(turn, member, event);
   update_target(turn);
-  // Clients send every field after an error or a timeout.
+  // Clients send every field after an error.
   const bool full = event.rebalance_timeout_ms >= 0 && (event.topics || event.regex) && event.owned;
   if (full || event.member_epoch != member.current.epoch) member.resend_assignment = true;
   reconcile(turn, member, event.member_epoch, trusted_report(turn, member, event));
   arm_session(turn, member);
   reply.member_epoch = member.current.epoch;
   reply.heartbeat_interval_ms = static_cast<std::int32_t>(config_.heartbeat_interval.count());
-  if (std::exchange(member.resend_assignment, false)) reply.assignment = member.current.assigned;
+  // After a timeout librdkafka sends an ordinary heartbeat, so only a report proves delivery.
+  if (std::exchange(member.resend_assignment, false) || member.reported != member.current.assigned)
+    reply.assignment = member.current.assigned;
   respond(turn, std::move(reply));
 }
 

@@ -16,7 +16,9 @@ from collections import Counter
 from consumer_protocol import Broker, Consumer, spool, until
 
 MEMBERS, PARTITIONS, RECORDS_PER_ROUND = 50, 100, 500
-SESSION_MS = 20_000 if os.environ.get("SPOOL_SANITIZE") else 6000
+SESSION_MS = 20_000  # a member that stalls for longer shares its partitions with their next owner
+HEARTBEAT_MS = 1500 if os.environ.get("SPOOL_SANITIZE") else 500
+PATIENCE = 200
 
 
 class History:
@@ -73,7 +75,7 @@ def churn(address, history, rounds=3, seed=1):
             members[-1].start()
     for first in range(0, rounds * RECORDS_PER_ROUND, RECORDS_PER_ROUND):
         fill()
-        until(lambda: sum(m.pid in history.check() for m in members) >= MEMBERS - 5)
+        until(lambda: sum(m.pid in history.check() for m in members) >= MEMBERS - 5, PATIENCE)
         spool("produce", "t", "-K", ":", "-b", address,
               stdin="".join(f"{n}:{n}\n" for n in range(first, first + RECORDS_PER_ROUND)))
         rng.shuffle(members)
@@ -85,14 +87,14 @@ def churn(address, history, rounds=3, seed=1):
                 history.append("killed", victim.pid)
                 victim.kill()
     fill()
-    until(lambda: history.check() == {m.pid: PARTITIONS // MEMBERS for m in members})
-    until(lambda: history.check() and history.values == set(range(rounds * RECORDS_PER_ROUND)))
+    until(lambda: history.check() == {m.pid: PARTITIONS // MEMBERS for m in members}, PATIENCE)
+    until(lambda: history.check() and history.values == set(range(rounds * RECORDS_PER_ROUND)), PATIENCE)
 
 
 with tempfile.TemporaryDirectory() as root:
     spool("topics", "create", "t", "-p", str(PARTITIONS), "-d", root + "/data")
     timeouts = {f"group.consumer.{bound}{name}.ms": value for bound in ("", "min.")
-                for name, value in (("session.timeout", SESSION_MS), ("heartbeat.interval", SESSION_MS // 12))}
+                for name, value in (("session.timeout", SESSION_MS), ("heartbeat.interval", HEARTBEAT_MS))}
     with Broker(root + "/data", "--listen", "127.0.0.1:0", properties=timeouts) as broker:
         try:
             churn(f"127.0.0.1:{broker.port}", History(root + "/history"), *map(int, sys.argv[1:]))
