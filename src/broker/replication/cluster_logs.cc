@@ -51,7 +51,8 @@ std::string why_offline(const cluster::Image& image, const cluster::PartitionSta
   if (log.end == Offset(0) && (state.eligible.empty() || log.high > log.end))
     return "this node has none of its records; if its disk is not mounted, mount it and restart";
   if (log.end >= log.high || state.replicas.size() == 1) return {};
-  return fmt::format("this node has lost the acknowledged records at offsets {} to {}",
+  // It may never have had them: a follower learns the high watermark before it has caught up.
+  return fmt::format("this node lacks the acknowledged records at offsets {} to {}",
                      log.end.value(), log.high.value() - 1);
 }
 
