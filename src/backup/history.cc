@@ -3,19 +3,12 @@
 #include <algorithm>
 #include <unordered_set>
 
+#include "log/compaction/compact_filter.h"
 #include "log/cursor.h"
 #include "log/lookup.h"
 #include "log/record_stream.h"
 
 namespace spool::backup {
-namespace {
-
-/// Repair leaves such a batch. One that compaction has emptied keeps its timestamp.
-bool stands_for_lost_records(const BatchHeader& header) {
-  return header.count == 0 && header.producer_id < 0 && header.max_timestamp == kNoTimestamp;
-}
-
-}  // namespace
 
 Result<Kinship> compare_batches(const BatchView& copied, const BatchView& original) {
   const BatchHeader& ours = copied.header;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <unordered_map>
 
+#include "log/compaction/compact_filter.h"
+#include "log/cursor.h"
 #include "log/record_stream.h"
 
 namespace spool::backup {
@@ -103,6 +105,18 @@ Result<std::optional<Offset>> find_reverted_key(const KeyComparison& logs,
   }
 }
 
+/// Whether records beyond the older log's end were lost. They may have superseded any key.
+Result<bool> has_later_loss(const KeyComparison& logs) {
+  for (Cursor cursor(logs.newer_env, logs.newer, std::max(logs.older_end, logs.log_start));;) {
+    TRY(logs.newer_env.go_on());
+    const auto step = cursor.next();
+    if (!step && cursor.at_local_damage()) return true;
+    TRY(step);
+    if (*step == Cursor::Step::kEnd) return false;
+    if (stands_for_lost_records(cursor.batch().header)) return true;
+  }
+}
+
 }  // namespace
 
 Result<std::optional<Offset>> find_lost_key(const KeyComparison& logs) {
@@ -115,16 +129,18 @@ Result<std::optional<Offset>> find_lost_key(const KeyComparison& logs) {
     if (absent.keys.empty()) continue;
     TRY_ASSIGN(const auto reverted, find_reverted_key(logs, absent));
     if (reverted) return reverted;
-    if (logs.tombstones == Tombstones::kAny) continue;
     for (const auto& [key, last] : absent.keys) {
       if (!last.has_value) continue;
       ++vanished;
       first = std::min(last.offset, first.value_or(last.offset));
     }
+    if (logs.tombstones == Tombstones::kAny) continue;
     if (first && (logs.tombstones == Tombstones::kNone || vanished > absent.unused_offsets))
       return first;
   }
-  return std::nullopt;
+  if (!first || logs.newer_end <= logs.older_end) return std::nullopt;
+  TRY_ASSIGN(const bool lost, has_later_loss(logs));
+  return lost ? first : std::nullopt;
 }
 
 }  // namespace spool::backup

@@ -264,7 +264,7 @@ bool PartitionStager::follows_untouched_segment(Offset offset) const {
          copy.modified == segment.stat.modified;
 }
 
-/// Compaction removes the empty batch that a repair leaves, but not the file with the damaged
+/// Kafka's cleaner removes the empty batch that a repair leaves, but not the file with the damaged
 /// bytes. Recovery leaves such a file too, but then the offset is used again.
 KeyComparison::Tombstones PartitionStager::possible_tombstones() const {
   const auto shows_repair = [&](const auto& file) {

@@ -36,7 +36,7 @@ Result<bool> CompactFilter::transaction_is_gone(const BatchView& batch) {
 }
 
 bool CompactFilter::holds_state(const BatchHeader& h) const {
-  if (h.next_offset() == scope_.upto) return true;
+  if (h.next_offset() == scope_.upto || stands_for_lost_records(h)) return true;
   if (h.producer_id < 0) return false;
   const auto found = scope_.producers.find(h.producer_id);
   if (found == scope_.producers.end()) return false;

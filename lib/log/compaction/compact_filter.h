@@ -9,6 +9,9 @@
 ///   transaction is left and its own delete horizon, set when that was first seen, has passed.
 /// - A batch that a producer's state rests on stays without records: its last one, or where it has
 ///   none its last marker. So does the last batch below the point up to which the log is compacted.
+///
+/// Unlike in Kafka, a batch that stands for lost records stays too. Without it, a backup could not
+/// tell lost keys from deleted ones.
 
 #include <bitset>
 #include <cstdint>
@@ -24,6 +27,11 @@
 #include "record/rewriter.h"
 
 namespace spool {
+
+/// Repair leaves such a batch. One that compaction has emptied keeps its timestamp.
+[[nodiscard]] inline bool stands_for_lost_records(const BatchHeader& header) {
+  return header.count == 0 && header.producer_id < 0 && header.max_timestamp == kNoTimestamp;
+}
 
 /// A sparse set with one bit for each offset.
 class OffsetSet {

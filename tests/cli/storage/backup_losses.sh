@@ -36,7 +36,7 @@ for lost in second single deleted; do
 		run spool topics repair t -y
 		case $after in
 		busy) put z:2 z:3 z:4 && compact ;;
-		tidied) rm "$D"/t-0/spool.cut-* && compact ;;
+		tidied) rm "$D"/t-0/spool.cut-* && put z:2 z:3 z:4 && compact ;;
 		esac
 		for _ in 1 2; do
 			backup
@@ -50,6 +50,21 @@ done
 backup -y
 expect_status 0
 ! grep -q ^kept bak/spool.backup || fail 'the topic still counts as kept'
+
+# So is a key whose update was lost after compaction had removed the value that the backup has.
+afresh -c cleanup.policy=compact
+put a:first z:1
+backup
+for record in a:second z:2; do put $record; done
+compact
+damage "$D/$first.log" second
+run spool topics repair t -y
+rm "$D"/t-0/spool.cut-*
+put z:3 z:4
+compact
+backup
+expect_status 4
+expect_eq 'a:first z:1' "$(table)"
 
 # Tombstones that came and went between two runs are no loss.
 afresh -c cleanup.policy=compact -c delete.retention.ms=0
