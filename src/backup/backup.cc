@@ -11,8 +11,10 @@
 #include "backup/kept_topics.h"
 #include "backup/omissions.h"
 #include "backup/owners.h"
+#include "backup/restored_directory.h"
 #include "backup/staged_files.h"
 #include "backup/staged_partition.h"
+#include "backup/topic_list.h"
 #include "base/crc32c.h"
 #include "base/shell_words.h"
 #include "log/cluster_member.h"
@@ -65,10 +67,13 @@ class BackupUpdate {
  private:
   Result<void> check_owner();
   void keep_intact_files();
+  Result<void> keep_security();
   void take_source_owner();
   Result<void> open_staging(const Store::Options& options);
   [[nodiscard]] std::string evident_loss(const TopicInfo& saved) const;
   void note_loss(const TopicInfo& saved, const std::string& loss, std::string remedy = {});
+  void note_evident_losses();
+  void report_kept(const std::string& loss, std::string remedy);
   void note_lost_configs(const TopicInfo& topic);
   void report_missing_files();
   Result<void> stage_topic(const TopicInfo& topic);
@@ -126,6 +131,18 @@ void BackupUpdate::keep_intact_files() {
   }
 }
 
+/// After a restore into a directory that had topics, only the backup has the users and ACLs.
+Result<void> BackupUpdate::keep_security() {
+  if (on_loss_ == OnLoss::kFollowSource || snapshot_.files.contains(kSecurityFile)) return {};
+  TRY_ASSIGN(SmallFiles saved, read_directory_files(backup_.env()));
+  if (!saved.contains(kSecurityFile)) return {};
+  for (const char* name : {kSecurityFile, "spool.secured"})
+    snapshot_.files.insert(saved.extract(name));
+  report_kept("the source has lost its users and ACLs",
+              restore_security_hint(backup_.root(), source_.root()));
+  return {};
+}
+
 void BackupUpdate::take_source_owner() {
   if (copy_owner(source_.root(), backup_.root())) return;
   report_.diagnostics.push_back(
@@ -172,19 +189,40 @@ void BackupUpdate::note_loss(const TopicInfo& saved, const std::string& loss, st
   // A backup has no open transactions, so its transaction log has nothing to lose.
   if (saved.name == kafka::kTransactionTopic || !lost_topics_.emplace(saved.name, saved).second)
     return;
-  const std::string text = fmt::format("topic '{}' {}; '{}'", saved.name, loss, backup_.root());
-  if (on_loss_ == OnLoss::kFollowSource) {
-    report_.diagnostics.push_back({Level::kEvent, text + " no longer has the earlier copy"});
-    return;
-  }
   if (remedy.empty())
     remedy = "to restore it, run: " +
              spool_command(fmt::format("topics restore {} {}", shell_word(backup_.root()),
                                        shell_word(saved.name)));
+  report_kept(fmt::format("topic '{}' {}", saved.name, loss), std::move(remedy));
+}
+
+void BackupUpdate::report_kept(const std::string& loss, std::string remedy) {
+  const std::string text = fmt::format("{}; '{}'", loss, backup_.root());
+  if (on_loss_ == OnLoss::kFollowSource) {
+    report_.diagnostics.push_back({Level::kEvent, text + " no longer has the earlier copy"});
+    return;
+  }
   Error problem{Errc::kConflict, 0, text + " keeps its copy"};
-  problem.hints.push_back(std::move(remedy));
-  problem.hints.emplace_back("give -y to discard the copy");
+  problem.hints = {std::move(remedy), "give -y to discard the copy"};
   report_.problems.push_back(std::move(problem));
+}
+
+/// Several deleted topics share one message.
+void BackupUpdate::note_evident_losses() {
+  std::vector<std::string> deleted;
+  for (const auto& [name, saved] : saved_topics_)
+    if (!is_internal_topic(name) &&
+        !std::ranges::binary_search(snapshot_.topics, name, {}, &TopicInfo::name))
+      deleted.push_back(name);
+  if (deleted.size() > 1) {
+    for (const std::string& name : deleted)
+      lost_topics_[name] = saved_topics_.at(name);
+    report_kept(
+        fmt::format("topics {} no longer exist in the source", topic_list(deleted)),
+        "to restore them, run: " + spool_command("topics restore " + shell_word(backup_.root())));
+  }
+  for (const auto& [name, saved] : saved_topics_)
+    if (const std::string loss = evident_loss(saved); !loss.empty()) note_loss(saved, loss);
 }
 
 /// The repair of a damaged catalogue leaves each topic with unlimited retention and no other
@@ -199,13 +237,19 @@ void BackupUpdate::note_lost_configs(const TopicInfo& topic) {
     return file.first.starts_with("spool.bad-spool.topics-") &&
            file.second.modified >= previous_->moment_of(topic.name);
   };
-  if (std::ranges::none_of(snapshot_.omitted, shows_repair)) return;
   std::string command = "topics alter " + shell_word(topic.name);
   for (const auto& [name, value] : saved->second.config.values())
     command += " -c " + shell_word(name + '=' + value);
   if (!saved->second.config.is_set("retention.ms")) command += " --delete-config retention.ms";
-  note_loss(saved->second, "has lost its configs in the source",
-            "to set them again, run: " + spool_command(command));
+  const std::string remedy = "to set them again, run: " + spool_command(command);
+  if (std::ranges::any_of(snapshot_.omitted, shows_repair)) {
+    note_loss(saved->second, "has lost its configs in the source", remedy);
+  } else if (!lost_topics_.contains(topic.name)) {
+    report_.diagnostics.push_back(
+        {Level::kEvent,
+         fmt::format("topic '{}' no longer has its configs in the source", topic.name),
+         {remedy}});
+  }
 }
 
 void BackupUpdate::report_missing_files() {
@@ -358,12 +402,12 @@ Result<Report> BackupUpdate::run(const Store::Options& options) {
   TRY(check_owner());
   TRY(check_security(snapshot_, source_.root()));
   keep_intact_files();
+  TRY(keep_security());
   report_.diagnostics =
       note_omissions(source_.env(), snapshot_, previous_.value_or(Manifest()), next_);
   take_source_owner();
   TRY(open_staging(options));
-  for (const auto& [name, saved] : saved_topics_)
-    if (const std::string loss = evident_loss(saved); !loss.empty()) note_loss(saved, loss);
+  note_evident_losses();
   for (const TopicInfo& topic : snapshot_.topics) {
     note_lost_configs(topic);
     TRY(stage_topic(topic));

@@ -75,6 +75,11 @@ Result<std::unique_ptr<Store>> set_up_directory(const Store::Options& options,
   return target;
 }
 
+std::string restore_security_hint(const std::string& backup, const std::string& dir) {
+  return fmt::format("to restore them while no broker runs, run: cp -p {} {}",
+                     shell_word(join_path(backup, security::kSecurityFile)), shell_word(dir));
+}
+
 std::optional<Diagnostic> missing_security(const OpenedBackup& backup, Store& target) {
   if (!backup.manifest.files.contains(security::kSecurityFile)) return std::nullopt;
   const std::string& from = backup.store->root();
@@ -100,10 +105,7 @@ std::optional<Diagnostic> missing_security(const OpenedBackup& backup, Store& ta
   Diagnostic out{Level::kWarning,
                  fmt::format("'{}' lacks {} of the users and {} of the ACLs in '{}'", target.root(),
                              users.size(), acls, from)};
-  if (!has_file)
-    out.hints.push_back(fmt::format("to restore them while no broker runs, run: cp -p {} {}",
-                                    shell_word(join_path(from, security::kSecurityFile)),
-                                    shell_word(target.root())));
+  if (!has_file) out.hints.push_back(restore_security_hint(from, target.root()));
   if (has_file && !users.empty())
     out.hints.push_back("to see its users, run: " + spool_command_in(from, "serve users list"));
   if (has_file && acls > 0)

@@ -16,6 +16,9 @@ namespace spool::backup {
                                                               const OpenedBackup& backup,
                                                               const std::string& dir);
 
+/// For a directory without any users or ACLs.
+[[nodiscard]] std::string restore_security_hint(const std::string& backup, const std::string& dir);
+
 /// A warning if the target lacks users or ACLs of the backup.
 [[nodiscard]] std::optional<Diagnostic> missing_security(const OpenedBackup& backup, Store& target);
 

@@ -85,6 +85,9 @@ run spool topics repair -y
 backup
 expect_status 4
 grep -q compact bak/spool.topics || fail 'the configs are gone'
+rm "$D"/spool.bad-*
+cp -a bak tidied
+spool topics backup tidied 2>&1 | grep -q cleanup.policy=compact || fail 'the configs are not named'
 sed -n 's/^hint: to set them again, run: //p' err | sh >/dev/null 2>&1
 backup
 expect_ok

@@ -124,7 +124,13 @@ def users_and_permissions():
     back_up()
     run(f"{RESTORE} -d new --dry-run && test ! -e new && {RESTORE} -d new && mkdir -m 700 own && {RESTORE} -d own")
     assert run(f"stat -c %a new new/spool.security new/{FIRST} own").out.split() == ["750", "600", "640", "700"]
-    run(f"spool topics create x -d used && {RESTORE} -d used").follow("cp -p")
+    done = run(f"spool topics create x -d used && {RESTORE} -d used")
+    for _ in range(2):
+        assert stops("spool topics backup nightly -d used", status=4).command() == done.command("cp -p")
+    run("cp -a nightly open-backup && spool topics backup open-backup -d used -y")
+    assert not Path("open-backup/spool.security").exists()
+    done.follow("cp -p")
+    assert not run("spool topics backup nightly -d used").err
     for directory in "new", "used":
         assert "ana" in run(f"spool serve users list -d {directory}").out
     stops(f"rm nightly/spool.security; {RESTORE} -d open", status=6)
