@@ -11,20 +11,7 @@
 namespace spool::backup {
 namespace {
 
-/// A small file counts by its content, because a job may rewrite it without a change.
-std::uint32_t omission_checksum(const LogEnv& source, const std::string& name,
-                                const FileStat& stat) {
-  constexpr std::int64_t kContentBytesMax = 1 << 20;
-  std::string state;
-  // Pipes and devices have no size, and must not be opened.
-  if (!stat.is_dir && stat.size > 0) {
-    state = fmt::format("{} {}", stat.size, stat.modified.value());
-    if (stat.size <= kContentBytesMax)
-      state = read_file(source.fs, join_path(source.root, name)).value_or(state);
-  }
-  return crc32c(as_bytes(name + '\n' + state));
-}
-
+/// A file counts by its name, because a healthy job changes its resume file in every run.
 void note_omitted_files(const LogEnv& source, const Snapshot& snapshot, const Manifest& previous,
                         Manifest& next, std::vector<Diagnostic>& out) {
   OmittedFiles files = snapshot.omitted;
@@ -33,7 +20,8 @@ void note_omitted_files(const LogEnv& source, const Snapshot& snapshot, const Ma
       files[join_path(folder, name)] = stat;
   std::optional<std::size_t> last_new;
   for (const auto& [name, stat] : files) {
-    const std::uint32_t checksum = omission_checksum(source, name, stat);
+    if (name.ends_with(".tmp") && files.contains(name.substr(0, name.rfind('.')))) continue;
+    const std::uint32_t checksum = crc32c(as_bytes(name));
     next.omitted.insert(checksum);
     const bool is_new = !previous.omitted.contains(checksum);
     if (is_new) last_new = out.size();

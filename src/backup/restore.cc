@@ -305,6 +305,10 @@ Result<void> Restore::describe_topics() {
                                        partition.value(), view.local_start.value()))});
     }
   describe_moments();
+  if (const std::size_t omitted = backup_.manifest.omitted.size(); present_.empty() && omitted > 0)
+    say(Level::kWarning, fmt::format("the backup left out {} of the source's files", omitted),
+        {"a load whose resume file was in the log directory stores its input again, unless you "
+         "put that file back"});
   if (present_.empty())
     for (const auto& [name, value] : backup_.manifest.broker_defaults)
       say(Level::kWarning,

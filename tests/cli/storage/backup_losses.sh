@@ -123,11 +123,16 @@ named() {
 	expect_ok
 }
 afresh
-for line in 1 2; do
-	echo $line >>input
-	spool produce t input --resume "$D/job"
-	named "leaves out '$D/job'"
-done
+echo 1 >input
+spool produce t input --resume "$D/job"
+named "leaves out '$D/job'"
+echo 2 >>input
+spool produce t input --resume "$D/job"
+touch "$D/job.tmp"
+backup
+expect_ok
+run spool topics restore bak -d restored
+expect_err_has 'resume file'
 mkdir "$D/notes"
 named "$D/notes"
 touch "$D/t-0/readme"
