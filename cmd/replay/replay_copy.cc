@@ -22,6 +22,9 @@ bool concerns_one_topic(const Error& error) {
 
 Result<void> Replayer::copy() {
   auto copied = copy_rounds();
+  if (!copied && copied.error().code == Errc::kDeleted)
+    copied.error().hints.emplace_back(
+        "once the topic is restored, run the command again: it checks that the copy still matches");
   if (!groups_) return copied;
   const auto closed = close_transactions();
   return copied ? closed : copied;

@@ -247,8 +247,10 @@ Result<void> ReplayCommand::discover_readable(Source& source) const {
                                    {source.consumer->fetcher(topic, partition).get()}, {})));
     }
   std::erase_if(ends.topics, [&](const TopicInfo& t) { return ends.refused.contains(t.name); });
-  if (ends.topics.empty() && !ends.refused.empty()) return fail(ends.refused.begin()->second);
-  return {};
+  if (!ends.topics.empty() || ends.refused.empty()) return {};
+  for (auto other = std::next(ends.refused.begin()); other != ends.refused.end(); ++other)
+    from_.common.reporter.report(Level::kError, other->second);
+  return fail(ends.refused.begin()->second);
 }
 
 Result<std::unique_ptr<Backend>> ReplayCommand::open_destination(const ReplayEnds& source) {

@@ -79,4 +79,7 @@ template <class T>
   return value ? Cell(*value) : Cell(std::monostate());
 }
 
+/// For a backup or a restore into `dir`; other errors than a full disk stay as they are.
+[[nodiscard]] Error with_free_space_hint(const Error& error, const std::string& dir);
+
 }  // namespace spool

@@ -9,6 +9,12 @@
 
 namespace spool {
 
+Error with_free_space_hint(const Error& error, const std::string& dir) {
+  if (error.code != Errc::kNoSpace) return error;
+  return error.with_hint(
+      fmt::format("free some space for '{}' and run the same command again", dir));
+}
+
 Result<int> topics_backup(TopicsCall& call) {
   if (call.words.size() != 1 || call.words.front().empty())
     return fail(Errc::kUsage, "backup takes one directory, and copies all topics into it");
@@ -22,11 +28,7 @@ Result<int> topics_backup(TopicsCall& call) {
   if (!source) return fail(explain_open_error(source.error(), call.common.dir));
   const auto on_loss =
       call.args.has("yes") ? backup::OnLoss::kFollowSource : backup::OnLoss::kKeepCopy;
-  const auto explained = [&](const Error& error) {
-    if (error.code != Errc::kNoSpace) return error;
-    return error.with_hint(
-        fmt::format("free some space for '{}' and run the same command again", dir));
-  };
+  const auto explained = [&](const Error& error) { return with_free_space_hint(error, dir); };
   TRY_ASSIGN(const backup::Report report,
              backup::back_up(**source, options, dir, on_loss).map_error(explained));
   for (const Diagnostic& diagnostic : report.diagnostics)

@@ -21,7 +21,9 @@ Result<int> topics_restore(TopicsCall& call) {
                                  .dry_run = call.args.has("dry-run")};
   while (request.backup.size() > 1 && request.backup.ends_with('/'))
     request.backup.pop_back();
-  TRY_ASSIGN(const auto report, backup::restore(store_options(call.common), request));
+  const auto explained = [&](const Error& e) { return with_free_space_hint(e, request.target); };
+  TRY_ASSIGN(const auto report,
+             backup::restore(store_options(call.common), request).map_error(explained));
   Table table{{"topic", "partition", "start_offset", "end_offset", "bytes", "backup_timestamp"},
               {}};
   const bool as_text = call.format == TableFormat::kText;

@@ -33,6 +33,10 @@ std::string size_limit_text(std::int64_t bytes) {
   return bytes < 0 ? "unlimited" : fmt::format("{} bytes", bytes);
 }
 
+const char* deletes_later(const TopicsCall& call) {
+  return call.args.has("dry-run") ? "would then delete" : "will delete";
+}
+
 }  // namespace
 
 Result<void> RetentionChange::plan(const TopicChange& change) {
@@ -129,9 +133,9 @@ Result<void> RetentionChange::add_expiry(PartitionId partition, const Log& log, 
   if (records.value == 0) return {};
   losses_[partition].later += records;
   expires_ = true;
-  add_event(outlook_,
-            fmt::format("{}-{}: retention will delete {} before offset {}{}", stored_.name,
-                        partition.value(), records_text(records), range.end.value(), detail));
+  add_event(outlook_, fmt::format("{}-{}: retention {} {} before offset {}{}", stored_.name,
+                                  partition.value(), deletes_later(call_), records_text(records),
+                                  range.end.value(), detail));
   return {};
 }
 
@@ -140,8 +144,8 @@ void RetentionChange::add_compaction(PartitionId partition, const Compacted& com
     if (records == 0) return;
     losses_[partition].later.value += records;
     compacts_ = true;
-    add_event(outlook_, fmt::format("{}-{}: compaction will delete {}", stored_.name,
-                                    partition.value(), text));
+    add_event(outlook_, fmt::format("{}-{}: compaction {} {}", stored_.name, partition.value(),
+                                    deletes_later(call_), text));
   };
   add(compacted.visible_removed, records_text(compacted));
   if (effects_.purges_tombstones)
@@ -231,9 +235,9 @@ Result<Offset> RetentionChange::cluster_start_by_size(PartitionId partition, con
   const std::int64_t room = growth + std::max<std::int64_t>(growth - limit / kSizeSlack, 0);
   auto start = log.source->counter.start_of_last_bytes(stored_, partition, limit - room);
   if (!start && sized)
-    add_event(outlook_,
-              fmt::format("{}-{}: retention will delete about {} of its {} bytes", stored_.name,
-                          partition.value(), size->second - limit, size->second));
+    add_event(outlook_, fmt::format("{}-{}: retention {} about {} of its {} bytes", stored_.name,
+                                    partition.value(), deletes_later(call_), size->second - limit,
+                                    size->second));
   return start;
 }
 
@@ -272,9 +276,12 @@ void RetentionChange::explain_when(const TopicChange& change) {
                   : fmt::format(" --delete-config {}", name);
   std::string when = expires ? "by whole segments from the next append" : "after a segment rolls";
   const std::string topic = shell_word(stored_.name);
-  Hints hints{"to undo it before then, run: " + spool_command("topics alter " + topic + undo)};
+  const std::string condition = call_.args.has("dry-run") ? "after a real run, " : "";
+  Hints hints{condition +
+              "to undo it before then, run: " + spool_command("topics alter " + topic + undo)};
   if (!after_.served) {
-    hints.push_back("to apply it in full now, run: " + spool_command("topics compact " + topic));
+    hints.push_back(condition + "to apply it in full at once, run: " +
+                    spool_command("topics compact " + topic));
   } else {
     when = expires ? when + " or the broker's next retention check"
                    : "when the broker's log cleaner next runs";

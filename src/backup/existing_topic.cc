@@ -296,4 +296,24 @@ std::optional<std::string> saved_continuation(const OpenedBackup& backup, const 
   return newer->name;
 }
 
+std::vector<Diagnostic> describe_saved_records(const TopicInfo& saved, Store& target) {
+  const auto newer = target.find_topic(side_topic_names(target, saved.name, kNewerSuffix).first);
+  if (!newer) return {};
+  std::vector<Diagnostic> out;
+  if (newer->partitions.size() > saved.partitions.size())
+    out.push_back({Level::kWarning,
+                   fmt::format("topic '{}' has fewer partitions in the backup than '{}' has",
+                               saved.name, newer->name),
+                   {"to add them again, run: " +
+                    spool_command(fmt::format("topics alter {} -p {}", saved.name,
+                                              newer->partitions.size()))}});
+  out.push_back(
+      {Level::kWarning,
+       fmt::format("any later records of '{}' are still in '{}'", saved.name, newer->name),
+       {fmt::format("unless a job writes them again, '{}' appends them with new offsets",
+                    spool_command(fmt::format("replay {} --to-topic {} --speed max", newer->name,
+                                              saved.name)))}});
+  return out;
+}
+
 }  // namespace spool::backup

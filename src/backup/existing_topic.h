@@ -4,6 +4,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "backup/opened_backup.h"
 
@@ -20,6 +21,9 @@ enum class Comparison : std::uint8_t { kOffsets, kRecords };
 /// The topic in which those commands saved the later records, if they can go back to their offsets.
 [[nodiscard]] std::optional<std::string> saved_continuation(const OpenedBackup& backup,
                                                             const TopicInfo& saved, Store& target);
+
+/// If they cannot: where they are, and whether the replaced topic had more partitions.
+[[nodiscard]] std::vector<Diagnostic> describe_saved_records(const TopicInfo& saved, Store& target);
 
 /// The command that copies records of a topic from the backup to another topic of the target.
 [[nodiscard]] std::string copy_command(const OpenedBackup& backup, const std::string& topic,

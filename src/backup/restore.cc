@@ -12,6 +12,7 @@
 #include "backup/restored_groups.h"
 #include "backup/staged_files.h"
 #include "backup/staged_partition.h"
+#include "backup/topic_list.h"
 #include "base/human_time.h"
 #include "base/shell_words.h"
 #include "group/earlier_topics.h"
@@ -340,12 +341,17 @@ void Restore::describe_moments() {
                     current.size() == 1 ? fmt::format("topic '{}'", current.front())
                                         : fmt::format("{} topics", current.size()),
                     age(manifest.taken)));
+  std::map<TimestampMs, std::vector<std::string>> by_moment;
   for (const auto& [topic, moment] : earlier_)
+    by_moment[moment].push_back(topic);
+  for (const auto& [moment, topics] : by_moment)
     say(Level::kWarning,
-        fmt::format("{} topic '{}' from an earlier moment: its copy is {} old, and the rest of the "
-                    "backup {}",
-                    verb, topic, age(moment), age(manifest.taken)),
-        {"a pipeline that reads or writes it may lack results or repeat them"});
+        fmt::format(
+            "{} topic{} {} from an earlier moment: that copy is {} old, and the rest of the "
+            "backup {}",
+            verb, topics.size() == 1 ? "" : "s", topic_list(topics), age(moment),
+            age(manifest.taken)),
+        {"a pipeline that reads or writes such a topic may lack results or repeat them"});
 }
 
 Result<void> Restore::commit() {

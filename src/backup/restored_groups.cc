@@ -7,6 +7,7 @@
 
 #include "backup/commit_history.h"
 #include "backup/existing_topic.h"
+#include "backup/topic_list.h"
 #include "base/shell_words.h"
 #include "group/commit_witness.h"
 #include "log/lookup.h"
@@ -59,6 +60,8 @@ class GroupAdvisor {
   Result<std::vector<Diagnostic>> run();
 
  private:
+  /// Of a group that has no restored records to skip.
+  enum class Outcome : std::uint8_t { kUnmoved, kRecomputes, kWasAhead, kUnknown };
   /// A group in one topic.
   struct Reader {
     GroupMoves reached;  ///< before the accident, where that is known and differs from the backup
@@ -68,6 +71,7 @@ class GroupAdvisor {
   };
   Result<std::map<std::string, Reader>> readers_of(const TopicInfo& topic, bool restored);
   void advise_reader(const TopicInfo& topic, const std::string& group, const Reader& reader);
+  void report_outcomes();
   void advise_rejoining(const TopicInfo& topic, const std::string& newer,
                         std::map<std::string, Reader>& readers);
   void advise_writers(const std::vector<std::string>& results, TimestampMs moment);
@@ -76,8 +80,9 @@ class GroupAdvisor {
   Store& backup_;
   Store* const target_;
   GroupRecords present_;
-  PastCommits past_;        ///< of the target
-  PastCommits saved_past_;  ///< of the backup
+  PastCommits past_;                                                              ///< of the target
+  PastCommits saved_past_;                                                        ///< of the backup
+  std::map<std::pair<std::string, Outcome>, std::vector<std::string>> outcomes_;  ///< their topics
   std::vector<Diagnostic> out_;
 };
 
@@ -127,21 +132,11 @@ void GroupAdvisor::advise_reader(const TopicInfo& topic, const std::string& grou
   const bool restores_its_results = restore_.staying.empty() && restore_.topics.size() > 1 &&
                                     uses_transactions(saved_past_, group);
   if (reader.known && reader.reached.empty()) {
-    out_.push_back({Level::kEvent,
-                    fmt::format("group '{}' continues in '{}' where it was", group, topic.name)});
+    outcomes_[{group, Outcome::kUnmoved}].push_back(topic.name);
   } else if (restores_its_results) {
-    out_.push_back({Level::kEvent,
-                    fmt::format("group '{}' continues in '{}' where the backup has it, and writes "
-                                "its later results again",
-                                group, topic.name)});
+    outcomes_[{group, Outcome::kRecomputes}].push_back(topic.name);
   } else if (reader.skips.empty()) {
-    out_.push_back(
-        {reader.known ? Level::kWarning : Level::kEvent,
-         fmt::format("group '{}' may repeat work if the later records of '{}' are written again",
-                     group, topic.name),
-         {fmt::format("'{}' would then skip them, but also any new records that it has not read",
-                      spool_command(fmt::format("reset-offsets -g {} -t {} --to-latest --execute",
-                                                shell_word(group), topic.name)))}});
+    outcomes_[{group, reader.known ? Outcome::kWasAhead : Outcome::kUnknown}].push_back(topic.name);
   } else {
     out_.push_back({Level::kWarning,
                     fmt::format("group '{}' may repeat its work on up to {} records of '{}'", group,
@@ -149,6 +144,27 @@ void GroupAdvisor::advise_reader(const TopicInfo& topic, const std::string& grou
                     {fmt::format("to skip them, if {}its results still exist, run: {}",
                                  reader.known ? "" : "it has processed them all and ",
                                  move_command(group, reader.skips))}});
+  }
+}
+
+void GroupAdvisor::report_outcomes() {
+  for (const auto& [key, topics] : outcomes_) {
+    const auto& [group, outcome] = key;
+    if (outcome == Outcome::kUnmoved || outcome == Outcome::kRecomputes) {
+      out_.push_back({Level::kEvent,
+                      fmt::format("group '{}' continues in {} where {}", group, topic_list(topics),
+                                  outcome == Outcome::kUnmoved
+                                      ? "it was"
+                                      : "the backup has it, and writes its later results again")});
+      continue;
+    }
+    out_.push_back(
+        {outcome == Outcome::kWasAhead ? Level::kWarning : Level::kEvent,
+         fmt::format("group '{}' may repeat work if the later records of {} are written again",
+                     group, topic_list(topics)),
+         {fmt::format("'{}' would then skip them, but also any new records that it has not read",
+                      spool_command(fmt::format("reset-offsets -g {} -t {} --to-latest --execute",
+                                                shell_word(group), fmt::join(topics, " -t "))))}});
   }
 }
 
@@ -218,7 +234,11 @@ Result<std::vector<Diagnostic>> GroupAdvisor::run() {
     TRY_ASSIGN(auto readers, readers_of(topic, /*restored=*/true));
     const auto newer =
         target_ == nullptr ? std::nullopt : saved_continuation(restore_.backup, topic, *target_);
-    if (newer) advise_rejoining(topic, *newer, readers);
+    if (newer) {
+      advise_rejoining(topic, *newer, readers);
+    } else if (target_ != nullptr) {
+      std::ranges::move(describe_saved_records(topic, *target_), std::back_inserter(out_));
+    }
     for (const auto& [name, reader] : readers)
       advise_reader(topic, name, reader);
     const auto had_transactions = [&](PartitionId p) {
@@ -233,6 +253,7 @@ Result<std::vector<Diagnostic>> GroupAdvisor::run() {
     for (const auto& [name, reader] : readers)
       if (!reader.skips.empty()) advise_reader(topic, name, reader);
   }
+  report_outcomes();
   for (const auto& [moment, topics] : results)
     advise_writers(topics, moment);
   return std::move(out_);

@@ -157,7 +157,7 @@ expect_ok() {
 # expect_plan: status 0, and nothing on stderr but the report of a deletion or a shorter retention.
 expect_plan() {
 	expect_status 0
-	! grep -vE ' (would delete|will delete|deleted) [0-9]+ record|: (this shortens|retention applies) |^hint: ' "$T/err" ||
+	! grep -vE ' ((would|would then|will) delete|deleted) [0-9]+ record|: (this shortens|retention applies) |^hint: ' "$T/err" ||
 		fail 'unexpected messages'
 }
 # records TOPIC: how many there are.

@@ -20,6 +20,9 @@ placed() {
 }
 
 add 0 3
+run spool replay one two --verbatim --to-dir copy
+expect_status 3
+expect_err_has "'one'" "'two'"
 place 3
 copy --groups gone,g
 expect_status 3

@@ -62,6 +62,24 @@ def many_partitions():
     assert values("t", "-g 'a b'") == ["new"]
 
 
+def many_topics():
+    run("for t in t{1..9}; do echo x | spool produce $t; done; spool consume t{1..9} -g g")
+    run("spool topics backup nightly && spool topics delete t{1..9} -y")
+    stopped = stops("spool topics backup nightly", status=4)
+    for done in stopped, stopped.follow("restore them"):
+        assert "'t8', 't9'" in done.err and done.err.count("\n") < 9, done
+    assert values("t{1..9}") == ["x"] * 9
+
+
+def grown_topic():
+    back_up()
+    run("spool topics alter t -p 3 && echo 31 | spool produce t -p 2 && spool topics trim t -p 0 -o 15 -y")
+    done = stops(f"{RESTORE} t", status=4).follow("replace")
+    done.follow("add them again")
+    run(done.option("'(spool replay t.newer .*)'"))
+    assert (values("t", "-p 0"), values("t", "-p 2")) == (numbers(1, 30), ["31"])
+
+
 def trimmed_topic():
     back_up("-p 2")
     catalogue, backup = Path("log/spool.topics").read_text(), tree("nightly")
@@ -173,6 +191,8 @@ def kills():
     back_up("-p 2")
     run("echo 31 | spool produce t -p 1 && spool topics trim t -p 0 -o 2 -y && spool topics backup nightly")
     run("spool consume t -p 0 -g g -c 1 && spool topics delete t -y && mv log used")
+    stops("ASAN_OPTIONS=detect_leaks=0 strace -f -o /dev/null -e trace=/^pwrite -e inject=/^pwrite:error=ENOSPC "
+          f"{RESTORE}").hint("free some space")
     for prepare in "true", "cp -a used log":
         for n in itertools.count(1):
             killed = Run(f"rm -rf log; {prepare}; ASAN_OPTIONS=detect_leaks=0 strace -f -o /dev/null -e trace=/^rename "
@@ -189,5 +209,5 @@ def kills():
         assert n > 4 and sorted(values("t"), key=int) == numbers(3, 31)
 
 
-main(deleted_topic, many_partitions, trimmed_topic, recreated_topic, repaired_keys, lost_offsets, damaged_backup,
-     users_and_permissions, earlier_moment, refusals, kills)
+main(deleted_topic, many_partitions, many_topics, grown_topic, trimmed_topic, recreated_topic, repaired_keys,
+     lost_offsets, damaged_backup, users_and_permissions, earlier_moment, refusals, kills)

@@ -28,13 +28,19 @@ for last in 11 19; do
 	fresh
 	start spool consume t -f >seen 2>said
 	eventually 30 grep -q 6 seen
-	kill -STOP "$pid"
+	freeze "$pid"
 	restore
 	seq 11 "$last" | spool produce t
 	kill -CONT "$pid"
 	stops 3 'deleted and restored'
 	expect_eq "$(seq 6)" "$(cat seen)"
 done
+
+fresh
+start spool replay t -f --verbatim --to-dir copy 2>said
+eventually 30 ends_with copy 6
+spool topics delete t -y
+stops 3 'once the topic is restored'
 
 # A slow program must not commit its position to the restored topic.
 slow='cat; touch busy; until [ -e go ]; do sleep 0.05; done'

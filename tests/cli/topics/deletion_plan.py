@@ -147,7 +147,7 @@ class Topic:
         """Compares a dry run, its run and the files. Returns the records that went, and stderr."""
         (before, _, size), files = self.read(), self.files()
         plan = self.topics(*argv, "-v", "--dry-run", "--format", "jsonl")
-        plan.stderr = deletion_report(plan.stderr)
+        plan.stderr = deletion_report(plan.stderr).replace("would then", "will").replace("after a real run, ", "")
         equal(self.read()[0], before)
         assert (self.root / "spool.sock").exists() or self.files() == files, (self.name, argv)
         said = deletion_report(self.topics(*argv, "-v").stderr)

@@ -11,7 +11,8 @@ seq 100 | spool produce history -b "$b" --timestamp 30d -q
 spool topics create forever
 for where in "-b$b" "-d$D"; do
 	run spool topics alter history -c retention.ms=20d --dry-run "$where"
-	expect_err_has 'from 100d00h to 20d00h' 'will delete 100 records' '--delete-config retention.ms'
+	expect_err_has 'from 100d00h to 20d00h' 'would then delete 100 records' 'after a real run' \
+		'--delete-config retention.ms'
 	run spool topics alter history -c retention.ms=200d --dry-run "$where"
 	expect_ok
 	run spool topics alter forever --delete-config retention.ms --dry-run "$where"
