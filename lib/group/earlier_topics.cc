@@ -62,7 +62,13 @@ Result<void> note_earlier_topics(const LogEnv& env, const EarlierTopics& topics)
   });
 }
 
-std::optional<Diagnostic> take_earlier_topics_warning(Store& store, const std::string& group) {
+bool has_earlier_topics(const LogEnv& env) {
+  return !read_earlier_notes(env).topics.empty();
+}
+
+std::optional<Diagnostic> take_earlier_topics_warning(
+    Store& store, const std::string& group,
+    const std::function<bool(const std::string&)>& visible) {
   const LogEnv& env = store.env();
   const EarlierNotes notes = read_earlier_notes(env);
   if (notes.topics.empty()) return std::nullopt;
@@ -72,7 +78,7 @@ std::optional<Diagnostic> take_earlier_topics_warning(Store& store, const std::s
   if (notes.warned.contains(hash)) return std::nullopt;
   std::vector<std::string> topics;
   for (const auto& [topic, moment] : notes.topics)
-    if (store.find_topic(topic))
+    if ((!visible || visible(topic)) && store.find_topic(topic))
       topics.push_back(
           fmt::format("'{}' ({} ago)", topic,
                       human_seconds(std::max<std::int64_t>(env.clock.now() - moment, 0) / 1000)));
@@ -85,8 +91,7 @@ std::optional<Diagnostic> take_earlier_topics_warning(Store& store, const std::s
                   "than the other topics",
                   group.empty() ? "groups" : fmt::format("group '{}'", group),
                   fmt::join(topics, ", ")),
-      {"if a group reads or writes such a topic, check its results; 'spool reset-offsets' moves "
-       "it"}};
+      {kEarlierTopicsHint}};
 }
 
 }  // namespace spool

@@ -5,6 +5,7 @@
 /// A plain copy of the backup lists them in `spool.backup`, and a restore in `spool.earlier`, which
 /// also has the groups that were warned. spool-formats(5) has both formats.
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -14,6 +15,8 @@
 namespace spool {
 
 inline constexpr const char* kEarlierFile = "spool.earlier";
+inline constexpr const char* kEarlierTopicsHint =
+    "if a group reads or writes such a topic, check its results; 'spool reset-offsets' moves it";
 
 /// The moment of each topic, by name.
 using EarlierTopics = std::map<std::string, TimestampMs>;
@@ -21,9 +24,12 @@ using EarlierTopics = std::map<std::string, TimestampMs>;
 /// Durable on return. All groups are warned again.
 [[nodiscard]] Result<void> note_earlier_topics(const LogEnv& env, const EarlierTopics& topics);
 
+[[nodiscard]] bool has_earlier_topics(const LogEnv& env);
+
 /// nullopt if there is no such topic, or the group has had its warning in this directory. An empty
-/// `group` stands for the clients of a broker.
-[[nodiscard]] std::optional<Diagnostic> take_earlier_topics_warning(Store& store,
-                                                                    const std::string& group);
+/// `group` stands for the clients of a broker. Only `visible` topics count, if that is given.
+[[nodiscard]] std::optional<Diagnostic> take_earlier_topics_warning(
+    Store& store, const std::string& group,
+    const std::function<bool(const std::string&)>& visible = {});
 
 }  // namespace spool

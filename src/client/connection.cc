@@ -18,6 +18,7 @@
 #include "base/clock.h"
 #include "client/cluster/retry.h"
 #include "io/unforked.h"
+#include "kafka/extensions.h"
 #include "kafka/messages/api_versions.h"
 #include "net/tls_session.h"
 
@@ -302,6 +303,7 @@ Result<void> Connection::ask_versions() {
   if (told.error_code != kafka::ErrorCode::kNone)
     return fail(kafka::error_of(told.error_code, net::format_address(address_)));
   for (const auto& row : told.api_keys) {
+    if (row.api_key == kafka::kGroupWarningsApiKey) offers_group_warnings_ = true;
     const wire::Api* api = kafka::find_api(row.api_key);
     if (api == nullptr) continue;
     const std::int16_t version = std::min(row.max_version, api->versions.last);

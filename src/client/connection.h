@@ -120,6 +120,7 @@ class Connection {
 
   /// The version that a request goes in; -1 where the server does not know it.
   [[nodiscard]] std::int16_t version_of(kafka::ApiKey key) const;
+  [[nodiscard]] bool offers_group_warnings() const { return offers_group_warnings_; }
   [[nodiscard]] std::size_t under_way() const { return waiting_.size(); }
   /// Readable when a reply comes, or the server has gone.
   [[nodiscard]] int fd() const { return fd_; }
@@ -163,6 +164,7 @@ class Connection {
   std::unique_ptr<net::TlsSession> tls_;
   Buffer secret_;  ///< between tls_ and the network
   std::map<kafka::ApiKey, std::int16_t> versions_;
+  bool offers_group_warnings_ = false;
   std::int32_t asked_ = 0;
   std::int64_t login_due_ms_ = 0;  ///< by the steady clock; 0: never
   std::int64_t renewing_since_ms_ = 0;

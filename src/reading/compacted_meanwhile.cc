@@ -4,13 +4,15 @@
 
 #include <fmt/format.h>
 
+#include "backend/deletion/uncleanable.h"
+
 namespace spool {
 namespace {
 
-Result<bool> may_miss_keys(Store* store, Consumer& consumer, const PartitionOffsets& ends,
+Result<bool> may_miss_keys(Backend& backend, Consumer& consumer, const PartitionOffsets& ends,
                            std::int64_t began_ms) {
   TRY_ASSIGN(TopicInfo topic, consumer.find_topic(ends.begin()->first.topic));
-  if (store != nullptr) {
+  if (Store* const store = backend.store(); store != nullptr) {
     if (topic.dense || (topic.config_known && !topic.config.compacts())) return false;
     // The cleaner takes no update from the active segment.
     for (const auto& [at, end] : ends) {
@@ -20,7 +22,6 @@ Result<bool> may_miss_keys(Store* store, Consumer& consumer, const PartitionOffs
     }
     return false;
   }
-  // A broker shows neither its segments nor the progress of its cleaner.
   std::vector<std::unique_ptr<Fetcher>> owned;
   std::vector<Fetcher*> logs;
   for (const auto& [at, end] : ends)
@@ -29,7 +30,9 @@ Result<bool> may_miss_keys(Store* store, Consumer& consumer, const PartitionOffs
   if (std::ranges::none_of(logs, [&](const Fetcher* f) { return f->last_stable > ends.at(f->at); }))
     return false;
   TRY(consumer.load_config(topic));
-  return topic.config.compacts() && topic.config.min_compaction_lag_ms() <= steady_ms() - began_ms;
+  return topic.config.compacts() &&
+         topic.config.min_compaction_lag_ms() <= steady_ms() - began_ms &&
+         !are_uncleanable(backend, ends).value_or(false);
 }
 
 }  // namespace
@@ -42,8 +45,7 @@ std::vector<std::string> compacted_meanwhile(Backend& backend, Consumer& consume
   std::vector<std::string> out;
   // Everything has been read, so a source that is gone by now is no failure.
   for (const auto& [topic, own] : by_topic)
-    if (may_miss_keys(backend.store(), consumer, own, began_ms).value_or(false))
-      out.push_back(topic);
+    if (may_miss_keys(backend, consumer, own, began_ms).value_or(false)) out.push_back(topic);
   return out;
 }
 

@@ -87,7 +87,7 @@ function layer(path) {
 	if (path ~ /^cmd\/serve\//) return "cmd/serve"
 	if (path ~ /^cmd\/topics\/topics_(compact|repair|tier|verify)\./) return "cmd/files"
 	if (path ~ /^cmd\//) return "cmd"
-	if (path ~ /^src\/backend\/(reassign\/replica_admin|deletion\/(broker_defaults|local_start))\.cc$/) return "src/backend/replica_admin"
+	if (path ~ /^src\/backend\/(reassign\/replica_admin|deletion\/(broker_defaults|local_start|uncleanable))\.cc$/) return "src/backend/replica_admin"
 	if (match(path, /^src\/(backend\/(directory|kafka|security)|replication\/[a-z]+)\//)) return substr(path, 1, RLENGTH - 1)
 	split(path, part, "/")
 	return part[1] "/" part[2]

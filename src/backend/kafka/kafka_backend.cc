@@ -9,6 +9,8 @@
 #include "client/cluster/offset_finder.h"
 #include "client/cluster/retry.h"
 #include "client/cluster/servers.h"
+#include "kafka/extensions.h"
+#include "kafka/messages/coordinator.h"
 
 namespace spool {
 namespace {
@@ -196,6 +198,21 @@ Result<std::shared_ptr<remote::Session>> KafkaBackend::session() {
   TRY_ASSIGN(session_, remote::Session::open(options));
   session_->set_patience(native_patience_ms_);
   return session_;
+}
+
+Result<std::string> KafkaBackend::take_group_warning(const std::string& group) {
+  constexpr std::int64_t kLimitMs = 30'000;
+  std::shared_ptr<remote::Session> asking = session_;
+  limit_native(std::nullopt);
+  if (!asking) {
+    TRY_ASSIGN(asking, remote::Session::create(best_effort_options(kLimitMs), kLimitMs));
+  }
+  TRY_ASSIGN(const client::Connection* const server, asking->any_server());
+  if (!server->offers_group_warnings()) return std::string();
+  const kafka::FindCoordinatorRequest request{{}, kafka::kGroupWarningKey, {group}};
+  TRY_ASSIGN(const auto told, asking->call_any<kafka::FindCoordinatorResponse>(request));
+  if (told.coordinators.empty()) return std::string();
+  return std::string(told.coordinators.front().error_message.value_or(""));
 }
 
 Result<remote::RawTopic> KafkaBackend::native_topic(const std::string& name) {

@@ -88,6 +88,10 @@ class KafkaBackend final : public Backend {
   [[nodiscard]] Result<std::map<TopicPartition, Offset>> list_offsets(
       const std::vector<TopicPartition>& partitions, std::int64_t when, bool stable);
 
+  /// What spool's broker tells a group once about restored topics; empty if nothing. Other brokers
+  /// are not asked. Needs the native client.
+  [[nodiscard]] Result<std::string> take_group_warning(const std::string& group);
+
  private:
   /// Notes the APIs that the native client needs and the cluster lacks.
   [[nodiscard]] Result<void> check_apis(remote::Session& session);

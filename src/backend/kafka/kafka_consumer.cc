@@ -12,6 +12,7 @@
 #include "client/cluster/retry.h"
 #include "client/cluster/servers.h"
 #include "group/commit_witness.h"
+#include "group/earlier_topics.h"
 #include "rdkafka/group_reader.h"
 #include "rdkafka/reader.h"
 #include "rdkafka/transactions.h"
@@ -170,6 +171,10 @@ Result<std::optional<Uuid>> KafkaConsumer::subscribe(const TopicInfo& topic,
   if (!topics_.insert_or_assign(topic.name, partitions).second)
     return std::nullopt;  // it has grown
   const auto id = reads_->watch.add(topic.name, topic.id);
+  // Only the native client finds an id.
+  if (id && group_ && options.commits && topics_.size() == 1)
+    if (const auto text = backend_.take_group_warning(*options.group); text && !text->empty())
+      options.reporter.warning(*text, {kEarlierTopicsHint});
   const std::string risk =
       "cannot detect that a topic is deleted and created again, which may skip records";
   const std::string follower_risk =

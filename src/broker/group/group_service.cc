@@ -123,6 +123,7 @@ Result<void> GroupService::begin(net::Loop& loop, std::set<std::string> read_her
   TRY_ASSIGN(auto stored, broker_.offsets().groups());
   for (const Diagnostic& warning : offsets_ahead(broker_.store(), stored))
     broker_.log(warning.line(), LogLevel::kLoss);
+  has_warnings_ = has_earlier_topics(broker_.store().env());
   if (const auto warning = take_earlier_topics_warning(broker_.store(), ""))
     broker_.log(warning->line(), LogLevel::kLoss);
   GroupActions actions;

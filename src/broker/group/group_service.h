@@ -70,6 +70,8 @@ class GroupService {
   [[nodiscard]] bool must_raise(const std::string& group);
 
   [[nodiscard]] RemovedMembers& removed_members() { return removed_members_; }
+  /// Whether the directory has topics from an earlier moment (group/earlier_topics.h).
+  [[nodiscard]] bool has_warnings() const { return has_warnings_; }
 
  private:
   void turn(const Turn& turn);
@@ -97,6 +99,7 @@ class GroupService {
   RemovedMembers removed_members_;
   net::Loop* loop_ = nullptr;
   std::optional<net::Loop::TimerId> timer_;
+  std::atomic<bool> has_warnings_{false};
   std::atomic<bool> ends_{false};
   std::mutex mutex_;  ///< guards what follows
   GroupToken last_token_ = 0;

@@ -3,10 +3,13 @@
 
 #include <algorithm>
 
+#include "broker/group/group_service.h"
 #include "broker/handlers/handlers.h"
 #include "broker/metadata/whereabouts.h"
 #include "broker/security/access.h"
 #include "broker/txn/txn_service.h"
+#include "group/earlier_topics.h"
+#include "kafka/extensions.h"
 
 namespace spool::broker {
 
@@ -86,6 +89,23 @@ Result<void> make_topic(Broker& broker, std::string_view name) {
   return {};
 }
 
+void answer_with_warning(const Context& context, const std::string& group) {
+  kafka::FindCoordinatorResponse out;
+  auto& row = out.coordinators.emplace_back();
+  row.key = group;
+  row.error_code = denial(context, right::kReadGroup, group);
+  std::optional<Diagnostic> warning;
+  if (row.error_code == ErrorCode::kNone)
+    warning = take_earlier_topics_warning(context.broker.store(), group, [&](const auto& topic) {
+      return has_right(context, right::kDescribeTopic, topic);
+    });
+  if (warning) {
+    context.broker.log(warning->line(), LogLevel::kLoss);
+    row.error_message = warning->text;
+  }
+  context.reply(out);
+}
+
 }  // namespace
 
 void when_made(const Context& context, std::string_view coordinator_topic,
@@ -108,6 +128,9 @@ void handle(const Context& context, const kafka::FindCoordinatorRequest& request
   } else {
     wanted.keys.assign(request.coordinator_keys.begin(), request.coordinator_keys.end());
   }
+  if (wanted.type == kafka::kGroupWarningKey && request.coordinator_keys.size() == 1)
+    return context.broker.groups().write(
+        [context, group = wanted.keys.front()] { answer_with_warning(context, group); });
   const bool known = wanted.type == kafka::kGroupKey || wanted.type == kafka::kTransactionKey;
   const auto visible = [&](const std::string& key) {
     return has_right(context, right_to_find(wanted), key);

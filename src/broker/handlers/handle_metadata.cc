@@ -4,10 +4,12 @@
 
 #include <fmt/format.h>
 
+#include "broker/group/group_service.h"
 #include "broker/handlers/handlers.h"
 #include "broker/metadata/whereabouts.h"
 #include "broker/replication/cluster_node.h"
 #include "broker/security/access.h"
+#include "kafka/extensions.h"
 #include "replication/controller/config_records.h"
 #include "store/internal_topics.h"
 
@@ -147,6 +149,8 @@ void handle(const Context& context, const kafka::ApiVersionsRequest& request) {
   kafka::ApiVersionsResponse offered = api_versions(context.header.api_version);
   if (context.broker.metadata().supports(cluster::MetadataVersion::kConsumerGroups))
     offered.finalized_features.push_back({"group.version", 1, 1});
+  if (context.header.api_version == 0 && context.broker.groups().has_warnings())
+    offered.api_keys.push_back({kafka::kGroupWarningsApiKey, 0, 0});
   context.reply(offered);
 }
 

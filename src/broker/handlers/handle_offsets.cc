@@ -5,6 +5,7 @@
 #include "broker/handlers/handlers.h"
 #include "broker/security/access.h"
 #include "broker/tier/tier_service.h"
+#include "kafka/extensions.h"
 #include "log/epochs.h"
 #include "log/lookup.h"
 #include "replication/controller/lineage.h"
@@ -50,6 +51,13 @@ Result<std::int32_t> epoch_at(const LogEnv& env, Partition& partition, Offset of
   for (const EpochStart& e : epochs)
     if (e.start <= offset) out = e.epoch.value();
   return out;
+}
+
+/// The cleaner takes nothing from the active segment. An earlier leader had other segments.
+Offset first_uncleanable(const LogEnv& env, Partition& partition, const Bounds& bounds) {
+  const auto epochs = epochs_of(env, partition);
+  if (!epochs || epochs->back().epoch != bounds.epoch) return bounds.end;
+  return std::max(bounds.segment, epochs->back().start);
 }
 
 /// The newest record's time and the first offset that has it; -1 of an empty partition.
@@ -149,6 +157,9 @@ kafka::ListOffsetsResponse::Partition list_one(const Context& context, const Que
     case kafka::kEarliestPendingUpload:
       if (!q.partition->place().config.tier.enabled) return out;
       return at(offloaded ? std::max(remote->end(), bounds.start) : bounds.start);
+    case kafka::kUncleanableTimestamp:
+      out.timestamp = kafka::kUncleanableReply;
+      return at(first_uncleanable(context.broker.store().env(), *q.partition, bounds));
     default:
       break;
   }

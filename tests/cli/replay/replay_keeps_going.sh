@@ -136,7 +136,14 @@ serve_cluster "$D"
 dump true consume -b "$b"
 expect_err ''
 dump append consume -b "$b"
+expect_err ''
+# The cleaner can take an update once its segment is closed.
+spool topics alter -b "$b" keys -c segment.bytes=1M >/dev/null
+roll() {
+	seq -f 'other:%0600000g' 3 | spool produce -d "$D" keys -K: -p 1
+}
+dump roll consume -b "$b"
 expect_err_has 'updated keys may be missing'
 spool topics alter -b "$b" keys -c min.compaction.lag.ms=1h >/dev/null
-dump append consume -b "$b"
+dump roll consume -b "$b"
 expect_err ''

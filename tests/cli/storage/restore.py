@@ -168,6 +168,11 @@ def earlier_moment():
     for directory, job in itertools.product(["log", "new", "copied"], [stage, "spool consume out -g other"]):
         assert "earlier moment" in run(f"{job} -d {directory} -q").err
         assert not run(f"{job} -d {directory}").err
+    run(f"{RESTORE} -d served")
+    with broker() as address:
+        for job in stage, "spool consume out -g other":
+            assert "earlier moment" in run(f"{job} -b {address} -q").err
+            assert "earlier moment" not in run(f"{job} -b {address} && {job} -d served").err
     assert values("out") == values("out", "-d new") == numbers(1, 9)
     assert not run("spool topics backup nightly").err
 
