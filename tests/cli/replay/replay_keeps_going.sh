@@ -29,6 +29,7 @@ expect_status 3
 expect_err_has "'gone'"
 copied '0 1 2 3'
 placed 3
+cmp copy/spool.copied-offsets "$(dirname "$script")/copy_v1.copied-offsets"
 
 # A rewind is followed until the group is moved in the copy.
 place 1

@@ -25,17 +25,24 @@ def test_plans():
         def leaders(node):
             return sorted(state[1] for state in partitions(cluster.servers[node], "t").values())
         eventually("a partition on each node", lambda: leaders(1) == [1, 2, 3])
+
+        def expect(rows, *argv):
+            """A node that stalls is fenced, and its partition is unknown until it is back."""
+            eventually(f"{rows} for {argv}", lambda: counts(cluster.spool(1, "topics", *argv, *DRY)) == rows)
         for argv, records in PLANS.items():
-            equal(counts(cluster.spool(1, "topics", *argv, *DRY)), [records])
+            expect([records], *argv)
         for factor in "-r1", "-r2":
-            equal(counts(cluster.spool(1, "topics", "alter", "t", factor, "-cretention.ms=1d", *DRY)), [30] * 3)
+            expect([30] * 3, "alter", "t", factor, "-cretention.ms=1d")
 
         cluster.stop(3)
         eventually("a partition without a leader", lambda: leaders(1) == leaders(2) == [-1, 1, 2])
-        for argv, records in PLANS.items():
-            for done in cluster.spool(1, "topics", *argv, *DRY), cluster.remote("topics", *argv, *DRY):
-                said = done.stderr.count("is unknown"), done.stderr.count(f"delete {records // 3} records")
-                assert (counts(done), said) == ([None], (1, 2)), done
+
+        def has_one_unknown(argv):
+            return all((counts(done), done.stderr.count("is unknown"),
+                        done.stderr.count(f"delete {PLANS[argv] // 3} records")) == ([None], 1, 2)
+                       for done in (cluster.spool(1, "topics", *argv, *DRY), cluster.remote("topics", *argv, *DRY)))
+        for argv in PLANS:
+            eventually(f"one unknown partition for {argv}", lambda a=argv: has_one_unknown(a))
         assert "is unknown" in cluster.remote("topics", "alter", "t", "-cunclean.leader.election.enable=true",
                                               *DRY).stderr
         stopped = counts(cluster.spool(3, "topics", "trim", "t", "-o", "end", *DRY))

@@ -3,12 +3,14 @@
 
 import itertools
 import json
+import re
 from pathlib import Path
 
 import search_path  # noqa: F401
 from hints import Run, broker, main, run, stops, values
 
 RESTORE = "spool topics restore nightly"
+EARLIER_V1 = Path(__file__).with_name("restore_v1.earlier").read_text()
 FIRST = "t-0/00000000000000000000.log"
 
 
@@ -177,6 +179,17 @@ def earlier_moment():
     assert not run("spool topics backup nightly").err
 
 
+def earlier_file():
+    """The fixture's group was warned in another directory."""
+    run("echo x | spool produce t")
+    file = Path("log/spool.earlier")
+    file.write_text(EARLIER_V1)
+    assert "kept 't'" in run("spool consume t -g old").err
+    assert not run("spool consume t -g old").err
+    assert set(EARLIER_V1.splitlines()[:-1]) < set(file.read_text().splitlines())
+    assert re.fullmatch(r"spool earlier 1\nkept t \d+\n(warned \d+\n){2}xxh3 \w+\n", file.read_text())
+
+
 def refusals():
     back_up()
     stops(f"{RESTORE} nope", status=3)
@@ -215,4 +228,4 @@ def kills():
 
 
 main(deleted_topic, many_partitions, many_topics, grown_topic, trimmed_topic, recreated_topic, repaired_keys,
-     lost_offsets, damaged_backup, users_and_permissions, earlier_moment, refusals, kills)
+     lost_offsets, damaged_backup, users_and_permissions, earlier_moment, earlier_file, refusals, kills)
