@@ -19,9 +19,9 @@ cp "$(command -v micromamba)" "$dir/trixie/usr/local/bin"
 sh "$root" trixie "$dir/trixie" sh -euc '
 	sh .packaging/archive.sh
 	python3 tests/platforms/archive.py'
-sh "$root" trixie "$dir/container" true
-cp -rT "$dir/trixie/spool/build/dist" "$dir/container/context"
-sh "$root" trixie "$dir/container" sh tests/platforms/container.sh /context
+sh "$root" trixie "$dir/container" mkdir -p build
+cp -rT "$dir/trixie/spool/build/dist" "$dir/container/spool/build/dist"
+sh "$root" trixie "$dir/container" sh tests/platforms/container.sh .
 sh "$root" trixie "$dir/trixie" sh -euc '
 	CC=gcc CXX=g++ cmake --preset release -B build/gcc -DBUILD_TESTING=OFF
 	cmake --build build/gcc -j 2

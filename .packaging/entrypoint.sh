@@ -1,0 +1,144 @@
+#!/bin/bash
+# The entry point of the image. With arguments it runs spool. Without, it starts a broker that is
+# configured like the image apache/kafka; see spool-image(7).
+[ $# -eq 0 ] || exec spool "$@"
+set -eu
+
+mounted=/mnt/shared/config/server.properties
+secrets=/etc/kafka/secrets
+
+properties=           # the text that the broker reads
+declare -A configs=() # the last value of each name in it
+ignored=()
+
+# refuse MESSAGE [HINT]
+refuse() {
+	printf 'spool: %s\n' "$1" >&2
+	[ $# -eq 1 ] || printf 'hint: %s\n' "$2" >&2
+	exit 2
+}
+
+# read_properties ARRAY <FILE: only for this script's decisions. The broker parses the text itself.
+read_properties() {
+	local -n values=$1
+	local line pattern='^([[:alnum:]._-]+)[[:blank:]]*[=:]?[[:blank:]]*(.*)$'
+	# shellcheck disable=SC2162,SC2034  # a backslash escapes or continues; values is a reference
+	while read line; do
+		[[ ! $line =~ $pattern ]] || values["${BASH_REMATCH[1]}"]=${BASH_REMATCH[2]}
+	done <<<"$(sed 's/\r$//; /^[[:blank:]]*[#!;]/d')"
+}
+
+# add NAME VALUE: backslashes are those of a properties file, as in Apache's image. A line break
+# stays within the value, and the empty line keeps a last backslash from joining the next config.
+add() {
+	local value=${2//\\$'\n'/}
+	properties+=$1=${value//$'\n'/'\n'}$'\n\n'
+	configs[$1]=$value
+}
+
+# The names come from env, because the shell has no variable for a name with a hyphen.
+add_variables() {
+	local entries entry variable name
+	mapfile -d '' entries < <(env -0)
+	wait $!
+	for entry in "${entries[@]}"; do
+		variable=${entry%%=*}
+		[[ $variable == KAFKA_* ]] || continue
+		name=${variable#KAFKA_}
+		case $name in
+		SSL_KEYSTORE_FILENAME | SSL_TRUSTSTORE_FILENAME) ;;
+		SSL_KEY_CREDENTIALS | SSL_KEYSTORE_CREDENTIALS | SSL_TRUSTSTORE_CREDENTIALS) ;;
+		CFG_*) refuse "$variable is a variable of Bitnami's image" "name it KAFKA_${name#CFG_}" ;;
+		*_OPTS | JMX_* | LOG4J_* | TOOLS_LOG4J_*) ignored+=("$variable") ;;
+		# Kubernetes sets these for services whose names begin with kafka.
+		*SERVICE_HOST | *SERVICE_PORT* | *PORT_[0-9]*) ignored+=("$variable") ;;
+		# The only config of one word is listeners, whose misspellings the broker reports.
+		LIST* | *[_.]*)
+			name=${name//_/.}
+			name=${name//.../-}
+			name=${name//../_}
+			add "${name,,}" "${entry#*=}"
+			;;
+		*) ignored+=("$variable") ;;
+		esac
+	done
+}
+
+add_secret_files() {
+	local store variable password
+	for store in keystore truststore; do
+		variable=KAFKA_SSL_${store^^}_FILENAME
+		[ -z "${!variable-}" ] || add "ssl.$store.location" "$secrets/${!variable}"
+	done
+	for store in key keystore truststore; do
+		variable=KAFKA_SSL_${store^^}_CREDENTIALS
+		[ -n "${!variable-}" ] || continue
+		# The value is not shown, because it may be the password itself.
+		password=$(cat "$secrets/${!variable}" 2>/dev/null) ||
+			refuse "$variable does not name a file in $secrets that user $UID can read"
+		add "ssl.$store.password" "${password//\\/\\\\}"
+	done
+}
+
+# spool's default is loopback, which a published port does not reach.
+add_default_listeners() {
+	[ -z "${configs[listeners]-}" ] || return 0
+	[ -n "${configs[advertised.listeners]-}" ] || add advertised.listeners PLAINTEXT://localhost:9092
+	add listeners "$(sed -E 's|//[^,]*:|//0.0.0.0:|g' <<<"${configs[advertised.listeners]}")"
+}
+
+# The broker ignores these configs, so each container would be a cluster of its own.
+refuse_cluster() {
+	local name roles=${configs[process.roles]-}
+	local hint='use one container, or the arguments "serve --peers ..." of spool-cluster(7)'
+	for name in controller.quorum.voters controller.quorum.bootstrap.servers; do
+		[[ ${configs[$name]-} != *:*,*:* ]] ||
+			refuse "$name lists several voters, but the image starts a single broker" "$hint"
+	done
+	[[ -z $roles || ($roles == *broker* && $roles == *controller*) ]] ||
+		refuse "process.roles is '$roles', but the image starts a single node with both roles" "$hint"
+}
+
+# set_cluster_id DIR: records CLUSTER_ID in a new directory, as `kafka-storage.sh format` does.
+set_cluster_id() {
+	local -A stored=()
+	local file=$1/meta.properties
+	[[ $CLUSTER_ID != *[![:graph:]]* && $CLUSTER_ID != *\\* ]] ||
+		refuse "CLUSTER_ID '$CLUSTER_ID' has a blank, a backslash or a control character"
+	if [ -e "$file" ]; then
+		read_properties stored <"$file"
+	elif [ -e "$1/spool.cluster-id" ]; then
+		stored[cluster.id]=$(sed -n 2p "$1/spool.cluster-id")
+	else
+		mkdir -p -- "$1"
+		printf '%s\n' version=1 "cluster.id=$CLUSTER_ID" \
+			"node.id=${configs[node.id]:-${configs[broker.id]:-1}}" >"$1/.meta.properties"
+		sync -- "$1/.meta.properties"
+		mv -- "$1/.meta.properties" "$file"
+		return
+	fi
+	[ "${stored[cluster.id]-}" = "$CLUSTER_ID" ] ||
+		refuse "CLUSTER_ID is '$CLUSTER_ID', but '$1' belongs to cluster '${stored[cluster.id]-}'" \
+			'unset CLUSTER_ID, or use a new volume'
+}
+
+if [ -e "$mounted" ]; then
+	properties=$(cat "$mounted")$'\n\n'
+	read_properties configs <"$mounted"
+fi
+add_variables
+add_secret_files
+add_default_listeners
+refuse_cluster
+[[ ${KAFKA_OPTS-} != *java.security.auth.login.config* ]] ||
+	refuse 'KAFKA_OPTS names a JAAS file, which spool does not read' \
+		'move its KafkaServer entry to KAFKA_LISTENER_NAME_<LISTENER>_PLAIN_SASL_JAAS_CONFIG'
+
+directory=${configs[log.dirs]:-${configs[log.dir]-}}
+[[ $directory != *,* ]] || refuse "log.dirs is the list '$directory', but spool serves one directory"
+directory=${directory:-${SPOOL_DIR:-${XDG_STATE_HOME:-$HOME/.local/state}/spool}}
+[ -z "${CLUSTER_ID-}" ] || set_cluster_id "$directory"
+
+[ ${#ignored[@]} -eq 0 ] || echo "spool: warning: these variables have no effect: ${ignored[*]}" >&2
+# Other users can read a command line, so the configs go through standard input.
+exec spool serve -d "$directory" --print-address --properties /dev/stdin <<<"$properties"
