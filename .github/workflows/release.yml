@@ -1,0 +1,70 @@
+name: Release
+
+on:
+  push:
+    tags: ['v*']
+
+permissions:
+  contents: read
+
+jobs:
+  tag:
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v5
+      - run: sh .packaging/release.sh --check "$GITHUB_REF_NAME"
+
+  test:
+    needs: tag
+    uses: ./.github/workflows/ci.yml
+
+  build:
+    needs: test
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 120
+    permissions:
+      contents: read
+      packages: write
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          micromamba-binary-path: ${{ runner.temp }}/bin/micromamba
+          init-shell: none
+      - name: Build in Debian, whose libraries the package depends on
+        run: |
+          docker run --rm --volume "$PWD:/spool" --workdir /spool \
+            --volume "$RUNNER_TEMP/bin/micromamba:/usr/local/bin/micromamba:ro" \
+            buildpack-deps:trixie-curl sh .packaging/release.sh "$GITHUB_REF_NAME"
+      - run: sh .packaging/publish.sh image "$GITHUB_REF_NAME"
+        env:
+          GH_TOKEN: ${{ github.token }}
+      - uses: actions/upload-artifact@v5
+        with:
+          name: dist-${{ runner.arch }}
+          path: build/dist
+          if-no-files-found: error
+
+  publish:
+    needs: build
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+      packages: write
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v5
+        with:
+          pattern: dist-*
+          merge-multiple: true
+          path: build/dist
+      - run: sh .packaging/publish.sh release "$GITHUB_REF_NAME"
+        env:
+          GH_TOKEN: ${{ github.token }}

@@ -1,0 +1,80 @@
+#!/bin/sh
+# The decisions of release.sh and publish.sh, in a tree whose builds, docker and gh are mocks.
+# shellcheck disable=SC2016  # the mocks expand them
+. "$(dirname "$0")/../common.sh"
+
+source=$(dirname "$script")/../../..
+version=$(spool --version | cut -d ' ' -f 2)
+arch=$(uname -m)
+mkdir .packaging
+cp "$source/CMakeLists.txt" .
+cp "$source/.packaging/release.sh" "$source/.packaging/publish.sh" .packaging
+export GITHUB_REPOSITORY=Owner/spool GITHUB_ACTOR=ana GH_TOKEN=hidden
+
+# mock FILE COMMAND: a program that also records its calls.
+mock() {
+	printf '#!/bin/sh\necho "${0##*/} $*" >>"$T/calls"\n%s\n' "$2" >"$1"
+	chmod +x "$1"
+}
+mock .packaging/setup.sh :
+mock .packaging/archive.sh "mkdir -p build/dist; echo a >build/dist/spool-$version-linux-$arch.tar.gz"
+mock bin/cmake 'mkdir -p build/package'
+mock bin/cpack "echo b >spool_${version}_any.deb"
+mock bin/docker 'case $1 in login) cat >token ;; logs) echo BROKERS= ;; exec) cat record ;; esac'
+mock bin/gh 'cat >notes'
+
+changelog() {
+	printf 'spool %s; urgency=medium\n\n  * %s\n\n -- author\n\n' "$1" New '(0.0.1) unstable' Old \
+		>.packaging/changelog
+}
+# refused TAG CAUSE
+refused() {
+	run sh .packaging/release.sh "$1"
+	expect_status 2
+	expect_err_has "$2"
+	run sh .packaging/publish.sh release "$1"
+	expect_status 2
+}
+changelog "($version) UNRELEASED"
+refused "v$version" UNRELEASED
+changelog '(0.0.2) unstable'
+refused "v$version" "not for version $version"
+changelog "($version) unstable"
+for tag in v0.0.2 "$version" "v$version-rc1" ''; do
+	refused "$tag" "needs 'v$version'"
+done
+sh .packaging/release.sh --check "v$version"
+[ ! -e calls ] || fail "a check ran $(cat calls)"
+
+# Files of an earlier version are not released.
+mkdir -p build/dist build/package
+touch build/dist/spool_0.0.1_any.deb build/package/spool_0.0.1_any.deb
+run sh .packaging/release.sh "v$version"
+expect_ok
+expect_eq 3 "$(find build/dist -type f | wc -l)" files
+expect_eq 2 "$(cd build/dist && sha256sum --check ./*.sha256 | grep -c OK)" checksums
+
+image=ghcr.io/owner/spool
+echo wrong >record
+run sh .packaging/publish.sh image "v$version"
+expect_status 1
+! grep 'docker push' calls || fail 'a broken image was pushed'
+echo one >record
+run sh .packaging/publish.sh image "v$version"
+expect_ok
+grep -qx "docker push $image:$version-$arch" calls
+
+touch "build/dist/spool-$version-linux-z80.tar.gz"
+run sh .packaging/publish.sh release "v$version"
+expect_ok
+grep -q "imagetools create .*:latest $image:$version-$arch $image:$version-z80\$" calls
+grep -q "^gh release create v$version .*\.sha256 .*\.tar\.gz .*\.deb\$" calls
+expect_file notes '* New\n'
+expect_file token 'hidden\n'
+! grep hidden calls || fail 'the token was on a command line'
+
+rm calls
+echo damaged >"build/dist/spool_${version}_any.deb"
+run sh .packaging/publish.sh release "v$version"
+expect_status 1
+[ ! -e calls ] || fail 'a damaged file was published'
