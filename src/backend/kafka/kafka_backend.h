@@ -15,6 +15,7 @@
 
 #include "backend/backend.h"
 #include "backend/kafka/client_choice.h"
+#include "backend/kafka/heap_policy.h"
 #include "client/cluster/raw_topic.h"
 #include "rdkafka/client.h"
 
@@ -45,6 +46,7 @@ class KafkaBackend final : public Backend {
   /// The command named the directory of a node. New topics then keep their records, as they would
   /// there, and --fsync is met by acks=all, for which spool's brokers sync.
   bool stands_for_directory = false;
+  HeapPolicy heap;
 
   Store* store() override { return nullptr; }
   Result<std::string> cluster_id() override;

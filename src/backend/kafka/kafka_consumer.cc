@@ -76,6 +76,7 @@ class KafkaConsumer final : public Consumer {
   }
 
   std::unique_ptr<Fetcher> fetcher(const TopicInfo& topic, PartitionId partition) override {
+    backend_.heap.add_partitions(1);
     return reads_->fetcher(topic, partition);
   }
   Result<void> load_offsets(const std::vector<Fetcher*>& fetchers, OffsetsQuery query) override;

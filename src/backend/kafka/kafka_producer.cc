@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <cstring>
-#include <malloc.h>
 
 #include <fmt/format.h>
 
@@ -271,6 +270,7 @@ std::uint64_t KafkaProducer::last_checksum(const TopicPartition& at) const {
 
 Result<TopicProducer*> KafkaProducer::add_topic(const TopicInfo& topic) {
   TRY_ASSIGN(Sender::Topic* const out, sender_->add_topic(topic, propagation_ms(topic.name)));
+  backend_.heap.add_partitions(topic.partitions.size());
   return open_.emplace_back(std::make_unique<Topic>(*this, topic, *out)).get();
 }
 
@@ -424,11 +424,8 @@ Result<std::unique_ptr<Producer>> KafkaBackend::producer(const ProducerOptions& 
     return fail(Errc::kUsage,
                 "--fsync is for directories, not for a cluster: the brokers decide when to sync",
                 {"use --acks"});
-  // glibc raises this threshold to the largest block that was freed. After one fetch response, the
-  // heap of each thread would then keep its peak.
-  constexpr int kMappedBlockBytes = 256 << 10;
   if (options.commits_offsets || options.copy != ProducerOptions::Copy::kNothing)
-    (void)::mallopt(M_MMAP_THRESHOLD, kMappedBlockBytes);  // NOLINT(concurrency-mt-unsafe)
+    heap.start(options.commits_offsets);
   ProducerOptions configured = options;
   const auto kind = remote::configured_partitioner(options_.settings);
   if (kind) configured.default_partitioner = *kind;
