@@ -16,6 +16,10 @@ from replicas import NODES, PATIENCE, Cluster, clean_up, create, eventually, par
 from replicas_moved import elect, move
 from serve import SPOOL, Server, equal
 
+# For tests that count on a leader or an ISR: a node is fenced when it exits, but not when it is slow.
+PATIENT = tuple(f"-c{name}=600000" for name in (
+    "broker.session.timeout.ms", "replica.lag.time.max.ms", "log.stall.timeout.ms"))
+
 # Makes syncs wait while the file $STALL_FILE exists.
 STALL = """
 #define _GNU_SOURCE

@@ -10,7 +10,7 @@ from replicas import NODES, eventually
 from serve import equal
 
 # isort: split
-from nodes import delete_segment, nodes, numbered, run_tests
+from nodes import PATIENT, delete_segment, nodes, numbered, run_tests
 
 
 def become_copy(cluster, node):
@@ -37,7 +37,7 @@ def damage_end(path):
 
 
 def test_a_copy_is_compared_before_it_joins_the_isr():
-    with nodes("-c", "log.cleaner.enable=false") as cluster:
+    with nodes(*PATIENT, "-c", "log.cleaner.enable=false") as cluster:
         cluster.fill("t", [1, 3], "cleanup.policy=compact", produce=("-K:",))
         cluster.fill("plain", [1, 2, 3])
         cluster.fill("whole", [1, 2, 3], "cleanup.policy=compact", produce=("-K:",))
@@ -64,7 +64,7 @@ def test_a_copy_is_compared_before_it_joins_the_isr():
 
 
 def test_copies_lead_and_do_not_overrule_each_other():
-    with nodes("-c", "log.cleaner.enable=false") as cluster:
+    with nodes(*PATIENT, "-c", "log.cleaner.enable=false") as cluster:
         cluster.fill("t", [1, 2, 3], "cleanup.policy=compact", produce=("-K:",))
         for node in NODES:
             cluster.stop(node)
@@ -77,7 +77,7 @@ def test_copies_lead_and_do_not_overrule_each_other():
 
 
 def test_a_replica_keeps_its_log_until_it_has_the_replacement():
-    with nodes("-c", "log.cleaner.backoff.ms=100") as cluster:
+    with nodes(*PATIENT, "-c", "log.cleaner.backoff.ms=100") as cluster:
         cluster.fill("t", [1, 2, 3], "cleanup.policy=compact", "delete.retention.ms=1",
                      "min.cleanable.dirty.ratio=0", produce=("-K:",))
         cluster.stop(3)
@@ -85,24 +85,34 @@ def test_a_replica_keeps_its_log_until_it_has_the_replacement():
 
         def keys(node):
             return set(cluster.spool(node, "consume", "t", "-F", "%k\n").stdout.split())
-        eventually("the removal of the tombstone",
-                   lambda: cluster.remote("produce", "t", "-k", "churn", stdin="x\n") and "7" not in keys(1))
+
+        def churn():
+            return cluster.remote("produce", "t", "-k", "churn", stdin="x\n")
+        eventually("the removal of the tombstone", lambda: churn() and "7" not in keys(1) | keys(2))
+        # The damage must stay. So no cleaner may rewrite the segment, it must not be the last one, which
+        # recovery truncates, and the nodes must not repair it from each other.
+        idle = ("-c", "log.cleaner.enable=false", "-c", "log.scrub.bytes.per.second=0")
+        for node in (1, 2):
+            cluster.restart(node, *idle)
         cluster.remote("produce", "t", "-K:", "-z", "none", stdin=numbered(400, 60000))
-        cluster.remote("produce", "t", "-k", "churn", stdin="x\n")
-        intact = {path: damage_end(path) for path in (cluster.segments(node, "t")[-1] for node in (1, 2))}
+        churn(), churn()
+        damaged = cluster.segments(1, "t")[-2]
+        intact = damage_end(damaged)
+        damage_end(cluster.segments(2, "t")[-2])
         cluster.start(3)
         cluster.wait_log("t-0: copying the partition again", 3)
-        cluster.wait_log("is corrupt", 1)
+        cluster.wait_log("is corrupt", 1, 2)
+        staged = Path(cluster.directory(3), "t-0", "spool.replacement.tmp")
+        eventually("the records before the damage", lambda: staged.exists() and b"59999" in staged.read_bytes())
         equal(keys(3), set(map(str, range(400))))
-        for path, data in intact.items():
-            with open(path, "r+b") as segment:
-                segment.write(data)
+        with open(damaged, "r+b") as segment:
+            segment.write(intact)
         eventually("the replacement", lambda: in_sync(cluster, 3)[0] == 200)
         equal(keys(3), {"churn", *map(str, range(60000))} - {"7"})
 
 
 def test_a_restart_goes_on_with_the_comparison():
-    with nodes("-c", "log.cleaner.enable=false") as cluster:
+    with nodes(*PATIENT, "-c", "log.cleaner.enable=false") as cluster:
         cluster.fill("t", [1, 3], "cleanup.policy=compact", produce=("-K:",))
         cluster.stop(3)
         lose_a_segment(cluster, 3, "t")
@@ -114,7 +124,7 @@ def test_a_restart_goes_on_with_the_comparison():
 
 
 def test_a_restart_goes_on_with_the_replacement():
-    with nodes() as cluster:
+    with nodes(*PATIENT) as cluster:
         cluster.fill("t", [3])
         cluster.stop(3)
         Path(cluster.directory(3), "t-0", "spool.replacement").write_bytes(cluster.log_bytes(3, "t"))
