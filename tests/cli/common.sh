@@ -180,11 +180,19 @@ start() {
 need_librdkafka() {
 	ldconfig -p | grep -q 'librdkafka\.so\.1' || skip 'librdkafka1 is not installed'
 }
+# reserve_port: makes serve_cluster use a port that no other test can take while the server is down.
+reserve_port() {
+	start env PYTHONPATH="${script%/*}/../../support" python3 -B -c 'import ports, signal
+print(*ports.free_ports(1), flush=True)
+signal.pause()' >"$T/.port"
+	eventually 30 lines "$T/.port" 1
+	read -r reserved_port <"$T/.port"
+}
 # serve_cluster DIR: starts a server of it, $server, that `-b "$b"` reaches. No directory is used by
 # default any more.
 serve_cluster() {
 	unset SPOOL_DIR
-	start spool serve -d "$1" --listen 127.0.0.1:0 --print-address >address
+	start spool serve -d "$1" --listen "127.0.0.1:${reserved_port-0}" --print-address >address
 	# shellcheck disable=SC2034  # for the scripts
 	server=$pid
 	eventually 30 grep -q BROKERS address

@@ -4,6 +4,7 @@
 # The cluster is a served directory, so that both can be compared.
 . "$(dirname "$0")/../common.sh"
 need_librdkafka
+reserve_port
 serve_cluster "$D"
 on() {
 	command=$1

@@ -10,7 +10,7 @@ golden=${SPOOL_GOLDEN_DIR:?the unpacked golden data}
 # serve DIR: the address to $b.
 serve() {
 	: >address
-	start spool serve -d "$1" --listen 127.0.0.1:0 --print-address >address
+	start spool serve -d "$1" --listen "127.0.0.1:${reserved_port-0}" --print-address >address
 	server=$pid
 	eventually 30 grep -q BROKERS address
 	read -r line <address
@@ -74,6 +74,7 @@ finish "$server" 20
 spool topics create -d "$D" t -p 2 -c segment.bytes=1048576 -c compression.type=zstd
 seq 1 200000 | awk '{ print $1 % 1000 ":" $1 * 7919 % 1000003 "-" $1 }' >lines
 spool produce -d "$D" t -K: --batch-bytes 16k --fsync never <lines
+reserve_port
 serve "$D"
 again() {
 	clone t --to-dir more

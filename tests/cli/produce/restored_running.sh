@@ -2,6 +2,7 @@
 # A restore under a running load, and resume files that are older than a run on the other backend.
 . "$(dirname "$0")/../common.sh"
 need_librdkafka
+reserve_port
 
 fresh() {
 	rm -rf "$D" backup state* ./*.log address
@@ -20,9 +21,13 @@ deliver() {
 	seq "$1" "$2" >next
 	mv next "$1.log"
 }
+# In one step, as the load sees it.
 restore() {
+	eventually 30 idle "$load"
+	freeze "$load"
 	rm -r "$D/t-0"
 	cp -a backup/t-0 "$D"
+	kill -CONT "$load"
 }
 stop_broker() {
 	kill "$server"
@@ -71,6 +76,7 @@ stops 6
 fresh
 deliver 1 3
 start spool produce t '*.log' -f 2>said
+load=$pid
 eventually 30 has 3
 spool topics backup backup
 deliver 4 6

@@ -10,7 +10,7 @@ from replicas import NODES, create, eventually, free_ports, partitions
 from serve import Client, batch, equal
 
 # isort: split
-from nodes import nodes, numbered, run_tests
+from nodes import PATIENT, nodes, numbered, run_tests
 
 ALL = numbered(0, 400)
 TIERED = ("remote.storage.enable=true", "local.retention.bytes=0")
@@ -95,7 +95,7 @@ def test_removal_strands_nothing_in_silence():
 
 
 def test_the_controller_can_be_removed():
-    with nodes() as cluster:
+    with nodes(*PATIENT) as cluster:
         active = "kafka_controller_kafkacontroller_activecontrollercount"
         for _ in range(2):
             node = eventually("a controller",

@@ -4,7 +4,7 @@
 import json
 
 import search_path  # noqa: F401
-from nodes import nodes, run_tests
+from nodes import PATIENT, nodes, run_tests
 from replicas import eventually, partitions
 from serve import equal
 
@@ -17,7 +17,7 @@ def counts(done):
 
 
 def test_plans():
-    with nodes() as cluster:
+    with nodes(*PATIENT) as cluster:
         cluster.remote("topics", "create", "t", "-p3", "-r1", "-cretention.ms=-1")
         for p in range(3):
             cluster.remote("produce", "t", f"-p{p}", "-kk", "--timestamp", "3d", stdin="v\n" * 30)

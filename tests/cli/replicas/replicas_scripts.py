@@ -8,7 +8,7 @@ import search_path  # noqa: F401
 from replicas import NODES, PATIENCE, create, eventually
 from serve import SPOOL, equal
 
-from nodes import nodes, run_tests
+from nodes import PATIENT, nodes, run_tests
 
 
 def test_commands_follow_the_leaders():
@@ -54,7 +54,7 @@ def test_commands_follow_the_leaders():
 
 
 def test_a_job_warns_once_when_it_moves_to_a_node():
-    with nodes() as cluster:
+    with nodes(*PATIENT) as cluster:
         source = cluster.root / "input"
         source.write_text("0\n")
         load = ("produce", "t", str(source), "--resume", str(cluster.root / "state"))

@@ -81,7 +81,7 @@ def test_start_reads_a_batch_once_for_all_groups(root):
 def test_a_reader_of_commits_costs_no_replay(root):
     spool(root, "produce", "t", input=b"x\n")
     spool(root, "reset-offsets", "-t", "t", "--to-latest", "-y", *(f"-g{n:030000}" for n in range(30)))
-    server = Server(root)
+    server = Server(root, "-c", "log.cleaner.enable=false")  # whose reads would count too
     producer = Producer(server)
     equal(producer.init(), 0)
 

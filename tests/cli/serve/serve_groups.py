@@ -193,7 +193,7 @@ class NetworkMember:
         """Who leads the group."""
         metadata = struct.pack(">hi", 0, 1) + string(self.topic) + struct.pack(">i", -1)
         while True:
-            reply = self.client.ask(11, 5, string(self.group) + struct.pack(">ii", 10000, 60000) +
+            reply = self.client.ask(11, 5, string(self.group) + struct.pack(">ii", 60000, 60000) +
                                     string(self.member) + struct.pack(">h", -1) +
                                     string("consumer") + struct.pack(">i", 1) + string(self.assignor) +
                                     struct.pack(">i", len(metadata)) + metadata)

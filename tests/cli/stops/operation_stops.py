@@ -3,6 +3,7 @@
 
 import json
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import search_path  # noqa: F401
@@ -76,10 +77,11 @@ def full_disk():
 def listener_requires_sasl():
     run("openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=broker -addext subjectAltName=IP:127.0.0.1"
         " -keyout key -out cert && echo long-password >pw && spool serve users create me --password-file pw -d served")
-    with broker("--sasl", "--tls-cert", "cert", "--tls-key", "key") as address:
-        for command in ("produce t", "consume t"):
-            stops(f"spool {command} -b {address} -X security.protocol=SSL -X ssl.ca.location=cert --timeout 3s",
-                  "x\n").hint("SASL.*security.protocol")
+    with broker("--sasl", "--tls-cert", "cert", "--tls-key", "key") as address, ThreadPoolExecutor() as pool:
+        # Both retry until the timeout, within which even a slow broker must have refused them.
+        place = f"-b {address} -X security.protocol=SSL -X ssl.ca.location=cert --timeout 20s"
+        for stopped in pool.map(lambda command: stops(f"spool {command} t {place}", "x\n"), ("produce", "consume")):
+            stopped.hint("SASL.*security.protocol")
 
 
 def commit_rule_with_a_program():

@@ -7,7 +7,7 @@ import threading
 
 import search_path  # noqa: F401
 from cluster_services import ADD_PARTITIONS, END_TXN, without
-from fault_proxy import Disconnect, FaultProxy, Request
+from fault_proxy import Disconnect, FaultProxy
 from hints import broker, environment, main, run, stops, values
 from secure_broker import TIMEOUT, until
 
@@ -72,19 +72,20 @@ def unknown_outcome():
         committed.set()
         raise Disconnect
 
-    with proxied("-c", "transactional.id.expiration.ms=1000") as proxy:
-        for topic, way, wanted in (("again", "--resend-doubtful", ["1", "2"]), ("left", "--skip-doubtful", ["2"])):
-            load = f"spool produce {topic} in -b {proxy.address} --resume {topic}.job"
-            run("echo 1 >in")
-            committed.clear()
+    for topic, way, wanted in (("again", "--resend-doubtful", ["1", "2"]), ("left", "--skip-doubtful", ["2"])):
+        load = f"spool produce {topic} in --resume {topic}.job -b "
+        run("echo 1 >in")
+        committed.clear()
+        with proxied() as proxy:
             proxy.fault = lose_outcome
-            with subprocess.Popen(load.split(), env=environment()) as loader:
-                committed.wait(TIMEOUT)
+            with subprocess.Popen((load + proxy.address).split(), env=environment()) as loader:
+                committed.wait(3 * TIMEOUT)
                 loader.kill()
-            proxy.fault = Request.forward
+        with broker("-c", "transactional.id.expiration.ms=1"):  # only while no load runs
             until(lambda: set(values("__transaction_state", r"-d served --last-per-key -F '%S\n'")) <= {"-1"})
-            run(f"spool topics trim {topic} -o end -y -b {proxy.address} && echo 2 >>in")
-            stopped = stops(load, status=4)
+        with broker() as address:
+            run(f"spool topics trim {topic} -o end -y -b {address} && echo 2 >>in")
+            stopped = stops(load + address, status=4)
             stopped.rerun(stopped.option(way))
             assert stored(topic) == wanted, stopped
 

@@ -2,6 +2,7 @@
 # Followers of a broker whose topic is restored, and passes their position, while it is stopped.
 . "$(dirname "$0")/../common.sh"
 need_librdkafka
+reserve_port
 
 stop_broker() {
 	kill "$server"
