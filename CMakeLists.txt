@@ -18,6 +18,8 @@ string(COMPARE NOTEQUAL ${CMAKE_SOURCE_DIR} ${PROJECT_SOURCE_DIR} is_subproject)
 option(SPOOL_LIBRARY_ONLY "Build libspool without the program and its broker" ${is_subproject})
 option(SPOOL_WERROR "Treat warnings as errors (the presets do)" OFF)
 set(SPOOL_SANITIZE "" CACHE STRING "Sanitizers, as -fsanitize takes them")
+string(COMPARE EQUAL "${CMAKE_BUILD_TYPE}${SPOOL_SANITIZE}" Release is_release)
+option(SPOOL_STATIC_LIBS "Link the program with static libraries where they exist" ${is_release})
 
 find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
@@ -26,6 +28,10 @@ find_package(tl-expected REQUIRED)
 find_package(ZLIB REQUIRED)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
+find_package(Snappy REQUIRED)
+pkg_check_modules(LZ4 REQUIRED IMPORTED_TARGET liblz4)
+pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)
+pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
 
 include(.packaging/flags.cmake)
 include(.packaging/library.cmake)
@@ -69,6 +75,9 @@ add_subdirectory(src/files)               # input files: identity, rotation and 
 add_subdirectory(src/pipeline)            # programs that process records
 add_subdirectory(src/backup)              # backups of a live log directory
 add_subdirectory(src/mirror)              # replay's pacing, offset translation and verbatim copy
+if(SPOOL_STATIC_LIBS)
+  add_subdirectory(src/linking)           # what replaces shared libraries in the program
+endif()
 add_subdirectory(cmd)                     # the program: options, wiring and reports
 
 include(.packaging/install.cmake)

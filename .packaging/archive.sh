@@ -1,13 +1,14 @@
 #!/bin/sh
 # Builds build/dist/spool-VERSION-linux-ARCH.tar.gz, which needs only glibc 2.28 where it runs.
 # Run it on Debian 12 or 13, as any user. The compiler and the libraries come from conda-forge, and
-# libraft from Debian's source package; a second run reuses them and compiles what changed.
+# a few from Debian's packages; a second run reuses them and compiles what changed.
 set -eu
 umask 022
 source=$(cd "$(dirname "$0")/.." && pwd)
 work=$source/build/archive
 tools=$work/tools
 libs=$work/libs
+jobs=${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}
 arch=$(uname -m)
 case $arch in
 x86_64) platform=linux-64 ;;
@@ -16,12 +17,13 @@ aarch64) platform=linux-aarch64 ;;
 esac
 glibc=2.28
 tool_packages="gxx_impl_$platform=12 sysroot_$platform=$glibc cmake=3 ninja=1 patchelf pkg-config"
-# Later versions of libcurl need ICU, and later versions of RE2 need Abseil. librdkafka is the
-# version of Debian 13; 2.14 drops the bootstrap connection and waits 50 ms before it opens another.
+# Later versions of libcurl need ICU. librdkafka is the version of Debian 13; 2.14 drops the
+# bootstrap connection and waits 50 ms before it opens another.
 # CRC32C is slower in ISA-L 2.32.
 library_packages='cli11=2.4 cpp-expected=1.1 fmt=10.1 howardhinnant_date=3 isa-l=2.31
-	libcurl=8.20 libprotobuf=3.21 librdkafka=2.8 libuv=1 lz4-c=1 openssl=3.5 pcre2=10 re2=2023.03
-	simdjson=3 snappy=1.1.10 xxhash=0.8 zlib=1 zstd-static=1'
+	libcurl=8.20 libprotobuf=3.21 librdkafka=2.8 libuv=1 lz4-c=1 openssl=3.5 pcre2=10
+	simdjson=3 xxhash=0.8 zlib=1 zstd-static=1'
+flags='-w -O2 -fPIC -D_FORTIFY_SOURCE=2 -fstack-protector-strong'
 # conda-forge's libraries look for configuration files and plugins below their prefix. They get one
 # that no user can create.
 no_prefix=/nonexistent
@@ -48,22 +50,38 @@ install_packages() {
 	rm -f "$tools"/lib/gcc/*/*/specs
 }
 
-# conda-forge has no libraft, and Debian's binary needs a newer glibc.
-build_raft() (
+# conda-forge has no libraft, and no static Snappy or RE2; the shared ones would load the C++ library
+# at every start. Debian 12's libre2.a needs neither Abseil nor a newer glibc.
+download_from_debian() (
 	mkdir -p "$work/debian/lists/partial"
 	cd "$work/debian"
-	echo "deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg]" \
-		"${DEBIAN_MIRROR:-http://deb.debian.org/debian} trixie main" >sources.list
+	mirror="[signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] ${DEBIAN_MIRROR:-http://deb.debian.org/debian}"
+	printf '%s\n' "deb $mirror bookworm main" "deb-src $mirror trixie main" >sources.list
 	set -- -qq -o "Dir::Etc::SourceList=$PWD/sources.list" -o Dir::Etc::SourceParts=- \
 		-o "Dir::State::Lists=$PWD/lists" -o "Dir::Cache=$PWD" -o APT::Sandbox::User=root
 	apt-get "$@" update
-	apt-get "$@" source --download-only raft
-	mkdir raft
-	tar -xf raft_*.orig.tar.gz -C raft --strip-components=1 --no-same-owner
-	flags='-w -O2 -fPIC -D_FORTIFY_SOURCE=2 -fstack-protector-strong'
+	for package in raft snappy; do
+		apt-get "$@" source --download-only --only-source "$package"
+		mkdir "$package"
+		tar -xf "$package"_*.orig.tar.gz -C "$package" --strip-components=1 --no-same-owner
+	done
+	apt-get "$@" download libre2-dev/bookworm
+	dpkg-deb -x libre2-dev_*.deb re2
+	cp -R re2/usr/include/re2 "$libs/include"
+	cp re2/usr/lib/*/libre2.a "$libs/lib"
+)
 
-	# spool uses libraft's core, without its libuv backend.
-	cd raft
+build_snappy() (
+	cd "$work/debian/snappy"
+	cmake -B out -G Ninja --log-level=ERROR -DCMAKE_BUILD_TYPE=Release -DCMAKE_CXX_FLAGS="$flags" \
+		-DSNAPPY_BUILD_TESTS=OFF -DSNAPPY_BUILD_BENCHMARKS=OFF -DCMAKE_INSTALL_PREFIX="$libs" \
+		-DCMAKE_INSTALL_LIBDIR=lib
+	cmake --build out --target install --parallel "$jobs"
+)
+
+# spool uses libraft's core, without its libuv backend.
+build_raft() (
+	cd "$work/debian/raft"
 	sed s/@enable_v0@/yes/ include/raft.h.in | tee include/raft.h >"$libs/include/raft.h"
 	rm src/uv*.c src/fixture.c
 	# shellcheck disable=SC2086
@@ -121,7 +139,9 @@ if [ "$(cat "$work/packages" 2>/dev/null)" != "$tool_packages $library_packages"
 		die "micromamba was not found: install conda-forge's package manager and put it on PATH"
 	rm -rf "$tools" "$libs" "$work/debian" "$work/build"
 	install_packages
+	download_from_debian
 	build_raft
+	build_snappy
 	make_libraries_private
 	echo "$tool_packages $library_packages" >"$work/packages"
 fi
@@ -139,7 +159,7 @@ cmake -S "$source" --preset release -B "$work/build" --log-level=WARNING -DBUILD
 	-DCMAKE_EXE_LINKER_FLAGS="$LDFLAGS -Wl,--disable-new-dtags" \
 	-DCMAKE_MODULE_LINKER_FLAGS="$LDFLAGS -Wl,--disable-new-dtags" \
 	-DCMAKE_SHARED_LINKER_FLAGS="$LDFLAGS -Wl,--disable-new-dtags,-z,defs -static-libstdc++"
-cmake --build "$work/build" --target spool --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}"
+cmake --build "$work/build" --target spool --parallel "$jobs"
 
 name=spool-$(sed -n 's/^CMAKE_PROJECT_VERSION:STATIC=//p' "$work/build/CMakeCache.txt")-linux-$arch
 top=$work/stage/$name
@@ -190,16 +210,19 @@ bundle_needed() {
 
 bundle_needed "$top/bin/spool"
 bundle_needed "$top/lib/libspool.so"
+# The module also brings simdjson, which the program loads on first use.
 bundle_needed "$work/build/src/schema/proto/libspool_protobuf.so"
 for library in librdkafka.so.1 libssl.so.3 libcurl.so.4 libpcre2-8.so.0; do
 	bundle "$(private_name "$library")"
 done
 bundle sasl2/libgssapiv2.so
 # What is compiled in or linked statically.
-for header in CLI/CLI.hpp date/date.h tl/expected.hpp xxhash.h zlib.h zstd.h; do
+for header in CLI/CLI.hpp date/date.h fmt/format.h tl/expected.hpp xxhash.h zlib.h zstd.h; do
 	package_notices "include/$header"
 done
-notices raft "$work"/debian/raft/LICENSE
+notices raft "$work/debian/raft/LICENSE"
+notices re2 "$work/debian/re2/usr/share/doc/libre2-dev/copyright"
+notices snappy "$work/debian/snappy/COPYING"
 # The notices of libraft, libgcc and libstdc++ refer to these.
 notices gnu /usr/share/common-licenses/GPL-3 /usr/share/common-licenses/LGPL-3
 cp "$source/.packaging/licenses.txt" "$licenses/README"

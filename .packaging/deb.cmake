@@ -8,7 +8,16 @@ foreach(tool dpkg-shlibdeps file)
     message(FATAL_ERROR "there is no ${tool}: install the packages dpkg-dev and file")
   endif()
 endforeach()
-set(share ${CPACK_TEMPORARY_INSTALL_DIRECTORY}${CPACK_PACKAGING_INSTALL_PREFIX}/share)
+set(prefix ${CPACK_TEMPORARY_INSTALL_DIRECTORY}${CPACK_PACKAGING_INSTALL_PREFIX})
+# The package uses shared libraries, so that it gets their security updates.
+if(CPACK_SPOOL_STATIC_BUILD)
+  file(REMOVE ${prefix}/bin/spool)
+  set(ENV{DESTDIR} ${CPACK_TEMPORARY_INSTALL_DIRECTORY})
+  execute_process(COMMAND ${CMAKE_COMMAND} --install ${CPACK_SPOOL_STATIC_BUILD} --strip
+    --component shared_program --prefix ${CPACK_PACKAGING_INSTALL_PREFIX}
+    OUTPUT_QUIET COMMAND_ERROR_IS_FATAL ANY)
+endif()
+set(share ${prefix}/share)
 set(doc ${share}/doc/${CPACK_PACKAGE_NAME})
 file(GLOB pages ${share}/man/man*/*.[1-8])
 if(NOT pages OR NOT EXISTS ${doc}/copyright)

@@ -27,6 +27,10 @@ install(CODE "
     DESTINATION \"\${CMAKE_INSTALL_PREFIX}/lib/systemd/system\")")
 
 # cpack makes a Debian package.
+if(SPOOL_STATIC_LIBS)
+  install(TARGETS spool_with_shared_libs RUNTIME COMPONENT shared_program EXCLUDE_FROM_ALL)
+  set(CPACK_SPOOL_STATIC_BUILD ${PROJECT_BINARY_DIR})
+endif()
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_NAME spool)
 set(CPACK_PACKAGE_VENDOR "the spool developers")

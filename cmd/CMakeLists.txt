@@ -16,8 +16,20 @@ if(SPOOL_SANITIZE)  # a parser, so it keeps all checks
     COMPILE_OPTIONS "${SPOOL_SANITIZE_FLAGS}")
 endif()
 
-add_executable(spool main.cc)
-target_link_libraries(spool PRIVATE spool_cmd)
-spool_compile_as(backend_cold spool)
-# These make this target enough for `cmake --install`.
+add_library(spool_main OBJECT main.cc)
+target_link_libraries(spool_main PUBLIC spool_cmd)
+spool_compile_as(backend_cold spool_main)
+
+add_executable(spool)
+target_link_libraries(spool PRIVATE spool_main spool_flags)
+# These make this target enough for `cmake --install` and cpack.
 add_dependencies(spool spool_shared spool_manual)
+if(SPOOL_STATIC_LIBS)
+  target_link_libraries(spool PRIVATE spool_static_libs)
+  # The program as it is without that option, for the Debian package.
+  add_executable(spool_with_shared_libs)
+  target_link_libraries(spool_with_shared_libs PRIVATE spool_main spool_flags)
+  set_target_properties(spool_with_shared_libs PROPERTIES
+    OUTPUT_NAME spool RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/shared)
+  add_dependencies(spool spool_with_shared_libs)
+endif()

@@ -1,7 +1,3 @@
-find_package(Snappy REQUIRED)
-pkg_check_modules(LZ4 REQUIRED IMPORTED_TARGET liblz4)
-pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)
-
 spool_library(libspool
   HOT base/crc32c.cc base/csv.cc base/encoding.cc base/json_*.cc base/perl_regex.cc
       base/printable.cc io/read_ahead.cc record/*.cc store/partitioner.cc

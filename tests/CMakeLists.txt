@@ -281,12 +281,15 @@ if(SPOOL_SANITIZE)
     LABELS threads sample COST 5 TIMEOUT 120 ENVIRONMENT SPOOL=$<TARGET_FILE:spool_planted>)
 else()
   # The program as it is built without libprotobuf: its own empty image hides the library's.
-  add_executable(spool_without_protobuf ${PROJECT_SOURCE_DIR}/cmd/main.cc
-    ${PROJECT_SOURCE_DIR}/src/schema/proto/image.c)
+  add_executable(spool_without_protobuf ${PROJECT_SOURCE_DIR}/src/schema/proto/image.c)
   set_target_properties(spool_without_protobuf PROPERTIES UNITY_BUILD OFF)
-  target_link_libraries(spool_without_protobuf PRIVATE spool_cmd spool_flags)
+  target_link_libraries(spool_without_protobuf PRIVATE spool_main spool_flags)
   spool_test(package.without_protobuf COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/without_protobuf.sh
     LABELS package COST 5 TIMEOUT 200 ENVIRONMENT SPOOL=$<TARGET_FILE:spool_without_protobuf>)
+  if(SPOOL_STATIC_LIBS AND SPOOL_LINKS_runtime)
+    spool_test(package.static_libs COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/static_libs.sh
+      LABELS package COST 5 TIMEOUT 200)
+  endif()
   # That the bench works; whether spool is fast, `bench/run.py --check` says on a quiet machine.
   spool_test(bench.quick COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/bench/run.py --quick
     LABELS bench COST 30 TIMEOUT 300)

@@ -107,7 +107,9 @@ field() {
 [ "spool $(field Version)" = "$version" ] || fail "version $(field Version) in the package"
 [ "$(field Package)" = spool ] || fail "the package is called $(field Package)"
 [ "$(field Architecture)" = "$(dpkg --print-architecture)" ] || fail 'architecture'
-field Depends | grep -q libc6 || fail 'the package names no libraries'
+for library in libc6 libfmt libsimdjson libstdc++ libzstd; do
+	field Depends | grep -qF "$library" || fail "the package does not depend on $library"
+done
 [ "$(field Description | wc -l)" -gt 2 ] || fail 'the package is not described'
 
 # Its files.

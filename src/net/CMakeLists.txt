@@ -1,4 +1,3 @@
-pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv GLOBAL)
 find_package(OpenSSL 3 REQUIRED)
 spool_headers(spool_openssl_headers ${OPENSSL_INCLUDE_DIR})
 find_path(CURL_INCLUDE_DIR curl/curl.h REQUIRED)

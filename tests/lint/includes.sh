@@ -70,6 +70,7 @@ BEGIN {
 	may["src/reading"] = may["src/format"] "src/format src/schema "
 	may["src/pipeline"] = may["src/reading"] "src/reading "
 	may["src/files"] = may["src/format"] "src/format "
+	may["src/linking"] = lib "src/format "
 	may["src/backup"] = lib "src/security src/backend src/backend/directory src/tier "
 	may["src/mirror"] = lib "src/backend src/backend/directory src/backup "
 	cmd = may["src/pipeline"] "src/pipeline src/files src/backup src/mirror cmd cmd/endpoint cmd/files "
