@@ -9,20 +9,10 @@ work=$source/build/archive
 tools=$work/tools
 libs=$work/libs
 jobs=${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}
-arch=$(uname -m)
-case $arch in
-x86_64) platform=linux-64 ;;
-aarch64) platform=linux-aarch64 ;;
-*) platform=linux-$arch ;;
-esac
-glibc=2.28
-tool_packages="gxx_impl_$platform=12 sysroot_$platform=$glibc cmake=3 ninja=1 patchelf pkg-config"
-# Later versions of libcurl need ICU. librdkafka is the version of Debian 13; 2.14 drops the
-# bootstrap connection and waits 50 ms before it opens another.
-# CRC32C is slower in ISA-L 2.32.
-library_packages='cli11=2.4 cpp-expected=1.1 fmt=10.1 howardhinnant_date=3 isa-l=2.31
-	libcurl=8.20 libprotobuf=3.21 librdkafka=2.8 libuv=1 lz4-c=1 openssl=3.5 pcre2=10
-	simdjson=3 xxhash=0.8 zlib=1 zstd-static=1'
+# shellcheck source=packages.sh
+. "$source/.packaging/packages.sh"
+tool_packages="$conda_tools patchelf"
+library_packages=$conda_archive_libraries
 flags='-w -O2 -fPIC -D_FORTIFY_SOURCE=2 -fstack-protector-strong'
 # conda-forge's libraries look for configuration files and plugins below their prefix. They get one
 # that no user can create.
@@ -35,7 +25,7 @@ die() {
 
 # conda PREFIX [OPTION...] PACKAGE...
 conda() {
-	CONDA_OVERRIDE_GLIBC=$glibc micromamba create --yes --quiet --root-prefix "$work/mamba" \
+	CONDA_OVERRIDE_GLIBC=$conda_glibc micromamba create --yes --quiet --root-prefix "$work/mamba" \
 		--override-channels --channel conda-forge --prefix "$@"
 }
 
@@ -128,7 +118,7 @@ make_libraries_private() {
 }
 
 lowdown=$(command -v lowdown) || die 'lowdown was not found: install the Debian package lowdown'
-bin=$tools/bin/$arch-conda-linux-gnu
+bin=$tools/bin/$conda_target
 unset CFLAGS CXXFLAGS CPPFLAGS PKG_CONFIG_PATH
 export PATH="$tools/bin:$PATH" CC="$bin-gcc" CXX="$bin-g++" PKG_CONFIG_LIBDIR="$libs/lib/pkgconfig"
 export CMAKE_PREFIX_PATH="$libs" LDFLAGS="-L$libs/lib -Wl,-rpath-link,$libs/lib,--as-needed"
@@ -151,7 +141,7 @@ fi
 # may have loaded the host's older one.
 # shellcheck disable=SC2016  # the dynamic linker expands $ORIGIN
 cmake -S "$source" --preset release -B "$work/build" --log-level=WARNING -DBUILD_TESTING=OFF \
-	-DSPOOL_WERROR=OFF -DCMAKE_INSTALL_PREFIX=/usr/local -DCMAKE_INSTALL_LIBDIR=lib \
+	-DSPOOL_REQUIRE_ALL=ON -DSPOOL_WERROR=OFF -DCMAKE_INSTALL_PREFIX=/usr/local -DCMAKE_INSTALL_LIBDIR=lib \
 	-DCMAKE_IGNORE_PREFIX_PATH="/;/usr;/usr/local;$tools" -DSPOOL_LOWDOWN="$lowdown" \
 	-DCMAKE_CXX_FLAGS="-DSPOOL_BUNDLED -isystem $libs/include -fmacro-prefix-map=$libs/=" \
 	-DCMAKE_C_FLAGS="-isystem $libs/include" \

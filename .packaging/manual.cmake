@@ -1,13 +1,10 @@
 # The target spool_manual converts man/NAME.SECTION.md to man/manSECTION/NAME.SECTION in the build
-# directory. The library alone gets only its own page, and only if lowdown is installed.
+# directory. The library alone gets only its own page.
 find_program(SPOOL_LOWDOWN lowdown)
 if(NOT SPOOL_LOWDOWN)
-  if(SPOOL_LIBRARY_ONLY)
-    message(STATUS "lowdown was not found, so libspool(3) will not be installed")
-    return()
-  endif()
-  message(FATAL_ERROR "lowdown, which builds the man pages, was not found: install the package "
-    "lowdown, or run tests/setup.sh")
+  spool_leave_out("man pages" "lowdown was not found")
+  add_custom_target(spool_manual)
+  return()
 endif()
 
 block()

@@ -1,4 +1,3 @@
-find_package(CLI11 REQUIRED)
 add_library(spool_cmd_headers INTERFACE)
 target_include_directories(spool_cmd_headers INTERFACE .)
 

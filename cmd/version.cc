@@ -7,6 +7,7 @@
 
 #include "base/shared_library.h"
 #include "rdkafka/rdkafka.h"
+#include "replication/quorum/quorum.h"
 #include "schema/protobuf.h"
 
 namespace spool {
@@ -62,10 +63,11 @@ std::string pcre2_version() {
 std::string version_text(bool libraries) {
   std::string out = "spool " SPOOL_VERSION "\n";
   if (libraries)
-    out +=
-        fmt::format("librdkafka {}\nOpenSSL {}\nlibcurl {}\nlibavro {}\nlibprotobuf {}\nPCRE2 {}\n",
-                    librdkafka_version(), openssl_version(), libcurl_version(), kUnusedLibrary,
-                    schema::protobuf_version().value_or(kMissingLibrary), pcre2_version());
+    out += fmt::format(
+        "librdkafka {}\nOpenSSL {}\nlibcurl {}\nlibavro {}\nlibprotobuf {}\nPCRE2 {}\nlibraft {}\n",
+        librdkafka_version(), openssl_version(), libcurl_version(), kUnusedLibrary,
+        schema::protobuf_version().value_or(kMissingLibrary), pcre2_version(),
+        quorum::libraft_version().value_or(kMissingLibrary));
   return out;
 }
 

@@ -1,5 +1,11 @@
-find_package(GTest REQUIRED)
-find_package(OpenSSL 3 REQUIRED)
+find_package(GTest QUIET)
+if(NOT TARGET GTest::gmock)
+  spool_leave_out("its tests" "GoogleTest with GoogleMock was not found")
+  return()
+elseif(NOT TARGET spool_consensus)
+  spool_leave_out("its tests" "they need libraft")
+  return()
+endif()
 include(GoogleTest)
 
 if(SPOOL_SANITIZE)
@@ -280,12 +286,16 @@ if(SPOOL_SANITIZE)
   spool_test(sanitizers.reports COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/sanitizers/reports.sh
     LABELS threads sample COST 5 TIMEOUT 120 ENVIRONMENT SPOOL=$<TARGET_FILE:spool_planted>)
 else()
-  # The program as it is built without libprotobuf: its own empty image hides the library's.
-  add_executable(spool_without_protobuf ${PROJECT_SOURCE_DIR}/src/schema/proto/image.c)
-  set_target_properties(spool_without_protobuf PROPERTIES UNITY_BUILD OFF)
-  target_link_libraries(spool_without_protobuf PRIVATE spool_main spool_flags)
-  spool_test(package.without_protobuf COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/without_protobuf.sh
-    LABELS package COST 5 TIMEOUT 200 ENVIRONMENT SPOOL=$<TARGET_FILE:spool_without_protobuf>)
+  # The program as it is built without libprotobuf and libraft: these files hide the libraries' own.
+  add_executable(spool_minimal ${PROJECT_SOURCE_DIR}/src/schema/proto/image.c
+    ${PROJECT_SOURCE_DIR}/src/replication/quorum/open.cc)
+  set_target_properties(spool_minimal PROPERTIES UNITY_BUILD OFF)
+  target_link_libraries(spool_minimal PRIVATE spool_main spool_flags fmt::fmt)
+  spool_test(package.minimal_build COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/minimal_build.sh
+    LABELS package COST 30 TIMEOUT 400
+    ENVIRONMENT SPOOL=$<TARGET_FILE:spool_minimal> SPOOL_FULL=$<TARGET_FILE:spool>)
+  spool_test(package.installer COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/installer.sh
+    LABELS package COST 5 TIMEOUT 200)
   if(SPOOL_STATIC_LIBS AND SPOOL_LINKS_runtime)
     spool_test(package.static_libs COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/static_libs.sh
       LABELS package COST 5 TIMEOUT 200)

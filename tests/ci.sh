@@ -46,7 +46,7 @@ phase() {
 }
 # shellcheck disable=SC2317  # called through phase
 build() {
-	cmake --preset "$1" && cmake --build --preset "$1" -j "$cores" --target "$2"
+	cmake --preset "$1" -DSPOOL_REQUIRE_ALL=ON && cmake --build --preset "$1" -j "$cores" --target "$2"
 }
 # run PRESET TARGET JOBS [CTEST-OPTION...]: the present step.
 run() {

@@ -1,11 +1,10 @@
 #!/bin/sh
 # Installs the build dependencies, builds build/release/spool, and pipes three records into and out
-# of a temporary directory. For Debian 12 and 13; needs root or sudo.
+# of a temporary directory.
 set -eu
 cd "$(dirname "$0")/.."
-sh tests/setup.sh
-cmake --preset release
-cmake --build --preset release --target spool -j "$(nproc)"
+sh .packaging/setup.sh || echo 'quickstart.sh: apt-get failed; going on with what is installed' >&2
+sh .packaging/build.sh
 
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT

@@ -17,6 +17,7 @@
 #include "broker/replication/leave_cluster.h"
 #include "cli/context.h"
 #include "commands.h"
+#include "io/posix_fs.h"
 #include "replication/quorum/quorum.h"
 #include "serve/serve_log.h"
 #include "serve/serve_options.h"
@@ -139,6 +140,17 @@ int leave_cluster(const Common& common) {
   return done ? status::kOk : report_error(done.error());
 }
 
+/// A build without libraft refuses before it changes anything in the directory.
+Result<void> check_cluster_support(const ServeOptions& options) {
+  const auto raft = quorum::libraft_version();
+  if (raft || !(options.cluster || log_dir_fs().stat(join_path(options.dir, "spool.quorum"))))
+    return {};
+  return fail(
+      Errc::kUnsupported,
+      fmt::format("cannot serve the cluster node in '{}': {}", options.dir, raft.error().context),
+      raft.error().hints);
+}
+
 }  // namespace
 
 int run_serve(const Args& args) {
@@ -149,6 +161,7 @@ int run_serve(const Args& args) {
   common->dir = serve->dir;
   if (serve->remove_node || serve->transfer_leader) return give_order(*serve, kOrderMs);
   if (serve->leave_cluster) return leave_cluster(*common);
+  if (const auto able = check_cluster_support(*serve); !able) return report_error(able.error());
   install_signals();
   const int sighup = watch_sighup(*serve);
   std::signal(SIGPIPE, SIG_IGN);  // sendfile(2) has no flag for a client that has left

@@ -1,5 +1,3 @@
-find_package(date REQUIRED)
-
 spool_library(spool_format
   HOT avro_logical.cc byte_scan.cc cell_type.cc format_in.cc format_out.cc framing.cc json_*.cc
       linear_regex.cc pattern.cc

@@ -28,8 +28,8 @@ endif()
 if(simdjson_VERSION_MAJOR EQUAL 3)
   replace_with_source(simdjson simdjson::simdjson)
   if(TARGET spool_simdjson)
-    target_compile_definitions(spool_simdjson PRIVATE
-      SPOOL_SIMDJSON_SONAME="$<TARGET_SONAME_FILE_NAME:simdjson::simdjson>")
+    # For the whole folder, which clang-tidy reads as one file.
+    add_compile_definitions(SPOOL_SIMDJSON_SONAME="$<TARGET_SONAME_FILE_NAME:simdjson::simdjson>")
   endif()
 endif()
 

@@ -1,6 +1,4 @@
-find_package(OpenSSL 3 REQUIRED)
 spool_headers(spool_openssl_headers ${OPENSSL_INCLUDE_DIR})
-find_path(CURL_INCLUDE_DIR curl/curl.h REQUIRED)
 spool_headers(spool_curl_headers ${CURL_INCLUDE_DIR})
 
 spool_library(spool_net

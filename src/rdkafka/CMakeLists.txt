@@ -1,4 +1,3 @@
-pkg_check_modules(RDKAFKA REQUIRED rdkafka>=2.0)
 spool_headers(spool_rdkafka_headers "${RDKAFKA_INCLUDE_DIRS}")
 
 spool_library(spool_rdkafka

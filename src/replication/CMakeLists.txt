@@ -1,11 +1,28 @@
-# Versions before 0.22.1 lose committed entries. Linked statically: it must be the one that was tested.
-pkg_check_modules(RAFT REQUIRED raft>=0.22.1)
-find_library(RAFT_ARCHIVE libraft.a HINTS ${RAFT_LIBRARY_DIRS} REQUIRED)
-
 # What the nodes of a cluster say to each other.
 spool_library(spool_peer SOURCES peer/*.cc PUBLIC spool_net)
 
-# Their consensus on metadata. Its part in C has flags of its own.
+# What the nodes agree on, and how one partition is replicated: decisions without I/O.
+spool_library(spool_controller SOURCES controller/*.cc PUBLIC spool_kafka)
+
+# Their consensus on metadata.
+file(GLOB quorum CONFIGURE_DEPENDS quorum/*.cc)
+list(FILTER quorum EXCLUDE REGEX "/vote_file\\.cc$")
+
+# Earlier versions lose committed entries, and consensus.c and members.c write into this version's
+# internal fields. It is linked statically, so that an upgrade cannot replace it.
+unset(RAFT_FOUND CACHE)  # for the same reason, the version is checked each time
+pkg_check_modules(RAFT QUIET raft=0.22.1)
+if(RAFT_FOUND)
+  find_library(RAFT_ARCHIVE libraft.a HINTS ${RAFT_LIBRARY_DIRS})
+endif()
+if(NOT RAFT_FOUND OR NOT RAFT_ARCHIVE)
+  spool_leave_out("clusters of its own brokers" "libraft.a of version 0.22.1 was not found")
+  list(FILTER quorum EXCLUDE REGEX "/(changes|engine|node|node_join)\\.cc$")
+  spool_library(spool_quorum SOURCES ${quorum} PUBLIC spool_peer spool_vote_file)
+  return()
+endif()
+
+# Its part in C has flags of its own.
 file(GLOB sources CONFIGURE_DEPENDS quorum/*.c)
 add_library(spool_consensus STATIC ${sources})
 target_compile_options(spool_consensus PRIVATE
@@ -17,9 +34,7 @@ elseif(CMAKE_BUILD_TYPE STREQUAL "Release")
     ${SPOOL_HARDENING})
 endif()
 target_link_libraries(spool_consensus PRIVATE spool_src_headers ${RAFT_ARCHIVE})
-file(GLOB sources CONFIGURE_DEPENDS quorum/*.cc)
-list(FILTER sources EXCLUDE REGEX "/vote_file\\.cc$")
-spool_library(spool_quorum SOURCES ${sources} PUBLIC spool_peer spool_vote_file PRIVATE spool_consensus)
-
-# What the nodes agree on, and how one partition is replicated: decisions without I/O.
-spool_library(spool_controller SOURCES controller/*.cc PUBLIC spool_kafka)
+target_include_directories(spool_consensus SYSTEM PRIVATE ${RAFT_INCLUDE_DIRS})
+set_source_files_properties(quorum/open.cc PROPERTIES
+  COMPILE_DEFINITIONS SPOOL_RAFT_VERSION="${RAFT_VERSION}")
+spool_library(spool_quorum SOURCES ${quorum} PUBLIC spool_peer spool_vote_file PRIVATE spool_consensus)

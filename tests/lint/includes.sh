@@ -76,7 +76,7 @@ BEGIN {
 	cmd = may["src/pipeline"] "src/pipeline src/files src/backup src/mirror cmd cmd/endpoint cmd/files "
 	may["cmd"] = cmd
 	may["cmd/files"] = cmd "src/backend/directory src/tier "
-	may["cmd/endpoint"] = cmd "src/backend/directory src/backend/kafka src/client src/rdkafka src/net "
+	may["cmd/endpoint"] = cmd quorum "src/backend/directory src/backend/kafka src/client src/rdkafka src/net "
 	may["cmd/serve"] = cmd quorum "src/net src/security src/broker "
 	# The folders of cmd, from the bottom up. The subcommands stand on top, and include no other one.
 	shared = split("cli endpoint reader", folder, " ")

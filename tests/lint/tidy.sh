@@ -6,7 +6,7 @@ set -eu
 need clang-tidy-19
 build=$(mktemp -d)
 trap 'rm -rf "$build"' EXIT
-cmake -S . -B "$build" -DCMAKE_BUILD_TYPE=Release -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON >/dev/null
+cmake -S . -B "$build" -DCMAKE_BUILD_TYPE=Release -DCMAKE_UNITY_BUILD=OFF -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON >/dev/null
 salt=$({
 	cat .clang-tidy
 	sed -n "s,$build,,g; s,$PWD,,g; s/^ *\"command\"\(.*\) -o .*/\1/p" "$build/compile_commands.json" | sort -u

@@ -106,7 +106,7 @@ def check_contents(archive, work):
 
 def check_local_commands(root, version):
     lines = root.output("spool --version -v").splitlines()
-    assert lines[0] == f"spool {version}" and len(lines) == 7, lines
+    assert lines[0] == f"spool {version}" and len(lines) == 8, lines
     assert all(re.match(r"\S+ (\d|unused$)", line) for line in lines[1:]), lines
     root.expect("seq 12 | spool -d log produce numbers -z zstd; spool -d log consume numbers -n 2", "11\n12\n")
     root.expect("spool -d log consume numbers --grep '^1[01]$'", "10\n11\n")

@@ -7,11 +7,13 @@ cd "$(dirname "$0")/../.."
 dpkg --add-architecture arm64
 apt-get update
 # The libraries that setup.sh installs. Two of them are only headers, and have no architecture.
-libraries=$(sed -n "/^packages='/,/'\$/p" tests/setup.sh | grep -oE '[a-z0-9-]+-dev' |
+# shellcheck source=../../.packaging/packages.sh
+. .packaging/packages.sh
+libraries=$(echo "$debian_libraries $debian_optional" | grep -oE '[a-z0-9-]+-dev' |
 	sed -E '/^lib(cli11|expected)-dev$/!s/$/:arm64/')
 # shellcheck disable=SC2086  # a list of words
 DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends g++-aarch64-linux-gnu \
-	cmake ninja-build lowdown pkgconf:arm64 qemu-user libraft-dev:arm64 libpcre2-8-0:arm64 $libraries
+	cmake ninja-build lowdown pkgconf:arm64 qemu-user libpcre2-8-0:arm64 $libraries
 
 PKG_CONFIG=aarch64-linux-gnu-pkg-config cmake --preset release -B build/arm64 -DSPOOL_WERROR=ON \
 	-DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR=aarch64 -DCMAKE_C_COMPILER=aarch64-linux-gnu-gcc \

@@ -1,20 +1,11 @@
 #include "replication/quorum/quorum.h"
 
-#include <utility>
-
 #include "io/posix_fs.h"
+#include "replication/quorum/consensus.h"
 #include "replication/quorum/log_file.h"
-#include "replication/quorum/node.h"
 #include "replication/quorum/snapshot_file.h"
 
 namespace spool::quorum {
-
-Result<std::unique_ptr<Quorum>> open(const Options& options, peer::Channel& channel,
-                                     StateMachine& machine, Events events) {
-  auto node = std::make_unique<Node>(log_dir_fs(), options, channel, machine, std::move(events));
-  TRY(node->start());
-  return std::unique_ptr<Quorum>(std::move(node));
-}
 
 Result<void> replay_files(const std::string& dir, StateMachine& machine) {
   TRY_ASSIGN(const auto snapshot, read_snapshot(log_dir_fs(), dir));

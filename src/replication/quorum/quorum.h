@@ -166,6 +166,9 @@ class Quorum {
   [[nodiscard]] virtual std::vector<Member> members() const = 0;
 };
 
+/// Errc::kUnsupported in a build without libraft, where open() fails in the same way.
+[[nodiscard]] Result<std::string> libraft_version();
+
 /// Recovers the files and starts the quorum's thread: when it returns, the state machine has the
 /// last snapshot, and the commands after it follow. `channel` and `machine` must outlive it; it
 /// serves Kind::kRaft. A node alone leads a few milliseconds later. Errc::kCorrupt, naming file and

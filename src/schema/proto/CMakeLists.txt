@@ -2,10 +2,10 @@
 add_library(spool_protobuf_image STATIC image.c)
 
 # The module uses internals of libprotobuf that changed in 3.22.
-pkg_check_modules(PROTOBUF IMPORTED_TARGET protobuf>=3.21 protobuf<3.22)
-if(NOT PROTOBUF_FOUND)
-  message(WARNING "libprotobuf 3.21 was not found, and no other version works. "
-    "spool is built without Protobuf schemas; everything else works.")
+pkg_check_modules(PROTOBUF QUIET IMPORTED_TARGET protobuf>=3.21 protobuf<3.22)
+find_file(PROTOBUF_PARSER google/protobuf/compiler/parser.h HINTS ${PROTOBUF_INCLUDE_DIRS})
+if(NOT PROTOBUF_FOUND OR NOT PROTOBUF_PARSER)
+  spool_leave_out("Protobuf schemas" "libprotobuf 3.21 with the headers of libprotoc was not found")
   return()
 endif()
 

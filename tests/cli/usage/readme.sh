@@ -19,7 +19,7 @@ expect_eq 'sh tests/ci.sh' "$(tail -n 1 commands)" 'the second command'
 expect_eq 'sh tests/quickstart.sh' "$(head -n 1 commands)" 'the first command'
 
 # Run the part of the first command that follows the build.
-sed -e '1,/^cmake --build/d' -e 's|build/release/spool|spool|g' \
+sed -e '1,/^sh .*build\.sh/d' -e 's|build/release/spool|spool|g' \
 	"${readme%/*}/tests/quickstart.sh" >job
 run sh -eu job
 expect_ok

@@ -1,5 +1,5 @@
 #!/bin/sh
-# --version -v lists the libraries that are loaded on demand.
+# --version -v lists the optional libraries.
 # shellcheck source=../common.sh
 . "$(dirname "$0")/../common.sh"
 need_librdkafka
@@ -13,8 +13,8 @@ run spool --version -v
 expect_ok
 cp out all
 sed -E '1!s/ [0-9]+(\.[0-9]+)*$//' all >names
-expect_file names "$first\nlibrdkafka\nOpenSSL\nlibcurl\nlibavro unused\nlibprotobuf\nPCRE2\n"
-for library in librdkafka:rdkafka OpenSSL:libssl libcurl:libcurl libprotobuf:protobuf; do
+expect_file names "$first\nlibrdkafka\nOpenSSL\nlibcurl\nlibavro unused\nlibprotobuf\nPCRE2\nlibraft\n"
+for library in librdkafka:rdkafka OpenSSL:libssl libcurl:libcurl libprotobuf:protobuf libraft:raft; do
 	want="${library%:*} $(pkg-config --modversion "${library#*:}")"
 	grep -qxF "$want" all || fail "no line '$want' in: $(cat all)"
 done
@@ -30,4 +30,4 @@ for name in rdkafka.so.1 ssl.so.3 curl.so.4 protobuf.so.32 pcre2-8.so.0; do
 done
 run env LD_LIBRARY_PATH="$T/hidden" spool --version -v
 expect_ok
-expect_out "$(sed '1b; /unused$/!s/$/ missing/' names)\n"
+expect_out "$(sed '1b; /^libraft/b; /unused$/!s/ .*/ missing/' all)\n"
