@@ -10,6 +10,7 @@ from pathlib import Path
 
 import search_path  # noqa: F401
 from hints import Run, broker, environment, main, run, stops, values
+from side_files import versioned
 
 PROGRAM = """'while read -r l; do case $l in *x) exit 3;; esac; echo "$l"; done'"""
 # Root can read any file, unless it gives up its capabilities.
@@ -182,5 +183,20 @@ def saved_notes():
     assert "backup" in done.rerun("-v").err
 
 
+def saved_line_checksums():
+    """As release 0.5.0 saves a table that it refused, with the lines id,v x 2,b 3,c 4,d 5,e 6,f."""
+    for n, rows in enumerate(("1,a 2,b 3,c 4,d 5,e 6,f", "1,g 2,h 3,i 4,j 5,k 6,l")):
+        path = "".join(f"\\x{byte:02x}" for byte in bytes(Path.cwd() / "a"))
+        ns = 1_700_000_000 * 10**9
+        Path("job").write_text(versioned(
+            "produce", 2, "source file - 0 5298199484403023872 0 -", "count 0",
+            "note options 17cb26c0 00000000 00000000", f"note began {ns} {ns}",
+            f"note input 0 'a '{path} = = 1 {ns} 27 {ns} {ns} 0 0 0 0 5 1776515880 0 0 0 0 450895459703226362 0 ' 0 "
+            f"{ns} 2311184285 1700000000000 1700000000000 0 0 0 0 0", "next-producer 5298199484403023873"))
+        done = run(f"printf '%s\\n' id,v {rows} >a; spool produce t{n} a --resume job --input csv -q")
+        assert "overwritten before any of it was loaded" in done.err if n else not done.err, done
+        assert len(values(f"t{n}")) == 6
+
+
 main(broker_down, unreadable, named_file_never_loaded, failed_first_run, unpacked_delivery, unpacked_under_follower,
-     unpacked_while_settling, saved_notes, refilled_log, unsaved_list, unpacked_without_time)
+     unpacked_while_settling, saved_notes, refilled_log, unsaved_list, unpacked_without_time, saved_line_checksums)

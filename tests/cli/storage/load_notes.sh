@@ -1,9 +1,10 @@
 #!/bin/sh
-# The notes that release 0.5.0 added to the state of a load stay usable. In the archive:
+# The notes that release 0.5.0 added to the state of a job stay usable. In the archive:
 #   refused/    the topic refused records 2 and 4 of 5, and the last checkpoint is after record 2
 #   seen/       state.seen lists an unreadable file, which is gone since
 #   filter/     a delivery stays for doubt 13
 #   oversized/  a delivery stays for doubt 14
+#   letter/     a replay was interrupted at the dead letter for the second of two records
 . "$(dirname "$0")/../common.sh"
 need tar zstd
 
@@ -39,3 +40,13 @@ stays 1 --where --input csv --columns id:int
 
 cd "$T/oversized"
 stays 1000 retention.bytes
+
+cd "$T/letter"
+set -- spool replay -d log src -q --speed max --to-topic out --resume state --dead-letter dead
+run "$@"
+expect_status 0
+expect_err_has 'interrupted at a dead letter'
+run "$@"
+expect_ok
+expect_eq 1 "$(spool consume -d log out)"
+expect_eq "$(printf %02000d 2)" "$(spool consume -d log dead)"
