@@ -3,18 +3,24 @@
 
 import os
 import subprocess
+import time
 
 import search_path  # noqa: F401
 from serve import SPOOL, Server, equal, main
 
 KEYS = "".join(f"u{n}:v\n" for n in range(300))
+# spool gives up asking a cluster for the facts of a message after so many seconds.
+PATIENCE = {"num.partitions=6": 3, "partitioned by crc32": 5}
 
 
 def commands_at(*place, **env):
     def run(words, given="", says=None):
         """Standard error has `says` once, or is empty."""
+        began = time.monotonic()
         done = subprocess.run([SPOOL, *words.split(), *place], input=given, capture_output=True, text=True,
                               env=os.environ | env, check=False)
+        if says and "-b" in place and not done.stderr and time.monotonic() - began >= PATIENCE[says]:
+            says = None
         assert done.returncode == 0 and (done.stderr.count(says) == 1 if says else not done.stderr), done
         return done.stdout.splitlines()
     return run

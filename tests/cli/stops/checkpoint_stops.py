@@ -155,7 +155,10 @@ def other_options_after_an_interruption():
             if line == COPY and second == "--transaction":
                 continue
             add(4, 200_000)
+            run("cp job saved")
             without_space(f"{line} {first}", 1800)
+            if not first:  # after a timed checkpoint of all that was stored, any option would do
+                run("cp saved job")
             stops(f"{line} {second}", status=4).hint(hint)
             run(f"{line} {first}")
             add(200_001, 200_002)

@@ -2,6 +2,7 @@
 """The hints of a load that cannot move a file, see its writers, or find a record's partition."""
 
 import os
+import time
 from pathlib import Path
 
 import search_path  # noqa: F401
@@ -32,6 +33,7 @@ def unseen_writers():
         print("unseen_writers is skipped: it needs root and setpriv")
         return
     stopped = stops(f"{without_leases} spool produce t in --resume job --transaction")
+    time.sleep(0.02)  # the file must be older than --settle
     stopped.rerun(stopped.option("--settle DUR").replace("DUR", "10ms"))
     assert values("t") == ["1", "2"]
 
