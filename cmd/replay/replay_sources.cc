@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/deletion/broker_defaults.h"
 #include "base/clock.h"
 #include "base/human_time.h"
 #include "mirror/replay_verbatim.h"
@@ -126,8 +127,8 @@ Result<std::string> Replayer::change_in(ReplaySource& s, const InputProgress::So
   TRY_ASSIGN(const auto now, witness_at(s, offset));
   if (now == saved.last) return std::string();
   if (now) return fmt::format("offset {} now has another record", offset.value());
-  // Only in a directory is it known that no compaction has removed it.
-  if (!s.info->dense || !consumer_.options.read_committed) return std::string();
+  if (!consumer_.options.read_committed || may_be_compacted(*ends_.from, *s.info))
+    return std::string();
   const auto fresh = consumer_.fetcher(*s.info, s.at().partition);
   TRY(consumer_.load_offsets({fresh.get()}, {}));
   if (offset < fresh->log_start) return std::string();

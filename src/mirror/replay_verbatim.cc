@@ -144,6 +144,7 @@ Result<bool> VerbatimCopy::copy(PartitionReader& source, const TopicInfo& topic,
                                 const TopicInfo& to, Proof proof) {
   gap_.reset();
   TRY(open(source.at().partition, to));
+  if (end_ > source.start) proof = Proof::kNeeded;  // not as the last round has left it
   const PartitionPlace place = appender_->place();
   TRY_ASSIGN(const PartitionView view, view_partition(store_.env(), place));
   // Retention may have removed records while earlier partitions were copied.

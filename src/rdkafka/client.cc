@@ -300,7 +300,11 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
   rd_.conf_set_connect_cb(conf, on_connect);
   rd_.conf_set_closesocket_cb(conf, [](int socket, void* opaque) {
     auto* const self = static_cast<Client*>(opaque);
-    if (self->watchdog_.closing(socket)) self->note_failed_connect(/*tolerated=*/2);
+    if (self->watchdog_.closing(socket)) {
+      self->note_failed_connect(/*tolerated=*/2);
+    } else {
+      ++self->disconnections_;
+    }
     return ::close(socket);
   });
   watchdog_.configure(conf);

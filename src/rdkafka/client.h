@@ -110,6 +110,8 @@ class Client {
   void leave_events_to_messages() { takes_events_ = false; }
   /// Another client has reached the cluster, so a failure to connect is an outage, and is told.
   void note_reached() { reached_ = true; }
+  /// Closed connections. While this stays the same, no broker in use has been restarted.
+  [[nodiscard]] std::int64_t disconnections() const { return disconnections_; }
   [[nodiscard]] bool gives_up() const { return options_.give_up && options_.give_up(); }
 
  private:
@@ -150,6 +152,7 @@ class Client {
   std::int64_t latency_ms_ = 0;  ///< of the last metadata request
   std::atomic<bool> reached_ = false;
   std::atomic<bool> lacks_ticket_ = false;
+  std::atomic<std::int64_t> disconnections_ = 0;
 
   std::mutex mutex_;  ///< guards all below
   Error problem_;     ///< without a context while there has been none

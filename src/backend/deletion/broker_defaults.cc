@@ -148,4 +148,9 @@ Result<std::optional<EffectiveConfigs>> served_configs(Backend& backend, const s
   return std::optional(std::move(out));
 }
 
+bool may_be_compacted(Backend& backend, const TopicInfo& topic) {
+  if (backend.store() != nullptr) return !topic.dense;
+  return dynamic_cast<KafkaBackend&>(backend).may_compact(topic.name);
+}
+
 }  // namespace spool

@@ -33,4 +33,7 @@ class PartitionDefault {
   std::optional<std::int32_t> count_;
 };
 
+/// Whether compaction can explain a missing record, also by a broker's default.
+[[nodiscard]] bool may_be_compacted(Backend& backend, const TopicInfo& topic);
+
 }  // namespace spool

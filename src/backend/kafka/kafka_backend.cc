@@ -11,6 +11,7 @@
 #include "client/cluster/servers.h"
 #include "kafka/extensions.h"
 #include "kafka/messages/coordinator.h"
+#include "rdkafka/admin.h"
 
 namespace spool {
 namespace {
@@ -268,6 +269,26 @@ Result<std::map<TopicPartition, Offset>> KafkaBackend::list_offsets(
   TRY(asking->reach());
   TRY(asking->reach_advertised());
   return asking->list_offsets(wanted);
+}
+
+bool KafkaBackend::may_compact(const std::string& topic) {
+  TopicConfig config;
+  const auto load = [&]() -> Result<void> {
+    if (capabilities_.native()) {
+      limit_native(std::nullopt, options_.reach_ms);
+      TRY_ASSIGN(auto raw, native_topic(topic));
+      TRY_ASSIGN(const auto all, raw.configs(/*defaults=*/true));
+      for (const auto& [name, value] : all)
+        config.keep(name, value);
+      return {};
+    }
+    TRY_ASSIGN(remote::Client* const asking, client());
+    TRY_ASSIGN(const auto all, remote::Admin(*asking).topic_configs(topic));
+    for (const auto& [name, entry] : all)
+      config.keep(name, entry.value);
+    return {};
+  };
+  return !load() || !config.is_set("cleanup.policy") || config.compacts();
 }
 
 TopicInfo topic_info(const std::string& name, const remote::Session::Topic& topic) {

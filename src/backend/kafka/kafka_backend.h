@@ -89,6 +89,8 @@ class KafkaBackend final : public Backend {
   /// stable offset rather than the high watermark.
   [[nodiscard]] Result<std::map<TopicPartition, Offset>> list_offsets(
       const std::vector<TopicPartition>& partitions, std::int64_t when, bool stable);
+  /// Whether compaction can explain a missing record. True if the configs cannot be read.
+  [[nodiscard]] bool may_compact(const std::string& topic);
 
   /// What spool's broker tells a group once about restored topics; empty if nothing. Other brokers
   /// are not asked. Needs the native client.

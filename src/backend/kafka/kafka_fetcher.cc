@@ -15,6 +15,7 @@ constexpr std::size_t kFetchedBatchMax = std::size_t{1} << 30;
 /// A new leader may not know for this long how far its log reaches.
 constexpr std::int64_t kShortLogMs = 30'000;
 constexpr std::size_t kScanPeers = 16;
+constexpr std::int64_t kRereadOffsetsMax = 10'000;
 
 }  // namespace
 
@@ -44,9 +45,11 @@ void KafkaFetcher::close() {
 }
 
 void KafkaFetcher::set_range(Offset from, Offset until) {
-  position_ = from;
+  // A replay has just compared the record before its start.
+  if (last_read_ && (from <= last_read_->offset || from - position_ > kRereadOffsetsMax))
+    last_read_.reset();
+  position_ = delivered_to_ = from;
   until_ = until;
-  last_read_.reset();
   rereading_ = false;
   fetched_ = std::min(from, high_watermark);  // a broker rejects an offset beyond its log
 }
@@ -102,8 +105,9 @@ Result<void> KafkaFetcher::skip_deleted(Offset end) {
 }
 
 void KafkaFetcher::note_read(const RecordView& record) {
-  if (shared_.options.follow && !rereading_)
-    last_read_ = Witness{record.offset, source_checksum(record)};
+  if (rereading_ || (!shared_.options.follow && !shared_.options.resumable)) return;
+  last_read_ = Witness{record.offset, source_checksum(record)};
+  last_read_batch_ = header_;
 }
 
 bool KafkaFetcher::begin_reread() {
@@ -114,18 +118,47 @@ bool KafkaFetcher::begin_reread() {
   return true;
 }
 
+/// After Errc::kOutOfRange a replay starts over, so that is only for what its checks will find too.
+Error KafkaFetcher::lost_record(Errc code, Offset offset) const {
+  return {code, 0,
+          fmt::format("{} has lost records: it was restored or truncated, and offset {} no "
+                      "longer has the record that was read",
+                      name(), offset.value())};
+}
+
+Result<void> KafkaFetcher::check_compacted(Offset offset, const BatchHeader& read,
+                                           const BatchHeader& found) {
+  if (!shared_.backend.may_compact(at.topic)) return fail(lost_record(Errc::kOutOfRange, offset));
+  if (found.base_offset <= offset) {
+    if (found.count > 0 && found.max_timestamp > read.max_timestamp)
+      return fail(lost_record(Errc::kConflict, offset));
+    if (found.next_offset() == read.next_offset()) return {};
+  }
+  shared_.options.reporter.warning(
+      fmt::format("{}: the record that was read at offset {} is gone after a reconnect", name(),
+                  offset.value()),
+      {"compaction may have removed it, but if the topic was restored, records were skipped"});
+  return {};
+}
+
 Result<void> KafkaFetcher::check_reread(const BatchView& batch) {
-  if (!rereading_ || batch.header.next_offset() <= last_read_->offset) return {};
-  rereading_ = false;
-  bool same = true;  // if compaction has removed it
-  TRY(with_record(batch, last_read_->offset, [&](const RecordView& record) {
-    same = source_checksum(record) == last_read_->value;
-  }));
-  if (same) return {};
-  return fail(Errc::kOutOfRange,
-              fmt::format("{} has lost records: it was restored or truncated, and offset {} no "
-                          "longer has the record that was read",
-                          name(), last_read_->offset.value()));
+  if (!last_read_) return {};
+  const BatchHeader& h = batch.header;
+  if (const Offset offset = last_read_->offset; rereading_ && h.next_offset() > offset) {
+    rereading_ = false;
+    std::optional<std::uint64_t> now;
+    TRY(with_record(batch, offset, [&](const RecordView& r) { now = source_checksum(r); }));
+    if (!now) TRY(check_compacted(offset, last_read_batch_, h));
+    if (now && *now != last_read_->value) return fail(lost_record(Errc::kOutOfRange, offset));
+  }
+  // Records have taken the offsets of markers or of an aborted transaction.
+  const Offset unseen = std::max(h.base_offset, delivered_to_);
+  if (h.count > 0 && unseen < std::min(h.next_offset(), position_))
+    return fail(Errc::kConflict,
+                fmt::format("{} has lost records: it was restored or truncated, and those that "
+                            "it now has from offset {} on were not read",
+                            name(), unseen.value()));
+  return {};
 }
 
 Result<Fetcher::Batch> KafkaFetcher::next(Offset end) {
@@ -139,6 +172,7 @@ Result<Fetcher::Batch> KafkaFetcher::next(Offset end) {
     TRY(check_reread(*batch));
     if (batch->header.next_offset() > empty_tail_start_) empty_tail_start_ = kNoLimit;
     header_ = batch->header;
+    delivered_to_ = std::max(delivered_to_, header_.next_offset());
     if (scratch_.capacity() == 0) std::swap(scratch_, shared_.spare_scratch_);
     auto opened = open_records(*batch, shared_.decompressor_, kFetchedBatchMax, scratch_);
     if (!opened)

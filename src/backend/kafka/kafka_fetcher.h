@@ -96,6 +96,10 @@ class KafkaFetcher : public Fetcher {
   void note_read(const RecordView& record);
   /// After a reconnect: moves `fetched_` back to that record, to compare it. False if it has not.
   [[nodiscard]] bool begin_reread();
+  /// For an `offset` of the batch `read` that the log no longer has as it was. `found` is the first
+  /// batch that now ends after it. Fails unless compaction can be the cause.
+  [[nodiscard]] Result<void> check_compacted(Offset offset, const BatchHeader& read,
+                                             const BatchHeader& found);
   [[nodiscard]] Result<void> check_short_log();
   [[nodiscard]] bool log_is_short() const { return short_since_ms_.has_value(); }
   [[nodiscard]] bool is_scanned() const { return scanned_; }
@@ -108,10 +112,13 @@ class KafkaFetcher : public Fetcher {
 
  private:
   [[nodiscard]] Result<void> check_reread(const BatchView& batch);
+  [[nodiscard]] Error lost_record(Errc code, Offset offset) const;
 
   KafkaReads& shared_;
   std::optional<Witness> last_read_;
-  bool rereading_ = false;                      ///< `fetched_` has gone back to that record
+  BatchHeader last_read_batch_;
+  Offset delivered_to_;     ///< from here up to the position, the log had no record to deliver
+  bool rereading_ = false;  ///< `fetched_` has gone back to that record
   std::optional<std::int64_t> short_since_ms_;  ///< the leader has less than it once had
   Offset empty_tail_start_ = kNoLimit;
   Offset empty_tail_end_{-1};

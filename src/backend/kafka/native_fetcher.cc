@@ -66,13 +66,15 @@ class NativeFetcher final : public KafkaFetcher {
   [[nodiscard]] Result<void> start_fetching();
   void stop_fetching();
   [[nodiscard]] MaybeBatch fetch();
+  [[nodiscard]] Result<void> compare_last_stored();
 
   NativeReads& reads_;
   const std::optional<Uuid> topic_id_;
   Access access_ = Access::kSequential;
   remote::ReadEpochs epochs_;  ///< outlasts each range
   std::optional<remote::RawBatches> batches_;
-  std::int64_t connection_id_ = 0;  ///< of the last batch
+  std::int64_t connection_id_ = 0;          ///< of the last batch
+  std::optional<BatchHeader> last_stored_;  ///< that a verbatim copy has got
 };
 
 Error NativeReads::timed_out(Error error) const {
@@ -265,8 +267,32 @@ KafkaFetcher::MaybeBatch NativeFetcher::next_batch(Offset end) {
   }
 }
 
+/// Moves `fetched_`.
+Result<void> NativeFetcher::compare_last_stored() {
+  stop_fetching();
+  const Offset offset = fetched_ = last_stored_->last_offset();
+  const auto batch = fetch();
+  if (!batch && batches_ && batches_->out_of_range()) return {};  // by retention
+  TRY(batch);
+  if (!*batch) return {};
+  const BatchHeader found = (*batch)->header;
+  if (found.crc == last_stored_->crc && found.last_offset() == offset) return {};
+  return check_compacted(offset, *last_stored_, found);
+}
+
 Result<std::optional<BatchView>> NativeFetcher::next_stored(Offset /*end*/) {
+  const Offset from = fetched_;
   auto batch = in_empty_tail(kNoLimit) ? MaybeBatch(std::nullopt) : fetch();
+  if (batch && *batch && last_stored_ && batches_->connection_id() != connection_id_) {
+    const auto same = compare_last_stored();
+    stop_fetching();
+    fetched_ = from;
+    batch = same ? fetch() : MaybeBatch(fail(same.error()));
+  }
+  if (batch && *batch && reads_.options.stored) {
+    connection_id_ = batches_->connection_id();
+    if ((*batch)->header.base_offset < last_stable) last_stored_ = (*batch)->header;
+  }
   position_ = std::max(position_, fetched_);
   if (!batch && batch.error().code == Errc::kCancelled) return fail(interrupted());
   return batch;

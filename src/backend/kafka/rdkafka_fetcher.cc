@@ -69,6 +69,10 @@ class RdkafkaReads final : public KafkaReads {
   [[nodiscard]] Result<remote::Reader*> shared_reader();
   [[nodiscard]] Result<std::vector<TopicInfo>> metadata(const std::optional<std::string>& name);
   void check_truncations();
+  [[nodiscard]] std::int64_t disconnections() const {
+    return (shared_ ? shared_->client().disconnections() : 0) +
+           (merged_ ? merged_->client().disconnections() : 0);
+  }
   [[nodiscard]] bool make_room();
   void receive(RdkafkaFetcher& fetcher, const rd_kafka_message_t& message);
   void seal();
@@ -109,6 +113,8 @@ class RdkafkaFetcher final : public KafkaFetcher {
   friend class RdkafkaReads;
 
   MaybeBatch next_batch(Offset end) override;
+  [[nodiscard]] Result<bool> await_batch(Offset end);
+  [[nodiscard]] Result<void> note_last_record();
   [[nodiscard]] bool blocks() const {
     return access_ == Access::kMerged || access_ == Access::kScan;
   }
@@ -136,6 +142,7 @@ class RdkafkaFetcher final : public KafkaFetcher {
   bool at_eof_ = false;
   std::optional<std::int64_t> starved_since_ms_;  ///< or since the last probe
   bool warned_starved_ = false;
+  std::int64_t disconnections_ = 0;  ///< at the last batch
 };
 
 Result<remote::Reader*> RdkafkaReads::open(std::unique_ptr<remote::Reader>& reader,
@@ -404,27 +411,47 @@ Result<void> RdkafkaFetcher::fetch(Offset end) {
   return {};
 }
 
-KafkaFetcher::MaybeBatch RdkafkaFetcher::next_batch(Offset end) {
-  if (truncated_) return fail(*truncated_);
+/// The last batch may consist of several stored ones.
+Result<void> RdkafkaFetcher::note_last_record() {
+  if (current_.empty()) return {};
+  const BatchView last{BatchHeader::decode(current_.data()), current_.bytes()};
+  return with_record(last, last.header.last_offset(),
+                     [this](const RecordView& record) { note_read(record); });
+}
+
+/// Whether the queue has a batch.
+Result<bool> RdkafkaFetcher::await_batch(Offset end) {
   while (queue_.empty()) {
     position_ = std::max(position_, fetched_);
-    if (fetched_ >= end) return std::nullopt;
+    if (fetched_ >= end) return false;
     if (const auto error = error_) {
       stop_fetching();
       reads_.on_failure(*error);
       if (error->code != Errc::kOutOfRange) return fail(*error);
-      if (!current_.empty()) {  // it may consist of several stored batches
-        const BatchView last{BatchHeader::decode(current_.data()), current_.bytes()};
-        TRY(with_record(last, last.header.last_offset(),
-                        [this](const RecordView& record) { note_read(record); }));
-      }
+      TRY(note_last_record());
       TRY(skip_deleted(end));
       continue;
     }
     TRY(fetch(end));
     if (!queue_.empty()) break;
     position_ = std::max(position_, fetched_);
-    if (!blocks() || in_empty_tail(end)) return std::nullopt;
+    if (!blocks() || in_empty_tail(end)) return false;
+  }
+  return true;
+}
+
+KafkaFetcher::MaybeBatch RdkafkaFetcher::next_batch(Offset end) {
+  if (truncated_) return fail(*truncated_);
+  for (;;) {
+    TRY_ASSIGN(const bool queued, await_batch(end));
+    if (!queued) return std::nullopt;
+    const std::int64_t closed = reads_.disconnections();
+    if (std::exchange(disconnections_, closed) == closed) break;
+    TRY(note_last_record());
+    if (!begin_reread()) break;
+    stop_fetching();
+    queue_.clear();
+    queued_bytes_ = 0;
   }
   current_ = std::move(queue_.front());
   queue_.pop_front();

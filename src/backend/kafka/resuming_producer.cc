@@ -266,8 +266,8 @@ void ResumingProducer::update_target(const InputProgress& input) {
 
 Result<void> ResumingProducer::commit(const InputProgress& input, Save save) {
   TRY(KafkaProducer::finish());
-  TRY(checks_->check_after_outage());
   TRY(note_stored());
+  TRY(checks_->check_after_outage());  // which librdkafka hides until the request above
   if (!transacts()) {
     phase_ = Phase::kIdle;
     return save_checkpoint(input, save);

@@ -15,6 +15,7 @@ namespace {
 constexpr std::int32_t kWitnessFetchBytes = 1024;
 constexpr std::size_t kWitnessBatchBytesMax = std::size_t{1} << 30;
 constexpr int kTargetPollMs = 50;
+constexpr std::uint64_t kMarkerChecksum = 0;
 
 }  // namespace
 
@@ -27,6 +28,16 @@ Result<std::map<TopicPartition, Offset>> TargetLog::offsets(
   for (const TopicPartition& at : partitions)
     wanted.emplace_back(at, when);
   return remote::list_offsets(*session_, wanted, edge == Edge::kLastStable, epochs);
+}
+
+bool TargetLog::take_reconnected() {
+  std::int64_t now = 0;
+  if (session_) {
+    now = session_->disconnections();
+  } else if (const auto client = backend_.client()) {
+    now = (*client)->disconnections();
+  }
+  return std::exchange(disconnections_, now) != now;
 }
 
 Result<StoredBatches::Bounds> TargetLog::bounds(const TopicInfo& topic, PartitionId partition) {
@@ -116,6 +127,10 @@ Result<std::optional<std::uint64_t>> TargetLog::read_by_librdkafka(const TopicPa
     if (arrival == remote::Arrival::kProblem)
       return fail(remote::problem_of(reader->client().rd(), *message));
     if (arrival == remote::Arrival::kEnd && arrived <= offset) continue;  // a new leader lags
+    // librdkafka skips markers.
+    if (!committed && arrival != remote::Arrival::kGone && arrived > offset &&
+        !backend_.may_compact(at.topic))
+      return std::optional(kMarkerChecksum);
     if (arrival != remote::Arrival::kRecord || arrived != offset) return std::nullopt;
     remote::MessageView view(reader->client().rd());
     const RecordView& record = view.of(*message, false);

@@ -32,10 +32,8 @@ class TargetLog final : public StoredBatches {
       const std::vector<TopicPartition>& partitions, Edge edge,
       std::map<TopicPartition, Epoch>* epochs = nullptr);
   /// Whether the connections were closed since the last call, as a restore of the target requires.
-  [[nodiscard]] bool take_reconnected() {
-    return session_ &&
-           std::exchange(disconnections_, session_->disconnections()) != session_->disconnections();
-  }
+  /// That shows only after a request for the log ends.
+  [[nodiscard]] bool take_reconnected();
   /// Where the records of a leader epoch end now, if that is known.
   [[nodiscard]] Result<std::optional<Offset>> end_of_epoch(const TopicPartition& at, Epoch epoch);
 

@@ -88,7 +88,9 @@ kill "$pid"
 finish "$pid" 30
 
 # Through a broker. Without other records, an abort marker gets the offset of the last lost one.
-for others in 0 4; do
+for way in auto:0 auto:4 minimal:4 off:0 off:4; do
+	others=${way#*:}
+	export SPOOL_NATIVE_CLIENT="${way%:*}"
 	fresh
 	serve_cluster "$D"
 	follow -b "$b"
@@ -101,6 +103,7 @@ for others in 0 4; do
 	stops 8 -b "$b"
 	stop_broker
 done
+unset SPOOL_NATIVE_CLIENT
 
 # older FIRST SECOND THIRD STATUS: the third run has the resume file that the first one left.
 older() {
