@@ -23,6 +23,14 @@ Result<void> StartUndo::record(const OffsetsBefore& before, const PartitionOffse
   return {};
 }
 
+bool StartUndo::was_reset_to(const TopicPartition& at, Offset offset) {
+  const auto admin = backend_.admin();
+  if (!admin) return false;
+  const auto point = UndoPoint(**admin, group_).read();
+  return point && point->offsets.contains(at) &&
+         point->offsets.at(at).offset.value_or(offset) >= offset;
+}
+
 void StartUndo::committed(const PartitionOffsets& offsets) {
   const std::lock_guard guard(mutex_);
   for (const auto& [at, offset] : offsets)

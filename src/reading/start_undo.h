@@ -19,6 +19,8 @@ class StartUndo {
 
   /// Call before `starts` can be committed. Only warns if the point cannot be written.
   [[nodiscard]] Result<void> record(const OffsetsBefore& before, const PartitionOffsets& starts);
+  /// Whether the group's last reset can have moved it back to this offset, or have created it.
+  [[nodiscard]] bool was_reset_to(const TopicPartition& at, Offset offset);
   /// Any thread.
   void committed(const PartitionOffsets& offsets);
   /// Call after the last commit. A group that ends where it began keeps its earlier undo point.

@@ -360,10 +360,13 @@ Result<Start::Reason> Subscription::choose_start(ConsumedPartition& p,
 }
 
 void Subscription::report_created_outputs(const Starts& starts) {
-  if (starts.empty()) return;
+  if (starts.empty() || created_outputs.empty()) return;
   const auto topics = std::exchange(created_outputs, {});
-  const auto resumes = [](const auto& s) {
-    return s.second == Start::Reason::kCommitted && s.first->start > s.first->fetcher->log_start;
+  const auto resumes = [this](const auto& s) {
+    const ConsumedPartition& p = *s.first;
+    if (s.second != Start::Reason::kCommitted || p.start == Offset(0)) return false;
+    // At the log start, the user may have chosen to compute all that can still be computed.
+    return p.start > p.fetcher->log_start || !undo || !undo->was_reset_to(p.at(), p.start);
   };
   if (!group_.name || std::ranges::none_of(starts, resumes)) return;
   for (const std::string& topic : topics)

@@ -64,3 +64,11 @@ spool topics trim t -d "$D" -o 2 -y -q
 spool reset-offsets -d "$D" -g g -t t --to-earliest --execute >/dev/null 2>&1
 run spool consume t -d "$D" -g g --to results
 expect_ok
+
+# The source has kept nothing of what the group has processed.
+echo 20 | spool produce t -d "$D"
+spool consume t -d "$D" -g g --to results
+spool topics trim t -d "$D" -o end -y -q
+spool topics delete results -d "$D" -y
+run spool consume t -d "$D" -g g --to results
+expect_err_has "topic 'results' had to be created"
