@@ -10,6 +10,8 @@
 #include "backend/directory/directory_backend.h"
 #include "backend/directory/node_view.h"
 #include "backend/kafka/kafka_backend.h"
+#include "backend/resume_file.h"
+#include "backend/transactional_id.h"
 #include "base/shell_words.h"
 #include "client/config/java_config.h"
 #include "client/config/secrets.h"
@@ -284,12 +286,21 @@ Result<remote::Settings> settings_for_node(const NodeView& node, const NodeNeeds
   return *probe.cluster;
 }
 
+/// Such a job stays with its coordinator, which can tell an outdated resume file.
+bool has_committed_on_cluster(const ResumeOptions* job) {
+  if (job == nullptr) return false;
+  const auto state = ResumeFile::read(posix_fs(), job->path, job->kind).value_or(std::nullopt);
+  return state && !state->transactional_id.empty() && has_used_transactional_id(*state);
+}
+
 }  // namespace
 
 Result<void> Endpoint::follow_leaders(const NodeNeeds& needs) {
   if (cluster || common.fs != nullptr) return {};
   const auto node = view_node(posix_fs(), common.dir, needs);
-  if (!node || !node->shared || (needs.prefers_directory && node->obstacle.empty())) return {};
+  if (!node) return {};
+  const bool alone = !node->shared || (needs.prefers_directory && node->obstacle.empty());
+  if (alone && !has_committed_on_cluster(needs.resume)) return {};
   auto settings = settings_for_node(*node, needs, common);
   if (!settings && node->obstacle.empty()) return {};
   if (!settings)

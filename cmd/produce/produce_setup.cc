@@ -20,6 +20,7 @@ NodeNeeds node_needs_of(const ProduceOptions& options) {
     if (topic) out.written.insert(*topic);
   if (options.producer.partition && !options.dead_letter)
     out.partition = options.producer.partition->value();
+  if (options.producer.resume) out.resume = &*options.producer.resume;
   return out;
 }
 

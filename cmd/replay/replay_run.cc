@@ -190,13 +190,18 @@ Result<void> ReplayCommand::follow_leaders() {
                    .groups = !options_.groups.empty(),
                    .prefers_directory = read.skip_damaged};
   if (read.group.dead_letter) source.written.insert(*read.group.dead_letter);
-  if (options_.to_topic && !to_) source.written.insert(*options_.to_topic);
+  const ResumeOptions* const resume = options_.resume ? &*options_.resume : nullptr;
+  if (options_.to_topic && !to_) {
+    source.written.insert(*options_.to_topic);
+    source.resume = resume;
+  }
   if (source.groups || !source.written.empty()) TRY(from_.follow_leaders(source));
   if (!to_) return {};
   return to_->follow_leaders(
       {.written = options_.to_topic ? std::set{*options_.to_topic} : source.read,
        .writes_any = source.reads_any && !options_.to_topic,
-       .groups = source.groups});
+       .groups = source.groups,
+       .resume = resume});
 }
 
 Result<void> ReplayCommand::open(Source& source) {

@@ -7,6 +7,8 @@
 
 namespace spool {
 
+struct ResumeOptions;
+
 struct NodeNeeds {
   std::set<std::string> written = {};
   std::set<std::string> read = {};
@@ -18,6 +20,7 @@ struct NodeNeeds {
   bool prefers_directory = false;
   std::optional<std::int32_t> partition = {};  ///< the only one that is written
   bool reads_leaders = false;                  ///< a follower will not do for the topics in `read`
+  const ResumeOptions* resume = nullptr;       ///< of the job that writes
 };
 
 }  // namespace spool

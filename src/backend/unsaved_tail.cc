@@ -7,11 +7,14 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "record/marker.h"
 
 namespace spool {
 namespace {
 
 constexpr std::size_t kFoundBatchBytesMax = std::size_t{1} << 30;
+/// A producer that gets this far soon has a new id, and the coordinator forgets the old one.
+constexpr std::int16_t kExhaustedEpoch = 32'000;
 
 std::int32_t sequence_of(Offset offset) {
   return static_cast<std::int32_t>(offset.value() & INT32_MAX);
@@ -152,11 +155,17 @@ Result<void> UnsavedTail::scan(const TopicInfo& topic, PartitionId number, Offse
   const TopicPartition at{topic.name, number};
   Partition& partition = partitions_[at];
   Offset due = from;
+  std::set<std::int64_t> in_transaction;
   const auto visit = [&](const BatchView& batch) -> Result<bool> {
     const BatchHeader& h = batch.header;
     partition.thinned = partition.thinned || h.base_offset > due || h.count <= h.last_offset_delta;
     due = h.next_offset();
     if (h.base_offset < from || !marked_) return true;
+    if (h.transactional() && !h.control()) in_transaction.insert(h.producer_id);
+    if (h.control() && in_transaction.erase(h.producer_id) > 0 && h.count > 0) {
+      if (control_type(batch) == kControlCommit) committers_.insert(h.producer_id);
+      if (h.producer_epoch >= kExhaustedEpoch) committers_.erase(h.producer_id);
+    }
     if (!file_.is_for_cluster() && h.producer_id >= unused_id_ &&
         h.producer_id <= (unused_id_ | kSourceIdBits))
       TRY(file_.accept_outdated(

@@ -12,7 +12,9 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "backend/producer.h"
@@ -33,6 +35,8 @@ class UnsavedTail {
   /// Checks the topic against the checkpoint, and searches what follows that. Returns the
   /// partitions that must be synced before the next checkpoint is saved.
   [[nodiscard]] Result<std::vector<PartitionId>> add_target(const TopicInfo& topic);
+  /// The producers whose committed transactions that search has passed.
+  [[nodiscard]] std::set<std::int64_t> take_committers() { return std::exchange(committers_, {}); }
   /// Instead of that on a cluster: searches what follows TargetProgress::unsaved.
   [[nodiscard]] Result<void> add_moved_target(const TopicInfo& topic);
   /// Errc::kConflict if a part of a file was found, which no transaction can take back.
@@ -122,6 +126,7 @@ class UnsavedTail {
   std::int64_t unused_id_;                            ///< the first that it had not given out
   std::map<std::int32_t, Ahead> ahead_;               ///< by source
   std::map<TopicPartition, Partition> partitions_;
+  std::set<std::int64_t> committers_;
   std::int64_t count_ = 0;
   Decompressor decompressor_;
 };

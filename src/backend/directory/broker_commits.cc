@@ -6,6 +6,7 @@
 
 #include "backend/directory/directory_batches.h"
 #include "backend/directory/local_server.h"
+#include "backend/directory/node_view.h"
 #include "backend/directory/server_options.h"
 #include "backend/directory/txn_log.h"
 #include "backend/transactional_id.h"
@@ -98,11 +99,27 @@ Result<void> check_broker_commits(Store& store, ResumeFile& file) {
   return {};
 }
 
+void warn_of_unknown_producers(Store& store, const ResumeFile& file, const std::string& topic,
+                               std::set<std::int64_t> producers) {
+  if (producers.empty()) return;
+  for (const auto& [id, known] : client::TxnLog(store).all().value_or(client::TxnLog::All())) {
+    producers.erase(known.record.producer.id);
+    producers.erase(known.record.previous_producer_id);
+  }
+  if (producers.empty()) return;
+  file.reporter().warning(
+      fmt::format("cannot tell who has written to topic '{}' since '{}' was "
+                  "saved",
+                  topic, file.options.path),
+      {"if that file was restored or copied, records are stored a second time"});
+}
+
 Result<void> retire_transactional_id(Store& store, const std::string& id) {
   if (is_cluster_node(store.env()))
-    return fail(Errc::kUnsupported,
-                "a run in the directory of a cluster node cannot tell the transaction coordinator "
-                "that the job has moved");
+    if (const auto node = view_node(store.env().fs, store.root(), {.transactions = true});
+        !node || !node->obstacle.empty())
+      return fail(Errc::kUnsupported,
+                  "this node cannot tell the transaction coordinator that the job has moved");
   client::TxnLog log(store);
   TRY_ASSIGN(const client::TxnLog::Known* const known, log.find(id));
   if (known == nullptr || known->record.timeout_ms == kMovedJobTimeoutMs) return {};

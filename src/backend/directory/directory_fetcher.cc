@@ -114,6 +114,8 @@ Result<void> DirectoryFetcher::seek(Offset from, Access access, std::size_t peer
   if (options_.follow && access != Access::kMerged) {
     reads_.followed_[token_] = this;
     watch();  // before the first read, so that no append is missed
+    if (!last_batch_ && from > std::max(log_start, local_start) && is_cluster_node(env_))
+      last_batch_ = header_at(from - 1);
   }
   stream_.emplace(env_, place_, from,
                   RecordStream::Options{options_.read_committed, options_.control, chunk_bytes_,
@@ -133,11 +135,36 @@ std::size_t DirectoryFetcher::reclaimable_bytes() const {
 
 /// After a read, and before its result is used. Batches within one millisecond share a check,
 /// because a restore takes longer.
-Result<void> DirectoryFetcher::check_folder(bool got_batch) {
+Result<void> DirectoryFetcher::check_folder(const BatchHeader* batch) {
   const std::int64_t now = steady_ms();
-  if (got_batch && now == folder_checked_ms_) return {};
-  TRY(folder_->check(env_, place_));
-  folder_checked_ms_ = got_batch ? now : -1;
+  if (batch == nullptr || now != folder_checked_ms_) TRY(folder_->check(env_, place_));
+  folder_checked_ms_ = batch != nullptr ? now : -1;
+  if (last_batch_ && compared_replacements_ != folder_->replacements())
+    TRY(compare_replica(batch == nullptr));
+  if (batch != nullptr) last_batch_ = *batch;
+  return {};
+}
+
+/// Of the first batch that ends after the offset.
+std::optional<BatchHeader> DirectoryFetcher::header_at(Offset offset) const {
+  Cursor cursor(env_, place_, offset, kChunkMin);
+  if (cursor.next() != Cursor::Step::kBatch) return std::nullopt;
+  return cursor.batch().header;
+}
+
+/// Whether a node's new folder has the last batch that was read. Batches may come from a file of
+/// the old folder until the reader is `at_end`.
+Result<void> DirectoryFetcher::compare_replica(bool at_end) {
+  const Offset offset = last_batch_->last_offset();
+  const auto found = header_at(offset);
+  if (!found) return {};  // the node may be catching up
+  if (found->base_offset <= offset && found->count > 0 && found->crc != last_batch_->crc &&
+      (place_.dense_now() || found->max_timestamp > last_batch_->max_timestamp))
+    return fail(Errc::kOutOfRange,
+                fmt::format("{} has lost records: the node was restored, and offset {} no longer "
+                            "has the record that was read",
+                            name(), offset.value()));
+  if (at_end) compared_replacements_ = folder_->replacements();
   return {};
 }
 
@@ -158,7 +185,7 @@ Result<Fetcher::Batch> DirectoryFetcher::next(Offset end) {
   while (position() < end) {
     const Offset before = position();
     const auto step = stream_->next();
-    TRY(check_folder(step == Step::kRecord));
+    TRY(check_folder(step == Step::kRecord ? &stream_->batch() : nullptr));
     blocked_ = step && *step == Step::kUndecided;
     if (stream_->take_gone() > 0) {
       // The stream may begin below its position, to see open transactions.
@@ -194,7 +221,7 @@ Result<std::optional<BatchView>> DirectoryFetcher::next_stored(Offset end) {
   for (;;) {
     const Offset before = stored_->next_offset();
     const auto step = stored_->next();
-    TRY(check_folder(step == Cursor::Step::kBatch));
+    TRY(check_folder(step == Cursor::Step::kBatch ? &stored_->batch().header : nullptr));
     TRY(options_.overtaken(name(), before, std::min(before + stored_->take_gone(), end)));
     if (step == Cursor::Step::kEnd) break;
     if (step) return stored_->batch();

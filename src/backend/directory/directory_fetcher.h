@@ -77,7 +77,9 @@ class DirectoryFetcher final : public Fetcher {
     kRoot,    ///< it has no folder yet; the watch on the directory reports its creation
   };
   void watch();
-  [[nodiscard]] Result<void> check_folder(bool got_batch);
+  [[nodiscard]] Result<void> check_folder(const BatchHeader* batch);
+  [[nodiscard]] std::optional<BatchHeader> header_at(Offset offset) const;
+  [[nodiscard]] Result<void> compare_replica(bool at_end);
   [[nodiscard]] Result<void> tolerate(const Error& error) const;
 
   DirectoryReads& reads_;
@@ -86,6 +88,8 @@ class DirectoryFetcher final : public Fetcher {
   const PartitionPlace place_;
   const std::shared_ptr<FolderIdentity> folder_;
   std::int64_t folder_checked_ms_ = -1;
+  std::optional<BatchHeader> last_batch_;
+  int compared_replacements_ = 0;
   const int token_;
   PartitionView view_;
   std::optional<RecordStream> stream_;

@@ -10,11 +10,24 @@
 #include "log/cluster_member.h"
 
 namespace spool {
+namespace {
+
+/// Tells a file from an earlier one with its inode number; 0 if the file system has no handles.
+std::uint64_t generation_of(const std::string& path) {
+  alignas(file_handle) std::array<char, sizeof(file_handle) + MAX_HANDLE_SZ> bytes{};
+  auto* const handle = reinterpret_cast<file_handle*>(bytes.data());
+  handle->handle_bytes = MAX_HANDLE_SZ;
+  int mount = 0;
+  if (::name_to_handle_at(AT_FDCWD, path.c_str(), handle, &mount, AT_SYMLINK_FOLLOW) != 0) return 0;
+  return std::hash<std::string_view>()({bytes.data(), bytes.size()});
+}
+
+}  // namespace
 
 std::optional<FolderIdentity::Birth> FolderIdentity::birth_of(const std::string& path) {
   struct statx file = {};
   if (::statx(AT_FDCWD, path.c_str(), 0, STATX_INO | STATX_BTIME, &file) != 0) return std::nullopt;
-  if ((file.stx_mask & STATX_BTIME) == 0) file.stx_btime = {};
+  if ((file.stx_mask & STATX_BTIME) == 0) return Birth{file.stx_ino, generation_of(path), 0};
   return Birth{file.stx_ino, static_cast<std::uint64_t>(file.stx_btime.tv_sec),
                file.stx_btime.tv_nsec};
 }
@@ -32,6 +45,7 @@ Result<void> FolderIdentity::check(const LogEnv& env, const PartitionPlace& plac
   if (manifest_ && updating) return {};
   const bool updated = manifest_ && manifest && manifest != manifest_;
   if (!id_file_ || id_file == id_file_ || updated || is_cluster_node(env)) {
+    if (id_file_ && id_file != id_file_ && !updated) ++replacements_;
     manifest_ = manifest;
     folder_ = folder;
     id_file_ = id_file;

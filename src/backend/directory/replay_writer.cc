@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "backend/directory/batcher.h"
+#include "backend/directory/broker_commits.h"
 #include "backend/directory/node_view.h"
 #include "backend/directory/server_options.h"
 #include "backend/directory/topic_changes.h"
@@ -180,6 +181,7 @@ Result<TopicProducer*> ReplayWriter::add_topic(const TopicInfo& topic) {
   if (tail_) {
     watch_->add(topic);
     TRY_ASSIGN(const std::vector<PartitionId> grown, tail_->add_target(topic));
+    warn_of_unknown_producers(store_, *resume_, topic.name, tail_->take_committers());
     if (transactions_) TRY(tail_->check_for_transactions());
     for (const PartitionId partition : grown) {
       TRY_ASSIGN(auto to, appender(topic, partition));

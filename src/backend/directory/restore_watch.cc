@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "backend/directory/directory_batches.h"
+#include "backend/directory/local_server.h"
 #include "base/clock.h"
 #include "log/cluster_member.h"
 #include "log/lookup.h"
@@ -21,33 +22,35 @@ Error restored_under_run(const TopicPartition& at) {
 
 }  // namespace
 
-RestoreWatch::Stamp RestoreWatch::stamp_of(const std::string& folder) {
+RestoreWatch::Stamp RestoreWatch::stamp_of(const std::string& path) {
   struct stat st{};
-  if (::stat(folder.c_str(), &st) != 0) return {};
+  if (::stat(path.c_str(), &st) != 0) return {};
   return {static_cast<std::int64_t>(st.st_ino), st.st_ctim.tv_sec, st.st_ctim.tv_nsec};
 }
 
 void RestoreWatch::add(const TopicInfo& topic) {
-  // A replica's files show only what is replicated, and a restored one catches up with the others.
-  if (is_cluster_node(store_.env())) return;
+  on_node_ = is_cluster_node(store_.env());
   topics_.insert_or_assign(topic.name, topic);
   for (const PartitionId partition : topic.partitions) {
     Watched& watched = watched_[{topic.name, partition}];
-    watched.folder = store_.place(topic, partition).dir;
-    watched.checked = watched.polled = stamp_of(watched.folder);
+    watched.path = on_node_ ? join_path(store_.root(), client::kLocalSocket)
+                            : store_.place(topic, partition).dir;
+    watched.checked = watched.polled = stamp_of(watched.path);
   }
 }
 
 Result<void> RestoreWatch::check(const TopicPartition& at) {
   const auto watched = watched_.find(at);
   if (watched == watched_.end() || !tail_.has_witness(at)) return {};
-  const Stamp stamp = stamp_of(watched->second.folder);
-  if (stamp == watched->second.checked) return {};
+  const Stamp stamp = stamp_of(watched->second.path);
+  if (stamp == watched->second.checked || (on_node_ && stamp == Stamp())) return {};
   const TopicInfo& topic = topics_.at(at.topic);
   const PartitionPlace place = store_.place(topic, at.partition);
   // The next append reports a deleted or unreadable topic, unless it is restored by then.
   const auto view = view_partition(store_.env(), place);
   if (!view || (place.confirm && !place.confirm())) return {};
+  // A replica's files show only what is replicated. If the log is short, the next append tells.
+  if (on_node_ && view->log_end < tail_.end_of(at).offset) return {};
   DirectoryBatches log(store_);
   // From the local start, because a producer must not depend on a tiered store.
   const auto how =
@@ -60,7 +63,8 @@ Result<void> RestoreWatch::check(const TopicPartition& at) {
 
 Result<void> RestoreWatch::check_appended(const TopicPartition& at, Offset base) {
   const TargetProgress::End& end = tail_.end_of(at);
-  if (!end.last || base == end.offset) return {};
+  // An append waits for a node that is stopped.
+  if (!end.last || (base == end.offset && !on_node_)) return {};
   return base < end.offset ? fail(restored_under_run(at)) : check(at);
 }
 
@@ -75,7 +79,7 @@ Result<void> RestoreWatch::poll() {
   if (now < next_poll_ms_) return {};
   next_poll_ms_ = now + kRestorePollMs;
   for (auto& [at, watched] : watched_) {
-    const Stamp stamp = stamp_of(watched.folder);
+    const Stamp stamp = stamp_of(watched.path);
     if (std::exchange(watched.polled, stamp) == stamp && stamp != watched.checked) TRY(check(at));
   }
   return {};

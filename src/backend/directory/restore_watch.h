@@ -3,6 +3,7 @@
 /// the next append, whose witness would replace the one that proves the loss.
 ///
 /// A look costs one stat() of the partition's folder, and the log is read only if that has changed.
+/// A cluster node must be restarted for a restore, so there the look is at its socket.
 /// A loss is Errc::kProducerLost: the command starts over, and compares its file with the target.
 
 #include <array>
@@ -30,16 +31,17 @@ class RestoreWatch {
   /// The inode and its change time, which unlike the modification time no copy preserves.
   using Stamp = std::array<std::int64_t, 3>;
   struct Watched {
-    std::string folder;
+    std::string path;
     Stamp checked;
     Stamp polled;
   };
-  [[nodiscard]] static Stamp stamp_of(const std::string& folder);
+  [[nodiscard]] static Stamp stamp_of(const std::string& path);
 
   Store& store_;
   const UnsavedTail& tail_;
   std::map<std::string, TopicInfo> topics_;
   std::map<TopicPartition, Watched> watched_;
+  bool on_node_ = false;
   std::int64_t next_poll_ms_ = 0;
 };
 

@@ -27,5 +27,14 @@ for topic in plain trimmed; do
 	warned="$warned$(grep -c 'stored a second time' err || :) "
 done
 expect_eq '1 1 ' "$warned"
+spool produce lost healthy.log -d "$D" --resume lost.state -q
+cp lost.state lost.old
+echo 7 >>healthy.log
+spool produce lost healthy.log -b "$b" --resume lost.state
 kill "$server"
 finish "$server" 30
+
+# The directory has no replica of the transaction log.
+rm -r "$D"/__transaction_state-*
+run spool produce lost healthy.log -d "$D" --resume lost.old
+expect_err_has 'stored a second time'

@@ -1,7 +1,10 @@
 #!/usr/bin/env python3
 """Commands on a node's directory go on working when other nodes lead, or say what they lack."""
 
+import contextlib
 import os
+import shutil
+import signal
 import subprocess
 
 import search_path  # noqa: F401
@@ -53,7 +56,7 @@ def test_commands_follow_the_leaders():
         assert follower.returncode == 4 and "has moved" in said and "deleted" not in said, said
 
 
-def test_a_job_warns_once_when_it_moves_to_a_node():
+def test_a_job_stays_with_its_coordinator():
     with nodes(*PATIENT) as cluster:
         source = cluster.root / "input"
         source.write_text("0\n")
@@ -61,9 +64,57 @@ def test_a_job_warns_once_when_it_moves_to_a_node():
         equal(create(cluster.servers[1], "t", assignment=[1]), 0)
         cluster.leader("t")
         cluster.remote(*load)
-        for warnings in 1, 0:
-            source.write_text(f"{source.read_text()}more\n")
-            equal(cluster.spool(1, *load).stderr.count("may go unnoticed"), warnings)
+        outdated = (cluster.root / "state").read_bytes()
+        cluster.remote("produce", "t", "-z", "none", stdin="another record\n" * 100000)
+        source.write_text("0\n1\n")
+        assert "unnoticed" not in cluster.spool(1, *load).stderr
+        (cluster.root / "state").write_bytes(outdated)
+        for done in cluster.remote(*load, status=4), cluster.spool(1, *load, status=4):
+            assert "older than the target" in done.stderr, done.stderr
+
+
+def test_commands_notice_a_restored_node():
+    """They are stopped until others have filled the lost offsets. Topic u loses nothing."""
+    with nodes(*PATIENT) as cluster, contextlib.ExitStack() as stack:
+        home, backup = cluster.directory(1), cluster.root / "backup"
+        source, state = cluster.root / "input", cluster.root / "state"
+
+        def start(*argv):
+            process = stack.enter_context(subprocess.Popen(
+                [SPOOL, "-d", home, *argv, "-f"], text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE))
+            stack.callback(process.kill)
+            return process
+
+        for topic in "tu":
+            equal(create(cluster.servers[1], topic, assignment=[1]), 0)
+            cluster.remote("produce", topic, stdin="0\n")
+        cluster.stop(1)
+        for topic in "tu":
+            shutil.copytree(f"{home}/{topic}-0", backup / topic)
+        cluster.start(1)
+        cluster.wait_ready()
+        cluster.lead("t", 1)
+        source.write_text("1\n")
+        load = start("produce", "t", str(source), "--resume", str(state))
+        reader, unharmed = start("consume", "t"), start("consume", "u")
+        equal([p.stdout.readline() for p in (reader, reader, unharmed)], ["0\n", "1\n", "0\n"])
+        eventually("the checkpoint", lambda: "\ncount 1\n" in state.read_text())
+        for process in load, reader, unharmed:
+            process.send_signal(signal.SIGSTOP)
+            os.waitpid(process.pid, os.WUNTRACED)
+        cluster.stop(1)
+        for topic in "tu":
+            shutil.rmtree(f"{home}/{topic}-0")
+            shutil.copytree(backup / topic, f"{home}/{topic}-0")
+        cluster.start(1)
+        for topic in "tu":
+            cluster.remote("produce", topic, stdin="other\n")
+        for process in load, reader, unharmed:
+            process.send_signal(signal.SIGCONT)
+        for process in load, reader:
+            said = process.communicate(timeout=PATIENCE)[1]
+            assert process.returncode != 0 and "has lost records" in said, said
+        equal(unharmed.stdout.readline(), "other\n")
 
 
 def test_login():

@@ -2,6 +2,7 @@
 # Each kind of follower notices a restore, whatever has become of the last offset that it read.
 . "$(dirname "$0")/../common.sh"
 need_librdkafka
+reserve_port
 
 topics='intact record marker compacted'
 ways='auto minimal off replay verbatim'
