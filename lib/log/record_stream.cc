@@ -106,6 +106,7 @@ void RecordStream::go_on(std::int64_t position, Offset next, std::int64_t bytes)
 void RecordStream::park() {
   if (!leave_batch()) return;
   scratch_.shrink(0);
+  decompressor_ = {};  // zstd keeps a window as large as the batch
   cursor_.park();
   filter_.park();
 }

@@ -115,7 +115,21 @@ class Age(run.Bench):
         for how in "directory", "served", "network":
             yield self.row(f"{name}-{how}", "ms", cost(how, 4 * few) * 1e3, cost(how, few) * 1e3, "ratio", 5)
 
-    CASES = (("producers", producers), ("start", start), ("reset", reset))
+    def compressed(self, name):
+        """The memory of a broker whose partitions have each had a compressed batch, and of a local follower."""
+        root, count = self.log(8000), 200
+        with self.broker(root) as server:
+            remote = [self.spool, "-q", "-b", f"127.0.0.1:{server.port}"]
+            self.seconds([*remote, "topics", "create", "wide", "-p", str(count)])
+            for partition in range(count):
+                self.seconds([*remote, "produce", "wide", "-p", str(partition), "-z", "zstd", "-X",
+                              "batch.size=1000000", f"{root}.in"])
+            pages = int(Path(f"/proc/{server.process.pid}/statm").read_text().split()[1])
+        yield self.row(f"{name}-broker", "MB", pages * resource.getpagesize() / run.MB, 0, "most", 64)
+        used = self.peak([self.spool, "-d", root, "consume", "wide", "-f", "-c", str(8000 * count)])
+        yield self.row(f"{name}-follower", "MB", used / run.MB, 0, "most", 64)
+
+    CASES = (("producers", producers), ("start", start), ("reset", reset), ("compressed", compressed))
 
 
 if __name__ == "__main__":

@@ -146,7 +146,7 @@ Appended refused_as_closed() {
 }
 
 BatchValidator::Verdict BatchValidator::validate(MutableBytes records, Rules rules, bool replicated,
-                                                 std::optional<std::int64_t> budget) {
+                                                 std::optional<std::int64_t> budget) const {
   Verdict out;
   if (check_batch(records, out.header) != BatchState::kWhole) {
     out.rejection = refused(ErrorCode::kCorruptMessage,
@@ -164,11 +164,14 @@ BatchValidator::Verdict BatchValidator::validate(MutableBytes records, Rules rul
     out.rejection->takes_long = true;
     return out;
   }
-  scratch_.clear();
-  out.rejection = refuse_records(records, out.header, wanted, decompressor_, scratch_,
+  // For each thread: kept by each partition, they would cost a mebibyte or more apiece.
+  thread_local Decompressor decompressor;
+  thread_local Buffer scratch;
+  scratch.clear();
+  out.rejection = refuse_records(records, out.header, wanted, decompressor, scratch,
                                  static_cast<std::size_t>(*budget));
-  out.decompressed_bytes = static_cast<std::int64_t>(scratch_.size());
-  scratch_.shrink(kScratchKeep);
+  out.decompressed_bytes = static_cast<std::int64_t>(scratch.size());
+  scratch.shrink(kScratchKeep);
   return out;
 }
 

@@ -77,7 +77,7 @@ class BatchValidator {
   };
   /// Decompresses at most `budget` bytes. Without a budget, policy() must have been applied.
   [[nodiscard]] Verdict validate(MutableBytes records, Rules rules, bool replicated,
-                                 std::optional<std::int64_t> budget);
+                                 std::optional<std::int64_t> budget) const;
   [[nodiscard]] RecordPolicy policy(const BatchView& batch, Rules rules) const;
 
  private:
@@ -86,8 +86,6 @@ class BatchValidator {
 
   Clock& clock_;
   TopicConfig config_;
-  Decompressor decompressor_;
-  Buffer scratch_;
 };
 
 }  // namespace spool::broker
