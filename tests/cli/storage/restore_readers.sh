@@ -39,7 +39,7 @@ done
 fresh
 start spool replay t -f --verbatim --to-dir copy 2>said
 eventually 30 ends_with copy 6
-spool topics delete t -y
+restore
 stops 3 'once the topic is restored'
 
 # A slow program must not commit its position to the restored topic.
