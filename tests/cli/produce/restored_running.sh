@@ -88,9 +88,7 @@ kill "$pid"
 finish "$pid" 30
 
 # Through a broker. Without other records, an abort marker gets the offset of the last lost one.
-for way in auto:0 auto:4 minimal:4 off:0 off:4; do
-	others=${way#*:}
-	export SPOOL_NATIVE_CLIENT="${way%:*}"
+for others in 0 4; do
 	fresh
 	serve_cluster "$D"
 	follow -b "$b"
@@ -103,7 +101,30 @@ for way in auto:0 auto:4 minimal:4 off:0 off:4; do
 	stops 8 -b "$b"
 	stop_broker
 done
-unset SPOOL_NATIVE_CLIENT
+
+# librdkafka reconnects by itself, and a broker accepts any sequence number of a producer that the
+# backup does not know. The other writer leaves a record or a marker at the last lost offset.
+for way in minimal:5 off:5 off:2; do
+	fresh
+	echo other | spool produce -d "$D" t
+	spool topics backup -q -d "$D" backup
+	serve_cluster "$D"
+	deliver 1 3
+	start env SPOOL_NATIVE_CLIENT="${way%:*}" "$SPOOL" produce t '*.log' --resume state -f -b "$b" 2>said
+	load=$pid
+	eventually 30 saved 3
+	stop_broker
+	restore
+	seq -f other%g "${way#*:}" | spool produce -d "$D" t --transaction
+	start spool serve -d "$D" --listen "$b"
+	server=$pid
+	deliver 4 6
+	finish "$load" 60
+	mv said err
+	expect_status 4
+	expect_err_has 'the target has lost records'
+	stop_broker
+done
 
 # older FIRST SECOND THIRD STATUS: the third run has the resume file that the first one left.
 older() {

@@ -93,7 +93,7 @@ def test_commands_notice_a_restored_node():
             shutil.copytree(f"{home}/{topic}-0", backup / topic)
         cluster.start(1)
         cluster.wait_ready()
-        cluster.lead("t", 1)
+        equal(cluster.remote("consume", "t").stdout, "0\n")
         source.write_text("1\n")
         load = start("produce", "t", str(source), "--resume", str(state))
         reader, unharmed = start("consume", "t"), start("consume", "u")

@@ -50,7 +50,7 @@ put marker other --transaction
 spool topics alter compacted -d "$D" -c cleanup.policy=compact -q
 for topic in record compacted; do put "$topic" a && put "$topic" b; done
 for topic in $topics; do put "$topic" 3; done
-spool topics compact compacted -d "$D" -y -q
+spool topics compact compacted -d "$D" -q
 start spool serve -d "$D" --listen "$b"
 server=$pid
 
