@@ -112,6 +112,19 @@ TEST_F(ConsumerGroupTest, AMemberThatSkipsAnAssignmentNeedNotReportAgain) {
   EXPECT_EQ(beat("b", 2).assignment, of({1}));
 }
 
+TEST_F(ConsumerGroupTest, AnOldReportDoesNotReleaseTheCurrentAssignment) {
+  topics["t"].partitions = 6;
+  send(joining("a"));
+  send(joining("b"));
+  EXPECT_EQ(beat("a", 1, PartitionsById()).assignment, of({0, 1, 2}));
+  send(joining("c"));
+  advance(5000);
+  EXPECT_EQ(beat("a", 1).member_epoch, 1);
+  EXPECT_EQ(beat("c", 3).assignment, of({5}));
+  EXPECT_EQ(beat("a", 1, of({0, 1})).member_epoch, 3);
+  EXPECT_EQ(beat("c", 3).assignment, of({2, 5}));
+}
+
 TEST_F(ConsumerGroupTest, RepeatsAnAssignmentUntilItIsAcknowledged) {
   send(joining("a"));
   EXPECT_EQ(beat("a", 1).assignment, of({0, 1}));

@@ -119,17 +119,22 @@ std::optional<PartitionsById> ConsumerGroup::trusted_report(const GroupTurn& tur
         event.member_epoch == 0 || (!owned->empty() && *owned == current.assigned);
     if (up_to_date || !(any_partition(current.revoking, unacknowledged) ||
                         any_partition(current.assigned, leaves_unacknowledged))) {
-      member.trust_report_at = turn.now;
+      member.trust_report_at.reset();
     } else if (!member.trust_report_at) {
       member.trust_report_at =
           turn.now + GroupTime(std::min(kDelayMs, member.metadata.rebalance_timeout_ms / 4));
     }
     member.reported = *owned;
     member.has_reported = true;
+    if (!member.trust_report_at) return owned;
   }
   if (!member.trust_report_at || turn.now < *member.trust_report_at) return std::nullopt;
   member.trust_report_at.reset();
-  return member.reported;
+  // The delay says nothing about the current assignment, which may have arrived just now.
+  PartitionsById may_own = member.reported;
+  for (const auto& [topic, partitions] : member.current.assigned)
+    may_own[topic].insert(partitions.begin(), partitions.end());
+  return may_own;
 }
 
 void ConsumerGroup::reconcile(const GroupTurn& turn, Member& member, std::int32_t known_epoch,
@@ -145,8 +150,8 @@ void ConsumerGroup::reconcile(const GroupTurn& turn, Member& member, std::int32_
     }
   // A client reports only changes. If it has missed the current assignment, it would see none in
   // the next, and never confirm the revocation. So it must acknowledge the current one first.
-  if (!owned && !member.trust_report_at && !next.revoking.empty() && member.has_reported &&
-      next.assigned == member.reported) {
+  if (may_own_any(owned, next.revoking) && !member.trust_report_at && !member.metadata.classic &&
+      member.has_reported && next.assigned == member.reported) {
     if (!member.rebalance_deadline) arm_rebalance(turn, member);
     return;
   }

@@ -17,7 +17,9 @@ from consumer_protocol import Broker, Consumer, spool, until
 
 MEMBERS, PARTITIONS, RECORDS_PER_ROUND = 50, 100, 500
 SESSION_MS = 20_000  # a member that stalls for longer shares its partitions with their next owner
-HEARTBEAT_MS = 1500 if os.environ.get("SPOOL_SANITIZE") else 500
+# Also librdkafka's timeout for a heartbeat. socket.max.fails=0 keeps the connection then: finding the
+# coordinator again can outlast the session on a loaded machine.
+HEARTBEAT_MS = 2000
 PATIENCE = 200
 
 
@@ -56,7 +58,7 @@ def member(address, history):
     signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
     consumer = Consumer({"bootstrap.servers": address, "group.id": "g", "group.protocol": "consumer",
                          "auto.offset.reset": "earliest", "auto.commit.interval.ms": 1000,
-                         "enable.auto.offset.store": False, "log_level": 0})
+                         "enable.auto.offset.store": False, "socket.max.fails": 0, "log_level": 0})
     consumer.subscribe(["t"], on_assign=report("assigned"), on_revoke=report("revoked"), on_lost=report("lost"))
     while not signal.sigpending():
         message = consumer.poll(0.2)
