@@ -132,6 +132,7 @@ Result<std::optional<Offset>> find_lost_key(const KeyComparison& logs) {
     for (const auto& [key, last] : absent.keys) {
       if (!last.has_value) continue;
       ++vanished;
+      logs.on_vanished(last.offset);
       first = std::min(last.offset, first.value_or(last.offset));
     }
     if (logs.tombstones == Tombstones::kAny) continue;

@@ -5,6 +5,7 @@
 /// earlier one. A key that has vanished since the backup therefore needs a tombstone that came and
 /// went meanwhile, and each of those leaves an unused offset beyond the backup's end.
 
+#include <functional>
 #include <optional>
 
 #include "log/place.h"
@@ -27,6 +28,8 @@ struct KeyComparison {
   Offset older_end;
   Offset newer_end;
   Tombstones tombstones = Tombstones::kAtUnusedOffsets;
+  /// Gets the offset in `older` of each key that has gone without a visible tombstone.
+  std::function<void(Offset)> on_vanished;
 };
 
 /// The offset in `older` of a key's last record whose absence compaction cannot explain.

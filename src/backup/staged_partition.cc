@@ -74,6 +74,7 @@ class PartitionStager {
   [[nodiscard]] bool fills_size_limit(const RemoteLog& remote) const;
   [[nodiscard]] bool has_records(Offset from, Offset to) const;
   void note_dropped(const PartitionPlace& older, Offset base, Offset from, Offset to);
+  void note_dropped_end(Offset from, Offset vanished, Offset to);
   [[nodiscard]] bool follows_untouched_segment(Offset offset) const;
   [[nodiscard]] std::int64_t previous_bytes(Offset base, const char* suffix) const;
   [[nodiscard]] bool is_up_to_date() const;
@@ -249,6 +250,17 @@ void PartitionStager::note_dropped(const PartitionPlace& older, Offset base, Off
   out_.dropped.back().second = to;
 }
 
+/// Lists the end of a segment [from, to) that the source has only the start of, if a key has
+/// `vanished` with it. After a compaction, a truncated file looks like expired tombstones.
+void PartitionStager::note_dropped_end(Offset from, Offset vanished, Offset to) {
+  if (is_internal_topic(place_.topic) || has_records(vanished, to)) return;
+  Offset end = from;
+  for (Cursor cursor(env_, place_, from);
+       cursor.next() == Cursor::Step::kBatch && cursor.batch().header.base_offset < to;)
+    if (cursor.batch().header.count > 0) end = cursor.batch().header.next_offset();
+  if (end > from) out_.dropped.emplace_back(end, to);
+}
+
 /// Whether the source's last segment that begins at or before `offset` ends before it, and is the
 /// very file that was copied. Compaction removes a segment only by rewriting the one before it.
 bool PartitionStager::follows_untouched_segment(Offset offset) const {
@@ -314,16 +326,26 @@ Result<void> PartitionStager::find_loss() {
     }
     if (out_.lost) break;
   }
+  std::map<Offset, Offset> last_vanished;  // by segment
+  const auto on_vanished = [&](Offset offset) {
+    const auto next = previous_.segments.upper_bound(offset);
+    if (next == previous_.segments.begin()) return;
+    Offset& last = last_vanished[std::prev(next)->first];
+    last = std::max(last, offset);
+  };
   if (!out_.lost && !place_.dense && first_changed) {
     TRY_ASSIGN(out_.lost,
                find_lost_key({backup_, older, env_, place_, std::max(start, first), *first_changed,
-                              previous_.end, source_.end, possible_tombstones()}));
+                              previous_.end, source_.end, possible_tombstones(), on_vanished}));
   }
   if (fills_size_limit(*remote)) out_.over_size_below = first;
   if (!place_.dense)
     std::erase_if(out_.dropped, [&](const auto& range) {
       return is_superseded(backup_, older, env_, place_, range.first, range.second);
     });
+  for (const auto& [base, offset] : last_vanished)
+    note_dropped_end(std::max({base, start, first}), offset, previous_.segments.at(base).end);
+  std::ranges::sort(out_.dropped);
   return {};
 }
 

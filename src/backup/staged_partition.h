@@ -17,8 +17,8 @@ struct StagedPartition {
   std::optional<Offset> damage = {};  ///< the first in the source
   /// The first offset that the previous backup has and the source should have, but does not.
   std::optional<Offset> lost = {};
-  /// Ranges [from, to) of whole segments that only the previous backup has. spool may have deleted
-  /// them, but so may a user.
+  /// Ranges [from, to) of segments, or their ends, that only the previous backup has. spool may
+  /// have deleted them, but so may a user.
   std::vector<std::pair<Offset, Offset>> dropped = {};
   /// The source's size limit has no room for the offsets below this one.
   Offset over_size_below = Offset(0);

@@ -66,6 +66,19 @@ backup
 expect_status 4
 expect_eq 'a:first z:1' "$(table)"
 
+# A file that was cut between two batches leaves no trace after a compaction, so its end is named.
+afresh -c cleanup.policy=compact
+put a:1
+size=$(wc -c <"$D/$first.log")
+put b:1
+compact
+backup
+truncate -s "$size" "$D/$first.log"
+put z:1 z:2 z:3
+compact
+backup
+expect_err_has 'drops offsets 1 to 1 of t-0'
+
 # Tombstones that came and went between two runs are no loss.
 afresh -c cleanup.policy=compact -c delete.retention.ms=0
 put a:1 b:1 c:1 d:1 d:
