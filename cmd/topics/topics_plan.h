@@ -4,7 +4,7 @@
 #include <string>
 
 #include "log/compaction/compact.h"
-#include "log/deletion.h"
+#include "log/deletion/deletion.h"
 #include "topics/topics_actions.h"
 
 namespace spool {

@@ -9,7 +9,7 @@
 #include "base/human_time.h"
 #include "base/shell_words.h"
 #include "cli/console.h"
-#include "log/expiry.h"
+#include "log/deletion/expiry.h"
 #include "store/upkeep.h"
 
 namespace spool {

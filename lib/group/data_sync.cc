@@ -8,8 +8,8 @@
 
 #include "log/batch_reader.h"
 #include "log/cursor.h"
+#include "log/deletion/remove_segments.h"
 #include "log/recover.h"
-#include "log/remove_segments.h"
 #include "log/segment.h"
 #include "log/state_file.h"
 

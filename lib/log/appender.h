@@ -20,9 +20,9 @@
 #include <span>
 
 #include "base/result.h"
+#include "log/deletion/retention.h"
 #include "log/place.h"
 #include "log/recover.h"
-#include "log/retention.h"
 #include "log/segment_indexes.h"
 #include "log/state_file.h"
 #include "log/transactions.h"

@@ -8,13 +8,13 @@
 
 #include "base/sum.h"
 #include "log/appender.h"
-#include "log/expiry.h"
+#include "log/deletion/expiry.h"
+#include "log/deletion/remove_segments.h"
+#include "log/deletion/retention.h"
+#include "log/deletion/tiered_retention.h"
 #include "log/inventory.h"
-#include "log/remove_segments.h"
-#include "log/retention.h"
 #include "log/segment.h"
 #include "log/segment_times.h"
-#include "log/tiered_retention.h"
 #include "record/batch.h"
 
 namespace spool {

@@ -9,9 +9,9 @@
 #include "base/check.h"
 #include "log/appender.h"
 #include "log/cursor.h"
-#include "log/remove_segments.h"
-#include "log/retention_check.h"
-#include "log/tiered_retention.h"
+#include "log/deletion/remove_segments.h"
+#include "log/deletion/retention_check.h"
+#include "log/deletion/tiered_retention.h"
 
 namespace spool {
 namespace {

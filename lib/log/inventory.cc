@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 
 #include "io/atomic_file.h"
-#include "log/remove_segments.h"
+#include "log/deletion/remove_segments.h"
 #include "log/segment.h"
 
 namespace spool {

@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 
 #include "base/text_file.h"
-#include "log/remove_segments.h"
+#include "log/deletion/remove_segments.h"
 #include "log/repair_hint.h"
 
 namespace spool {

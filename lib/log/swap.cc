@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 
 #include "log/batch_reader.h"
-#include "log/remove_segments.h"
+#include "log/deletion/remove_segments.h"
 #include "log/repair_hint.h"
 #include "log/segment.h"
 #include "log/walk.h"

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "log/remove_segments.h"
+#include "log/deletion/remove_segments.h"
 
 namespace spool {
 

@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "log/remove_segments.h"
+#include "log/deletion/remove_segments.h"
 
 namespace spool {
 namespace {

@@ -11,7 +11,7 @@
 #include "log/appender.h"
 #include "log/checkpoint.h"
 #include "log/cluster_member.h"
-#include "log/retention.h"
+#include "log/deletion/retention.h"
 #include "store/catalogue_watch.h"
 #include "store/gaps.h"
 #include "store/log_dir.h"

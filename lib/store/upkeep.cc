@@ -7,9 +7,9 @@
 
 #include "base/shell_words.h"
 #include "io/atomic_file.h"
-#include "log/expiry.h"
-#include "log/remove_segments.h"
-#include "log/retention_check.h"
+#include "log/deletion/expiry.h"
+#include "log/deletion/remove_segments.h"
+#include "log/deletion/retention_check.h"
 
 namespace spool {
 

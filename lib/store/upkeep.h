@@ -6,7 +6,7 @@
 
 #include "base/result.h"
 #include "log/compaction/compact.h"
-#include "log/retention.h"
+#include "log/deletion/retention.h"
 #include "store/store.h"
 
 namespace spool {

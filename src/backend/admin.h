@@ -12,7 +12,7 @@
 #include "client/open_transaction.h"
 #include "group/membership.h"
 #include "group/undo_file.h"
-#include "log/trim.h"
+#include "log/deletion/trim.h"
 
 namespace spool {
 

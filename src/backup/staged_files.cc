@@ -10,8 +10,8 @@
 #include <fmt/format.h>
 
 #include "log/cursor.h"
+#include "log/deletion/remove_segments.h"
 #include "log/index_file.h"
-#include "log/remove_segments.h"
 #include "log/segment.h"
 #include "log/walk.h"
 

@@ -14,11 +14,11 @@
 #include "log/appender.h"
 #include "log/checkpoint.h"
 #include "log/cursor.h"
+#include "log/deletion/expiry.h"
+#include "log/deletion/retention.h"
 #include "log/epochs.h"
-#include "log/expiry.h"
 #include "log/lookup.h"
 #include "log/remote_log.h"
-#include "log/retention.h"
 
 namespace spool::backup {
 namespace {

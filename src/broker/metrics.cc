@@ -13,8 +13,8 @@
 #include "broker/replication/cluster_node.h"
 #include "broker/security/security_service.h"
 #include "broker/tier/tier_service.h"
+#include "log/deletion/tiered_retention.h"
 #include "log/lookup.h"
-#include "log/tiered_retention.h"
 
 namespace spool::broker {
 

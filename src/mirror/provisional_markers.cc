@@ -2,7 +2,7 @@
 
 #include <set>
 
-#include "log/remove_segments.h"
+#include "log/deletion/remove_segments.h"
 
 namespace spool {
 namespace {

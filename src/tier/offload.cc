@@ -8,9 +8,9 @@
 
 #include "base/crc32c.h"
 #include "base/text_file.h"
-#include "log/remove_segments.h"
+#include "log/deletion/remove_segments.h"
+#include "log/deletion/tiered_retention.h"
 #include "log/repair_hint.h"
-#include "log/tiered_retention.h"
 #include "store/reserve.h"
 #include "tier/identity.h"
 #include "tier/layout.h"

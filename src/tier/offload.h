@@ -5,8 +5,8 @@
 
 #include <functional>
 
+#include "log/deletion/retention.h"
 #include "log/remote_log.h"
-#include "log/retention.h"
 
 namespace spool::tier {
 

@@ -6,9 +6,9 @@
 
 #include "fault/world_process.h"
 #include "group/undo_file.h"
+#include "log/deletion/retention.h"
+#include "log/deletion/trim.h"
 #include "log/lookup.h"
-#include "log/retention.h"
-#include "log/trim.h"
 #include "record/builder.h"
 #include "store/upkeep.h"
 

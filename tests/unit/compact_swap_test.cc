@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "log/check/verify.h"
+#include "log/deletion/trim.h"
 #include "log/swap.h"
-#include "log/trim.h"
 #include "support/compact_fixture.h"
 #include "support/fault_fs.h"
 

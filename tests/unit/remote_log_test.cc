@@ -4,8 +4,8 @@
 
 #include <filesystem>
 
+#include "log/deletion/tiered_retention.h"
 #include "log/segment_source.h"
-#include "log/tiered_retention.h"
 #include "replication/controller/tier_records.h"
 #include "store/tier_file.h"
 #include "support/log_fixture.h"

@@ -4,7 +4,7 @@
 
 #include "backend/directory/directory_admin.h"
 #include "group/undo_file.h"
-#include "log/trim.h"
+#include "log/deletion/trim.h"
 #include "support/golden.h"
 #include "support/log_fixture.h"
 

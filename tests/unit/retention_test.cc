@@ -1,13 +1,13 @@
 /// Retention by age and size, with a clock that is told what time it is.
 
-#include "log/retention.h"
+#include "log/deletion/retention.h"
 
 #include <gtest/gtest.h>
 
 #include "log/checkpoint.h"
+#include "log/deletion/trim.h"
 #include "log/epochs.h"
 #include "log/lookup.h"
-#include "log/trim.h"
 #include "support/fault_fs.h"
 #include "support/log_fixture.h"
 

@@ -1,4 +1,4 @@
-#include "log/trim.h"
+#include "log/deletion/trim.h"
 
 #include <gtest/gtest.h>
 

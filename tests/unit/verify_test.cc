@@ -2,10 +2,10 @@
 
 #include <gtest/gtest.h>
 
+#include "log/deletion/trim.h"
 #include "log/lookup.h"
 #include "log/segment_times.h"
 #include "log/state_file.h"
-#include "log/trim.h"
 #include "store/verify_dir.h"
 #include "support/golden.h"
 #include "support/log_fixture.h"

@@ -7,10 +7,10 @@
 #include "base/check.h"
 #include "log/check/repair_segment.h"
 #include "log/cursor.h"
+#include "log/deletion/remove_segments.h"
 #include "log/find_batch.h"
 #include "log/inventory.h"
 #include "log/lookup.h"
-#include "log/remove_segments.h"
 #include "log/repair_hint.h"
 
 namespace spool {

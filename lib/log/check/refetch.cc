@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "log/check/repair.h"
+#include "log/deletion/remove_segments.h"
 #include "log/inventory.h"
-#include "log/remove_segments.h"
 #include "log/segment.h"
 #include "log/state_file.h"
 #include "record/batch.h"

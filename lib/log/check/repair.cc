@@ -7,9 +7,9 @@
 #include "io/atomic_file.h"
 #include "log/appender.h"
 #include "log/check/leftovers.h"
+#include "log/deletion/remove_segments.h"
 #include "log/inventory.h"
 #include "log/producer_replay.h"
-#include "log/remove_segments.h"
 #include "log/state_file.h"
 
 namespace spool {

@@ -9,7 +9,7 @@
 #include "log/batch_reader.h"
 #include "log/check/refetch.h"
 #include "log/checkpoint.h"
-#include "log/expiry.h"
+#include "log/deletion/expiry.h"
 #include "log/find_batch.h"
 #include "log/inventory.h"
 #include "log/records_flaw.h"

@@ -7,7 +7,7 @@
 #include "backend/backend.h"
 #include "backend/partition_reader.h"
 #include "log/compaction/compact.h"
-#include "log/deletion.h"
+#include "log/deletion/deletion.h"
 
 namespace spool {
 

@@ -2,9 +2,9 @@
 
 #include "log/appender.h"
 #include "log/cut_segment.h"
-#include "log/remove_segments.h"
-#include "log/retention_check.h"
-#include "log/tiered_retention.h"
+#include "log/deletion/remove_segments.h"
+#include "log/deletion/retention_check.h"
+#include "log/deletion/tiered_retention.h"
 #include "store/gaps.h"
 #include "tier/offload.h"
 #include "tier/owner.h"

@@ -1,7 +1,7 @@
 #pragma once
 /// Retention, offloading and compaction of one partition, without a broker.
 
-#include "log/deletion.h"
+#include "log/deletion/deletion.h"
 #include "store/upkeep.h"
 
 namespace spool {

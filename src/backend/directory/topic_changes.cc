@@ -6,7 +6,7 @@
 
 #include "kafka/messages/configs.h"
 #include "kafka/messages/topics.h"
-#include "log/deletion.h"
+#include "log/deletion/deletion.h"
 
 namespace spool::client {
 

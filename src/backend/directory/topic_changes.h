@@ -6,7 +6,7 @@
 #include <string>
 
 #include "backend/directory/dir_server.h"
-#include "log/trim.h"
+#include "log/deletion/trim.h"
 #include "store/store.h"
 
 namespace spool::client {

@@ -7,7 +7,7 @@
 
 #include "base/clock.h"
 #include "log/checkpoint.h"
-#include "log/deletion.h"
+#include "log/deletion/deletion.h"
 #include "log/inventory.h"
 #include "log/lookup.h"
 #include "store/reserve.h"

@@ -10,11 +10,11 @@
 #include "broker/partition/partition.h"
 #include "log/check/mend_indexes.h"
 #include "log/checkpoint.h"
+#include "log/deletion/remove_segments.h"
+#include "log/deletion/tiered_retention.h"
 #include "log/inventory.h"
 #include "log/lookup.h"
-#include "log/remove_segments.h"
 #include "log/segment_source.h"
-#include "log/tiered_retention.h"
 
 namespace spool::broker {
 

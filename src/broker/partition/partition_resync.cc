@@ -8,8 +8,8 @@
 #include "base/clock.h"
 #include "broker/partition/partition.h"
 #include "log/checkpoint.h"
+#include "log/deletion/remove_segments.h"
 #include "log/overlap.h"
-#include "log/remove_segments.h"
 
 namespace spool::broker {
 

@@ -8,9 +8,9 @@
 #include "base/text_file.h"
 #include "io/atomic_file.h"
 #include "log/cursor.h"
+#include "log/deletion/remove_segments.h"
 #include "log/inventory.h"
 #include "log/old_format.h"
-#include "log/remove_segments.h"
 #include "log/segment.h"
 #include "log/state_file.h"
 

@@ -12,8 +12,8 @@
 #include "broker/group/group_service.h"
 #include "broker/replication/cluster_node.h"
 #include "log/compaction/compact.h"
-#include "log/retention.h"
-#include "log/retention_check.h"
+#include "log/deletion/retention.h"
+#include "log/deletion/retention_check.h"
 #include "store/gaps.h"
 #include "store/upkeep.h"
 

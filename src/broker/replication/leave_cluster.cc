@@ -7,8 +7,8 @@
 #include "log/appender.h"
 #include "log/checkpoint.h"
 #include "log/cluster_member.h"
+#include "log/deletion/remove_segments.h"
 #include "log/lookup.h"
-#include "log/remove_segments.h"
 #include "replication/quorum/quorum.h"
 #include "replication/quorum/vote_file.h"
 

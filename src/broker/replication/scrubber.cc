@@ -11,8 +11,8 @@
 #include "broker/replication/cluster_node.h"
 #include "io/atomic_file.h"
 #include "log/checkpoint.h"
+#include "log/deletion/remove_segments.h"
 #include "log/inventory.h"
-#include "log/remove_segments.h"
 
 namespace spool::broker {
 

@@ -7,7 +7,7 @@
 #include "base/text_file.h"
 #include "broker/broker.h"
 #include "broker/replication/cluster_node.h"
-#include "log/remove_segments.h"
+#include "log/deletion/remove_segments.h"
 #include "tier/layout.h"
 #include "tier/owner.h"
 

@@ -4,9 +4,9 @@
 #include "backend/store_rules.h"
 #include "log/appender.h"
 #include "log/cursor.h"
+#include "log/deletion/trim.h"
 #include "log/lookup.h"
 #include "log/transactions.h"
-#include "log/trim.h"
 #include "store/gaps.h"
 #include "store/upkeep.h"
 

@@ -8,7 +8,7 @@
 
 #include <optional>
 
-#include "log/trim.h"
+#include "log/deletion/trim.h"
 
 namespace spool {
 

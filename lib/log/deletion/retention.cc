@@ -1,4 +1,4 @@
-#include "log/retention.h"
+#include "log/deletion/retention.h"
 
 #include <algorithm>
 #include <limits>
@@ -11,13 +11,13 @@
 #include "log/batch_reader.h"
 #include "log/checkpoint.h"
 #include "log/cursor.h"
-#include "log/expiry.h"
+#include "log/deletion/expiry.h"
+#include "log/deletion/remove_segments.h"
+#include "log/deletion/retention_check.h"
+#include "log/deletion/tiered_retention.h"
 #include "log/find_batch.h"
-#include "log/remove_segments.h"
-#include "log/retention_check.h"
 #include "log/segment.h"
 #include "log/swap.h"
-#include "log/tiered_retention.h"
 
 namespace spool {
 

@@ -1,12 +1,12 @@
-#include "log/tiered_retention.h"
+#include "log/deletion/tiered_retention.h"
 
 #include <algorithm>
 #include <numeric>
 
-#include "log/expiry.h"
-#include "log/remove_segments.h"
-#include "log/retention_check.h"
-#include "log/trim.h"
+#include "log/deletion/expiry.h"
+#include "log/deletion/remove_segments.h"
+#include "log/deletion/retention_check.h"
+#include "log/deletion/trim.h"
 
 namespace spool {
 

@@ -1,4 +1,4 @@
-#include "log/trim.h"
+#include "log/deletion/trim.h"
 
 #include <algorithm>
 #include <span>
@@ -7,12 +7,12 @@
 
 #include "log/appender.h"
 #include "log/checkpoint.h"
+#include "log/deletion/remove_segments.h"
+#include "log/deletion/tiered_retention.h"
 #include "log/lookup.h"
 #include "log/recover.h"
-#include "log/remove_segments.h"
 #include "log/segment.h"
 #include "log/swap.h"
-#include "log/tiered_retention.h"
 
 namespace spool {
 

@@ -3,8 +3,8 @@
 /// start offset, and the next offload deletes the objects below it. local.retention.* deletes only
 /// segments that the manifest covers.
 
+#include "log/deletion/retention.h"
 #include "log/lookup.h"
-#include "log/retention.h"
 
 namespace spool {
 

@@ -1,4 +1,4 @@
-#include "log/retention_check.h"
+#include "log/deletion/retention_check.h"
 
 #include <algorithm>
 #include <numeric>
@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "log/expiry.h"
+#include "log/deletion/expiry.h"
 #include "log/lookup.h"
 #include "log/record_stream.h"
 #include "log/segment.h"

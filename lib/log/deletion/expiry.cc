@@ -1,4 +1,4 @@
-#include "log/expiry.h"
+#include "log/deletion/expiry.h"
 
 #include <mutex>
 #include <set>

@@ -1,4 +1,4 @@
-#include "log/remove_segments.h"
+#include "log/deletion/remove_segments.h"
 
 #include <array>
 

@@ -1,14 +1,14 @@
-#include "log/deletion.h"
+#include "log/deletion/deletion.h"
 
 #include <algorithm>
 
 #include "log/cut_segment.h"
-#include "log/expiry.h"
+#include "log/deletion/expiry.h"
+#include "log/deletion/remove_segments.h"
+#include "log/deletion/tiered_retention.h"
 #include "log/index_file.h"
-#include "log/remove_segments.h"
 #include "log/segment_times.h"
 #include "log/state_file.h"
-#include "log/tiered_retention.h"
 #include "log/transactions.h"
 
 namespace spool {
