@@ -21,6 +21,15 @@ Result<void> VerbatimCopy::open(PartitionId partition, const TopicInfo& to) {
   return {};
 }
 
+/// Since the last call for this partition. A restore does that, and keeps the topic's ID.
+bool VerbatimCopy::target_was_replaced() {
+  const PartitionPlace& place = appender_->place();
+  if (folders_[place.dir].check(store_.env(), place)) return false;
+  folders_.erase(place.dir);
+  (void)folders_[place.dir].check(store_.env(), place);
+  return true;
+}
+
 /// By the first batch from `from` on in which compaction has left both sides a common offset.
 Result<backup::Kinship> VerbatimCopy::compare_from(PartitionReader& source, Offset from) {
   source.fetcher->close();
@@ -144,7 +153,8 @@ Result<bool> VerbatimCopy::copy(PartitionReader& source, const TopicInfo& topic,
                                 const TopicInfo& to, Proof proof) {
   gap_.reset();
   TRY(open(source.at().partition, to));
-  if (end_ > source.start) proof = Proof::kNeeded;  // not as the last round has left it
+  // It may not be as the last round has left it.
+  if (target_was_replaced() || end_ > source.start) proof = Proof::kNeeded;
   const PartitionPlace place = appender_->place();
   TRY_ASSIGN(const PartitionView view, view_partition(store_.env(), place));
   // Retention may have removed records while earlier partitions were copied.

@@ -3,8 +3,10 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 
+#include "backend/directory/folder_identity.h"
 #include "backend/directory/replay_writer.h"
 #include "backend/partition_reader.h"
 #include "backup/history.h"
@@ -42,6 +44,7 @@ class VerbatimCopy {
 
  private:
   [[nodiscard]] Result<void> open(PartitionId partition, const TopicInfo& to);
+  [[nodiscard]] bool target_was_replaced();
   [[nodiscard]] Result<void> check_continues(PartitionReader& source, const TopicInfo& topic,
                                              const PartitionView& target, Proof proof);
   [[nodiscard]] Result<void> cross_gap(PartitionReader& source);
@@ -56,7 +59,8 @@ class VerbatimCopy {
   ReplayWriter& writer_;
   std::function<Result<bool>()> go_on_;
   std::shared_ptr<client::PartitionWriter> appender_;
-  bool empty_ = false;  ///< the target
+  std::map<std::string, FolderIdentity> folders_;  ///< of the targets, by path
+  bool empty_ = false;                             ///< the target
   Offset end_;
   Offset reached_;
   std::optional<Error> gap_;

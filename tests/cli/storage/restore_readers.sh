@@ -42,6 +42,19 @@ eventually 30 ends_with copy 6
 restore
 stops 3 'once the topic is restored'
 
+# The copy is restored, and another writer fills it up to its old end.
+fresh
+start spool replay t -f --verbatim --to-dir copy 2>said
+eventually 30 ends_with copy 6
+spool topics delete t -y -d copy
+spool topics restore backup t -d copy >/dev/null 2>&1
+seq 14 16 | spool produce t -d copy
+echo 7 | spool produce t
+finish "$pid" 60
+# A checkpoint may have found the topic missing.
+[ "$status" -ne 0 ] || fail 'the copy ended without an error'
+ends_with copy 16 || fail 'the copy went on after foreign records'
+
 # A slow program must not commit its position to the restored topic.
 slow='cat; touch busy; until [ -e go ]; do sleep 0.05; done'
 for option in --to=results --commit=each; do
