@@ -29,7 +29,7 @@ struct KeyComparison {
   Offset newer_end;
   Tombstones tombstones = Tombstones::kAtUnusedOffsets;
   /// Gets the offset in `older` of each key that has gone without a visible tombstone.
-  std::function<void(Offset)> on_vanished;
+  std::function<void(Offset)> on_vanished = [](Offset) {};
 };
 
 /// The offset in `older` of a key's last record whose absence compaction cannot explain.
