@@ -76,9 +76,11 @@ class Overhead(pipelines.Pipelines):
         yield self.memory(name, ours)
 
     def batch(self, name):
+        """split starts the same shell as spool."""
         produce = f"spool produce t -q -d {self.target}"
-        reference = f"sh -c 'split -l 10000 --filter=cat {self.lines()} | {produce}'"
-        for mode in "pipe", "exec":
+        for mode, shell in ("pipe", "bash"), ("exec", "sh"):
+            split = f"SHELL={shutil.which(shell)} split -l 10000 --filter=cat {self.lines()}"
+            reference = f"sh -c '{split} | {produce}'"
             ours = (f"{produce} {self.lines()} --resume {self.path('state')} "
                     f"--batch 10000 --{mode} cat")
             yield from self.into_target(f"{name}-{mode}", ours, reference, 1.25)

@@ -6,6 +6,9 @@
 Each job has its own connections, transactional ID and group; some also create and delete a topic. Expiry and
 segment times are a minute or less. Prints each node's medians every minute, and exits with 1 if the last third of the
 run needs more than the second, beyond a small allowance. Under 10 minutes the nodes are still warming up.
+
+glibc's caches and arenas of some forty threads fill over hours, which would hide a small leak. So the nodes run
+without them, unless GLIBC_TUNABLES is set, even to nothing.
 """
 
 import argparse
@@ -112,6 +115,7 @@ def main():
     if args.minutes < 1 or args.rate < 1:
         parser.error("--minutes and --rate must be at least 1")
     os.environ["SPOOL"] = os.path.abspath(args.spool)
+    os.environ.setdefault("GLIBC_TUNABLES", "glibc.malloc.tcache_count=0:glibc.malloc.arena_max=1")
     sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "cli/replicas"))
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     import search_path  # noqa: F401
