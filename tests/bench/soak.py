@@ -7,8 +7,8 @@ Each job has its own connections, transactional ID and group; some also create a
 segment times are a minute or less. Prints each node's medians every minute, and exits with 1 if the last third of the
 run needs more than the second, beyond a small allowance. Under 10 minutes the nodes are still warming up.
 
-glibc's caches and arenas of some forty threads fill over hours, which would hide a small leak. So the nodes run
-without them, unless GLIBC_TUNABLES is set, even to nothing.
+glibc's caches and arenas of some forty threads are still filling after 30 minutes, which would hide a small leak.
+So the nodes run without them, unless GLIBC_TUNABLES is set, even to nothing.
 """
 
 import argparse
