@@ -115,6 +115,7 @@ class ExecRunner final : public Runner {
   bool told_short_batch_ = false;
   Buffer output_;
   Job::Buffers spare_;
+  std::map<std::int64_t, Result<void>> stops_;  ///< the failures that end the run, by serial
 };
 
 LaneJob& ExecRunner::filling_job(JobLane& lane, const TopicPartition& at) {
@@ -157,8 +158,8 @@ void ExecRunner::note_added(JobLane& lane, Job& job) {
   if (options_.pipe && job.fills_memory() && job.count() < options_.batch &&
       !std::exchange(told_short_batch_, true))
     context_.reporter().event(
-        fmt::format("--batch {}: a run ends after {} records, to bound its memory", options_.batch,
-                    job.count()));
+        fmt::format("--batch {}: a run ends after {} record{}, to bound its memory", options_.batch,
+                    job.count(), job.count() == 1 ? "" : "s"));
 }
 
 void ExecRunner::reject(const InputRecord& record, const Failure& why) {
@@ -339,10 +340,12 @@ Result<void> ExecRunner::on_failure(Job& job, Outcome outcome, const CommandEnd&
   }
   job.schedule(Stage::kFailed);
   job.fails_alone = job.count() == 1 && outcome == Outcome::kBadRecord;
-  return fail(
-      Errc::kCancelled,
-      fmt::format("{}: {}; {}", options_.flag(), why, context_.uncommitted(job.at, job.first())),
-      hints_for_failure(context_.rules, context_.input.place(job.at, job.first()), outcome, end));
+  return stops_[job.serial] =
+             fail(Errc::kCancelled,
+                  fmt::format("{}: {}; {}", options_.flag(), why,
+                              context_.uncommitted(job.at, job.first())),
+                  hints_for_failure(context_.rules, context_.input.place(job.at, job.first()),
+                                    outcome, end));
 }
 
 Result<void> ExecRunner::poll_command(int id, JobLane& lane, Job& job) {
@@ -577,6 +580,9 @@ Result<void> ExecRunner::finish(bool clean) {
     in_group = polled.has_value();
     if (result) result = polled;
   }
+  // A later job may have failed sooner, but the results end at the earliest one.
+  if (stops_.size() > 1 && (result || result.error().code == Errc::kCancelled))
+    result = stops_.begin()->second;
   const auto finished = results_.finish();
   if (result) result = finished;
   for (const auto& [id, lane] : lanes_)

@@ -75,7 +75,13 @@ void ProgramStage::stop() {
   CHECK(phase_ == Phase::kRunning);
   phase_ = Phase::kStopped;
   const auto finished = runner_->finish(program_status_.has_value());
-  if (program_status_) program_status_ = finished;
+  const auto cancelled = [](const Result<void>& r) {
+    return !r && r.error().code == Errc::kCancelled;
+  };
+  // Of parallel jobs that have failed, finish() names the one where the results end.
+  const bool parallel = rules_.options.jobs > 1 && !rules_.options.stream;
+  if (program_status_ || (parallel && cancelled(program_status_) && cancelled(finished)))
+    program_status_ = finished;
   const auto failed = std::exchange(wiring_.failed_record, std::nullopt);
   if (failed && !program_status_ && resume_file() != nullptr && resume_file()->options.is_users)
     add_resumed_skip_hint(rules_, *failed, program_status_.error().hints);

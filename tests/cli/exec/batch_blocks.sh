@@ -22,3 +22,11 @@ for topic in blocks singly loaded; do
 	run spool consume $topic
 	expect_out '4195\n4195\n610\n'
 done
+
+# Two batches fail, the later one first. The error names the line where the results end.
+seq 8 >eight
+# shellcheck disable=SC2016  # the command's shell expands it
+run spool produce failed eight --resume state --batch 4 -j2 --joblog ended --exec \
+	'read -r x; while [ "$x" = 1 ] && [ ! -s ended ]; do sleep 0.05; done; exit 3'
+expect_status 1
+expect_err_has "nothing is stored from 'eight' line 1 on"
