@@ -156,7 +156,6 @@ Result<std::map<TopicPartition, Offset>> ResumeChecks::expect_witnesses(
 }
 
 Result<void> ResumeChecks::check_after_outage() {
-  if (!log_.take_reconnected()) return {};
   TRY_ASSIGN(const auto ends, log_.offsets(partitions(), Edge::kEnd));
   TRY_ASSIGN(auto stable, expect_witnesses(partitions()));
   const auto check = [&]() -> Result<void> {

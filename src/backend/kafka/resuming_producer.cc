@@ -241,10 +241,20 @@ Result<void> ResumingProducer::note_stored() {
   for (const auto& [at, epoch] : sent_under)
     written.push_back(at);
   std::map<TopicPartition, Epoch> epochs;
-  TRY_ASSIGN(const auto ends, log_->offsets(written, TargetLog::Edge::kEnd, &epochs));
+  const auto check_ends = [&]() -> Result<void> {
+    epochs.clear();
+    TRY_ASSIGN(const auto ends, log_->offsets(written, TargetLog::Edge::kEnd, &epochs));
+    for (const TopicPartition& at : written)
+      if (ends.at(at) < next.ends.at(at).offset) return lost(at, "the log has become shorter");
+    return {};
+  };
+  TRY(check_ends());
+  if (log_->take_reconnected()) {
+    TRY(checks_->check_after_outage());
+    TRY(check_ends());  // a leader may have changed while that check waited
+  }
   for (const TopicPartition& at : written) {
     TargetProgress::End& end = next.ends.at(at);
-    if (ends.at(at) < end.offset) return lost(at, "the log has become shorter");
     end.last = Witness{end.offset - 1, last_checksum(at)};
     if (!epochs.contains(at) || std::exchange(end.leader_epoch, epochs.at(at)) == epochs.at(at))
       continue;
@@ -267,7 +277,6 @@ void ResumingProducer::update_target(const InputProgress& input) {
 Result<void> ResumingProducer::commit(const InputProgress& input, Save save) {
   TRY(KafkaProducer::finish());
   TRY(note_stored());
-  TRY(checks_->check_after_outage());  // which librdkafka hides until the request above
   if (!transacts()) {
     phase_ = Phase::kIdle;
     return save_checkpoint(input, save);
