@@ -7,6 +7,8 @@
 #include "log/deletion/trim.h"
 #include "log/lookup.h"
 #include "log/transactions.h"
+#include "plan.h"
+#include "record/marker.h"
 #include "store/gaps.h"
 #include "store/upkeep.h"
 
@@ -18,6 +20,15 @@ std::vector<std::string> read_batches(const LogEnv& env, const PartitionPlace& p
   for (Cursor cursor(env, place, from); must(cursor.next()) != Cursor::Step::kEnd;)
     out.emplace_back(as_text(cursor.batch().bytes));
   return out;
+}
+
+/// As a coordinator would. A resumed job looks there for who else has committed to its target.
+void log_commit(Store& store, const BatchHeader& marker) {
+  kafka::TxnRecord record;
+  record.producer = {marker.producer_id, marker.producer_epoch};
+  record.state = kafka::TxnState::kCompleteCommit;
+  must(client::TxnLog(store).put(fmt::format("other-{}", marker.producer_id), record, Offset(-1),
+                                 /*synced=*/true));
 }
 
 }  // namespace
@@ -61,6 +72,9 @@ void DirectoryTopic::append(int partition, std::string batch) {
   const Offset offset = must(appender.append(bytes_of(batch))).base;
   must(appender.sync());
   world_.trace("{}-{} has another writer's batch at {}", name_, partition, offset.value());
+  if (const BatchView view = view_of(batch);
+      view.header.control() && control_type(view) == kControlCommit && name_ == kTargetTopic)
+    log_commit(*log.store, view.header);
 }
 
 void DirectoryTopic::remove_records(int partition, const std::function<void(Opened&)>& remove) {
