@@ -217,7 +217,8 @@ void GroupAdvisor::advise_writers(const std::vector<std::string>& results, Times
     out_.push_back({Level::kWarning,
                     fmt::format("if group '{}' writes to '{}', its later results are missing there",
                                 name, fmt::join(results, "' or '")),
-                    {fmt::format("to compute them again{}, run: {}",
+                    {fmt::format("to compute them again{}, move the group before it next starts; "
+                                 "run: {}",
                                  unknown.contains(name) ? ", which may repeat earlier ones" : "",
                                  move_command(name, back))}});
 }

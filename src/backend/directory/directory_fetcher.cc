@@ -41,7 +41,16 @@ bool DirectoryReads::poll() {
   if (!options_.follow || steady_ms() < next_poll_ms_) return false;
   next_poll_ms_ = steady_ms() + kUnwatchedPollMs;
   bool overflow = watcher_.fd() < 0;
-  auto tokens = overflow ? std::vector<int>() : watcher_.drain(overflow);
+  const auto events = overflow ? std::vector<Watcher::Event>() : watcher_.drain_events(overflow);
+  std::vector<int> tokens;
+  tokens.reserve(events.size());
+  for (const Watcher::Event& event : events) {
+    tokens.push_back(event.token);
+    if (event.token != kRootToken || !event.name.empty()) continue;
+    // The directory itself was moved, which the watches on its folders do not report.
+    overflow = true;
+    root_watched_ = watcher_.add(env_.root, kRootToken);
+  }
   std::ranges::sort(tokens);
   const auto changed = [&](int token) {
     return overflow || std::ranges::binary_search(tokens, token);

@@ -1,9 +1,14 @@
 /// The Producer of a directory: a Batcher that appends, or that hands its batches to a transaction.
 
 #include <deque>
+#include <map>
+#include <unistd.h>
+
+#include <fmt/format.h>
 
 #include "backend/directory/batcher.h"
 #include "backend/directory/directory_backend.h"
+#include "backend/directory/folder_identity.h"
 #include "backend/directory/replay_writer.h"
 #include "backend/directory/server_options.h"
 #include "backend/directory/transaction.h"
@@ -81,7 +86,12 @@ class DirectoryProducer final : public Producer {
 
   Result<void> commit_transaction(const TransactionOffsets* offsets) override {
     TRY(drain());
-    return offsets != nullptr ? offsets->commit_local(*transaction_) : transaction_->commit();
+    transaction_->before_decision = nullptr;
+    if (offsets == nullptr) return transaction_->commit();
+    TRY(check_targets());
+    // Again, because the first write to a topic creates its folder.
+    transaction_->before_decision = [this](const auto&, const auto&) { return check_targets(); };
+    return offsets->commit_local(*transaction_);
   }
   void discard() override {
     if (drain()) transaction_->drop();  // otherwise every later commit fails
@@ -97,6 +107,38 @@ class DirectoryProducer final : public Producer {
   }
 
  private:
+  /// A restore replaces all folders of a topic, so one is enough to notice it.
+  struct TargetFolder {
+    PartitionPlace place;
+    FolderIdentity identity;
+  };
+
+  /// A group's offsets must not move on once the results that they stand for are gone.
+  Result<void> check_target(const TopicInfo& topic) {
+    if (!options_.commits_offsets) return {};
+    for (const PartitionId partition : topic.partitions) {
+      if (folders_.contains(topic.name)) break;
+      PartitionPlace place = store_.place(topic, partition);
+      if (::access(place.dir.c_str(), F_OK) == 0) folders_[topic.name].place = std::move(place);
+    }
+    const auto folder = folders_.find(topic.name);
+    if (folder == folders_.end() ||
+        folder->second.identity.check(store_.env(), folder->second.place))
+      return {};
+    return fail(
+        Errc::kDeleted,
+        fmt::format("topic '{}' was deleted and restored, and may lack earlier results",
+                    topic.name),
+        {"before the group runs again, move it back with the 'spool reset-offsets' command that "
+         "the restore printed"});
+  }
+
+  Result<void> check_targets() {
+    for (const DirectoryTopicProducer& topic : open_)
+      TRY(check_target(topic.info()));
+    return {};
+  }
+
   Batcher::Options batching() {
     Batcher::Options o;
     o.batch_bytes = options_.batch_bytes.value_or(o.batch_bytes);
@@ -157,6 +199,8 @@ class DirectoryProducer final : public Producer {
   }
 
   Result<TopicProducer*> add_topic(const TopicInfo& topic) override {
+    folders_.erase(topic.name);
+    TRY(check_target(topic));
     warn_once_of_no_age_limit(store_, topic, options_.reporter);
     for (const Diagnostic& warning : offsets_ahead_of_copy(store_, topic))
       options_.reporter.report(warning);
@@ -181,6 +225,7 @@ class DirectoryProducer final : public Producer {
   std::optional<client::Transaction> transaction_;
   Batcher batcher_;  ///< its threads use the members above
   std::deque<DirectoryTopicProducer> open_;
+  std::map<std::string, TargetFolder> folders_;  ///< by topic
   std::optional<Result<void>> finished_;
 };
 

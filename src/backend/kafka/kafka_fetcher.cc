@@ -14,8 +14,11 @@ namespace {
 constexpr std::size_t kFetchedBatchMax = std::size_t{1} << 30;
 /// A new leader may not know for this long how far its log reaches.
 constexpr std::int64_t kShortLogMs = 30'000;
+constexpr std::int64_t kShortLogWarningMs = 5000;
 constexpr std::size_t kScanPeers = 16;
 constexpr std::int64_t kRereadOffsetsMax = 10'000;
+constexpr const char* kLostRecordsHint =
+    "after a restore, check what was made from the lost records, and restart this command";
 
 }  // namespace
 
@@ -76,11 +79,28 @@ Error KafkaFetcher::interrupted() const {
                       shared_.options.timeout_ms.value_or(0))};
 }
 
+bool KafkaFetcher::short_log_warning_due() const {
+  return rereading_ && short_since_ms_ && warned_at_ != position_ &&
+         steady_ms() - *short_since_ms_ >= kShortLogWarningMs;
+}
+
+void KafkaFetcher::warn_of_short_log() {
+  if (!short_log_warning_due()) return;
+  warned_at_ = position_;
+  shared_.options.reporter.warning(
+      fmt::format("{}: position {} is beyond the end of the log, which may have been restored or "
+                  "truncated",
+                  name(), position_.value()),
+      {kLostRecordsHint});
+}
+
 Result<void> KafkaFetcher::check_short_log() {
   if (!short_since_ms_) short_since_ms_ = steady_ms();
+  warn_of_short_log();
   if (steady_ms() - *short_since_ms_ < kShortLogMs) return {};
   return fail(Errc::kOutOfRange,
-              fmt::format("{}: offset {} disappeared while reading", name(), fetched_.value()));
+              fmt::format("{}: offset {} disappeared while reading", name(), fetched_.value()),
+              {kLostRecordsHint});
 }
 
 Result<void> KafkaFetcher::skip_deleted(Offset end) {
@@ -120,10 +140,11 @@ bool KafkaFetcher::begin_reread() {
 
 /// After Errc::kOutOfRange a replay starts over, so that is only for what its checks will find too.
 Error KafkaFetcher::lost_record(Errc code, Offset offset) const {
-  return {code, 0,
-          fmt::format("{} has lost records: it was restored or truncated, and offset {} no "
-                      "longer has the record that was read",
-                      name(), offset.value())};
+  return Error{code, 0,
+               fmt::format("{} has lost records: it was restored or truncated, and offset {} no "
+                           "longer has the record that was read",
+                           name(), offset.value())}
+      .with_hint(kLostRecordsHint);
 }
 
 Result<void> KafkaFetcher::check_compacted(Offset offset, const BatchHeader& read,
@@ -157,7 +178,8 @@ Result<void> KafkaFetcher::check_reread(const BatchView& batch) {
     return fail(Errc::kConflict,
                 fmt::format("{} has lost records: it was restored or truncated, and those that "
                             "it now has from offset {} on were not read",
-                            name(), unseen.value()));
+                            name(), unseen.value()),
+                {kLostRecordsHint});
   return {};
 }
 
@@ -165,6 +187,8 @@ Result<Fetcher::Batch> KafkaFetcher::next(Offset end) {
   while (!records_ || records_->ok()) {
     TRY_ASSIGN(const auto batch, next_batch(end));
     if (!batch) {
+      // The log may end just before the record to compare, so that fetches succeed.
+      warn_of_short_log();
       const bool pending = position_ < std::min(end, last_stable) && !in_empty_tail(end);
       return Batch{pending ? Status::kPending : Status::kEnd};
     }

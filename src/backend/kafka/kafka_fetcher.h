@@ -102,6 +102,7 @@ class KafkaFetcher : public Fetcher {
                                              const BatchHeader& found);
   [[nodiscard]] Result<void> check_short_log();
   [[nodiscard]] bool log_is_short() const { return short_since_ms_.has_value(); }
+  [[nodiscard]] bool short_log_warning_due() const;
   [[nodiscard]] bool is_scanned() const { return scanned_; }
   /// The error of a wait that a signal or the timeout has ended.
   [[nodiscard]] Error interrupted() const;
@@ -112,6 +113,7 @@ class KafkaFetcher : public Fetcher {
 
  private:
   [[nodiscard]] Result<void> check_reread(const BatchView& batch);
+  void warn_of_short_log();
   [[nodiscard]] Error lost_record(Errc code, Offset offset) const;
 
   KafkaReads& shared_;
@@ -128,6 +130,7 @@ class KafkaFetcher : public Fetcher {
   BatchHeader header_;
   std::optional<RecordIterator> records_;
   bool scanned_ = false;
+  Offset warned_at_{-1};  ///< the position at the last warning of a short log
 };
 
 }  // namespace spool

@@ -53,7 +53,8 @@ class NativeFetcher final : public KafkaFetcher {
   Result<std::optional<BatchView>> next_stored(Offset end) override;
 
   [[nodiscard]] bool has_news() const {
-    return !must_wait() && (batches_ ? batches_->has_news() : log_is_short());
+    return !must_wait() &&
+           (batches_ ? batches_->has_news() || short_log_warning_due() : log_is_short());
   }
 
  private:
