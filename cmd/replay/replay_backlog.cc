@@ -57,7 +57,7 @@ Result<std::vector<Backlog>> read_backlog(const ReplayEnds& ends, const ReplayOp
   for (const PartitionReader& r : readers) {
     const Offset position =
         done.contains(r.at()) ? done.at(r.at()) : std::max(r.start, r.fetcher->log_start);
-    if (done.contains(r.at()) && position > r.fetcher->high_watermark)
+    if (options.backlog && done.contains(r.at()) && position > r.fetcher->high_watermark)
       ends.consumer->options.reporter.warning(
           fmt::format("{} was copied up to offset {}, but now ends at offset {}", r.fetcher->name(),
                       position.value(), r.fetcher->high_watermark.value()),
