@@ -235,7 +235,10 @@ void GroupService::store(const Action& action) {
 
 /// What cannot be read counts as there: whoever deletes it then is told why he cannot.
 void GroupService::take_up(const std::string& name) {
+  // Asked first, because a marker may turn these into committed offsets at any moment.
+  const auto open = broker_.offsets().undecided(name);
   auto stored = broker_.offsets().group(name);
+  if (stored && !*stored && (!open || !open->empty())) stored->emplace();
   run([name, stored = std::move(stored)](Groups& groups, GroupTime at, GroupActions& out) {
     if (stored && !*stored) return groups.drop_stored(name);
     if (stored)

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <limits>
+#include <set>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -26,6 +27,12 @@ using std::chrono::milliseconds;
 
 constexpr milliseconds kCleanerRetry{100};
 constexpr milliseconds kCleanerBackoffMax = std::chrono::hours(24 * 365);
+
+/// A tombstone would follow the commit of an open transaction in the log, and so cancel it.
+bool is_committing(OffsetStore& offsets, const std::string& group) {
+  const auto open = offsets.undecided(group);
+  return !open || !open->empty();
+}
 
 /// A node that was down or is cut off may have missed a change of retention or cleanup policy.
 bool has_current_configs(const Broker& broker) {
@@ -292,13 +299,16 @@ void Upkeep::forget_offsets() {
   const TimestampMs cutoff = broker_.store().env().clock.now() + -keep_ms;
   const auto groups = broker_.offsets().groups();
   if (!groups) return broker_.log(groups.error().message());
+  std::set<std::string> stored;
   for (const auto& row : *groups) {
+    stored.insert(row.first);
     const std::size_t old = forgotten(row.second, cutoff).size();
     if (old == 0 && !row.second.offsets.empty()) continue;
     broker_.groups().run([this, name = row.first, cutoff](Groups& all, GroupTime, GroupActions&) {
       const auto group = all.describe(name);
       if (group && group->state != GroupState::kEmpty) return;
       broker_.groups().write([this, name, cutoff] {
+        if (is_committing(broker_.offsets(), name)) return;
         const auto now = broker_.offsets().group(name);
         if (!now || !*now) return;
         const auto gone = forgotten(**now, cutoff);
@@ -310,16 +320,21 @@ void Upkeep::forget_offsets() {
       });
     });
   }
+  // A group whose only commit was aborted has no records.
+  broker_.groups().run([this, stored = std::move(stored)](Groups& all, GroupTime, GroupActions&) {
+    for (const GroupListing& group : all.list({}, {}))
+      if (group.state == GroupState::kEmpty && !stored.contains(group.group_id))
+        broker_.groups().write([this, name = group.group_id] { broker_.groups().take_up(name); });
+  });
 }
 
 /// One that has no members, and no offsets that count any more. In the thread that writes.
 void Upkeep::forget_group(const std::string& name, TimestampMs cutoff) {
-  const auto open = broker_.offsets().undecided(name);
-  if (!open || !open->empty()) return;
   broker_.groups().run([this, name, cutoff](Groups& all, GroupTime, GroupActions&) {
     if (all.remove(name) != kafka::ErrorCode::kNone) return;
     // What a member writes that joins from now on comes behind this.
     broker_.groups().write([this, name, cutoff] {
+      if (is_committing(broker_.offsets(), name)) return broker_.groups().take_up(name);
       const auto now = broker_.offsets().group(name);
       // Somebody may have committed in between.
       if (!now || !*now || forgotten(**now, cutoff).size() == (*now)->offsets.size())

@@ -102,5 +102,17 @@ def test_a_reader_of_commits_costs_no_replay(root):
     equal(producer.committed("__consumer_offsets", 30)[2], [(producer.producer, 36)])
 
 
+def test_a_group_stays_while_it_commits_and_goes_after_an_abort(root):
+    spool(root, "produce", "t", input=b"x\n")
+    server = Server(root, "-c", "offsets.retention.minutes=60", "-c", "offsets.retention.check.interval.ms=100")
+    slow, aborting = Producer(server, "slow"), Producer(server, "aborting")
+    for producer in slow, aborting:
+        equal((producer.init(900_000), producer.commit_offset_new(producer.name, "t", 1)), (0, 0))
+    equal(aborting.end_new(False), 0)
+    eventually("the expiry", lambda: b"aborting" not in slow.ask(16, 0, b""))
+    equal(slow.end_new(True), 0)
+    assert b"slow" in slow.ask(16, 0, b"")
+
+
 if __name__ == "__main__":
     sys.exit(main(globals()))
