@@ -7,6 +7,10 @@
 need strace
 strace -o /dev/null true 2>err || skip "strace does not work here: $(cat err)"
 
+# Calls are counted, not timed, and the history's syncs take minutes on a busy disk.
+if [ -w /dev/shm ] && [ "$(df -Pk /dev/shm | awk 'NR == 2 { print $4 }')" -gt 200000 ]; then
+	export TMPDIR=/dev/shm
+fi
 python3 -B "$(dirname "$script")/../../bench/growth.py" --quick \
 	--only history --only segments --only topics --only groups --only syncs >rows
 expect_eq 19 "$(grep -c -e '-calls .* ok$' -e '^syncs .* ok$' rows)" "rows within their limit: $(cat rows)"
