@@ -55,7 +55,8 @@ download_from_debian() (
 		mkdir "$package"
 		tar -xf "$package"_*.orig.tar.gz -C "$package" --strip-components=1 --no-same-owner
 	done
-	apt-get "$@" download libre2-dev/bookworm
+	apt-get "$@" download libre2-dev/bookworm libre2-9/bookworm
+	dpkg-deb -x libre2-9_*.deb re2 # for the licence
 	dpkg-deb -x libre2-dev_*.deb re2
 	cp -R re2/usr/include/re2 "$libs/include"
 	cp re2/usr/lib/*/libre2.a "$libs/lib"
