@@ -270,7 +270,9 @@ Result<void> read_flow(const Args& args, ProduceOptions& out) {
     if (*f == "record") out.producer.fsync = Fsync::kRecord;
   }
   if (const auto l = args.value("linger")) {
-    TRY_ASSIGN(out.producer.linger_ms, parse_duration_ms(*l));
+    const auto ms = parse_duration_ms(*l);
+    if (!ms) return fail(ms.error().at("--linger"));
+    out.producer.linger_ms = *ms;
   }
   if (const auto b = args.value("batch-bytes")) {
     TRY_ASSIGN(const std::int64_t bytes, parse_size_bytes(*b));

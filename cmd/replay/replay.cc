@@ -50,6 +50,9 @@ Result<void> Replayer::work() {
   }
   if (file_ != nullptr) {
     TRY(checkpoint(Producer::Save::kNow));
+    // Not before the positions that the user has chosen after a loss are saved.
+    for (const auto& [topic, restores] : source_restores_)
+      restores.note_seen(*file_);
     if (left_) *left_ -= target_->stored_before();
     if (!options_.verbatim) run_.restarts.count_stored(*target_, account());
     // An earlier attempt may have committed without learning so.

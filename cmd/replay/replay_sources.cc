@@ -85,6 +85,9 @@ Result<void> Replayer::add_sources() {
                   fmt::format("cannot forward {} from offset {}: it ends at {}", s->name(),
                               s->start.value(), s->fetcher->high_watermark.value()));
   }
+  if (Store* const store = ends_.from->store(); store != nullptr && file_ != nullptr)
+    for (const TopicInfo& topic : ends_.topics)
+      source_restores_[topic.name] = {*file_, read_restores(store->env(), topic.name)};
   for (std::int32_t number = 0; ReplaySource & s : sources_) {
     if (ends_.writer == nullptr) s.number = number++;
     if (const auto first = run_.first_ranges.find(s.at()); first != run_.first_ranges.end())
@@ -122,16 +125,17 @@ Result<std::string> Replayer::change_in(ReplaySource& s, const InputProgress::So
   Fetcher& log = *s.fetcher;
   if (saved.next > log.high_watermark)
     return fmt::format("now ends at {}", log.high_watermark.value());
-  if (!saved.last || saved.last->offset < log.log_start) return std::string();
+  if (!saved.last) return std::string();
   const Offset offset = saved.last->offset;
+  std::string restored = source_restores_[s.at().topic].loss_of(s.at().partition, offset);
+  if (offset < log.log_start) return restored;
   TRY_ASSIGN(const auto now, witness_at(s, offset));
   if (now == saved.last) return std::string();
   if (now) return fmt::format("offset {} now has another record", offset.value());
-  if (!consumer_.options.read_committed || may_be_compacted(*ends_.from, *s.info))
-    return std::string();
+  if (!consumer_.options.read_committed || may_be_compacted(*ends_.from, *s.info)) return restored;
   const auto fresh = consumer_.fetcher(*s.info, s.at().partition);
   TRY(consumer_.load_offsets({fresh.get()}, {}));
-  if (offset < fresh->log_start) return std::string();
+  if (offset < fresh->log_start) return restored;
   return fmt::format("its record at offset {} is gone", offset.value());
 }
 

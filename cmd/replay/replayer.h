@@ -18,6 +18,7 @@
 
 #include "backend/partition_reader.h"
 #include "backend/producer.h"
+#include "backend/unseen_restores.h"
 #include "base/clock.h"
 #include "cli/context.h"
 #include "cli/progress.h"
@@ -242,9 +243,10 @@ class Replayer {
   CommitPolicy policy_ =
       CommitPolicy::for_checkpoints(options_.read.follow, options_.read.group.commit_linger_ms);
   std::map<std::string, PartitionRule> rules_;  ///< by target topic; addresses stay
-  std::list<ReplaySource> sources_;             ///< the same
-  std::unique_ptr<Admin> admin_;                ///< of the target
-  std::unique_ptr<Producer> dead_letters_;      ///< at the source
+  std::map<std::string, UnseenRestores> source_restores_;
+  std::list<ReplaySource> sources_;         ///< the same
+  std::unique_ptr<Admin> admin_;            ///< of the target
+  std::unique_ptr<Producer> dead_letters_;  ///< at the source
   std::unique_ptr<GroupMover> groups_;
   GroupMover::Notes notes_;             ///< of the resume file, but for the ranges of `sources_`
   std::optional<SourceMoment> moment_;  ///< with --verbatim: the offsets that are to be saved next

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 #include <xxhash.h>
 
+#include "backend/original_file.h"
 #include "backend/resume_lock.h"
 #include "backend/rewind_job.h"
 #include "backend/transactional_id.h"
@@ -299,6 +300,7 @@ Result<void> ResumeFile::write(const ResumeState& saved) {
     TRY(file->lock(LockKind::kExclusive, 0, 0));
     const std::string text = formatted(nullptr);
     TRY(file->write_at(as_bytes(text), 0));
+    mark_as_original(options, temp, text);
     TRY(file->sync());
     TRY(fs_.rename(temp, real_path_));
     locked_ = std::move(file);

@@ -62,10 +62,13 @@ Result<TransactionEnd> read_pending_end(StoredBatches& log, const ResumeState& s
   return out;
 }
 
-Result<bool> may_be_witness(const BatchView& batch, const Witness& witness) {
+/// nullopt if compaction has removed the record, or it is unknown.
+Result<std::optional<bool>> is_witness(const BatchView& batch, const Witness& witness) {
   const BatchHeader& h = batch.header;
-  if (static_cast<std::uint64_t>(h.producer_id) == witness.value) return true;
-  bool same = h.transactional();  // if compaction has removed the record
+  if (static_cast<std::uint64_t>(h.producer_id) == witness.value) return std::optional(true);
+  std::optional<bool> same;
+  if (witness.value == kUnknownRecord) return same;
+  if (!h.transactional()) same = false;
   TRY(with_record(batch, witness.offset, [&](const RecordView& r) {
     same = witness.value == source_checksum(r) || witness.value == record_checksum(r.key, r.value);
   }));
@@ -102,26 +105,26 @@ Result<void> settle_by_markers(StoredBatches& log, ResumeFile& file,
 
 Result<std::string> evidence_of_loss(StoredBatches& log, const TopicInfo& topic,
                                      PartitionId partition, const StoredBatches::Bounds& bounds,
-                                     const TargetProgress::End& end) {
+                                     const TargetProgress::End& end, const UnseenRestores& unseen) {
   const Offset witnessed = end.last ? end.last->offset : Offset(-1);
   if (bounds.end < std::max(end.offset, witnessed + 1))
     return fmt::format("now ends at {}", bounds.end.value());
+  std::optional<bool> same;
   // The log end offset never falls below the recovery point, so it does not show every lost end.
   for (const Offset offset : std::set{end.offset - 1, witnessed}) {
     if (offset < bounds.start) continue;
     std::optional<BatchHeader> found;
-    bool same = true;
     const auto read =
         log.read(topic, partition, offset, [&](const BatchView& batch) -> Result<bool> {
           found = batch.header;
           if (offset == witnessed && found->base_offset <= offset) {
-            TRY_ASSIGN(same, may_be_witness(batch, *end.last));
+            TRY_ASSIGN(same, is_witness(batch, *end.last));
           }
           return false;
         });
     if (!read && read.error().code != Errc::kCorrupt) return fail(read.error());
     if (!read || (!found && bounds.dense)) return fmt::format("offset {} is gone", offset.value());
-    if (!same)
+    if (same == false)
       return fmt::format("offset {} no longer has the record that was stored", offset.value());
     if (offset != witnessed || !found || found->base_offset > offset || !found->transactional())
       continue;
@@ -138,7 +141,7 @@ Result<std::string> evidence_of_loss(StoredBatches& log, const TopicInfo& topic,
     if (outcome == TransactionEnd::kAborted)
       return fmt::format("the transaction of offset {} is aborted", offset.value());
   }
-  return std::string();
+  return same.has_value() ? std::string() : unseen.loss_of(partition, witnessed);
 }
 
 }  // namespace spool

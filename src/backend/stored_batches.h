@@ -6,9 +6,13 @@
 #include <optional>
 
 #include "backend/resume_file.h"
+#include "backend/unseen_restores.h"
 #include "record/batch.h"
 
 namespace spool {
+
+/// The value of a Witness whose record was gone when its job moved to a cluster.
+inline constexpr std::uint64_t kUnknownRecord = 1;
 
 /// For one thread.
 class StoredBatches {
@@ -26,6 +30,7 @@ class StoredBatches {
   /// Visits the batch that has `from` and all later ones, with markers and aborted batches.
   [[nodiscard]] virtual Result<void> read(const TopicInfo& topic, PartitionId partition,
                                           Offset from, const Visit& visit) = 0;
+  [[nodiscard]] virtual Result<Restores> restores(const std::string& topic) = 0;
   /// Ends the transactions of commands that have died, unless a broker does that.
   [[nodiscard]] virtual Result<void> end_abandoned() { return {}; }
 };
@@ -42,6 +47,7 @@ class StoredBatches {
 [[nodiscard]] Result<std::string> evidence_of_loss(StoredBatches& log, const TopicInfo& topic,
                                                    PartitionId partition,
                                                    const StoredBatches::Bounds& bounds,
-                                                   const TargetProgress::End& end);
+                                                   const TargetProgress::End& end,
+                                                   const UnseenRestores& unseen = {});
 
 }  // namespace spool

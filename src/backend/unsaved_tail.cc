@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/original_file.h"
 #include "base/check.h"
 #include "record/marker.h"
 
@@ -100,6 +101,8 @@ Result<void> UnsavedTail::check_for_transactions() const {
 /// the ends become what it has now.
 Result<void> UnsavedTail::check_ends(const TopicInfo& topic, const Bounds& bounds) {
   TargetLoss loss{topic.name};
+  TRY_ASSIGN(Restores restores, log_.restores(topic.name));
+  const UnseenRestores unseen(file_, std::move(restores));
   auto& ends = file_.target().ends;
   for (auto next = ends.lower_bound({topic.name, PartitionId(0)});
        next != ends.end() && next->first.topic == topic.name;) {
@@ -109,7 +112,7 @@ Result<void> UnsavedTail::check_ends(const TopicInfo& topic, const Bounds& bound
     const bool exists = log != bounds.end();
     std::string how = "that partition no longer exists";
     if (exists) {
-      TRY_ASSIGN(how, evidence_of_loss(log_, topic, at.partition, log->second, end));
+      TRY_ASSIGN(how, evidence_of_loss(log_, topic, at.partition, log->second, end, unseen));
     }
     if (how.empty()) continue;
     const Offset reached = std::max(end.offset, end.last ? end.last->offset + 1 : Offset(0));
@@ -122,7 +125,10 @@ Result<void> UnsavedTail::check_ends(const TopicInfo& topic, const Bounds& bound
     file_.target().targets.at(topic.name).partitions = 0;
     ends.erase(entry);
   }
-  if (loss.ends.empty()) return {};
+  if (loss.ends.empty()) {
+    unseen.note_seen(file_);
+    return {};
+  }
   if (marked_) TRY(find_remains(topic, bounds, loss));
   return rewind_job(file_, loss);
 }
@@ -191,8 +197,14 @@ Result<void> UnsavedTail::scan(const TopicInfo& topic, PartitionId number, Offse
   };
   TRY(log_.read(topic, number, std::max(from, log_start), visit));
   partition.thinned = partition.thinned || due < log_start;
-  if (partition.thinned && (interrupted_ || partition.records > 0) && marked_)
+  if (!partition.thinned || !marked_) return {};
+  const bool only_our_marker = file_.state().commits && std::max(due, log_start) == from + 1;
+  if (interrupted_ || partition.records > 0) {
     file_.reporter().warning(thinned_warning(at, from));
+  } else if (!only_our_marker && !std::exchange(checked_original_, true) &&
+             may_be_copy(file_.options)) {
+    warn_of_removed_records(file_, topic.name);
+  }
   return {};
 }
 

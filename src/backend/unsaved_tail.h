@@ -122,6 +122,7 @@ class UnsavedTail {
   ResumeFile& file_;
   const bool marked_;
   const bool interrupted_;
+  bool checked_original_ = false;
   std::map<std::int64_t, std::int32_t> by_producer_;  ///< the sources that the file had
   std::int64_t unused_id_;                            ///< the first that it had not given out
   std::map<std::int32_t, Ahead> ahead_;               ///< by source

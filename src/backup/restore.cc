@@ -22,6 +22,7 @@
 #include "security/state_file.h"
 #include "store/import_topics.h"
 #include "store/internal_topics.h"
+#include "store/restores.h"
 #include "store/staged_update.h"
 #include "store/tier_file.h"
 
@@ -372,6 +373,7 @@ Result<void> Restore::commit() {
   }
   return import_topics(*target_, staging_->root(), topics, [&]() -> Result<void> {
     TRY(note_earlier_topics(target_->env(), earlier_));
+    TRY(note_restores(from_.env(), target_->env(), groups_.topics));
     if (offsets_staged) return {};
     return restore_offsets(*target_, groups_.wanted,
                            [&](const std::string& topic) { return has_topic(chosen_, topic); });

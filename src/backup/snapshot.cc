@@ -12,6 +12,7 @@
 #include "log/checkpoint.h"
 #include "log/lookup.h"
 #include "store/log_dir.h"
+#include "store/restores.h"
 #include "store/tier_file.h"
 
 namespace spool::backup {
@@ -24,7 +25,7 @@ constexpr int kPauseAttempts = 20;
 bool belongs_in_backup(std::string_view name) {
   constexpr auto kNames = std::to_array<std::string_view>(
       {"spool.topics", "spool.configs", "spool.cluster-id", "spool.security", "spool.secured",
-       "spool.copied-offsets", kTierFile, kLogStartCheckpoint, kCleanerCheckpoint});
+       "spool.copied-offsets", kRestoredFile, kTierFile, kLogStartCheckpoint, kCleanerCheckpoint});
   if (name.ends_with(".tmp") || name.ends_with(".lock")) return false;
   return std::ranges::count(kNames, name) > 0 || name.starts_with("spool.commits-") ||
          name.starts_with("spool.undo.");

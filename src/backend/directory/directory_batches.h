@@ -12,6 +12,9 @@ class DirectoryBatches final : public StoredBatches {
   Result<Bounds> bounds(const TopicInfo& topic, PartitionId partition) override;
   Result<void> read(const TopicInfo& topic, PartitionId partition, Offset from,
                     const Visit& visit) override;
+  Result<Restores> restores(const std::string& topic) override {
+    return read_restores(store_.env(), topic);
+  }
   Result<void> end_abandoned() override;
 
  private:

@@ -169,7 +169,7 @@ Result<std::unique_ptr<Producer>> ReplayWriter::open(Store& store, const Produce
     TRY(settle_transactions(store, *out->resume_));
     out->tail_.emplace(out->batches_, *out->resume_,
                        options.copy != ProducerOptions::Copy::kBatches);
-    out->watch_.emplace(store, *out->tail_);
+    out->watch_.emplace(store, *out->resume_, *out->tail_);
     if (options.transactional)
       out->transactions_.emplace(store, *out->resume_, *out->tail_, *out->watch_);
   }

@@ -39,6 +39,14 @@ void RestoreWatch::add(const TopicInfo& topic) {
   }
 }
 
+bool RestoreWatch::has_unseen_restore(const std::string& topic) {
+  const Stamp directory = stamp_of(store_.root());
+  if (restores_read_[topic] == directory) return false;
+  if (!UnseenRestores(file_, read_restores(store_.env(), topic)).empty()) return true;
+  restores_read_[topic] = directory;
+  return false;
+}
+
 Result<void> RestoreWatch::check(const TopicPartition& at) {
   const auto watched = watched_.find(at);
   if (watched == watched_.end() || !tail_.has_witness(at)) return {};
@@ -49,6 +57,7 @@ Result<void> RestoreWatch::check(const TopicPartition& at) {
   // The next append reports a deleted or unreadable topic, unless it is restored by then.
   const auto view = view_partition(store_.env(), place);
   if (!view || (place.confirm && !place.confirm())) return {};
+  if (has_unseen_restore(at.topic)) return fail(restored_under_run(at));
   // A replica's files show only what is replicated. If the log is short, the next append tells.
   if (on_node_ && view->log_end < tail_.end_of(at).offset) return {};
   DirectoryBatches log(store_);

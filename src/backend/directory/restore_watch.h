@@ -16,7 +16,8 @@ namespace spool {
 /// For one thread. Borrows everything.
 class RestoreWatch {
  public:
-  RestoreWatch(Store& store, const UnsavedTail& tail) : store_(store), tail_(tail) {}
+  RestoreWatch(Store& store, ResumeFile& file, const UnsavedTail& tail)
+      : store_(store), file_(file), tail_(tail) {}
 
   /// Just before UnsavedTail::add_target().
   void add(const TopicInfo& topic);
@@ -36,11 +37,14 @@ class RestoreWatch {
     Stamp polled;
   };
   [[nodiscard]] static Stamp stamp_of(const std::string& path);
+  [[nodiscard]] bool has_unseen_restore(const std::string& topic);
 
   Store& store_;
+  ResumeFile& file_;
   const UnsavedTail& tail_;
   std::map<std::string, TopicInfo> topics_;
   std::map<TopicPartition, Watched> watched_;
+  std::map<std::string, Stamp> restores_read_;  ///< by topic: the directory at that time
   bool on_node_ = false;
   std::int64_t next_poll_ms_ = 0;
 };

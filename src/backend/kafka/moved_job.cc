@@ -62,7 +62,7 @@ Result<void> move_to_cluster(ResumeFile& file, TargetLog& log,
     end = tail.end_of(at);
     if (const auto last = std::exchange(end.last, std::nullopt)) {
       TRY_ASSIGN(const auto checksum, log.record_at(at, last->offset, false));
-      if (checksum) end.last = Witness{last->offset, *checksum};
+      end.last = Witness{last->offset, checksum.value_or(kUnknownRecord)};
     }
   }
   point.count = tail.count();

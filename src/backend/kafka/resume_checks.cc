@@ -115,10 +115,10 @@ Result<bool> ResumeChecks::read_outcome() {
 /// The evidence that a partition has lost the last committed record; empty if there is none.
 Result<std::string> ResumeChecks::loss_in(const TopicPartition& at, const TargetProgress::End& end,
                                           Offset start, const TargetProgress::End& now,
-                                          Offset stable) {
+                                          Offset stable, const UnseenRestores& unseen) {
   const Offset last = end.last ? end.last->offset : end.offset - 1;
   if (now.offset <= last) return fmt::format("now ends at {}", now.offset.value());
-  if (may_read_ && end.last && last >= start) {
+  if (may_read_ && end.last && end.last->value != kUnknownRecord && last >= start) {
     auto record = log_.record_at(at, last, last < stable);
     const bool hidden = last < stable && record && !*record;
     if (hidden) record = log_.record_at(at, last, false);
@@ -129,6 +129,7 @@ Result<std::string> ResumeChecks::loss_in(const TopicPartition& at, const Target
       return hidden ? fmt::format("the transaction of offset {} is aborted", last.value()) : "";
     if (record && *record) return fmt::format("offset {} now has another record", last.value());
   }
+  if (std::string how = unseen.loss_of(at.partition, last); !how.empty()) return how;
   if (end.leader_epoch < Epoch(0) || now.leader_epoch < Epoch(0)) return std::string();
   if (now.leader_epoch < end.leader_epoch)
     return fmt::format("its leader epoch went back from {} to {}", end.leader_epoch.value(),
@@ -157,6 +158,12 @@ Result<std::map<TopicPartition, Offset>> ResumeChecks::expect_witnesses(
 
 Result<void> ResumeChecks::check_after_outage() {
   TRY_ASSIGN(const auto ends, log_.offsets(partitions(), Edge::kEnd));
+  for (const auto& [at, end] : ends) {
+    if (at.partition != PartitionId(0)) continue;
+    TRY_ASSIGN(Restores restores, log_.restores(at.topic));
+    if (!UnseenRestores(file_, std::move(restores)).empty())
+      return fail(Errc::kProducerLost, fmt::format("topic '{}' was restored", at.topic));
+  }
   TRY_ASSIGN(auto stable, expect_witnesses(partitions()));
   const auto check = [&]() -> Result<void> {
     for (const auto& [at, end] : file_.state().done.target.ends) {
@@ -182,6 +189,8 @@ Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
     TRY_ASSIGN(auto starts, log_.offsets(partitions, Edge::kStart));
     starts_.merge(starts);
   }
+  TRY_ASSIGN(Restores restores, log_.restores(topic.name));
+  const UnseenRestores unseen(file_, std::move(restores));
   may_read_ = true;
   TRY_ASSIGN(auto stable, expect_witnesses(partitions));
   TargetLoss loss{topic.name};
@@ -192,7 +201,7 @@ Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
     if (saved == file_.target().ends.end() || (!saved->second.last && !file_.state().legacy))
       continue;
     const TargetProgress::End& end = saved->second;
-    TRY_ASSIGN(const std::string how, loss_in(at, end, starts_.at(at), now, stable[at]));
+    TRY_ASSIGN(const std::string how, loss_in(at, end, starts_.at(at), now, stable[at], unseen));
     if (how.empty()) {
       now.last = end.last;
       continue;
@@ -203,7 +212,9 @@ Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
     saved->second.offset = std::min(end.offset, offset);
   }
   log_.expect_nothing();
-  return loss.ends.empty() ? Result<void>() : rewind_job(file_, loss);
+  if (!loss.ends.empty()) return rewind_job(file_, loss);
+  unseen.note_seen(file_);
+  return {};
 }
 
 Result<bool> ResumeChecks::survived(const TopicPartition& at, const TargetProgress::End& committed,

@@ -58,7 +58,8 @@ class ResumeChecks {
   [[nodiscard]] std::optional<std::int64_t> unknown_commits(const Latest& latest) const;
   [[nodiscard]] Result<std::string> loss_in(const TopicPartition& at,
                                             const TargetProgress::End& end, Offset start,
-                                            const TargetProgress::End& now, Offset stable);
+                                            const TargetProgress::End& now, Offset stable,
+                                            const UnseenRestores& unseen = {});
   [[nodiscard]] Result<std::map<TopicPartition, Offset>> expect_witnesses(
       const std::vector<TopicPartition>& partitions);
   [[nodiscard]] std::vector<TopicPartition> partitions() const;

@@ -14,6 +14,7 @@
 #include "kafka/messages/consumer_groups.h"
 #include "kafka/messages/groups.h"
 #include "replication/controller/config_records.h"
+#include "store/restores.h"
 
 namespace spool::broker {
 
@@ -123,7 +124,7 @@ Result<void> GroupService::begin(net::Loop& loop, std::set<std::string> read_her
   TRY_ASSIGN(auto stored, broker_.offsets().groups());
   for (const Diagnostic& warning : offsets_ahead(broker_.store(), stored))
     broker_.log(warning.line(), LogLevel::kLoss);
-  has_warnings_ = has_earlier_topics(broker_.store().env());
+  has_warnings_ = has_earlier_topics(broker_.store().env()) || has_restores(broker_.store().env());
   if (const auto warning = take_earlier_topics_warning(broker_.store(), ""))
     broker_.log(warning->line(), LogLevel::kLoss);
   GroupActions actions;

@@ -70,7 +70,7 @@ class GroupService {
   [[nodiscard]] bool must_raise(const std::string& group);
 
   [[nodiscard]] RemovedMembers& removed_members() { return removed_members_; }
-  /// Whether the directory has topics from an earlier moment (group/earlier_topics.h).
+  /// Whether the directory has restored topics (group/earlier_topics.h, store/restores.h).
   [[nodiscard]] bool has_warnings() const { return has_warnings_; }
 
  private:

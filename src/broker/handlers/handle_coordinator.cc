@@ -10,6 +10,8 @@
 #include "broker/txn/txn_service.h"
 #include "group/earlier_topics.h"
 #include "kafka/extensions.h"
+#include "store/restores.h"
+#include "wire/codec.h"
 
 namespace spool::broker {
 
@@ -106,6 +108,17 @@ void answer_with_warning(const Context& context, const std::string& group) {
   context.reply(out);
 }
 
+void answer_with_restores(const Context& context, const std::string& topic) {
+  kafka::FindCoordinatorResponse out;
+  std::string text;
+  if (has_right(context, right::kDescribeTopic, topic))
+    text = format_restores(topic, read_restores(context.broker.store().env(), topic));
+  for (std::size_t at = 0; at < text.size(); at += wire::kStringBytesMax)
+    out.coordinators.emplace_back().error_message =
+        std::string_view(text).substr(at, wire::kStringBytesMax);
+  context.reply(out);
+}
+
 }  // namespace
 
 void when_made(const Context& context, std::string_view coordinator_topic,
@@ -131,6 +144,9 @@ void handle(const Context& context, const kafka::FindCoordinatorRequest& request
   if (wanted.type == kafka::kGroupWarningKey && request.coordinator_keys.size() == 1)
     return context.broker.groups().write(
         [context, group = wanted.keys.front()] { answer_with_warning(context, group); });
+  if (wanted.type == kafka::kRestoresKey && request.coordinator_keys.size() == 1)
+    return context.broker.groups().write(
+        [context, topic = wanted.keys.front()] { answer_with_restores(context, topic); });
   const bool known = wanted.type == kafka::kGroupKey || wanted.type == kafka::kTransactionKey;
   const auto visible = [&](const std::string& key) {
     return has_right(context, right_to_find(wanted), key);

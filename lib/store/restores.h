@@ -1,0 +1,37 @@
+#pragma once
+/// Where the logs of a topic ended when it was restored. Unlike the records at those offsets, this
+/// evidence outlasts compaction and retention.
+///
+/// A restore notes it in `spool.restored`, and a plain copy of a backup has it in `spool.backup`.
+/// spool-formats(5) has both formats.
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "store/store.h"
+
+namespace spool {
+
+inline constexpr const char* kRestoredFile = "spool.restored";
+
+struct RestoredEnds {
+  std::uint64_t id = 0;  ///< of this restore of this topic
+  /// No committed record below these was lost. Other partitions were empty.
+  std::map<PartitionId, Offset> ends = {};
+};
+using Restores = std::vector<RestoredEnds>;
+
+/// Lines of `spool.restored`, which a broker also sends to its clients.
+[[nodiscard]] std::string format_restores(const std::string& topic, const Restores& restores);
+[[nodiscard]] Restores parse_restores(std::string_view text, const std::string& topic);
+
+/// Never true on a cluster node, whose logs may have been replaced by those of others.
+[[nodiscard]] bool has_restores(const LogEnv& env);
+/// As far as they can be read: damage to this evidence must not stop a job.
+[[nodiscard]] Restores read_restores(const LogEnv& env, const std::string& topic);
+/// Before these topics of `backup` appear in `target`, under its lock `backup`. Durable on return.
+[[nodiscard]] Result<void> note_restores(const LogEnv& backup, const LogEnv& target,
+                                         const std::vector<TopicInfo>& topics);
+
+}  // namespace spool

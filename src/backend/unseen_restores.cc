@@ -1,0 +1,32 @@
+#include "backend/unseen_restores.h"
+
+#include <fmt/format.h>
+
+namespace spool {
+namespace {
+
+std::string seen_key(const RestoredEnds& restore) {
+  return fmt::format("restore:{}", restore.id);
+}
+
+}  // namespace
+
+UnseenRestores::UnseenRestores(ResumeFile& file, Restores all) : unseen_(std::move(all)) {
+  std::erase_if(unseen_, [&](const RestoredEnds& r) { return file.remembers(seen_key(r)); });
+}
+
+std::string UnseenRestores::loss_of(PartitionId partition, Offset offset) const {
+  for (const RestoredEnds& restore : unseen_) {
+    const Offset end = restore.ends.contains(partition) ? restore.ends.at(partition) : Offset(0);
+    if (end <= offset)
+      return fmt::format("was restored from a backup that ends at {}", end.value());
+  }
+  return {};
+}
+
+void UnseenRestores::note_seen(ResumeFile& file) const {
+  for (const RestoredEnds& restore : unseen_)
+    file.remember(seen_key(restore));
+}
+
+}  // namespace spool

@@ -1,0 +1,179 @@
+#!/bin/sh
+# A job notices a restore, and only one that has lost its records, after other writers have taken
+# their offsets and compaction or retention has removed those too.
+. "$(dirname "$0")/../common.sh"
+need_librdkafka
+reserve_port
+
+stop_broker() {
+	kill "$server"
+	finish "$server" 30
+	rm -f address
+}
+# load OPTION...: through a broker if $served.
+load() {
+	if "$served"; then
+		serve_cluster "$D"
+		set -- "$@" -b "$b"
+	else
+		set -- "$@" -d "$D"
+	fi
+	run spool produce t in -K: --resume state -q "$@"
+	result=$status
+	! "$served" || stop_broker
+	status=$result
+}
+deliver() {
+	echo "$1:$1" >>in
+}
+fresh() {
+	rm -rf "$D" backup copy state* in
+	spool topics create -d "$D" t -c cleanup.policy=compact,delete -c retention.ms=-1
+	deliver 1
+}
+back_up() {
+	rm -rf backup
+	spool topics backup -q -d "$D" backup
+}
+restore() {
+	spool topics delete -d "$D" t -y -q
+	spool topics restore -d "$D" backup >/dev/null 2>&1
+}
+copy_back() {
+	rm -r "$D"
+	cp -a backup "$D"
+}
+# Then the disk is lost too.
+restore_twice() {
+	restore
+	compact
+	back_up
+	rm -r "$D"
+	spool topics restore -d "$D" backup >/dev/null 2>&1
+}
+compact() {
+	for _ in 1 2; do seq -f 1:%g 9 | spool produce -d "$D" t -K: -q; done
+	spool topics compact -d "$D" t -q
+}
+trim() {
+	compact
+	spool topics trim -d "$D" t -o "$(spool consume -d "$D" t -n 1 -F %o)" -y -q >/dev/null
+}
+has_lost_key() {
+	spool consume -d "$D" t -F '%k\n' -q | grep -qx 2
+}
+expect_noticed() {
+	expect_status 4
+	expect_err_has 'has lost records' 'was restored from a backup' --resend-doubtful
+}
+
+for served in false true; do
+	for way in 'restore compact --lines' 'restore trim --transaction' 'copy_back compact --transaction' \
+		'restore_twice compact --lines'; do
+		# shellcheck disable=SC2086  # a list of words
+		set -- $way
+		fresh
+		load "$3"
+		back_up
+		deliver 2
+		load "$3"
+		"$1"
+		"$2"
+		load "$3"
+		expect_noticed
+		load "$3" --resend-doubtful
+		expect_status 0
+		has_lost_key || fail "$way: not sent again"
+		deliver 1
+		load "$3"
+		trim
+		load "$3"
+		expect_ok
+	done
+
+	# The backup has everything.
+	fresh
+	load
+	back_up
+	restore
+	for _ in 1 2; do
+		trim
+		deliver 1
+		load
+		expect_ok
+	done
+done
+
+# A running load.
+for served in false true; do
+	fresh
+	load
+	back_up
+	deliver 2
+	! "$served" || serve_cluster "$D"
+	where=-d$D
+	! "$served" || where=-b$b
+	start spool produce t in -K: --resume state -f "$where" 2>said
+	running=$pid
+	eventually 30 grep -q '^count 2$' state
+	eventually 30 idle "$running"
+	if "$served"; then stop_broker; else freeze "$running"; fi
+	restore
+	compact
+	! "$served" || serve_cluster "$D"
+	kill -CONT "$running"
+	deliver 3
+	finish "$running" 60
+	mv said err
+	expect_noticed
+	! "$served" || stop_broker
+done
+served=false
+
+# The source of a replay.
+forward() {
+	run spool replay -d "$D" t --to-dir copy --speed max --resume state.replay -q "$@"
+}
+fresh
+load
+back_up
+deliver 1
+deliver 1
+load
+forward
+restore
+echo 2:2 | spool produce -d "$D" t -K: -q
+compact
+forward
+expect_noticed
+forward --resend-doubtful
+spool consume -d copy t -F '%k\n' | grep -qx 2 || fail 'not copied'
+compact
+forward
+expect_ok
+
+# Version 1 of the note.
+fresh
+deliver 1
+load
+trim
+cp "${script%.sh}.restored" "$D/spool.restored"
+load
+expect_noticed
+
+# A restored resume file, once the records of the later run are gone.
+python3 -c 'import os; os.setxattr("in", "user.test", b"")' 2>/dev/null || exit 0
+for copy in cp 'cp -a' mv; do
+	fresh
+	load
+	cp -a state state.old
+	deliver 2
+	load
+	trim
+	$copy state.old state
+	load
+	expect_err_has 'stored a second time'
+	compact
+	load
+	expect_ok
+done
