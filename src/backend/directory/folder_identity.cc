@@ -1,6 +1,7 @@
 #include "backend/directory/folder_identity.h"
 
 #include <fcntl.h>
+#include <new>
 #include <sys/stat.h>
 
 #include <fmt/format.h>
@@ -15,7 +16,7 @@ namespace {
 /// Tells a file from an earlier one with its inode number; 0 if the file system has no handles.
 std::uint64_t generation_of(const std::string& path) {
   alignas(file_handle) std::array<char, sizeof(file_handle) + MAX_HANDLE_SZ> bytes{};
-  auto* const handle = reinterpret_cast<file_handle*>(bytes.data());
+  auto* const handle = new (bytes.data()) file_handle;
   handle->handle_bytes = MAX_HANDLE_SZ;
   int mount = 0;
   if (::name_to_handle_at(AT_FDCWD, path.c_str(), handle, &mount, AT_SYMLINK_FOLLOW) != 0) return 0;
