@@ -53,6 +53,8 @@ Result<void> Replayer::work() {
     // Not before the positions that the user has chosen after a loss are saved.
     for (const auto& [topic, restores] : source_restores_)
       restores.note_seen(*file_);
+    if (std::ranges::any_of(source_restores_, [](const auto& r) { return !r.second.empty(); }))
+      TRY(checkpoint(Producer::Save::kNow));
     if (left_) *left_ -= target_->stored_before();
     if (!options_.verbatim) run_.restarts.count_stored(*target_, account());
     // An earlier attempt may have committed without learning so.

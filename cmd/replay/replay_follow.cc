@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "backend/kafka/broker_restores.h"
 #include "replay/replayer.h"
 
 namespace spool {
@@ -143,6 +144,9 @@ Result<Replayer::Flow> Replayer::await_records() {
   TRY(ends_.finder->poll());
   for (const std::string& topic : consumer_.deleted_topics(false))
     TRY(drop_deleted(topic));
+  if (file_ != nullptr)
+    for (auto& [topic, restores] : restores_after_reconnect(*ends_.from, ends_.topics))
+      if (!UnseenRestores(*file_, std::move(restores)).empty()) ends_.outdated = true;
   if (ends_.outdated) return Flow::kStop;
   if (!options_.verbatim) {
     if (std::ranges::any_of(sources_, has_news)) return Flow::kOn;

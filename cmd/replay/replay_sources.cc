@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "backend/deletion/broker_defaults.h"
+#include "backend/kafka/broker_restores.h"
 #include "base/clock.h"
 #include "base/human_time.h"
 #include "mirror/replay_verbatim.h"
@@ -85,9 +86,11 @@ Result<void> Replayer::add_sources() {
                   fmt::format("cannot forward {} from offset {}: it ends at {}", s->name(),
                               s->start.value(), s->fetcher->high_watermark.value()));
   }
-  if (Store* const store = ends_.from->store(); store != nullptr && file_ != nullptr)
+  if (file_ != nullptr) {
+    TRY_ASSIGN(RestoresByTopic restores, restores_of(*ends_.from, ends_.topics));
     for (const TopicInfo& topic : ends_.topics)
-      source_restores_[topic.name] = {*file_, read_restores(store->env(), topic.name)};
+      source_restores_[topic.name] = {*file_, std::move(restores[topic.name])};
+  }
   for (std::int32_t number = 0; ReplaySource & s : sources_) {
     if (ends_.writer == nullptr) s.number = number++;
     if (const auto first = run_.first_ranges.find(s.at()); first != run_.first_ranges.end())

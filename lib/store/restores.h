@@ -21,17 +21,26 @@ struct RestoredEnds {
   std::map<PartitionId, Offset> ends = {};
 };
 using Restores = std::vector<RestoredEnds>;
+using RestoresByTopic = std::map<std::string, Restores>;
 
 /// Lines of `spool.restored`, which a broker also sends to its clients.
-[[nodiscard]] std::string format_restores(const std::string& topic, const Restores& restores);
-[[nodiscard]] Restores parse_restores(std::string_view text, const std::string& topic);
+[[nodiscard]] std::string format_restores(const RestoresByTopic& restores);
+/// Takes the lines that can be read: damage to this evidence must not stop a job.
+[[nodiscard]] RestoresByTopic parse_restores(std::string_view text);
+[[nodiscard]] std::string format_restored_file(const RestoresByTopic& restores);
 
 /// Never true on a cluster node, whose logs may have been replaced by those of others.
 [[nodiscard]] bool has_restores(const LogEnv& env);
-/// As far as they can be read: damage to this evidence must not stop a job.
+/// The result may have other topics too.
+[[nodiscard]] RestoresByTopic read_restores(const LogEnv& env,
+                                            const std::vector<TopicInfo>& topics);
 [[nodiscard]] Restores read_restores(const LogEnv& env, const std::string& topic);
+
+using EndsByTopic = std::map<std::string, std::map<PartitionId, Offset>>;
+/// What the manifest of a backup vouches for.
+[[nodiscard]] EndsByTopic ends_of_backup(const LogEnv& backup);
 /// Before these topics of `backup` appear in `target`, under its lock `backup`. Durable on return.
 [[nodiscard]] Result<void> note_restores(const LogEnv& backup, const LogEnv& target,
-                                         const std::vector<TopicInfo>& topics);
+                                         const std::vector<TopicInfo>& topics, EndsByTopic ends);
 
 }  // namespace spool

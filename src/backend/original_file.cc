@@ -39,8 +39,11 @@ void mark_as_original(const ResumeOptions& options, const std::string& path,
 bool may_be_copy(const ResumeOptions& options) {
   if (!is_real_file(options)) return false;
   std::uint64_t hash = 0;
-  if (::getxattr(options.path.c_str(), kSavedAttribute, &hash, sizeof hash) < 0)
-    return errno == ENODATA;
+  if (::getxattr(options.path.c_str(), kSavedAttribute, &hash, sizeof hash) < 0) {
+    if (errno != ENODATA) return false;
+    const auto saved = ResumeFile::read(posix_fs(), options.path, options.kind);
+    return saved && *saved && (*saved)->advised.contains(kMarkedFact);
+  }
   const auto text = read_file(posix_fs(), options.path);
   return text && hash != saved_hash(options.path, *text);
 }

@@ -8,6 +8,9 @@
 
 namespace spool {
 
+/// Among the keys of a resume file: its writer sets the attribute, which older releases did not.
+inline constexpr const char* kMarkedFact = "marked";
+
 /// For the file at `path`, which has this text and is about to become the resume file.
 void mark_as_original(const ResumeOptions& options, const std::string& path, std::string_view text);
 /// False if that cannot be told, as on a file system without extended attributes.

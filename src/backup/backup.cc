@@ -21,6 +21,7 @@
 #include "log/deletion/remove_segments.h"
 #include "log/lookup.h"
 #include "store/log_dir.h"
+#include "store/restores.h"
 #include "store/staged_update.h"
 #include "store/tier_file.h"
 #include "tier/owner.h"
@@ -402,6 +403,9 @@ Result<Report> BackupUpdate::run(const Store::Options& options) {
   TRY(check_owner());
   TRY(check_security(snapshot_, source_.root()));
   keep_intact_files();
+  // A source that is a plain copy of a backup has them only in a manifest, which is not copied.
+  if (const auto restores = read_restores(source_.env(), snapshot_.topics); !restores.empty())
+    snapshot_.files[kRestoredFile] = format_restored_file(restores);
   TRY(keep_security());
   report_.diagnostics =
       note_omissions(source_.env(), snapshot_, previous_.value_or(Manifest()), next_);

@@ -371,9 +371,13 @@ Result<void> Restore::commit() {
     imported.entry.id = topic.id.value_or(Uuid::random());
     imported.entry.partitions = topic.partitions.back().value() + 1;
   }
+  EndsByTopic ends = ends_of_backup(from_.env());
+  if (backup_.changed_entry())
+    for (const auto& restored : report_.partitions)
+      ends[restored.topic][restored.id] = restored.end;
   return import_topics(*target_, staging_->root(), topics, [&]() -> Result<void> {
     TRY(note_earlier_topics(target_->env(), earlier_));
-    TRY(note_restores(from_.env(), target_->env(), groups_.topics));
+    TRY(note_restores(from_.env(), target_->env(), groups_.topics, ends));
     if (offsets_staged) return {};
     return restore_offsets(*target_, groups_.wanted,
                            [&](const std::string& topic) { return has_topic(chosen_, topic); });

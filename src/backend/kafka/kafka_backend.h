@@ -46,6 +46,7 @@ class KafkaBackend final : public Backend {
   /// The command named the directory of a node. New topics then keep their records, as they would
   /// there, and --fsync is met by acks=all, for which spool's brokers sync.
   bool stands_for_directory = false;
+  bool fetcher_reconnected = false;  ///< until restores_after_reconnect() takes it
   HeapPolicy heap;
 
   Store* store() override { return nullptr; }

@@ -135,6 +135,7 @@ bool KafkaFetcher::begin_reread() {
   if (!last_read_ || rereading_ || std::exchange(reread_at_, position_) == position_) return false;
   fetched_ = last_read_->offset;
   rereading_ = true;
+  shared_.backend.fetcher_reconnected = true;
   return true;
 }
 

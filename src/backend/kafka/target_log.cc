@@ -2,13 +2,12 @@
 
 #include <fmt/format.h>
 
+#include "backend/kafka/broker_restores.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "client/cluster/offset_finder.h"
 #include "client/cluster/raw_batches.h"
 #include "client/cluster/retry.h"
-#include "kafka/extensions.h"
-#include "kafka/messages/coordinator.h"
 #include "rdkafka/reader.h"
 
 namespace spool {
@@ -69,16 +68,7 @@ Result<void> TargetLog::read(const TopicInfo& topic, PartitionId partition, Offs
 
 Result<Restores> TargetLog::restores(const std::string& topic) {
   if (!session_) return {};
-  return session_->retry([&]() -> Result<Restores> {
-    TRY_ASSIGN(const client::Connection* const server, session_->any_server());
-    if (!server->offers_group_warnings()) return {};
-    const kafka::FindCoordinatorRequest request{{}, kafka::kRestoresKey, {topic}};
-    TRY_ASSIGN(const auto told, session_->call_any<kafka::FindCoordinatorResponse>(request));
-    std::string text;
-    for (const auto& row : told.coordinators)
-      text += row.error_message.value_or("");
-    return parse_restores(text, topic);
-  });
+  return session_->retry([&] { return ask_restores(*session_, topic); });
 }
 
 Result<std::optional<Offset>> TargetLog::end_of_epoch(const TopicPartition& at, Epoch epoch) {

@@ -25,7 +25,6 @@ class TargetLog final : public StoredBatches {
   Result<Bounds> bounds(const TopicInfo& topic, PartitionId partition) override;
   Result<void> read(const TopicInfo& topic, PartitionId partition, Offset from,
                     const Visit& visit) override;
-  /// Only spool's broker tells, and others are not asked.
   Result<Restores> restores(const std::string& topic) override;
 
   enum class Edge : std::uint8_t { kStart, kEnd, kLastStable };

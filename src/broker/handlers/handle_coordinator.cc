@@ -112,7 +112,7 @@ void answer_with_restores(const Context& context, const std::string& topic) {
   kafka::FindCoordinatorResponse out;
   std::string text;
   if (has_right(context, right::kDescribeTopic, topic))
-    text = format_restores(topic, read_restores(context.broker.store().env(), topic));
+    text = format_restores({{topic, read_restores(context.broker.store().env(), topic)}});
   for (std::size_t at = 0; at < text.size(); at += wire::kStringBytesMax)
     out.coordinators.emplace_back().error_message =
         std::string_view(text).substr(at, wire::kStringBytesMax);

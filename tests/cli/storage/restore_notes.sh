@@ -10,18 +10,21 @@ stop_broker() {
 	finish "$server" 30
 	rm -f address
 }
-# load OPTION...: through a broker if $served.
-load() {
+# job ARG...: through a broker if $served.
+job() {
 	if "$served"; then
 		serve_cluster "$D"
 		set -- "$@" -b "$b"
 	else
 		set -- "$@" -d "$D"
 	fi
-	run spool produce t in -K: --resume state -q "$@"
+	run spool "$@" -q
 	result=$status
 	! "$served" || stop_broker
 	status=$result
+}
+load() {
+	job produce t in -K: --resume state "$@"
 }
 deliver() {
 	echo "$1:$1" >>in
@@ -45,7 +48,7 @@ copy_back() {
 }
 # Then the disk is lost too.
 restore_twice() {
-	restore
+	if "$served"; then restore; else copy_back; fi
 	compact
 	back_up
 	rm -r "$D"
@@ -128,29 +131,68 @@ for served in false true; do
 	expect_noticed
 	! "$served" || stop_broker
 done
-served=false
 
 # The source of a replay.
 forward() {
-	run spool replay -d "$D" t --to-dir copy --speed max --resume state.replay -q "$@"
+	job replay t --to-dir copy --speed max --resume state.replay "$@"
 }
-fresh
-load
+for served in true false; do
+	fresh
+	load
+	back_up
+	deliver 1
+	deliver 1
+	load
+	forward
+	restore
+	echo 2:2 | spool produce -d "$D" t -K: -q
+	compact
+	forward
+	expect_noticed
+	forward --resend-doubtful
+	spool consume -d copy t -F '%k\n' | grep -qx 2 || fail 'not copied'
+	compact
+	forward
+	expect_ok
+done
+
+# A forwarder that has outlasted a harmless restore is not stopped by it later.
+serve_cluster "$D"
+start spool replay t -b "$b" --to-dir copy --resume state.replay -f 2>said
+running=$pid
+has_copied() {
+	[ "$(spool consume -d copy t -n 1)" = "$1" ]
+}
+has_seen_both() {
+	grep -q 'restore:.*restore:' state.replay
+}
+echo 1:before | spool produce -b "$b" t -K: -q
+eventually 30 has_copied before
+stop_broker
 back_up
-deliver 1
-deliver 1
-load
-forward
 restore
-echo 2:2 | spool produce -d "$D" t -K: -q
-compact
-forward
-expect_noticed
-forward --resend-doubtful
-spool consume -d copy t -F '%k\n' | grep -qx 2 || fail 'not copied'
+serve_cluster "$D"
+echo 1:after | spool produce -b "$b" t -K: -q
+eventually 60 has_copied after
+eventually 30 has_seen_both
+kill "$running"
+finish "$running" 30
+stop_broker
 compact
 forward
 expect_ok
+
+# The same backup is copied back twice.
+fresh
+load
+back_up
+copy_back
+deliver 2
+load
+copy_back
+compact
+load
+expect_noticed
 
 # Version 1 of the note.
 fresh
