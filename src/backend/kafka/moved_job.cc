@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/original_file.h"
 #include "backend/unsaved_tail.h"
 
 namespace spool {
@@ -23,7 +24,8 @@ Result<void> warn_of_later_transactions(const ResumeFile& file, TargetLog& log,
   for (const auto& [at, end] : ends) {
     const Offset from = saved.contains(at) ? saved.at(at).offset : Offset(0);
     if (end <= from + 1) continue;  // a transaction has a record and a marker
-    if (starts.at(at) <= from + 1 && stable.at(at) >= end) {
+    // UnsavedTail has warned of a trim if the file is a copy.
+    if ((starts.at(at) <= from + 1 || may_be_copy(file.options)) && stable.at(at) >= end) {
       std::int64_t budget = INT64_MAX;
       TRY_ASSIGN(const auto search, log.find_producer(at, std::max(from, starts.at(at)), end,
                                                       kNobody, kNobody, budget));
