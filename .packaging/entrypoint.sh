@@ -102,7 +102,7 @@ refuse_cluster() {
 # set_cluster_id DIR: records CLUSTER_ID in a new directory, as `kafka-storage.sh format` does.
 set_cluster_id() {
 	local -A stored=()
-	local file=$1/meta.properties
+	local file=$1/meta.properties node=${configs[node.id]:-${configs[broker.id]:-1}}
 	[[ $CLUSTER_ID != *[![:graph:]]* && $CLUSTER_ID != *\\* ]] ||
 		refuse "CLUSTER_ID '$CLUSTER_ID' has a blank, a backslash or a control character"
 	if [ -e "$file" ]; then
@@ -110,9 +110,9 @@ set_cluster_id() {
 	elif [ -e "$1/spool.cluster-id" ]; then
 		stored[cluster.id]=$(sed -n 2p "$1/spool.cluster-id")
 	else
+		[[ $node != *[!0-9[:blank:]-]* ]] || refuse "node.id '$node' is not a number"
 		mkdir -p -- "$1"
-		printf '%s\n' version=1 "cluster.id=$CLUSTER_ID" \
-			"node.id=${configs[node.id]:-${configs[broker.id]:-1}}" >"$1/.meta.properties"
+		printf '%s\n' version=1 "cluster.id=$CLUSTER_ID" "node.id=$node" >"$1/.meta.properties"
 		sync -- "$1/.meta.properties"
 		mv -- "$1/.meta.properties" "$file"
 		return
@@ -132,7 +132,7 @@ add_default_listeners
 refuse_cluster
 [[ ${KAFKA_OPTS-} != *java.security.auth.login.config* ]] ||
 	refuse 'KAFKA_OPTS names a JAAS file, which spool does not read' \
-		'move its KafkaServer entry to KAFKA_LISTENER_NAME_<LISTENER>_PLAIN_SASL_JAAS_CONFIG'
+		'move its KafkaServer entry to KAFKA_LISTENER_NAME_<LISTENER>_PLAIN_SASL_JAAS_CONFIG, with __ for each _ of the listener'
 
 directory=${configs[log.dirs]:-${configs[log.dir]-}}
 [[ $directory != *,* ]] || refuse "log.dirs is the list '$directory', but spool serves one directory"

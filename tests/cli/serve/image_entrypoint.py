@@ -216,6 +216,7 @@ def test_refusals(root):
         ("KAFKA_CFG_NODE_ID", "1", "KAFKA_NODE_ID"),
         ("KAFKA_SSL_KEY_CREDENTIALS", "hidden", "KAFKA_SSL_KEY_CREDENTIALS"),
         ("CLUSTER_ID", "a b", "CLUSTER_ID"),
+        ("KAFKA_NODE_ID", "one", "node.id"),
     ):
         error = image.run(settings=KRAFT | {name: value}, status=2)
         assert cause in error and "hidden" not in error, error
