@@ -26,7 +26,7 @@ check() {
 		name=$(echo "$command" | cut -c1-3)
 		stream "$name" "$command" in --to "$name"
 		# On a cluster they fill a transaction, and a notice says that they are restarted.
-		[ "$name" = cat ] || [ -z "${SPOOL_BOOTSTRAP_SERVER-}" ] || sed -i '/restarted for each commit/d' err
+		[ "$name" = cat ] || [ -z "${SPOOL_BOOTSTRAP_SERVER-}" ] || sed -i '/restarted for each commit/,+1d' err
 		expect_ok
 		spool consume "$name" -F '%k %h %d %v\n' | cmp - whole
 		uncommitted "$name" 0

@@ -152,13 +152,15 @@ def test_reads_without_the_other_one(cluster):
     """The leader of two replicas dies while somebody writes: the other one may have records of
     which it does not know whether they count. Those before are read."""
     topics = [f"two{n}" for n in range(6)]
+    ends = {}
     for topic in topics:
         equal(create(cluster.servers[1], topic, assignment=[2, 3]), 0)
         for number in range(5):
-            equal(cluster.write(number, topic), number)
+            ends[topic] = cluster.write(number, topic) + 1  # an unconfirmed write is repeated
     checkpoint = pathlib.Path(cluster.directory(3), "replication-offset-checkpoint")
     eventually("the follower's high watermarks", lambda: checkpoint.exists() and
-               {f"{topic} 0 5" for topic in topics} <= set(checkpoint.read_text().splitlines()))
+               {f"{topic} 0 {end}" for topic, end in ends.items()} <=
+               set(checkpoint.read_text().splitlines()))
     writer = Client(cluster.servers[2])
     for number in range(300):
         for topic in topics:

@@ -132,9 +132,10 @@ def test_never_reads(root):
 
 def test_stops_reading(root):
     """In the middle of an answer, and for good: that is as idle as one who asks for nothing."""
+    large = batch([bytes(1000000)])  # its checksum can take longer than a connection may be idle
     w = Watched(root, "-c", "connections.max.idle.ms=5000")
     for _ in range(8):
-        equal(w.client.produce("others", batch([bytes(1000000)])), (0, w.next))
+        equal(w.client.produce("others", large), (0, w.next))
         w.next += 1
     deaf = Client(w.server)
     deaf.send(1, 4, deaf.fetch_body("others", 0, bytes_max=8 * MIB))
