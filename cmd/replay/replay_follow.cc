@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "backend/kafka/broker_restores.h"
+#include "backend/source_restores.h"
 #include "replay/replayer.h"
 
 namespace spool {

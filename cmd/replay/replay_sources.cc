@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 
 #include "backend/deletion/broker_defaults.h"
-#include "backend/kafka/broker_restores.h"
+#include "backend/source_restores.h"
 #include "base/clock.h"
 #include "base/human_time.h"
 #include "mirror/replay_verbatim.h"

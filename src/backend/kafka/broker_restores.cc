@@ -1,6 +1,7 @@
 #include "backend/kafka/broker_restores.h"
 
 #include "backend/kafka/kafka_backend.h"
+#include "backend/source_restores.h"
 #include "client/cluster/session.h"
 #include "kafka/extensions.h"
 #include "kafka/messages/coordinator.h"
