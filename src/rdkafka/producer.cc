@@ -613,6 +613,15 @@ void Producer::refuse(const rd_kafka_message_t& message, std::int64_t number) {
   if (is_purged(message.err) && given_up_ &&
       (fatal_error() == RD_KAFKA_RESP_ERR_NO_ERROR || halted()))
     return;
+  // Only the report for the invalid record has the broker's error, and it may come later.
+  if (message.err == kRefusedForAnotherRecord) {
+    if (!failed()) awaits_invalid_record_ = true;
+    fail_on(topic, message.partition, RD_KAFKA_RESP_ERR_INVALID_RECORD);
+    return;
+  }
+  if (std::exchange(awaits_invalid_record_, false) &&
+      refuses_contents(static_cast<kafka::ErrorCode>(message.err)))
+    failure_.reset();
   std::string why;
   if (message.err == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT) {
     why = client_->last_problem();

@@ -153,6 +153,9 @@ class Producer {
   [[nodiscard]] Sent& sent() const { return sent_; }
 
  private:
+  /// RD_KAFKA_RESP_ERR__INVALID_DIFFERENT_RECORD, which librdkafka 2.0 lacks.
+  static constexpr int kRefusedForAnotherRecord = -138;
+
   /// A copy of a record that is sent again, or reported after others.
   struct Kept {
     Topic* topic = nullptr;
@@ -247,7 +250,8 @@ class Producer {
   std::vector<Mark> suspects_;
   std::size_t sticky_bytes_ = 0;
   std::optional<Error> failure_;
-  std::deque<Kept> reports_;  ///< from record `reported_` + 1 on
+  bool awaits_invalid_record_ = false;  ///< `failure_` comes from a valid record of its batch
+  std::deque<Kept> reports_;            ///< from record `reported_` + 1 on
   std::int64_t reported_ = 0;
   /// Left of the first records, which go alone to find out whether the codec is accepted.
   std::optional<std::int64_t> probe_bytes_;

@@ -19,8 +19,6 @@
 namespace spool::remote {
 namespace {
 
-/// RD_KAFKA_RESP_ERR__INVALID_DIFFERENT_RECORD, which librdkafka 2.0 lacks.
-constexpr int kRefusedForAnotherRecord = -138;
 constexpr std::int64_t kErrorPauseMs = 500;
 
 }  // namespace
