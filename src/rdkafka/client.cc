@@ -268,8 +268,8 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
     TRY(configure_kerberos());
     if (kerberos_) std::ranges::for_each(kerberos_->warnings, warn);
     const bool old_scram = rd_.version() < kScramVersion;
-    const bool tunnelled = (old_scram && logs_in_by_scram(resolved_)) ||
-                           needs_native_connections(without_kerberos(resolved_));
+    const bool tunnelled =
+        logs_in_by_scram(resolved_) || needs_native_connections(without_kerberos(resolved_));
     if (const std::string* const mechanism = resolved_.find("sasl.mechanism");
         old_scram && mechanism != nullptr && mechanism->starts_with("SCRAM-"))
       if (const auto property = unsupported_security(resolved_))

@@ -1,8 +1,9 @@
 #pragma once
 /// Connections of librdkafka that ours make and log in.
 ///
-/// librdkafka before 2.6.1 says the client's nonce twice when it logs in by SCRAM, which Apache
-/// Kafka 4 refuses. There it is told that the cluster wants neither TLS nor a login, and gets one
+/// librdkafka's SCRAM accepts a low iteration count, which makes the password cheap to guess from
+/// the proof. Before 2.6.1 it also sends the client's nonce twice, which Apache Kafka 4 refuses.
+/// For SCRAM it is therefore told that the cluster wants neither TLS nor a login, and gets one
 /// end of a pair of sockets for each connection; a thread carries the bytes between the other end
 /// and a server that has let us in. The same serves for what its build may lack: OAuth, logging in
 /// again before a session expires, and --connect-to.
