@@ -46,7 +46,9 @@ def test_one_mistaken_node_deletes_nothing():
             eventually("the deletion", lambda t=topic: {start_of(cluster, n, t) for n in NODES} == {400})
         cluster.wait_log("plain-0: deleted offsets 0 to", 2)
         assert "deleted offsets" not in cluster.log(3)
-        eventually("an empty store", lambda: not list(cluster.root.glob("store/**/*.log")))
+        # Unlike glob, os.walk passes over a folder that is deleted meanwhile.
+        eventually("an empty store", lambda: not any(
+            name.endswith(".log") for _, _, names in os.walk(cluster.root / "store") for name in names))
 
 
 def test_a_wrong_start_offset_is_corrected():
