@@ -52,7 +52,8 @@ Result<bool> is_rotation_of_unread(const TrackedFile& file, const TrackedVerdict
     TRY_ASSIGN(const bool busy, evidence.is_being_written(*now));
     if (busy) return true;
   }
-  if (is_older_copy(found.version, file.version) ||
+  if ((is_older_copy(found.version, file.version) &&
+       (now == nullptr || !is_packed_log(found, file))) ||
       is_before(ctime_of(found.version), ctime_of(file.version)))
     return false;
   TRY_ASSIGN(const std::string_view start, evidence.start(found, file.lead.bytes));

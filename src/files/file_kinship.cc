@@ -170,6 +170,15 @@ bool predates(const FoundFile& found, const FoundFile& original) {
          is_before(found.version.modified_ns, birth_of(v)) && !has_same_time(found.version, v);
 }
 
+bool is_backdated(const FoundFile& found, const FileVersion& original) {
+  return unpacked_name(found.path) != found.path && is_older(found.version, original) &&
+         is_no_later(ctime_of(original), birth_of(found.version));
+}
+
+bool is_packed_log(const FoundFile& found, const TrackedFile& log) {
+  return is_backdated(found, log.version) && is_no_later(log.since_ns, found.version.modified_ns);
+}
+
 TrackedVerdict::Reason kinship(const LostFile& lost, const FoundFile& found, bool was_archive) {
   using Reason = TrackedVerdict::Reason;
   const std::string_view plain = unpacked_name(found.path);

@@ -34,6 +34,11 @@ enum class TimePrecision : std::uint8_t {
 /// Whether `found` was last written before `original` was made, and so is no copy of it. That does
 /// not show if a sender has set the original's time.
 [[nodiscard]] bool predates(const FoundFile& found, const FoundFile& original);
+/// Whether `found` was packed after the last change of a file, although its mtime is earlier. After
+/// copytruncate, logrotate gives it the mtime that the log had when the rotation began.
+[[nodiscard]] bool is_backdated(const FoundFile& found, const FileVersion& original);
+/// The same for a log that was truncated, unless `found` is from before the job.
+[[nodiscard]] bool is_packed_log(const FoundFile& found, const TrackedFile& log);
 
 /// A tracked file that has lost its identity.
 struct LostFile {

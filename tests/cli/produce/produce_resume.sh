@@ -234,6 +234,35 @@ loaded 'head a b c head d e' 'log*'
 load 'log*' -q
 expect_err_has 'were not stored and are lost'
 
+# logrotate gives a compressed copy the time that the log had when the rotation began. A run may see
+# both copies, only the plain one, or neither, and the next generation has the same text.
+for seen in both plain neither; do
+	scene "backdated-$seen"
+	echo a >log
+	loaded a 'log*'
+	touch -r log began
+	echo b >>log
+	until [ -n "$(find log -newer began)" ]; do touch log; done
+	loaded 'a b' 'log*'
+	cp log log.1
+	until [ -n "$(find log -newer log.1)" ]; do : >log; done
+	[ "$seen" = neither ] || loaded 'a b' 'log*'
+	gzip -k log.1
+	touch -r began log.1.gz
+	if [ "$seen" = both ]; then
+		loaded 'a b' 'log*' -q
+		expect_err ''
+	fi
+	rm log.1
+	mv log.1.gz log.2.gz
+	loaded 'a b' 'log*' -q
+	expect_err ''
+	printf 'a\nb\n' | tee log | gzip >log.1.gz
+	touch -r log log.1.gz
+	: >log
+	loaded 'a b a b' 'log*'
+done
+
 # Each generation of the log begins with all the text of the one before.
 beats() {
 	yes beat | head -n "$1" >>log

@@ -160,6 +160,7 @@ class LogSender final : public Sender {
 
   /// The writer pauses, because nobody could know of a line between the copy and the truncation.
   void plan_copy(const std::string& name) {
+    then([this] { began_ns_ = file_->modified_ns; });
     then([this] {
       end_line();
       paused_ = true;
@@ -176,7 +177,11 @@ class LogSender final : public Sender {
 
   void plan_packing(const std::string& name) {
     then_write(name + ".zst", [this] { return zstd_frame(rotations_.back().file->text); });
-    then([this] { folder_.set_modified(made(), rotations_.back().file->modified_ns); });
+    // logrotate takes the time from its first look at the log, and gzip(1) from the copy.
+    then([this] {
+      const bool backdates = copies_ && world_.chance(75);
+      folder_.set_modified(made(), backdates ? began_ns_ : rotations_.back().file->modified_ns);
+    });
     then_close();
     then([this, name] { folder_.remove(name); });
     rotations_.back().name += ".zst";
@@ -191,6 +196,7 @@ class LogSender final : public Sender {
   File* file_;
   std::string unwritten_;
   bool paused_ = false;
+  std::int64_t began_ns_ = 0;  ///< the mtime of the log when its rotation began
   int day_ = 20260100;
   std::deque<Rotation> rotations_;  ///< oldest first
 };
