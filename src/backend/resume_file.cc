@@ -126,7 +126,8 @@ Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool
   out->loaded_ = saved.has_value();
   if (saved) state = std::move(*saved);
   out->advised_.swap(state.advised);
-  out->advised_.emplace(kMarkedFact);
+  // state() keeps this one, to tell which release has saved the file.
+  if (!out->advised_.emplace(kMarkedFact).second) state.advised.emplace(kMarkedFact);
   const auto has_moved = [](const InputProgress::Source& s) { return s.next > Offset(0); };
   if (state.pending || state.done.target.count > 0 ||
       std::ranges::any_of(state.done.input.sources, has_moved))

@@ -103,12 +103,13 @@ Result<void> settle_by_markers(StoredBatches& log, ResumeFile& file,
   return {};
 }
 
-Result<std::string> evidence_of_loss(StoredBatches& log, const TopicInfo& topic,
-                                     PartitionId partition, const StoredBatches::Bounds& bounds,
-                                     const TargetProgress::End& end, const UnseenRestores& unseen) {
+Result<LossEvidence> evidence_of_loss(StoredBatches& log, const TopicInfo& topic,
+                                      PartitionId partition, const StoredBatches::Bounds& bounds,
+                                      const TargetProgress::End& end,
+                                      const UnseenRestores& unseen) {
   const Offset witnessed = end.last ? end.last->offset : Offset(-1);
   if (bounds.end < std::max(end.offset, witnessed + 1))
-    return fmt::format("now ends at {}", bounds.end.value());
+    return LossEvidence{fmt::format("now ends at {}", bounds.end.value())};
   std::optional<bool> same;
   // The log end offset never falls below the recovery point, so it does not show every lost end.
   for (const Offset offset : std::set{end.offset - 1, witnessed}) {
@@ -123,9 +124,11 @@ Result<std::string> evidence_of_loss(StoredBatches& log, const TopicInfo& topic,
           return false;
         });
     if (!read && read.error().code != Errc::kCorrupt) return fail(read.error());
-    if (!read || (!found && bounds.dense)) return fmt::format("offset {} is gone", offset.value());
+    if (!read || (!found && bounds.dense))
+      return LossEvidence{fmt::format("offset {} is gone", offset.value())};
     if (same == false)
-      return fmt::format("offset {} no longer has the record that was stored", offset.value());
+      return LossEvidence{
+          fmt::format("offset {} no longer has the record that was stored", offset.value())};
     if (offset != witnessed || !found || found->base_offset > offset || !found->transactional())
       continue;
     // A backup may have the records of a transaction, but not its commit.
@@ -139,9 +142,11 @@ Result<std::string> evidence_of_loss(StoredBatches& log, const TopicInfo& topic,
       TRY_ASSIGN(outcome, read_end());
     }
     if (outcome == TransactionEnd::kAborted)
-      return fmt::format("the transaction of offset {} is aborted", offset.value());
+      return LossEvidence{fmt::format("the transaction of offset {} is aborted", offset.value())};
   }
-  return same.has_value() ? std::string() : unseen.loss_of(partition, witnessed);
+  if (same.has_value() || !end.last) return LossEvidence();
+  const std::string how = unseen.loss_of(partition, witnessed);
+  return LossEvidence{how, how.empty()};
 }
 
 }  // namespace spool

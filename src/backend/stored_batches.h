@@ -43,11 +43,15 @@ class StoredBatches {
 [[nodiscard]] Result<void> settle_by_markers(StoredBatches& log, ResumeFile& file,
                                              const std::vector<TopicInfo>& targets);
 
-/// The evidence that a partition has lost what a checkpoint saw; empty if there is none.
-[[nodiscard]] Result<std::string> evidence_of_loss(StoredBatches& log, const TopicInfo& topic,
-                                                   PartitionId partition,
-                                                   const StoredBatches::Bounds& bounds,
-                                                   const TargetProgress::End& end,
-                                                   const UnseenRestores& unseen = {});
+struct LossEvidence {
+  std::string how = {};     ///< empty if there is none
+  bool uncompared = false;  ///< nor is there the witness to show that nothing was lost
+};
+/// Whether a partition has lost what a checkpoint saw.
+[[nodiscard]] Result<LossEvidence> evidence_of_loss(StoredBatches& log, const TopicInfo& topic,
+                                                    PartitionId partition,
+                                                    const StoredBatches::Bounds& bounds,
+                                                    const TargetProgress::End& end,
+                                                    const UnseenRestores& unseen = {});
 
 }  // namespace spool

@@ -53,7 +53,7 @@ UnsavedTail::UnsavedTail(StoredBatches& log, ResumeFile& file, bool marked)
   if (file.is_for_cluster()) by_producer_.erase(0);  // sources that began there mark no batches
 }
 
-Result<std::vector<PartitionId>> UnsavedTail::add_target(const TopicInfo& topic) {
+Result<std::vector<PartitionId>> UnsavedTail::add_target(const TopicInfo& topic, Receipt receipt) {
   std::vector<PartitionId> grown;
   const std::int64_t count_before = count_;
   bool widened = false;
@@ -61,7 +61,7 @@ Result<std::vector<PartitionId>> UnsavedTail::add_target(const TopicInfo& topic)
   for (const PartitionId partition : topic.partitions) {
     TRY_ASSIGN(bounds[partition], log_.bounds(topic, partition));
   }
-  TRY(check_ends(topic, bounds));
+  TRY(check_ends(topic, bounds, receipt));
   for (const auto& [partition, log] : bounds) {
     const TopicPartition at{topic.name, partition};
     const auto [saved, is_new] = file_.target().ends.try_emplace(at, TargetProgress::End{log.end});
@@ -99,10 +99,12 @@ Result<void> UnsavedTail::check_for_transactions() const {
 
 /// Whether the topic still has what the checkpoint saw. If the user goes on without lost records,
 /// the ends become what it has now.
-Result<void> UnsavedTail::check_ends(const TopicInfo& topic, const Bounds& bounds) {
+Result<void> UnsavedTail::check_ends(const TopicInfo& topic, const Bounds& bounds,
+                                     Receipt receipt) {
   TargetLoss loss{topic.name};
   TRY_ASSIGN(Restores restores, log_.restores(topic.name));
   const UnseenRestores unseen(file_, std::move(restores));
+  std::optional<TopicPartition> unchecked;
   auto& ends = file_.target().ends;
   for (auto next = ends.lower_bound({topic.name, PartitionId(0)});
        next != ends.end() && next->first.topic == topic.name;) {
@@ -112,7 +114,12 @@ Result<void> UnsavedTail::check_ends(const TopicInfo& topic, const Bounds& bound
     const bool exists = log != bounds.end();
     std::string how = "that partition no longer exists";
     if (exists) {
-      TRY_ASSIGN(how, evidence_of_loss(log_, topic, at.partition, log->second, end, unseen));
+      TRY_ASSIGN(const LossEvidence found,
+                 evidence_of_loss(log_, topic, at.partition, log->second, end, unseen));
+      how = found.uncompared && receipt == Receipt::kEarlier ? kEarlierReceipt : found.how;
+      // The job's own marker may follow a record that has expired.
+      const int marker = log->second.start >= end.offset ? 1 : 0;
+      if (found.uncompared && log->second.end > end.offset + marker) unchecked = at;
     }
     if (how.empty()) continue;
     const Offset reached = std::max(end.offset, end.last ? end.last->offset + 1 : Offset(0));
@@ -126,6 +133,10 @@ Result<void> UnsavedTail::check_ends(const TopicInfo& topic, const Bounds& bound
     ends.erase(entry);
   }
   if (loss.ends.empty()) {
+    // Older releases left no receipts, and a backup has its own note instead.
+    if (unchecked && receipt == Receipt::kNone && unseen.empty() &&
+        file_.state().advised.contains(kMarkedFact))
+      warn_of_unchecked_record(file_, *unchecked);
     unseen.note_seen(file_);
     return {};
   }

@@ -34,7 +34,8 @@ class UnsavedTail {
 
   /// Checks the topic against the checkpoint, and searches what follows that. Returns the
   /// partitions that must be synced before the next checkpoint is saved.
-  [[nodiscard]] Result<std::vector<PartitionId>> add_target(const TopicInfo& topic);
+  [[nodiscard]] Result<std::vector<PartitionId>> add_target(const TopicInfo& topic,
+                                                            Receipt receipt);
   /// The producers whose committed transactions that search has passed.
   [[nodiscard]] std::set<std::int64_t> take_committers() { return std::exchange(committers_, {}); }
   /// Instead of that on a cluster: searches what follows TargetProgress::unsaved.
@@ -105,7 +106,8 @@ class UnsavedTail {
   };
 
   using Bounds = std::map<PartitionId, StoredBatches::Bounds>;
-  [[nodiscard]] Result<void> check_ends(const TopicInfo& topic, const Bounds& bounds);
+  [[nodiscard]] Result<void> check_ends(const TopicInfo& topic, const Bounds& bounds,
+                                        Receipt receipt);
   [[nodiscard]] Result<void> find_remains(const TopicInfo& topic, const Bounds& bounds,
                                           TargetLoss& loss);
   [[nodiscard]] Result<void> scan(const TopicInfo& topic, PartitionId number, Offset from,

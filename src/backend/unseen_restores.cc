@@ -11,6 +11,14 @@ std::string seen_key(const RestoredEnds& restore) {
 
 }  // namespace
 
+void warn_of_unchecked_record(const ResumeFile& file, const TopicPartition& at) {
+  file.reporter().warning(
+      fmt::format("cannot tell whether {}-{} was restored, because the last record that '{}' has "
+                  "stored there is gone",
+                  at.topic, at.partition.value(), file.options.path),
+      {"if it was, records may be missing; a new resume file stores everything again"});
+}
+
 UnseenRestores::UnseenRestores(ResumeFile& file, Restores all) : unseen_(std::move(all)) {
   std::erase_if(unseen_, [&](const RestoredEnds& r) { return file.remembers(seen_key(r)); });
 }

@@ -9,6 +9,15 @@
 
 namespace spool {
 
+/// What the target itself has kept of a job's progress: a directory in `spool.receipts`, and a
+/// cluster in the state of the transactional id. It shows a restore that has left no note.
+enum class Receipt : std::uint8_t { kCurrent, kEarlier, kNone };
+
+/// The evidence of a loss if the record can no longer be compared, and Receipt::kEarlier.
+inline constexpr const char* kEarlierReceipt = "was restored from a backup that is older than that";
+/// The same with Receipt::kNone, unless the log ends where the job has left it.
+void warn_of_unchecked_record(const ResumeFile& file, const TopicPartition& at);
+
 class UnseenRestores {
  public:
   UnseenRestores() = default;

@@ -14,6 +14,7 @@
 #include "log/segment.h"
 #include "log/walk.h"
 #include "store/log_dir.h"
+#include "store/restores.h"
 #include "store/staged_update.h"
 #include "store/startup_defaults.h"
 
@@ -176,7 +177,7 @@ bool is_disposable(std::string_view name) {
   constexpr auto kDisposable = std::to_array<std::string_view>(
       {kManifestFile, "spool.offsets", "spool.reserve", "spool.groups", "spool.producer-ids",
        "spool.cluster-id", "spool.server", "spool.sock", "spool.undo.lock", "spool.earlier",
-       kCleanerCheckpoint, kStartupDefaultsFile});
+       kReceiptsFile, kCleanerCheckpoint, kStartupDefaultsFile});
   return std::ranges::count(kDisposable, name) > 0;
 }
 

@@ -28,7 +28,7 @@ RestoreWatch::Stamp RestoreWatch::stamp_of(const std::string& path) {
   return {static_cast<std::int64_t>(st.st_ino), st.st_ctim.tv_sec, st.st_ctim.tv_nsec};
 }
 
-void RestoreWatch::add(const TopicInfo& topic) {
+Receipt RestoreWatch::add(const TopicInfo& topic) {
   on_node_ = is_cluster_node(store_.env());
   topics_.insert_or_assign(topic.name, topic);
   for (const PartitionId partition : topic.partitions) {
@@ -37,6 +37,7 @@ void RestoreWatch::add(const TopicInfo& topic) {
                             : store_.place(topic, partition).dir;
     watched.checked = watched.polled = stamp_of(watched.path);
   }
+  return receipts_.open(topic.name, file_.target());
 }
 
 bool RestoreWatch::has_unseen_restore(const std::string& topic) {
@@ -57,16 +58,17 @@ Result<void> RestoreWatch::check(const TopicPartition& at) {
   // The next append reports a deleted or unreadable topic, unless it is restored by then.
   const auto view = view_partition(store_.env(), place);
   if (!view || (place.confirm && !place.confirm())) return {};
-  if (has_unseen_restore(at.topic)) return fail(restored_under_run(at));
+  if (has_unseen_restore(at.topic) || receipts_.recheck(at.topic) != Receipt::kCurrent)
+    return fail(restored_under_run(at));
   // A replica's files show only what is replicated. If the log is short, the next append tells.
   if (on_node_ && view->log_end < tail_.end_of(at).offset) return {};
   DirectoryBatches log(store_);
   // From the local start, because a producer must not depend on a tiered store.
-  const auto how =
+  const auto loss =
       evidence_of_loss(log, topic, at.partition,
                        {view->local_start, view->log_end, place.dense_now()}, tail_.end_of(at));
-  if (how && !how->empty()) return fail(restored_under_run(at));
-  if (how) watched->second.checked = stamp;
+  if (loss && !loss->how.empty()) return fail(restored_under_run(at));
+  if (loss) watched->second.checked = stamp;
   return {};
 }
 
@@ -80,6 +82,10 @@ Result<void> RestoreWatch::check_appended(const TopicPartition& at, Offset base)
 Result<void> RestoreWatch::check_all() {
   for (const auto& [at, watched] : watched_)
     TRY(check(at));
+  // A snapshot that is rolled back may leave a folder's stamp as it was.
+  for (const auto& [name, topic] : topics_)
+    if (receipts_.recheck(name) == Receipt::kEarlier)
+      return fail(Errc::kProducerLost, fmt::format("topic '{}' was restored", name));
   return {};
 }
 

@@ -53,7 +53,7 @@ Result<void> move_to_cluster(ResumeFile& file, TargetLog& log,
   TRY(settle_by_markers(log, file, targets));
   UnsavedTail tail(log, file, true);
   for (const TopicInfo& topic : targets)
-    TRY(tail.add_target(topic));
+    TRY(tail.add_target(topic, Receipt::kNone));
   for (const TopicInfo& topic : targets)
     TRY(warn_of_later_transactions(file, log, topic));
   TargetProgress& point = file.target();

@@ -24,6 +24,11 @@ constexpr int kOthersPollMs = 20;
 
 using Edge = TargetLog::Edge;
 
+/// How many offsets the job itself takes beyond the end of its checkpoint.
+int marker_offsets(const ResumeFile& file) {
+  return file.options.at_least_once ? 0 : 1;
+}
+
 }  // namespace
 
 std::int32_t timeout_after(std::int64_t commits) {
@@ -112,12 +117,39 @@ Result<bool> ResumeChecks::read_outcome() {
   return answer == ResumeFile::Answer::kSkip;
 }
 
-/// The evidence that a partition has lost the last committed record; empty if there is none.
-Result<std::string> ResumeChecks::loss_in(const TopicPartition& at, const TargetProgress::End& end,
-                                          Offset start, const TargetProgress::End& now,
-                                          Offset stable, const UnseenRestores& unseen) {
+Result<Receipt> ResumeChecks::read_receipt() {
+  const ResumeState& state = file_.state();
+  TRY_ASSIGN(const auto latest, describe());
+  if (!latest) return Receipt::kNone;
+  if (unknown_commits(*latest)) return Receipt::kCurrent;
+  if (latest->producer.id != state.producer_id || state.producer_epoch == kUnknownEpoch)
+    return Receipt::kNone;
+  const bool lacks_commit = latest->producer.epoch == state.producer_epoch && state.commits > 0 &&
+                            latest->timeout_ms == timeout_after(*state.commits - 1);
+  return lacks_commit || latest->producer.epoch < state.producer_epoch ? Receipt::kEarlier
+                                                                       : Receipt::kNone;
+}
+
+/// For one that could not be compared, without a receipt. Each is reported once.
+void ResumeChecks::doubt_witness(const TopicPartition& at, Witness& witness) {
+  if (may_read_) {
+    if (std::exchange(witness.value, kUnknownRecord) != kUnknownRecord &&
+        doubted_.insert(at.topic).second)
+      warn_of_unchecked_record(file_, at);
+  } else if (file_.options.at_least_once) {  // otherwise search_later_commits() says so
+    file_.advise_once("unverified",
+                      fmt::format("topic '{}' has other writers and may not be read, so a restore "
+                                  "of it can go unnoticed",
+                                  at.topic));
+  }
+}
+
+/// Whether a partition has lost the last committed record.
+Result<LossEvidence> ResumeChecks::loss_in(const TopicPartition& at, const TargetProgress::End& end,
+                                           Offset start, const TargetProgress::End& now,
+                                           Offset stable, const UnseenRestores& unseen) {
   const Offset last = end.last ? end.last->offset : end.offset - 1;
-  if (now.offset <= last) return fmt::format("now ends at {}", now.offset.value());
+  if (now.offset <= last) return LossEvidence{fmt::format("now ends at {}", now.offset.value())};
   if (may_read_ && end.last && end.last->value != kUnknownRecord && last >= start) {
     auto record = log_.record_at(at, last, last < stable);
     const bool hidden = last < stable && record && !*record;
@@ -126,16 +158,24 @@ Result<std::string> ResumeChecks::loss_in(const TopicPartition& at, const Target
     if (may_read_) TRY(record);
     // A backup may have the records of a transaction, but not its commit.
     if (record && *record == end.last->value)
-      return hidden ? fmt::format("the transaction of offset {} is aborted", last.value()) : "";
-    if (record && *record) return fmt::format("offset {} now has another record", last.value());
+      return LossEvidence{
+          hidden ? fmt::format("the transaction of offset {} is aborted", last.value()) : ""};
+    if (record && *record)
+      return LossEvidence{fmt::format("offset {} now has another record", last.value())};
   }
-  if (std::string how = unseen.loss_of(at.partition, last); !how.empty()) return how;
-  if (end.leader_epoch < Epoch(0) || now.leader_epoch < Epoch(0)) return std::string();
-  if (now.leader_epoch < end.leader_epoch)
-    return fmt::format("its leader epoch went back from {} to {}", end.leader_epoch.value(),
-                       now.leader_epoch.value());
-  if (now.leader_epoch == end.leader_epoch) return std::string();
-  TRY_ASSIGN(const auto kept, log_.end_of_epoch(at, end.leader_epoch));
+  std::string how = unseen.loss_of(at.partition, last);
+  if (how.empty()) {
+    TRY_ASSIGN(how, loss_by_epochs(at, last, end.leader_epoch, now.leader_epoch));
+  }
+  return LossEvidence{how, how.empty() && end.last};
+}
+
+Result<std::string> ResumeChecks::loss_by_epochs(const TopicPartition& at, Offset last, Epoch saved,
+                                                 Epoch now) {
+  if (saved < Epoch(0) || now < Epoch(0) || now == saved) return std::string();
+  if (now < saved)
+    return fmt::format("its leader epoch went back from {} to {}", saved.value(), now.value());
+  TRY_ASSIGN(const auto kept, log_.end_of_epoch(at, saved));
   if (!kept || *kept > last) return std::string();
   return fmt::format("a later leader truncated it to {}", kept->value());
 }
@@ -156,7 +196,12 @@ Result<std::map<TopicPartition, Offset>> ResumeChecks::expect_witnesses(
   return stable;
 }
 
-Result<void> ResumeChecks::check_after_outage() {
+Result<void> ResumeChecks::check_after_outage(const std::vector<remote::Stored>& stored,
+                                              Receipt receipt) {
+  doubted_.clear();
+  std::map<TopicPartition, std::int64_t> ours;
+  for (const remote::Stored& s : stored)
+    ours[s.at] += s.records;
   TRY_ASSIGN(const auto ends, log_.offsets(partitions(), Edge::kEnd));
   for (const auto& [at, end] : ends) {
     if (at.partition != PartitionId(0)) continue;
@@ -168,9 +213,13 @@ Result<void> ResumeChecks::check_after_outage() {
   const auto check = [&]() -> Result<void> {
     for (const auto& [at, end] : file_.state().done.target.ends) {
       if (!end.last || !ends.contains(at)) continue;
-      TRY_ASSIGN(const std::string how, loss_in(at, end, starts_[at], {ends.at(at)}, stable[at]));
-      if (!how.empty())
-        return fail(Errc::kProducerLost, fmt::format("{}: {}", remote::name_of(at), how));
+      TRY_ASSIGN(const LossEvidence loss, loss_in(at, end, starts_[at], {ends.at(at)}, stable[at]));
+      if (!loss.how.empty())
+        return fail(Errc::kProducerLost, fmt::format("{}: {}", remote::name_of(at), loss.how));
+      if (auto& witness = file_.target().ends[at].last;
+          witness && loss.uncompared && receipt == Receipt::kNone &&
+          ends.at(at) > end.offset + ours[at] + marker_offsets(file_))
+        doubt_witness(at, *witness);
     }
     return {};
   };
@@ -194,22 +243,32 @@ Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
   may_read_ = true;
   TRY_ASSIGN(auto stable, expect_witnesses(partitions));
   TargetLoss loss{topic.name};
+  std::optional<Receipt> receipt;
   for (const auto& [at, offset] : ends) {
     TargetProgress::End& now = ends_[at] = {offset};
     if (epochs.contains(at)) now.leader_epoch = epochs.at(at);
     const auto saved = file_.target().ends.find(at);
     if (saved == file_.target().ends.end() || (!saved->second.last && !file_.state().legacy))
       continue;
-    const TargetProgress::End& end = saved->second;
-    TRY_ASSIGN(const std::string how, loss_in(at, end, starts_.at(at), now, stable[at], unseen));
-    if (how.empty()) {
+    TargetProgress::End& end = saved->second;
+    TRY_ASSIGN(LossEvidence found, loss_in(at, end, starts_.at(at), now, stable[at], unseen));
+    // The note of a restore says exactly what was lost.
+    if (found.uncompared && unseen.empty()) {
+      if (!receipt) {
+        TRY_ASSIGN(receipt, read_receipt());
+      }
+      if (receipt == Receipt::kEarlier) found.how = kEarlierReceipt;
+      if (receipt == Receipt::kNone && offset > end.offset + marker_offsets(file_))
+        doubt_witness(at, *end.last);
+    }
+    if (found.how.empty()) {
       now.last = end.last;
       continue;
     }
     TRY_ASSIGN(const ResumeFile::Answer answer,
-               file_.accept_loss(at, end.last ? end.last->offset + 1 : end.offset, how));
+               file_.accept_loss(at, end.last ? end.last->offset + 1 : end.offset, found.how));
     if (answer == ResumeFile::Answer::kResend) loss.ends[at.partition] = offset;
-    saved->second.offset = std::min(end.offset, offset);
+    end.offset = std::min(end.offset, offset);
   }
   log_.expect_nothing();
   if (!loss.ends.empty()) return rewind_job(file_, loss);
@@ -220,8 +279,8 @@ Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
 Result<bool> ResumeChecks::survived(const TopicPartition& at, const TargetProgress::End& committed,
                                     const TargetProgress::End& sent, Epoch sent_under) {
   if (committed.last) {
-    TRY_ASSIGN(const std::string how, loss_in(at, committed, Offset(0), sent, Offset(0)));
-    if (!how.empty()) return false;
+    TRY_ASSIGN(const LossEvidence loss, loss_in(at, committed, Offset(0), sent, Offset(0)));
+    if (!loss.how.empty()) return false;
   }
   if (sent_under == sent.leader_epoch) return true;
   // The last record proves nothing: a new leader may have taken it after losing earlier ones.

@@ -250,7 +250,12 @@ Result<void> ResumingProducer::note_stored() {
   };
   TRY(check_ends());
   if (log_->take_reconnected()) {
-    TRY(checks_->check_after_outage());
+    // A restored coordinator would have refused an epoch that follows the last commit.
+    const ResumeState& state = resume_->state();
+    const bool follows = transacts() && sender_->has_epoch_per_transaction() &&
+                         producer_.id == state.producer_id &&
+                         (!committed_ || producer_.epoch > state.producer_epoch);
+    TRY(checks_->check_after_outage(stored, follows ? Receipt::kCurrent : Receipt::kNone));
     TRY(check_ends());  // a leader may have changed while that check waited
   }
   for (const TopicPartition& at : written) {

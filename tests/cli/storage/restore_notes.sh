@@ -37,6 +37,11 @@ fresh() {
 back_up() {
 	rm -rf backup
 	spool topics backup -q -d "$D" backup
+	tar -C "$D" -cf backup.tar .
+}
+untar() {
+	rm -r "${D:?}"/*
+	tar -C "$D" -xf backup.tar
 }
 restore() {
 	spool topics delete -d "$D" t -y -q
@@ -72,7 +77,7 @@ expect_noticed() {
 
 for served in false true; do
 	for way in 'restore compact --lines' 'restore trim --transaction' 'copy_back compact --transaction' \
-		'restore_twice compact --lines'; do
+		'restore_twice compact --lines' 'untar compact --lines' 'untar trim --transaction'; do
 		# shellcheck disable=SC2086  # a list of words
 		set -- $way
 		fresh
@@ -95,20 +100,43 @@ for served in false true; do
 	done
 
 	# The backup has everything.
-	fresh
-	load
-	back_up
-	restore
-	for _ in 1 2; do
-		trim
-		deliver 1
+	for way in restore untar; do
+		fresh
 		load
-		expect_ok
+		back_up
+		"$way"
+		for _ in 1 2; do
+			trim
+			deliver 1
+			load
+			expect_ok
+		done
 	done
 done
 
+# Without a receipt: the job changes sides, or has no transactions.
+for way in 'false true --lines' 'true false --lines' 'true true --at-least-once'; do
+	# shellcheck disable=SC2086  # a list of words
+	set -- $way
+	served=$1
+	fresh
+	load "$3"
+	back_up
+	deliver 2
+	load "$3"
+	untar
+	compact
+	served=$2
+	load "$3"
+	expect_err_has 'cannot tell whether t-0 was restored'
+	compact
+	load "$3"
+	expect_ok
+done
+
 # A running load.
-for served in false true; do
+for way in false:restore true:restore false:untar true:untar; do
+	served=${way%:*}
 	fresh
 	load
 	back_up
@@ -121,7 +149,7 @@ for served in false true; do
 	eventually 30 grep -q '^count 2$' state
 	eventually 30 idle "$running"
 	if "$served"; then stop_broker; else freeze "$running"; fi
-	restore
+	"${way#*:}"
 	compact
 	! "$served" || serve_cluster "$D"
 	kill -CONT "$running"
@@ -201,6 +229,11 @@ load
 trim
 cp "${script%.sh}.restored" "$D/spool.restored"
 load
+expect_noticed
+
+# Version 1 of the receipts, with a job whose second run they lack.
+tar -xzf "${script%.sh}.tar.gz"
+run spool replay s --to-topic t --speed max --resume receipts/state -d receipts/log
 expect_noticed
 
 # A restored resume file, once the records of the later run are gone.
