@@ -53,8 +53,6 @@ class IdentityDecision {
   }
 
   [[nodiscard]] bool is_backup(const FoundFile& found) const;
-  [[nodiscard]] bool is_packed_rotation(const FoundFile& found, const std::string& path,
-                                        const FileVersion& copy) const;
   [[nodiscard]] bool may_be_renamed(const TrackedFile& file, const FoundFile& found) const;
   [[nodiscard]] Result<void> match_identities();
   [[nodiscard]] Result<void> leave_unpacking();
@@ -117,17 +115,6 @@ bool IdentityDecision::is_backup(const FoundFile& found) const {
   const std::string_view base = backup_base(found.path);
   return is_backup_of(found.path, base) && !found.literal &&
          (snapshot_.named(base) != nullptr || !homes_.with(base).empty());
-}
-
-/// Whether the times fit a rotator that has copied a log to `path`, and packed that into `found`.
-bool IdentityDecision::is_packed_rotation(const FoundFile& found, const std::string& path,
-                                          const FileVersion& copy) const {
-  const auto is_log = [&](const std::string& home) { return !homes_.with(home).empty(); };
-  // A rename would have advanced the ctime.
-  return is_backdated(found, copy) && is_no_later(ctime_of(copy), copy.modified_ns) &&
-         unpacked_name(path) == path &&
-         (snapshot_.log_of(found.path) != nullptr ||
-          std::ranges::any_of(rotation_homes(path), is_log));
 }
 
 /// Without a birth time, a new file may have got the inode of a deleted one.
@@ -298,19 +285,14 @@ TrackedVerdict::Reason IdentityDecision::may_continue(const LostFile& lost, cons
   Reason reason = kinship(lost, found, unpacked_.contains(&found));
   // An unpacked file gets the time of its archive last, if at all.
   if (const FoundFile* const archive = find_archive(found, snapshot_);
-      archive != nullptr && reason == Reason::kNone) {
-    FoundFile dated = found;
-    dated.version.modified_ns = archive->version.modified_ns;
-    reason = kinship(lost, dated, true);
-  }
+      archive != nullptr && reason == Reason::kNone)
+    reason = kinship(lost, dated_as(found, archive->version), true);
   const TrackedFile& f = *lost.file;
   const bool truncated = lost.was_at_home() && verdict_of(f).loss == Loss::kOverwritten;
   if (reason == Reason::kNone && !f.gone() &&
-      (truncated ? is_packed_log(found, f) : is_packed_rotation(found, f.path, f.version))) {
-    FoundFile dated = found;
-    dated.version.modified_ns = f.version.modified_ns;
-    reason = kinship(lost, dated);
-  }
+      (truncated ? is_packed_log(found, f)
+                 : is_packed_rotation(found, f.path, f.version, homes_, snapshot_)))
+    reason = kinship(lost, dated_as(found, f.version));
   return reason == wanted || (reason == Reason::kPacked && wanted == Reason::kRotation)
              ? reason
              : Reason::kNone;
@@ -519,8 +501,9 @@ Result<bool> IdentityDecision::judge_copy(FoundVerdict& verdict, const FoundFile
   if (copy->whole || !copy->sealed) {
     // A packer sets the time last. Within one clock tick, either file may have been made first.
     TRY_ASSIGN(const bool packing, evidence_.is_being_written(found));
-    const bool rotated = is_packed_rotation(found, original.path, original.version) &&
-                         is_before(birth_of(original.version), birth_of(found.version));
+    const bool rotated =
+        is_packed_rotation(found, original.path, original.version, homes_, snapshot_) &&
+        is_before(birth_of(original.version), birth_of(found.version));
     const bool doubtful =
         copy->sealed && !packing && !rotated && !has_same_time(found.version, original.version);
     pass_over(found, doubtful ? Why::kSameText : Why::kCopy, original.path);
@@ -555,7 +538,8 @@ Result<bool> IdentityDecision::judge_packed_copy(FoundVerdict& verdict) {
     if (!begun && (!packed || (found.named() && !original->named()))) continue;
     // A log that was packed is followed by a new one under the old name, and a packed one may stay
     // from the rotation before.
-    if (packed ? predates(found, *original) && !is_packed_rotation(found, name, original->version)
+    if (packed ? predates(found, *original) &&
+                     !is_packed_rotation(found, name, original->version, homes_, snapshot_)
                : owner->home == found.path && !has_same_time(found.version, original->version))
       continue;
     TRY_ASSIGN(const bool copy, judge_copy(verdict, *original));

@@ -61,6 +61,11 @@ std::string_view nearest_log(std::string_view name, const std::set<std::string_v
   return out;
 }
 
+bool is_backdated(const FoundFile& found, const FileVersion& original) {
+  return unpacked_name(found.path) != found.path && is_older(found.version, original) &&
+         is_no_later(ctime_of(original), birth_of(found.version));
+}
+
 }  // namespace
 
 bool LostFile::was_at_home() const {
@@ -170,13 +175,23 @@ bool predates(const FoundFile& found, const FoundFile& original) {
          is_before(found.version.modified_ns, birth_of(v)) && !has_same_time(found.version, v);
 }
 
-bool is_backdated(const FoundFile& found, const FileVersion& original) {
-  return unpacked_name(found.path) != found.path && is_older(found.version, original) &&
-         is_no_later(ctime_of(original), birth_of(found.version));
-}
-
 bool is_packed_log(const FoundFile& found, const TrackedFile& log) {
   return is_backdated(found, log.version) && is_no_later(log.since_ns, found.version.modified_ns);
+}
+
+bool is_packed_rotation(const FoundFile& found, std::string_view path, const FileVersion& copy,
+                        const HomeIndex& homes, const FileSnapshot& snapshot) {
+  const auto is_log = [&](const std::string& home) { return !homes.with(home).empty(); };
+  // A rename would have advanced the ctime.
+  return is_backdated(found, copy) && is_no_later(ctime_of(copy), copy.modified_ns) &&
+         unpacked_name(path) == path &&
+         (snapshot.log_of(found.path) != nullptr ||
+          std::ranges::any_of(rotation_homes(path), is_log));
+}
+
+FoundFile dated_as(FoundFile found, const FileVersion& other) {
+  found.version.modified_ns = other.modified_ns;
+  return found;
 }
 
 TrackedVerdict::Reason kinship(const LostFile& lost, const FoundFile& found, bool was_archive) {

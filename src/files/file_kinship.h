@@ -34,11 +34,17 @@ enum class TimePrecision : std::uint8_t {
 /// Whether `found` was last written before `original` was made, and so is no copy of it. That does
 /// not show if a sender has set the original's time.
 [[nodiscard]] bool predates(const FoundFile& found, const FoundFile& original);
-/// Whether `found` was packed after the last change of a file, although its mtime is earlier. After
-/// copytruncate, logrotate gives it the mtime that the log had when the rotation began.
-[[nodiscard]] bool is_backdated(const FoundFile& found, const FileVersion& original);
-/// The same for a log that was truncated, unless `found` is from before the job.
+
+// After copytruncate, logrotate gives a packed file the mtime that the log had when the rotation
+// began. Only its birth shows that it was made later.
+/// Whether the times say so for a log that was truncated.
 [[nodiscard]] bool is_packed_log(const FoundFile& found, const TrackedFile& log);
+/// The same for the plain copy of a log at `path`.
+[[nodiscard]] bool is_packed_rotation(const FoundFile& found, std::string_view path,
+                                      const FileVersion& copy, const HomeIndex& homes,
+                                      const FileSnapshot& snapshot);
+/// With the mtime of `other`.
+[[nodiscard]] FoundFile dated_as(FoundFile found, const FileVersion& other);
 
 /// A tracked file that has lost its identity.
 struct LostFile {
