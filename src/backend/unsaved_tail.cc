@@ -7,6 +7,8 @@
 #include <fmt/format.h>
 
 #include "backend/original_file.h"
+#include "backend/receipt_key.h"
+#include "backend/transactional_id.h"
 #include "base/check.h"
 #include "record/marker.h"
 
@@ -24,6 +26,13 @@ std::int32_t sequence_of(Offset offset) {
 std::int32_t last_sequence_in(const BatchHeader& h) {
   return static_cast<std::int32_t>((std::int64_t{h.base_sequence} + h.last_offset_delta) &
                                    INT32_MAX);
+}
+
+/// Beyond a checkpoint whose witness is gone. If that has expired, the job's own marker may follow.
+bool has_other_records(const StoredBatches::Bounds& log, const TargetProgress::End& end,
+                       std::int64_t job) {
+  const bool plain = (static_cast<std::int64_t>(end.last->value) & ~kSourceIdBits) == job;
+  return log.end > end.offset + (!plain && log.start >= end.offset ? 1 : 0);
 }
 
 std::string thinned_warning(const TopicPartition& at, Offset from) {
@@ -104,6 +113,8 @@ Result<void> UnsavedTail::check_ends(const TopicInfo& topic, const Bounds& bound
   TargetLoss loss{topic.name};
   TRY_ASSIGN(Restores restores, log_.restores(topic.name));
   const UnseenRestores unseen(file_, std::move(restores));
+  const std::int64_t job = directory_job(file_.state());
+  bool has_lost = false;
   std::optional<TopicPartition> unchecked;
   auto& ends = file_.target().ends;
   for (auto next = ends.lower_bound({topic.name, PartitionId(0)});
@@ -117,13 +128,12 @@ Result<void> UnsavedTail::check_ends(const TopicInfo& topic, const Bounds& bound
       TRY_ASSIGN(const LossEvidence found,
                  evidence_of_loss(log_, topic, at.partition, log->second, end, unseen));
       how = found.uncompared && receipt == Receipt::kEarlier ? kEarlierReceipt : found.how;
-      // The job's own marker may follow a record that has expired.
-      const int marker = log->second.start >= end.offset ? 1 : 0;
-      if (found.uncompared && log->second.end > end.offset + marker) unchecked = at;
+      if (found.uncompared && has_other_records(log->second, end, job)) unchecked = at;
     }
     if (how.empty()) continue;
     const Offset reached = std::max(end.offset, end.last ? end.last->offset + 1 : Offset(0));
     TRY_ASSIGN(const ResumeFile::Answer answer, file_.accept_loss(at, reached, how));
+    if (!std::exchange(has_lost, true)) retire_receipt(file_, job, topic.name);
     const Offset now = exists ? log->second.end : Offset(0);
     if (answer == ResumeFile::Answer::kResend) loss.ends[at.partition] = now;
     end = {std::min(end.offset, now)};

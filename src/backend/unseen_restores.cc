@@ -16,7 +16,9 @@ void warn_of_unchecked_record(const ResumeFile& file, const TopicPartition& at) 
       fmt::format("cannot tell whether {}-{} was restored, because the last record that '{}' has "
                   "stored there is gone",
                   at.topic, at.partition.value(), file.options.path),
-      {"if it was, records may be missing; a new resume file stores everything again"});
+      {"if nobody has restored it, nothing is wrong",
+       "otherwise records may be missing; a new resume file stores all that the arguments name, so "
+       "name any rotated files too"});
 }
 
 UnseenRestores::UnseenRestores(ResumeFile& file, Restores all) : unseen_(std::move(all)) {

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/receipt_key.h"
 #include "backend/transactional_id.h"
 #include "base/text_file.h"
 #include "log/cluster_member.h"
@@ -15,7 +16,6 @@ constexpr std::size_t kReceiptsReadBytes = std::size_t{32} << 10;
 constexpr std::string_view kReceiptsHeader = "spool receipts 1               \n";
 static_assert(kReceiptsHeader.size() == kReceiptBytes);
 constexpr std::uint64_t kReceiptMax = 999'999'999'999'999'999;
-constexpr int kUnusedKeyBits = 16;
 
 /// It grows with every record that the job stores in the topic, and with no other.
 std::uint64_t sum_of_last_offsets(const TargetProgress& checkpoint, const std::string& topic) {
@@ -25,6 +25,10 @@ std::uint64_t sum_of_last_offsets(const TargetProgress& checkpoint, const std::s
     if (const auto& last = end->second.last)
       sum = std::min(sum + static_cast<std::uint64_t>(last->offset.value()) + 1, kReceiptMax);
   return sum;
+}
+
+std::string written_fact(std::string_view line_start) {
+  return fmt::format("receipt:{}", take_field(line_start));
 }
 
 /// Empty if the file cannot be read.
@@ -38,12 +42,11 @@ std::string read_receipts(File& file, std::int64_t at, std::size_t bytes) {
 
 }  // namespace
 
-Receipts::Receipts(const LogEnv& env, const ResumeFile& file)
+Receipts::Receipts(const LogEnv& env, ResumeFile& file)
     : env_(env),
+      resume_(file),
       path_(join_path(env.root, kReceiptsFile)),
-      job_(directory_job(file.state())),
-      wanted_(file.options.is_users),
-      reporter_(file.reporter()) {}
+      job_(directory_job(file.state())) {}
 
 /// Sets Line::at, which a restore may have changed.
 std::optional<std::uint64_t> Receipts::find(File& file, Line& line) {
@@ -73,12 +76,18 @@ Receipt Receipts::compare(Line& line, std::uint64_t expected) const {
 }
 
 Receipt Receipts::open(const std::string& topic, const TargetProgress& saved) {
-  if (!wanted_) return Receipt::kNone;
+  if (!resume_.options.is_users) return Receipt::kNone;  // temporary jobs would fill the file
   const std::lock_guard guard(mutex_);
   Line& line = lines_[topic];
-  line.key =
-      fmt::format("{:012x} ", record_checksum(topic, std::to_string(job_)) >> kUnusedKeyBits);
-  return compare(line, sum_of_last_offsets(saved, topic));
+  line.key = receipt_key(resume_, job_, topic) + ' ';
+  const Receipt found = compare(line, sum_of_last_offsets(saved, topic));
+  if (line.at || !resume_.remembers(written_fact(line.key)) || is_cluster_node(env_)) return found;
+  // The directory is from before the job's first receipt, unless a backup has left that out.
+  const auto file = env_.fs.open(path_, OpenMode::kRead, 0);
+  return (file || file.error().code == Errc::kNotFound) &&
+                 UnseenRestores(resume_, read_restores(env_, topic)).empty()
+             ? Receipt::kEarlier
+             : Receipt::kNone;
 }
 
 Receipt Receipts::recheck(const std::string& topic) {
@@ -104,6 +113,7 @@ Result<void> Receipts::store(const Reached& reached) {
   for (const auto& [topic, value] : reached) {
     Line& line = lines_.at(topic);
     if (line.written == value) continue;
+    line.key = receipt_key(resume_, job_, topic) + ' ';
     if (!file) {
       TRY_ASSIGN(file, env_.fs.open(path_, OpenMode::kCreate, env_.file_mode));
     }
@@ -122,6 +132,7 @@ Result<void> Receipts::store(const Reached& reached) {
       changed = true;
     }
     line.written = value;
+    resume_.remember(written_fact(line.key));
   }
   guard.unlock();
   if (changed) TRY(file->sync());
@@ -131,8 +142,13 @@ Result<void> Receipts::store(const Reached& reached) {
 void Receipts::write(const Reached& reached) {
   const auto stored = store(reached);
   const std::lock_guard guard(mutex_);
-  if (!stored && !std::exchange(warned_, true))
-    reporter_.warning("a later run may suspect a restore: " + stored.error().message());
+  if (stored) return;
+  for (auto& [topic, line] : lines_) {
+    if (line.at || line.written) retire_receipt(resume_, job_, topic);
+    line = {};
+  }
+  if (!std::exchange(warned_, true))
+    resume_.reporter().warning("a later run may suspect a restore: " + stored.error().message());
 }
 
 }  // namespace spool

@@ -15,8 +15,8 @@ namespace spool {
 /// Of one job. Thread-safe.
 class Receipts {
  public:
-  /// Borrows `env`.
-  Receipts(const LogEnv& env, const ResumeFile& file);
+  /// Borrows both.
+  Receipts(const LogEnv& env, ResumeFile& file);
 
   /// Compares the topic's receipt with a checkpoint. Later receipts include this topic.
   [[nodiscard]] Receipt open(const std::string& topic, const TargetProgress& saved);
@@ -40,10 +40,9 @@ class Receipts {
   [[nodiscard]] Result<void> store(const Reached& reached);
 
   const LogEnv& env_;
+  ResumeFile& resume_;
   const std::string path_;
   const std::int64_t job_;
-  const bool wanted_;  ///< a temporary resume file would only fill the file
-  const Reporter reporter_;
   std::mutex mutex_;  ///< guards what follows
   std::map<std::string, Line> lines_;
   bool warned_ = false;

@@ -222,6 +222,50 @@ compact
 load
 expect_noticed
 
+# A skipped loss leaves the job with less than the backup's receipt, which must not cover the next.
+fresh
+spool topics alter -d "$D" t --partitions 4 -q >/dev/null
+seq -f %g:x 100 500 >>in
+load
+back_up
+for key in 2 3; do
+	deliver "$key"
+	load
+	expect_ok
+	untar
+	for _ in 1 2; do seq -f %g:y $((key * key * 500)) | spool produce -d "$D" t -K: -q; done
+	compact
+	load --skip-doubtful
+	expect_err_has 'was restored from'
+done
+
+# The copy is older than the job.
+fresh
+back_up
+load
+untar
+compact
+load
+expect_noticed
+
+# A receipt that could not be written is no evidence of a restore.
+fresh
+load
+start spool produce t in -K: --resume state -f -d "$D" 2>said
+deliver 1
+eventually 30 grep -q '^count 2$' state
+mv "$D/spool.receipts" receipts.old
+mkdir "$D/spool.receipts"
+deliver 1
+eventually 30 grep -q '^count 3$' state
+kill "$pid"
+finish "$pid" 30
+rmdir "$D/spool.receipts"
+mv receipts.old "$D/spool.receipts"
+spool topics trim -d "$D" t -o 3 -y -q >/dev/null
+load
+expect_ok
+
 # Version 1 of the note.
 fresh
 deliver 1
