@@ -26,6 +26,7 @@ struct CommitRow {
 struct CommitTopic {
   Uuid id;
   std::string name;  ///< as the request has it
+  std::optional<Uuid> found_id;
   std::vector<CommitRow> rows;
 };
 struct Commit {
@@ -60,10 +61,15 @@ void write(const Context& context, const std::shared_ptr<Commit>& commit) {
     if (context.broker.groups().removed_members().is_fenced(context, commit->group))
       commit->fail_all(ErrorCode::kUnknownMemberId);
     std::vector<OffsetChange> changes;
-    for (const CommitTopic& t : commit->topics)
-      for (const CommitRow& r : t.rows)
+    for (CommitTopic& t : commit->topics) {
+      // So may a deletion, and the offset would apply to the next topic of that name.
+      const bool deleted = t.found_id && !context.broker.topics().find(*t.found_id);
+      for (CommitRow& r : t.rows) {
+        if (deleted && r.error == ErrorCode::kNone) r.error = ErrorCode::kUnknownTopicOrPartition;
         if (r.error == ErrorCode::kNone)
           changes.push_back(context.broker.groups().witnessed(r.change, *r.partition));
+      }
+    }
     const bool raise = !changes.empty() && commit->by_stranger &&
                        context.broker.groups().must_raise(commit->group);
     if (changes.empty()) return answer(context, *commit);
@@ -336,6 +342,7 @@ void handle(const Context& context, const kafka::OffsetCommitRequest& request) {
     rows.name = t.name;
     const auto [topic, missing] = by_id ? access_topic(context, right::kReadTopic, t.topic_id)
                                         : access_topic(context, right::kReadTopic, t.name);
+    if (topic) rows.found_id = topic->info.id;
     for (const auto& p : t.partitions) {
       CommitRow row;
       row.index = p.partition_index;

@@ -18,6 +18,7 @@ using kafka::ErrorCode;
 struct TxnOffsetRow {
   std::int32_t index = 0;
   OffsetChange change;
+  std::optional<Uuid> topic_id;
   std::shared_ptr<Partition> partition;
   ErrorCode error = ErrorCode::kNone;
 };
@@ -63,6 +64,10 @@ void write_in_transaction(const Context& context, const TxnOffsetsPtr& commit) {
   context.broker.groups().write([context, commit] {
     if (context.broker.groups().removed_members().is_fenced(context, commit->caller.group_id))
       return answer(context, commit, ErrorCode::kUnknownMemberId);
+    commit->each([&](TxnOffsetRow& row) {
+      if (row.topic_id && !context.broker.topics().find(*row.topic_id))
+        row.error = ErrorCode::kUnknownTopicOrPartition;
+    });
     std::vector<OffsetChange> changes;
     commit->each([&](const TxnOffsetRow& row) {
       changes.push_back(context.broker.groups().witnessed(row.change, *row.partition));
@@ -153,6 +158,7 @@ void handle(const Context& context, const kafka::TxnOffsetCommitRequest& request
     for (const auto& p : t.partitions) {
       TxnOffsetRow row;
       row.index = p.partition_index;
+      if (topic.topic) row.topic_id = topic.topic->info.id;
       row.partition = topic.partition(p.partition_index);
       row.change = {{std::string(t.name), PartitionId(p.partition_index)},
                     Offset(p.committed_offset),

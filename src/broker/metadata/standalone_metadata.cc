@@ -1,6 +1,9 @@
+#include <future>
+
 #include <fmt/format.h>
 
 #include "broker/broker.h"
+#include "broker/group/group_service.h"
 #include "store/producer_ids.h"
 
 namespace spool::broker {
@@ -8,6 +11,19 @@ namespace spool::broker {
 namespace {
 
 using kafka::ErrorCode;
+
+/// Removes the offsets that were committed during the deletion; later commits are refused.
+void forget_late_offsets(Broker& broker, const std::string& topic) {
+  auto done = std::make_shared<std::promise<void>>();
+  const auto ended = done->get_future();
+  // A broker that is stopping drops the job, which ends the wait too.
+  broker.groups().write([&, done = std::move(done)] {
+    if (const auto removed = broker.offsets().remove_topic(topic); !removed)
+      broker.log(removed.error().message());
+    done->set_value();
+  });
+  ended.wait();
+}
 
 /// No other topic has this very name.
 ErrorCode code_of_create(const Error& error) {
@@ -58,8 +74,11 @@ class StandaloneMetadata final : public MetadataStore {
 
   void delete_topics(const TopicDeletions& topics) override {
     for (const auto& [status, topic] : topics)
-      if (const auto gone = broker_.topics().remove(*topic); !gone)
+      if (const auto gone = broker_.topics().remove(*topic); !gone) {
         status->refuse(kafka::error_code_of(gone.error()), gone.error().message());
+      } else {
+        forget_late_offsets(broker_, topic->info.name);
+      }
   }
 
   Result<TopicPtr> alter_topic(const std::string& name, const TopicChange& change,

@@ -387,6 +387,23 @@ def test_deleted_on_a_full_disk(root):
     server.end()
 
 
+def test_topic_deleted_during_commits(root):
+    """An offset that outlived its topic would skip the first records of the next one."""
+    log = os.path.join(root, "log")
+    server = Server(log)
+    admin, *committers = [Client(server) for _ in range(41)]
+    for _ in range(10):
+        admin.metadata("t")
+        equal(committed_offset(admin), -1)
+        equal(admin.produce("t", batch([b"0"])), (0, 0))
+        equal(error_of(admin.ask(8, 7, commit_body("t", 1))), 0)
+        waiting = [(c, c.send(8, 7, commit_body("t", 1))) for _ in range(5) for c in committers]
+        equal(error_of(admin.ask(20, 1, struct.pack(">i", 1) + string("t") + struct.pack(">i", 30000))), 0)
+        for client, request in waiting:
+            client.receive(request)
+    server.end()
+
+
 def test_deleted_during_a_commit(root):
     """Either comes first: a group is listed, and can be deleted, as long as it has an offset."""
     log = os.path.join(root, "log")
