@@ -28,13 +28,6 @@ std::int32_t last_sequence_in(const BatchHeader& h) {
                                    INT32_MAX);
 }
 
-/// Beyond a checkpoint whose witness is gone. If that has expired, the job's own marker may follow.
-bool has_other_records(const StoredBatches::Bounds& log, const TargetProgress::End& end,
-                       std::int64_t job) {
-  const bool plain = (static_cast<std::int64_t>(end.last->value) & ~kSourceIdBits) == job;
-  return log.end > end.offset + (!plain && log.start >= end.offset ? 1 : 0);
-}
-
 std::string thinned_warning(const TopicPartition& at, Offset from) {
   return fmt::format(
       "records of {}-{} from offset {} on were deleted or compacted since the interrupted run, and "
@@ -128,7 +121,7 @@ Result<void> UnsavedTail::check_ends(const TopicInfo& topic, const Bounds& bound
       TRY_ASSIGN(const LossEvidence found,
                  evidence_of_loss(log_, topic, at.partition, log->second, end, unseen));
       how = found.uncompared && receipt == Receipt::kEarlier ? kEarlierReceipt : found.how;
-      if (found.uncompared && has_other_records(log->second, end, job)) unchecked = at;
+      if (found.uncompared) unchecked = at;
     }
     if (how.empty()) continue;
     const Offset reached = std::max(end.offset, end.last ? end.last->offset + 1 : Offset(0));

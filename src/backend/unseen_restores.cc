@@ -17,8 +17,8 @@ void warn_of_unchecked_record(const ResumeFile& file, const TopicPartition& at) 
                   "stored there is gone",
                   at.topic, at.partition.value(), file.options.path),
       {"if nobody has restored it, nothing is wrong",
-       "otherwise records may be missing; a new resume file stores all that the arguments name, so "
-       "name any rotated files too"});
+       "otherwise records may be missing; a new resume file stores the whole input again, which "
+       "repeats the others, and rotated files only if you name them"});
 }
 
 UnseenRestores::UnseenRestores(ResumeFile& file, Restores all) : unseen_(std::move(all)) {

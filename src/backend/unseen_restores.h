@@ -15,7 +15,7 @@ enum class Receipt : std::uint8_t { kCurrent, kEarlier, kNone };
 
 /// The evidence of a loss if the record can no longer be compared, and Receipt::kEarlier.
 inline constexpr const char* kEarlierReceipt = "was restored from a backup that is older than that";
-/// The same with Receipt::kNone, unless the log ends where the job has left it.
+/// The same with Receipt::kNone.
 void warn_of_unchecked_record(const ResumeFile& file, const TopicPartition& at);
 
 class UnseenRestores {

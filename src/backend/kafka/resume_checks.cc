@@ -131,12 +131,14 @@ Result<Receipt> ResumeChecks::read_receipt() {
 }
 
 /// For one that could not be compared, without a receipt. Each is reported once.
-void ResumeChecks::doubt_witness(const TopicPartition& at, Witness& witness) {
+void ResumeChecks::doubt_witness(const TopicPartition& at, Witness& witness, bool grown) {
   if (may_read_) {
+    // A rare job outlives both its id and its records. Restored or not, the log would have none.
+    if (!grown && witness.offset < starts_[at]) return;
     if (std::exchange(witness.value, kUnknownRecord) != kUnknownRecord &&
         doubted_.insert(at.topic).second)
       warn_of_unchecked_record(file_, at);
-  } else if (file_.options.at_least_once) {  // otherwise search_later_commits() says so
+  } else if (grown && file_.options.at_least_once) {  // otherwise search_later_commits() says so
     file_.advise_once("unverified",
                       fmt::format("topic '{}' has other writers and may not be read, so a restore "
                                   "of it can go unnoticed",
@@ -209,6 +211,9 @@ Result<void> ResumeChecks::check_after_outage(const std::vector<remote::Stored>&
     if (!UnseenRestores(file_, std::move(restores)).empty())
       return fail(Errc::kProducerLost, fmt::format("topic '{}' was restored", at.topic));
   }
+  if (receipt == Receipt::kNone) {
+    TRY_ASSIGN(starts_, log_.offsets(partitions(), Edge::kStart));
+  }
   TRY_ASSIGN(auto stable, expect_witnesses(partitions()));
   const auto check = [&]() -> Result<void> {
     for (const auto& [at, end] : file_.state().done.target.ends) {
@@ -217,9 +222,8 @@ Result<void> ResumeChecks::check_after_outage(const std::vector<remote::Stored>&
       if (!loss.how.empty())
         return fail(Errc::kProducerLost, fmt::format("{}: {}", remote::name_of(at), loss.how));
       if (auto& witness = file_.target().ends[at].last;
-          witness && loss.uncompared && receipt == Receipt::kNone &&
-          ends.at(at) > end.offset + ours[at] + marker_offsets(file_))
-        doubt_witness(at, *witness);
+          witness && loss.uncompared && receipt == Receipt::kNone)
+        doubt_witness(at, *witness, ends.at(at) > end.offset + ours[at] + marker_offsets(file_));
     }
     return {};
   };
@@ -258,8 +262,8 @@ Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
         TRY_ASSIGN(receipt, read_receipt());
       }
       if (receipt == Receipt::kEarlier) found.how = kEarlierReceipt;
-      if (receipt == Receipt::kNone && offset > end.offset + marker_offsets(file_))
-        doubt_witness(at, *end.last);
+      if (receipt == Receipt::kNone)
+        doubt_witness(at, *end.last, offset > end.offset + marker_offsets(file_));
     }
     if (found.how.empty()) {
       now.last = end.last;

@@ -134,6 +134,50 @@ for way in 'false true --lines' 'true false --lines' 'true true --at-least-once'
 	expect_ok
 done
 
+# The same, although the log ends just where the job has left it.
+fill_to() {
+	while [ "$(spool consume -d "$D" t -n 1 -F %o -q)" -lt $(($1 - 1)) ]; do
+		echo 1:other | spool produce -d "$D" t -K: -q
+	done
+}
+for way in 'false true 2' 'true false 4'; do
+	# shellcheck disable=SC2086  # a list of words
+	set -- $way
+	served=$1
+	fresh
+	load
+	back_up
+	deliver 2
+	load
+	untar
+	fill_to "$3"
+	spool topics trim -d "$D" t -o "$3" -y -q >/dev/null
+	served=$2
+	load
+	expect_err_has 'cannot tell whether t-0 was restored'
+	load
+	expect_ok
+done
+served=true
+fresh
+load --at-least-once
+back_up
+deliver 2
+load --at-least-once
+fill_to 3
+load --at-least-once
+untar
+fill_to 3
+spool topics compact -d "$D" t -q
+load --at-least-once
+expect_err_has 'cannot tell whether t-0 was restored'
+# Retention alone is no reason for doubt.
+deliver 3
+load --at-least-once
+spool topics trim -d "$D" t -o 4 -y -q >/dev/null
+load --at-least-once
+expect_ok
+
 # A running load.
 for way in false:restore true:restore false:untar true:untar; do
 	served=${way%:*}
@@ -263,6 +307,9 @@ finish "$pid" 30
 rmdir "$D/spool.receipts"
 mv receipts.old "$D/spool.receipts"
 spool topics trim -d "$D" t -o 3 -y -q >/dev/null
+load
+expect_status 0
+expect_err_has 'cannot tell whether t-0 was restored'
 load
 expect_ok
 
