@@ -136,9 +136,8 @@ Result<void> UnsavedTail::check_ends(const TopicInfo& topic, const Bounds& bound
     ends.erase(entry);
   }
   if (loss.ends.empty()) {
-    // Older releases left no receipts, and a backup has its own note instead.
-    if (unchecked && receipt == Receipt::kNone && unseen.empty() &&
-        file_.state().advised.contains(kMarkedFact))
+    // Older releases left no receipts.
+    if (unchecked && receipt == Receipt::kNone && file_.state().advised.contains(kMarkedFact))
       warn_of_unchecked_record(file_, *unchecked);
     unseen.note_seen(file_);
     return {};

@@ -13,10 +13,10 @@ std::string seen_key(const RestoredEnds& restore) {
 
 void warn_of_unchecked_record(const ResumeFile& file, const TopicPartition& at) {
   file.reporter().warning(
-      fmt::format("cannot tell whether {}-{} was restored, because the last record that '{}' has "
-                  "stored there is gone",
+      fmt::format("cannot tell whether {}-{} was restored by other tools, because the last record "
+                  "that '{}' has stored there is gone",
                   at.topic, at.partition.value(), file.options.path),
-      {"if nobody has restored it, nothing is wrong",
+      {"if nobody has put back a copy or a snapshot since the last run, nothing is wrong",
        "otherwise records may be missing; a new resume file stores the whole input again, which "
        "repeats the others, and rotated files only if you name them"});
 }

@@ -130,15 +130,16 @@ Result<Receipt> ResumeChecks::read_receipt() {
                                                                        : Receipt::kNone;
 }
 
-/// For one that could not be compared, without a receipt. Each is reported once.
-void ResumeChecks::doubt_witness(const TopicPartition& at, Witness& witness, bool grown) {
+/// For one that could not be compared, without a receipt. Each is reported once. `changed`: the
+/// target is not as the job has left it.
+void ResumeChecks::doubt_witness(const TopicPartition& at, Witness& witness, bool changed) {
   if (may_read_) {
     // A rare job outlives both its id and its records. Restored or not, the log would have none.
-    if (!grown && witness.offset < starts_[at]) return;
+    if (!changed && witness.offset < starts_[at]) return;
     if (std::exchange(witness.value, kUnknownRecord) != kUnknownRecord &&
         doubted_.insert(at.topic).second)
       warn_of_unchecked_record(file_, at);
-  } else if (grown && file_.options.at_least_once) {  // otherwise search_later_commits() says so
+  } else if (changed && file_.options.at_least_once) {  // otherwise search_later_commits() says so
     file_.advise_once("unverified",
                       fmt::format("topic '{}' has other writers and may not be read, so a restore "
                                   "of it can go unnoticed",
@@ -256,14 +257,16 @@ Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
       continue;
     TargetProgress::End& end = saved->second;
     TRY_ASSIGN(LossEvidence found, loss_in(at, end, starts_.at(at), now, stable[at], unseen));
-    // The note of a restore says exactly what was lost.
-    if (found.uncompared && unseen.empty()) {
+    if (found.uncompared) {
       if (!receipt) {
         TRY_ASSIGN(receipt, read_receipt());
       }
-      if (receipt == Receipt::kEarlier) found.how = kEarlierReceipt;
-      if (receipt == Receipt::kNone)
-        doubt_witness(at, *end.last, offset > end.offset + marker_offsets(file_));
+      // A noted restore explains an earlier receipt, but may have followed one without a note.
+      const bool earlier = receipt == Receipt::kEarlier;
+      if (earlier && unseen.empty())
+        found.how = kEarlierReceipt;
+      else if (receipt != Receipt::kCurrent)
+        doubt_witness(at, *end.last, earlier || offset > end.offset + marker_offsets(file_));
     }
     if (found.how.empty()) {
       now.last = end.last;

@@ -99,6 +99,21 @@ for served in false true; do
 		expect_ok
 	done
 
+	# The note of a later restore does not vouch for the time before its backup.
+	fresh
+	load
+	back_up
+	deliver 2
+	load
+	untar
+	compact
+	back_up
+	copy_back
+	load
+	expect_err_has 'cannot tell whether t-0 was restored'
+	load
+	expect_ok
+
 	# The backup has everything.
 	for way in restore untar; do
 		fresh
