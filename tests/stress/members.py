@@ -61,6 +61,12 @@ class Member:
     def alive(self):
         return self.process.poll() is None
 
+    def leave(self):
+        """Signals only once: a second signal ends spool at once, without its last commit."""
+        if not self.leaving:
+            self.process.send_signal(signal.SIGTERM)
+        self.leaving = True
+
 
 class Stress:
     def __init__(self, spool, seconds, seed, root):
@@ -177,8 +183,7 @@ class Stress:
         if action < 0.4:
             self.kill(member)
         elif action < 0.7:
-            member.leaving = True
-            member.process.send_signal(signal.SIGTERM)
+            member.leave()
         elif sum(m.stopped for m in living) < 3:
             self.stop(member)
 
@@ -195,10 +200,10 @@ class Stress:
             self.join()
         self.run("groups", "describe", "g", "--until-caught-up", "--timeout", f"{30 * SLOW}s")
         for m in self.living():
-            m.process.send_signal(signal.SIGTERM)
+            m.leave()
         for m in self.members:
             status = m.process.wait(timeout=30 * SLOW)
-            if m.killed_ms is None and status not in (-signal.SIGTERM, 143):
+            if m.killed_ms is None and status != -signal.SIGTERM:
                 self.fail(f"member {m.number} ended with {status}")
 
     # The checker.
@@ -263,7 +268,8 @@ class Stress:
         alive = [m for m in members if m.killed_ms is None]
         if len(alive) > 1 or len(set(m.number for m in members)) != len(members):
             self.fail(f"{name}: offset {offset} was printed by members "
-                      f"{[m.number for m in members]}, and only one may outlive it")
+                      f"{[(m.number, m.process.returncode) for m in members]} (with their statuses), "
+                      "and only one may outlive it")
         for m in members:
             if len(members) == 1 or m.killed_ms is None:
                 continue
