@@ -16,6 +16,7 @@
 #include "backend/user_file.h"
 #include "base/check.h"
 #include "base/decode_text.h"
+#include "base/text_file.h"
 #include "io/posix_fs.h"
 #include "log/producers.h"
 #include "store/partitioner.h"
@@ -177,6 +178,23 @@ bool ResumeFile::remember(std::string_view key) {
 bool ResumeFile::remembers(std::string_view key) {
   const std::lock_guard guard(advice_mutex_);
   return advised_.contains(std::string(key));
+}
+
+void ResumeFile::remember_number(const std::string& name, std::int64_t value) {
+  const std::string prefix = name + '=';
+  const std::lock_guard guard(advice_mutex_);
+  const auto old = advised_.lower_bound(prefix);
+  if (old != advised_.end() && old->starts_with(prefix)) advised_.erase(old);
+  advised_.insert(prefix + std::to_string(value));
+}
+
+std::int64_t ResumeFile::remembered_number(const std::string& name) {
+  const std::string prefix = name + '=';
+  const std::lock_guard guard(advice_mutex_);
+  const auto found = advised_.lower_bound(prefix);
+  if (found == advised_.end() || !found->starts_with(prefix)) return 0;
+  std::int64_t value = 0;
+  return number(std::string_view(*found).substr(prefix.size()), value) ? value : 0;
 }
 
 Result<void> ResumeFile::begin_dead_letters() {

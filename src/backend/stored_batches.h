@@ -22,7 +22,8 @@ class StoredBatches {
   struct Bounds {
     Offset start;
     Offset end;
-    bool dense = false;  ///< every offset in between is known to be in a batch
+    bool dense = false;      ///< every offset in between is known to be in a batch
+    std::int64_t stamp = 0;  ///< folder_stamp(), if it is known
   };
   [[nodiscard]] virtual Result<Bounds> bounds(const TopicInfo& topic, PartitionId partition) = 0;
   /// Returns false to stop.

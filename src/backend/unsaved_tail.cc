@@ -107,6 +107,9 @@ Result<void> UnsavedTail::check_ends(const TopicInfo& topic, const Bounds& bound
   TRY_ASSIGN(Restores restores, log_.restores(topic.name));
   const UnseenRestores unseen(file_, std::move(restores));
   const std::int64_t job = directory_job(file_.state());
+  // Older releases left no receipts.
+  const bool lacks_receipt =
+      receipt == Receipt::kNone && file_.state().advised.contains(kMarkedFact);
   bool has_lost = false;
   std::optional<TopicPartition> unchecked;
   auto& ends = file_.target().ends;
@@ -121,7 +124,10 @@ Result<void> UnsavedTail::check_ends(const TopicInfo& topic, const Bounds& bound
       TRY_ASSIGN(const LossEvidence found,
                  evidence_of_loss(log_, topic, at.partition, log->second, end, unseen));
       how = found.uncompared && receipt == Receipt::kEarlier ? kEarlierReceipt : found.how;
-      if (found.uncompared) unchecked = at;
+      if (found.uncompared && how.empty() &&
+          (lacks_receipt ||
+           (unseen.empty() && is_unchecked_folder(file_, at, log->second.stamp, receipt))))
+        unchecked = at;
     }
     if (how.empty()) continue;
     const Offset reached = std::max(end.offset, end.last ? end.last->offset + 1 : Offset(0));
@@ -136,9 +142,9 @@ Result<void> UnsavedTail::check_ends(const TopicInfo& topic, const Bounds& bound
     ends.erase(entry);
   }
   if (loss.ends.empty()) {
-    // Older releases left no receipts.
-    if (unchecked && receipt == Receipt::kNone && file_.state().advised.contains(kMarkedFact))
-      warn_of_unchecked_record(file_, *unchecked);
+    if (unchecked) warn_of_unchecked_record(file_, *unchecked);
+    for (const auto& [partition, log] : bounds)
+      note_folder(file_, {topic.name, partition}, log.stamp);
     unseen.note_seen(file_);
     return {};
   }

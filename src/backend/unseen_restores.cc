@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "log/folder_stamp.h"
+
 namespace spool {
 namespace {
 
@@ -9,12 +11,27 @@ std::string seen_key(const RestoredEnds& restore) {
   return fmt::format("restore:{}", restore.id);
 }
 
+std::string stamp_key(const TopicPartition& at) {
+  return fmt::format("stamp:{}-{}", at.topic, at.partition.value());
+}
+
 }  // namespace
+
+bool is_unchecked_folder(ResumeFile& file, const TopicPartition& at, std::int64_t stamp,
+                         Receipt receipt) {
+  const FolderChange change = folder_change(file.remembered_number(stamp_key(at)), stamp);
+  return change == FolderChange::kAlone ||
+         (change == FolderChange::kWithDirectory && receipt != Receipt::kCurrent);
+}
+
+void note_folder(ResumeFile& file, const TopicPartition& at, std::int64_t stamp) {
+  if (stamp != 0) file.remember_number(stamp_key(at), stamp);
+}
 
 void warn_of_unchecked_record(const ResumeFile& file, const TopicPartition& at) {
   file.reporter().warning(
       fmt::format("cannot tell whether {}-{} was restored by other tools, because the last record "
-                  "that '{}' has stored there is gone",
+                  "that '{}' has stored there is gone or may not be read",
                   at.topic, at.partition.value(), file.options.path),
       {"if nobody has put back a copy or a snapshot since the last run, nothing is wrong",
        "otherwise records may be missing; a new resume file stores the whole input again, which "

@@ -18,6 +18,13 @@ inline constexpr const char* kEarlierReceipt = "was restored from a backup that 
 /// The same with Receipt::kNone.
 void warn_of_unchecked_record(const ResumeFile& file, const TopicPartition& at);
 
+/// Whether the partition's folder_stamp() has changed in a way that `receipt` does not cover: a
+/// receipt goes back with its directory, but not with a single folder.
+[[nodiscard]] bool is_unchecked_folder(ResumeFile& file, const TopicPartition& at,
+                                       std::int64_t stamp, Receipt receipt);
+/// Once the partition was checked, or has got the job's first record.
+void note_folder(ResumeFile& file, const TopicPartition& at, std::int64_t stamp);
+
 class UnseenRestores {
  public:
   UnseenRestores() = default;

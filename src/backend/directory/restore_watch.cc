@@ -8,6 +8,7 @@
 #include "backend/directory/local_server.h"
 #include "base/clock.h"
 #include "log/cluster_member.h"
+#include "log/folder_stamp.h"
 #include "log/lookup.h"
 
 namespace spool {
@@ -62,20 +63,30 @@ Result<void> RestoreWatch::check(const TopicPartition& at) {
     return fail(restored_under_run(at));
   // A replica's files show only what is replicated. If the log is short, the next append tells.
   if (on_node_ && view->log_end < tail_.end_of(at).offset) return {};
+  const std::int64_t folder = folder_stamp(store_.env(), place.dir);
   DirectoryBatches log(store_);
   // From the local start, because a producer must not depend on a tiered store.
   const auto loss =
       evidence_of_loss(log, topic, at.partition,
                        {view->local_start, view->log_end, place.dense_now()}, tail_.end_of(at));
-  if (loss && !loss->how.empty()) return fail(restored_under_run(at));
-  if (loss) watched->second.checked = stamp;
+  if (!loss) return {};
+  if (!loss->how.empty()) return fail(restored_under_run(at));
+  if (loss->uncompared && is_unchecked_folder(file_, at, folder, Receipt::kCurrent))
+    warn_of_unchecked_record(file_, at);
+  note_folder(file_, at, folder);
+  watched->second.checked = stamp;
   return {};
 }
 
 Result<void> RestoreWatch::check_appended(const TopicPartition& at, Offset base) {
   const TargetProgress::End& end = tail_.end_of(at);
+  if (!end.last) {
+    const std::string dir = store_.place(topics_.at(at.topic), at.partition).dir;
+    note_folder(file_, at, folder_stamp(store_.env(), dir));
+    return {};
+  }
   // An append waits for a node that is stopped.
-  if (!end.last || (base == end.offset && !on_node_)) return {};
+  if (base == end.offset && !on_node_) return {};
   return base < end.offset ? fail(restored_under_run(at)) : check(at);
 }
 

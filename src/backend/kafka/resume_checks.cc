@@ -147,6 +147,12 @@ void ResumeChecks::doubt_witness(const TopicPartition& at, Witness& witness, boo
   }
 }
 
+/// For a partition whose witness could not be compared, and that has no unseen restore.
+void ResumeChecks::doubt_folder(const TopicPartition& at, Receipt receipt) {
+  if (is_unchecked_folder(file_, at, log_.stamp(at), receipt) && doubted_.insert(at.topic).second)
+    warn_of_unchecked_record(file_, at);
+}
+
 /// Whether a partition has lost the last committed record.
 Result<LossEvidence> ResumeChecks::loss_in(const TopicPartition& at, const TargetProgress::End& end,
                                            Offset start, const TargetProgress::End& now,
@@ -222,6 +228,8 @@ Result<void> ResumeChecks::check_after_outage(const std::vector<remote::Stored>&
       TRY_ASSIGN(const LossEvidence loss, loss_in(at, end, starts_[at], {ends.at(at)}, stable[at]));
       if (!loss.how.empty())
         return fail(Errc::kProducerLost, fmt::format("{}: {}", remote::name_of(at), loss.how));
+      if (loss.uncompared) doubt_folder(at, receipt);
+      note_folder(file_, at, log_.stamp(at));
       if (auto& witness = file_.target().ends[at].last;
           witness && loss.uncompared && receipt == Receipt::kNone)
         doubt_witness(at, *witness, ends.at(at) > end.offset + ours[at] + marker_offsets(file_));
@@ -267,6 +275,7 @@ Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
         found.how = kEarlierReceipt;
       else if (receipt != Receipt::kCurrent)
         doubt_witness(at, *end.last, earlier || offset > end.offset + marker_offsets(file_));
+      if (!earlier && unseen.empty()) doubt_folder(at, *receipt);
     }
     if (found.how.empty()) {
       now.last = end.last;
@@ -279,6 +288,8 @@ Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
   }
   log_.expect_nothing();
   if (!loss.ends.empty()) return rewind_job(file_, loss);
+  for (const TopicPartition& at : partitions)
+    note_folder(file_, at, log_.stamp(at));
   unseen.note_seen(file_);
   return {};
 }

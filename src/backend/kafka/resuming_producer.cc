@@ -261,6 +261,7 @@ Result<void> ResumingProducer::note_stored() {
   for (const TopicPartition& at : written) {
     TargetProgress::End& end = next.ends.at(at);
     end.last = Witness{end.offset - 1, last_checksum(at)};
+    note_folder(*resume_, at, log_->stamp(at));
     if (!epochs.contains(at) || std::exchange(end.leader_epoch, epochs.at(at)) == epochs.at(at))
       continue;
     TRY_ASSIGN(const bool kept, checks_->survived(at, resume_->state().done.target.ends.at(at), end,

@@ -28,7 +28,8 @@ Result<std::map<TopicPartition, Offset>> TargetLog::offsets(
   remote::OffsetsWanted wanted;
   for (const TopicPartition& at : partitions)
     wanted.emplace_back(at, when);
-  return remote::list_offsets(*session_, wanted, edge == Edge::kLastStable, epochs);
+  return remote::list_offsets(*session_, wanted, edge == Edge::kLastStable, epochs,
+                              edge == Edge::kEnd ? &stamps_ : nullptr);
 }
 
 bool TargetLog::take_reconnected() {
@@ -47,7 +48,7 @@ Result<StoredBatches::Bounds> TargetLog::bounds(const TopicInfo& topic, Partitio
   const TopicPartition at{topic.name, partition};
   TRY_ASSIGN(const auto starts, offsets({at}, Edge::kStart));
   TRY_ASSIGN(const auto ends, offsets({at}, Edge::kEnd));
-  return Bounds{starts.at(at), ends.at(at)};
+  return Bounds{starts.at(at), ends.at(at), false, stamp(at)};
 }
 
 Result<void> TargetLog::read(const TopicInfo& topic, PartitionId partition, Offset from,
