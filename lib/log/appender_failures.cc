@@ -9,6 +9,7 @@
 #include "log/appender.h"
 #include "log/cluster_member.h"
 #include "log/epochs.h"
+#include "log/folder_stamp.h"
 #include "log/lost_offsets.h"
 #include "log/segment.h"
 #include "record/batch.h"
@@ -132,6 +133,7 @@ Result<void> Appender::pass_lost_end(Offset point, bool copied) {
     return lower_recovery_point(end);
   }
   TRY(note_lost_offsets(place_, end, point));
+  renew_folder_stamp(place_.dir);
   if (!tail_.cut && !in_cluster(env_, place_)) {  // a truncation has raised it already
     epoch_ += 1;
     epoch_is_new_ = true;

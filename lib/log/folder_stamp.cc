@@ -11,9 +11,9 @@
 namespace spool {
 namespace {
 
-/// A stamp has a hash of three times: when the directory's lock file and the partition's ID file
-/// last changed, and the birth of a file that each sync overwrites. rsync replaces only the last.
-enum StampPart : std::uint8_t { kSyncedBirth = 0, kIdChange = 21, kLockChange = 42 };
+/// A stamp has hashes of two times: the last change of the partition's ID file, and the birth of a
+/// file that each sync overwrites. rsync replaces only the latter.
+enum StampPart : std::uint8_t { kSyncedBirth = 0, kIdChange = 30 };
 constexpr std::int64_t kStampPartMask = (1 << kIdChange) - 1;
 
 /// 0 if the time is unknown.
@@ -33,17 +33,17 @@ std::int64_t stamp_part(const std::string& path, StampPart part) {
 std::int64_t folder_stamp(const LogEnv& env, const std::string& dir) {
   const std::int64_t id = stamp_part(join_path(dir, kMetadataFile), kIdChange);
   if (id == 0 || is_cluster_node(env)) return 0;
-  return id | stamp_part(join_path(dir, kSyncedFile), kSyncedBirth) |
-         stamp_part(join_path(env.root, ".lock"), kLockChange);
+  return id | stamp_part(join_path(dir, kSyncedFile), kSyncedBirth);
 }
 
-FolderChange folder_change(std::int64_t before, std::int64_t now) {
-  const auto differs = [&](StampPart part) {
-    const std::int64_t mask = kStampPartMask << part;
-    return (before & mask) != 0 && (before & mask) != (now & mask);
-  };
-  if (now == 0 || (!differs(kIdChange) && !differs(kSyncedBirth))) return FolderChange::kNone;
-  return differs(kLockChange) ? FolderChange::kWithDirectory : FolderChange::kAlone;
+bool has_stamp_changed(std::int64_t before, std::int64_t now) {
+  if (before == 0 || now == 0) return false;
+  // The first append after a restore creates the synced file.
+  return before != ((before & kStampPartMask) == 0 ? now & ~kStampPartMask : now);
+}
+
+void renew_folder_stamp(const std::string& dir) {
+  (void)::utimensat(AT_FDCWD, join_path(dir, kMetadataFile).c_str(), nullptr, AT_SYMLINK_NOFOLLOW);
 }
 
 }  // namespace spool

@@ -125,8 +125,7 @@ Result<void> UnsavedTail::check_ends(const TopicInfo& topic, const Bounds& bound
                  evidence_of_loss(log_, topic, at.partition, log->second, end, unseen));
       how = found.uncompared && receipt == Receipt::kEarlier ? kEarlierReceipt : found.how;
       if (found.uncompared && how.empty() &&
-          (lacks_receipt ||
-           (unseen.empty() && is_unchecked_folder(file_, at, log->second.stamp, receipt))))
+          (lacks_receipt || is_unchecked_folder(file_, at, log->second.stamp)))
         unchecked = at;
     }
     if (how.empty()) continue;

@@ -17,11 +17,8 @@ std::string stamp_key(const TopicPartition& at) {
 
 }  // namespace
 
-bool is_unchecked_folder(ResumeFile& file, const TopicPartition& at, std::int64_t stamp,
-                         Receipt receipt) {
-  const FolderChange change = folder_change(file.remembered_number(stamp_key(at)), stamp);
-  return change == FolderChange::kAlone ||
-         (change == FolderChange::kWithDirectory && receipt != Receipt::kCurrent);
+bool is_unchecked_folder(ResumeFile& file, const TopicPartition& at, std::int64_t stamp) {
+  return has_stamp_changed(file.remembered_number(stamp_key(at)), stamp);
 }
 
 void note_folder(ResumeFile& file, const TopicPartition& at, std::int64_t stamp) {
@@ -33,7 +30,8 @@ void warn_of_unchecked_record(const ResumeFile& file, const TopicPartition& at) 
       fmt::format("cannot tell whether {}-{} was restored by other tools, because the last record "
                   "that '{}' has stored there is gone or may not be read",
                   at.topic, at.partition.value(), file.options.path),
-      {"if nobody has put back a copy or a snapshot since the last run, nothing is wrong",
+      {"nothing is wrong unless a tool other than spool has put back an older copy or snapshot "
+       "since the last run",
        "otherwise records may be missing; a new resume file stores the whole input again, which "
        "repeats the others, and rotated files only if you name them"});
 }

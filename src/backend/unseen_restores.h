@@ -18,10 +18,10 @@ inline constexpr const char* kEarlierReceipt = "was restored from a backup that 
 /// The same with Receipt::kNone.
 void warn_of_unchecked_record(const ResumeFile& file, const TopicPartition& at);
 
-/// Whether the partition's folder_stamp() has changed in a way that `receipt` does not cover: a
-/// receipt goes back with its directory, but not with a single folder.
+/// Whether the partition's folder_stamp() has changed since note_folder(). Then neither a receipt
+/// nor the note of a restore rules out a loss: the folder may have been put back alone before.
 [[nodiscard]] bool is_unchecked_folder(ResumeFile& file, const TopicPartition& at,
-                                       std::int64_t stamp, Receipt receipt);
+                                       std::int64_t stamp);
 /// Once the partition was checked, or has got the job's first record.
 void note_folder(ResumeFile& file, const TopicPartition& at, std::int64_t stamp);
 

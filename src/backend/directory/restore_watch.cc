@@ -71,7 +71,7 @@ Result<void> RestoreWatch::check(const TopicPartition& at) {
                        {view->local_start, view->log_end, place.dense_now()}, tail_.end_of(at));
   if (!loss) return {};
   if (!loss->how.empty()) return fail(restored_under_run(at));
-  if (loss->uncompared && is_unchecked_folder(file_, at, folder, Receipt::kCurrent))
+  if (loss->uncompared && is_unchecked_folder(file_, at, folder))
     warn_of_unchecked_record(file_, at);
   note_folder(file_, at, folder);
   watched->second.checked = stamp;

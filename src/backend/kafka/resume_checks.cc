@@ -147,9 +147,9 @@ void ResumeChecks::doubt_witness(const TopicPartition& at, Witness& witness, boo
   }
 }
 
-/// For a partition whose witness could not be compared, and that has no unseen restore.
-void ResumeChecks::doubt_folder(const TopicPartition& at, Receipt receipt) {
-  if (is_unchecked_folder(file_, at, log_.stamp(at), receipt) && doubted_.insert(at.topic).second)
+/// For a partition whose witness could not be compared.
+void ResumeChecks::doubt_folder(const TopicPartition& at) {
+  if (is_unchecked_folder(file_, at, log_.stamp(at)) && doubted_.insert(at.topic).second)
     warn_of_unchecked_record(file_, at);
 }
 
@@ -228,7 +228,7 @@ Result<void> ResumeChecks::check_after_outage(const std::vector<remote::Stored>&
       TRY_ASSIGN(const LossEvidence loss, loss_in(at, end, starts_[at], {ends.at(at)}, stable[at]));
       if (!loss.how.empty())
         return fail(Errc::kProducerLost, fmt::format("{}: {}", remote::name_of(at), loss.how));
-      if (loss.uncompared) doubt_folder(at, receipt);
+      if (loss.uncompared) doubt_folder(at);
       note_folder(file_, at, log_.stamp(at));
       if (auto& witness = file_.target().ends[at].last;
           witness && loss.uncompared && receipt == Receipt::kNone)
@@ -275,7 +275,7 @@ Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
         found.how = kEarlierReceipt;
       else if (receipt != Receipt::kCurrent)
         doubt_witness(at, *end.last, earlier || offset > end.offset + marker_offsets(file_));
-      if (!earlier && unseen.empty()) doubt_folder(at, *receipt);
+      if (found.how.empty()) doubt_folder(at);
     }
     if (found.how.empty()) {
       now.last = end.last;

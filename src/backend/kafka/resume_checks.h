@@ -59,7 +59,7 @@ class ResumeChecks {
   [[nodiscard]] std::optional<std::int64_t> unknown_commits(const Latest& latest) const;
   [[nodiscard]] Result<Receipt> read_receipt();
   void doubt_witness(const TopicPartition& at, Witness& witness, bool changed);
-  void doubt_folder(const TopicPartition& at, Receipt receipt);
+  void doubt_folder(const TopicPartition& at);
   [[nodiscard]] Result<std::string> loss_by_epochs(const TopicPartition& at, Offset last,
                                                    Epoch saved, Epoch now);
   [[nodiscard]] Result<LossEvidence> loss_in(const TopicPartition& at,

@@ -114,12 +114,16 @@ for served in false true; do
 	load
 	expect_ok
 
-	# The backup has everything.
+	# The backup has everything. Without its last record, the job doubts the new folder once.
 	for way in restore untar; do
 		fresh
 		load
 		back_up
 		"$way"
+		trim
+		load
+		expect_status 0
+		expect_err_has 'cannot tell whether t-0 was restored'
 		for _ in 1 2; do
 			trim
 			deliver 1

@@ -45,10 +45,25 @@ replace_changed() {
 		cmp -s "$file" "$D/${file#old/}" || mv "$file" "$D/t-0"
 	done
 }
+copy_segments() {
+	cp old/t-0/0* "$D/t-0"
+}
+then_chmod() {
+	move_back
+	chmod -R u+r "$D"
+}
+then_restore() {
+	move_back
+	compact
+	spool topics backup -q -d "$D" old/backup
+	spool topics delete -d "$D" t -y -q
+	spool topics restore -d "$D" old/backup >/dev/null 2>&1
+}
 warning='cannot tell whether t-0 was restored'
 
 for served in false true; do
-	for way in 'move_back --lines' 'copy_over --transaction' 'replace_changed --lines'; do
+	for way in 'move_back --lines' 'copy_over --transaction' 'replace_changed --lines' \
+		'copy_segments --lines' 'then_chmod --lines' 'then_restore --lines'; do
 		# shellcheck disable=SC2086  # a list of words
 		set -- $way
 		[ "$1" != replace_changed ] || [ "$(stat -c %W .)" != 0 ] || continue
@@ -72,7 +87,7 @@ for served in false true; do
 	load
 	cp -a "$D" old
 	move_back
-	for change in compact "chmod -R u+r $D" :; do
+	for change in compact :; do
 		load
 		expect_ok
 		$change
