@@ -2,7 +2,8 @@
 # The entry point of the image. With arguments it runs spool. Without, it starts a broker that is
 # configured like the image apache/kafka; see spool-image(7).
 [ $# -eq 0 ] || exec spool "$@"
-set -eu
+set -euo pipefail
+shopt -s lastpipe
 
 mounted=/mnt/shared/config/server.properties
 secrets=/etc/kafka/secrets
@@ -39,8 +40,7 @@ add() {
 # The names come from env, because the shell has no variable for a name with a hyphen.
 add_variables() {
 	local entries entry variable name
-	mapfile -d '' entries < <(env -0)
-	wait $!
+	env -0 | mapfile -d '' entries
 	for entry in "${entries[@]}"; do
 		variable=${entry%%=*}
 		[[ $variable == KAFKA_* ]] || continue
