@@ -81,7 +81,7 @@ def test_removal_strands_nothing_in_silence():
     with nodes() as cluster:
         equal(create(cluster.servers[1], "single", assignment=[3]), 0)
         client = Client(cluster.servers[3])
-        equal(client.produce("single", batch([b"a"])), (0, 0))
+        cluster.remote("produce", "single", stdin="a\n")  # waits until node 3 leads
         remove = ("serve", "--peers", f"1@127.0.0.1:{cluster.ports[1]}", "--remove-node", "3")
         assert "only complete copy of single-0" in cluster.run(*remove, status=4).stderr
         equal(client.produce("single", batch([b"b"])), (0, 1))
