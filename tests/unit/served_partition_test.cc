@@ -527,6 +527,14 @@ TEST_F(ServedPartitionThreads, AFollowerBeginsWhereItsLeadersLogStarts) {
   hears(follow(4), records);
   EXPECT_EQ(bounds(), std::pair(10L, 11L));
   EXPECT_EQ(follow(4).last, Epoch(4));
+
+  // All of this log has expired, so the leader no longer knows its epoch.
+  broker::ReplicaNews emptied;
+  emptied.diverging = cluster::EpochEnd{Epoch(4), Offset(11)};
+  emptied.log_start = Offset(11);
+  hears(follow(5), emptied);
+  EXPECT_EQ(bounds(), std::pair(11L, 11L));
+  EXPECT_FALSE(exists(file("spool.cut-10")));
 }
 
 }  // namespace

@@ -515,8 +515,9 @@ void Partition::take(const ReplicaAsk& asked, const ReplicaNews& news,
     } else if (news.error == ErrorCode::kOffsetOutOfRange &&
                std::max(news.log_start, log_start_) < end_.next_offset) {
       begin_full_copy();
-    } else if (news.error == ErrorCode::kOffsetOutOfRange) {
-      // What comes next has expired there.
+    } else if (news.error == ErrorCode::kOffsetOutOfRange ||
+               (news.diverging && news.log_start == end_.next_offset)) {
+      // What comes next has expired there, or else all of this log has, and its epochs with it.
       taken = begin_anew(news.log_start, true);
     } else if (news.error == ErrorCode::kNone && news.diverging) {
       const Offset end = cluster::cut_for(r.epochs(), end_.next_offset, *news.diverging);

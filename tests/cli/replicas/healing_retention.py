@@ -3,6 +3,7 @@
 
 import contextlib
 import os
+import re
 import subprocess
 import sys
 import tempfile
@@ -44,7 +45,9 @@ def test_one_mistaken_node_deletes_nothing():
         cluster.restart(2, "-c", "log.retention.ms=1000", "-v")
         for topic in ("plain", "tiered"):
             eventually("the deletion", lambda t=topic: {start_of(cluster, n, t) for n in NODES} == {400})
-        cluster.wait_log("plain-0: deleted offsets 0 to", 2)
+        # A follower hears of the new start from the controller or from its leader, whichever is first.
+        eventually("the event", lambda: re.search("plain-0: (deleted|truncating fully.*) offsets 0 to", cluster.log(2)))
+        equal([node for node in NODES if "spool.cut" in cluster.log(node)], [])
         assert "deleted offsets" not in cluster.log(3)
         # Unlike glob, os.walk passes over a folder that is deleted meanwhile.
         eventually("an empty store", lambda: not any(
