@@ -17,8 +17,12 @@ EPOCH_MS = 1_700_000_000_000
 
 
 def spool(directory, *argv, stdin="", status=0):
-    done = subprocess.run([SPOOL, "-d", directory, *argv] if directory else [SPOOL, *argv], input=stdin,
-                          capture_output=True, text=True, timeout=60, check=False)
+    # A pause between two writes to a pipe would split the batch.
+    with tempfile.TemporaryFile("w+") as file:
+        file.write(stdin)
+        file.seek(0)
+        done = subprocess.run([SPOOL, "-d", directory, *argv] if directory else [SPOOL, *argv], stdin=file,
+                              capture_output=True, text=True, timeout=60, check=False)
     assert done.returncode == status, (directory, argv, done)
     return done.stdout
 
