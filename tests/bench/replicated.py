@@ -47,9 +47,9 @@ class Side:
 
 
 def start_cluster(bench, program, name, *options):
-    import replicas
-    import serve
-    serve.SPOOL = program
+    import replicas  # puts tests/support on the path
+    import harness
+    harness.SPOOL = program
     cluster = replicas.Cluster(bench.fresh(name))
     for node in replicas.NODES:
         cluster.start(node, *options)

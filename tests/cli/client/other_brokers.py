@@ -155,5 +155,5 @@ def test_replay_in_both_directions(root):
 
 
 if __name__ == "__main__":
-    broker = Given(sys.argv[1]) if sys.argv[1:] else Mock()
+    broker = Given(sys.argv.pop(1)) if sys.argv[1:] else Mock()
     sys.exit(main(globals()))

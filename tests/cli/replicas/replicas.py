@@ -19,24 +19,14 @@ import urllib.request
 
 import search_path  # noqa: F401
 import serve
+from harness import PATIENCE, eventually  # noqa: F401  (other tests import PATIENCE from here)
 from serve import SLOW, Client, Server, batch, equal, string, values
 from transactions import Producer
 
 from ports import free_ports  # noqa: E402
 
-PATIENCE = 60 * SLOW
 NODES = (1, 2, 3)
 INVALID_REPLICATION_FACTOR, INVALID_REPLICA_ASSIGNMENT = 38, 39
-
-
-def eventually(what, check):
-    end = time.monotonic() + PATIENCE
-    while True:
-        found = check()
-        if found:
-            return found
-        assert time.monotonic() < end, f"not in time: {what}"
-        time.sleep(0.02)
 
 
 def clean_up(root):

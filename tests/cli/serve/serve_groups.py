@@ -14,17 +14,12 @@ import subprocess
 import sys
 import time
 
+import search_path  # noqa: F401
 import serve
+from harness import eventually
 from serve import SLOW, SPOOL, Client, Server, batch, equal, spool, string
 
 PATIENCE = 30 * SLOW
-
-
-def eventually(what, check):
-    end = time.monotonic() + PATIENCE
-    while not check():
-        assert time.monotonic() < end, f"not in time: {what}"
-        time.sleep(0.01)
 
 
 class Member:

@@ -1,31 +1,12 @@
 #!/usr/bin/env python3
 """What a person is told: empty results, moved groups, lag as time, and views that fit a terminal."""
 
-import contextlib
 import json
-import os
-import pty
 import subprocess
 import sys
 
 import search_path  # noqa: F401
-from serve import SPOOL, Server, equal, main, spool
-
-
-def on_terminal(root, *argv, typed=None):
-    """The status, and all that an 80-column terminal shows."""
-    ours, theirs = pty.openpty()
-    with subprocess.Popen([SPOOL, *argv], stdin=subprocess.DEVNULL if typed is None else theirs, stdout=theirs,
-                          stderr=theirs, env=os.environ | {"SPOOL_DIR": root, "NO_COLOR": "1"}) as child:
-        os.close(theirs)
-        for at in range(0, len(typed or b""), 512):
-            os.write(ours, typed[at:at + 512])
-        shown = b""
-        with contextlib.suppress(OSError):  # the other end is closed
-            while piece := os.read(ours, 65536):
-                shown += piece
-    os.close(ours)
-    return child.returncode, shown.decode().replace("\r\n", "\n")
+from harness import SPOOL, Server, equal, main, on_terminal, spool
 
 
 def said(root, *argv, status=0):
