@@ -6,6 +6,7 @@
 #include <limits>
 #include <string>
 
+#include <isa-l/igzip_lib.h>
 #include <lz4frame.h>
 #include <snappy.h>
 #include <zlib.h>
@@ -24,15 +25,13 @@ struct ZstdDCtxFree {
 struct Lz4DCtxFree {
   void operator()(LZ4F_dctx* ctx) const { LZ4F_freeDecompressionContext(ctx); }
 };
+struct FastDeflate {
+  isal_zstream stream;
+  alignas(std::max_align_t) std::array<std::uint8_t, ISAL_DEF_LVL1_DEFAULT> tables;
+};
 struct DeflateEnd {
   void operator()(z_stream* stream) const {
     deflateEnd(stream);
-    delete stream;
-  }
-};
-struct InflateEnd {
-  void operator()(z_stream* stream) const {
-    inflateEnd(stream);
     delete stream;
   }
 };
@@ -79,7 +78,7 @@ constexpr std::int32_t kXerialVersion = 1;
 constexpr std::size_t kSnappyCopyBytes = 3;
 constexpr std::size_t kSnappyCopyGives = 64;
 
-// zlib's next_in is not const for old callers' sake; it only reads.
+// The next_in of zlib and ISA-L is not const, but they only read.
 Bytef* zlib_in(Bytes in) {
   return const_cast<Bytef*>(reinterpret_cast<const Bytef*>(in.data()));
 }
@@ -170,20 +169,24 @@ void need_memory(bool got) {
   if (!got) throw std::bad_alloc();
 }
 
-Step inflate_step(z_stream& stream, Bytes in, MutableBytes room) {
-  const auto room_bytes = static_cast<uInt>(std::min(room.size(), kBlockBytesMax));
+void begin_gzip_member(inflate_state& stream) {
+  isal_inflate_init(&stream);
+  stream.crc_flag = ISAL_GZIP;
+}
+
+Step inflate_step(inflate_state& stream, Bytes in, MutableBytes room) {
+  const auto room_bytes = static_cast<std::uint32_t>(std::min(room.size(), kBlockBytesMax));
   stream.next_in = zlib_in(in);
-  stream.avail_in = static_cast<uInt>(in.size());
-  stream.next_out = reinterpret_cast<Bytef*>(room.data());
+  stream.avail_in = static_cast<std::uint32_t>(in.size());
+  stream.next_out = reinterpret_cast<std::uint8_t*>(room.data());
   stream.avail_out = room_bytes;
-  const int rc = inflate(&stream, Z_NO_FLUSH);
-  need_memory(rc != Z_MEM_ERROR);
+  // It has all of the input, so a header that it has not finished is truncated.
+  if (isal_inflate(&stream) != ISAL_DECOMP_OK || stream.wrapper_flag == 0)
+    return {0, 0, StepEnd::kCorrupt};
   Step done{in.size() - stream.avail_in, room_bytes - stream.avail_out, StepEnd::kMore};
-  if (rc == Z_STREAM_END) {
+  if (stream.block_state == ISAL_BLOCK_FINISH) {
     done.end = StepEnd::kFrameEnd;
-    CHECK(inflateReset(&stream) == Z_OK);
-  } else if (rc != Z_OK && rc != Z_BUF_ERROR) {
-    done.end = StepEnd::kCorrupt;
+    begin_gzip_member(stream);
   }
   return done;
 }
@@ -352,9 +355,11 @@ struct Compressor::State {
   Codec codec = Codec::kNone;
   int level = 0;
   std::unique_ptr<z_stream, DeflateEnd> deflate;
+  std::unique_ptr<FastDeflate> fast_deflate;
   std::unique_ptr<ZSTD_CCtx, ZstdCCtxFree> zstd;
 
   void gzip_compress(Bytes in, Buffer& out);
+  void fast_gzip_compress(Bytes in, Buffer& out);
   void zstd_compress(Bytes in, Buffer& out);
 };
 
@@ -373,6 +378,26 @@ void Compressor::State::gzip_compress(Bytes in, Buffer& out) {
   });
 }
 
+void Compressor::State::fast_gzip_compress(Bytes in, Buffer& out) {
+  // At worst it writes stored blocks, with 5 bytes for each 64 KiB, in gzip's 18 bytes.
+  constexpr std::size_t kSlackBytes = 1024;
+  isal_zstream& stream = fast_deflate->stream;
+  isal_deflate_stateless_init(&stream);
+  stream.level = 1;
+  stream.level_buf = fast_deflate->tables.data();
+  stream.level_buf_size = sizeof fast_deflate->tables;
+  stream.gzip_flag = IGZIP_GZIP;
+  stream.end_of_stream = 1;
+  append(out, in.size() + in.size() / kSlackBytes + kSlackBytes, [&](MutableBytes room) {
+    stream.next_in = zlib_in(in);
+    stream.avail_in = static_cast<std::uint32_t>(in.size());
+    stream.next_out = reinterpret_cast<std::uint8_t*>(room.data());
+    stream.avail_out = static_cast<std::uint32_t>(room.size());
+    CHECK(isal_deflate_stateless(&stream) == COMP_OK);
+    return std::size_t{stream.total_out};
+  });
+}
+
 void Compressor::State::zstd_compress(Bytes in, Buffer& out) {
   append(out, ZSTD_compressBound(in.size()), [&](MutableBytes room) {
     const std::size_t n =
@@ -386,6 +411,10 @@ Compressor::Compressor(Codec codec, std::optional<int> level) : state_(std::make
   const CodecLevels levels = codec_levels(codec);
   state_->codec = codec;
   state_->level = level.value_or(levels.preset);
+  if (codec == Codec::kGzip && level == kFastGzipLevel) {
+    state_->fast_deflate = std::make_unique_for_overwrite<FastDeflate>();
+    return;
+  }
   CHECK(levels.allows(state_->level));
   if (codec == Codec::kGzip) {
     auto stream = std::make_unique<z_stream>();
@@ -414,7 +443,10 @@ Result<void> Compressor::compress(Bytes in, Buffer& out) {
       out.append(in);
       break;
     case Codec::kGzip:
-      state_->gzip_compress(in, out);
+      if (state_->fast_deflate)
+        state_->fast_gzip_compress(in, out);
+      else
+        state_->gzip_compress(in, out);
       break;
     case Codec::kSnappy:
       snappy_compress(in, out);
@@ -431,23 +463,18 @@ Result<void> Compressor::compress(Bytes in, Buffer& out) {
 
 /// Contexts are made at first use: most directories hold one codec.
 struct Decompressor::State {
-  std::unique_ptr<z_stream, InflateEnd> inflate;
+  std::unique_ptr<inflate_state> inflate;
   std::unique_ptr<LZ4F_dctx, Lz4DCtxFree> lz4;
   std::unique_ptr<ZSTD_DCtx, ZstdDCtxFree> zstd;
 
-  z_stream& fresh_inflate();
+  inflate_state& fresh_inflate();
   LZ4F_dctx* fresh_lz4();
   ZSTD_DCtx* fresh_zstd();
 };
 
-z_stream& Decompressor::State::fresh_inflate() {
-  if (inflate) {
-    CHECK(inflateReset(inflate.get()) == Z_OK);
-    return *inflate;
-  }
-  auto stream = std::make_unique<z_stream>();
-  need_memory(inflateInit2(stream.get(), kGzipWindowBits) == Z_OK);
-  inflate.reset(stream.release());
+inflate_state& Decompressor::State::fresh_inflate() {
+  if (!inflate) inflate = std::make_unique<inflate_state>();
+  begin_gzip_member(*inflate);
   return *inflate;
 }
 

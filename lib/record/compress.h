@@ -35,13 +35,18 @@ struct CodecLevels {
 };
 [[nodiscard]] CodecLevels codec_levels(Codec codec);
 
+/// A level of gzip that no user can name: ISA-L deflates instead of zlib, to about the size of
+/// level 1 and several times as fast.
+inline constexpr int kFastGzipLevel = INT32_MIN;
+
 /// The longest block taken or given: a batch's length is an int32.
 inline constexpr std::size_t kBlockBytesMax = 0x7fffffff;
 
 /// Compresses blocks one after the other and keeps the codec's state between them. Not thread-safe.
 class Compressor {
  public:
-  /// codec_levels(codec) must allow `level`; nullopt takes the default.
+  /// codec_levels(codec) must allow `level`, unless that is kFastGzipLevel; nullopt takes the
+  /// default.
   explicit Compressor(Codec codec, std::optional<int> level = std::nullopt);
   Compressor(Compressor&&) noexcept;
   Compressor& operator=(Compressor&&) noexcept;

@@ -91,6 +91,28 @@ std::optional<Errc> decompress_code(Codec codec, Bytes in, std::size_t bytes_max
   return result.error().code;
 }
 
+TEST(Compress, ZlibReadsFastGzip) {
+  Compressor compressor(Codec::kGzip, kFastGzipLevel);
+  for (const std::size_t size : {0UL, 1UL, 100UL, 65'535UL, 65'536UL, 3 * kMiB})
+    for (const Vector& in : {words(size), random_bytes(size), Vector(size)}) {
+      Vector packed;
+      ASSERT_TRUE(compress(compressor, in, packed));
+      Vector out(size + 1);
+      z_stream stream{};
+      ASSERT_EQ(inflateInit2(&stream, MAX_WBITS + 16), Z_OK);
+      stream.next_in = reinterpret_cast<Bytef*>(packed.data());
+      stream.avail_in = static_cast<uInt>(packed.size());
+      stream.next_out = reinterpret_cast<Bytef*>(out.data());
+      stream.avail_out = static_cast<uInt>(out.size());
+      EXPECT_EQ(inflate(&stream, Z_FINISH), Z_STREAM_END);
+      out.resize(stream.total_out);
+      inflateEnd(&stream);
+      EXPECT_TRUE(out == in) << size;
+      EXPECT_EQ(decompress_code(Codec::kGzip, packed, size, out), std::nullopt);
+      EXPECT_TRUE(out == in) << size;
+    }
+}
+
 TEST(Codec, NamesAreKafkas) {
   for (const Codec codec : kAllCodecs)
     EXPECT_EQ(codec_from_name(codec_name(codec)), codec);
