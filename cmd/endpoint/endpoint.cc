@@ -135,9 +135,11 @@ Result<Endpoint> endpoint_from(const Args& args, remote::Settings given,
     return fail(Errc::kUsage, "no broker address",
                 {"give -b HOST:PORT, or set bootstrap.servers in the config file"});
   TRY(remote::resolve_servers(settings));
-  out.common.on_created = [servers = settings.servers](const std::string& topic) {
-    console().routine(fmt::format("created topic '{}' on the cluster at {}", topic, servers));
-  };
+  // Not from a file, which is often a consumer's and says nothing about this command's targets.
+  for (const std::string& text : args.list("property"))
+    if (const auto property = remote::parse_property(text);
+        property && property->first == "allow.auto.create.topics")
+      out.may_create_targets = !remote::is_false(property->second);
   auto translated = remote::translate_java_config(settings);
   if (!translated) return fail(settings.locate(translated.error()));
   settings = std::move(translated->settings);
@@ -333,6 +335,7 @@ Result<std::unique_ptr<Backend>> Endpoint::open(Intent mode) const {
                                                   environment("TMPDIR").value_or("/tmp"),
                                                   cluster_undo_dir(), common.timeout_ms);
     backend->stands_for_directory = through_node;
+    backend->may_create_targets = may_create_targets;
     return backend;
   }
   const Store::Options options = store_options(common);

@@ -31,7 +31,8 @@ struct Endpoint {
   // For a cluster; see remote::ClientOptions. By default both go to stderr.
   std::optional<Reporter> reporter = {};
   std::function<void(const std::string&)> on_outage = {};
-  bool through_node = false;  ///< `cluster` is that of the node whose directory was named
+  bool through_node = false;       ///< `cluster` is that of the node whose directory was named
+  bool may_create_targets = true;  ///< on a cluster
 
   /// Turns the directory of a running cluster node into its cluster, if the command involves other
   /// nodes. Fails if the node cannot do the work alone, and the cluster does not admit this user.

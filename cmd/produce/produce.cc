@@ -670,6 +670,9 @@ void ProduceLoop::finish_transaction(const Result<void>& pumped) {
       console().error("the signal came during the commit, so all records are stored");
   } else if (!producer_.doubt().empty()) {
     console().error(std::string(producer_.doubt()));
+  } else if (producer_.left_aborted_records()) {
+    console().error("the transaction is aborted, but some of its records were sent",
+                    {kAbortedRecordsHint});
   } else if (taken_ > 0) {
     console().error(fmt::format("none of {} record{} is stored", taken_, taken_ == 1 ? "" : "s"));
   }

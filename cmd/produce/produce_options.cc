@@ -300,6 +300,7 @@ Result<void> read_creation(const Args& args, bool validate_config, ProduceOption
   for (const std::string_view name : {"partitions", "config-topic"})
     TRY(exclusive(args, {"no-create", name}));
   out.producer.create = !args.has("no-create");
+  out.producer.expects_new_topic = args.has("partitions") || args.has("config-topic");
   if (const auto p = args.value("partitions")) {
     TRY_ASSIGN(const std::int64_t n, read_number("partitions", *p, 1, kPartitionsMax));
     out.producer.new_topic.partitions = static_cast<std::int32_t>(n);

@@ -56,6 +56,7 @@ int produce_at(const Endpoint& given, const Args& args) {
         {Errc::kUsage, 0, "--at-least-once is for clusters: a directory needs no transactions"});
   begin_account(*endpoint.common.account, args);
   options->producer.folds_partitions = options->framing.mode == FramingOptions::Mode::kJson;
+  options->producer.transactional_label = options->topic.value_or("");
   options->producer.default_partitioner = endpoint.partitioner;
   options->producer.crc32_hint =
       "use --partitioner crc32 to match librdkafka, or --partitioner murmur2 to keep the default";

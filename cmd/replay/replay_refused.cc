@@ -21,6 +21,7 @@ Error at_offset(const ReplaySource& source, Offset offset, Error error) {
 Result<void> Replayer::open_dead_letters() {
   ProducerOptions producing;
   producing.copy = ProducerOptions::Copy::kRecords;
+  producing.reporter = run_.restarts.reporter();
   producing.beside_resume = options_.resume.has_value();
   TRY_ASSIGN(TopicSpec spec, topic_like(ends_.topics, {}));
   TRY_ASSIGN(dead_letters_, ends_.from->producer(producing));

@@ -302,6 +302,8 @@ Result<Replayer::Outcome> ReplayCommand::attempt() {
     run_.restarts.prepare(options_.resume);
     writing.resume = options_.resume;
     writing.crc32_hint = "to match librdkafka, pipe consume -J into produce -J --partitioner crc32";
+    if (!ends.topics.empty())
+      writing.transactional_label = options_.to_topic.value_or(ends.topics.front().name);
     writing.location = target_location_;
     writing.outlasts_outages = read.follow;
     writing.on_created = (to_ ? *to_ : from_).common.on_created;

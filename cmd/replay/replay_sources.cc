@@ -255,6 +255,37 @@ Result<TopicInfo> Replayer::find_or_create(const std::string& name) {
   return grow(std::move(topic), spec.partitions);
 }
 
+/// Tells of new targets that keep their records for ever, although their sources do not.
+void Replayer::advise_of_retention() {
+  const ProducerOptions& writing = target_->options();
+  if (!writing.reporter.shows(Level::kAdvice)) return;
+  std::optional<TopicConfig> defaults;  // of the source's broker
+  std::map<std::string, std::int64_t> unlimited;
+  for (const TopicInfo& source : ends_.topics) {
+    const std::string name = target_name(source.name);
+    if (!target_->has_created(name) || !source.config.deletes() ||
+        target_->topics().at(name)->config().retention_ms() >= 0)
+      continue;
+    const bool has_own = source.config.is_set("retention.ms");
+    if (!has_own && !defaults)
+      defaults = broker_topic_defaults(*ends_.from, source.name)
+                     .value_or(std::nullopt)
+                     .value_or(TopicConfig());
+    const TopicConfig& config = has_own ? source.config : *defaults;
+    if (config.is_set("retention.ms") && config.retention_ms() >= 0)
+      unlimited.emplace(name, config.retention_ms());
+  }
+  if (unlimited.empty()) return;
+  const auto& [name, ms] = *unlimited.begin();
+  writing.reporter.advice(
+      fmt::format(
+          "the new topic '{}' has retention.ms=-1, although its source keeps records for {}{}",
+          name, human_seconds(ms / 1000),
+          unlimited.size() > 1 ? fmt::format("; likewise {} more", unlimited.size() - 1) : ""),
+      {"to delete older records there too, run: " +
+       writing.command(fmt::format("topics alter {} -c retention.ms={}", shell_word(name), ms))});
+}
+
 /// For all that goes to one target.
 Result<PartitionRule> Replayer::rule_for(const TopicInfo& target) {
   using Partitions = ReplayOptions::Partitions;
@@ -333,6 +364,7 @@ Result<void> Replayer::add_targets() {
       s.rule = &kept;
     }
   }
+  advise_of_retention();
   return count_target_losses(saved);
 }
 

@@ -167,6 +167,7 @@ class Replayer {
   [[nodiscard]] Result<void> count_target_losses(
       const std::map<TopicPartition, TargetProgress::End>& saved);
   [[nodiscard]] Result<TopicInfo> find_or_create(const std::string& name);
+  void advise_of_retention();
   [[nodiscard]] Result<TopicInfo> grow(TopicInfo topic, std::int32_t partitions);
   [[nodiscard]] Result<PartitionRule> rule_for(const TopicInfo& target);
   [[nodiscard]] Result<void> open_targets();

@@ -2,6 +2,7 @@
 /// How a missing target is created from the topics whose records it will get.
 
 #include <span>
+#include <vector>
 
 #include "store/store.h"
 
@@ -10,6 +11,8 @@ namespace spool {
 struct TopicSpec {
   std::int32_t partitions = 1;
   TopicConfig config;
+  /// Larger values of max.message.bytes, which are tried first: a cluster's policy may refuse them.
+  std::vector<std::size_t> preferred_limits = {};
 };
 
 /// What the target's records have in common with those of its sources.
@@ -19,6 +22,11 @@ struct Likeness {
   bool timestamps = false;  ///< they keep their timestamps, and must not expire on arrival
   bool batches = false;     ///< they are copied with their batches, timestamp type included
 };
+
+/// Whether a creation has failed for the topic's configs, a policy or an ACL.
+[[nodiscard]] inline bool refuses_topic(const Error& error) {
+  return error.code == Errc::kInvalid || error.code == Errc::kUsage || error.code == Errc::kDenied;
+}
 
 [[nodiscard]] Result<TopicSpec> topic_like(std::span<const TopicInfo> sources, Likeness likeness);
 

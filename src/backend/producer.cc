@@ -21,6 +21,8 @@ constexpr std::int64_t kTimePerLook = 10;
 constexpr std::int64_t kConfigsPerMs = 8;
 /// The least time between two looks that refused records cause.
 constexpr std::int64_t kRefusalLookMs = 100;
+/// Without a terminal or -v, a topic's keys are sampled at this keyed record.
+constexpr std::int32_t kUnattendedSampleKeys = 100;
 
 /// Whether `now` is the same topic, with further partitions after those that are `known`.
 bool has_grown(const TopicInfo& known, const TopicInfo& now) {
@@ -42,6 +44,15 @@ Result<void> check_partition(const ProducerOptions& options, const TopicInfo& to
 
 }  // namespace
 
+bool fits_batch(const ProducerRecord& record, Codec codec, Compressor compressor,
+                std::size_t limit) {
+  if (codec == Codec::kNone || record.bytes() > kRecordBytesMax) return false;
+  BatchBuilder alone;
+  alone.add(record.timestamp, record.key, record.value, record.headers);
+  const auto batch = alone.seal(codec, &compressor);
+  return batch && batch->size() <= limit;
+}
+
 Error missing_key(std::string_view topic, std::string_view hint) {
   return Error{
       Errc::kInvalid, 0,
@@ -62,6 +73,9 @@ TopicProducer::TopicProducer(TopicInfo info, const ProducerOptions& options)
       // A broker's directory may lack partitions: records are spread over those that it has.
       partitioner_(options.partitioner.value_or(options.default_partitioner),
                    static_cast<std::int32_t>(info_.partitions.size()), std::random_device()()) {
+  const bool attended =
+      options.reporter.shows(Level::kRoutine) || options.reporter.shows(Level::kDetail);
+  keys_until_sample_ = attended ? 1 : kUnattendedSampleKeys;
   derive_settings();
 }
 
@@ -84,7 +98,6 @@ void TopicProducer::derive_settings() {
 }
 
 void TopicProducer::sample_keys() {
-  sampled_keys_ = true;
   if (options_.partitioner || options_.crc32_hint.empty() || !options_.has_crc32_keys ||
       partition_count() == 1 || producer_->created_.contains(name()) ||
       !options_.has_crc32_keys(info_))
@@ -151,12 +164,9 @@ void TopicProducer::advise(std::string_view key, const std::string& text, const 
 
 bool TopicProducer::fits_compressed(const ProducerRecord& record) const {
   const Codec codec = codec_for(record);
-  if (codec == Codec::kNone || record.bytes() > kRecordBytesMax) return false;
-  BatchBuilder alone;
-  alone.add(record.timestamp, record.key, record.value, record.headers);
-  Compressor compressor(codec, options_.codec == codec ? options_.level : std::nullopt);
-  const auto batch = alone.seal(codec, &compressor);
-  return batch && batch->size() <= record_bytes_max_ + kRecordOverhead;
+  return fits_batch(record, codec,
+                    Compressor(codec, options_.codec == codec ? options_.level : std::nullopt),
+                    record_bytes_max_ + kRecordOverhead);
 }
 
 /// The records of one partition stay together, and so in order.
@@ -212,6 +222,28 @@ Result<PartitionId> TopicProducer::choose(const ProducerRecord& record,
   return *named;
 }
 
+/// Gives up the configs that the topic can do without, if the target refuses them.
+Result<TopicInfo> Producer::create_as_allowed(const std::string& name, TopicSpec spec) {
+  for (const std::size_t bytes : spec.preferred_limits) {
+    if (std::cmp_greater_equal(spec.config.max_message_bytes().value_or(0), bytes)) break;
+    TopicSpec wider = spec;
+    TRY(wider.config.set("max.message.bytes", std::to_string(bytes)));
+    auto created = create_topic(name, wider);
+    if (created || !refuses_topic(created.error())) return created;
+  }
+  auto created = create_topic(name, spec);
+  if (!created && created.error().code == Errc::kUsage && spec.config.remote_storage() &&
+      options_.copy != ProducerOptions::Copy::kNothing) {
+    for (const TopicConfigDef& def : topic_config_defs())
+      if (def.use == ConfigUse::kTiered) spec.config.erase(def.name);
+    created = create_topic(name, spec);
+    if (created)
+      options_.reporter.event(
+          fmt::format("the target has no tiered storage, so '{}' is not tiered there", name));
+  }
+  return created;
+}
+
 Result<TopicInfo> Producer::find_or_create(const std::string& name, TopicSpec spec) {
   // A copy of a whole directory has the groups' offsets too.
   TRY(options_.copy == ProducerOptions::Copy::kBatches ? check_creatable(name)
@@ -225,16 +257,7 @@ Result<TopicInfo> Producer::find_or_create(const std::string& name, TopicSpec sp
                 fmt::format("topic '{}' does not exist, and would have no partition {}", name,
                             options_.partition->value()),
                 {fmt::format("use --partitions to create more than {}", spec.partitions)});
-  auto created = create_topic(name, spec);
-  if (!created && created.error().code == Errc::kUsage && spec.config.remote_storage() &&
-      options_.copy != ProducerOptions::Copy::kNothing) {
-    for (const TopicConfigDef& def : topic_config_defs())
-      if (def.use == ConfigUse::kTiered) spec.config.erase(def.name);
-    created = create_topic(name, spec);
-    if (created)
-      options_.reporter.event(
-          fmt::format("the target has no tiered storage, so '{}' is not tiered there", name));
-  }
+  auto created = create_as_allowed(name, std::move(spec));
   if (created) created_.insert(name);
   if (created && options_.on_created) options_.on_created(name);
   if (created || created.error().code != Errc::kExists) return created;

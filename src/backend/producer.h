@@ -61,6 +61,10 @@ struct ProducerRecord {
   }
 };
 
+/// Whether a batch of only this record has at most `limit` bytes once it is compressed.
+[[nodiscard]] bool fits_batch(const ProducerRecord& record, Codec codec, Compressor compressor,
+                              std::size_t limit);
+
 /// A delivery report.
 struct StoredRecord {
   std::string_view topic;
@@ -83,6 +87,7 @@ struct ProducerOptions {
 
   bool create = true;  ///< missing topics, as the next says
   TopicSpec new_topic;
+  bool expects_new_topic = false;  ///< the user has given an option for one
   /// A topic that this producer has created also takes records that name a partition it lacks. With
   /// `resume` any topic does, because an earlier run may have created it.
   bool folds_partitions = false;
@@ -120,6 +125,8 @@ struct ProducerOptions {
   /// On a cluster, a producer fences an earlier one of the same name and aborts its open
   /// transaction. Empty for a random name.
   std::string transactional_name;
+  /// The group or topic, which a random name includes for the cluster's operators. May be empty.
+  std::string transactional_label;
 
   /// Called for each acknowledged record in the order of sending, and with null when there are no
   /// more for now; possibly on another thread. Returning false makes wake_fd() readable.
@@ -209,9 +216,9 @@ class TopicProducer {
     return info_.partitions[static_cast<std::size_t>(partitioner_.choose(key).value())];
   }
   /// Warns once if the topic is compacted and has its keys elsewhere, where a new record does not
-  /// replace them.
+  /// replace them. That takes a read of the topic, which a script's small write is spared.
   void note_murmur2_key() {
-    if (needs_key_ && !sampled_keys_) sample_keys();
+    if (needs_key_ && keys_until_sample_ > 0 && --keys_until_sample_ == 0) sample_keys();
   }
   [[nodiscard]] std::size_t partition_count() const { return info_.partitions.size(); }
   /// The same partition for all records that come from `source` of another topic.
@@ -270,6 +277,8 @@ class TopicProducer {
   [[nodiscard]] virtual std::int64_t acknowledged() = 0;
 
  protected:
+  [[nodiscard]] virtual bool fits_compressed(const ProducerRecord& record) const;
+
   TopicInfo info_;  ///< only the Producer changes it
   const ProducerOptions& options_;
 
@@ -289,7 +298,6 @@ class TopicProducer {
   void sample_keys();
   [[nodiscard]] bool renew_before_refusing();
   [[nodiscard]] bool fits_large(const ProducerRecord& record);
-  [[nodiscard]] bool fits_compressed(const ProducerRecord& record) const;
   [[nodiscard]] virtual bool write(PartitionId partition, const ProducerRecord& record) = 0;
   [[nodiscard]] virtual std::optional<BatchBuilder::Taken> write_delimited(
       PartitionId partition, std::optional<TimestampMs> timestamp, std::string_view text,
@@ -307,7 +315,7 @@ class TopicProducer {
   Producer* producer_ = nullptr;
   std::int64_t next_renewal_ms_ = 0;  ///< of renew_before_refusing()
   bool needs_key_ = false;
-  bool sampled_keys_ = false;
+  std::int32_t keys_until_sample_ = 0;
   std::int64_t before_max_ms_ = INT64_MAX;  ///< message.timestamp.before.max.ms
   std::int64_t after_max_ms_ = INT64_MAX;
   std::size_t record_bytes_max_ = SIZE_MAX;
@@ -324,6 +332,9 @@ class Producer : public Downstream {
   /// Finds the topic, or creates it if the options allow. Cheap for one that is open already.
   [[nodiscard]] Result<TopicProducer*> open_topic(std::string_view name);
   [[nodiscard]] const auto& topics() const { return topics_; }
+  [[nodiscard]] bool has_created(const std::string& topic) const {
+    return created_.contains(topic);
+  }
   // The steps of that, for a caller that has its own `spec` or changes the topic in between.
   [[nodiscard]] Result<TopicInfo> find_or_create(const std::string& name, TopicSpec spec);
   /// Errc::kNotFound.
@@ -363,12 +374,14 @@ class Producer : public Downstream {
   /// If the outcome of a failed finish() or commit is unknown, a message that says so; else empty.
   [[nodiscard]] virtual std::string_view doubt() const = 0;
 
-  // These four require ProducerOptions::transactional.
+  // These require ProducerOptions::transactional.
   /// The ProducerRecord::bytes() that the link passes well within the transaction timeout.
   [[nodiscard]] virtual std::size_t transaction_bytes_max() const { return SIZE_MAX; }
   /// Commits the held records and the offsets atomically. The records stay held after an error.
   [[nodiscard]] virtual Result<void> commit_transaction(
       const TransactionOffsets* offsets = nullptr);
+  /// After a failed commit: whether the log may have some of its records, as aborted ones.
+  [[nodiscard]] virtual bool left_aborted_records() const { return false; }
   /// After a failed commit: whether it took effect nevertheless.
   [[nodiscard]] virtual Result<bool> settle() { return false; }
   /// Drops the held records and ends whatever a failed commit, or an earlier producer of the same
@@ -402,6 +415,7 @@ class Producer : public Downstream {
   [[nodiscard]] virtual bool configs_changed() { return false; }
   /// The topic has a new config(), for the records that follow.
   virtual void reconfigure(TopicProducer& /*topic*/) {}
+  [[nodiscard]] Result<TopicInfo> create_as_allowed(const std::string& name, TopicSpec spec);
   void follow_configs(std::int64_t now_ms);
   bool take_config(TopicProducer& topic, const Result<TopicInfo>& now);
   [[nodiscard]] std::map<TopicProducer*, TopicInfo> look_for_partitions();
@@ -414,6 +428,10 @@ class Producer : public Downstream {
   std::int64_t next_configs_ms_ = 0;
   bool must_reopen_ = false;
 };
+
+/// Most clients read aborted records unless they are told not to.
+inline constexpr const char* kAbortedRecordsHint =
+    "consumers skip aborted records only with isolation.level=read_committed";
 
 /// The error for a record without a key on a compacted topic.
 [[nodiscard]] Error missing_key(std::string_view topic, std::string_view hint = {});

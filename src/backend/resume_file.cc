@@ -146,8 +146,8 @@ Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool
   const std::string& prefix = out->options.transactional_prefix;
   const bool unused = !has_used_transactional_id(state);
   if (to_cluster && (!saved || (unused && !state.transactional_id.starts_with(prefix))))
-    state.transactional_id =
-        prefix + (kind == ResumeKind::kReplay ? "spool-replay-" : "spool-") + Uuid::random().text();
+    state.transactional_id = prefix + (kind == ResumeKind::kReplay ? "spool-replay-" : "spool-") +
+                             random_transactional_name(out->options.transactional_label);
   if (to_cluster && !state.transactional_id.starts_with(prefix))
     out->advise_once("transactional.id",
                      fmt::format("transactional.id does not apply, because '{}' has the id '{}'",

@@ -35,6 +35,7 @@ struct ResumeOptions {
   bool skip_doubtful = false;
   bool at_least_once = false;             ///< on a cluster: without transactions
   std::string transactional_prefix = {};  ///< of a new file's id
+  std::string transactional_label = {};   ///< likewise; a legal topic name, or empty
   std::string side_target = {};           ///< may be added to a file that has another target
   bool traces_refusal = false;            ///< an earlier attempt met RecordOrigin::kUntraced
   bool has_program = false;

@@ -6,6 +6,12 @@
 
 namespace spool {
 
+/// What follows the prefix of a new id. The label comes last, so that no topic or group can make
+/// the id look like one of another kind, such as `spool-local-`.
+[[nodiscard]] inline std::string random_transactional_name(const std::string& label) {
+  return Uuid::random().text() + (label.empty() ? "" : "-") + label;
+}
+
 /// Once it is used, only that id can settle a commit, and fence or reveal a copy of the file. Runs
 /// without transactions do not use it.
 [[nodiscard]] inline bool has_used_transactional_id(const ResumeState& state) {

@@ -33,16 +33,7 @@ TimestampMs dead_letter_timestamp(TimestampMs original, const TopicConfig& confi
 Result<TopicProducer*> open_dead_letter_topic(Producer& producer, const std::string& name,
                                               TopicSpec spec) {
   TRY(spec.config.set("retention.ms", "-1"));
-  for (const std::size_t bytes : {kDeadLetterBytesMax, kModestDeadLetterBytes}) {
-    if (std::cmp_greater_equal(spec.config.max_message_bytes().value_or(0), bytes)) break;
-    TopicSpec wider = spec;
-    TRY(wider.config.set("max.message.bytes", std::to_string(bytes)));
-    const auto topic = producer.find_or_create(name, std::move(wider));
-    if (topic) return producer.open_topic(*topic);
-    const Errc code = topic.error().code;
-    if (code != Errc::kInvalid && code != Errc::kUsage && code != Errc::kDenied)
-      return fail(topic.error());
-  }
+  spec.preferred_limits = {kDeadLetterBytesMax, kModestDeadLetterBytes};
   TRY_ASSIGN(const TopicInfo topic, producer.find_or_create(name, std::move(spec)));
   return producer.open_topic(topic);
 }

@@ -41,6 +41,7 @@ Result<void> GroupTransaction::open() {
   ProducerOptions producing;
   producing.transactional = producing.commits_offsets = true;  // opens no partition
   producing.transactional_name = transactional_name_of(group);
+  producing.transactional_label = group.name.value_or("");
   producing.reporter = context_.reporter();
   producing.crc32_hint = "to match librdkafka, use -b with -X partitioner=crc32";
   PartitionDefault partition_default(context_.reporter(), {});

@@ -12,7 +12,8 @@
 
 #include "base/check.h"
 #include "base/clock.h"
-#include "client/cluster/native_producer.h"
+#include "client/cluster/produce_rules.h"
+#include "client/cluster/session.h"
 #include "client/config/delivery.h"
 #include "client/config/property_roles.h"
 #include "kafka/api.h"
@@ -71,15 +72,15 @@ Client::Options configure_producer(const Producer::Options& o) {
       {"queue.buffering.max.messages", std::to_string(kMessagesMax)},
       {"queue.buffering.max.kbytes", std::to_string(queued)},
       {"batch.num.messages", "100000"},
-      {"compression.type", "zstd"},
+      {"compression.type", std::string(codec_name(kDefaultCodec))},
   };
   if (!o.codec) out.presets.emplace_back("compression.level", "1");
   out.presets.insert(out.presets.end(), o.client.presets.begin(), o.client.presets.end());
   out.overrides.clear();
-  if (o.codec) out.overrides.push_back({"compression.type", std::string(codec_name(*o.codec))});
-  if (o.level)
-    out.overrides.push_back(
-        {"compression.level", std::to_string(Producer::nearest_level(*o.level))});
+  if (const auto codec = o.zstd_level ? Codec::kZstd : o.codec)
+    out.overrides.push_back({"compression.type", std::string(codec_name(*codec))});
+  if (const auto level = o.zstd_level ? o.zstd_level : o.level)
+    out.overrides.push_back({"compression.level", std::to_string(Producer::nearest_level(*level))});
   if (o.linger_ms) out.overrides.push_back({"linger.ms", std::to_string(*o.linger_ms)});
   if (o.batch_bytes) out.overrides.push_back({"batch.size", batch_size});
   configure_delivery(o.transactional_id, o.acks, o.report, out);

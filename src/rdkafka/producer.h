@@ -54,8 +54,9 @@ class Producer {
     std::optional<std::int64_t> timeout_ms;  ///< of each call of Transactions
     std::optional<std::string> acks;         ///< nullopt: the property, or all
     std::string transactional_id = {};       ///< of whoever uses transactions.h; empty: nobody
-    std::optional<Codec> codec;              ///< nullopt: zstd, as long as the settings say nothing
+    std::optional<Codec> codec;              ///< nullopt: gzip, as long as the settings say nothing
     std::optional<int> level;
+    std::optional<int> zstd_level;  ///< if set, zstd replaces the codec, for a large record
     std::optional<std::int64_t> linger_ms;
     std::optional<std::size_t> batch_bytes;
     std::size_t message_bytes_max = kMessageBytesMax;  ///< of a record, and a batch
@@ -94,6 +95,8 @@ class Producer {
   /// Makes the limits suit a topic's max.message.bytes, or a larger record. librdkafka's apply to
   /// all topics, so true means that reopen() is due.
   [[nodiscard]] bool fit_limit(std::size_t bytes);
+  /// Takes effect at reopen().
+  void set_zstd_level(std::optional<int> level) { options_.zstd_level = level; }
   [[nodiscard]] const Options& options() const { return options_; }
   /// After a refusal of at most `bytes`: whether reopen() will bring another codec or smaller
   /// batches, which may cure it. Without transactions the Producer does that itself.

@@ -11,8 +11,9 @@
 
 #include <cstdlib>
 
-#include "client/cluster/native_producer.h"
+#include "client/cluster/produce_rules.h"
 #include "client/cluster/retry.h"
+#include "client/cluster/session.h"
 #include "rdkafka/producer.h"
 #include "rdkafka/record_tag.h"
 
@@ -99,7 +100,7 @@ bool Producer::adapt_to_refusal(std::size_t bytes) {
     return now > kBatchHeaderBytes;
   }
   if (!refuses_codec(refusal_) || codec_given_ || options_.codec == Codec::kNone) return false;
-  options_.codec = options_.codec ? Codec::kNone : Codec::kGzip;
+  options_.codec = Codec::kNone;
   return true;
 }
 

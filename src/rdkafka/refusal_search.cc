@@ -3,7 +3,7 @@
 #include <map>
 #include <mutex>
 
-#include "client/cluster/native_producer.h"
+#include "client/cluster/produce_rules.h"
 
 namespace spool::remote {
 namespace {
@@ -43,7 +43,12 @@ void RefusalSearch::note_oversized(std::size_t bytes) {
   adapted_ = true;
 }
 
+void RefusalSearch::note_needs_zstd() {
+  if (!std::exchange(findings_.needs_zstd, true)) adapted_ = true;
+}
+
 void RefusalSearch::note_commit() {
+  findings_.needs_zstd = false;
   for (const Record& record : std::exchange(sent_alone_, {}))
     findings_.alone.erase(record);
 }
@@ -52,7 +57,7 @@ void RefusalSearch::note_commit() {
 bool RefusalSearch::adapt(Producer& producer) {
   if (refuses_codec(producer.refusal())) {
     if (codec_given_ || findings_.codec == Codec::kNone) return false;
-    findings_.codec = findings_.codec ? Codec::kNone : Codec::kGzip;
+    findings_.codec = Codec::kNone;
     return true;
   }
   const std::vector<Mark>& suspects = producer.suspects();

@@ -24,6 +24,9 @@ class RefusalSearch {
   [[nodiscard]] bool sends_alone(Mark record);
   /// A record exceeds librdkafka's limit, which cannot change during a transaction.
   void note_oversized(std::size_t bytes);
+  /// Nor can the codec. The next attempt then has zstd until its first commit.
+  void note_needs_zstd();
+  [[nodiscard]] bool needs_zstd() const { return findings_.needs_zstd; }
   void note_commit();
   /// After a refusal: whether another attempt will get further.
   [[nodiscard]] bool needs_another_attempt(Producer& producer);
@@ -37,6 +40,7 @@ class RefusalSearch {
     std::optional<Codec> codec;
     std::optional<std::size_t> batch_bytes;
     std::size_t message_bytes = 0;
+    bool needs_zstd = false;
   };
   [[nodiscard]] static Findings& findings_of(const std::string& resume_path);
   [[nodiscard]] bool adapt(Producer& producer);

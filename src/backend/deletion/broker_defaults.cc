@@ -40,13 +40,11 @@ Result<kafka::DescribeConfigsResponse> ask_broker_configs(
   return call(request, kafka::DescribeConfigsResponse());
 }
 
-Result<std::optional<std::int32_t>> ask_num_partitions(const auto& call) {
-  TRY_ASSIGN(const auto reply, ask_broker_configs({"num.partitions"}, call));
+Result<std::optional<std::string>> ask_broker_config(std::string_view name, const auto& call) {
+  TRY_ASSIGN(const auto reply, ask_broker_configs({name}, call));
   for (const auto& result : reply.results)
     for (const auto& config : result.configs)
-      if (std::int32_t n = 0;
-          config.name == "num.partitions" && number(config.value.value_or(""), n))
-        return n;
+      if (config.name == name && config.value) return std::string(*config.value);
   return std::nullopt;
 }
 
@@ -110,13 +108,15 @@ Result<std::optional<TopicConfig>> broker_topic_defaults(Backend& backend,
                                  [&](const auto& call) { return ask_defaults(topic, call); });
 }
 
+std::optional<std::string> broker_config(Backend& backend, std::string_view name) {
+  const auto ask = [&](const auto& call) { return ask_broker_config(name, call); };
+  return ask_broker<std::string>(backend, /*best_effort=*/true, ask).value_or(std::nullopt);
+}
+
 void PartitionDefault::note_created(Backend& backend, const std::string& topic) {
   if (!reporter_.shows(Level::kEvent)) return;
-  if (!count_) {
-    const auto told = ask_broker<std::int32_t>(
-        backend, /*best_effort=*/true, [](const auto& call) { return ask_num_partitions(call); });
-    count_ = told ? told->value_or(1) : 1;
-  }
+  if (std::int32_t n = 0; !count_)
+    count_ = number(broker_config(backend, "num.partitions").value_or(""), n) ? n : 1;
   if (*count_ == 1) return;
   // Not advice, which a job would drop if it creates the topic in a run without records.
   reporter_.event(

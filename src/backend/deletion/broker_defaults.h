@@ -14,6 +14,9 @@ namespace spool {
 [[nodiscard]] Result<std::optional<TopicConfig>> broker_topic_defaults(Backend& backend,
                                                                        const std::string& topic);
 
+/// A config of the broker itself, if there is one and it reveals that within a few seconds.
+[[nodiscard]] std::optional<std::string> broker_config(Backend& backend, std::string_view name);
+
 /// As the running broker of a directory has them; nullopt if there is none, and for a cluster.
 [[nodiscard]] Result<std::optional<EffectiveConfigs>> served_configs(Backend& backend,
                                                                      const std::string& topic);

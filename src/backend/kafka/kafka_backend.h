@@ -46,6 +46,8 @@ class KafkaBackend final : public Backend {
   /// The command named the directory of a node. New topics then keep their records, as they would
   /// there, and --fsync is met by acks=all, for which spool's brokers sync.
   bool stands_for_directory = false;
+  bool may_create_targets = true;
+  std::optional<bool> auto_creates;  ///< auto.create.topics.enable, once a new target has asked
   bool fetcher_reconnected = false;  ///< until restores_after_reconnect() takes it
   HeapPolicy heap;
 

@@ -6,13 +6,14 @@
 
 #include <fmt/format.h>
 
+#include "backend/kafka/target_topic.h"
 #include "backend/key_sample.h"
 #include "backend/signals.h"
+#include "backend/transactional_id.h"
 #include "base/clock.h"
 #include "base/long_wait.h"
 #include "client/config/java_config.h"
 #include "client/config/property_roles.h"
-#include "rdkafka/admin.h"
 #include "rdkafka/transactions.h"
 #include "record/batch.h"
 
@@ -135,6 +136,10 @@ class KafkaProducer::Topic final : public TopicProducer {
   Codec codec_for(const ProducerRecord& /*record*/) const override {
     return info_.config.compression_type().value_or(owner_.sender_->codec());
   }
+  bool fits_compressed(const ProducerRecord& record) const override {
+    if (info_.config.compression_type()) return TopicProducer::fits_compressed(record);
+    return owner_.sender_->fitting_codec(record, record_bytes_max() + kRecordOverhead).has_value();
+  }
 
   [[nodiscard]] bool is_ahead(const RecordOrigin& origin) const {
     return owner_.tail_ && owner_.tail_->is_ahead(origin);
@@ -178,7 +183,7 @@ class KafkaProducer::Topic final : public TopicProducer {
   }
 
   bool hold(PartitionId partition, const ProducerRecord& r) {
-    if (!out_.expect(r.bytes())) {
+    if (!out_.expect(r)) {
       owner_.status_ = owner_.sender_->finish();
       return false;
     }
@@ -217,7 +222,8 @@ std::string KafkaProducer::transactional_prefix() const {
 Result<void> KafkaProducer::open() {
   std::string id;
   if (const std::string& name = options_.transactional_name; options_.transactional)
-    id = transactional_prefix() + "spool-" + (name.empty() ? Uuid::random().text() : name);
+    id = transactional_prefix() + "spool-" +
+         (name.empty() ? random_transactional_name(options_.transactional_label) : name);
   TRY_ASSIGN(sender_, backend_.sender(options_, std::move(id)));
   return {};
 }
@@ -245,20 +251,16 @@ Result<TopicInfo> KafkaProducer::find_topic(const std::string& name) {
 }
 
 Result<TopicInfo> KafkaProducer::create_topic(const std::string& name, const TopicSpec& spec) {
-  TRY_ASSIGN(remote::Client* const client, backend_.client());
-  created_.insert(name);  // even if another client creates it first
-  TopicConfig config = spec.config;
-  if (backend_.stands_for_directory && (!config.is_set("retention.ms") || options_.commits_offsets))
-    TRY(config.set("retention.ms", "-1"));
-  const auto& configs = config.values();
-  auto made = remote::Admin(*client).create_topic({name, spec.partitions, -1, configs}, false);
-  // A config of the user's that the cluster rejects is a usage error, as it is for a directory.
-  if (!made && made.error().code == Errc::kInvalid && !configs.empty() &&
-      options_.copy == ProducerOptions::Copy::kNothing)
-    made.error().code = Errc::kUsage;
+  TopicSpec wanted = spec;
+  if (backend_.stands_for_directory &&
+      (!spec.config.is_set("retention.ms") || options_.commits_offsets))
+    TRY(wanted.config.set("retention.ms", "-1"));
+  const auto made = create_target_topic(backend_, options_, name, wanted);
+  // Also if another client has created it first, brokers may not know it yet.
+  if (made || made.error().code == Errc::kExists) created_.insert(name);
   TRY(made);
   TRY_ASSIGN(TopicInfo topic, find_topic(name));
-  for (const auto& [key, value] : configs)
+  for (const auto& [key, value] : wanted.config.values())
     topic.config.keep(key, value);
   topic.config_known = true;
   return topic;
@@ -302,6 +304,10 @@ Result<void> KafkaProducer::add_partitions(TopicProducer& topic, const TopicInfo
   return resume_ ? Result<void>() : static_cast<Topic&>(topic).out().add_partitions(now);
 }
 
+void KafkaProducer::reconfigure(TopicProducer& topic) {
+  static_cast<Topic&>(topic).out().reconfigure(topic.info());
+}
+
 std::optional<RecordOrigin> KafkaProducer::refused() {
   // Only with a resume file do held records keep their origins.
   return options_.transactional && !resume_ ? std::nullopt : sender_->refused();
@@ -331,10 +337,16 @@ Result<void> KafkaProducer::seal(std::size_t index) {
   return {};
 }
 
+/// A signal ends a pipeline with a last commit, but a load that saves no position with an abort.
+bool KafkaProducer::is_interrupted() const {
+  return !options_.commits_offsets && !resume_ && pending_signal() != 0;
+}
+
 Result<void> KafkaProducer::produce_held() {
   Decompressor decompressor;
   Buffer scratch;
   const auto send_batch = [&](std::size_t index, MutableBytes raw) -> Result<void> {
+    if (is_interrupted()) return fail(Errc::kCancelled, "cancelled");
     const HeldPartition& to = held_partitions_[index];
     return to.topic->produce_held(to.partition, raw, decompressor, scratch);
   };
@@ -352,6 +364,7 @@ Result<void> KafkaProducer::send_and_drop_held() {
 Result<void> KafkaProducer::send_held() {
   const std::int64_t began = steady_ms();
   auto sent = produce_held();
+  if (is_interrupted()) return fail(Errc::kCancelled, "cancelled");
   TRY(sender_->finish());  // has the cause of a failed send
   const auto bytes = static_cast<std::size_t>(held_.bytes());
   window_.note(bytes, bytes, steady_ms() - began);
@@ -377,9 +390,7 @@ Result<void> KafkaProducer::commit_transaction(const TransactionOffsets* offsets
   TRY(sender_->begin());
   auto done = send_held();
   if (done && offsets != nullptr) done = sender_->add_offsets(*offsets);
-  // A signal ends a pipeline with a last commit, but a load that has no offsets with an abort.
-  if (done && offsets == nullptr && pending_signal() != 0)
-    done = fail(Errc::kCancelled, "cancelled");
+  if (done && is_interrupted()) done = fail(Errc::kCancelled, "cancelled");
   const bool prepared = done.has_value();
   if (prepared) done = sender_->commit();
   if (done) {
@@ -391,6 +402,10 @@ Result<void> KafkaProducer::commit_transaction(const TransactionOffsets* offsets
     if (done.error().code == Errc::kCancelled) done = fail(Errc::kCancelled, std::string(doubt_));
     status_ = done;
   } else {
+    const bool in_flight =
+        done.error().code == Errc::kCancelled || done.error().code == Errc::kTimeout;
+    for (const auto& topic : open_)
+      left_aborted_ = left_aborted_ || (in_flight ? topic->sent() : topic->acknowledged()) > 0;
     sender_->abort();
     const bool limits_known =
         std::ranges::all_of(open_, [](const auto& t) { return t->info().config_known; });
@@ -402,6 +417,7 @@ Result<void> KafkaProducer::commit_transaction(const TransactionOffsets* offsets
 }
 
 void KafkaProducer::discard() {
+  sender_->forget_expected();
   held_.clear();
   for (HeldPartition& held : held_partitions_)
     held.builder.reset();

@@ -27,6 +27,7 @@ class KafkaProducer : public Producer {
   std::string_view doubt() const override { return doubt_; }
   std::size_t transaction_bytes_max() const override { return window_.bytes(); }
   Result<void> commit_transaction(const TransactionOffsets* offsets) override;
+  bool left_aborted_records() const override { return left_aborted_; }
   void discard() override;
   Result<void> abort_transaction() override;
   Result<void> close() override;
@@ -67,6 +68,8 @@ class KafkaProducer : public Producer {
   std::int64_t metadata_age_ms() const override;
   std::vector<std::string> topics_to_check() override;
   Result<void> add_partitions(TopicProducer& topic, const TopicInfo& now) override;
+  void reconfigure(TopicProducer& topic) override;
+  [[nodiscard]] bool is_interrupted() const;
   [[nodiscard]] std::int64_t propagation_ms(const std::string& topic) const;
   [[nodiscard]] std::size_t held_batch_bytes() const;
   [[nodiscard]] Result<void> seal(std::size_t index);
@@ -82,6 +85,7 @@ class KafkaProducer : public Producer {
   std::string_view doubt_;
   remote::SendWindow window_;  ///< of whole transactions
   bool committed_ = false;
+  bool left_aborted_ = false;
 };
 
 /// The Producer for ProducerOptions::resume.

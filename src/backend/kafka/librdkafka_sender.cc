@@ -1,6 +1,9 @@
 /// The Sender of librdkafka. It keeps one epoch for many transactions, so its instance is replaced
 /// after it has repeated a request that could reach the next one. With a resume file, the native
 /// client still asks about the target and the transactional id, if it can connect.
+///
+/// An instance has one codec. For a record that needs zstd it is replaced, and again afterwards.
+/// That cannot happen within a transaction, so all records of that transaction get zstd.
 
 #include <algorithm>
 #include <sys/eventfd.h>
@@ -9,7 +12,7 @@
 
 #include "backend/kafka/sender.h"
 #include "base/clock.h"
-#include "client/cluster/native_producer.h"
+#include "client/cluster/produce_rules.h"
 #include "client/cluster/retry.h"
 #include "client/cluster/send_window.h"
 #include "client/config/delivery.h"
@@ -65,6 +68,7 @@ class LibrdkafkaSender final : public Sender {
   Result<TopicInfo> find_topic(const std::string& name, std::int64_t wait_ms) override;
   Result<remote::Properties> topic_configs(const std::string& name) override;
   Result<Topic*> add_topic(const TopicInfo& topic, std::int64_t wait_ms) override;
+  void forget_expected() override { expects_zstd_ = false; }
   bool take_batch_done() override { return producer_->take_batch_done(); }
   int wake_fd() const override { return producer_ ? producer_->wake_fd() : -1; }
   void poll() override {
@@ -91,6 +95,7 @@ class LibrdkafkaSender final : public Sender {
  private:
   class LibrdkafkaTopic;
 
+  int default_level() const override { return 1; }
   bool has_error() override { return !status_ || (producer_ && producer_->failed()); }
   Result<void> await_acknowledgements() override {
     return status_ && producer_ ? producer_->finish() : status_;
@@ -102,6 +107,7 @@ class LibrdkafkaSender final : public Sender {
   void on_delivered(const remote::Delivered* record);
   [[nodiscard]] Result<void> connect();
   [[nodiscard]] Result<void> reopen();
+  [[nodiscard]] bool use_zstd(bool wanted);
   [[nodiscard]] bool make_room(std::size_t record_bytes);
   [[nodiscard]] bool pace(std::size_t bytes);
   void end_transaction(bool committed);
@@ -114,6 +120,7 @@ class LibrdkafkaSender final : public Sender {
   Result<void> status_;  ///< of replacing the instance
   remote::SendWindow window_;
   std::size_t unpaced_bytes_ = 0;
+  bool expects_zstd_ = false;  ///< in the next transaction
   bool has_epoch_ = false;
   kafka::TxnProducer epoch_;  ///< as far as it is known
   std::unique_ptr<remote::Producer> producer_;
@@ -130,6 +137,7 @@ class LibrdkafkaSender::LibrdkafkaTopic final : public Topic {
                                                   "current time, because librdkafka cannot send 0",
                                                   handle_.name),
                                       {"use the timestamp 1 instead"});
+    if (!prepare_codec(r)) return false;
     const std::size_t bytes = r.bytes();
     const bool alone =
         owner_.search_ && owner_.search_->sends_alone({r.origin.source, r.origin.offset});
@@ -146,13 +154,26 @@ class LibrdkafkaSender::LibrdkafkaTopic final : public Topic {
                                                    const RecordOrigin& first) override {
     // librdkafka's batch call takes no timestamps.
     if (timestamp || owner_.options_.resume) return BatchBuilder::Taken{};
+    if (owner_.transactional_id_.empty() && !owner_.use_zstd(false)) return std::nullopt;
     const auto taken = owner_.producer_->add_delimited(
         handle_, partition, text.substr(0, owner_.timeout_ms_ ? owner_.window_.bytes() : SIZE_MAX),
-        delimiter, value_max, {first.source, first.offset});
+        delimiter, std::min(value_max, limit_ / 2), {first.source, first.offset});
     return taken && owner_.pace(taken->bytes) ? taken : std::nullopt;
   }
 
-  bool expect(std::size_t record_bytes) override { return owner_.make_room(record_bytes); }
+  bool expect(const ProducerRecord& record) override {
+    if (!owner_.options_.resume && needs_zstd(record)) {
+      owner_.expects_zstd_ = true;
+      warn_of_zstd();
+    }
+    return owner_.make_room(record.bytes());
+  }
+  /// librdkafka cannot retry a batch with another codec, so a hidden limit counts as Kafka's
+  /// default.
+  void reconfigure(const TopicInfo& now) override {
+    limit_ = message_limit(now);
+    if (limit_ == INT32_MAX) limit_ = remote::Producer::kMessageBytesMax;
+  }
   /// librdkafka fails a record for a partition that its own metadata lacks.
   Result<void> add_partitions(const TopicInfo& now) override {
     TRY_ASSIGN(const TopicInfo known,
@@ -174,10 +195,34 @@ class LibrdkafkaSender::LibrdkafkaTopic final : public Topic {
   }
 
  private:
+  [[nodiscard]] bool needs_zstd(const ProducerRecord& record) const {
+    return record.bytes() + kRecordOverhead > limit_ && !owner_.codec_ &&
+           owner_.fitting_codec(record, limit_) == Codec::kZstd;
+  }
+
+  void warn_of_zstd() {
+    if (!std::exchange(has_zstd_, true))
+      owner_.client_.reporter.report(remote::zstd_warning(handle_.name));
+  }
+
+  /// In the transaction of a checkpoint, a record that needs zstd is refused. The next attempt has
+  /// the native client, or else what the search has noted.
+  [[nodiscard]] bool prepare_codec(const ProducerRecord& record) {
+    const bool transacts = !owner_.transactional_id_.empty();
+    if (transacts && !owner_.search_) return true;
+    const bool needed = needs_zstd(record);
+    if (!transacts && !owner_.use_zstd(needed)) return false;
+    if (needed && transacts) owner_.search_->note_needs_zstd();
+    if (needed && owner_.producer_->options().zstd_level) warn_of_zstd();
+    return true;
+  }
+
   LibrdkafkaSender& owner_;
   remote::Producer::Topic& handle_;
   std::int64_t committed_records_ = 0;
+  std::size_t limit_ = 0;  ///< of a batch
   bool warned_ = false;
+  bool has_zstd_ = false;
 };
 
 remote::Producer::Options LibrdkafkaSender::producer_options() {
@@ -303,7 +348,20 @@ Result<Sender::Topic*> LibrdkafkaSender::add_topic(const TopicInfo& topic, std::
   TRY(metadata_by_librdkafka(producer_->client(), topic.name, wait_ms));
   TRY_ASSIGN(remote::Producer::Topic* const handle,
              producer_->add_topic(topic.name, static_cast<std::int32_t>(topic.partitions.size())));
-  return topics_.emplace_back(std::make_unique<LibrdkafkaTopic>(*this, *handle)).get();
+  topics_.emplace_back(std::make_unique<LibrdkafkaTopic>(*this, *handle))->reconfigure(topic);
+  return topics_.back().get();
+}
+
+/// Not within a transaction.
+bool LibrdkafkaSender::use_zstd(bool wanted) {
+  if (wanted == producer_->options().zstd_level.has_value()) return true;
+  // Records that are sent again meanwhile must keep their codec.
+  if (transactional_id_.empty()) status_ = finish();
+  if (!status_) return false;
+  const int level = level_of(Codec::kZstd).value_or(codec_levels(Codec::kZstd).preset);
+  producer_->set_zstd_level(wanted ? std::optional(level) : std::nullopt);
+  status_ = reopen();
+  return status_.has_value();
 }
 
 /// librdkafka judges a record before compression, so its limit must not decide. In the transaction
@@ -357,6 +415,7 @@ std::optional<RecordOrigin> LibrdkafkaSender::refused() {
 Result<kafka::TxnProducer> LibrdkafkaSender::take_epoch(
     std::optional<std::int32_t> /*timeout_ms*/) {
   TRY(connect());
+  if (!use_zstd(search_ ? search_->needs_zstd() : expects_zstd_)) return fail(status_.error());
   if (transactions().needs_new_epoch()) TRY(reopen());
   if (has_epoch_) return epoch_;
   // librdkafka does not tell its producer id, nor does a coordinator before Kafka 3.0.

@@ -70,6 +70,7 @@ class NativeSender final : public Sender {
  private:
   class NativeTopic;
 
+  int default_level() const override { return kFastGzipLevel; }
   bool has_error() override { return producer_->failed(); }
   Result<void> await_acknowledgements() override;
   std::int64_t in_flight() override { return producer_->under_way(); }
@@ -80,7 +81,6 @@ class NativeSender final : public Sender {
   void deliver_reports();
 
   std::optional<OrderedReports> reports_;
-  std::optional<int> level_;
   std::optional<Compressor> compressor_;  ///< of held batches
   std::optional<std::int64_t> linger_ms_;
   std::optional<std::int64_t> send_by_ms_;  ///< the open batches
@@ -150,16 +150,12 @@ remote::NativeProducer::Options NativeSender::producer_options() {
   linger_ms_ = options_.linger_ms ? options_.linger_ms : number("linger.ms");
   if (const auto ms = number("transaction.timeout.ms"))
     transaction_ms_ = static_cast<std::int32_t>(*ms);
-  // As in librdkafka, -1 is the codec's default. Only -z has that default without being told.
-  level_ = remote::codec_level(options_.level, settings, codec());
-  if (const auto level = number("compression.level"); !level_ && level != -1)
-    level_ = level ? std::optional(static_cast<int>(*level))
-                   : (options_.codec ? std::nullopt : std::optional(1));
   remote::NativeProducer::Options out{
       .client = client_,
       .give_up = [this] { return gives_up(); },
       .codec = codec_,
-      .level = level_,
+      .level = level_of(codec()),
+      .zstd_level = level_of(Codec::kZstd),
       .batch_bytes = batch_bytes(),
       .transactional_id = transactional_id_,
       .keeps_stored = options_.resume || reports_,
@@ -193,7 +189,7 @@ Result<Sender::Topic*> NativeSender::add_topic(const TopicInfo& topic, std::int6
 /// Compressed once, a held batch takes less room, and is sent as it is.
 Result<MutableBytes> NativeSender::seal(BatchBuilder& builder) {
   if (codec() == Codec::kNone) return Sender::seal(builder);
-  if (!compressor_) compressor_ = remote::make_compressor(codec(), level_);
+  if (!compressor_) compressor_ = remote::make_compressor(codec(), level_of(codec()));
   return builder.seal(codec(), &*compressor_);
 }
 

@@ -91,6 +91,7 @@ class ResumingProducer final : public KafkaProducer {
 
 Result<void> ResumingProducer::open() {
   ResumeOptions options = *options_.resume;
+  options.transactional_label = options_.transactional_label;
   options.transactional_prefix = transactional_prefix();
   TRY_ASSIGN(resume_, ResumeFile::open(options, true, options_.reporter));
   const bool moves = !resume_->is_for_cluster();
@@ -343,7 +344,7 @@ Result<void> ResumingProducer::classified(Result<void> done) {
   if (!transacts()) return done;
   if (!done && done.error().code == Errc::kCancelled && phase_ == Phase::kOpen)
     return fail(Errc::kUnreachable, done.error().summary() + "; the open transaction is aborted",
-                done.error().hints);
+                done.error().with_hint(kAbortedRecordsHint).hints);
   if (done || done.error().code != Errc::kFenced) return done;
   if (SystemClock().now() - opened_ >= given_timeout_ms_.value_or(timeout_after(0))) {
     if (given_timeout_ms_) {

@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "client/cluster/advertised.h"
 #include "client/cluster/retry.h"
+#include "client/config/delivery.h"
 #include "client/config/property_roles.h"
 
 namespace spool {
@@ -70,6 +71,24 @@ std::size_t Sender::message_limit(const TopicInfo& topic) {
       topic.config.max_message_bytes().value_or(kDefaultMessageBytesMax));
 }
 
+std::optional<int> Sender::level_of(Codec codec) const {
+  if (const auto level = remote::codec_level(options_.level, client_.settings, codec)) return level;
+  // As in librdkafka, -1 is the codec's default. Only -z has that default without being told.
+  if (const auto level = remote::number_property(client_.settings, "compression.level"))
+    return *level == -1 ? std::nullopt : std::optional(static_cast<int>(*level));
+  if (options_.codec) return std::nullopt;
+  return !codec_ && codec == remote::kDefaultCodec ? default_level() : 1;
+}
+
+std::optional<Codec> Sender::fitting_codec(const ProducerRecord& record, std::size_t limit) const {
+  const auto fits = [&](Codec codec) {
+    return fits_batch(record, codec, remote::make_compressor(codec, level_of(codec)), limit);
+  };
+  if (fits(codec())) return codec();
+  if (!codec_ && fits(Codec::kZstd)) return Codec::kZstd;
+  return std::nullopt;
+}
+
 Result<void> Sender::within(std::int64_t ms, const std::function<Result<void>()>& request) {
   const std::int64_t deadline = steady_ms() + ms;
   deadline_ms_ = deadline;
@@ -109,6 +128,10 @@ Result<remote::Properties> Sender::topic_configs(const std::string& name) {
 }
 
 bool Sender::gives_up() {
+  // Such a transaction is aborted after a signal, so its acknowledgements no longer matter.
+  if (options_.transactional && !options_.commits_offsets && !options_.resume &&
+      pending_signal() != 0)
+    return true;
   if (timeout_ms_) {
     const std::int64_t now = steady_ms();
     const std::int64_t left = in_flight();

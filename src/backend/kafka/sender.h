@@ -14,6 +14,7 @@
 #include "backend/kafka/kafka_backend.h"
 #include "backend/producer.h"
 #include "client/cluster/native_transactions.h"
+#include "client/cluster/produce_rules.h"
 #include "client/cluster/record_marks.h"
 
 namespace spool {
@@ -41,7 +42,9 @@ class Sender {
       return false;
     }
     /// Announces a record that will be added once a transaction has begun.
-    [[nodiscard]] virtual bool expect(std::size_t /*record_bytes*/) { return true; }
+    [[nodiscard]] virtual bool expect(const ProducerRecord& /*record*/) { return true; }
+    /// The topic has other configs now.
+    virtual void reconfigure(const TopicInfo& /*now*/) {}
     /// Prepares for records to the partitions that Sender::find_topic() has found `now`.
     [[nodiscard]] virtual Result<void> add_partitions(const TopicInfo& /*now*/) { return {}; }
     [[nodiscard]] virtual std::int64_t sent() const = 0;
@@ -66,7 +69,12 @@ class Sender {
   [[nodiscard]] virtual Result<Topic*> add_topic(const TopicInfo& topic, std::int64_t wait_ms) = 0;
 
   /// The option or property, or else the codec that is tried first.
-  [[nodiscard]] Codec codec() const { return codec_.value_or(Codec::kZstd); }
+  [[nodiscard]] Codec codec() const { return codec_.value_or(remote::kDefaultCodec); }
+  /// The codec with which this sender gets the record into a batch of `limit` bytes, if any.
+  [[nodiscard]] std::optional<Codec> fitting_codec(const ProducerRecord& record,
+                                                   std::size_t limit) const;
+  /// The records that Topic::expect() has announced are committed or dropped.
+  virtual void forget_expected() {}
   /// The option or property, if there is one.
   [[nodiscard]] std::optional<std::size_t> batch_bytes() const { return batch_bytes_; }
   /// Seals a batch that a transaction holds, in the form that is cheapest to send.
@@ -125,6 +133,8 @@ class Sender {
   [[nodiscard]] Result<void> within(std::int64_t ms, const std::function<Result<void>()>& request);
   /// Asked by the caller's thread while it waits for acknowledgements, or for room to send.
   [[nodiscard]] bool gives_up();
+  /// nullopt is the codec's own default.
+  [[nodiscard]] std::optional<int> level_of(Codec codec) const;
   /// Restarts the wait that --timeout limits.
   void note_progress() { wait_.in_flight = -1; }
   /// The size of the largest batch that the topic accepts.
@@ -139,6 +149,8 @@ class Sender {
   std::optional<Codec> codec_;  ///< if the user has chosen one
 
  private:
+  /// Of the default codec, if the user gives none.
+  [[nodiscard]] virtual int default_level() const = 0;
   [[nodiscard]] virtual bool has_error() = 0;
   [[nodiscard]] virtual Result<void> await_acknowledgements() = 0;
   /// Records that are not acknowledged.

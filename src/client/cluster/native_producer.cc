@@ -53,38 +53,6 @@ int new_event() {
 
 }  // namespace
 
-bool means_producer_lost(ErrorCode code) {
-  return code == ErrorCode::kOutOfOrderSequenceNumber || code == ErrorCode::kUnknownProducerId ||
-         code == ErrorCode::kInvalidProducerIdMapping;
-}
-
-std::string lost_producer_warning(const Error& why, bool may_repeat) {
-  return fmt::format(
-      "{}; continuing as a new producer, but the broker may have lost records that it "
-      "had acknowledged{}",
-      why.message(), may_repeat ? ", or store some twice" : "");
-}
-
-bool refuses_codec(ErrorCode code) {
-  return code == ErrorCode::kUnsupportedCompressionType ||
-         code == ErrorCode::kUnsupportedForMessageFormat;
-}
-
-bool refuses_size(ErrorCode code) {
-  return code == ErrorCode::kMessageTooLarge || code == ErrorCode::kRecordListTooLarge;
-}
-
-bool refuses_contents(ErrorCode code) {
-  return refuses_codec(code) || refuses_size(code) || code == ErrorCode::kInvalidRecord ||
-         code == ErrorCode::kInvalidTimestamp;
-}
-
-Compressor make_compressor(Codec codec, std::optional<int> level) {
-  if (const CodecLevels levels = codec_levels(codec); level && !levels.allows(*level))
-    level = std::clamp(*level, levels.min, levels.max);
-  return Compressor(codec, level);
-}
-
 Result<void> NativeProducer::Batch::unpack() {
   if (!builder->empty()) return {};
   Decompressor decompressor;
@@ -105,6 +73,7 @@ class NativeProducer::Topic {
   std::map<PartitionId, Partition> partitions;
   std::int64_t added = 0;
   std::int64_t acknowledged = 0;  ///< guarded by the producer's mutex
+  bool has_zstd = false;          ///< the sender's: a record has needed it
 };
 
 NativeProducer::NativeProducer(Options options, std::shared_ptr<std::atomic<bool>> stopping,
@@ -115,13 +84,7 @@ NativeProducer::NativeProducer(Options options, std::shared_ptr<std::atomic<bool
       transactions_(*session_, options_.transactional_id),
       wake_fd_(new_event()),
       queued_fd_(new_event()) {
-  use_codec(options_.codec.value_or(Codec::kZstd));
   session_->retry_passing_errors(options_.follows);
-}
-
-void NativeProducer::use_codec(Codec codec) {
-  codec_ = codec;
-  if (codec != Codec::kNone) compressor_ = make_compressor(codec, options_.level);
 }
 
 Result<std::unique_ptr<NativeProducer>> NativeProducer::open(Options options) {
@@ -521,9 +484,6 @@ Result<bool> NativeProducer::send_request() {
     if (leader->under_way() >= std::min<std::size_t>(options_.requests_max, Producers::kBatchesMax))
       continue;
     if (!chosen.empty() && leader != request.leader) continue;
-    if (codec_ == Codec::kZstd &&
-        leader->version_of(kafka::ApiKey::kProduce) < kFirstVersionWithZstd)
-      (void)fall_back_from(codec_);
     TRY(seal(batch));
     if (!size.add(p.at.topic, batch.sealed.size()) && !chosen.empty()) break;
     request.leader = leader;
@@ -576,10 +536,10 @@ Result<bool> NativeProducer::send_request() {
 
 Result<void> NativeProducer::seal(Batch& batch) {
   if (batch.sequence < 0 && options_.idempotent) number(batch);
-  if (!batch.sealed.empty() && batch.codec == codec_) return {};
+  if (!batch.sealed.empty() && (batch.codec == codec_ || batch.needs_zstd)) return {};
   TRY(batch.unpack());
   batch.codec = codec_;
-  TRY_ASSIGN(batch.sealed, batch.builder->seal(codec_, compressor_ ? &*compressor_ : nullptr));
+  TRY_ASSIGN(batch.sealed, batch.builder->seal(codec_, &compressor_));
   if (!options_.transactional_id.empty()) set_transactional(batch.sealed);
   return {};
 }
@@ -664,18 +624,21 @@ Result<void> NativeProducer::rework() {
   std::set<const Partition*> seen;
   for (std::size_t i = 0; i < ready_.size(); ++i) {
     Batch& batch = ready_[i];
-    const ErrorCode code = std::exchange(batch.error, ErrorCode::kNone);
+    ErrorCode code = std::exchange(batch.error, ErrorCode::kNone);
+    if (batch.needs_zstd && refuses_codec(code)) code = ErrorCode::kMessageTooLarge;
     if (!seen.insert(batch.partition).second || !refuses_contents(code)) continue;
     auto done = check_code(code, name_of(batch.partition->at));
     if (refuses_codec(code)) {
-      if (batch.codec != codec_ || fall_back_from(batch.codec)) continue;
+      if (!options_.codec) codec_ = Codec::kNone;
+      if (batch.codec != codec_) continue;
       if (codec_ != Codec::kNone)
         done.error().hints.push_back(
             fmt::format("try a compression other than {}", codec_name(codec_)));
       return done;
     }
     if (batch.records() == 1) {
-      TRY(refuse(batch, done.error()));
+      TRY_ASSIGN(const bool smaller, refuses_size(code) ? shrink_with_zstd(batch) : false);
+      if (!smaller) TRY(refuse(batch, done.error()));
       continue;
     }
     auto& accepted = batch.partition->topic->accepted_bytes;
@@ -686,11 +649,20 @@ Result<void> NativeProducer::rework() {
   return {};
 }
 
-/// False if the user has chosen the codec, or none is left.
-bool NativeProducer::fall_back_from(Codec refused) {
-  if (options_.codec || refused == Codec::kNone) return false;
-  use_codec(refused == Codec::kZstd ? Codec::kGzip : Codec::kNone);
-  return true;
+/// For a single record that was too large: whether it is worth sending again. The broker's verdict
+/// counts, because the topic's limit may be hidden from the user, or have changed.
+Result<bool> NativeProducer::shrink_with_zstd(Batch& batch) {
+  if (options_.codec || batch.needs_zstd) return false;
+  TRY_ASSIGN(const client::Connection* const leader, session_->leader(batch.partition->at));
+  if (leader->version_of(kafka::ApiKey::kProduce) < kFirstVersionWithZstd) return false;
+  const std::size_t refused_bytes = batch.sealed.size();
+  TRY(batch.unpack());
+  Compressor zstd = make_compressor(Codec::kZstd, options_.zstd_level);
+  TRY_ASSIGN(batch.sealed, batch.builder->seal(Codec::kZstd, &zstd));
+  if (!options_.transactional_id.empty()) set_transactional(batch.sealed);
+  batch.codec = Codec::kZstd;
+  batch.needs_zstd = true;
+  return batch.sealed.size() < refused_bytes;
 }
 
 void NativeProducer::halve(std::size_t index) {
@@ -767,6 +739,8 @@ void NativeProducer::acknowledge(Batch batch, Offset base, TimestampMs append_ti
   if (base >= Offset(0) && base < p.end)
     session_->options().reporter.report(shorter_log(name_of(p.at), base, p.end));
   if (base >= Offset(0)) p.end = base + records;
+  if (batch.needs_zstd && !std::exchange(p.topic->has_zstd, true))
+    options_.client.reporter.report(zstd_warning(p.at.topic));
   acknowledged_bytes_ += batch.bytes;
   batch.builder->reset();
   // The next batch may be a small one of another partition, and stay open for long.

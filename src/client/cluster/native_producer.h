@@ -25,26 +25,12 @@
 #include <vector>
 
 #include "client/cluster/native_transactions.h"
+#include "client/cluster/produce_rules.h"
 #include "client/cluster/record_marks.h"
 #include "client/cluster/send_window.h"
 #include "record/builder.h"
 
 namespace spool::remote {
-
-/// Nothing of a batch with this error is stored, and it would be refused again.
-[[nodiscard]] bool refuses_contents(kafka::ErrorCode code);
-// Two of the reasons for that.
-[[nodiscard]] bool refuses_codec(kafka::ErrorCode code);
-[[nodiscard]] bool refuses_size(kafka::ErrorCode code);
-
-/// The broker's state of the producer does not fit the batch, which is not stored.
-[[nodiscard]] bool means_producer_lost(kafka::ErrorCode code);
-/// For a follower that goes on under a new producer id. `may_repeat`: an earlier attempt may have
-/// stored the batch.
-[[nodiscard]] std::string lost_producer_warning(const Error& why, bool may_repeat);
-
-/// Takes the nearest level that the codec has; nullopt is its default.
-[[nodiscard]] Compressor make_compressor(Codec codec, std::optional<int> level);
 
 /// For one thread.
 class NativeProducer {
@@ -53,8 +39,9 @@ class NativeProducer {
     ClientOptions client;
     /// Asked ten times a second while the caller waits for acknowledgements; true ends the wait.
     std::function<bool()> give_up;
-    std::optional<Codec> codec;  ///< unset: the best one that the cluster accepts
+    std::optional<Codec> codec;  ///< unset: as produce_rules.h says
     std::optional<int> level;
+    std::optional<int> zstd_level = {};  ///< for a record that needs zstd
     std::optional<std::size_t> batch_bytes = {};
     std::string transactional_id = {};  ///< empty: the producer is only idempotent
     bool keeps_stored = false;          ///< for take_stored()
@@ -157,6 +144,7 @@ class NativeProducer {
     std::int64_t retries = 0;
     /// From add_sealed(). `builder` is then empty until unpack(), and `bytes` is the size of this.
     Buffer given = {};
+    bool needs_zstd = false;  ///< its only record was too large with the default codec
 
     [[nodiscard]] std::int32_t records() const {
       return builder->empty() ? BatchHeader::decode(given.data()).count : builder->count();
@@ -193,8 +181,7 @@ class NativeProducer {
   [[nodiscard]] Result<void> take_response(Request& request);
   [[nodiscard]] Result<void> receive();
   [[nodiscard]] Result<void> rework();
-  void use_codec(Codec codec);
-  [[nodiscard]] bool fall_back_from(Codec refused);
+  [[nodiscard]] Result<bool> shrink_with_zstd(Batch& batch);
   void halve(std::size_t index);
   [[nodiscard]] Result<void> refuse(const Batch& batch, const Error& why);
   [[nodiscard]] Result<void> restart_sequence(Partition& partition);
@@ -221,8 +208,8 @@ class NativeProducer {
   // `queue_`.
   kafka::TxnProducer producer_;
   std::set<TopicPartition> in_transaction_;
-  Codec codec_ = Codec::kNone;
-  std::optional<Compressor> compressor_;
+  Codec codec_ = options_.codec.value_or(kDefaultCodec);
+  Compressor compressor_ = make_compressor(codec_, options_.level);
   std::size_t acknowledged_bytes_ = 0;
   std::deque<Batch> ready_;
   std::deque<Request> in_flight_;

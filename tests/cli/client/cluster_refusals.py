@@ -20,7 +20,7 @@ from cluster_faults import faults, serve
 from cluster_reading import BY_LIBRDKAFKA, lines, run
 from serve import SLOW, Server, equal, main, spool
 
-ZSTD_MAGIC = b"\x28\xb5\x2f\xfd"
+GZIP_MAGIC = b"\x1f\x8b\x08\0"
 REQUEST_TIMED_OUT, MESSAGE_TOO_LARGE, TOPIC_AUTHORIZATION_FAILED, UNSUPPORTED_FOR_MESSAGE_FORMAT = 7, 10, 29, 43
 AUTHORIZER = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
@@ -102,7 +102,7 @@ def test_librdkafka_alone_gets_a_job_past_refused_records(root):
 def test_librdkafka_alone_adapts_a_job_to_the_codec_and_sizes(root):
     proxy, _ = serve(root)
     proxy.fault = lambda request: (
-        faults.refuse_produce(request, UNSUPPORTED_FOR_MESSAGE_FORMAT) if ZSTD_MAGIC in request.body else
+        faults.refuse_produce(request, UNSUPPORTED_FOR_MESSAGE_FORMAT) if GZIP_MAGIC in request.body else
         faults.refuse_produce(request, MESSAGE_TOO_LARGE) if len(request.body) > 9000 else request.forward())
     text, good = pathlib.Path(root, "input"), lines(5000) + b"b" * 2_000_000 + b"\n"
     text.write_bytes(good + base64.b64encode(random.Random(0).randbytes(20_000)) + b"\nlast\n")
@@ -339,14 +339,14 @@ def test_a_copy_at_least_once_needs_no_transactions(root):
 def test_every_writer_leaves_a_refused_codec(root):
     proxy, _ = serve(root)
     proxy.fault = lambda request: (faults.refuse_produce(request, UNSUPPORTED_FOR_MESSAGE_FORMAT)
-                                   if ZSTD_MAGIC in request.body else request.forward())
+                                   if GZIP_MAGIC in request.body else request.forward())
     ways = [[], ["--transaction"], ["--report"], ["--acks", "1"], BY_LIBRDKAFKA, ["--transaction", *BY_LIBRDKAFKA]]
     for how in ways:
         status, _, err = run(proxy.address, "produce", "t", "--summary", *how, stdin=lines(1000))
         assert status == 0 and json.loads(err)["written"] == 1000, (how, err)
     equal(run(proxy.address, "consume", "t", "-g", "g", "--to", "copy")[0], 0)
     equal(spool(root, "consume", "copy"), lines(1000) * len(ways))
-    status, _, err = run(proxy.address, "produce", "t", "-z", "zstd", *BY_LIBRDKAFKA, stdin=lines(1000))
+    status, _, err = run(proxy.address, "produce", "t", "-z", "gzip", *BY_LIBRDKAFKA, stdin=lines(1000))
     assert status != 0 and b"compression" in err, err
 
 

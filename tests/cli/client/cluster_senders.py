@@ -166,7 +166,7 @@ def test_commits_are_not_counted_on_a_broker_that_keeps_the_first_timeout(root):
     first = []
 
     def keep_timeout(request):
-        if found := request.key == INIT_PRODUCER_ID and re.search(rb"spool-[\w-]{22}", request.frame):
+        if found := request.key == INIT_PRODUCER_ID and re.search(rb"spool-[\w-]{22}-t", request.frame):
             first.append(request.frame[found.end():found.end() + 4])
             request.frame = request.frame[:found.end()] + first[0] + request.frame[found.end() + 4:]
         return request.forward()

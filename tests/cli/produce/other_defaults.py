@@ -52,7 +52,7 @@ def test_partitioner_in_directory(root):
     telling = [line + "\n" for line in sorted(places["crc32"] - places["murmur2"])]
     for count, says in ((9, None), (10, "partitioned by crc32")):
         fill(run, f"t{count}", "crc32", "".join(telling[:count]) * 3)
-        run(f"produce t{count} -K: -Z", "u1:", says)
+        run(f"produce t{count} -K: -Z", "u1:\n" * 100, says)
     # After this, many keys fit crc32 by chance.
     run("topics alter murmur2 -p 4 -q")
     run("produce murmur2 -K:", KEYS)
