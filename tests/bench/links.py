@@ -13,6 +13,7 @@ import contextlib
 import functools
 import json
 import os
+import random
 import resource
 import select
 import shlex
@@ -40,9 +41,10 @@ KCAT_READ_BYTES = 1024
 PAUSE = 0.4
 # Seconds between the lines of a steady flow.
 FLOW_GAP = 0.01
-# spool's own defaults.
-KCAT_PRODUCE = ["-P", "-zzstd", "-Xcompression.level=1", "-Xenable.idempotence=true", "-Xpartitioner=murmur2_random"]
-EVERYDAY = ["-Xcompression.type=zstd", "-Xlinger.ms=5", "-Xbatch.size=200000", "-Xenable.idempotence=true",
+# spool's own defaults, so that both sides of a row have the same codec.
+DEFAULT_CODEC = "gzip"
+KCAT_PRODUCE = ["-P", "-Xcompression.level=1", "-Xenable.idempotence=true", "-Xpartitioner=murmur2_random"]
+EVERYDAY = [f"-Xcompression.type={DEFAULT_CODEC}", "-Xlinger.ms=5", "-Xbatch.size=200000", "-Xenable.idempotence=true",
             "-Xretries=10", "-Xacks=all", "-Xfetch.max.bytes=52428800"]
 
 
@@ -132,6 +134,16 @@ class Links(run.Bench):
             self.seconds(["head", "-n", str(records), self.lines()], stdout=path)
         return path
 
+    def json_lines(self, records):
+        """A file of orders, with repeated names and random values."""
+        path, draw = self.fresh("orders"), random.Random(1)
+        with open(path, "w", encoding="ascii") as out:
+            for n in range(records):
+                order = {"id": n, "user": f"user-{draw.randrange(100_000)}", "trace": f"{draw.getrandbits(64):016x}",
+                         "country": draw.choice(["DE", "FR", "JP", "US"]), "amount": draw.randrange(50_000) / 100}
+                print(json.dumps(order), file=out)
+        return path
+
     def filled(self, records):
         topic = self.topic()
         self.seconds(self.ours("produce", topic, "-K", " ", self.keyed(records)))
@@ -163,8 +175,9 @@ class Links(run.Bench):
         print(f"{name}: {took * 1e3:.0f} ms, {dict(relay.requests.most_common())}", file=sys.stderr)
         return self.row(f"{name}-requests", "req", relay.requests.total(), 0, "most", REQUESTS_MAX)
 
-    def keyed_produce(self, name, records, relay=None, resume=False):
+    def keyed_produce(self, name, records, relay=None, resume=False, codec=None):
         topic, file, copies = self.topic(), self.keyed(records), []
+        how = ["-z", codec] if codec else []
 
         def produce(argv):
             copies.append(records)
@@ -172,9 +185,9 @@ class Links(run.Bench):
 
         def ours():
             state = ["--resume", self.fresh("state")] if resume else []
-            return produce(self.ours("produce", topic, "-K", " ", file, *state, relay=relay))
+            return produce(self.ours("produce", topic, "-K", " ", file, *how, *state, relay=relay))
 
-        theirs = self.kcat(*KCAT_PRODUCE, "-t", topic, "-K", " ", "-l", file, relay=relay)
+        theirs = self.kcat(*KCAT_PRODUCE, "-z", codec or DEFAULT_CODEC, "-t", topic, "-K", " ", "-l", file, relay=relay)
         if relay:
             yield self.requests(name, relay, ours)
         yield self.ratio(f"{name}-time", self.runs, ours, lambda: produce(theirs), 1)
@@ -220,7 +233,35 @@ class Links(run.Bench):
 
     @on_cluster
     def keyed_zstd(self, name):
-        yield from self.keyed_produce(name, self.bulk_records)
+        yield from self.keyed_produce(name, self.bulk_records, codec="zstd")
+
+    @on_cluster
+    def default_codec(self, name):
+        """JSON lines with the default codec: CPU against zstd, and time against kcat with the same codec."""
+        records = self.bulk_records // 2
+        file, written = self.json_lines(records), []
+
+        def topic(codec):
+            written.append((self.topic(1), codec))
+            return written[-1][0]
+
+        def default():
+            return self.ours("produce", topic(DEFAULT_CODEC), file)
+
+        def zstd():
+            return self.ours("produce", topic("zstd"), file, "-z", "zstd")
+
+        def kcat():
+            return self.kcat(*KCAT_PRODUCE, "-z", DEFAULT_CODEC, "-t", topic(DEFAULT_CODEC), "-l", file)
+
+        yield self.ratio(f"{name}-cpu", self.runs, lambda: self.cpu_seconds(default(), 0),
+                         lambda: self.cpu_seconds(zstd(), 0), 1.15)
+        yield self.ratio(f"{name}-time", self.runs, lambda: self.seconds(default()), lambda: self.seconds(kcat()), 1)
+        for target, codec in written:
+            self.printing(self.ours("consume", target, "-F", r"%a{compression}\n"), records)
+            # A batch that does not shrink may be sent uncompressed.
+            if (stored := statistics.mode(Path(self.path("out")).read_text().split())) != codec:
+                raise SystemExit(f"links.py: {name} has measured {stored} instead of {codec}")
 
     @on_cluster
     def everyday_cpu(self, name):
@@ -366,7 +407,7 @@ class Links(run.Bench):
     CASES = (("distant-produce", distant_produce), ("distant-resume", distant_resume),
              ("distant-consume", distant_consume), ("distant-tail", distant_tail), ("distant-from", distant_from),
              ("distant-reset", distant_reset), ("keyed-zstd", keyed_zstd), ("follow-cpu", follow_cpu),
-             ("everyday-cpu", everyday_cpu),
+             ("default-codec", default_codec), ("everyday-cpu", everyday_cpu),
              ("topics-groups", topics_groups), ("topics-json", topics_json), ("memory-replay", memory_replay),
              ("memory-stream", memory_stream), ("one-line", one_line), ("worker-delay", worker_delay),
              ("flow-stages", flow_stages), ("flow-linger", flow_linger), ("resume-syncs", resume_syncs))
