@@ -22,7 +22,7 @@ block()
     add_custom_command(OUTPUT ${page}
       COMMAND env LOWDOWN=${SPOOL_LOWDOWN} sh ${scripts}/render.sh ${source} ${page}
       DEPENDS ${source} ${scripts}/render.sh ${scripts}/prepare.awk ${scripts}/layout.awk
-        ${CMAKE_CURRENT_LIST_DIR}/changelog
+        ${CMAKE_CURRENT_LIST_DIR}/changelog.sh ${PROJECT_SOURCE_DIR}/CHANGELOG.md
       VERBATIM)
     install(FILES ${page} DESTINATION ${CMAKE_INSTALL_MANDIR}/man${section})
     list(APPEND pages ${page})

@@ -43,7 +43,7 @@ publish_release() {
 		set -- "$@" "$image:$version-$(basename "${archive##*-linux-}" .tar.gz)"
 	done
 	docker buildx imagetools create --tag "$image:$version" --tag "$image:latest" "$@"
-	sed -n '/^ -- /q; s/^  //p' .packaging/changelog |
+	sh .packaging/changelog.sh notes |
 		gh release create "$tag" --verify-tag --title "spool $version" --notes-file - build/dist/*
 }
 

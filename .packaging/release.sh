@@ -20,11 +20,11 @@ fi
 [ $# -eq 1 ] || refuse 'usage: release.sh [--check] TAG'
 version=$(sed -n 's/^project(spool VERSION \([0-9.]*\) .*/\1/p' CMakeLists.txt)
 [ "$1" = "v$version" ] || refuse "the tag is '$1', but the version in CMakeLists.txt needs 'v$version'"
-read -r entry <.packaging/changelog
-case $entry in
-*UNRELEASED*) refuse 'the first entry of .packaging/changelog is still UNRELEASED' ;;
-"spool ($version) "*) ;;
-*) refuse "the first entry of .packaging/changelog is not for version $version" ;;
+section=$(sh .packaging/changelog.sh first)
+case $section in
+*unreleased) refuse 'the first section of CHANGELOG.md is still unreleased' ;;
+"$version "*) ;;
+*) refuse "the first section of CHANGELOG.md is not for version $version" ;;
 esac
 [ "$check_only" = false ] || exit 0
 

@@ -120,8 +120,8 @@ for page in "$source"/man/*.[13578].md; do
 	page=$(basename "$page" .md)
 	gzip -dc "$share/man/man${page##*.}/$page.gz" | cmp - "man/man${page##*.}/$page"
 done
-gzip -dc "$share/doc/spool/changelog.gz" | grep -m 1 ') unstable;' | grep -qF "spool ($(field Version)) " ||
-	fail "the newest release in .packaging/changelog is not $(field Version)"
+[ "$(dpkg-parsechangelog -l "$share/doc/spool/changelog.gz" -S Version)" = "$(field Version)" ] ||
+	fail "the newest release in CHANGELOG.md is not $(field Version)"
 grep -q 'common-licenses/Apache-2.0' "$share/doc/spool/copyright" || fail 'no licence'
 head -n 3 "$source/LICENSE" | grep -q 'Apache License' || fail '.packaging/copyright is of another licence'
 cmp "$source/completions/spool.bash" "$share/bash-completion/completions/spool"

@@ -1,14 +1,15 @@
 #!/bin/sh
 # Usage: render.sh man/NAME.SECTION.md OUTPUT
 # Converts one page of the manual to a man page with lowdown, or with $LOWDOWN. The version and the
-# date are those of the changelog, so that equal sources give equal pages.
+# date are those of the latest release, so that equal sources give equal pages.
 set -eu
 source=$1
 output=$2
 here=$(dirname "$0")
 page=$(basename "$source" .md)
-version=$(sed -n '/) unstable;/{s/.*(\(.*\)).*/\1/p;q;}' "$here/../changelog")
-date=$(date -u -d "$(sed -n '/^ -- /{s/.*>  //p;q;}' "$here/../changelog")" +%F)
+release=$(sh "$here/../changelog.sh" latest)
+version=${release% *}
+date=${release#* }
 
 mkdir -p "$(dirname "$output")"
 trap 'rm -f "$output.md" "$output.body" "$output.new"' EXIT

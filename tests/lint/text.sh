@@ -54,7 +54,7 @@ files 'lib/*' 'src/*' 'cmd/*' | xargs -r wc -l | over 800 | report 'over 800 lin
 
 files | while IFS= read -r name; do
 	case $name in
-	CMakeLists.txt | CMakePresets.json | README.md | LICENSE | .*) ;;
+	CMakeLists.txt | CMakePresets.json | README.md | CHANGELOG.md | LICENSE | .*) ;;
 	src/* | cmd/* | lib/* | tests/* | man/* | completions/*) ;;
 	*) echo "$name: has no place at the top level" ;;
 	esac

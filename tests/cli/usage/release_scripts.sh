@@ -1,5 +1,6 @@
 #!/bin/sh
 # The decisions of release.sh and publish.sh, in a tree whose builds, docker and gh are mocks.
+# Also the release notes and the Debian changelog, which changelog.sh derives.
 # shellcheck disable=SC2016  # the mocks expand them
 . "$(dirname "$0")/../common.sh"
 
@@ -8,7 +9,9 @@ version=$(spool --version | cut -d ' ' -f 2)
 arch=$(uname -m)
 mkdir .packaging
 cp "$source/CMakeLists.txt" .
-cp "$source/.packaging/release.sh" "$source/.packaging/publish.sh" .packaging
+for name in changelog release publish; do
+	cp "$source/.packaging/$name.sh" .packaging
+done
 export GITHUB_REPOSITORY=Owner/spool GITHUB_ACTOR=ana GH_TOKEN=hidden
 
 # mock FILE COMMAND: a program that also records its calls.
@@ -23,10 +26,49 @@ mock bin/cpack "echo b >spool_${version}_any.deb"
 mock bin/docker 'case $1 in login) cat >token ;; logs) echo BROKERS= ;; exec) cat record ;; esac'
 mock bin/gh 'cat >notes'
 
+# changelog HEADING: a changelog with this first section.
 changelog() {
-	printf 'spool %s; urgency=medium\n\n  * %s\n\n -- author\n\n' "$1" New '(0.0.1) unstable' Old \
-		>.packaging/changelog
+	printf '# Changelog\n\n## %s\n\n- New,\n  and wrapped\n\n' "$1" >CHANGELOG.md
+	cat >>CHANGELOG.md <<'END'
+## 0.0.1 - 2026-01-02
+
+### Upgrade steps
+
+- Pass `-z zstd`, as [the manual](man/README.md) says in a sentence that is too long for
+  one line of a Debian changelog.
+
+### Changes
+
+- Old
+
+## 0.0.0 - 2026-01-01
+
+- First
+END
 }
+
+changelog '0.0.2 - unreleased'
+expect_eq '0.0.1 2026-01-02' "$(sh .packaging/changelog.sh latest)"
+sh .packaging/changelog.sh debian >derived
+diff - derived <<'END' || fail 'the Debian changelog'
+spool (0.0.1) unstable; urgency=medium
+
+  [ Upgrade steps ]
+  * Pass -z zstd, as the manual says in a sentence that is too long for one
+    line of a Debian changelog.
+
+  [ Changes ]
+  * Old
+
+ -- The spool developers <spool@localhost>  Fri, 02 Jan 2026 00:00:00 +0000
+
+spool (0.0.0) unstable; urgency=medium
+
+  * First
+
+ -- The spool developers <spool@localhost>  Thu, 01 Jan 2026 00:00:00 +0000
+END
+
 # refused TAG CAUSE
 refused() {
 	run sh .packaging/release.sh "$1"
@@ -35,11 +77,13 @@ refused() {
 	run sh .packaging/publish.sh release "$1"
 	expect_status 2
 }
-changelog "($version) UNRELEASED"
-refused "v$version" UNRELEASED
-changelog '(0.0.2) unstable'
+changelog "$version - unreleased"
+refused "v$version" 'still unreleased'
+changelog "$version (tomorrow)"
+refused "v$version" 'CHANGELOG.md:3: expected'
+changelog '0.0.2 - 2026-01-03'
 refused "v$version" "not for version $version"
-changelog "($version) unstable"
+changelog "$version - 2026-01-03"
 for tag in v0.0.2 "$version" "v$version-rc1" ''; do
 	refused "$tag" "needs 'v$version'"
 done
@@ -69,7 +113,7 @@ run sh .packaging/publish.sh release "v$version"
 expect_ok
 grep -q "imagetools create .*:latest $image:$version-$arch $image:$version-z80\$" calls
 grep -q "^gh release create v$version .*\.sha256 .*\.tar\.gz .*\.deb\$" calls
-expect_file notes '* New\n'
+expect_file notes '- New, and wrapped\n'
 expect_file token 'hidden\n'
 ! grep hidden calls || fail 'the token was on a command line'
 

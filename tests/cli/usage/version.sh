@@ -7,7 +7,8 @@ need_librdkafka
 run spool --version
 expect_ok
 first=$(cat out)
-expect_eq "spool $(sed -n '/) unstable;/{s/.*(\(.*\)).*/\1/p;q;}' "${script%/*}/../../../.packaging/changelog")" "$first"
+release=$(sh "${script%/*}/../../../.packaging/changelog.sh" latest)
+expect_eq "spool ${release% *}" "$first"
 
 run spool --version -v
 expect_ok
