@@ -1,8 +1,8 @@
 #!/bin/sh
 # Usage: setup.sh [GROUP...]
 # Installs with apt-get what building spool needs, and the packages of each group: tests, lint,
-# sanitizers, kafka, kerberos, package or ccache. Debian 12 and 13 have them all. Elsewhere, and
-# without root or sudo, it says what it leaves out; CMake then decides what can be built.
+# sanitizers, kafka, kerberos, node, package or ccache. Debian 12 and 13 have them all. Elsewhere,
+# and without root or sudo, it says what it leaves out; CMake then decides what can be built.
 set -eu
 # shellcheck source=packages.sh
 . "$(dirname "$0")/packages.sh"
@@ -32,10 +32,12 @@ for group; do
 		fi
 		;;
 	kerberos) packages="$packages krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit" ;;
+	# Debian's npm conflicts with other vendors' nodejs packages, which include it.
+	node) command -v npm >/dev/null || packages="$packages nodejs npm" ;;
 	package) packages="$packages dpkg-dev file" ;;
 	ccache) packages="$packages ccache" ;;
 	*)
-		say "unknown group '$group'; use tests, lint, sanitizers, kafka, kerberos, package or ccache"
+		say "unknown group '$group'; use tests, lint, sanitizers, kafka, kerberos, node, package or ccache"
 		exit 2
 		;;
 	esac

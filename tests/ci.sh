@@ -7,7 +7,8 @@
 #   asan          all tests under ASan and UBSan
 #   asan-sample   of those, the unit, fuzz and simulator tests, and the ones labelled `sample`
 #   tsan          the tests labelled `threads` under TSan
-#   kafka         tests/kafka, against Apache Kafka from Maven, MIT's KDC and franz-go's kfake
+#   kafka         tests/kafka, against Apache Kafka from Maven, MIT's KDC and franz-go's kfake,
+#                 and with KafkaJS and kafka-python
 #   kafka-sample  of those, the ones labelled `sample`
 # Stops at a failed build, but not at a failed test. The summary is also in build/summary.txt.
 set -eu
@@ -19,7 +20,7 @@ for step; do
 	release | seeds | tsan) ;;
 	lint) groups="$groups lint" ;;
 	asan | asan-sample) groups="$groups sanitizers" ;;
-	kafka) groups="$groups kafka kerberos" ;;
+	kafka) groups="$groups kafka kerberos node" ;;
 	kafka-sample) groups="$groups kafka" ;;
 	*)
 		echo "ci.sh: unknown step '$step'; use release, seeds, lint, asan, asan-sample, tsan, kafka or kafka-sample" >&2
@@ -90,6 +91,8 @@ for step; do
 	asan-sample) run asan all $((cores * 3)) -L 'unit|fault|fuzz|sim|sample' -LE kafka ;;
 	kafka)
 		build_kfake
+		export SPOOL_STOCK_CLIENTS="$PWD/build/stock-clients"
+		phase "$step clients" sh tests/kafka/stock_clients/install.sh "$SPOOL_STOCK_CLIENTS"
 		run_kafka
 		;;
 	kafka-sample)
