@@ -12,6 +12,7 @@ import struct
 import subprocess
 import tempfile
 import time
+from pathlib import Path
 
 SPOOL = os.environ["SPOOL"]
 TIMEOUT = 200 if os.environ.get("SPOOL_SANITIZE") else 20
@@ -40,6 +41,27 @@ def certificate(path, subject="/CN=localhost", ca=None):
                     "-days", "2", "-subj", subject, "-addext", "subjectAltName=IP:127.0.0.1,DNS:localhost",
                     "-keyout", path + ".key", "-out", path + ".pem", *signer], check=True, capture_output=True)
     return path
+
+
+def write_jks(path, key_file, chain, store_password, key_password):
+    """Writes a JKS keystore with one key entry, from PEM files."""
+    def der(tag, data):
+        return struct.pack(">BBH", tag, 0x82, len(data)) + data
+
+    def sha1(password, data):
+        return hashlib.sha1(password.encode("utf-16-be") + data).digest()
+
+    key = subprocess.check_output(["openssl", "pkcs8", "-topk8", "-nocrypt", "-in", key_file, "-outform", "DER"])
+    pad = bytes(20)
+    while len(pad) < 20 + len(key):
+        pad += sha1(key_password, pad[-20:])
+    secret = bytes(a ^ b for a, b in zip(bytes(20) + key, pad, strict=False)) + sha1(key_password, key)
+    data = struct.pack(">IIII", 0xFEEDFEED, 2, 1, 1) + string("key") + bytes(8)
+    data += sized(der(0x30, bytes.fromhex("300c060a2b060104012a02110101") + der(4, secret)))
+    data += struct.pack(">i", len(chain))
+    for pem in chain:
+        data += string("X.509") + sized(ssl.PEM_cert_to_DER_cert(Path(pem).read_text()))
+    Path(path).write_bytes(data + sha1(store_password, b"Mighty Aphrodite" + data))
 
 
 def plain_users(passwords):

@@ -7,7 +7,6 @@
 
 #include "base/keystore_formats.h"
 #include "base/properties.h"
-#include "base/shell_words.h"
 #include "base/text_file.h"
 #include "client/config/kerberos_config.h"
 #include "client/config/oauth_config.h"
@@ -80,6 +79,14 @@ bool includes_text(std::string_view text, std::string_view part) {
 tl::unexpected<Error> unusable_store(const std::string& path, std::string_view why,
                                      Hints hints = {}) {
   return fail(Errc::kUsage, fmt::format("cannot use '{}': {}", path, why), std::move(hints));
+}
+
+Result<net::Keystore> parse_store(const std::string& path, std::string_view bytes,
+                                  const std::string& password) {
+  auto store = net::read_keystore(bytes, password);
+  if (!store) return unusable_store(path, store.error().summary(), store.error().hints);
+  if (store->certificates.empty()) return unusable_store(path, "it contains no certificate");
+  return store;
 }
 
 class Translator {
@@ -200,16 +207,17 @@ class Translator {
 
   Result<void> load_store(const std::string& path, bool trust) {
     const std::string_view password = trust ? "ssl.truststore.password" : "ssl.keystore.password";
-    auto loaded = load_keystore(path, get(password));
+    TRY_ASSIGN(const std::string bytes, read_file(posix_fs(), path, kKeystoreBytesMax));
+    auto loaded = parse_store(path, bytes, get(password));
     if (!loaded && loaded.error().code == Errc::kUsage)
       loaded.error().hints.push_back(fmt::format("check the file and {}", password));
-    TRY_ASSIGN(const net::Keystore store, std::move(loaded));
-    if (!trust && store.has_jks_key)
-      return unusable_store(
-          path, "JKS private keys are not supported",
-          {fmt::format("to convert the file, run: keytool -importkeystore -srckeystore {} "
-                       "-destkeystore client.p12 -deststoretype PKCS12",
-                       shell_word(path))});
+    TRY_ASSIGN(net::Keystore store, std::move(loaded));
+    if (!trust && store.has_jks_key) {
+      const std::string key_password = get("ssl.key.password");
+      auto entry = net::read_jks_key(bytes, key_password.empty() ? get(password) : key_password);
+      if (!entry) return unusable_store(path, entry.error().summary(), entry.error().hints);
+      store = std::move(*entry);
+    }
     if (!trust && store.key.empty())
       return unusable_store(path, "a keystore needs a private key and its certificate");
     set(trust ? "ssl.ca.pem" : "ssl.certificate.pem", store.certificates);
@@ -289,10 +297,7 @@ std::vector<std::string_view> java_property_names() {
 
 Result<net::Keystore> load_keystore(const std::string& path, const std::string& password) {
   TRY_ASSIGN(const std::string bytes, read_file(posix_fs(), path, kKeystoreBytesMax));
-  auto store = net::read_keystore(bytes, password);
-  if (!store) return unusable_store(path, store.error().summary(), store.error().hints);
-  if (store->certificates.empty()) return unusable_store(path, "it contains no certificate");
-  return store;
+  return parse_store(path, bytes, password);
 }
 
 Result<Translation> translate_java_config(const Settings& given, std::string_view prefix) {

@@ -14,6 +14,7 @@ import search_path  # noqa: F401
 import cluster_tls
 from cluster_tls import PASSWORD, USER, Front, certificate, start
 from serve import SPOOL, Server, equal, main, string
+from secure_broker import write_jks
 
 JAAS = "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required "
 LOGIN = f'{JAAS}username="{USER}" password="{PASSWORD}";'
@@ -153,7 +154,15 @@ def test_client_certificates(root):
     c.accepts(trust, "ssl.keystore.certificate.chain=" + c.inline("chain.pem", "\\n"),
               "ssl.keystore.key=" + c.inline("me.key"), "ssl.key.password=storepw")
     c.rejects("ssl.key.password", trust, c.store("key", "all.pem"))
-    c.jks("key.jks", key=True)
+    certificate(root + "/java", "-nodes", "-CA", root + "/other.pem", "-CAkey", root + "/other.key")
+    for name, password in ("same.jks", "storepw"), ("own.jks", "keypw"):
+        write_jks(f"{root}/{name}", root + "/java.key", [root + "/java.pem", root + "/other.pem"], "storepw", password)
+    c.accepts(trust, c.store("key", "same.jks"), "ssl.keystore.type=JKS")
+    c.accepts(trust, c.store("key", "own.jks"), "ssl.key.password=keypw")
+    c.rejects("ssl.key.password is wrong or missing", trust, c.store("key", "own.jks"))
+    c.rejects("ssl.keystore.password", trust, c.store("key", "same.jks", "wrong"))
+    c.rejects("needs a private key", trust, c.store("key", "trust.jks"))
+    c.jks("key.jks", key=True)  # with an encryption that is not JKS's own
     c.rejects("keytool -importkeystore", trust, c.store("key", "key.jks"))
     equal(c.server.end()[0], 0)
 

@@ -3,7 +3,6 @@
 """TLS listeners: the transport, key formats, client certificates and reloading."""
 
 import contextlib
-import hashlib
 import os
 import random
 import signal
@@ -16,7 +15,7 @@ from pathlib import Path
 
 import search_path  # noqa: F401
 import serve
-from secure_broker import SPOOL, TIMEOUT, Broker, Client, certificate, sized, string, until
+from secure_broker import SPOOL, TIMEOUT, Broker, Client, certificate, until, write_jks
 
 LISTENER = {"listeners": "SSL://127.0.0.1:0", "ssl.keystore.location": "broker.all"}
 MUTUAL = {"ssl.truststore.location": "ca.pem", "ssl.client.auth": "required"}
@@ -115,24 +114,6 @@ def test_transport():
         logs(broker, "TLS error")
 
 
-def write_jks(name, store_password, key_password):
-    def der(tag, data):
-        return struct.pack(">BBH", tag, 0x82, len(data)) + data
-
-    def sha1(password, data):
-        return hashlib.sha1(password.encode("utf-16-be") + data).digest()
-
-    key, pad = openssl("pkcs8 -topk8 -nocrypt -in broker.key -outform DER"), bytes(20)
-    while len(pad) < 20 + len(key):
-        pad += sha1(key_password, pad[-20:])
-    secret = bytes(a ^ b for a, b in zip(bytes(20) + key, pad, strict=False)) + sha1(key_password, key)
-    data = struct.pack(">IIII", 0xFEEDFEED, 2, 1, 1) + string("broker") + bytes(8)
-    data += sized(der(0x30, bytes.fromhex("300c060a2b060104012a02110101") + der(4, secret))) + struct.pack(">i", 2)
-    for pem in "broker.pem", "middle.pem":
-        data += string("X.509") + sized(ssl.PEM_cert_to_DER_cert(Path(pem).read_text()))
-    Path(name).write_bytes(data + sha1(store_password, b"Mighty Aphrodite" + data))
-
-
 def rejects(message, properties):
     Path("bad").write_text("".join(f"{key}={value}\n" for key, value in (LISTENER | properties).items()))
     done = subprocess.run([SPOOL, "serve", "-d", "unused", "--properties", "bad"], capture_output=True, text=True,
@@ -144,7 +125,7 @@ def test_keystores():
     openssl("pkcs8 -topk8 -in broker.key -out locked.key -passout pass:secret")
     join("locked.pem", "locked.key", "broker.pem", "middle.pem")
     openssl("pkcs12 -export -in broker.all -out broker.p12 -passout pass:secret")
-    write_jks("broker.jks", "store", "secret")
+    write_jks("broker.jks", "broker.key", ["broker.pem", "middle.pem"], "store", "secret")
     for file, password in ("locked.pem", "key"), ("broker.p12", "keystore"), ("broker.jks", "key"):
         store = {"ssl.keystore.location": file, "ssl.keystore.password": "store"}
         with start(store | {f"ssl.{password}.password": "secret"}) as broker:
