@@ -226,6 +226,10 @@ void OffsetStore::take(Part& part) {
     part.open[batch.producer_id].push_back(std::move(p));
     return;
   }
+  // As in Kafka, a tombstone also removes the offset from the transactions that are open.
+  if (!record.value)
+    for (auto& [producer, pending] : part.open)
+      std::erase_if(pending, [&](const Pending& p) { return p.key == *record.key; });
   apply(part, *record.key, record.value, record.offset);
 }
 
@@ -624,11 +628,37 @@ Result<void> OffsetStore::remove_deleted_topics() {
 
 Result<void> OffsetStore::remove_offsets(
     const std::function<bool(const std::string& topic, const OffsetValue&)>& which) {
-  TRY_ASSIGN(const auto all, stored_groups());
-  for (const auto& [name, group] : all) {
+  // A tombstone removes a partition's committed and pending offsets alike, so all must be chosen.
+  std::map<std::string, std::map<TopicPartition, bool>> kept;
+  const auto consider = [&](std::string_view raw_key, std::string_view raw_value) {
+    const auto key = decode_offsets_key(raw_key);
+    if (!key || key->kind != OffsetsKeyKind::kOffset || key->group.empty()) return;
+    const TopicPartition at{std::string(key->topic), key->partition};
+    if (const auto value = decode_offset_value(raw_value))
+      kept[std::string(key->group)][at] |= !which(at.topic, *value);
+  };
+  std::unique_lock guard(mutex_);
+  TRY_ASSIGN(const bool there, open_topic());
+  if (!there) return {};
+  for (const PartitionId number : topic_->partitions) {
+    TRY_ASSIGN(Part* const found, part(number.value()));
+    if (auto read = catch_up(*found); !read) {
+      if (read.error().code != Errc::kDeleted) return read;
+      forget();
+      return {};
+    }
+    for (const std::string& name : found->entries.names())
+      for (const auto& [key, entry] : found->entries.find(name)->entries)
+        consider(key, entry.value);
+    for (const auto& [producer, pending] : found->open)
+      for (const Pending& p : pending)
+        if (p.value) consider(p.key, *p.value);
+  }
+  guard.unlock();
+  for (const auto& [name, partitions] : kept) {
     std::vector<OffsetChange> changes;
-    for (const auto& [at, value] : group.offsets)
-      if (which(at.topic, value)) changes.push_back({at, std::nullopt, ""});
+    for (const auto& [at, keep] : partitions)
+      if (!keep) changes.push_back({at, std::nullopt, ""});
     if (changes.empty()) continue;
     TRY(change(name, changes, false));
   }
