@@ -125,8 +125,10 @@ ConsumerOptions consumer_options(const ConsumeOptions& options, const Common& co
   out.few_records = options.count && *options.count <= 1000;
   out.resumable = options.group.commits();
   out.group = options.group.name;
-  out.static_assignment = options.partitions.has_value();
   out.commits = options.group.name && options.group.commit != CommitRule::kNever;
+  // A look at a group's next records must not take partitions from its members.
+  const bool only_looks = out.group && !out.commits && !out.follow && !options.group.offsets_file;
+  out.static_assignment = options.partitions || only_looks;
   out.timeout_ms = common.timeout_ms;
   out.reporter = common.reporter;
   out.on_damage = [&damages, reporter = common.reporter](const std::string& text) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <mutex>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -38,7 +39,9 @@ class DirectoryConsumer final : public Consumer {
         reads_(backend, options),
         offsets_(store_),
         sync_(store_.env()) {
-    if (options.group)
+    // Even a static member locks its partitions, which a look at the group must not do.
+    const bool only_looks = options.static_assignment && !options.commits && !options.follow;
+    if (options.group && !only_looks)
       member_.emplace(store_, offsets_, *options.group, options.static_assignment,
                       options.rebalance_timeout_ms);
   }
@@ -57,8 +60,10 @@ class DirectoryConsumer final : public Consumer {
     }
     if (!options.resumable) return topic.id;
     const std::lock_guard guard(mutex_);
-    for (const PartitionId p : partitions)
-      places_.try_emplace({topic.name, p}, store_.place(topic, p));
+    for (const PartitionId p : partitions) {
+      const bool added = places_.try_emplace({topic.name, p}, store_.place(topic, p)).second;
+      if (added && options.group && !member_) self_assigned_.push_back({topic.name, p});
+    }
     if (topic.id || topic.partitions.empty()) return topic.id;
     return read_topic_id(store_.env().fs, store_.place(topic, topic.partitions.front()).dir);
   }
@@ -114,13 +119,14 @@ class DirectoryConsumer final : public Consumer {
 
   Result<std::optional<Rebalance>> poll_group() override {
     if (member_) member_->after_wake();
+    if (!self_assigned_.empty()) return Rebalance{std::exchange(self_assigned_, {}), {}, {}};
     if (!rebalance_due()) return std::nullopt;
     TRY_ASSIGN(GroupSeat::Change change, member_->look());
     return Rebalance{std::move(change.gained), std::move(change.give_up), std::move(change.lost)};
   }
   bool rebalance_due() override { return member_ && member_->due_in_ms() <= 0; }
   void release(const std::vector<TopicPartition>& partitions) override {
-    member_->release(partitions);
+    if (member_) member_->release(partitions);
   }
   bool fully_assigned() const override { return !member_ || member_->settled(); }
   void report_blocked(std::int64_t for_ms) override {
@@ -174,6 +180,7 @@ class DirectoryConsumer final : public Consumer {
   OffsetStore offsets_;
   DataSync sync_;
   std::optional<GroupSeat> member_;
+  std::vector<TopicPartition> self_assigned_;  ///< without a member, for the next poll_group()
   std::set<std::string> subscribed_;
   std::map<TopicPartition, OffsetValue> group_commits_;
   std::mutex mutex_;  ///< guards the members below, which commit() uses

@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/kafka/foreign_group.h"
 #include "backend/kafka/kafka_fetcher.h"
 #include "backend/producer.h"
 #include "client/cluster/retry.h"
@@ -143,6 +144,7 @@ class KafkaConsumer final : public Consumer {
   std::unique_ptr<remote::GroupReader> group_;
   std::map<std::string, std::vector<PartitionId>> topics_;  ///< the subscription
   std::set<TopicPartition> owned_;                          ///< assigned, and not yet released
+  bool members_checked_ = false;
   bool resubscribe_ = false;
   bool replace_group_ = false;  ///< once all partitions are released
   std::int64_t next_metadata_ms_ = 0;
@@ -167,6 +169,8 @@ Result<void> KafkaConsumer::load_config(TopicInfo& topic) {
 Result<std::optional<Uuid>> KafkaConsumer::subscribe(const TopicInfo& topic,
                                                      const std::vector<PartitionId>& partitions) {
   resubscribe_ = true;
+  if (group_ && !options.static_assignment && !std::exchange(members_checked_, true))
+    warn_of_foreign_group(backend_, *options.group);
   // librdkafka delays the join until it has the topic's metadata.
   if (group_ && !replace_group_) (void)group_->client().metadata(topic.name);
   if (!topics_.insert_or_assign(topic.name, partitions).second)

@@ -117,9 +117,9 @@ expect_eq 'end,0,3' "$(spool groups export -b "$b" file)" 'committed'
 
 # Where nothing is committed nobody sees what others have read, and waits for it.
 seq 4000 | spool produce -b "$b" never --partitions 4 --partitioner rr
-spool consume -b "$b" never -g never --commit never >one &
+spool consume -b "$b" never -g never --commit never --offsets-file unwritten >one &
 one=$!
-spool consume -b "$b" never -g never --commit never >two &
+spool consume -b "$b" never -g never --commit never --offsets-file unwritten >two &
 other=$!
 pids="$pids $one $other"
 finish "$one" 30

@@ -206,9 +206,9 @@ readers=$!
 	cat
 ) <blocked.b >b &
 readers="$readers $!"
-spool consume two -g none --commit never >blocked &
+spool consume two -g none --commit never --offsets-file unwritten >blocked &
 one=$!
-spool consume two -g none --commit never >blocked.b &
+spool consume two -g none --commit never --offsets-file unwritten >blocked.b &
 other=$!
 pids="$pids $one $other"
 eventually 20 sh -c 'spool groups describe none --state --format csv | grep -q ,2,'

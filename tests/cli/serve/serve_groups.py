@@ -127,7 +127,7 @@ def test_old_groups_go(root):
         return [name for name in (b"kept", b"empty") if name in reply]
 
     spool(log, "consume", "t", "-g", "kept")
-    spool(log, "consume", "t", "-g", "empty", "--commit", "never")
+    spool(log, "consume", "t", "-g", "empty", "--commit", "never", "-f", "-c", "1")
     eventually("the empty one gone", lambda: names() == [b"kept"])
     time.sleep(0.3)
     equal(names(), [b"kept"])
