@@ -292,8 +292,8 @@ Result<void> ProgramStage::with_refusal_hints(Result<void> done) {
 
 std::optional<RecordOrigin> ProgramStage::refused() {
   const auto origin = target_.refused();
-  if (origin && origin->source == RecordOrigin::kUntraced && commits_.passes_refusals())
-    return origin;
+  // The next attempt may even store the result, with a larger limit or another codec.
+  if (origin && origin->source == RecordOrigin::kUntraced) return origin;
   return rules_.options.batch == 1 && commits_.traces_input() ? origin : std::nullopt;
 }
 
