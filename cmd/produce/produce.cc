@@ -671,8 +671,11 @@ void ProduceLoop::finish_transaction(const Result<void>& pumped) {
   } else if (!producer_.doubt().empty()) {
     console().error(std::string(producer_.doubt()));
   } else if (producer_.left_aborted_records()) {
-    console().error("the transaction is aborted, but some of its records were sent",
-                    {kAbortedRecordsHint});
+    console().error(
+        fmt::format(
+            "none of {} record{} is committed, but the log may have them as aborted records",
+            taken_, taken_ == 1 ? "" : "s"),
+        {kAbortedRecordsHint});
   } else if (taken_ > 0) {
     console().error(fmt::format("none of {} record{} is stored", taken_, taken_ == 1 ? "" : "s"));
   }

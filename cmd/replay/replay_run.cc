@@ -384,6 +384,13 @@ int ReplayCommand::run() {
   for (const Error& error : outcome.errors)
     if (pending_signal() == 0 || error.code != Errc::kCancelled)
       result = std::max(result, report_failure("replay", error));
+  if (const std::int64_t copied = from_.common.account->totals().written;
+      result == status::kBadInput && copied > 0 && options_.to_target() && !options_.verbatim &&
+      !(options_.resume && options_.resume->is_users))
+    console().error(
+        fmt::format("{} record{} stored before that, which a rerun would repeat", copied,
+                    copied == 1 ? " was" : "s were"),
+        {"a replay that has --resume FILE from its first run continues where it stopped"});
   printer_.report_failures();
   if (result != status::kOk) return result;
   return read_status(options_.read, from_.common, run_.damages, run_.timed_out, run_.records);

@@ -201,8 +201,10 @@ class LibrdkafkaSender::LibrdkafkaTopic final : public Topic {
   }
 
   void warn_of_zstd() {
-    if (!std::exchange(has_zstd_, true))
-      owner_.client_.reporter.report(remote::zstd_warning(handle_.name));
+    if (std::exchange(has_zstd_, true)) return;
+    Diagnostic warning = remote::zstd_warning(handle_.name);
+    if (!owner_.transactional_id_.empty()) warning.text += ", as is its whole transaction";
+    owner_.client_.reporter.report(warning);
   }
 
   /// In the transaction of a checkpoint, a record that needs zstd is refused. The next attempt has

@@ -37,10 +37,11 @@ bool refuses_contents(ErrorCode code) {
 Diagnostic zstd_warning(std::string_view topic) {
   return {
       Level::kWarning,
-      fmt::format("topic '{}': a large record fits only with zstd, which some clients cannot read",
+      fmt::format("topic '{}': a large record fits only with zstd, so it is sent with that codec",
                   topic),
-      {"KafkaJS, kafka-python and aiokafka need an extra package for zstd",
-       "raise the topic's max.message.bytes, or accept zstd with -X compression.type=zstd"}};
+      {"KafkaJS, kafka-python and aiokafka cannot read past it without an extra package",
+       "raise max.message.bytes, or choose a codec: -X compression.type=gzip refuses such "
+       "records"}};
 }
 
 Compressor make_compressor(Codec codec, std::optional<int> level) {

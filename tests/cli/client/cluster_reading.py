@@ -106,7 +106,7 @@ def test_an_end_that_comes_too_early(root):
     for part in (0, 5), (5, 8):
         equal(run(between.address, "produce", "t", stdin=lines(*part)), (0, b"", b""))
     for argv in (["consume", "t", *BY_LIBRDKAFKA], ["consume", "t", "-g", "g", *BY_LIBRDKAFKA],
-                 ["consume", "t", "-n", "7"], ["replay", "t", "--to-dir", copy, "--resume", copy + "d"]):
+                 ["consume", "t", "-n", "7"], ["replay", "t", "--to-dir", copy, "--resume", copy + "d", "-q"]):
         between.change = NewLeader()
         wanted = lines(1, 8) if "-n" in argv else b"" if "replay" in argv else lines(8)
         equal(run(between.address, *argv), (0, wanted, b""))

@@ -103,6 +103,11 @@ def test_librdkafka_alone_adapts_a_job_to_the_codec_and_sizes(root):
     proxy, _ = serve(root)
     proxy.fault = lambda request: (
         faults.refuse_produce(request, UNSUPPORTED_FOR_MESSAGE_FORMAT) if GZIP_MAGIC in request.body else
+        request.forward())
+    pathlib.Path(root, "small").write_bytes(lines(5000))
+    status, _, err = run(proxy.address, "produce", "plain", f"{root}/small", "--resume", f"{root}/plain")
+    assert status == 0 and spool(root, "consume", "plain") == lines(5000), err
+    proxy.fault = lambda request: (
         faults.refuse_produce(request, MESSAGE_TOO_LARGE) if len(request.body) > 9000 else request.forward())
     text, good = pathlib.Path(root, "input"), lines(5000) + b"b" * 2_000_000 + b"\n"
     text.write_bytes(good + base64.b64encode(random.Random(0).randbytes(20_000)) + b"\nlast\n")

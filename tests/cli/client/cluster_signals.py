@@ -122,7 +122,8 @@ def test_transaction(root):
     lines = b"".join(b"%d\n" % n for n in range(100))
     unknown = b"spool: the cluster did not confirm the commit: either all records are stored or none\n"
     stored = b"spool: the signal came during the commit, so all records are stored\n"
-    aborted = b"spool: none of 100 records is stored\n"
+    aborted = (b"spool: none of 100 records is committed, but the log may have them as aborted records\n"
+               b"hint: consumers skip aborted records only with isolation.level=read_committed\n")
     for topic, key, late, said, *how in (
             ("late", END_TXN, 1, stored), ("never", END_TXN, 60 * SLOW, unknown), ("early", PRODUCE, 1, aborted),
             ("librdkafka", PRODUCE, 1, aborted, *BY_LIBRDKAFKA)):

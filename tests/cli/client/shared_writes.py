@@ -150,6 +150,13 @@ def test_a_copy_says_that_it_turns_retention_off(root):
             assert "retention" not in run(root, address, copy.format(t=topic))
 
 
+def test_a_failed_copy_says_what_a_rerun_would_repeat(root):
+    log = put_input(root, SMALL + only_for_zstd(1))
+    spool(log, "topics", "create", "t", "-c", "max.message.bytes=10000")
+    assert "1 record was stored" in run(root, Server(log).address, "replay in --speed max --to-topic t", status=5)
+    equal(spool(log, "consume", "t"), SMALL)
+
+
 def test_a_signal_stops_a_transaction_and_tells_of_aborted_records(root):
     log, count = root + "/log", 600_000
     pathlib.Path(root, "input").write_bytes(base64.encodebytes(random.Random(0).randbytes(57 * count)))

@@ -32,7 +32,8 @@ def two_ends(root):
     with Registry() as old, Registry(authorization="Basic YTpi") as new:
         Path(root, "secret").write_text("login=a:b")
         Path(root, "config").write_text("".join(
-            f"[{name}]\nbootstrap.servers=127.0.0.1:{Server(f'{root}/{name}').port}\nschema.registry.url={end.url}\n"
+            f"[{name}]\nbootstrap.servers=127.0.0.1:{Server(f'{root}/{name}', '-c', 'log.retention.ms=-1').port}\n"
+            f"schema.registry.url={end.url}\n"
             for name, end in (("old", old), ("new", new))) + "basic.auth.user.info=${f:secret:login}\n"
             "config.providers=f\nconfig.providers.f.class=org.apache.kafka.common.config.provider.FileConfigProvider")
         old.add("t-value", json.dumps(ORDER))

@@ -218,7 +218,8 @@ ErrorCode Cluster::store(int partition, std::string batch, std::int64_t& base_of
   if (check_batch(as_bytes(batch), h) != BatchState::kWhole || h.size() != std::ssize(batch))
     throw Broken{"a Produce request does not hold one whole batch for a partition"};
   if (plan_.faults.contains(Fault::kRefuse)) {
-    if (h.codec() != Codec::kNone) return ErrorCode::kUnsupportedCompressionType;
+    if (h.codec() == Codec::kGzip || h.codec() == Codec::kZstd)
+      return ErrorCode::kUnsupportedCompressionType;
     if (h.count > 2 + 3 * partition) return ErrorCode::kMessageTooLarge;
   }
   if (bool too_long = false; plan_.refuses_results) {

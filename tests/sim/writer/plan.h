@@ -31,7 +31,7 @@ enum class Fault : std::uint8_t {
   kRepeat,
   kOutage,
   kFreeze,  ///< a broker accepts connections and says nothing, and the cluster replaces it
-  kRefuse,  ///< the brokers take only small batches, and none that is compressed
+  kRefuse,  ///< the brokers take only small batches, and neither gzip nor zstd
   kMove,    ///< of a leader or the coordinator
   kExpire,
   kFence,  ///< another client, or a late request, changes the coordinator's state
