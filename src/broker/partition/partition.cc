@@ -8,9 +8,9 @@
 #include "base/clock.h"
 #include "log/checkpoint.h"
 #include "log/deletion/deletion.h"
+#include "log/deletion/reserve.h"
 #include "log/inventory.h"
 #include "log/lookup.h"
-#include "store/reserve.h"
 
 namespace spool::broker {
 

@@ -1,4 +1,4 @@
-#include "store/reserve.h"
+#include "log/deletion/reserve.h"
 
 #include <string>
 
