@@ -1,12 +1,18 @@
 #!/bin/bash
-# The entry point of the image. With arguments it runs spool. Without, it starts a broker that is
-# configured like the image apache/kafka; see spool-image(7).
-[ $# -eq 0 ] || exec spool "$@"
+# The entry point of the image. With arguments it runs spool or a shell. Without, it starts a broker
+# that is configured like the image apache/kafka; see spool-image(7).
+case ${1-} in
+sh | bash | /*) exec "$@" ;;
+esac
 set -euo pipefail
 shopt -s lastpipe
 
 mounted=/mnt/shared/config/server.properties
 secrets=/etc/kafka/secrets
+own_volume=/var/lib/spool
+kafka_volume=/var/lib/kafka/data
+# Where compose files for Kafka's images mount their data.
+volumes=("$own_volume" "$kafka_volume" /var/lib/kafka /tmp/kraft-combined-logs /tmp/kafka-logs /bitnami/kafka)
 
 properties=           # the text that the broker reads
 declare -A configs=() # the last value of each name in it
@@ -17,6 +23,80 @@ refuse() {
 	printf 'spool: %s\n' "$1" >&2
 	[ $# -eq 1 ] || printf 'hint: %s\n' "$2" >&2
 	exit 2
+}
+
+# warn MESSAGE HINT
+warn() {
+	printf 'spool: warning: %s\nhint: %s\n' "$1" "$2" >&2
+}
+
+# Prints the log directory for a command or broker that names none.
+default_directory() {
+	local directory=${XDG_STATE_HOME:-${HOME-}/.local/state}/spool
+	if [ "$directory" = "$own_volume" ] && [ -w "$kafka_volume" ] &&
+		mountpoint -q "$kafka_volume" && ! mountpoint -q "$own_volume"; then
+		directory=$kafka_volume
+	fi
+	printf '%s\n' "${SPOOL_DIR:-$directory}"
+}
+
+# warn_of_unused_volumes DIR VARIABLE: DIR is the log directory, which VARIABLE would change.
+warn_of_unused_volumes() {
+	local volume directory hint
+	directory=$(realpath -m -- "$1")
+	for volume in "${volumes[@]}"; do
+		if [[ $directory/ != "$volume"/* ]] && mountpoint -q "$volume"; then
+			hint="to use it, set $2=$volume"
+			[ -w "$volume" ] || hint+=" and $(access_hint "$volume")"
+			warn "the volume at $volume is unused: the topics are in '$1'" "$hint"
+		fi
+	done
+}
+
+# access_hint PATH
+access_hint() {
+	local owner
+	owner=$(stat -Lc %u -- "$1")
+	printf 'make it writable for user %s' "$UID"
+	[ "$owner" = "$UID" ] || printf ', or run the container with --user %s' "$owner"
+}
+
+# warn_if_unwritable DIR: the broker's own error does not name the image's user.
+warn_if_unwritable() {
+	local existing=$1
+	until [ -e "$existing" ] || [ "$existing" = . ]; do
+		existing=$(dirname -- "$existing")
+	done
+	[ -w "$existing" ] || warn "user $UID cannot write to '$existing'" "$(access_hint "$existing")"
+}
+
+# names_endpoint ARGUMENT...: whether a command may choose its own directory or cluster.
+names_endpoint() {
+	local argument
+	for argument; do
+		case $argument in
+		-[db]* | --dir* | --bootstrap-server* | --profile* | --command-config* | --properties*) return 0 ;;
+		esac
+	done
+	[ -n "${SPOOL_BOOTSTRAP_SERVER-}${SPOOL_PROFILE-}" ]
+}
+
+run_command() {
+	if ! names_endpoint "$@"; then
+		local directory
+		directory=$(default_directory)
+		warn_of_unused_volumes "$directory" SPOOL_DIR
+		[ "$directory" != "$kafka_volume" ] || export SPOOL_DIR=$directory
+	fi
+	# Process 1 is tini. This tells spool that its background compaction would still end with it.
+	SYSTEMD_EXEC_PID=$$ exec spool "$@"
+}
+
+# Opens descriptor 3, for --ready-fd. A line there prints the message of Kafka's that Testcontainers
+# waits for. The reader is made an orphan, because the broker would not reap it.
+open_ready_descriptor() {
+	exec 3> >({ read -r && echo 'spool: ready (Transitioning from RECOVERY to RUNNING)'; } <&0 >&2 &)
+	wait $!
 }
 
 # read_properties ARRAY <FILE: only for this script's decisions. The broker parses the text itself.
@@ -122,6 +202,8 @@ set_cluster_id() {
 			'unset CLUSTER_ID, or use a new volume'
 }
 
+[ $# -eq 0 ] || run_command "$@"
+
 if [ -e "$mounted" ]; then
 	properties=$(cat "$mounted")$'\n\n'
 	read_properties configs <"$mounted"
@@ -136,9 +218,16 @@ refuse_cluster
 
 directory=${configs[log.dirs]:-${configs[log.dir]-}}
 [[ $directory != *,* ]] || refuse "log.dirs is the list '$directory', but spool serves one directory"
-directory=${directory:-${SPOOL_DIR:-${XDG_STATE_HOME:-$HOME/.local/state}/spool}}
+directory=${directory:-$(default_directory)}
+warn_of_unused_volumes "$directory" KAFKA_LOG_DIRS
+warn_if_unwritable "$directory"
 [ -z "${CLUSTER_ID-}" ] || set_cluster_id "$directory"
 
 [ ${#ignored[@]} -eq 0 ] || echo "spool: warning: these variables have no effect: ${ignored[*]}" >&2
+options=(-d "$directory" --print-address)
+if [ "$0" = /etc/kafka/docker/run ]; then
+	open_ready_descriptor
+	options+=(--ready-fd 3)
+fi
 # Other users can read a command line, so the configs go through standard input.
-exec spool serve -d "$directory" --print-address --properties /dev/stdin <<<"$properties"
+exec spool serve "${options[@]}" --properties /dev/stdin <<<"$properties"

@@ -13,8 +13,8 @@ from pathlib import Path
 import search_path  # noqa: F401
 import venv_packages  # noqa: F401
 from confluent_kafka.admin import AdminClient, ConfigResource
+from harness import SPOOL, equal, eventually, main
 from ports import free_ports
-from serve import SPOOL, equal, main
 
 SOURCE = Path(__file__).resolve().parents[3]
 KRAFT = {
@@ -39,12 +39,15 @@ KRAFT = {
 
 
 class Image:
-    def __init__(self, root):
+    def __init__(self, root, volumes=()):
         self.root = Path(root)
         self.ports = dict(zip(("9092", "9093", "19092"), free_ports(3), strict=True))
         self.address = self.localize("localhost:9092")
         self.command = ["bash", self.mount("bin/entrypoint", (SOURCE / ".packaging/entrypoint.sh").read_text())]
         (self.root / "bin/spool").symlink_to(Path(SPOOL).resolve())
+        # Real volumes need privileges: tests/platforms/guest/image.sh has them.
+        self.mount("bin/mountpoint.list", "\n".join(volumes))
+        self.mount("bin/mountpoint", '#!/bin/sh\ngrep -qxF -- "$2" "$0.list"\n').chmod(0o755)
 
     def localize(self, text):
         text = re.sub(r"[\w.]*:(909[23]|19092)\b", lambda m: f"127.0.0.1:{self.ports[m[1]]}", text)
@@ -101,6 +104,51 @@ def test_arguments_run_spool(root):
     image.run("produce", "t", settings=KRAFT | {"KAFKA_PROCESS_ROLES": "controller"})
     equal(image.run("consume", "t", "-d", f"{root}/var/lib/spool", "-F", "%o * %v"), "0 * one")
     image.run("consume", "missing", status=3)
+
+
+def test_arguments_run_a_shell(root):
+    image = Image(root)
+    for shell in "sh", "bash", "/bin/sh":
+        equal(image.run(shell, "-c", "cat"), "one\n")
+
+
+def test_volumes(root):
+    own, kafka, other = "/var/lib/spool", "/var/lib/kafka/data", "/var/lib/other/spool"
+    for number, (volumes, settings, directory, unused) in enumerate((
+        ([], {}, own, []),
+        ([kafka], {}, kafka, []),
+        ([own, kafka], {}, own, [kafka]),
+        (["/var/lib/kafka"], {}, own, ["/var/lib/kafka"]),
+        ([own, kafka], {"SPOOL_DIR": f"{kafka}/below"}, f"{kafka}/below", [own]),
+        ([kafka], {"SPOOL_DIR": own}, own, [kafka]),
+        ([kafka], {"XDG_STATE_HOME": "/var/lib/other"}, other, [kafka]),
+    )):
+        image = Image(f"{root}/{number}", volumes)
+        Path(image.localize(kafka)).mkdir(parents=True)
+        with image.broker(settings):
+            image.round_trip()
+        assert Path(image.localize(directory), "t9092-0").is_dir(), (volumes, settings)
+        equal(re.findall(r"volume at (\S+) is unused", image.log()), [image.localize(path) for path in unused])
+        equal(image.run("consume", "t9092", settings=settings), "one\n")
+
+
+def test_volume_does_not_override_settings(root):
+    image = Image(root, ["/var/lib/kafka/data"])
+    (image.root / "var/lib/kafka/data").mkdir(parents=True)
+    with image.broker({"KAFKA_LOG_DIRS": "/var/lib/logs"}):
+        image.run("produce", "t", settings={"SPOOL_BOOTSTRAP_SERVER": "localhost:9092"})
+    equal(image.run("consume", "t", "-d", f"{root}/var/lib/logs"), "one\n")
+    assert "kafka/data is unused" in image.log(), image.log()
+
+
+def test_start_script_of_testcontainers(root):
+    image = Image(root)
+    awaited = "Transitioning from RECOVERY to RUNNING"
+    image.command[1] = image.mount("etc/kafka/docker/run", (SOURCE / ".packaging/entrypoint.sh").read_text())
+    assert awaited not in image.run(settings=KRAFT | {"KAFKA_NUM_PARTITIONS": "many"}, status=2)
+    with image.broker(KRAFT):
+        eventually("the awaited line", lambda: awaited in image.log())
+        image.round_trip()
 
 
 def test_no_settings(root):
