@@ -25,6 +25,7 @@ install(CODE "
     \"${PROJECT_BINARY_DIR}/spool.service\" @ONLY)
   file(INSTALL \"${PROJECT_BINARY_DIR}/spool.service\"
     DESTINATION \"\${CMAKE_INSTALL_PREFIX}/lib/systemd/system\")")
+install(FILES .packaging/sysusers.conf DESTINATION lib/sysusers.d RENAME spool.conf)
 
 # cpack makes a Debian package.
 if(SPOOL_STATIC_LIBS)
@@ -52,5 +53,6 @@ set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)
 set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS_POLICY ">=")
 set(CPACK_DEBIAN_PACKAGE_RECOMMENDS
   "libcurl4, libpcre2-8-0, libprotobuf32, librdkafka1, libssl3")
+set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${PROJECT_SOURCE_DIR}/.packaging/postinst)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 include(CPack)

@@ -53,6 +53,7 @@ wanted() {
 	echo share/fish/vendor_completions.d/spool.fish
 	echo "share/zsh/$1/_spool"
 	echo lib/systemd/system/spool.service
+	echo lib/sysusers.d/spool.conf
 	echo include/spool/spool.h
 	for name in libspool.so libspool.so.0 "libspool.so.${version#spool }" pkgconfig/spool.pc \
 		cmake/spool/spool-config.cmake "cmake/spool/spool-config-$type.cmake" \
@@ -174,11 +175,15 @@ fi
 
 # Into a root of its own, and out of it.
 root=$out/root
-mkdir -p "$root/var/lib/dpkg/info" "$root/var/lib/dpkg/updates"
+mkdir -p "$root/etc" "$root/var/lib/dpkg/info" "$root/var/lib/dpkg/updates"
 : >"$root/var/lib/dpkg/status"
 : >"$root/var/lib/dpkg/available"
 quietly dpkg --root="$root" --force-script-chrootless --force-depends -i "$deb"
 works "$root"
+if command -v systemd-sysusers >/dev/null; then
+	user=$(sed -n 's/^User=//p' "$root/usr/lib/systemd/system/spool.service")
+	grep -q "^$user:" "$root/etc/passwd" || fail "the package does not create the service's user '$user'"
+fi
 quietly dpkg --root="$root" --force-script-chrootless --purge spool
 left=$(find "$root" -name '*spool*')
 [ -z "$left" ] || fail "the package leaves behind: $left"
