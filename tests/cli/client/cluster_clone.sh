@@ -10,7 +10,7 @@ golden=${SPOOL_GOLDEN_DIR:?the unpacked golden data}
 # serve DIR: the address to $b.
 serve() {
 	: >address
-	start spool serve -d "$1" --listen "127.0.0.1:${reserved_port-0}" --print-address >address
+	start spool serve -d "$1" --listen "127.0.0.1:${reserved_port-0}" -c log.retention.ms=-1 --print-address >address
 	server=$pid
 	eventually 30 grep -q BROKERS address
 	read -r line <address
