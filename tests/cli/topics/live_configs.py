@@ -179,8 +179,9 @@ def run(row, kind, alter=True, restart=False):
             if restart:
                 running.callback(close, writer := kind(directory))
             stored = send_all(writer, row.after)
-            # A command may put off its background work until it ends.
-            if kind not in (Broker, Library):
+            # A command may put off its background work until it ends. Retention by age follows the
+            # append instead, and the signal that ends the command would cancel it.
+            if kind not in (Broker, Library) and row.config != "retention.ms":
                 running.close()
             check_effect()
         await_true("background work", lambda: not (root / "log/t-0/spool.due").exists())
