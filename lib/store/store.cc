@@ -11,6 +11,7 @@
 #include "log/appender.h"
 #include "log/checkpoint.h"
 #include "log/cluster_member.h"
+#include "log/deletion/reserve.h"
 #include "log/deletion/retention.h"
 #include "store/catalogue_watch.h"
 #include "store/gaps.h"
@@ -198,6 +199,7 @@ Result<std::unique_ptr<Store>> Store::open_for_writing(const Options& options,
   }
   TRY(keep_name(options.fs, root));
   TRY_ASSIGN(store->env_.boot_id, options.fs.boot_id());
+  top_up_reserve(store->env_);
   return store;
 }
 

@@ -151,6 +151,32 @@ Result<void> write_making_room(const LogEnv& env, const Catalogue& catalogue,
   return write();
 }
 
+/// For a topic that is being deleted. Without a reserve, XFS may refuse even the empty segment that
+/// keeps the log end. Then the last segment is truncated first, if that frees enough; meanwhile the
+/// recovery point keeps the log end.
+Result<void> empty_partition(const LogEnv& env, const PartitionPlace& place) {
+  constexpr std::int64_t kEnoughBytes = std::int64_t{512} << 10;
+  const auto trim = [&]() -> Result<void> {
+    TRY_ASSIGN(const PartitionView view, view_partition(env, place));
+    TRY(trim_partition(env, place, view.log_end, TrimBelowStart::kNothing));
+    return {};
+  };
+  auto trimmed = trim();
+  if (trimmed || trimmed.error().code != Errc::kNoSpace) return trimmed;
+  {
+    TRY_ASSIGN(const auto operation, env.locks.begin());
+    TRY_ASSIGN(const auto byte, env.locks.lock_append(place.topic, place.partition));
+    TRY(check_folder(env, place));
+    TRY_ASSIGN(const PartitionFiles files, list_partition(env.fs, place.dir));
+    if (files.segments.size() != 1) return trimmed;
+    const std::string path = segment_path(place.dir, files.segments.front(), kLogSuffix);
+    if (env.fs.stat(path).value_or(FileStat()).size < kEnoughBytes) return trimmed;
+    TRY_ASSIGN(const auto log, env.fs.open(path, OpenMode::kReadWrite, 0));
+    TRY(log->truncate(0));
+  }
+  return trim();
+}
+
 /// Errc::kConflict where a folder of others has the name of one of the partitions from `first` on.
 Result<void> check_no_folder(const LogEnv& env, const std::string& topic,
                              const std::optional<Uuid>& id, std::int32_t first,
@@ -408,15 +434,15 @@ Result<void> Store::may_delete(const TopicInfo& topic) {
 Result<void> Store::delete_topic(const TopicInfo& topic) {
   TRY_ASSIGN(bool gone, try_delete(topic));
   if (gone) return {};
-  for (const PartitionId p : topic.partitions) {
-    const PartitionPlace there = place(topic, p);
-    if (const auto view = view_partition(env_, there))
-      (void)trim_partition(env_, there, view->log_end, TrimBelowStart::kNothing);
-  }
+  bool emptied = true;
+  for (const PartitionId p : topic.partitions)
+    if (!empty_partition(env_, place(topic, p))) emptied = false;
   TRY_ASSIGN(gone, try_delete(topic));
   if (gone) return {};
-  return fail(system_error(
-      ENOSPC, fmt::format("topic '{}' was emptied but could not be deleted", topic.name)));
+  const char* outcome = emptied ? "was emptied but could not be deleted"
+                                : "could not be deleted, though some of its records may be gone";
+  return fail(system_error(ENOSPC, fmt::format("topic '{}' {}", topic.name, outcome))
+                  .with_hint("free 1 MiB on its file system and run the same command again"));
 }
 
 /// False when there is no room for the catalogue without it.

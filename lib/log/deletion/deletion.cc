@@ -5,6 +5,7 @@
 #include "log/cut_segment.h"
 #include "log/deletion/expiry.h"
 #include "log/deletion/remove_segments.h"
+#include "log/deletion/reserve.h"
 #include "log/deletion/tiered_retention.h"
 #include "log/index_file.h"
 #include "log/segment_times.h"
@@ -106,6 +107,29 @@ Result<bool> empty_a_hint_file(const LogEnv& env, const PartitionPlace& place) {
   return false;
 }
 
+Result<TrimResult> trim_with_reserve(const LogEnv& env, const PartitionPlace& place, Offset start,
+                                     TrimBelowStart below, ReserveGuard& reserve) {
+  auto plan = plan_trim(env, place, start, below);
+  auto done = trim_partition(env, place, start, below);
+  if (done || !plan) return done;
+  if (reserve.release_for(done.error()))
+    done = trim_partition(env, place, start, TrimBelowStart::kNothing);
+  while (!done) {
+    if (done.error().code != Errc::kNoSpace) return done;
+    TRY_ASSIGN(const TrimResult left, plan_trim(env, place, start, TrimBelowStart::kNothing));
+    // Only the leader epoch file is left, which may begin before the log does.
+    if (left.old_start == left.new_start && left.segments == 0) {
+      TRY(env.fs.sync_dir(place.dir));
+      TRY(env.fs.sync_dir(env.root));
+      break;
+    }
+    TRY_ASSIGN(const bool emptied, empty_a_hint_file(env, place));
+    if (!emptied) return done;
+    done = trim_partition(env, place, start, TrimBelowStart::kNothing);
+  }
+  return plan;
+}
+
 }  // namespace
 
 Result<RecordCount> count_records(const LogEnv& env, const PartitionPlace& place, Offset from,
@@ -191,37 +215,25 @@ Result<Offset> start_after_cut(const LogEnv& env, const PartitionPlace& place, O
 
 Result<TrimResult> trim_making_room(const LogEnv& env, const PartitionPlace& place, Offset start,
                                     TrimBelowStart below) {
-  auto plan = plan_trim(env, place, start, below);
-  auto done = trim_partition(env, place, start, below);
-  if (done || !plan) return done;
-  while (!done) {
-    if (done.error().code != Errc::kNoSpace) return done;
-    TRY_ASSIGN(const TrimResult left, plan_trim(env, place, start, TrimBelowStart::kNothing));
-    // Only the leader epoch file is left, which may begin before the log does.
-    if (left.old_start == left.new_start && left.segments == 0) {
-      TRY(env.fs.sync_dir(place.dir));
-      TRY(env.fs.sync_dir(env.root));
-      break;
-    }
-    TRY_ASSIGN(const bool emptied, empty_a_hint_file(env, place));
-    if (!emptied) return done;
-    done = trim_partition(env, place, start, TrimBelowStart::kNothing);
-  }
-  return plan;
+  ReserveGuard reserve(env);
+  return trim_with_reserve(env, place, start, below, reserve);
 }
 
 Result<AppliedDeletion> apply_deletion(const LogEnv& env, const PartitionPlace& place, Offset start,
                                        TrimBelowStart below) {
   const auto plan = plan_trim(env, place, start, below);
+  ReserveGuard reserve(env);
   // The log start offset first, so that readers and a crash never meet the bytes being freed.
-  const auto trimmed = trim_making_room(env, place, start, below);
+  const auto trimmed = trim_with_reserve(env, place, start, below, reserve);
   if (!trimmed && (trimmed.error().code != Errc::kNoSpace || !plan)) return fail(trimmed.error());
   AppliedDeletion out{trimmed ? *trimmed : *plan};
-  const auto freed = cut_segment(env, place, out.done.new_start);
+  auto freed = cut_segment(env, place, out.done.new_start);
+  if (!freed && reserve.release_for(freed.error()))
+    freed = cut_segment(env, place, out.done.new_start);
   if (!freed && freed.error().code == Errc::kCancelled) return fail(freed.error());
   if (!freed) out.not_freed = freed.error();
   out.done.bytes += freed.value_or(0);
-  if (!trimmed) TRY(trim_making_room(env, place, start, TrimBelowStart::kNothing));
+  if (!trimmed) TRY(trim_with_reserve(env, place, start, TrimBelowStart::kNothing, reserve));
   return out;
 }
 
