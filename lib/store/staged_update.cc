@@ -40,7 +40,10 @@ Result<void> move_entries_up(const LogEnv& env, const std::string& incoming) {
     TRY(fs.rename(path, join_path(env.root, entry.name)));
   }
   TRY(fs.sync_dir(env.root));
-  TRY(remove_recursively(fs, trash));
+  // NFS keeps the files that a reader has open. The next update removes their folders.
+  if (auto gone = remove_recursively(fs, trash);
+      !gone && gone.error().sys_errno != ENOTEMPTY && gone.error().sys_errno != EBUSY)
+    return gone;
   TRY(remove_recursively(fs, incoming));
   return fs.sync_dir(env.root);
 }

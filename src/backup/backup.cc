@@ -317,7 +317,8 @@ Result<void> BackupUpdate::stage_topic(const TopicInfo& topic) {
   return {};
 }
 
-/// Also drops the staged files that the backup has already, or does not need.
+/// Also closes `staging_`, and drops the staged files that the backup has already, or does not
+/// need.
 Result<void> BackupUpdate::complete_manifest() {
   TRY_ASSIGN(const SmallFiles files, read_directory_files(staging_->env()));
   TRY_ASSIGN(const SmallFiles present, read_directory_files(backup_.env()));
@@ -332,14 +333,16 @@ Result<void> BackupUpdate::complete_manifest() {
       TRY(note_additions(fs_, place.dir, saved));
       TRY(complete_txn_indexes(staging_->env(), place, saved));
     }
-  TRY_ASSIGN(const auto entries, fs_.list(staging_->root()));
+  const std::string root = staging_->root();
+  const std::uint32_t mode = staging_->env().file_mode;
+  staging_.reset();  // NFS only renames a file that is unlinked while open
+  TRY_ASSIGN(const auto entries, fs_.list(root));
   for (const auto& [name, is_dir, is_link] : entries) {
     if (is_dir) continue;
     if (!files.contains(name) || (present.contains(name) && present.at(name) == files.at(name)))
-      TRY(fs_.unlink(join_path(staging_->root(), name)));
+      TRY(fs_.unlink(join_path(root, name)));
   }
-  return write_new_file(fs_, join_path(staging_->root(), kManifestFile), format_manifest(next_),
-                        staging_->env().file_mode);
+  return write_new_file(fs_, join_path(root, kManifestFile), format_manifest(next_), mode);
 }
 
 Result<void> BackupUpdate::commit() {
@@ -354,7 +357,7 @@ Result<void> BackupUpdate::commit() {
         !next_.files.contains(entry.name) && !next_.partitions.contains(entry.name))
       obsolete.push_back(entry.name);
   TRY(stage_removals(env, obsolete));
-  TRY(sync_tree(fs_, staging_->root()));
+  TRY(sync_tree(fs_, join_path(env.root, kStagingFolder)));
   TRY(commit_staged_update(env));
   return copy_entry_owners(fs_, source_.root(), env.root);
 }
@@ -458,6 +461,7 @@ Result<Report> back_up(Store& source, Store::Options options, const std::string&
   // Nothing here may compact, or reach a tiered store.
   options.compact_later = nullptr;
   options.segment_source = nullptr;
+  options.any_fs = true;  // a backup has one source, so no other host writes to it
   TRY_ASSIGN(const auto backup, open_backup(source.env(), options, dir));
   const LogEnv& env = backup->env();
   TRY_ASSIGN(const auto lock, env.locks.lock_byte("backup"));

@@ -170,7 +170,9 @@ Result<std::optional<Manifest>> read_manifest(const LogEnv& env) {
 }
 
 bool is_unmanaged(std::string_view name) {
-  return name == ".lock" || name == kLocksFile || name == kStagingFolder || name == "lost+found";
+  // NFS keeps a replaced file as .nfsNUMBER while it is open.
+  return name == ".lock" || name == kLocksFile || name == kStagingFolder || name == "lost+found" ||
+         name.starts_with(".nfs");
 }
 
 bool is_disposable(std::string_view name) {
