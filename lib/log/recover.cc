@@ -96,6 +96,10 @@ Result<bool> walk(const LogEnv& env, const PartitionPlace& place, const WalkRule
   return end.bytes_left;
 }
 
+bool is_zero_filled(Bytes bytes) {
+  return std::ranges::all_of(bytes, [](std::byte b) { return b == std::byte{0}; });
+}
+
 /// Appends bytes [from, size) of `source` to `target`; blocks of zeros stay holes.
 Result<std::int64_t> save_bytes(File& source, std::int64_t from, File& target, std::int64_t at) {
   Buffer chunk(kCopyChunk);
@@ -103,20 +107,38 @@ Result<std::int64_t> save_bytes(File& source, std::int64_t from, File& target, s
     chunk.resize(kCopyChunk);
     TRY_ASSIGN(const std::size_t got, source.read_at(chunk.mutable_bytes(), from));
     const Bytes read = chunk.bytes().first(got);
-    const bool zeros =
-        std::all_of(read.begin(), read.end(), [](std::byte b) { return b == std::byte{0}; });
-    if (!zeros) TRY(target.write_at(read, at));
+    if (!is_zero_filled(read)) TRY(target.write_at(read, at));
     from += static_cast<std::int64_t>(got);
     at += static_cast<std::int64_t>(got);
     if (got < kCopyChunk) return at;
   }
 }
 
+Result<bool> only_zeros_follow(const Tail& tail) {
+  Buffer chunk(kCopyChunk);
+  chunk.resize(kCopyChunk);
+  for (std::int64_t at = tail.size;; at += std::int64_t{kCopyChunk}) {
+    TRY_ASSIGN(const std::size_t got, tail.file->read_at(chunk.mutable_bytes(), at));
+    if (!is_zero_filled(chunk.bytes().first(got))) return false;
+    if (got < kCopyChunk) return true;
+  }
+}
+
 /// Saves and cuts all behind `tail.size` of the tail's segment, and the segments `later`.
+/// `unsynced`: that is beyond the recovery point, where zeros are normal after a power cut, and are
+/// neither saved nor reported.
 Result<void> cut(const LogEnv& env, const PartitionPlace& place, const std::vector<Offset>& later,
-                 Tail& tail) {
+                 bool unsynced, Tail& tail) {
+  bool zeros = false;
+  if (unsynced && later.empty()) {
+    TRY_ASSIGN(zeros, only_zeros_follow(tail));
+  }
   TRY_ASSIGN(const std::string saved, free_cut_name(env.fs, place, tail.next_offset));
-  TRY_ASSIGN(const std::int64_t saved_size, save_cut(env, place, saved, later, tail));
+  std::int64_t saved_size = 0;
+  // The cut file tells an election that this replica may lack records.
+  if (!zeros || in_cluster(env, place)) {
+    TRY_ASSIGN(saved_size, save_cut(env, place, saved, later, tail));
+  }
   TRY(later.empty() ? unlink_if_there(env.fs, join_path(place.dir, kStableFile))
                     : remove_search_hints(env, place));
   for (auto base = later.rbegin(); base != later.rend(); ++base) {
@@ -129,6 +151,7 @@ Result<void> cut(const LogEnv& env, const PartitionPlace& place, const std::vect
   TRY(tail.file->sync());
   TRY(env.fs.sync_dir(place.dir));
   tail.cut = true;
+  if (zeros) return {};
   env.reporter.warning(
       fmt::format("{}: truncated the last {} bytes, from offset {} on, at an incomplete or damaged "
                   "batch; they are saved in '{}'",
@@ -264,9 +287,10 @@ Result<Tail> scan_tail(const LogEnv& env, const PartitionPlace& place, Offset ba
                                     .rot_below = recovery_point,
                                     .still_dense = place.still_dense},
                                    expected, indexes, tail, nullptr));
+  const bool unsynced = tail.next_offset >= recovery_point;
   // A replica fetches the records again. Its cut file tells the controller that it may lack some.
-  if (torn && (place.replicated || tail.next_offset >= recovery_point))
-    TRY(cut(env, place, {}, tail));
+  if (torn && (place.replicated || unsynced))
+    TRY(cut(env, place, {}, place.ours && unsynced, tail));
   return tail;
 }
 
@@ -302,7 +326,7 @@ Result<Tail> recover_from(const LogEnv& env, const PartitionPlace& place,
       torn = *next < tail.next_offset || (*next > tail.next_offset && place.dense_now());
     const bool all_synced = next != end && (start.keep_rot || *next <= start.recovery_point);
     if (torn && !tail.damaged_end && !all_synced) {
-      TRY(cut(env, place, {next, end}, tail));
+      TRY(cut(env, place, {next, end}, !ends_early, tail));
       TRY(drop_snapshots(env, place, files, tail.next_offset));
       break;
     }

@@ -76,13 +76,23 @@ TEST_F(TornTail, IsCutAtEveryByteOfTheLastTwoBatches) {
   }
 }
 
+TEST_F(TornTail, ZerosAreDroppedSilently) {
+  for (const std::size_t size : {1U, 300000U}) {
+    spew(log_file(), whole + std::string(size, '\0'));
+    auto p = new_process();
+    EXPECT_EQ(must(append(*p->appender("t"), {"new"})).base, Offset(6));
+    EXPECT_EQ(p->read("t").records.size(), 7U);
+    EXPECT_FALSE(exists(file("spool.cut-6")));
+    EXPECT_TRUE(p->notices.empty());
+  }
+}
+
 TEST_F(TornTail, GarbageOfEveryKindIsCutAndSaved) {
   std::string huge_length = whole.substr(starts[2], 61);
   store_be<std::int64_t>(reinterpret_cast<std::byte*>(huge_length.data()), 6);
   store_be<std::int32_t>(reinterpret_cast<std::byte*>(huge_length.data()) + 8, 0x7fffffff);
   const std::vector<std::string> tails{
-      std::string(1, '\0'),
-      std::string(70000, '\0'),
+      std::string(300000, '\0') + 'x',
       std::string(5000, '\x02'),
       "some text that is no batch, longer than a header of sixty-one",
       whole.substr(starts[1], 61),
