@@ -12,9 +12,13 @@ constexpr std::string_view kHeaderWord = "header=";
 constexpr std::string_view kReviewWord = "review=";
 constexpr std::size_t kUsualHeadersMax = 16;
 
-std::string review_key(const FileVersion& v) {
+std::string review_key(const FileVersion& v, std::int64_t birth) {
   return fmt::format("{:x}.{:x}", v.id.inode,
-                     Sample::of(fmt::format("{} {} {}", v.id.birth, v.size, v.modified_ns)).crc);
+                     Sample::of(fmt::format("{} {} {}", birth, v.size, v.modified_ns)).crc);
+}
+
+std::string review_key(const FileVersion& v) {
+  return review_key(v, v.id.has_birth() ? v.id.birth : 0);
 }
 
 }  // namespace
@@ -56,6 +60,13 @@ DeliveryNotes::Review DeliveryNotes::review(const FileVersion& version) const {
 
 void DeliveryNotes::set_review(const FileVersion& version, const Review& review) {
   reviews_[review_key(version)] = review;
+}
+
+void DeliveryNotes::upgrade_keys(const std::vector<TrackedFile>& files) {
+  if (reviews_.empty()) return;
+  for (const TrackedFile& f : files)
+    if (const auto old = reviews_.extract(review_key(f.version, f.version.id.birth)))
+      set_review(f.version, old.mapped());
 }
 
 void DeliveryNotes::keep_only(const std::vector<TrackedFile>& files) {

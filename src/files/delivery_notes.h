@@ -35,6 +35,8 @@ class DeliveryNotes {
 
   [[nodiscard]] Review review(const FileVersion& version) const;
   void set_review(const FileVersion& version, const Review& review);
+  /// Older releases made the device number part of the key of a file without a birth time.
+  void upgrade_keys(const std::vector<TrackedFile>& files);
   /// Forgets the reviews of all other files.
   void keep_only(const std::vector<TrackedFile>& files);
 

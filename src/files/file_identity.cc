@@ -169,9 +169,7 @@ Result<void> IdentityDecision::match_identities() {
   for (const auto& [id, found] : by_id)
     // An empty rotation has nothing to recognize it by, and may be about to get another's text.
     if (found->version.size > 0 || found->path == found->home) unknown_.push_back(found);
-  std::ranges::sort(unknown_, [&](const FoundFile* a, const FoundFile* b) {
-    return is_earlier_generation(*a, *b, snapshot_);
-  });
+  sort_generations(unknown_, snapshot_);
   return {};
 }
 

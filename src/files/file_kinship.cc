@@ -66,6 +66,25 @@ bool is_backdated(const FoundFile& found, const FileVersion& original) {
          is_no_later(ctime_of(original), birth_of(found.version));
 }
 
+bool is_active_log(const FoundFile& file, const FileSnapshot& snapshot) {
+  return file.path == file.home && snapshot.log_of(file.path) == nullptr;
+}
+
+bool is_earlier_generation(const FoundFile& a, const FoundFile& b, const FileSnapshot& snapshot) {
+  if (is_active_log(a, snapshot) != is_active_log(b, snapshot)) return is_active_log(b, snapshot);
+  const TimeOrder order = compare_times(a.version.modified_ns, b.version.modified_ns);
+  if (order != TimeOrder::kSame) return order == TimeOrder::kBefore;
+  // Within one clock tick, the higher number or the earlier date is older.
+  const auto place = [&](const FoundFile& f) {
+    const std::string_view plain = unpacked_name(f.path);
+    const auto homes =
+        is_active_log(f, snapshot) ? std::vector<std::string>() : rotation_homes(plain);
+    const int number = homes.empty() ? 0 : rotation_number(plain, homes.back()).value_or(0);
+    return std::tuple(-number, plain, plain == f.path);
+  };
+  return place(a) < place(b);
+}
+
 }  // namespace
 
 bool LostFile::was_at_home() const {
@@ -115,21 +134,58 @@ std::map<std::string, std::string, std::less<>> propose_logs(
   return out;
 }
 
-bool is_earlier_generation(const FoundFile& a, const FoundFile& b, const FileSnapshot& snapshot) {
-  const auto is_active = [&](const FoundFile& f) {
-    return f.path == f.home && snapshot.log_of(f.path) == nullptr;
+void sort_generations(std::vector<const FoundFile*>& files, const FileSnapshot& snapshot) {
+  std::ranges::sort(files, [&](const FoundFile* a, const FoundFile* b) {
+    return is_earlier_generation(*a, *b, snapshot);
+  });
+  // The dated rotations of a log trade places, since one comparison could not be transitive.
+  std::map<std::string, std::vector<std::tuple<RotationDate, std::size_t, const FoundFile*>>> logs;
+  for (std::size_t i = 0; i < files.size() && !is_active_log(*files[i], snapshot); ++i)
+    for (const std::string& home : rotation_homes(files[i]->path))
+      if (const auto date = rotation_date(files[i]->path, home)) {
+        logs[home].emplace_back(*date, i, files[i]);
+        break;
+      }
+  for (const auto& [home, by_time] : logs) {
+    auto by_date = by_time;
+    std::ranges::sort(by_date);
+    for (std::size_t i = 0; i < by_time.size(); ++i)
+      files[std::get<std::size_t>(by_time[i])] = std::get<const FoundFile*>(by_date[i]);
+  }
+}
+
+bool is_older_generation(const TrackedFile& a, const TrackedFile& b) {
+  const auto first = rotation_date(a.path, a.home);
+  const auto second = rotation_date(b.path, b.home);
+  return first && second && *first != *second ? *first < *second : is_older(a.version, b.version);
+}
+
+void update_devices(std::vector<TrackedFile>& files, const FileSnapshot& snapshot) {
+  std::set<FileId> unclaimed;
+  std::map<std::string, std::set<std::int64_t>> devices;  // by folder
+  for (const auto& [path, found] : snapshot.found) {
+    if (found.version.id.has_birth()) continue;
+    unclaimed.insert(found.version.id);
+    devices[folder_name(path)].insert(found.version.id.birth);
+  }
+  const auto claim = [&](TrackedFile& f) {
+    FileId& id = f.version.id;
+    const std::set<std::int64_t>& present = devices[folder_name(f.path)];
+    if (present.contains(id.birth) && unclaimed.erase(id) > 0) return;
+    for (const std::int64_t device : present) {
+      if (unclaimed.erase({id.inode, device}) == 0) continue;
+      id.birth = device;
+      f.open.reset();
+      if (const FoundFile* const now = snapshot.at(f.path);
+          now == nullptr || now->version != f.version)
+        f.checked = TrackedFile::Checked::kSamples;
+      return;
+    }
   };
-  if (is_active(a) != is_active(b)) return is_active(b);
-  const TimeOrder order = compare_times(a.version.modified_ns, b.version.modified_ns);
-  if (order != TimeOrder::kSame) return order == TimeOrder::kBefore;
-  // Within one clock tick, the higher number or the earlier date is older.
-  const auto place = [&](const FoundFile& f) {
-    const std::string_view plain = unpacked_name(f.path);
-    const auto homes = is_active(f) ? std::vector<std::string>() : rotation_homes(plain);
-    const int number = homes.empty() ? 0 : rotation_number(plain, homes.back()).value_or(0);
-    return std::tuple(-number, plain, plain == f.path);
-  };
-  return place(a) < place(b);
+  // Inodes are reused, so the latest entry that had one has the first claim to it.
+  for (const bool gone : {false, true})
+    for (std::size_t i = files.size(); i-- > 0 && !unclaimed.empty();)
+      if (files[i].gone() == gone && !files[i].version.id.has_birth()) claim(files[i]);
 }
 
 FileTime birth_of(const FileVersion& version) {

@@ -74,9 +74,14 @@ inline constexpr int kFirstRotationsMax = 9;
 /// For FileSnapshot::logs. Of several logs with that name the nearest counts, if there is one.
 [[nodiscard]] std::map<std::string, std::string, std::less<>> propose_logs(
     const std::vector<TrackedFile>& tracked, const FileSnapshot& snapshot);
-/// The order in which new files are read.
-[[nodiscard]] bool is_earlier_generation(const FoundFile& a, const FoundFile& b,
-                                         const FileSnapshot& snapshot);
+/// Puts new files in the order to read them: by mtime, but the dated rotations of a log by date.
+void sort_generations(std::vector<const FoundFile*>& files, const FileSnapshot& snapshot);
+/// The same order for two tracked files of one log.
+[[nodiscard]] bool is_older_generation(const TrackedFile& a, const TrackedFile& b);
+
+/// Without birth times a FileId has the device number, which a remount may change. Gives each such
+/// file the number under which its inode is found, if its folder is on that device now.
+void update_devices(std::vector<TrackedFile>& files, const FileSnapshot& snapshot);
 
 /// Finds where the homes of dormant files are now, if the job was moved or restored. The name and
 /// every folder that a wildcard matched must be the same.

@@ -31,6 +31,8 @@ constexpr std::int64_t kRecentChangeMs = 60'000;
 constexpr rlim_t kOpenFilesMax = 4096;
 constexpr rlim_t kOpenFilesShare = 8;
 constexpr std::size_t kToldMax = 100'000;
+/// Each sync may flush the disk's cache, so a pass over this many files syncs their file systems.
+constexpr std::int64_t kSyncTogetherFiles = 256;
 
 /// Whether an older release could skip or cut text with these options, and not note it.
 bool had_sound_proof(const FileOptions& options, const ResumeFile& file) {
@@ -174,6 +176,17 @@ void FileLoader::keep_recent_open() {
     (*f)->open.reset();
   for (auto f = files.begin(); f != kept; ++f)
     (*f)->open = open_file(**f).value_or(nullptr);  // reading it reports a failure
+}
+
+/// A file that lost stored text in a power failure would count as overwritten, and be stored again.
+/// Records, results and dead letters can reach the disk before any checkpoint, so the sync precedes
+/// the reading. One is enough, because a reading ends at the size that the look has seen.
+void FileLoader::sync_source(TrackedFile& file) {
+  if (!notes_ || file.synced || file.version.size == 0) return;
+  const auto open = open_file(file);
+  if (!open) return;  // reading it reports the failure
+  synced_devices_ ? (*open)->sync_file_system(*synced_devices_) : (*open)->sync();
+  file.synced = true;
 }
 
 /// Whether the user has yet to be told about this topic of the file.
@@ -340,7 +353,9 @@ Result<bool> FileLoader::is_deliverable(TrackedFile& f) {
   f.finishing = finish.state == Finish::State::kRecent ||
                 (!finish.finished() && f.last_change.until_idle(kRecentChangeMs) > 0);
   if (finish.finished()) return true;
+  const Sample lead = f.lead;
   tracker_.sample_unfinished(f, *open);
+  if (f.lead != lead) sync_source(f);  // its rotation is recognized by that text
   await_finish(f, finish);
   dirty_ = true;  // when it was first seen
   if (!options_.follow)
@@ -398,6 +413,24 @@ Result<std::vector<TrackedFile*>> FileLoader::look(const Written& written) {
   return look_at_all();
 }
 
+/// Whether it is a rotation whose last record is held back, and is about to be looked at again.
+bool FileLoader::is_ending_rotation(const TrackedFile& f) const {
+  if (f.progress != Progress::kHeldBack || skipped_) return false;
+  const bool joins = framer_.joins_lines() || options_.pipes_records;
+  if (!f.rotated() && (!joins || tracker_.log_of(f) == f.path)) return false;
+  return options_.follow ? f.due_ms <= steady_ms() + kRecordIdleMs
+                         : needs_last_pass_ && !last_pass_;
+}
+
+/// For the successor of such a rotation. The wait has a limit, since the rotation may keep growing.
+bool FileLoader::waits_for_rotation(TrackedFile& f, std::int64_t now_ms) {
+  if (f.wait_ends_ms == 0) {
+    f.wait_ends_ms = steady_ms() + kRecordIdleMs + kLookRestMs;
+    if (options_.follow) timers_.emplace(f.wait_ends_ms, f.path);
+  }
+  return now_ms < f.wait_ends_ms;
+}
+
 /// Errc::kDeleted if a file changed since the look.
 Result<FileLoader::Next> FileLoader::read_all(const Written& written) {
   TRY_ASSIGN(std::vector<TrackedFile*> files, look(written));
@@ -409,6 +442,9 @@ Result<FileLoader::Next> FileLoader::read_all(const Written& written) {
     const bool unread = f->progress == Progress::kUnread || f->progress == Progress::kHeldBack;
     return (unread || (f->done() && f->gone())) && f->due_ms <= now;
   };
+  const auto needs_sync = [&](const TrackedFile* f) { return has_text(f) && !f->synced; };
+  synced_devices_.reset();
+  if (std::ranges::count_if(files, needs_sync) >= kSyncTogetherFiles) synced_devices_.emplace();
   for (TrackedFile* f : files) {
     if (f->progress == Progress::kWaiting && f->due_ms <= now)
       if (const auto open = open_file(*f)) await_finish(*f, judge(*f, **open));
@@ -427,11 +463,16 @@ Result<FileLoader::Next> FileLoader::read_all(const Written& written) {
     if (seen_) TRY(seen_->save());
   }
   std::set<std::string_view> behind;  // the logs with a backlog
+  std::set<std::string_view> ending;  // the logs with a rotation whose last record is held back
   const TrackedFile* previous = nullptr;
   for (TrackedFile* f : files) {
+    if (previous != nullptr && is_ending_rotation(*previous)) {
+      ending.insert(tracker_.log_of(*previous));
+      rotating_ = true;
+    }
     if (previous != nullptr && previous->finishing && previous->progress == Progress::kUnread &&
         !previous->gone() && tracker_.log_of(*previous) == tracker_.log_of(*f) &&
-        !is_older(f->version, previous->version)) {
+        !is_older_generation(*f, *previous)) {
       rotating_ = true;  // a look at only one of them would lose their order
       continue;
     }
@@ -439,9 +480,11 @@ Result<FileLoader::Next> FileLoader::read_all(const Written& written) {
     if (!has_text(f) || (skipped_ && !skipped_->contains(f->source)) ||
         behind.contains(tracker_.log_of(*f)))
       continue;
+    if (ending.contains(tracker_.log_of(*f)) && waits_for_rotation(*f, now)) continue;
     if (options_.deliveries && skipped_) TRY(fingerprint(*f));
     const auto next = options_.deliveries && !skipped_ ? deliver(*f) : read_growing(*f);
     touch(*f);
+    if (next != Next::kBacklog) f->wait_ends_ms = 0;
     if (next == Next::kBacklog) behind.insert(tracker_.log_of(*f));
     if (next != Next::kOn && next != Next::kBacklog) return next;
     if (skipped_) skipped_->erase(f->source);

@@ -112,6 +112,7 @@ class FileLoader {
   [[nodiscard]] Result<void> set_aside(const Error& why, const TrackedFile* file = nullptr);
   [[nodiscard]] Result<std::shared_ptr<OpenFile>> open_file(TrackedFile& file);
   void keep_recent_open();
+  void sync_source(TrackedFile& file);
   [[nodiscard]] Finish judge(const TrackedFile& file, const OpenFile& open);
   void look_again(TrackedFile& file, std::int64_t in_ms);
   void await_finish(TrackedFile& file, const Finish& finish);
@@ -159,6 +160,8 @@ class FileLoader {
 
   [[nodiscard]] Result<std::vector<TrackedFile*>> look_at_all();
   [[nodiscard]] Result<std::vector<TrackedFile*>> look(const Written& written);
+  [[nodiscard]] bool is_ending_rotation(const TrackedFile& file) const;
+  [[nodiscard]] bool waits_for_rotation(TrackedFile& file, std::int64_t now_ms);
   [[nodiscard]] Result<Next> read_all(const Written& written);
   [[nodiscard]] Result<bool> may_leave(TrackedFile& file);
   [[nodiscard]] Result<void> dispose(const std::vector<TrackedFile*>& files);
@@ -193,6 +196,8 @@ class FileLoader {
   Doubt refused_for_ = Doubt::kNone;
 
   Buffer buffer_;
+  /// In a pass over many files: the file systems that were synced since its look.
+  std::optional<std::set<std::uint64_t>> synced_devices_;
   /// With -f: the files for which something is due without any change to them, by that time.
   std::multimap<std::int64_t, std::string> timers_;
   bool needs_last_pass_ = false;  ///< without -f: a record will be complete in a moment

@@ -249,6 +249,28 @@ std::optional<int> rotation_number(std::string_view path, std::string_view base)
   return n;
 }
 
+std::optional<RotationDate> rotation_date(std::string_view path, std::string_view base) {
+  constexpr std::array<std::size_t, 3> kWidths{4, 2, 2};
+  constexpr std::size_t kCompactDigits = 8;
+  constexpr int kMonths = 12;
+  std::string_view text = base_name(path);
+  const std::string_view name = base_name(text.starts_with(base_name(base)) ? base : stem_of(base));
+  if (!text.starts_with(name) || text == name) return std::nullopt;
+  text.remove_prefix(name.size() + 1);
+  const auto digits = [&] { return std::min(text.find_first_not_of("0123456789"), text.size()); };
+  if (!text.starts_with("20") || (digits() != kWidths[0] && digits() < kCompactDigits))
+    return std::nullopt;
+  RotationDate out{};
+  for (std::size_t i = 0; i < out.size() && digits() > 0; ++i) {
+    const std::size_t width = i < kWidths.size() ? std::min(digits(), kWidths.at(i)) : digits();
+    if (!number(text.substr(0, width), out.at(i))) return std::nullopt;
+    text.remove_prefix(width);
+    // After the day, a dot begins a rotation number, which may count in either direction.
+    if (text.find_first_of(i + 1 < kWidths.size() ? "-_." : "-_:T") == 0) text.remove_prefix(1);
+  }
+  return out[1] >= 1 && out[1] <= kMonths ? std::optional(out) : std::nullopt;
+}
+
 bool is_backup_of(std::string_view path, std::string_view base) {
   if (!path.starts_with(base)) return false;
   path.remove_prefix(base.size());

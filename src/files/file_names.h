@@ -1,6 +1,7 @@
 #pragma once
 /// The names that the files of --resume and -f have: as given, by a glob, and after rotation.
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -59,6 +60,12 @@ struct GlobMatches {
 [[nodiscard]] std::vector<std::string> rotation_homes(std::string_view path);
 /// Of a rotation that is renamed at each later rotation: 2 for `app.log.2.gz` or `app.2.log`.
 [[nodiscard]] std::optional<int> rotation_number(std::string_view path, std::string_view base);
+/// The year, the month, the day, and any numbers that follow them, such as those of a time.
+using RotationDate = std::array<std::int64_t, 6>;
+/// Of a rotation in any folder whose date begins with the year: `app.log-20260131` or
+/// `app.2026-01-31T14.log.gz`.
+[[nodiscard]] std::optional<RotationDate> rotation_date(std::string_view path,
+                                                        std::string_view base);
 /// Whether an editor, patch(1) or rsync(1) keeps an old version of `base` there.
 [[nodiscard]] bool is_backup_of(std::string_view path, std::string_view base);
 /// Whether `path` is in the folder of `base` and begins with its name without the extension, as

@@ -48,6 +48,7 @@ bool splits_record(const FramingOptions& framing, std::string_view stored, std::
 
 /// Notes how a file begins that has nothing stored yet. True if that must be saved.
 Result<bool> FileLoader::fingerprint(TrackedFile& file) {
+  sync_source(file);  // the next checkpoint describes this version
   if (file.stored.bytes > 0 || file.progress == Progress::kHeldBack) return false;
   TRY_ASSIGN(const auto open, open_file(file));
   TRY_ASSIGN(FileText text, FileText::open(*open, tracker_.decoding(file), file.version.size));
@@ -276,7 +277,8 @@ void FileLoader::hold_back(Reading& r, const std::optional<Finish>& finish, bool
   f.progress = Progress::kHeldBack;
   // A follower gives a writer a moment to finish its line before it says anything.
   const std::int64_t idle_in_ms = f.last_change.until_idle(kRecordIdleMs);
-  if (options_.follow && f.rotated()) return look_again(f, kLookTimedMs);
+  if (options_.follow && f.rotated())
+    return look_again(f, joins ? std::min(idle_in_ms, kLookTimedMs) : kLookTimedMs);
   if (options_.follow && idle_in_ms > 0 && (joins || !finish)) return look_again(f, idle_in_ms);
   if (options_.follow && finish) return await_finish(f, *finish);
   if (!options_.follow && !last_pass_ && (joins || f.rotated())) {
@@ -328,6 +330,7 @@ Result<TextTaker::Purpose> FileLoader::purpose_of(const TrackedFile& f, const Op
 
 Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
   TRY_ASSIGN(const auto open, open_file(f));
+  sync_source(f);
   TRY_ASSIGN(FileText text, FileText::open(*open, tracker_.decoding(f), f.version.size));
   if (f.stored.bytes == 0) text_index_.files.erase(f.version.id);
   TRY_ASSIGN(std::string recent, text.skip_to(f.stored.bytes));

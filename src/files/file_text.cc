@@ -125,6 +125,20 @@ std::string OpenFile::present_path() const {
   return there && here && there->id == here->id ? path : std::string();
 }
 
+void OpenFile::sync() const {
+  while (::fdatasync(fd_) != 0)
+    if (errno != EINTR) return;
+}
+
+void OpenFile::sync_file_system(std::set<std::uint64_t>& synced) const {
+  struct stat st{};
+  if (::fstat(fd_, &st) != 0) return sync();
+  if (synced.contains(st.st_dev)) return;
+  // syncfs(2) need not reach the server of a network file system.
+  if (!is_local() || ::syncfs(fd_) != 0) return sync();
+  synced.insert(st.st_dev);
+}
+
 std::string present_name(FileId id, const std::string& name, const std::string& path,
                          const OpenFile* open) {
   const auto has_it = [&](const std::string& place) {

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "files/unpacker.h"
@@ -14,7 +15,7 @@
 
 namespace spool {
 
-/// Survives a rename, and a reboot that renumbers the devices. All zero for no file.
+/// Survives a rename. For a remount, see update_devices(). All zero for no file.
 struct FileId {
   std::uint64_t inode = 0;
   std::int64_t birth = 0;  ///< nanoseconds, or the device where the file system does not say
@@ -60,6 +61,11 @@ class OpenFile {
   [[nodiscard]] bool is_local() const;
   /// Where it is now, after any rename; empty if it is deleted, or without /proc.
   [[nodiscard]] std::string present_path() const;
+  /// Makes its text durable, if its file system can.
+  void sync() const;
+  /// The same for one of many files: syncs its whole file system, unless that is among the devices
+  /// in `synced`, and adds it there.
+  void sync_file_system(std::set<std::uint64_t>& synced) const;
 
  private:
   const int fd_;

@@ -10,6 +10,7 @@
 #include "base/shell_words.h"
 #include "files/file_kinship.h"
 #include "files/file_names.h"
+#include "files/purged_rotations.h"
 #include "files/stray_rotations.h"
 
 namespace spool {
@@ -295,6 +296,22 @@ Result<void> FileTracker::report_loss(const FileSnapshot& snapshot, const Tracke
   return {};
 }
 
+void FileTracker::report_gaps(const FileSnapshot& snapshot, const Identities& identities) const {
+  if (options_.disposes) return;  // --after itself removes the known generations
+  const bool finished = options_.settle_ms || options_.whole;
+  for (const auto& [last, next] :
+       find_rotation_gaps(files_, homes_, snapshot, identities, finished)) {
+    const bool replaced = last->path == last->home && snapshot.at(last->home) != nullptr;
+    if (last->begun() && replaced && last->done() && !was_loaded_as_finished(*last))
+      continue;  // report_loss() has warned that its rotation was not found
+    options_.finder.reporter.warning(
+        fmt::format("'{}' has new rotations, and none of its known files was found; any rotations "
+                    "before '{}' that were purged meanwhile are lost",
+                    last->home, next->path),
+        {"run the job more often, or keep more rotations"});
+  }
+}
+
 /// For the logs that may have been rotated out of sight. report_loss() knows only of the text that
 /// a run has seen.
 void FileTracker::report_strays(const FileSnapshot& snapshot, const Identities& identities) {
@@ -539,7 +556,7 @@ void FileTracker::add_entries(std::vector<TrackedFile> entries) {
     // One that was compressed before it was read gets its entry after those of later rotations.
     const auto is_newer = [&](const TrackedFile& f) {
       return f.stored.bytes == 0 && f.home == file.home &&
-             (!f.rotated() || is_older(file.version, f.version));
+             (!f.rotated() || is_older_generation(file, f));
     };
     const auto place = file.rotated() ? std::ranges::find_if(files_, is_newer) : files_.end();
     files_.insert(place, std::move(file));
@@ -580,6 +597,7 @@ Result<std::vector<TrackedFile*>> FileTracker::look() {
     if (pending_signal() != 0) return fail(Errc::kCancelled, "cancelled");
     evidence_.forget_file();
     TRY_ASSIGN(const FileSnapshot snapshot, finder_.find(files_, rules_.first_look));
+    update_devices(files_, snapshot);
     for (TrackedFile& f : files_)
       if (f.open && !f.begun() && !options_.whole) sample_if_deleted(f, snapshot, decoding(f));
     {
@@ -594,6 +612,7 @@ Result<std::vector<TrackedFile*>> FileTracker::look() {
         continue;
       for (std::size_t i = 0; i < files_.size(); ++i)
         TRY(report(snapshot, files_[i], identities->tracked[i]));
+      report_gaps(snapshot, *identities);
       report_strays(snapshot, *identities);
       for (const FoundVerdict& verdict : identities->found)
         report(verdict);
@@ -644,7 +663,8 @@ std::vector<TrackedFile*> FileTracker::in_reading_order(const FileSnapshot& snap
     const FoundFile* const active = snapshot.at(*log);
     // part.1.csv may just as well follow part.csv.
     if (!is_rotation_of(beside(f->path, *log), *log) &&
-        (active == nullptr || !is_older(f->version, active->version)))
+        (active == nullptr ||
+         (!is_older(f->version, active->version) && !rotation_date(f->path, *log))))
       continue;
     logs_[f->path] = *log;
     places[i] = {active != nullptr ? active->rank + 1 : 0, 0,
@@ -719,7 +739,7 @@ bool FileTracker::is_closed(const TrackedFile& file, const OpenFile& open) const
     const TrackedFile& next = files_[i];
     // An older rotation may have been found later.
     return !next.gone() && next.version.size > 0 && &next > &file &&
-           (!next.rotated() || !is_older(next.version, file.version));
+           (!next.rotated() || !is_older_generation(next, file));
   };
   if (std::ranges::none_of(homes_.with(file.home), succeeds)) {
     const OpenFile::Writers writers = open.writers();

@@ -84,6 +84,7 @@ class FileTracker {
 
  private:
   [[nodiscard]] bool still_valid(const FoundFiles& first, const FileSnapshot& later) const;
+  void report_gaps(const FileSnapshot& snapshot, const Identities& identities) const;
   void report_strays(const FileSnapshot& snapshot, const Identities& identities);
   [[nodiscard]] Result<void> report(const FileSnapshot& snapshot, const TrackedFile& file,
                                     const TrackedVerdict& verdict);

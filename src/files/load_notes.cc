@@ -81,6 +81,7 @@ std::optional<LoadNotes::Saved> LoadNotes::parse(const std::vector<std::string>&
       out.files.push_back(std::move(*file));
     }
   }
+  out.deliveries.upgrade_keys(out.files);
   // Older releases noted no times, but their files show when they had a look.
   if (!out.times && !out.files.empty())
     out.times = {std::ranges::min_element(out.files, {}, &TrackedFile::since_ns)->since_ns,

@@ -20,7 +20,9 @@ Result<std::optional<TrackedFile::Checked>> check_in_place(const TrackedFile& fi
   using Checked = TrackedFile::Checked;
   using Activity = FileEvidence::Activity;
   if (!file.begun()) return Checked::kAllText;
-  const bool changed = file.is_changed(found.version, found.path);
+  // Without a birth time, only the text tells a file that returns from a new one with its inode.
+  const bool changed =
+      file.is_changed(found.version, found.path) || (file.gone() && !found.version.id.has_birth());
   if (!changed && (file.checked == Checked::kAllText ||
                    !evidence.affords_check(found, file.stored.bytes, Activity::kUnchanged)))
     return file.checked;

@@ -121,7 +121,7 @@ void TrackedFile::observe(const FileVersion& now, const std::string& now_path) {
   if (changed && progress != Progress::kAbandoned) progress = Progress::kUnread;
   if (now_path != path && progress == Progress::kRefused) progress = Progress::kUnread;
   if (changed || now_path != path) due_ms = 0;
-  if (changed) refused = false;
+  if (changed) refused = synced = false;
   version = now;
   path = now_path;
 }

@@ -101,8 +101,12 @@ struct TrackedFile {
   bool refused = false;
   bool finishing = false;  ///< it was not read, but should soon be finished
   bool rewound = false;    ///< until the next look
+  bool synced = false;     ///< this version is durable, or cannot be made so
   /// By the steady clock: until then, a follower has nothing to do for this version.
   std::int64_t due_ms = 0;
+  /// By the steady clock: when it stops waiting for the last record of its rotation; 0 if it is not
+  /// waiting.
+  std::int64_t wait_ends_ms = 0;
 
   [[nodiscard]] static Sample lead_of(std::string_view start);
   [[nodiscard]] bool wanted() const { return scope != Scope::kDormant; }

@@ -11,6 +11,7 @@
 
 #include "files/file_kinship.h"
 #include "files/file_names.h"
+#include "files/purged_rotations.h"
 
 namespace spool::identity_table {
 namespace {
@@ -22,6 +23,8 @@ enum Trait : std::uint8_t {
   kGone = 8,
   kLeaving = 16,
   kRefused = 32,
+  kNfs = 64,         ///< it has a device number in place of a birth time
+  kRemounted = 128,  ///< the same, with another number
 };
 
 /// Times are seconds since the job began. The birth time also serves as the inode.
@@ -40,7 +43,8 @@ struct Row {
   const char* cause;
   std::vector<Input> tracked;
   std::vector<Input> disk;
-  const char* verdicts;  ///< of the tracked files, and then of the others
+  const char* verdicts;   ///< of the tracked files, and then of the others
+  const char* gaps = "";  ///< the rotations before which others may have been purged
 };
 
 std::int64_t nanos(int seconds) {
@@ -48,7 +52,8 @@ std::int64_t nanos(int seconds) {
 }
 
 FileVersion version(const Input& file) {
-  return {{static_cast<std::uint64_t>(nanos(file.born)), nanos(file.born)},
+  const std::int64_t birth = file.is(kNfs) ? 41 : file.is(kRemounted) ? 42 : nanos(file.born);
+  return {{static_cast<std::uint64_t>(nanos(file.born)), birth},
           std::ssize(file.text),
           nanos(file.written),
           nanos(std::max(file.born, file.written))};
@@ -147,10 +152,16 @@ void check(IdentityRules rules, const std::vector<Row>& rows) {
       found.name = found.home = found.path;
     }
     snapshot.assign_homes(files);
+    update_devices(files, snapshot);
     MemoryEvidence evidence(row.disk);
     const auto identities = decide_identities(files, HomeIndex(files), snapshot, rules, evidence);
     ASSERT_TRUE(identities) << row.cause;
     EXPECT_EQ(describe(*identities), row.verdicts) << row.cause;
+    std::string gaps;
+    for (const RotationGap& gap :
+         find_rotation_gaps(files, HomeIndex(files), snapshot, *identities, rules.deliveries))
+      gaps += gap.first_new->path.substr(1);
+    EXPECT_EQ(gaps, row.gaps) << row.cause;
   }
 }
 
@@ -191,7 +202,34 @@ const std::vector<Row> kRotations{
     {"logrotate reuses the number of a purged rotation that began alike",
      {{"log.2", "a\n", 1, 2, 0, "log"}, {"log", "b\n", 3, 4}},
      {{"log.2", "a\nc\n", 5, 6, kUnnamed}, {"log", "d\n", 7, 8}},
-     "lost, lost, new log.2 (alike), new log"},
+     "lost, lost, new log.2 (alike), new log",
+     "log.2"},
+    {"logrotate has purged a log that was empty",
+     {{"log.1", "a\n", 1, 2, 0, "log"}, {"log", "", 3, 3}},
+     {{"log.1", "c\n", 5, 6, kUnnamed}, {"log", "d\n", 7, 8}},
+     "lost, lost, new log.1, new log",
+     "log.1"},
+    {"logrotate with copytruncate has purged the copy of a log that was empty",
+     {{"log.1", "a\n", 2, 2, 0, "log"}, {"log", "", 1, 3}},
+     {{"log.2", "c\n", 5, 5, kUnnamed}, {"log.1", "d\n", 6, 6, kUnnamed}, {"log", "", 1, 7}},
+     "lost, same log, new log.2, new log.1",
+     "log.2"},
+    {"logrotate with compress has kept the rotation before a log that was empty",
+     {{"log.1.gz", "a\n", 2, 1, 0, "log"}, {"log", "", 3, 3}},
+     {{"log.2.gz", "a\n", 2, 1, kUnnamed}, {"log.1.gz", "b\n", 6, 4, kUnnamed}, {"log", "", 5, 5}},
+     "same log.2.gz, lost, new log.1.gz, new log"},
+    {"cp has fetched dated rotations, the latest first",
+     {},
+     {{"log-20260102", "b\n", 1, 1}, {"log-20251231", "a\n", 2, 2}, {"log", "c\n", 3, 3}},
+     "new log-20251231, new log-20260102, new log"},
+    {"logrotate with dates that begin with the day",
+     {},
+     {{"log-20122025", "a\n", 1, 1}, {"log-20012026", "b\n", 2, 2}, {"log", "c\n", 3, 3}},
+     "new log-20122025, new log-20012026, new log"},
+    {"logrotate with olddir, between two mounts",
+     {{"log", "a\n", 1, 2, kNfs}},
+     {{"old/log.1", "a\nb\n", 1, 3, kRemounted | kUnnamed}, {"log", "c\n", 4, 5, kRemounted}},
+     "same old/log.1, new log"},
     {"logrotate with olddir and delaycompress, on a rotation from before the job",
      {{"old/log.1", "a\n", 1, 2}, {"log", "b\n", 3, 4}},
      {{"old/log.2.gz", "a\n", 5, 2}, {"old/log.1", "b\n", 3, 4}, {"log", "", 6, 6}},
@@ -219,6 +257,22 @@ const std::vector<Row> kRotations{
 };
 
 const std::vector<Row> kUploads{
+    {"mount gives a share another device number",
+     {{"f", "a\n", 1, 2, kNfs}},
+     {{"f", "a\nb\n", 1, 3, kRemounted}},
+     "same f"},
+    {"mount brings a share back under another number",
+     {{"f", "a\n", 1, 2, kNfs | kGone}},
+     {{"f", "a\n", 1, 2, kRemounted}},
+     "same f"},
+    {"mount swaps the numbers of two shares that use the same inode",
+     {{"x/f", "a\n", 1, 2, kNfs}, {"y/f", "b\n", 1, 2, kRemounted}},
+     {{"x/f", "a\n", 1, 2, kRemounted}, {"y/f", "b\n", 1, 2, kNfs}},
+     "same x/f, same y/f"},
+    {"rsync gives other text the inode, size and time of a purged file",
+     {{"f", "a\n", 1, 2, kNfs | kGone}},
+     {{"f", "b\n", 1, 2, kNfs}},
+     "lost, new f"},
     {"vim saves a file",
      {{"f", "a\n", 1, 2}},
      {{"f~", "a\n", 1, 2}, {"f", "a\nb\n", 3, 3}},
@@ -279,6 +333,10 @@ const std::vector<Row> kDeliveries{
      {{"f", "a\nb\n", 3, 4}},
      "lost, new f"},
     {"mount brings a delivery back", {{"f", "a\n", 1, 2, kGone}}, {{"f", "a\n", 1, 2}}, "same f"},
+    {"sftp reuses the name and the inode of a purged delivery",
+     {{"f", "a\n", 1, 2, kNfs | kGone}},
+     {{"f", "a\nb\n", 1, 4, kRemounted}},
+     "lost, new f"},
     {"mv sets a refused delivery aside",
      {{"f", "a\n", 1, 2, kRefused}},
      {{"f.20260131", "a\n", 1, 2, kUnnamed}, {"f.4711", "b\n", 3, 4, kUnnamed}},
@@ -309,6 +367,15 @@ TEST(FileIdentity, Rotations) {
 TEST(FileIdentity, Uploads) {
   check({}, kUploads);
   check({.deliveries = true}, kUploads);
+}
+
+TEST(FileIdentity, ReadsDatesThatBeginWithTheYear) {
+  for (const char* path :
+       {"/a.log-2026013114", "/old/a.log.2026-01-31_14.gz", "/a-2026-01-31T14.3.log"})
+    EXPECT_EQ(rotation_date(path, "/a.log"), (RotationDate{2026, 1, 31, 14})) << path;
+  for (const char* path :
+       {"/a.log", "/a.log.2026", "/a.log.200112", "/a.log-20-01-2026", "/b-20260131"})
+    EXPECT_FALSE(rotation_date(path, "/a.log")) << path;
 }
 
 TEST(FileIdentity, ComparesTimes) {

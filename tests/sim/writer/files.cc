@@ -145,7 +145,11 @@ World::Exit FileLoad::run_command(bool follow, bool disturbed) {
   note_messages(exit.said);
   if (world_.tracing())
     world_.trace("the state is\n{}", read_file(world_.disk, kStateFile, 1 << 20).value_or(""));
-  if (exit.killed && world_.chance(20)) world_.cut_power();
+  if (world_.chance(exit.killed ? 30 : 10)) {
+    world_.cut_power();
+    for (const auto& sender : senders_)
+      sender->lose_power();
+  }
   const bool rejected = plan_.bad == BadJson::kRejected && disturbed;
   if (!exit.killed && exit.status != status::kOk && !rejected)
     throw Broken{fmt::format("status {}: {}", exit.status, exit.said)};

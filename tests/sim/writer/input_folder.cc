@@ -55,7 +55,18 @@ void InputFolder::truncate(File& file) {
   world_.trace("truncate #{}", file.inode);
   CHECK(::ftruncate(file.fd, 0) == 0);
   file.text.clear();
+  file.synced = 0;
   file.changed_ns = file.modified_ns = stamp();
+}
+
+void InputFolder::lose_end(File& file, std::size_t kept, bool zeros) {
+  CHECK(file.synced <= kept && kept <= file.text.size());
+  world_.trace("{} #{} after byte {}", zeros ? "zero" : "drop", file.inode, kept);
+  file.synced = zeros ? file.text.size() : kept;
+  for (const std::size_t size : {kept, file.synced}) {
+    CHECK(::ftruncate(file.fd, static_cast<off_t>(size)) == 0);
+    file.text.resize(size);
+  }
 }
 
 void InputFolder::set_modified(File& file, std::int64_t ns) {
@@ -187,6 +198,15 @@ int __wrap_fcntl(int fd, int command, ...) {
   const bool leases = InputFolder::of_command()->has_leases();
   errno = leases ? EAGAIN : EACCES;
   return leases && !file->open_for_writing ? 0 : -1;
+}
+
+int __real_fdatasync(int fd);
+int __wrap_fdatasync(int fd) {
+  InputFolder::File* const file = simulated_file(fd, "");
+  if (file == nullptr) return __real_fdatasync(fd);
+  if (!let_others_act()) return -1;
+  file->synced = file->text.size();
+  return 0;
 }
 
 ssize_t __real_pread(int fd, void* out, std::size_t bytes, off_t at);

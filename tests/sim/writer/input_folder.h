@@ -23,6 +23,7 @@ class InputFolder {
     std::int64_t changed_ns = 0;
     bool open_for_writing = false;
     std::string text;
+    std::size_t synced = 0;  ///< so much of the text survives a power cut
   };
 
   /// Creates the folder. Without `leases` the command cannot see who writes a file.
@@ -37,6 +38,8 @@ class InputFolder {
   File& create(const std::string& name);
   void append(File& file, std::string_view text);
   void truncate(File& file);
+  /// A power cut drops the text after `kept` bytes, or leaves zeros in its place.
+  void lose_end(File& file, std::size_t kept, bool zeros);
   void set_modified(File& file, std::int64_t ns);
   void rename(const std::string& from, const std::string& to);
   void remove(const std::string& name);

@@ -50,6 +50,19 @@ void Sender::then_close() {
   });
 }
 
+bool Sender::lose_unsynced_lines(File& file, const std::string& unwritten) {
+  std::size_t kept = world_.chance(50) ? file.synced : world_.pick(file.synced, file.text.size());
+  while (kept > 0 && kept < file.text.size() && file.text[kept - 1] != '\n')
+    ++kept;
+  if (kept == file.text.size()) return false;
+  WordCounts lost;
+  count_words(file.text.substr(kept) + unwritten, lost);
+  for (const auto& [word, times] : lost)
+    written_[word] -= times;
+  folder_.lose_end(file, kept, world_.chance(50));
+  return true;
+}
+
 std::string Sender::next_word() {
   return world_.chance(repeat_percent_) ? fmt::format("<common {}>", world_.pick(1, 2))
                                         : fmt::format("<{} {}>", name_, ++words_);
@@ -101,6 +114,11 @@ class LogSender final : public Sender {
     Sender::finish();
     end_line();
     file_->open_for_writing = false;
+  }
+
+  void lose_power() override {
+    // While it is paused, a copy may have those lines too.
+    if (!paused_ && lose_unsynced_lines(*file_, unwritten_)) unwritten_.clear();
   }
 
  private:
@@ -209,6 +227,10 @@ class ExportSender final : public Sender {
         text_(banner()) {}
 
   std::vector<std::string> arguments() const override { return {name_ + "-*" + suffix_}; }
+
+  void lose_power() override {
+    if (is_idle() && !kept_.empty()) lose_unsynced_lines(made(), "");
+  }
 
  private:
   void plan() override {

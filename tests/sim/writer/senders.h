@@ -22,6 +22,8 @@ class Sender {
   virtual void step();
   /// Completes what it has begun.
   virtual void finish();
+  /// Its latest file may lose lines that the command has not synced. They count as never written.
+  virtual void lose_power() {}
   /// For the command, relative to the folder.
   [[nodiscard]] virtual std::vector<std::string> arguments() const = 0;
   /// Whether it has left a file of that name that is no delivery.
@@ -43,6 +45,9 @@ class Sender {
   /// Queues the calls that create a file and write it, and leave it open as made().
   void then_write(const std::string& name, const std::function<std::string()>& text);
   void then_close();
+  /// For lose_power(). `unwritten` is the text that was to follow, and is lost with those lines.
+  /// Returns whether any were lost.
+  bool lose_unsynced_lines(File& file, const std::string& unwritten);
   [[nodiscard]] File& made() const { return *made_; }
   [[nodiscard]] bool is_loaded(TimestampMs complete) const { return complete < loaded_; }
   [[nodiscard]] std::string next_word();
