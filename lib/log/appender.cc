@@ -13,6 +13,7 @@
 #include "log/cursor.h"
 #include "log/epochs.h"
 #include "log/lookup.h"
+#include "log/producer_snapshots.h"
 #include "log/segment.h"
 #include "log/swap.h"
 #include "record/batch.h"
@@ -400,10 +401,13 @@ Result<void> Appender::open_log() {
       TRY(set_leftovers_aside(env_, place_));  // recovery would truncate the log at an overlap
       TRY_ASSIGN(files, list_partition(env_.fs, place_.dir));
     }
-    return open_recovering(files, folder);
+    TRY(open_recovering(files, folder));
+  } else {
+    if (state_->suspect) TRY(rewrite_suspects(files));
+    TRY(open_same_life(files.segments.back()));
   }
-  if (state_->suspect) TRY(rewrite_suspects(files));
-  return open_same_life(files.segments.back());
+  // Once the log has grown past them, they would pass for snapshots of the new records.
+  return remove_snapshots_after(env_, place_, files, tail_.next_offset);
 }
 
 Result<void> Appender::open_same_life(Offset last) {

@@ -11,6 +11,7 @@
 #include "log/epochs.h"
 #include "log/folder_stamp.h"
 #include "log/lost_offsets.h"
+#include "log/producer_snapshots.h"
 #include "log/segment.h"
 #include "record/batch.h"
 #include "record/builder.h"
@@ -133,6 +134,8 @@ Result<void> Appender::pass_lost_end(Offset point, bool copied) {
     return lower_recovery_point(end);
   }
   TRY(note_lost_offsets(place_, end, point));
+  TRY_ASSIGN(const PartitionFiles files, list_partition(env_.fs, place_.dir));
+  TRY(remove_snapshots_after(env_, place_, files, end));
   renew_folder_stamp(place_.dir);
   if (!tail_.cut && !in_cluster(env_, place_)) {  // a truncation has raised it already
     epoch_ += 1;

@@ -13,6 +13,7 @@
 #include "log/deletion/retention.h"
 #include "log/deletion/tiered_retention.h"
 #include "log/inventory.h"
+#include "log/producer_snapshots.h"
 #include "log/segment.h"
 #include "log/segment_times.h"
 #include "record/batch.h"
@@ -40,6 +41,20 @@ LogConfig without_upkeep(LogConfig config) {
   config.compact = false;
   config.tier = {};
   return config;
+}
+
+/// For the synced segment `base`, which is about to roll at `end`. A log with transactions gets no
+/// snapshot, because a broker has to replay it for its transaction indexes anyway.
+Result<void> roll_snapshots(const LogEnv& env, const PartitionPlace& place, Offset base, Offset end,
+                            bool plain) {
+  TRY_ASSIGN(PartitionFiles files, list_partition(env.fs, place.dir));
+  if (const auto text = plain ? derive_snapshot(env, place, files, base, end) : std::nullopt) {
+    TRY(replace_file(env.fs, segment_path(place.dir, end, kSnapshotSuffix), *text, env.file_mode,
+                     Durability::kSynced));
+    if (!std::ranges::binary_search(files.snapshots, end)) files.snapshots.push_back(end);
+  }
+  files.segments.push_back(end);
+  return prune_snapshots(env, place, files);
 }
 
 }  // namespace
@@ -127,6 +142,9 @@ Result<void> Appender::roll(std::int64_t growth, Offset at) {
   TRY(edit_inventory(env_, place_, tail_.base, kOffsetMax, {{tail_.base, tail_.size}}));
   if (indexes_->newest_is_certain())
     note_segment_time(env_, place_, tail_.base, at, indexes_->newest());
+  // A broker, whose append locks have turns, saves the producers itself. A failure costs a replay.
+  if (place_.ours && turn_ == 0)
+    (void)roll_snapshots(env_, place_, tail_.base, tail_.next_offset, state_ && state_->plain);
   return begin_segment(at);
 }
 

@@ -203,10 +203,11 @@ Result<ProducerReplay> replay_producers(const LogEnv& env, const PartitionPlace&
     from = *at;
     break;
   }
+  if (from >= upto) return replay;
   bool dense = place.dense;
   // A leftover may have the start of a transaction without its marker.
   std::vector<SegmentOverlap> overlaps;
-  if (!dense && from < upto && !files.segments.empty() && from < files.segments.back()) {
+  if (!dense && !files.segments.empty() && from < files.segments.back()) {
     TRY_ASSIGN(overlaps, find_overlaps(env, place, files.segments, upto));
   }
   for (std::size_t i = 0; i < files.segments.size() && files.segments[i] < upto; ++i) {

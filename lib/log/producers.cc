@@ -42,6 +42,18 @@ Producers::Judged Producers::judge(const BatchHeader& header) const {
   return {header.base_sequence == due ? Verdict::kAppend : Verdict::kOutOfOrder, {}};
 }
 
+bool Producers::reaches_snapshot(const BatchHeader& header) const {
+  const auto at = producers_.find(header.producer_id);
+  if (at == producers_.end() || at->second.epoch != header.producer_epoch ||
+      at->second.batches.empty())
+    return false;
+  const BatchHeader& oldest = at->second.batches.front();
+  // Sequences wrap, so the half of their range before a sequence counts as earlier.
+  return oldest.leader_epoch < Epoch(0) &&
+         sequence_before(oldest.base_sequence, header.base_sequence) <
+             std::numeric_limits<std::int32_t>::max() / 2;
+}
+
 void Producers::note(const BatchHeader& placed) {
   if (placed.producer_id < 0) return;
   Producer& p = producers_[placed.producer_id];

@@ -39,6 +39,8 @@ class Producers {
   [[nodiscard]] Result<void> load(const LogEnv& env, const PartitionPlace& place, Offset upto);
 
   [[nodiscard]] Judged judge(const BatchHeader& header) const;
+  /// Whether the batch may repeat one that load() took from a snapshot, or an earlier one.
+  [[nodiscard]] bool reaches_snapshot(const BatchHeader& header) const;
   /// The batch, control batches too, was appended where it says.
   void note(const BatchHeader& placed);
   void forget(std::int64_t producer_id) { producers_.erase(producer_id); }

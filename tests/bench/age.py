@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What past producers and groups cost a broker and reset-offsets.
+"""What past records, producers and groups cost a broker and reset-offsets.
 
     age.py [--spool PROGRAM] [--quick] [--check] [--json] [--only NAME].. [--list]
 
@@ -7,9 +7,11 @@ Options and output are those of run.py. soak.py watches memory and disk over tim
 """
 
 import contextlib
+import functools
 import os
 import resource
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -101,6 +103,27 @@ class Age(run.Bench):
         stored = sum(path.stat().st_size for path in Path(root).glob("*/*.log"))
         yield self.row(name, "kB", (bytes_read() - without_groups) / 1e3, stored / 1e3, "ratio", 1.1)
 
+    def restart(self, name):
+        """A restarted broker's first request, and a local one-line produce, on ten times the data."""
+        from serve import Client, batch, equal
+
+        def first_request(root):
+            with self.broker(root) as server:
+                self.serial += 1
+                client, records = Client(server), batch([b"v"], self.serial, 0, 0)
+                start = time.perf_counter()
+                equal(client.produce("t", records, acks=1)[0], 0)
+                return (time.perf_counter() - start) * 1e3
+
+        def produce(root):
+            return self.seconds([self.spool, "-q", "-d", root, "produce", "t", "--value", "v"]) * 1e3
+
+        lines = 100_000 if self.quick else 500_000
+        roots = self.log(10 * lines), self.log(lines)
+        for what, cost, limit in ("first-request", first_request, 2), ("produce", produce, 1.2):
+            costs = self.turns(31, *(functools.partial(cost, root) for root in roots))
+            yield self.row(f"{name}-{what}", "ms", *costs, "ratio", limit)
+
     def reset(self, name):
         """The CPU time for 2,000 groups and for 500."""
         def cost(how, groups):
@@ -129,7 +152,8 @@ class Age(run.Bench):
         used = self.peak([self.spool, "-d", root, "consume", "wide", "-f", "-c", str(8000 * count)])
         yield self.row(f"{name}-follower", "MB", used / run.MB, 0, "most", 64)
 
-    CASES = (("producers", producers), ("start", start), ("reset", reset), ("compressed", compressed))
+    CASES = (("producers", producers), ("start", start), ("restart", restart), ("reset", reset),
+             ("compressed", compressed))
 
 
 if __name__ == "__main__":

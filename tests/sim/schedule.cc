@@ -135,6 +135,12 @@ void Schedule::inject_fault() {
 }
 
 void Schedule::stop(Machine& machine, bool power_cut) {
+  // By the clock, since a random draw would change the schedules of the seeds that are kept as
+  // tests.
+  if (!power_cut && machine.running() && world_.ms() % 2 == 0) {
+    world_.trace("node {} closes its log", machine.id);
+    if (machine.node->replica().shut_down()) world_.count("clean stops");
+  }
   cluster_.stop(machine, power_cut);
   const auto restart = [this, &machine] {
     cluster_.start(machine);

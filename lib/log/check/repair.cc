@@ -10,6 +10,7 @@
 #include "log/deletion/remove_segments.h"
 #include "log/inventory.h"
 #include "log/producer_replay.h"
+#include "log/producer_snapshots.h"
 #include "log/state_file.h"
 
 namespace spool {
@@ -182,6 +183,14 @@ Result<void> PartitionRepair::replace_log(const RepairPlan& plan, bool last) {
   if (torn) {
     TRY_ASSIGN(const auto source, env_.fs.open(file, OpenMode::kRead, 0));
     TRY(save_cut(env_, place_, *source, plan.end, plan.size, plan.next_offset));
+  }
+  if (place_.ours && plan.changes()) {
+    // A dropped batch that is sent again is no duplicate. With transactions, the snapshots at
+    // segment bases stay, because they may be the only trace of a marker.
+    TRY_ASSIGN(const PartitionFiles files, list_partition(env_.fs, place_.dir));
+    const auto state = read_state(env_.fs, place_.dir).value_or(std::nullopt);
+    TRY(remove_snapshots_after(env_, place_, files,
+                               state && state->plain ? plan.base : files.segments.back()));
   }
   const std::string fresh = path(kNewLog);
   auto done = write_segment(env_, place_, plan, fresh);

@@ -236,7 +236,7 @@ Result<void> Topics::close() {
   for (const TopicPtr& topic : all())
     for (const auto& partition : topic->partitions) {
       if (!partition) continue;
-      const auto closed = partition->close();
+      const auto closed = partition->shut_down();
       if (!closed && first) first = closed;
     }
   return first;

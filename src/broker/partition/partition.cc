@@ -257,9 +257,8 @@ void Partition::note_placed(const BatchView& placed, const Appender::End& before
   if (replicas_) replicas_->appended(end_);
   const bool rolled = end_.segment != before.segment;
   if (rolled) producers_.save_snapshot();
-  if (placed.header.producer_id >= 0)
-    producers_.appended(placed, {end_.segment, rolled ? 0 : before.position,
-                                 placed.header.base_offset, end_.epoch});
+  producers_.appended(
+      placed, {end_.segment, rolled ? 0 : before.position, placed.header.base_offset, end_.epoch});
   if (!rolled) return;
   slices_->forget();
   (void)look_at_start();  // it stays where it was; the next segment looks again
@@ -568,9 +567,10 @@ Result<void> Partition::end_segment() {
   const auto rolled = appender_->end_segment();
   if (!rolled) close_if_sync_failed();
   TRY(rolled);
-  const Offset ended = end_.segment;
-  end_ = appender_->end();
-  if (end_.segment != ended) producers_.save_snapshot();
+  const Appender::End before = std::exchange(end_, appender_->end());
+  // The producer state lacks what another appender has written until follow_end().
+  if (end_.segment != before.segment && end_.next_offset == before.next_offset)
+    producers_.save_snapshot();
   if (replicas_) know_end();
   slices_->forget();
   return {};
@@ -652,6 +652,14 @@ Result<void> Partition::close() {
   if (!appender) return {};
   TRY(appender->sync());
   return appender->close();
+}
+
+Result<void> Partition::shut_down() {
+  const bool known = knows_log();  // not after a failed sync
+  TRY(close());
+  const std::lock_guard guard(mutex_);
+  if (known) producers_.save_final_snapshot();
+  return {};
 }
 
 void Partition::admit(std::int64_t producer_id, std::int16_t epoch) {

@@ -187,6 +187,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   void configure(PartitionPlace place, const TopicConfig& config);
   /// Syncs what was appended, and renews the recovery point. Who waits for records is told.
   [[nodiscard]] Result<void> close();
+  /// As close(), when the broker stops: also saves the producer state for the next start.
+  [[nodiscard]] Result<void> shut_down();
 
   // Of a partition that other nodes have too; partition_replicas.cc.
 

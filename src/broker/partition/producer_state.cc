@@ -1,6 +1,7 @@
 #include "broker/partition/producer_state.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include <fmt/format.h>
 
@@ -8,9 +9,9 @@
 #include "base/text_file.h"
 #include "io/atomic_file.h"
 #include "log/cursor.h"
-#include "log/deletion/remove_segments.h"
 #include "log/inventory.h"
 #include "log/old_format.h"
+#include "log/producer_snapshots.h"
 #include "log/segment.h"
 #include "log/state_file.h"
 
@@ -21,47 +22,58 @@ namespace {
 using kafka::ErrorCode;
 
 constexpr std::size_t kProducersMany = 1000;
-/// Loading begins with the older one: a snapshot has only the last batch of each producer, and a
-/// client may send five again.
-constexpr std::size_t kSnapshotsKept = 2;
 
 Offset open_since(const ProducerReplay& replay, std::int64_t producer_id) {
   const auto at = replay.producers().find(producer_id);
   return at == replay.producers().end() ? Offset(-1) : at->second.first_offset;
 }
 
-/// By segment. nullopt unless the file speaks of all segments below `upto`.
-std::optional<std::map<Offset, std::uint32_t>> read_aborted_sums(const LogEnv& env,
-                                                                 const PartitionPlace& place,
-                                                                 Offset upto) {
+/// The checksums of the index entries whose markers are below `upto`.
+struct AbortedSums {
+  Offset upto;
+  std::map<Offset, std::uint32_t> by_segment;
+};
+
+/// nullopt unless the file covers all offsets below `upto`.
+std::optional<AbortedSums> read_aborted_sums(const LogEnv& env, const PartitionPlace& place,
+                                             Offset upto, bool report) {
   const std::string path = join_path(place.dir, kAbortedSumsFile);
   const auto text = read_file(env.fs, path);
   if (!text) return std::nullopt;
   auto body = version_1_body(*text, "aborted", path);
-  if (!body) env.note_rebuilt(path);
+  if (!body && report) env.note_rebuilt(path);
   std::int64_t base = 0;
   if (!body || !number(next_line(*body), base) || Offset(base) < upto) return std::nullopt;
-  std::map<Offset, std::uint32_t> sums;
+  AbortedSums sums{Offset(base), {}};
   for (std::uint32_t crc = 0; number(take_field(*body), base) && number(next_line(*body), crc);)
-    sums[Offset(base)] = crc;
+    sums.by_segment[Offset(base)] = crc;
   return sums;
 }
 
 }  // namespace
 
 /// What is damaged in the log decides nothing.
-Result<void> ProducerState::load() {
+Result<void> ProducerState::load(Replay depth) {
   TRY_ASSIGN(const PartitionFiles files, list_partition(env_.fs, place_.dir));
   TRY_ASSIGN(const bool transactions, may_have_transactions());
   const std::vector<Offset> intact = intact_snapshots(files);
-  aborted_.clear();
+  const auto can_start_at = [&](Offset offset, bool report) {
+    aborted_.clear();
+    return offset > log_start_ && (!transactions || load_aborted(files, offset, report));
+  };
+  const auto latest = depth == Replay::kShortest
+                          ? snapshot_in_segment(env_, place_, files, end_.segment, end_.next_offset)
+                          : std::nullopt;
+  Known known;
   Offset from = intact.size() < kSnapshotsKept ? log_start_ : intact.end()[-2];
-  if (from > log_start_ && transactions && !load_aborted(files, from)) {
+  if (latest && can_start_at(latest->offset, /*report=*/false)) {
+    from = latest->offset;
+    known.abridged = true;
+  } else if (!can_start_at(from, /*report=*/true)) {
     aborted_.clear();
     from = log_start_;
   }
   // A snapshot at the log start knows who wrote before it: a client may send that again.
-  Known known;
   TRY_ASSIGN(known.replay, replay_producers(env_, place_, files, from));
   TRY(known.recent.load(env_, place_, from));
 
@@ -107,6 +119,7 @@ Result<void> ProducerState::load() {
   for (const auto& [id, p] : known.replay.producers())
     if (p.first_offset >= Offset(0)) open_.emplace(p.first_offset, Appender::End{});
   producers_ = std::move(known);
+  used_ = true;
   expire_producers();
   locate_open_transactions();
   save(missing);
@@ -115,6 +128,7 @@ Result<void> ProducerState::load() {
 
 bool ProducerState::catch_up() {
   constexpr std::size_t kFewBatchesBytes = std::size_t{8} << 10;
+  no_ids_from_.reset();
   if (!producers_) return load_for_readers().has_value();
   const Appender::End from = std::exchange(producers_->read_to, end_);
   if (from.segment != end_.segment || from.next_offset > end_.next_offset) return false;
@@ -170,13 +184,13 @@ std::vector<Offset> ProducerState::intact_snapshots(const PartitionFiles& files)
   std::vector<Offset> out;
   for (auto at = files.snapshots.rbegin();
        at != files.snapshots.rend() && out.size() < kSnapshotsKept; ++at) {
-    if (*at <= log_start_ || *at > end_.segment || !std::ranges::binary_search(files.segments, *at))
-      continue;
+    const bool at_base = *at <= end_.segment && std::ranges::binary_search(files.segments, *at);
+    if (at_base && *at <= log_start_) continue;
     const std::string path = segment_path(place_.dir, *at, kSnapshotSuffix);
     const auto text = read_file(env_.fs, path);
     if (!text) continue;
     if (parse_snapshot(*text, path)) {
-      out.insert(out.begin(), *at);
+      if (at_base) out.insert(out.begin(), *at);
     } else if (env_.fs.unlink(path)) {
       env_.note_rebuilt(path);
     }
@@ -184,30 +198,35 @@ std::vector<Offset> ProducerState::intact_snapshots(const PartitionFiles& files)
   return out;
 }
 
-/// From the indexes of the segments below `upto`. False if nothing vouches for them.
-bool ProducerState::load_aborted(const PartitionFiles& files, Offset upto) {
+/// From the indexes, those that ended below `upto`. False if nothing vouches for them.
+bool ProducerState::load_aborted(const PartitionFiles& files, Offset upto, bool report) {
+  if (files.segments.empty()) return false;
   // A log that begins before transactions existed cannot be replayed: Kafka's indexes have to do.
   const auto first = open_segment_log(env_.fs, place_.dir, files.segments.front());
   const bool trusted = !place_.ours && first && !refuse_old_format(**first, 0);
-  auto sums = trusted ? std::nullopt : read_aborted_sums(env_, place_, upto);
+  auto sums = trusted ? std::nullopt : read_aborted_sums(env_, place_, upto, report);
   if (!sums && !trusted) return false;
   const auto is_lost = [&](const auto& sum) {
     return sum.first > files.segments.front() &&
            !std::ranges::binary_search(files.segments, sum.first);
   };
-  if (sums && std::ranges::any_of(*sums, is_lost)) return false;
+  if (sums && std::ranges::any_of(sums->by_segment, is_lost)) return false;
   for (const Offset segment : files.segments) {
     if (segment >= upto) break;
     const std::string path = segment_path(place_.dir, segment, kTxnIndexSuffix);
     const std::string index = read_file(env_.fs, path).value_or("");
-    const auto entries = decode_aborted(index, path);
+    auto entries = decode_aborted(index, path);
+    if (entries && sums)
+      std::erase_if(*entries, [&](const AbortedEntry& e) { return e.last >= sums->upto; });
+    // The checksum of no entries is 0.
     if (!entries ||
-        (sums && crc32c(as_bytes(index)) != (*sums)[segment])) {  // that of nothing is 0
-      if (place_.dense_now()) env_.note_rebuilt(path);            // compaction removes them
+        (sums && crc32c(as_bytes(encode_aborted(*entries))) != sums->by_segment[segment])) {
+      if (report && place_.dense_now()) env_.note_rebuilt(path);  // compaction removes them
       return false;
     }
-    std::ranges::copy_if(*entries, std::back_inserter(aborted_),
-                         [this](const AbortedEntry& e) { return e.last >= log_start_; });
+    std::ranges::copy_if(*entries, std::back_inserter(aborted_), [&](const AbortedEntry& e) {
+      return e.last >= log_start_ && e.last < upto;
+    });
   }
   return true;
 }
@@ -219,17 +238,18 @@ void ProducerState::save(const Snapshots& snapshots, bool scrubbing) {
     TRY_ASSIGN(const auto operation, env_.locks.begin());
     TRY_ASSIGN(const auto lock, env_.locks.lock_append(place_.topic, place_.partition));
     for (const auto& [offset, text] : snapshots)
-      TRY(replace_file(env_.fs, segment_path(place_.dir, offset, kSnapshotSuffix), text,
-                       env_.file_mode, Durability::kNone));
+      if (const auto path = segment_path(place_.dir, offset, kSnapshotSuffix);
+          read_file(env_.fs, path) != text)
+        TRY(replace_file(env_.fs, path, text, env_.file_mode, Durability::kSynced));
     TRY_ASSIGN(const PartitionFiles files, list_partition(env_.fs, place_.dir));
-    for (std::size_t i = 0; !snapshots.empty() && i + kSnapshotsKept < files.snapshots.size(); ++i)
-      TRY(unlink_if_there(env_.fs, segment_path(place_.dir, files.snapshots[i], kSnapshotSuffix)));
+    if (!snapshots.empty()) TRY(prune_snapshots(env_, place_, files));
     if (scrubbing) (void)intact_snapshots(files);  // the next roll or start replaces it
     TRY_ASSIGN(const bool transactions, may_have_transactions());
-    return transactions && !files.segments.empty() ? save_txn_indexes(files, scrubbing)
-                                                   : Result<void>();
+    return producers_ && transactions && !files.segments.empty()
+               ? save_txn_indexes(files, scrubbing)
+               : Result<void>();
   };
-  if (const auto saved = producers_ && holes_.empty() ? save_all() : Result<void>(); !saved)
+  if (const auto saved = holes_.empty() ? save_all() : Result<void>(); !saved)
     env_.reporter.event(fmt::format("{}: cannot save the producer state: {}", place_.name(),
                                     saved.error().message()));
 }
@@ -249,6 +269,10 @@ Result<void> ProducerState::save_txn_indexes(const PartitionFiles& files, bool s
                                     &AbortedEntry::last);
   };
   const bool dense = place_.dense_now();
+  // The active segment's index still grows, so its checksum ends at the latest snapshot.
+  Offset upto = files.segments.back();
+  if (!files.snapshots.empty() && files.snapshots.back() <= end_.next_offset)
+    upto = std::max(upto, files.snapshots.back());
   std::string sums;
   for (auto base = files.segments.begin(); base != files.segments.end(); ++base) {
     const bool active = base + 1 == files.segments.end();
@@ -256,20 +280,35 @@ Result<void> ProducerState::save_txn_indexes(const PartitionFiles& files, bool s
         encode_aborted({entries_from(*base), active ? aborted_.end() : entries_from(base[1])});
     TRY(write(segment_path(place_.dir, *base, kTxnIndexSuffix), text,
               !dense || *base < log_start_));
-    if (!active && !text.empty())
-      sums += fmt::format("{} {}\n", base->value(), crc32c(as_bytes(text)));
+    const std::string covered =
+        active ? encode_aborted({entries_from(*base), entries_from(upto)}) : text;
+    if (!covered.empty()) sums += fmt::format("{} {}\n", base->value(), crc32c(as_bytes(covered)));
   }
-  if (files.segments.size() == 1 && aborted_.empty()) return {};
-  return write(
-      join_path(place_.dir, kAbortedSumsFile),
-      with_checksum(fmt::format("spool aborted 1\n{}\n{}", files.segments.back().value(), sums)),
-      /*expected=*/true);
+  if (upto == files.segments.front() && aborted_.empty()) return {};
+  return write(join_path(place_.dir, kAbortedSumsFile),
+               with_checksum(fmt::format("spool aborted 1\n{}\n{}", upto.value(), sums)),
+               /*expected=*/true);
+}
+
+/// For the end of the batches that appended() has been told of. Does not load the state.
+std::optional<std::string> ProducerState::snapshot_at(Offset offset) {
+  expire_producers();
+  if (producers_) return producers_->replay.snapshot();
+  const auto files = list_partition(env_.fs, place_.dir);
+  if (!files || may_have_transactions().value_or(true)) return std::nullopt;
+  const auto next = std::ranges::lower_bound(files->segments, offset);
+  if (next == files->segments.begin()) return std::nullopt;
+  return derive_snapshot(env_, place_, *files, next[-1],
+                         std::max(next[-1], no_ids_from_.value_or(offset)));
 }
 
 void ProducerState::save_snapshot() {
-  if (!producers_) return;
-  expire_producers();
-  save({{end_.segment, producers_->replay.snapshot()}});
+  if (const auto text = snapshot_at(end_.segment)) save({{end_.segment, *text}});
+}
+
+void ProducerState::save_final_snapshot() {
+  if (!used_ || end_.next_offset == Offset(0)) return;
+  if (const auto text = snapshot_at(end_.next_offset)) save({{end_.next_offset, *text}});
 }
 
 void ProducerState::scrub_files() {
@@ -311,10 +350,33 @@ void ProducerState::locate_open_transactions() {
   slices_->forget();  // a read checks the inventory only when it opens a segment
 }
 
+/// A retry of a batch from before the snapshot is answered from the log.
+Result<Producers::Judged> ProducerState::check_sequence(const BatchHeader& header) {
+  TRY(ensure_loaded());
+  Producers::Judged judged = producers_->recent.judge(header);
+  if (!producers_->abridged || !producers_->recent.reaches_snapshot(header)) return judged;
+  if (judged.verdict == Producers::Verdict::kDuplicate) {
+    const ProducerEntry entry{
+        .epoch = header.producer_epoch,
+        .last_sequence = Producers::sequence_after(header.base_sequence, header.last_offset_delta),
+        .last_offset = judged.stored.last_offset()};
+    if (entry.last_offset < log_start_) return judged;
+    // The stored header also has the leader epoch and the timestamp type.
+    if (const auto stored = find_latest_batch(env_, place_, header.producer_id, entry))
+      return Producers::Judged{judged.verdict, *stored};
+  }
+  auto for_readers = std::pair(aborted_, holes_);
+  if (const auto replayed = load(Replay::kRecentBatches); !replayed) {
+    std::tie(aborted_, holes_) = std::move(for_readers);
+    return fail(replayed.error());
+  }
+  return producers_->recent.judge(header);
+}
+
 std::optional<Appended> ProducerState::check(const BatchHeader& header) {
-  if (auto done = ensure_loaded(); !done)
-    return refused(kafka::error_code_of(done.error()), done.error().message());
-  const Producers::Judged judged = producers_->recent.judge(header);
+  const auto checked = check_sequence(header);
+  if (!checked) return refused(kafka::error_code_of(checked.error()), checked.error().message());
+  const Producers::Judged& judged = *checked;
   switch (judged.verdict) {
     case Producers::Verdict::kAppend:
       return check_transaction(header);
@@ -359,8 +421,14 @@ std::optional<Appended> ProducerState::check_transaction(const BatchHeader& head
 
 /// The batch stands at `begin`, and readers do not know of it yet.
 void ProducerState::appended(const BatchView& placed, const Appender::End& begin) {
-  if (!producers_) return;  // read from the log when it is needed
   const BatchHeader& h = placed.header;
+  used_ = true;
+  if (h.producer_id < 0) {
+    if (!no_ids_from_) no_ids_from_ = h.base_offset;
+    return;
+  }
+  no_ids_from_.reset();
+  if (!producers_) return;  // read from the log when it is needed
   producers_->recent.note(h);
   const Offset before = open_since(producers_->replay, h.producer_id);
   const auto aborted = producers_->replay.note(placed);
@@ -406,6 +474,7 @@ std::optional<Appended> ProducerState::accept_marker(const TxnMarker& marker) {
 
 void ProducerState::unload() {
   producers_.reset();
+  no_ids_from_.reset();
   holes_.clear();
   open_.clear();
   aborted_.clear();

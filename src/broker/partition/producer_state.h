@@ -2,7 +2,8 @@
 /// A partition's producers: their sequence numbers and their open and aborted transactions.
 ///
 /// The snapshots and transaction indexes are caches. A snapshot counts by its own CRC, and the
-/// indexes by kAbortedSumsFile; without that evidence the whole log is replayed.
+/// indexes by kAbortedSumsFile; without that evidence the whole log is replayed. Loading begins
+/// with a snapshot in the active segment if there is one, and goes further back only for a retry.
 
 #include <map>
 #include <vector>
@@ -39,9 +40,12 @@ class ProducerState {
   [[nodiscard]] std::optional<Appended> check(const BatchHeader& header);
   /// Rejects the marker of a fenced producer; otherwise ends its transaction's verification.
   [[nodiscard]] std::optional<Appended> accept_marker(const TxnMarker& marker);
+  /// For every batch, with or without a producer id.
   void appended(const BatchView& placed, const Appender::End& begin);
   /// For the segment that begins now: what was known before its first batch.
   void save_snapshot();
+  /// At the log end, which must be synced, when the broker stops.
+  void save_final_snapshot();
   /// Rewrites the files that differ from what is loaded.
   void scrub_files();
   /// Compaction has removed the aborted records below `offset`, and earlier runs below `earlier`.
@@ -77,13 +81,17 @@ class ProducerState {
     Producers recent;
     ProducerReplay replay;
     Appender::End read_to;  ///< by load() and catch_up()
+    bool abridged = false;  ///< loading skipped batches that a client may send again
   };
+  enum class Replay : std::uint8_t { kShortest, kRecentBatches };
   using Snapshots = std::map<Offset, std::string>;
-  [[nodiscard]] Result<void> load();
+  [[nodiscard]] Result<void> load(Replay depth = Replay::kShortest);
+  [[nodiscard]] Result<Producers::Judged> check_sequence(const BatchHeader& header);
+  [[nodiscard]] std::optional<std::string> snapshot_at(Offset offset);
   [[nodiscard]] bool lacks_segments(Offset from, Offset to) const;
   void note_hole(Offset offset, const ProducerReplay& replay);
   [[nodiscard]] std::vector<Offset> intact_snapshots(const PartitionFiles& files) const;
-  [[nodiscard]] bool load_aborted(const PartitionFiles& files, Offset upto);
+  [[nodiscard]] bool load_aborted(const PartitionFiles& files, Offset upto, bool report);
   [[nodiscard]] Result<bool> may_have_transactions() const;
   void save(const Snapshots& snapshots, bool scrubbing = false);
   [[nodiscard]] Result<void> save_txn_indexes(const PartitionFiles& files, bool scrubbing);
@@ -97,6 +105,8 @@ class ProducerState {
   const Appender::End& end_;
   std::optional<Slices>& slices_;
   std::optional<Known> producers_;
+  std::optional<Offset> no_ids_from_;  ///< no batch from here on has a producer id
+  bool used_ = false;                  ///< was loaded or appended to since the broker started
   std::int64_t transactional_ms_ = ProducerExpiry::kDefaultMs;
   std::size_t producers_max_ = 0;         ///< above this count, idle producers are expired
   std::map<Offset, Appender::End> open_;  ///< where each open transaction starts
