@@ -21,7 +21,7 @@ spool topics backup $backup
 seq 1001 2000 | spool produce orders
 spool consume orders -g billing -c 1500 >/dev/null
 spool topics delete old -y
-spool topics backup $backup
+spool topics backup $backup -y
 
 spool topics restore $backup -d restored >/dev/null
 spool consume orders -d restored | cmp - <(seq 2000)
