@@ -327,8 +327,8 @@ void ProducerState::compacted_to(Offset offset, Offset earlier) {
 
 /// The count must double before an append scans the producers again.
 void ProducerState::expire(Known& known) {
-  const ProducerExpiry expiry{.transactional_ms = transactional_ms_,
-                              .keeps_resumable = place_.config.compact};
+  // Compaction goes by the snapshots, and it can be turned on later.
+  const ProducerExpiry expiry{.transactional_ms = transactional_ms_, .keeps_resumable = true};
   for (const std::int64_t id : known.replay.expire(expiry, env_.clock.now()))
     known.recent.forget(id);
   producers_max_ = std::max(kProducersMany, 2 * known.replay.producers().size());
