@@ -301,9 +301,6 @@ void FileTracker::report_gaps(const FileSnapshot& snapshot, const Identities& id
   const bool finished = options_.settle_ms || options_.whole;
   for (const auto& [last, next] :
        find_rotation_gaps(files_, homes_, snapshot, identities, finished)) {
-    const bool replaced = last->path == last->home && snapshot.at(last->home) != nullptr;
-    if (last->begun() && replaced && last->done() && !was_loaded_as_finished(*last))
-      continue;  // report_loss() has warned that its rotation was not found
     options_.finder.reporter.warning(
         fmt::format("'{}' has new rotations, and none of its known files was found; any rotations "
                     "before '{}' that were purged meanwhile are lost",

@@ -54,7 +54,11 @@ std::vector<RotationGap> find_rotation_gaps(const std::vector<TrackedFile>& file
   for (auto& [home, added] : logs) {
     const TrackedFile* last = nullptr;
     bool had_text = false;
-    bool is_log = !finished || !added.front()->named();
+    // Numbered uploads keep their extension last; logrotate appends to the name and makes a new
+    // log.
+    const bool like_logrotate =
+        added.front()->path.starts_with(home) && snapshot.at(std::string(home)) != nullptr;
+    bool is_log = !finished || !added.front()->named() || like_logrotate;
     for (const std::size_t i : homes.with(home)) {
       if (files[i].gone()) continue;
       last = &files[i];

@@ -147,6 +147,19 @@ def test_purged_rotation_of_an_empty_log(root):
     equal(job.stored(), ["kept"])
 
 
+def test_purged_rotations_are_named_with_any_options(root):
+    for n, options in enumerate([[], ["--complete"]]):
+        os.mkdir(f"{root}/{n}")
+        job = Job(f"{root}/{n}", "in/a.log*", *options)
+        job.append("a.log", "stored\n")
+        job.load()
+        for line in ("purged\n", "kept\n", "live\n"):
+            job.move("a.log", "a.log.1")
+            job.append("a.log", line)
+        assert "a.log.1' that were purged" in job.load()[1]
+        equal(job.stored(), ["stored", "kept", "live"])
+
+
 def test_follower_waits_for_the_last_record_of_a_rotation(root):
     job = Job(root, "in/*.log", "--record-start", "^[a-z]")
     job.append("a.log", "")
