@@ -308,7 +308,7 @@ endif()
 # The house style as tests; once is enough, so not in the sanitizer builds.
 if(NOT SPOOL_SANITIZE)
   foreach(name format tidy includes headers text shell python man options completions configs cache
-      messages)
+      messages file_kinds)
     spool_test(lint.${name} COMMAND sh tests/lint/${name}.sh
       LABELS lint COST 90 TIMEOUT 1800 ENVIRONMENT CXX=${CMAKE_CXX_COMPILER})
     set_tests_properties(lint.${name} PROPERTIES WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})

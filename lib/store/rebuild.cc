@@ -1,15 +1,14 @@
 #include "store/rebuild.h"
 
 #include <algorithm>
-#include <array>
 
 #include <fmt/format.h>
 
 #include "io/atomic_file.h"
 #include "log/appender.h"
+#include "log/check/file_kinds.h"
 #include "log/checkpoint.h"
 #include "store/internal_topics.h"
-#include "store/producer_ids.h"
 
 namespace spool {
 
@@ -17,7 +16,6 @@ namespace {
 
 constexpr const char* kListFile = "spool.topics";
 constexpr std::size_t kListBytesMax = std::size_t{64} << 20;
-constexpr std::array kCanBeMissing{kProducerIdsFile, "spool.offsets"};
 
 /// The id that the folders agree on. nullopt for a topic that is not ours: nobody appended to it
 /// here, or they disagree.
@@ -142,8 +140,10 @@ Result<std::string> mend_checkpoint(Store& store, const std::string& path) {
 }
 
 bool can_be_missing(const Store& store, const std::string& path) {
-  return std::any_of(kCanBeMissing.begin(), kCanBeMissing.end(),
-                     [&](const char* name) { return path == join_path(store.root(), name); });
+  const std::string name = path.substr(path.rfind('/') + 1);
+  const FileKind* const kind = find_file_kind(FileKind::Scope::kDirectory, name);
+  return kind != nullptr && kind->deletion == FileKind::Deletion::kSafe &&
+         path == join_path(store.root(), name);
 }
 
 Result<std::string> put_aside(Store& store, const std::string& path) {

@@ -8,9 +8,9 @@
 #include "base/text_file.h"
 #include "io/atomic_file.h"
 #include "log/appender.h"
+#include "log/check/file_kinds.h"
 #include "log/checkpoint.h"
 #include "store/log_dir.h"
-#include "store/producer_ids.h"
 #include "store/staged_update.h"
 
 namespace spool {
@@ -24,10 +24,9 @@ bool put_aside(std::string_view name) {
   return name.ends_with("-delete") || name.ends_with("-stray") || name.ends_with("-future");
 }
 
-/// Files of the directory that have no checksum and no format of which a change could be told.
-constexpr std::array<std::string_view, 6> kUncheckedFiles{".lock",           ".kafka_cleanshutdown",
-                                                          "meta.properties", "bootstrap.checkpoint",
-                                                          "spool.locks",     "spool.sock"};
+/// Kafka's files that have no checksum and no format of which a change could be told.
+constexpr std::array<std::string_view, 4> kUncheckedFiles{
+    ".lock", ".kafka_cleanshutdown", "meta.properties", "bootstrap.checkpoint"};
 
 }  // namespace
 
@@ -168,21 +167,19 @@ Result<void> DirectoryCheck::check_file(const std::string& name) {
   if (name == "log-start-offset-checkpoint") return check_checkpoint(name, log_starts_);
   if (name == "cleaner-offset-checkpoint") return check_checkpoint(name, cleaned_);
   if (name == "replication-offset-checkpoint") return check_checkpoint(name, high_watermarks_);
-  if (name == "spool.topics") return {};  // read_topics() did
   if (std::find(kUncheckedFiles.begin(), kUncheckedFiles.end(), name) != kUncheckedFiles.end())
     return {};
   if (name.ends_with(".tmp")) {
     findings_.push_back(note_on(path, "a temporary file left by an interrupted write"));
     return {};
   }
-  if (name.starts_with("spool.bad-")) {
-    findings_.push_back(note_on(path, "a damaged file that repair replaced and kept"));
-    return {};
-  }
-  if (!name.starts_with("spool.")) {
+  const FileKind* const kind = find_file_kind(FileKind::Scope::kDirectory, name);
+  if (kind == nullptr) {
     findings_.push_back(note_on(path, "an unknown file; not checked"));
     return {};
   }
+  if (!kind->note.empty()) findings_.push_back(note_on(path, std::string(kind->note)));
+  if (kind->checksum == FileKind::Checksum::kUnread) return {};
   const std::string security = join_path(env_.root, "spool.security");
   if (name == "spool.secured" && !env_.fs.stat(security))
     findings_.push_back(damage_in(security, "the file of users, ACLs and quotas is missing"));
@@ -194,7 +191,7 @@ Result<void> DirectoryCheck::check_file(const std::string& name) {
   TRY_ASSIGN(const auto text, std::move(read));
   // Files with a checksum end in a line of it.
   constexpr std::size_t kTailBytes = 22;
-  const bool has_one = text && (name == kProducerIdsFile || path == security ||
+  const bool has_one = text && (kind->checksum == FileKind::Checksum::kRequired ||
                                 (text->size() >= kTailBytes &&
                                  text->substr(text->size() - kTailBytes).starts_with("xxh3 ")));
   if (has_one && !without_checksum(*text, path))

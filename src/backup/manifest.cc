@@ -10,13 +10,11 @@
 #include "base/text_file.h"
 #include "io/atomic_file.h"
 #include "io/versioned_file.h"
+#include "log/check/file_kinds.h"
 #include "log/checkpoint.h"
 #include "log/segment.h"
 #include "log/walk.h"
 #include "store/log_dir.h"
-#include "store/restores.h"
-#include "store/staged_update.h"
-#include "store/startup_defaults.h"
 
 namespace spool::backup {
 namespace {
@@ -115,13 +113,17 @@ Result<void> check_partition(const LogEnv& env, const std::string& name, SavedPa
   return {};
 }
 
+/// A broker writes these even if its clients only read.
+bool is_written_by_idle_broker(std::string_view name) {
+  return name == "spool.cluster-id" || name == kCleanerCheckpoint;
+}
+
 Result<void> check_small_files(const LogEnv& env, Manifest& manifest) {
   TRY_ASSIGN(const SmallFiles files, read_directory_files(env));
   for (const auto& [name, crc] : manifest.files)
     if (!files.contains(name) && name != "spool.cluster-id") manifest.missing.insert(name);
   for (const auto& [name, text] : files) {
-    // A broker writes these even if its clients only read.
-    if (name == "spool.cluster-id" || name == kCleanerCheckpoint) continue;
+    if (is_written_by_idle_broker(name)) continue;
     const auto listed = manifest.files.find(name);
     if (listed == manifest.files.end() || listed->second != crc32c(as_bytes(text)))
       return written_since(env, name);
@@ -171,16 +173,13 @@ Result<std::optional<Manifest>> read_manifest(const LogEnv& env) {
 
 bool is_unmanaged(std::string_view name) {
   // NFS keeps a replaced file as .nfsNUMBER while it is open.
-  return name == ".lock" || name == kLocksFile || name == kStagingFolder || name == "lost+found" ||
-         name.starts_with(".nfs");
+  return name == ".lock" || name == "lost+found" || name.starts_with(".nfs") ||
+         has_backup_rule(FileKind::Scope::kDirectory, name, FileKind::Backup::kUnmanaged);
 }
 
 bool is_disposable(std::string_view name) {
-  constexpr auto kDisposable = std::to_array<std::string_view>(
-      {kManifestFile, "spool.offsets", "spool.reserve", "spool.groups", "spool.producer-ids",
-       "spool.cluster-id", "spool.server", "spool.sock", "spool.undo.lock", "spool.earlier",
-       kReceiptsFile, kCleanerCheckpoint, kStartupDefaultsFile});
-  return std::ranges::count(kDisposable, name) > 0;
+  return is_written_by_idle_broker(name) ||
+         has_backup_rule(FileKind::Scope::kDirectory, name, FileKind::Backup::kSkipped);
 }
 
 Result<void> check_untouched(const LogEnv& env, std::optional<Manifest>& manifest) {

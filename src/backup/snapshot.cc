@@ -1,7 +1,6 @@
 #include "backup/snapshot.h"
 
 #include <algorithm>
-#include <array>
 #include <sys/resource.h>
 
 #include <fmt/format.h>
@@ -9,26 +8,19 @@
 #include "backup/manifest.h"
 #include "io/write_pause.h"
 #include "log/appender.h"
+#include "log/check/file_kinds.h"
 #include "log/checkpoint.h"
 #include "log/lookup.h"
 #include "store/log_dir.h"
-#include "store/restores.h"
-#include "store/tier_file.h"
 
 namespace spool::backup {
 namespace {
 
 constexpr int kPauseAttempts = 20;
 
-/// Without spool.producer-ids: a directory that lacks it issues IDs above all earlier ones, also
-/// above those that the source has issued since.
 bool belongs_in_backup(std::string_view name) {
-  constexpr auto kNames = std::to_array<std::string_view>(
-      {"spool.topics", "spool.configs", "spool.cluster-id", "spool.security", "spool.secured",
-       "spool.copied-offsets", kRestoredFile, kTierFile, kLogStartCheckpoint, kCleanerCheckpoint});
-  if (name.ends_with(".tmp") || name.ends_with(".lock")) return false;
-  return std::ranges::count(kNames, name) > 0 || name.starts_with("spool.commits-") ||
-         name.starts_with("spool.undo.");
+  return name == kLogStartCheckpoint || name == kCleanerCheckpoint ||
+         has_backup_rule(FileKind::Scope::kDirectory, name, FileKind::Backup::kCopied);
 }
 
 /// The name of the file that an intermediate file is about to replace, or else `name`.
@@ -37,8 +29,9 @@ std::string_view without_tmp(std::string_view name) {
 }
 
 bool is_omitted_from_partition(std::string_view name) {
-  return !is_log_file(without_tmp(name)) || name.starts_with("spool.cut-") ||
-         name.starts_with("spool.salvaged-") || name.starts_with("spool.bad-");
+  return !is_log_file(without_tmp(name)) ||
+         has_backup_rule(FileKind::Scope::kPartition, without_tmp(name),
+                         FileKind::Backup::kReported);
 }
 
 /// A folder that is named like a partition is not omitted if its topic is being created or deleted.
@@ -50,10 +43,9 @@ bool is_omitted_from_directory(const LogEnv& env, const DirEntry& entry) {
     const auto inside = env.fs.list(join_path(env.root, entry.name));
     return inside && std::ranges::any_of(*inside, is_omitted_from_partition, &DirEntry::name);
   }
-  return !belongs_in_backup(name) && !is_disposable(name) &&
-         std::ranges::count(kCheckpoints, name) == 0 && name != ".kafka_cleanshutdown" &&
-         !name.starts_with("spool.held-") &&
-         !(name.starts_with("spool.") && name.ends_with(".lock"));
+  if (const FileKind* const kind = find_file_kind(FileKind::Scope::kDirectory, name))
+    return kind->backup == FileKind::Backup::kReported;
+  return std::ranges::count(kCheckpoints, name) == 0 && name != ".kafka_cleanshutdown";
 }
 
 Result<Snapshot> with_omitted_files(const LogEnv& env, Snapshot snapshot) {
@@ -86,7 +78,8 @@ Result<SourcePartition> list_source_partition(Fs& fs, const std::string& dir) {
       TRY_ASSIGN(const FileStat stat, fs.stat(path));
       out.segments[log ? *log : *swap] = {path, stat, stat.size};
     } else if (entry.name == kMetadataFile || entry.name == kEpochFile ||
-               entry.name == kRemoteLogFile || entry.name == kRemoteSyncedFile) {
+               has_backup_rule(FileKind::Scope::kPartition, entry.name,
+                               FileKind::Backup::kCopied)) {
       TRY_ASSIGN(out.files[entry.name], read_file(fs, path));
     } else if (is_omitted_from_partition(entry.name)) {
       if (const auto stat = fs.stat(path)) out.omitted[entry.name] = *stat;

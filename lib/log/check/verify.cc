@@ -7,9 +7,8 @@
 #include "io/atomic_file.h"
 #include "log/appender.h"
 #include "log/batch_reader.h"
-#include "log/check/refetch.h"
+#include "log/check/file_kinds.h"
 #include "log/checkpoint.h"
-#include "log/deletion/expiry.h"
 #include "log/find_batch.h"
 #include "log/inventory.h"
 #include "log/records_flaw.h"
@@ -38,14 +37,6 @@ bool is_segment_file(std::string_view name) {
 
 /// What a file of this name is, when it is not one that is checked by itself; empty otherwise.
 std::string leftover(std::string_view name) {
-  if (name.starts_with("spool.cut-"))
-    return "bytes that recovery or repair removed from the log and saved";
-  if (name.starts_with("spool.salvaged-")) return "truncated bytes that repair has salvaged";
-  if (name.starts_with("spool.bad-")) return "a damaged file that repair replaced and kept";
-  if (name == "spool.compare") return "a note that this replica is yet to be compared";
-  if (name == "spool.replacement") return "the leader's batches, which the node is appending";
-  if (name == kLostFile) return "a note that no replica has an intact copy of some records";
-  if (name == "spool.upkeep") return "the reason why the last compaction failed, or an offload";
   if (name.ends_with(".tmp")) return "a temporary file left by an interrupted write";
   if (name.ends_with(".swap")) return "an unfinished compaction; 'spool topics repair' finishes it";
   if (name.ends_with(".cleaned")) return "the output of a failed compaction";
@@ -99,11 +90,11 @@ void PartitionCheck::check_names(const std::vector<DirEntry>& entries) {
       findings_.push_back(note_on(path(e.name), "an unknown directory; not checked"));
       continue;
     }
-    if (e.name == kEpochFile || e.name == kMetadataFile || e.name == kStateFile) continue;
-    if (e.name == kStableFile || e.name == kTimesFile || e.name == kUpkeepDueFile) continue;
-    if (e.name == kAbortedSumsFile || e.name == kWarnedFile) continue;
-    if (e.name == kSyncedFile || e.name == kInventoryFile || e.name.starts_with(kRemoteLogFile) ||
-        e.name.ends_with(kCheckpointSuffix))
+    if (const FileKind* const kind = find_file_kind(FileKind::Scope::kPartition, e.name)) {
+      if (!kind->note.empty()) findings_.push_back(note_on(path(e.name), std::string(kind->note)));
+      continue;
+    }
+    if (e.name == kEpochFile || e.name == kMetadataFile || e.name.ends_with(kCheckpointSuffix))
       continue;
     if (!is_segment_file(e.name)) {
       const std::string what = leftover(e.name);
