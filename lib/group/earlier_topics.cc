@@ -67,24 +67,27 @@ bool has_earlier_topics(const LogEnv& env) {
 }
 
 std::optional<Diagnostic> take_earlier_topics_warning(
-    Store& store, const std::string& group,
-    const std::function<bool(const std::string&)>& visible) {
+    Store& store, const std::string& group, const std::function<bool(const std::string&)>& uses) {
   const LogEnv& env = store.env();
   const EarlierNotes notes = read_earlier_notes(env);
   if (notes.topics.empty()) return std::nullopt;
   // With the inode, a trial run in the backup does not use up the warning of its copies.
-  const std::uint64_t hash =
-      record_checksum(group, std::to_string(env.fs.stat(env.root).value_or(FileStat()).inode));
-  if (notes.warned.contains(hash)) return std::nullopt;
+  const std::string inode = std::to_string(env.fs.stat(env.root).value_or(FileStat()).inode);
+  // Older releases warned a group of all topics at once.
+  if (notes.warned.contains(record_checksum(group, inode))) return std::nullopt;
   std::vector<std::string> topics;
-  for (const auto& [topic, moment] : notes.topics)
-    if ((!visible || visible(topic)) && store.find_topic(topic))
-      topics.push_back(
-          fmt::format("'{}' ({} ago)", topic,
-                      human_seconds(std::max<std::int64_t>(env.clock.now() - moment, 0) / 1000)));
+  std::set<std::uint64_t> hashes;
+  for (const auto& [topic, moment] : notes.topics) {
+    const std::uint64_t hash = record_checksum(group, fmt::format("{} {}", inode, topic));
+    if (notes.warned.contains(hash) || (uses && !uses(topic)) || !store.find_topic(topic)) continue;
+    hashes.insert(hash);
+    topics.push_back(
+        fmt::format("'{}' ({} ago)", topic,
+                    human_seconds(std::max<std::int64_t>(env.clock.now() - moment, 0) / 1000)));
+  }
   if (topics.empty()) return std::nullopt;
   // If this fails, the next run is warned again.
-  (void)update_earlier_notes(env, [&](EarlierNotes& now) { now.warned.insert(hash); });
+  (void)update_earlier_notes(env, [&](EarlierNotes& now) { now.warned.merge(hashes); });
   return Diagnostic{
       Level::kWarning,
       fmt::format("{} may lack results or repeat them: a backup kept {} from an earlier moment "

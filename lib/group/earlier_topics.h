@@ -1,6 +1,6 @@
 #pragma once
 /// Topics that a backup kept from an earlier moment than the rest of it. A pipeline that continues
-/// on them may lack results or repeat them, so each group is warned once.
+/// on them may lack results or repeat them, so each group is warned once of each that it uses.
 ///
 /// A plain copy of the backup lists them in `spool.backup`, and a restore in `spool.earlier`, which
 /// also has the groups that were warned. spool-formats(5) has both formats.
@@ -26,10 +26,11 @@ using EarlierTopics = std::map<std::string, TimestampMs>;
 
 [[nodiscard]] bool has_earlier_topics(const LogEnv& env);
 
-/// nullopt if there is no such topic, or the group has had its warning in this directory. An empty
-/// `group` stands for the clients of a broker. Only `visible` topics count, if that is given.
+/// Names the topics that the group has not been warned of in this directory; nullopt if there are
+/// none. An empty `group` stands for the clients of a broker. Only the topics that it `uses` count,
+/// if that is given.
 [[nodiscard]] std::optional<Diagnostic> take_earlier_topics_warning(
     Store& store, const std::string& group,
-    const std::function<bool(const std::string&)>& visible = {});
+    const std::function<bool(const std::string&)>& uses = {});
 
 }  // namespace spool

@@ -48,8 +48,9 @@ struct ConsumerOptions {
   bool few_records = false;    ///< a hint: small fetches will do
   bool resumable = false;      ///< offsets outlive the command, in a group or a file
   std::optional<std::string> group = {};
-  bool static_assignment = false;  ///< commits to the group without sharing partitions
-  bool commits = false;            ///< to the group
+  bool static_assignment = false;      ///< commits to the group without sharing partitions
+  bool commits = false;                ///< to the group
+  std::set<std::string> written = {};  ///< the topics of its results, state and dead letters
   std::optional<std::int32_t> rebalance_timeout_ms = {};  ///< overrides the configured one
   /// A call that blocks fails with Errc::kTimeout after this long without data.
   std::optional<std::int64_t> timeout_ms = {};

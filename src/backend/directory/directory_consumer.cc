@@ -54,6 +54,7 @@ class DirectoryConsumer final : public Consumer {
                                         const std::vector<PartitionId>& partitions) override {
     if (subscribed_.insert(topic.name).second) {
       warn_of_missing_replicas(topic, partitions);
+      if (has_earlier_topics_) warn_of_earlier_topics(topic.name);
       if (member_) TRY(member_->join(topic, partitions));
     } else if (member_) {
       member_->set_partitions(topic.name, partitions);
@@ -165,6 +166,13 @@ class DirectoryConsumer final : public Consumer {
   }
 
  private:
+  void warn_of_earlier_topics(const std::string& read) {
+    const auto uses = [&](const std::string& topic) {
+      return topic == read || options.written.contains(topic);
+    };
+    if (const auto warning = take_earlier_topics_warning(store_, *options.group, uses))
+      options.reporter.report(*warning);
+  }
   void warn_of_missing_replicas(const TopicInfo& topic, const std::vector<PartitionId>& partitions);
   Result<void> await_transactions(const std::vector<TopicPartition>& partitions);
   Result<void> check_exists(const PartitionPlace& place);
@@ -176,6 +184,7 @@ class DirectoryConsumer final : public Consumer {
 
   const std::int64_t opened_ms_ = steady_ms();
   Store& store_;
+  const bool has_earlier_topics_ = options.commits && has_earlier_topics(store_.env());
   DirectoryReads reads_;
   OffsetStore offsets_;
   DataSync sync_;
@@ -329,9 +338,6 @@ Result<std::unique_ptr<Consumer>> DirectoryBackend::consumer(const ConsumerOptio
   auto out = std::make_unique<DirectoryConsumer>(*this, options);
   // Records that can never be committed would be printed again by every run.
   if (options.commits) TRY(out->may_commit());
-  if (options.commits)
-    if (const auto warning = take_earlier_topics_warning(*store(), *options.group))
-      options.reporter.report(*warning);
   return out;
 }
 

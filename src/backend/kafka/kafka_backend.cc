@@ -201,8 +201,10 @@ Result<std::shared_ptr<remote::Session>> KafkaBackend::session() {
   return session_;
 }
 
-Result<std::string> KafkaBackend::take_group_warning(const std::string& group) {
+Result<std::string> KafkaBackend::take_group_warning(const std::string& group,
+                                                     const std::set<std::string>& topics) {
   constexpr std::int64_t kLimitMs = 30'000;
+  if (!std::exchange(may_warn_groups_, false)) return std::string();
   std::shared_ptr<remote::Session> asking = session_;
   limit_native(std::nullopt);
   if (!asking) {
@@ -210,8 +212,15 @@ Result<std::string> KafkaBackend::take_group_warning(const std::string& group) {
   }
   TRY_ASSIGN(const client::Connection* const server, asking->any_server());
   if (!server->offers_group_warnings()) return std::string();
-  const kafka::FindCoordinatorRequest request{{}, kafka::kGroupWarningKey, {group}};
-  TRY_ASSIGN(const auto told, asking->call_any<kafka::FindCoordinatorResponse>(request));
+  may_warn_groups_ = true;
+  kafka::FindCoordinatorRequest request{{}, kafka::kGroupWarningKey, {group}};
+  request.coordinator_keys.insert(request.coordinator_keys.end(), topics.begin(), topics.end());
+  TRY_ASSIGN(auto told, asking->call_any<kafka::FindCoordinatorResponse>(request));
+  // An older broker refuses each key, and can only warn of all topics.
+  if (told.coordinators.size() > 1) {
+    request.coordinator_keys.resize(1);
+    TRY_ASSIGN(told, asking->call_any<kafka::FindCoordinatorResponse>(request));
+  }
   if (told.coordinators.empty()) return std::string();
   return std::string(told.coordinators.front().error_message.value_or(""));
 }

@@ -97,7 +97,8 @@ class KafkaBackend final : public Backend {
 
   /// What spool's broker tells a group once about restored topics; empty if nothing. Other brokers
   /// are not asked. Needs the native client.
-  [[nodiscard]] Result<std::string> take_group_warning(const std::string& group);
+  [[nodiscard]] Result<std::string> take_group_warning(const std::string& group,
+                                                       const std::set<std::string>& topics);
 
  private:
   /// Notes the APIs that the native client needs and the cluster lacks.
@@ -117,6 +118,7 @@ class KafkaBackend final : public Backend {
   std::shared_ptr<remote::Session> session_;
   std::set<std::string> warned_;  ///< or said with -v
   bool probed_ = false;
+  bool may_warn_groups_ = true;  ///< until the cluster turns out to offer no such warnings
   std::map<ClientRole, std::string> missing_apis_;    ///< as the probe found
   std::atomic<std::int64_t> native_deadline_ms_ = 0;  ///< threads that connect read it
   std::optional<std::int64_t> native_timeout_ms_;

@@ -177,9 +177,12 @@ Result<std::optional<Uuid>> KafkaConsumer::subscribe(const TopicInfo& topic,
     return std::nullopt;  // it has grown
   const auto id = reads_->watch.add(topic.name, topic.id);
   // Only the native client finds an id.
-  if (id && group_ && options.commits && topics_.size() == 1)
-    if (const auto text = backend_.take_group_warning(*options.group); text && !text->empty())
+  if (id && group_ && options.commits) {
+    std::set<std::string> used = options.written;
+    used.insert(topic.name);
+    if (const auto text = backend_.take_group_warning(*options.group, used); text && !text->empty())
       options.reporter.warning(*text, {kEarlierTopicsHint});
+  }
   const std::string risk =
       "cannot detect that a topic is deleted and created again, which may skip records";
   const std::string follower_risk =

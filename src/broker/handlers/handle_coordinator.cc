@@ -91,7 +91,9 @@ Result<void> make_topic(Broker& broker, std::string_view name) {
   return {};
 }
 
-void answer_with_warning(const Context& context, const std::string& group) {
+/// The keys are a group and the topics that it reads or writes. Older clients name no topics.
+void answer_with_warning(const Context& context, const std::vector<std::string>& keys) {
+  const std::string& group = keys.front();
   kafka::FindCoordinatorResponse out;
   auto& row = out.coordinators.emplace_back();
   row.key = group;
@@ -99,7 +101,9 @@ void answer_with_warning(const Context& context, const std::string& group) {
   std::optional<Diagnostic> warning;
   if (row.error_code == ErrorCode::kNone)
     warning = take_earlier_topics_warning(context.broker.store(), group, [&](const auto& topic) {
-      return has_right(context, right::kDescribeTopic, topic);
+      const bool used =
+          keys.size() == 1 || std::find(keys.begin() + 1, keys.end(), topic) != keys.end();
+      return used && has_right(context, right::kDescribeTopic, topic);
     });
   if (warning) {
     context.broker.log(warning->line(), LogLevel::kLoss);
@@ -141,9 +145,9 @@ void handle(const Context& context, const kafka::FindCoordinatorRequest& request
   } else {
     wanted.keys.assign(request.coordinator_keys.begin(), request.coordinator_keys.end());
   }
-  if (wanted.type == kafka::kGroupWarningKey && request.coordinator_keys.size() == 1)
+  if (wanted.type == kafka::kGroupWarningKey && !request.coordinator_keys.empty())
     return context.broker.groups().write(
-        [context, group = wanted.keys.front()] { answer_with_warning(context, group); });
+        [context, keys = wanted.keys] { answer_with_warning(context, keys); });
   if (wanted.type == kafka::kRestoresKey && request.coordinator_keys.size() == 1)
     return context.broker.groups().write(
         [context, topic = wanted.keys.front()] { answer_with_restores(context, topic); });
