@@ -128,8 +128,6 @@ Result<void> Replayer::leave_out(const std::string& topic, Error error) {
   const ConsumeOptions& read = options_.read;
   const bool others = read.include || ends_.refused.size() + 1 < read.topics.size();
   if (!others || !concerns_one_topic(error)) return fail(std::move(error));
-  if (error.code == Errc::kConflict)
-    error.hints.emplace_back("if the topic was created again, delete its copy and start again");
   if (read.follow)
     consumer_.options.reporter.warning(error.summary() + "; the other topics continue",
                                        error.hints);

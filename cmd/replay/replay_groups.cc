@@ -3,10 +3,14 @@
 ///   ranges TOPIC PARTITION TEXT        of a source partition, as OffsetRanges::text() has it
 ///   moved KEY OFFSET                   what was last committed for a group and a target partition
 ///   filter last FILTER                 that of the run which saved the file
+///   warned TOPIC offsets               the user knows that the restored topic has other offsets
 ///   origin TOPIC PARTITION FROM TO     in older files: where the copy begins
+
+#include <algorithm>
 
 #include <fmt/format.h>
 
+#include "backup/manifest.h"
 #include "base/text_file.h"
 #include "mirror/copied_offsets.h"
 #include "replay/replayer.h"
@@ -23,6 +27,17 @@ std::size_t ranges_max(std::size_t partitions) {
 
 std::string note_key(std::string_view kind, const TopicPartition& at) {
   return fmt::format("{} {} {}", kind, at.topic, at.partition.value());
+}
+
+bool changes_offsets(const OffsetRanges::Range& range) {
+  return range.records != 0 &&
+         (range.begin.source != range.begin.target || !range.whole() || !range.dense());
+}
+
+/// Whether `topics backup` or `replay --verbatim --groups` has written this directory.
+bool is_backup_with_groups(Store& store) {
+  return store.env().fs.stat(join_path(store.root(), backup::kManifestFile)) ||
+         !read_copied_offsets(store).empty();
 }
 
 }  // namespace
@@ -90,6 +105,27 @@ void Replayer::note_ranges() {
   }
 }
 
+/// A restored topic takes the place of its original, so consumers come back with its old offsets.
+/// Nobody expects those to hold in any other copy.
+void Replayer::warn_of_changed_offsets() {
+  Store* const source = ends_.from->store();
+  if (!options_.to_cluster || source == nullptr || !is_backup_with_groups(*source)) return;
+  for (const ReplaySource& s : sources_) {
+    const std::string& topic = s.at().topic;
+    if (target_name(topic) != topic || !s.ranges ||
+        std::ranges::none_of(s.ranges->ranges(), changes_offsets))
+      continue;
+    if (!notes_.emplace("warned " + topic, "offsets").second) continue;
+    changed_ = true;
+    common_.reporter.warning(
+        fmt::format("topic '{}' has other offsets than in the backup, so a consumer that stores "
+                    "its own offsets may skip records",
+                    topic),
+        {"clear the positions of --offsets-from and --offsets-file before such a consumer starts; "
+         "see \"Restoring a cluster\" in spool-backup(7)"});
+  }
+}
+
 /// Everything below ReplaySource::done must be in a durable checkpoint.
 Result<void> Replayer::move_groups() {
   std::vector<CopiedPartition> copies;
@@ -106,6 +142,7 @@ Result<void> Replayer::move_groups() {
     TRY(groups_->move(offsets, copies, now));
     return save_copied_offsets(*ends_.store, before, std::move(now));
   }
+  warn_of_changed_offsets();
   TRY_ASSIGN(const bool moved, groups_->move(offsets, copies, notes_));
   changed_ = changed_ || (moved && file_ != nullptr);
   return {};

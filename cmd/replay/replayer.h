@@ -177,6 +177,7 @@ class Replayer {
                                           const std::optional<Error>& undecodable);
   void track_ranges();
   void note_ranges();
+  void warn_of_changed_offsets();
   [[nodiscard]] Result<void> move_groups();
   [[nodiscard]] Result<void> announce_pace();
   [[nodiscard]] bool stops_for_partitions();

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "backup/restore.h"
 #include "base/shell_words.h"
 #include "cli/subcommands.h"
 #include "commands.h"
@@ -186,7 +187,10 @@ int run_topics(const Args& args) {
         Errc::kUsage,
         fmt::format("{} needs access to the log files and cannot run on a cluster", action->name),
         {"name the log directory with --dir",
-         name == "backup" ? "back up a cluster with 'spool replay --verbatim --groups'" : ""});
+         name == "backup"
+             ? "back up a cluster with 'spool replay --verbatim --groups'; see spool-backup(7)"
+             : "",
+         name == "restore" ? backup::kClusterRestoreHint : ""});
   };
   const auto result = run();
   return result ? *result : report_topics_error(result.error());

@@ -8,6 +8,7 @@
 #include <fmt/ranges.h>
 
 #include "backup/closing.h"
+#include "backup/expiring_records.h"
 #include "backup/kept_topics.h"
 #include "backup/omissions.h"
 #include "backup/owners.h"
@@ -39,7 +40,7 @@ Result<void> check_source(const LogEnv& source, const std::string& dir) {
     return fail(Errc::kConflict,
                 fmt::format("'{}' belongs to a cluster node, and may have only some partitions",
                             source.root),
-                {"back up a cluster with 'spool replay --verbatim --groups'"});
+                {"back up a cluster with 'spool replay --verbatim --groups'; see spool-backup(7)"});
   if (is_within(dir, source.root))
     return fail(Errc::kUsage, fmt::format("the backup '{}' must be outside the log directory '{}'",
                                           dir, source.root));
@@ -77,6 +78,7 @@ class BackupUpdate {
   void report_kept(const std::string& loss, std::string remedy);
   void note_lost_configs(const TopicInfo& topic);
   void report_missing_files();
+  void report_dropped(const TopicInfo& topic, const std::vector<std::string>& ranges, bool routine);
   Result<void> stage_topic(const TopicInfo& topic);
   Result<void> complete_manifest();
   Result<void> commit();
@@ -268,6 +270,20 @@ void BackupUpdate::report_missing_files() {
   }
 }
 
+void BackupUpdate::report_dropped(const TopicInfo& topic, const std::vector<std::string>& ranges,
+                                  bool routine) {
+  Diagnostic dropped{routine ? Level::kRoutine : Level::kEvent,
+                     fmt::format("'{}' drops offsets {}, which the source no longer has",
+                                 backup_.root(), fmt::join(ranges, ", ")),
+                     {"a trim, retention or compaction may have deleted them"}};
+  const std::int64_t limit = topic.config.retention_bytes();
+  if (is_lowered(saved_topics_.at(topic.name).config.retention_bytes(), limit)) {
+    dropped.level = Level::kWarning;
+    dropped.hints = {fmt::format("retention.bytes was lowered to {} since the last backup", limit)};
+  }
+  report_.diagnostics.push_back(std::move(dropped));
+}
+
 Result<void> BackupUpdate::stage_topic(const TopicInfo& topic) {
   const auto saved = saved_topics_.find(topic.name);
   const bool continues = saved != saved_topics_.end() && saved->second.id == topic.id;
@@ -275,6 +291,9 @@ Result<void> BackupUpdate::stage_topic(const TopicInfo& topic) {
   std::vector<std::string> dropped;
   bool routine =
       continues && saved->second.config.retention_bytes() == topic.config.retention_bytes();
+  const auto expired = continues
+                           ? lowered_retention_warning(backup_, saved->second, topic, snapshot_)
+                           : std::nullopt;
   for (const PartitionId partition : topic.partitions) {
     if (on_loss_ == OnLoss::kKeepCopy && lost_topics_.contains(topic.name) &&
         topic.name != kOffsetsTopic)
@@ -308,12 +327,9 @@ Result<void> BackupUpdate::stage_topic(const TopicInfo& topic) {
               .with_hint("to see the damage, run: " +
                          spool_command("topics verify " + shell_word(topic.name))));
   }
-  if (!dropped.empty() && !lost_topics_.contains(topic.name))
-    report_.diagnostics.push_back(
-        {routine ? Level::kRoutine : Level::kEvent,
-         fmt::format("'{}' drops offsets {}, which the source no longer has", backup_.root(),
-                     fmt::join(dropped, ", ")),
-         {"a trim, retention or compaction may have deleted them"}});
+  if (lost_topics_.contains(topic.name)) return {};
+  if (expired) report_.diagnostics.push_back(*expired);
+  if (!dropped.empty()) report_dropped(topic, dropped, routine);
   return {};
 }
 

@@ -30,8 +30,8 @@ void note_omitted_files(const LogEnv& source, const Snapshot& snapshot, const Ma
   }
   if (last_new)
     out[*last_new].hints = {
-        "keep the files that you need outside the log directory, and copy resume files before each "
-        "backup"};
+        "keep the files that you need outside the log directory, and copy the resume files of jobs "
+        "with -b before each backup"};
 }
 
 void note_broker_defaults(const LogEnv& source, const Snapshot& snapshot, const Manifest& previous,

@@ -8,6 +8,7 @@
 #include "backup/backup.h"
 #include "backup/closing.h"
 #include "backup/existing_topic.h"
+#include "backup/expiring_records.h"
 #include "backup/restored_directory.h"
 #include "backup/restored_groups.h"
 #include "backup/staged_files.h"
@@ -101,7 +102,7 @@ Result<void> Restore::look_at_target() {
     TRY_ASSIGN(target_, Store::open(options_, request_.target));
     if (is_cluster_node(target_->env()) || has_metadata_log(options_.fs, request_.target))
       return fail(Errc::kConflict, fmt::format("'{}' belongs to a cluster node", request_.target),
-                  {"'spool replay --to-bootstrap-server' copies a backup's topics to a cluster"});
+                  {kClusterRestoreHint});
     TRY_ASSIGN(present_, target_->list_topics());
     TRY_ASSIGN(is_new_, is_new_directory(*target_));
   }
@@ -307,10 +308,13 @@ Result<void> Restore::describe_topics() {
                                        partition.value(), view.local_start.value()))});
     }
   describe_moments();
+  for (const TopicInfo& topic : groups_.topics)
+    if (auto warning = expired_records_warning(from_, backup_.manifest, topic))
+      report_.diagnostics.push_back(std::move(*warning));
   if (const std::size_t omitted = backup_.manifest.omitted.size(); present_.empty() && omitted > 0)
     say(Level::kWarning, fmt::format("the backup left out {} of the source's files", omitted),
-        {"a load whose resume file was in the log directory stores its input again, unless you "
-         "put that file back"});
+        {"if one was the resume file of a job that this backup has no checkpoint for, put it back, "
+         "or the job stores its input again"});
   if (present_.empty())
     for (const auto& [name, value] : backup_.manifest.broker_defaults)
       say(Level::kWarning,

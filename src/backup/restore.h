@@ -14,6 +14,10 @@
 
 namespace spool::backup {
 
+inline constexpr const char* kClusterRestoreHint =
+    "'spool replay --to-bootstrap-server' copies a backup to a cluster; "
+    "see \"Restoring a cluster\" in spool-backup(7)";
+
 struct RestoreRequest {
   std::string backup;
   std::string target;

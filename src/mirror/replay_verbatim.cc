@@ -55,7 +55,9 @@ Result<void> VerbatimCopy::check_continues(PartitionReader& source, const TopicI
     return fail(Errc::kConflict,
                 fmt::format("{} in '{}' ends at offset {}, {}", place.name(), store_.root(),
                             end_.value(), why),
-                {"a verbatim copy needs an empty partition or an earlier copy of the same one"});
+                {"a verbatim copy needs an empty partition or an earlier copy of the same one",
+                 "if the topic was recreated or restored, keep this copy and give --to-dir a new "
+                 "directory; see spool-backup(7)"});
   };
   if (end_ > source.fetcher->high_watermark)
     return refuse(fmt::format("but the source ends at {}", source.fetcher->high_watermark.value()));
