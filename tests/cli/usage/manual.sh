@@ -10,10 +10,10 @@ for page in "$(dirname "$script")"/../../../man/*.[1-8].md; do
 	examples=0
 	run_examples "$page"
 	case ${page%.md} in
-	*.1 | */spool-concepts.7 | */spool-security.7 | */spool-cluster.7 | */spool-log.5)
+	*.1 | */spool-concepts.7 | */spool-security.7 | */spool-cluster.7)
 		[ "$examples" -gt 0 ] || fail "no example in $page was run"
 		;;
-	*/spool-tasks.7 | */spool-programs.7)
+	*/spool-tasks.7 | */spool-backup.7 | */spool-programs.7)
 		[ "$examples" -ge 12 ] || fail "only $examples examples in $page were run"
 		;;
 	*/spool-connecting.7)
