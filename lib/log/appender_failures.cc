@@ -9,7 +9,6 @@
 #include "log/appender.h"
 #include "log/cluster_member.h"
 #include "log/epochs.h"
-#include "log/folder_stamp.h"
 #include "log/lost_offsets.h"
 #include "log/producer_snapshots.h"
 #include "log/segment.h"
@@ -136,7 +135,6 @@ Result<void> Appender::pass_lost_end(Offset point, bool copied) {
   TRY(note_lost_offsets(place_, end, point));
   TRY_ASSIGN(const PartitionFiles files, list_partition(env_.fs, place_.dir));
   TRY(remove_snapshots_after(env_, place_, files, end));
-  renew_folder_stamp(place_.dir);
   if (!tail_.cut && !in_cluster(env_, place_)) {  // a truncation has raised it already
     epoch_ += 1;
     epoch_is_new_ = true;

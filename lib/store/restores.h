@@ -14,8 +14,6 @@
 namespace spool {
 
 inline constexpr const char* kRestoredFile = "spool.restored";
-/// Shows the restores that other tools have made.
-inline constexpr const char* kReceiptsFile = "spool.receipts";
 
 struct RestoredEnds {
   std::uint64_t id = 0;  ///< of this restore of this topic

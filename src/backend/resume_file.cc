@@ -9,14 +9,12 @@
 #include <fmt/format.h>
 #include <xxhash.h>
 
-#include "backend/original_file.h"
 #include "backend/resume_lock.h"
 #include "backend/rewind_job.h"
 #include "backend/transactional_id.h"
 #include "backend/user_file.h"
 #include "base/check.h"
 #include "base/decode_text.h"
-#include "base/text_file.h"
 #include "io/posix_fs.h"
 #include "log/producers.h"
 #include "store/partitioner.h"
@@ -127,8 +125,6 @@ Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool
   out->loaded_ = saved.has_value();
   if (saved) state = std::move(*saved);
   out->advised_.swap(state.advised);
-  // state() keeps this one, to tell which release has saved the file.
-  if (!out->advised_.emplace(kMarkedFact).second) state.advised.emplace(kMarkedFact);
   const auto has_moved = [](const InputProgress::Source& s) { return s.next > Offset(0); };
   if (state.pending || state.done.target.count > 0 ||
       std::ranges::any_of(state.done.input.sources, has_moved))
@@ -178,23 +174,6 @@ bool ResumeFile::remember(std::string_view key) {
 bool ResumeFile::remembers(std::string_view key) {
   const std::lock_guard guard(advice_mutex_);
   return advised_.contains(std::string(key));
-}
-
-void ResumeFile::remember_number(const std::string& name, std::int64_t value) {
-  const std::string prefix = name + '=';
-  const std::lock_guard guard(advice_mutex_);
-  const auto old = advised_.lower_bound(prefix);
-  if (old != advised_.end() && old->starts_with(prefix)) advised_.erase(old);
-  advised_.insert(prefix + std::to_string(value));
-}
-
-std::int64_t ResumeFile::remembered_number(const std::string& name) {
-  const std::string prefix = name + '=';
-  const std::lock_guard guard(advice_mutex_);
-  const auto found = advised_.lower_bound(prefix);
-  if (found == advised_.end() || !found->starts_with(prefix)) return 0;
-  std::int64_t value = 0;
-  return number(std::string_view(*found).substr(prefix.size()), value) ? value : 0;
 }
 
 Result<void> ResumeFile::begin_dead_letters() {
@@ -320,7 +299,6 @@ Result<void> ResumeFile::write(const ResumeState& saved) {
     TRY(file->lock(LockKind::kExclusive, 0, 0));
     const std::string text = formatted(nullptr);
     TRY(file->write_at(as_bytes(text), 0));
-    mark_as_original(options, temp, text);
     TRY(file->sync());
     TRY(fs_.rename(temp, real_path_));
     locked_ = std::move(file);

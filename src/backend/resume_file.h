@@ -155,9 +155,6 @@ class ResumeFile {
   /// Keeps a fact about the job among those keys, from the next save on. True if it is new.
   bool remember(std::string_view key);
   [[nodiscard]] bool remembers(std::string_view key);
-  /// The same for a number that changes. A name without one has 0.
-  void remember_number(const std::string& name, std::int64_t value);
-  [[nodiscard]] std::int64_t remembered_number(const std::string& name);
   /// Before a dead letter is sent that no checkpoint covers, and while none is being saved.
   [[nodiscard]] Result<void> begin_dead_letters();
   /// The next checkpoint passes their records. Returns whether any run had begun and not ended

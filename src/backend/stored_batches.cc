@@ -3,8 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include <fmt/format.h>
-
+#include "backend/loss_verdict.h"
 #include "base/clock.h"
 #include "base/long_wait.h"
 #include "record/marker.h"
@@ -103,13 +102,16 @@ Result<void> settle_by_markers(StoredBatches& log, ResumeFile& file,
   return {};
 }
 
-Result<LossEvidence> evidence_of_loss(StoredBatches& log, const TopicInfo& topic,
-                                      PartitionId partition, const StoredBatches::Bounds& bounds,
-                                      const TargetProgress::End& end,
-                                      const UnseenRestores& unseen) {
+Result<std::string> evidence_of_loss(StoredBatches& log, const TopicInfo& topic,
+                                     PartitionId partition, const StoredBatches::Bounds& bounds,
+                                     const TargetProgress::End& end, const UnseenRestores& unseen) {
   const Offset witnessed = end.last ? end.last->offset : Offset(-1);
-  if (bounds.end < std::max(end.offset, witnessed + 1))
-    return LossEvidence{fmt::format("now ends at {}", bounds.end.value())};
+  using enum TargetFindings::Record;
+  const Offset reached = std::max(end.offset, witnessed + 1);
+  const auto verdict = [&](Offset offset, TargetFindings::Record record) {
+    return loss_verdict({reached, bounds.end, offset, record, unseen.end_of(partition)});
+  };
+  if (bounds.end < reached) return verdict(witnessed, kUncompared);
   std::optional<bool> same;
   // The log end offset never falls below the recovery point, so it does not show every lost end.
   for (const Offset offset : std::set{end.offset - 1, witnessed}) {
@@ -124,11 +126,8 @@ Result<LossEvidence> evidence_of_loss(StoredBatches& log, const TopicInfo& topic
           return false;
         });
     if (!read && read.error().code != Errc::kCorrupt) return fail(read.error());
-    if (!read || (!found && bounds.dense))
-      return LossEvidence{fmt::format("offset {} is gone", offset.value())};
-    if (same == false)
-      return LossEvidence{
-          fmt::format("offset {} no longer has the record that was stored", offset.value())};
+    if (!read || (!found && bounds.dense)) return verdict(offset, kGone);
+    if (same == false) return verdict(offset, kDifferent);
     if (offset != witnessed || !found || found->base_offset > offset || !found->transactional())
       continue;
     // A backup may have the records of a transaction, but not its commit.
@@ -141,12 +140,9 @@ Result<LossEvidence> evidence_of_loss(StoredBatches& log, const TopicInfo& topic
       TRY(log.end_abandoned());
       TRY_ASSIGN(outcome, read_end());
     }
-    if (outcome == TransactionEnd::kAborted)
-      return LossEvidence{fmt::format("the transaction of offset {} is aborted", offset.value())};
+    if (outcome == TransactionEnd::kAborted) return verdict(offset, kAborted);
   }
-  if (same.has_value() || !end.last) return LossEvidence();
-  const std::string how = unseen.loss_of(partition, witnessed);
-  return LossEvidence{how, how.empty()};
+  return verdict(witnessed, same.has_value() ? kSame : kUncompared);
 }
 
 }  // namespace spool

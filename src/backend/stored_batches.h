@@ -22,8 +22,7 @@ class StoredBatches {
   struct Bounds {
     Offset start;
     Offset end;
-    bool dense = false;      ///< every offset in between is known to be in a batch
-    std::int64_t stamp = 0;  ///< folder_stamp(), if it is known
+    bool dense = false;  ///< every offset in between is known to be in a batch
   };
   [[nodiscard]] virtual Result<Bounds> bounds(const TopicInfo& topic, PartitionId partition) = 0;
   /// Returns false to stop.
@@ -44,15 +43,11 @@ class StoredBatches {
 [[nodiscard]] Result<void> settle_by_markers(StoredBatches& log, ResumeFile& file,
                                              const std::vector<TopicInfo>& targets);
 
-struct LossEvidence {
-  std::string how = {};     ///< empty if there is none
-  bool uncompared = false;  ///< nor is there the witness to show that nothing was lost
-};
-/// Whether a partition has lost what a checkpoint saw.
-[[nodiscard]] Result<LossEvidence> evidence_of_loss(StoredBatches& log, const TopicInfo& topic,
-                                                    PartitionId partition,
-                                                    const StoredBatches::Bounds& bounds,
-                                                    const TargetProgress::End& end,
-                                                    const UnseenRestores& unseen = {});
+/// The evidence that a partition has lost what a checkpoint saw; empty if there is none.
+[[nodiscard]] Result<std::string> evidence_of_loss(StoredBatches& log, const TopicInfo& topic,
+                                                   PartitionId partition,
+                                                   const StoredBatches::Bounds& bounds,
+                                                   const TargetProgress::End& end,
+                                                   const UnseenRestores& unseen = {});
 
 }  // namespace spool

@@ -6,9 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "backend/original_file.h"
-#include "backend/receipt_key.h"
-#include "backend/transactional_id.h"
 #include "base/check.h"
 #include "record/marker.h"
 
@@ -55,7 +52,7 @@ UnsavedTail::UnsavedTail(StoredBatches& log, ResumeFile& file, bool marked)
   if (file.is_for_cluster()) by_producer_.erase(0);  // sources that began there mark no batches
 }
 
-Result<std::vector<PartitionId>> UnsavedTail::add_target(const TopicInfo& topic, Receipt receipt) {
+Result<std::vector<PartitionId>> UnsavedTail::add_target(const TopicInfo& topic) {
   std::vector<PartitionId> grown;
   const std::int64_t count_before = count_;
   bool widened = false;
@@ -63,7 +60,7 @@ Result<std::vector<PartitionId>> UnsavedTail::add_target(const TopicInfo& topic,
   for (const PartitionId partition : topic.partitions) {
     TRY_ASSIGN(bounds[partition], log_.bounds(topic, partition));
   }
-  TRY(check_ends(topic, bounds, receipt));
+  TRY(check_ends(topic, bounds));
   for (const auto& [partition, log] : bounds) {
     const TopicPartition at{topic.name, partition};
     const auto [saved, is_new] = file_.target().ends.try_emplace(at, TargetProgress::End{log.end});
@@ -101,17 +98,10 @@ Result<void> UnsavedTail::check_for_transactions() const {
 
 /// Whether the topic still has what the checkpoint saw. If the user goes on without lost records,
 /// the ends become what it has now.
-Result<void> UnsavedTail::check_ends(const TopicInfo& topic, const Bounds& bounds,
-                                     Receipt receipt) {
+Result<void> UnsavedTail::check_ends(const TopicInfo& topic, const Bounds& bounds) {
   TargetLoss loss{topic.name};
   TRY_ASSIGN(Restores restores, log_.restores(topic.name));
   const UnseenRestores unseen(file_, std::move(restores));
-  const std::int64_t job = directory_job(file_.state());
-  // Older releases left no receipts.
-  const bool lacks_receipt =
-      receipt == Receipt::kNone && file_.state().advised.contains(kMarkedFact);
-  bool has_lost = false;
-  std::optional<TopicPartition> unchecked;
   auto& ends = file_.target().ends;
   for (auto next = ends.lower_bound({topic.name, PartitionId(0)});
        next != ends.end() && next->first.topic == topic.name;) {
@@ -121,17 +111,11 @@ Result<void> UnsavedTail::check_ends(const TopicInfo& topic, const Bounds& bound
     const bool exists = log != bounds.end();
     std::string how = "that partition no longer exists";
     if (exists) {
-      TRY_ASSIGN(const LossEvidence found,
-                 evidence_of_loss(log_, topic, at.partition, log->second, end, unseen));
-      how = found.uncompared && receipt == Receipt::kEarlier ? kEarlierReceipt : found.how;
-      if (found.uncompared && how.empty() &&
-          (lacks_receipt || is_unchecked_folder(file_, at, log->second.stamp)))
-        unchecked = at;
+      TRY_ASSIGN(how, evidence_of_loss(log_, topic, at.partition, log->second, end, unseen));
     }
     if (how.empty()) continue;
     const Offset reached = std::max(end.offset, end.last ? end.last->offset + 1 : Offset(0));
     TRY_ASSIGN(const ResumeFile::Answer answer, file_.accept_loss(at, reached, how));
-    if (!std::exchange(has_lost, true)) retire_receipt(file_, job, topic.name);
     const Offset now = exists ? log->second.end : Offset(0);
     if (answer == ResumeFile::Answer::kResend) loss.ends[at.partition] = now;
     end = {std::min(end.offset, now)};
@@ -141,9 +125,6 @@ Result<void> UnsavedTail::check_ends(const TopicInfo& topic, const Bounds& bound
     ends.erase(entry);
   }
   if (loss.ends.empty()) {
-    if (unchecked) warn_of_unchecked_record(file_, *unchecked);
-    for (const auto& [partition, log] : bounds)
-      note_folder(file_, {topic.name, partition}, log.stamp);
     unseen.note_seen(file_);
     return {};
   }
@@ -215,14 +196,8 @@ Result<void> UnsavedTail::scan(const TopicInfo& topic, PartitionId number, Offse
   };
   TRY(log_.read(topic, number, std::max(from, log_start), visit));
   partition.thinned = partition.thinned || due < log_start;
-  if (!partition.thinned || !marked_) return {};
-  const bool only_our_marker = file_.state().commits && std::max(due, log_start) == from + 1;
-  if (interrupted_ || partition.records > 0) {
+  if (partition.thinned && marked_ && (interrupted_ || partition.records > 0))
     file_.reporter().warning(thinned_warning(at, from));
-  } else if (!only_our_marker && !std::exchange(checked_original_, true) &&
-             may_be_copy(file_.options)) {
-    warn_of_removed_records(file_, topic.name);
-  }
   return {};
 }
 

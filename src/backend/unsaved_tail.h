@@ -34,8 +34,7 @@ class UnsavedTail {
 
   /// Checks the topic against the checkpoint, and searches what follows that. Returns the
   /// partitions that must be synced before the next checkpoint is saved.
-  [[nodiscard]] Result<std::vector<PartitionId>> add_target(const TopicInfo& topic,
-                                                            Receipt receipt);
+  [[nodiscard]] Result<std::vector<PartitionId>> add_target(const TopicInfo& topic);
   /// The producers whose committed transactions that search has passed.
   [[nodiscard]] std::set<std::int64_t> take_committers() { return std::exchange(committers_, {}); }
   /// Instead of that on a cluster: searches what follows TargetProgress::unsaved.
@@ -106,8 +105,7 @@ class UnsavedTail {
   };
 
   using Bounds = std::map<PartitionId, StoredBatches::Bounds>;
-  [[nodiscard]] Result<void> check_ends(const TopicInfo& topic, const Bounds& bounds,
-                                        Receipt receipt);
+  [[nodiscard]] Result<void> check_ends(const TopicInfo& topic, const Bounds& bounds);
   [[nodiscard]] Result<void> find_remains(const TopicInfo& topic, const Bounds& bounds,
                                           TargetLoss& loss);
   [[nodiscard]] Result<void> scan(const TopicInfo& topic, PartitionId number, Offset from,
@@ -124,7 +122,6 @@ class UnsavedTail {
   ResumeFile& file_;
   const bool marked_;
   const bool interrupted_;
-  bool checked_original_ = false;
   std::map<std::int64_t, std::int32_t> by_producer_;  ///< the sources that the file had
   std::int64_t unused_id_;                            ///< the first that it had not given out
   std::map<std::int32_t, Ahead> ahead_;               ///< by source

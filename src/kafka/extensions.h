@@ -11,9 +11,6 @@ inline constexpr std::int64_t kUncleanableTimestamp = -30000;
 /// The timestamp of that response. Other brokers may search for the request's, or repeat it.
 inline constexpr std::int64_t kUncleanableReply = -30001;
 
-/// A tagged field of ListOffsets. In the request it asks for each partition's folder_stamp().
-inline constexpr std::uint32_t kFolderStampTag = 30000;
-
 /// Version 0 of ApiVersions lists this key if the broker has restored topics.
 inline constexpr std::int16_t kGroupWarningsApiKey = 30000;
 /// A FindCoordinator key type for such a broker: the error message is the group's warning, once.

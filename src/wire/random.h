@@ -53,9 +53,8 @@ class Filler {
     if (gate.has(version_)) fill(value, gate.null_first <= version_);
   }
   template <class T, class D = T>
-  void tagged(std::uint32_t tag, const char*, T& value, Gate gate = {}, const D& = D{}) {
-    constexpr std::uint32_t kFirstOwnTag = 30000;  // Kafka must be able to write the same message
-    if (!flexible_ || !gate.has(version_) || tag >= kFirstOwnTag) return;
+  void tagged(std::uint32_t, const char*, T& value, Gate gate = {}, const D& = D{}) {
+    if (!flexible_ || !gate.has(version_)) return;
     if constexpr (kIsOptional<T>) {
       if constexpr (kIsStruct<typename T::value_type>) {
         fill(value, false);  // absent is not null

@@ -9,7 +9,6 @@
 #include "backend/directory/node_view.h"
 #include "backend/directory/server_options.h"
 #include "backend/directory/txn_log.h"
-#include "backend/original_file.h"
 #include "backend/transactional_id.h"
 #include "client/txn_calls.h"
 #include "log/cluster_member.h"
@@ -92,7 +91,11 @@ Result<void> check_broker_commits(Store& store, ResumeFile& file) {
       if (!search.complete && runs->has_later) unsure = name;
     }
   }
-  if (!unsure.empty()) warn_of_removed_records(file, unsure);
+  if (!unsure.empty())
+    file.reporter().warning(
+        fmt::format("'{}' may be older than records that topic '{}' has since removed",
+                    file.options.path, unsure),
+        {"if that file was restored or copied, records are stored a second time"});
   return {};
 }
 
@@ -103,9 +106,7 @@ void warn_of_unknown_producers(Store& store, const ResumeFile& file, const std::
     producers.erase(known.record.producer.id);
     producers.erase(known.record.previous_producer_id);
   }
-  // A node does not have the count of the commits that the job has made in other nodes'
-  // directories.
-  if (producers.empty() && !(is_cluster_node(store.env()) && may_be_copy(file.options))) return;
+  if (producers.empty()) return;
   file.reporter().warning(
       fmt::format("cannot tell who has written to topic '{}' since '{}' was "
                   "saved",

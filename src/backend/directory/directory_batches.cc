@@ -3,7 +3,6 @@
 #include "backend/directory/server_options.h"
 #include "backend/directory/txn_files.h"
 #include "log/cursor.h"
-#include "log/folder_stamp.h"
 #include "log/lookup.h"
 
 namespace spool {
@@ -12,8 +11,7 @@ Result<StoredBatches::Bounds> DirectoryBatches::bounds(const TopicInfo& topic,
                                                        PartitionId partition) {
   const PartitionPlace place = store_.place(topic, partition);
   TRY_ASSIGN(const PartitionView view, view_partition(store_.env(), place));
-  return Bounds{view.log_start, view.log_end, place.dense_now(),
-                folder_stamp(store_.env(), place.dir)};
+  return Bounds{view.log_start, view.log_end, place.dense_now()};
 }
 
 Result<void> DirectoryBatches::read(const TopicInfo& topic, PartitionId partition, Offset from,

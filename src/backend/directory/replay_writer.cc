@@ -179,8 +179,8 @@ Result<std::unique_ptr<Producer>> ReplayWriter::open(Store& store, const Produce
 Result<TopicProducer*> ReplayWriter::add_topic(const TopicInfo& topic) {
   warn_once_of_no_age_limit(store_, topic, options_.reporter);
   if (tail_) {
-    const Receipt receipt = watch_->add(topic);
-    TRY_ASSIGN(const std::vector<PartitionId> grown, tail_->add_target(topic, receipt));
+    watch_->add(topic);
+    TRY_ASSIGN(const std::vector<PartitionId> grown, tail_->add_target(topic));
     warn_of_unknown_producers(store_, *resume_, topic.name, tail_->take_committers());
     if (transactions_) TRY(tail_->check_for_transactions());
     for (const PartitionId partition : grown) {
@@ -354,11 +354,7 @@ Result<void> ReplayWriter::checkpoint(const InputProgress& input, Save save) {
   Then then;
   if (tail_) {
     tail_->update_target(input);
-    then = [this, reached = watch_->receipts().of(resume_->target()),
-            save_file = resume_->save_later(input, save != Save::kBeside)] {
-      watch_->receipts().write(reached);
-      return save_file();
-    };
+    then = resume_->save_later(input, save != Save::kBeside);
   }
   note(begin_sync(std::move(then)));
   return save == Save::kBeside ? status_ : await_checkpoint();

@@ -8,7 +8,6 @@
 #include "backend/directory/local_server.h"
 #include "base/clock.h"
 #include "log/cluster_member.h"
-#include "log/folder_stamp.h"
 #include "log/lookup.h"
 
 namespace spool {
@@ -29,7 +28,7 @@ RestoreWatch::Stamp RestoreWatch::stamp_of(const std::string& path) {
   return {static_cast<std::int64_t>(st.st_ino), st.st_ctim.tv_sec, st.st_ctim.tv_nsec};
 }
 
-Receipt RestoreWatch::add(const TopicInfo& topic) {
+void RestoreWatch::add(const TopicInfo& topic) {
   on_node_ = is_cluster_node(store_.env());
   topics_.insert_or_assign(topic.name, topic);
   for (const PartitionId partition : topic.partitions) {
@@ -38,7 +37,6 @@ Receipt RestoreWatch::add(const TopicInfo& topic) {
                             : store_.place(topic, partition).dir;
     watched.checked = watched.polled = stamp_of(watched.path);
   }
-  return receipts_.open(topic.name, file_.target());
 }
 
 bool RestoreWatch::has_unseen_restore(const std::string& topic) {
@@ -59,44 +57,29 @@ Result<void> RestoreWatch::check(const TopicPartition& at) {
   // The next append reports a deleted or unreadable topic, unless it is restored by then.
   const auto view = view_partition(store_.env(), place);
   if (!view || (place.confirm && !place.confirm())) return {};
-  if (has_unseen_restore(at.topic) || receipts_.recheck(at.topic) != Receipt::kCurrent)
-    return fail(restored_under_run(at));
+  if (has_unseen_restore(at.topic)) return fail(restored_under_run(at));
   // A replica's files show only what is replicated. If the log is short, the next append tells.
   if (on_node_ && view->log_end < tail_.end_of(at).offset) return {};
-  const std::int64_t folder = folder_stamp(store_.env(), place.dir);
   DirectoryBatches log(store_);
   // From the local start, because a producer must not depend on a tiered store.
-  const auto loss =
+  const auto how =
       evidence_of_loss(log, topic, at.partition,
                        {view->local_start, view->log_end, place.dense_now()}, tail_.end_of(at));
-  if (!loss) return {};
-  if (!loss->how.empty()) return fail(restored_under_run(at));
-  if (loss->uncompared && is_unchecked_folder(file_, at, folder))
-    warn_of_unchecked_record(file_, at);
-  note_folder(file_, at, folder);
-  watched->second.checked = stamp;
+  if (how && !how->empty()) return fail(restored_under_run(at));
+  if (how) watched->second.checked = stamp;
   return {};
 }
 
 Result<void> RestoreWatch::check_appended(const TopicPartition& at, Offset base) {
   const TargetProgress::End& end = tail_.end_of(at);
-  if (!end.last) {
-    const std::string dir = store_.place(topics_.at(at.topic), at.partition).dir;
-    note_folder(file_, at, folder_stamp(store_.env(), dir));
-    return {};
-  }
   // An append waits for a node that is stopped.
-  if (base == end.offset && !on_node_) return {};
+  if (!end.last || (base == end.offset && !on_node_)) return {};
   return base < end.offset ? fail(restored_under_run(at)) : check(at);
 }
 
 Result<void> RestoreWatch::check_all() {
   for (const auto& [at, watched] : watched_)
     TRY(check(at));
-  // A snapshot that is rolled back may leave a folder's stamp as it was.
-  for (const auto& [name, topic] : topics_)
-    if (receipts_.recheck(name) == Receipt::kEarlier)
-      return fail(Errc::kProducerLost, fmt::format("topic '{}' was restored", name));
   return {};
 }
 

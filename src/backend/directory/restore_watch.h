@@ -9,7 +9,6 @@
 #include <array>
 #include <map>
 
-#include "backend/directory/receipts.h"
 #include "backend/unsaved_tail.h"
 
 namespace spool {
@@ -18,11 +17,10 @@ namespace spool {
 class RestoreWatch {
  public:
   RestoreWatch(Store& store, ResumeFile& file, const UnsavedTail& tail)
-      : store_(store), file_(file), tail_(tail), receipts_(store.env(), file) {}
+      : store_(store), file_(file), tail_(tail) {}
 
   /// Just before UnsavedTail::add_target().
-  [[nodiscard]] Receipt add(const TopicInfo& topic);
-  [[nodiscard]] Receipts& receipts() { return receipts_; }
+  void add(const TopicInfo& topic);
   [[nodiscard]] Result<void> check(const TopicPartition& at);
   /// For records that were appended at `base`, and that the tail has yet to note.
   [[nodiscard]] Result<void> check_appended(const TopicPartition& at, Offset base);
@@ -44,7 +42,6 @@ class RestoreWatch {
   Store& store_;
   ResumeFile& file_;
   const UnsavedTail& tail_;
-  Receipts receipts_;
   std::map<std::string, TopicInfo> topics_;
   std::map<TopicPartition, Watched> watched_;
   std::map<std::string, Stamp> restores_read_;  ///< by topic: the directory at that time

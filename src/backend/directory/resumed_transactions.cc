@@ -87,14 +87,6 @@ Result<void> settle_transactions(Store& store, ResumeFile& file) {
   if (!state.pending) return {};
   TRY_ASSIGN(const auto targets, pending_targets(store, file));
   TRY_ASSIGN(const bool committed, was_committed(log, file, targets));
-  if (committed) {
-    Receipts receipts(store.env(), file);
-    const auto is_current = [&](const TopicInfo& topic) {
-      return receipts.open(topic.name, state.done.target) == Receipt::kCurrent;
-    };
-    if (std::ranges::all_of(targets, is_current))
-      receipts.write(receipts.of(state.pending->target));
-  }
   file.settle(committed);
   TRY(file.flush());
   if (committed) write_commit_count(store, file);
@@ -138,7 +130,6 @@ Result<void> ResumedTransactions::commit(const InputProgress& input) {
   transaction_.before_decision =
       std::bind_front(&ResumedTransactions::save_pending, this, std::cref(input));
   TRY(transaction_.commit());
-  watch_.receipts().write(watch_.receipts().of(file_.state().pending->target));
   TRY(file_.confirm());
   write_commit_count(store_, file_);
   return {};

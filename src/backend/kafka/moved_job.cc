@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "backend/original_file.h"
 #include "backend/unsaved_tail.h"
 
 namespace spool {
@@ -24,8 +23,7 @@ Result<void> warn_of_later_transactions(const ResumeFile& file, TargetLog& log,
   for (const auto& [at, end] : ends) {
     const Offset from = saved.contains(at) ? saved.at(at).offset : Offset(0);
     if (end <= from + 1) continue;  // a transaction has a record and a marker
-    // UnsavedTail has warned of a trim if the file is a copy.
-    if ((starts.at(at) <= from + 1 || may_be_copy(file.options)) && stable.at(at) >= end) {
+    if (starts.at(at) <= from + 1 && stable.at(at) >= end) {
       std::int64_t budget = INT64_MAX;
       TRY_ASSIGN(const auto search, log.find_producer(at, std::max(from, starts.at(at)), end,
                                                       kNobody, kNobody, budget));
@@ -53,7 +51,7 @@ Result<void> move_to_cluster(ResumeFile& file, TargetLog& log,
   TRY(settle_by_markers(log, file, targets));
   UnsavedTail tail(log, file, true);
   for (const TopicInfo& topic : targets)
-    TRY(tail.add_target(topic, Receipt::kNone));
+    TRY(tail.add_target(topic));
   for (const TopicInfo& topic : targets)
     TRY(warn_of_later_transactions(file, log, topic));
   TargetProgress& point = file.target();

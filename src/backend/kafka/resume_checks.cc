@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/loss_verdict.h"
 #include "backend/rewind_job.h"
 #include "backend/transactional_id.h"
 #include "base/check.h"
@@ -23,11 +24,6 @@ constexpr std::int64_t kOthersOpenMs = 2000;
 constexpr int kOthersPollMs = 20;
 
 using Edge = TargetLog::Edge;
-
-/// How many offsets the job itself takes beyond the end of its checkpoint.
-int marker_offsets(const ResumeFile& file) {
-  return file.options.at_least_once ? 0 : 1;
-}
 
 }  // namespace
 
@@ -117,76 +113,33 @@ Result<bool> ResumeChecks::read_outcome() {
   return answer == ResumeFile::Answer::kSkip;
 }
 
-Result<Receipt> ResumeChecks::read_receipt() {
-  const ResumeState& state = file_.state();
-  TRY_ASSIGN(const auto latest, describe());
-  if (!latest) return Receipt::kNone;
-  if (unknown_commits(*latest)) return Receipt::kCurrent;
-  if (latest->producer.id != state.producer_id || state.producer_epoch == kUnknownEpoch)
-    return Receipt::kNone;
-  const bool lacks_commit = latest->producer.epoch == state.producer_epoch && state.commits > 0 &&
-                            latest->timeout_ms == timeout_after(*state.commits - 1);
-  return lacks_commit || latest->producer.epoch < state.producer_epoch ? Receipt::kEarlier
-                                                                       : Receipt::kNone;
-}
-
-/// For one that could not be compared, without a receipt. Each is reported once. `changed`: the
-/// target is not as the job has left it.
-void ResumeChecks::doubt_witness(const TopicPartition& at, Witness& witness, bool changed) {
-  if (may_read_) {
-    // A rare job outlives both its id and its records. Restored or not, the log would have none.
-    if (!changed && witness.offset < starts_[at]) return;
-    if (std::exchange(witness.value, kUnknownRecord) != kUnknownRecord &&
-        doubted_.insert(at.topic).second)
-      warn_of_unchecked_record(file_, at);
-  } else if (changed && file_.options.at_least_once) {  // otherwise search_later_commits() says so
-    file_.advise_once("unverified",
-                      fmt::format("topic '{}' has other writers and may not be read, so a restore "
-                                  "of it can go unnoticed",
-                                  at.topic));
-  }
-}
-
-/// For a partition whose witness could not be compared.
-void ResumeChecks::doubt_folder(const TopicPartition& at) {
-  if (is_unchecked_folder(file_, at, log_.stamp(at)) && doubted_.insert(at.topic).second)
-    warn_of_unchecked_record(file_, at);
-}
-
-/// Whether a partition has lost the last committed record.
-Result<LossEvidence> ResumeChecks::loss_in(const TopicPartition& at, const TargetProgress::End& end,
-                                           Offset start, const TargetProgress::End& now,
-                                           Offset stable, const UnseenRestores& unseen) {
+/// The evidence that a partition has lost the last committed record; empty if there is none.
+Result<std::string> ResumeChecks::loss_in(const TopicPartition& at, const TargetProgress::End& end,
+                                          Offset start, const TargetProgress::End& now,
+                                          Offset stable, const UnseenRestores& unseen) {
   const Offset last = end.last ? end.last->offset : end.offset - 1;
-  if (now.offset <= last) return LossEvidence{fmt::format("now ends at {}", now.offset.value())};
+  using enum TargetFindings::Record;
+  TargetFindings found{.reached = last + 1,
+                       .log_end = now.offset,
+                       .last = last,
+                       .restored_end = unseen.end_of(at.partition),
+                       .saved_epoch = end.leader_epoch,
+                       .epoch = now.leader_epoch};
+  if (now.offset <= last) return loss_verdict(found);
   if (may_read_ && end.last && end.last->value != kUnknownRecord && last >= start) {
     auto record = log_.record_at(at, last, last < stable);
     const bool hidden = last < stable && record && !*record;
     if (hidden) record = log_.record_at(at, last, false);
     may_read_ = record || record.error().code != Errc::kDenied;
     if (may_read_) TRY(record);
-    // A backup may have the records of a transaction, but not its commit.
-    if (record && *record == end.last->value)
-      return LossEvidence{
-          hidden ? fmt::format("the transaction of offset {} is aborted", last.value()) : ""};
-    if (record && *record)
-      return LossEvidence{fmt::format("offset {} now has another record", last.value())};
+    if (record && *record) found.record = kDifferent;
+    if (record && *record == end.last->value) found.record = hidden ? kAborted : kSame;
   }
-  std::string how = unseen.loss_of(at.partition, last);
-  if (how.empty()) {
-    TRY_ASSIGN(how, loss_by_epochs(at, last, end.leader_epoch, now.leader_epoch));
+  if (found.record == kUncompared && end.leader_epoch >= Epoch(0) &&
+      now.leader_epoch > end.leader_epoch) {
+    TRY_ASSIGN(found.saved_epoch_end, log_.end_of_epoch(at, end.leader_epoch));
   }
-  return LossEvidence{how, how.empty() && end.last};
-}
-
-Result<std::string> ResumeChecks::loss_by_epochs(const TopicPartition& at, Offset last, Epoch saved,
-                                                 Epoch now) {
-  if (saved < Epoch(0) || now < Epoch(0) || now == saved) return std::string();
-  if (now < saved)
-    return fmt::format("its leader epoch went back from {} to {}", saved.value(), now.value());
-  TRY_ASSIGN(const auto kept, log_.end_of_epoch(at, saved));
-  if (!kept || *kept > last) return std::string();
-  return fmt::format("a later leader truncated it to {}", kept->value());
+  return loss_verdict(found);
 }
 
 /// Prepares loss_in() for these partitions. Returns the last stable offsets of those with a
@@ -205,12 +158,7 @@ Result<std::map<TopicPartition, Offset>> ResumeChecks::expect_witnesses(
   return stable;
 }
 
-Result<void> ResumeChecks::check_after_outage(const std::vector<remote::Stored>& stored,
-                                              Receipt receipt) {
-  doubted_.clear();
-  std::map<TopicPartition, std::int64_t> ours;
-  for (const remote::Stored& s : stored)
-    ours[s.at] += s.records;
+Result<void> ResumeChecks::check_after_outage() {
   TRY_ASSIGN(const auto ends, log_.offsets(partitions(), Edge::kEnd));
   for (const auto& [at, end] : ends) {
     if (at.partition != PartitionId(0)) continue;
@@ -218,21 +166,13 @@ Result<void> ResumeChecks::check_after_outage(const std::vector<remote::Stored>&
     if (!UnseenRestores(file_, std::move(restores)).empty())
       return fail(Errc::kProducerLost, fmt::format("topic '{}' was restored", at.topic));
   }
-  if (receipt == Receipt::kNone) {
-    TRY_ASSIGN(starts_, log_.offsets(partitions(), Edge::kStart));
-  }
   TRY_ASSIGN(auto stable, expect_witnesses(partitions()));
   const auto check = [&]() -> Result<void> {
     for (const auto& [at, end] : file_.state().done.target.ends) {
       if (!end.last || !ends.contains(at)) continue;
-      TRY_ASSIGN(const LossEvidence loss, loss_in(at, end, starts_[at], {ends.at(at)}, stable[at]));
-      if (!loss.how.empty())
-        return fail(Errc::kProducerLost, fmt::format("{}: {}", remote::name_of(at), loss.how));
-      if (loss.uncompared) doubt_folder(at);
-      note_folder(file_, at, log_.stamp(at));
-      if (auto& witness = file_.target().ends[at].last;
-          witness && loss.uncompared && receipt == Receipt::kNone)
-        doubt_witness(at, *witness, ends.at(at) > end.offset + ours[at] + marker_offsets(file_));
+      TRY_ASSIGN(const std::string how, loss_in(at, end, starts_[at], {ends.at(at)}, stable[at]));
+      if (!how.empty())
+        return fail(Errc::kProducerLost, fmt::format("{}: {}", remote::name_of(at), how));
     }
     return {};
   };
@@ -256,40 +196,25 @@ Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
   may_read_ = true;
   TRY_ASSIGN(auto stable, expect_witnesses(partitions));
   TargetLoss loss{topic.name};
-  std::optional<Receipt> receipt;
   for (const auto& [at, offset] : ends) {
     TargetProgress::End& now = ends_[at] = {offset};
     if (epochs.contains(at)) now.leader_epoch = epochs.at(at);
     const auto saved = file_.target().ends.find(at);
     if (saved == file_.target().ends.end() || (!saved->second.last && !file_.state().legacy))
       continue;
-    TargetProgress::End& end = saved->second;
-    TRY_ASSIGN(LossEvidence found, loss_in(at, end, starts_.at(at), now, stable[at], unseen));
-    if (found.uncompared) {
-      if (!receipt) {
-        TRY_ASSIGN(receipt, read_receipt());
-      }
-      // A noted restore explains an earlier receipt, but may have followed one without a note.
-      const bool earlier = receipt == Receipt::kEarlier;
-      if (earlier && unseen.empty())
-        found.how = kEarlierReceipt;
-      else if (receipt != Receipt::kCurrent)
-        doubt_witness(at, *end.last, earlier || offset > end.offset + marker_offsets(file_));
-      if (found.how.empty()) doubt_folder(at);
-    }
-    if (found.how.empty()) {
+    const TargetProgress::End& end = saved->second;
+    TRY_ASSIGN(const std::string how, loss_in(at, end, starts_.at(at), now, stable[at], unseen));
+    if (how.empty()) {
       now.last = end.last;
       continue;
     }
     TRY_ASSIGN(const ResumeFile::Answer answer,
-               file_.accept_loss(at, end.last ? end.last->offset + 1 : end.offset, found.how));
+               file_.accept_loss(at, end.last ? end.last->offset + 1 : end.offset, how));
     if (answer == ResumeFile::Answer::kResend) loss.ends[at.partition] = offset;
-    end.offset = std::min(end.offset, offset);
+    saved->second.offset = std::min(end.offset, offset);
   }
   log_.expect_nothing();
   if (!loss.ends.empty()) return rewind_job(file_, loss);
-  for (const TopicPartition& at : partitions)
-    note_folder(file_, at, log_.stamp(at));
   unseen.note_seen(file_);
   return {};
 }
@@ -297,8 +222,8 @@ Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
 Result<bool> ResumeChecks::survived(const TopicPartition& at, const TargetProgress::End& committed,
                                     const TargetProgress::End& sent, Epoch sent_under) {
   if (committed.last) {
-    TRY_ASSIGN(const LossEvidence loss, loss_in(at, committed, Offset(0), sent, Offset(0)));
-    if (!loss.how.empty()) return false;
+    TRY_ASSIGN(const std::string how, loss_in(at, committed, Offset(0), sent, Offset(0)));
+    if (!how.empty()) return false;
   }
   if (sent_under == sent.leader_epoch) return true;
   // The last record proves nothing: a new leader may have taken it after losing earlier ones.

@@ -44,9 +44,8 @@ class ResumeChecks {
                                       const TargetProgress::End& committed,
                                       const TargetProgress::End& sent, Epoch sent_under);
   /// Before a checkpoint replaces the witnesses of the last one. Errc::kProducerLost if the target
-  /// has lost one of them while this run was disconnected. `stored` has been sent since.
-  [[nodiscard]] Result<void> check_after_outage(const std::vector<remote::Stored>& stored,
-                                                Receipt receipt);
+  /// has lost one of them while this run was disconnected.
+  [[nodiscard]] Result<void> check_after_outage();
   /// Before a first count of commits: makes sure that its timeout differs from the coordinator's.
   [[nodiscard]] Result<void> prepare_to_count();
   /// Whether a later check_newest() can detect another process with a copy of the file.
@@ -57,15 +56,10 @@ class ResumeChecks {
   using Latest = remote::NativeTransactions::Latest;
 
   [[nodiscard]] std::optional<std::int64_t> unknown_commits(const Latest& latest) const;
-  [[nodiscard]] Result<Receipt> read_receipt();
-  void doubt_witness(const TopicPartition& at, Witness& witness, bool changed);
-  void doubt_folder(const TopicPartition& at);
-  [[nodiscard]] Result<std::string> loss_by_epochs(const TopicPartition& at, Offset last,
-                                                   Epoch saved, Epoch now);
-  [[nodiscard]] Result<LossEvidence> loss_in(const TopicPartition& at,
-                                             const TargetProgress::End& end, Offset start,
-                                             const TargetProgress::End& now, Offset stable,
-                                             const UnseenRestores& unseen = {});
+  [[nodiscard]] Result<std::string> loss_in(const TopicPartition& at,
+                                            const TargetProgress::End& end, Offset start,
+                                            const TargetProgress::End& now, Offset stable,
+                                            const UnseenRestores& unseen = {});
   [[nodiscard]] Result<std::map<TopicPartition, Offset>> expect_witnesses(
       const std::vector<TopicPartition>& partitions);
   [[nodiscard]] std::vector<TopicPartition> partitions() const;
@@ -82,7 +76,6 @@ class ResumeChecks {
   bool moved_away_ = false;                   ///< a run in the directory has retired the id
   bool may_read_ = true;                      ///< until the cluster denies it
   bool described_ = false;
-  std::set<std::string> doubted_;  ///< topics, in this check
 };
 
 }  // namespace spool

@@ -251,18 +251,12 @@ Result<void> ResumingProducer::note_stored() {
   };
   TRY(check_ends());
   if (log_->take_reconnected()) {
-    // A restored coordinator would have refused an epoch that follows the last commit.
-    const ResumeState& state = resume_->state();
-    const bool follows = transacts() && sender_->has_epoch_per_transaction() &&
-                         producer_.id == state.producer_id &&
-                         (!committed_ || producer_.epoch > state.producer_epoch);
-    TRY(checks_->check_after_outage(stored, follows ? Receipt::kCurrent : Receipt::kNone));
+    TRY(checks_->check_after_outage());
     TRY(check_ends());  // a leader may have changed while that check waited
   }
   for (const TopicPartition& at : written) {
     TargetProgress::End& end = next.ends.at(at);
     end.last = Witness{end.offset - 1, last_checksum(at)};
-    note_folder(*resume_, at, log_->stamp(at));
     if (!epochs.contains(at) || std::exchange(end.leader_epoch, epochs.at(at)) == epochs.at(at))
       continue;
     TRY_ASSIGN(const bool kept, checks_->survived(at, resume_->state().done.target.ends.at(at), end,

@@ -28,8 +28,7 @@ Result<std::map<TopicPartition, Offset>> TargetLog::offsets(
   remote::OffsetsWanted wanted;
   for (const TopicPartition& at : partitions)
     wanted.emplace_back(at, when);
-  return remote::list_offsets(*session_, wanted, edge == Edge::kLastStable, epochs,
-                              edge == Edge::kEnd ? &stamps_ : nullptr);
+  return remote::list_offsets(*session_, wanted, edge == Edge::kLastStable, epochs);
 }
 
 bool TargetLog::take_reconnected() {
@@ -48,7 +47,7 @@ Result<StoredBatches::Bounds> TargetLog::bounds(const TopicInfo& topic, Partitio
   const TopicPartition at{topic.name, partition};
   TRY_ASSIGN(const auto starts, offsets({at}, Edge::kStart));
   TRY_ASSIGN(const auto ends, offsets({at}, Edge::kEnd));
-  return Bounds{starts.at(at), ends.at(at), false, stamp(at)};
+  return Bounds{starts.at(at), ends.at(at)};
 }
 
 Result<void> TargetLog::read(const TopicInfo& topic, PartitionId partition, Offset from,

@@ -32,8 +32,6 @@ class TargetLog final : public StoredBatches {
   [[nodiscard]] Result<std::map<TopicPartition, Offset>> offsets(
       const std::vector<TopicPartition>& partitions, Edge edge,
       std::map<TopicPartition, Epoch>* epochs = nullptr);
-  /// The folder_stamp() that came with the last request for the partition's end.
-  [[nodiscard]] std::int64_t stamp(const TopicPartition& at) { return stamps_[at]; }
   /// Whether the connections were closed since the last call, as a restore of the target requires.
   /// That shows only after a request for the log ends.
   [[nodiscard]] bool take_reconnected();
@@ -70,7 +68,6 @@ class TargetLog final : public StoredBatches {
   KafkaBackend& backend_;
   const std::shared_ptr<remote::Session> session_;
   std::map<std::pair<TopicPartition, Offset>, remote::RawBatches> expected_;
-  std::map<TopicPartition, std::int64_t> stamps_;
   std::int64_t disconnections_ = 0;
 };
 

@@ -7,7 +7,6 @@
 #include "broker/tier/tier_service.h"
 #include "kafka/extensions.h"
 #include "log/epochs.h"
-#include "log/folder_stamp.h"
 #include "log/lookup.h"
 #include "replication/controller/lineage.h"
 
@@ -259,18 +258,14 @@ void handle(const Context& context, const kafka::ListOffsetsRequest& request) {
     topics.push_back(std::move(rows));
   }
   const bool committed = request.isolation_level == 1;
-  const bool stamps = request.wants_stamps;
   ask(context, std::move(topics),
-      [committed, stamps](const Context& c, const std::vector<TopicQuestions>& asked) {
+      [committed](const Context& c, const std::vector<TopicQuestions>& asked) {
         kafka::ListOffsetsResponse out;
         for (const TopicQuestions& t : asked) {
           kafka::ListOffsetsResponse::Topic topic;
           topic.name = t.name;
-          for (const Question& q : t.questions) {
-            auto& row = topic.partitions.emplace_back(list_one(c, q, committed));
-            if (stamps && q.partition)
-              row.folder_stamp = folder_stamp(c.broker.store().env(), q.partition->place().dir);
-          }
+          for (const Question& q : t.questions)
+            topic.partitions.push_back(list_one(c, q, committed));
           out.topics.push_back(std::move(topic));
         }
         c.reply(out);

@@ -36,8 +36,7 @@ Result<Offset> pass_markers(const RawTopic& topic, PartitionId partition, Offset
 }  // namespace
 
 Result<OffsetsFound> list_offsets(Session& session, const OffsetsWanted& wanted, bool stable,
-                                  std::map<TopicPartition, Epoch>* epochs,
-                                  std::map<TopicPartition, std::int64_t>* stamps) {
+                                  std::map<TopicPartition, Epoch>* epochs) {
   OffsetsFound out;
   // Each try asks for the partitions that have no answer yet.
   const auto ask = [&]() -> Result<void> {
@@ -48,7 +47,6 @@ Result<OffsetsFound> list_offsets(Session& session, const OffsetsWanted& wanted,
       auto& request = by_leader[node];
       request.replica_id = -1;
       request.isolation_level = stable ? 1 : 0;
-      request.wants_stamps = stamps != nullptr;
       if (request.topics.empty() || request.topics.back().name != at.topic)
         request.topics.push_back({at.topic, {}});
       request.topics.back().partitions.push_back({at.partition.value(), -1, when});
@@ -70,7 +68,6 @@ Result<OffsetsFound> list_offsets(Session& session, const OffsetsWanted& wanted,
             return check_code(p.error_code, name_of(at), {on_topic("DESCRIBE", at.topic)});
           out[at] = Offset(p.offset);
           if (epochs != nullptr) (*epochs)[at] = Epoch(p.leader_epoch);
-          if (stamps != nullptr) (*stamps)[at] = p.folder_stamp;
         }
     }
     return {};

@@ -23,11 +23,9 @@ using OffsetsFound = std::map<TopicPartition, Offset>;
 
 /// As Client::list_offsets(). `stable`: the end is where the first open transaction begins.
 /// `epochs` gets the leader epoch of each offset, or -1; at the end that is the leader's own.
-/// `stamps` gets each folder_stamp(), which is 0 on other brokers than spool's.
-[[nodiscard]] Result<OffsetsFound> list_offsets(
-    Session& session, const OffsetsWanted& wanted, bool stable,
-    std::map<TopicPartition, Epoch>* epochs = nullptr,
-    std::map<TopicPartition, std::int64_t>* stamps = nullptr);
+[[nodiscard]] Result<OffsetsFound> list_offsets(Session& session, const OffsetsWanted& wanted,
+                                                bool stable,
+                                                std::map<TopicPartition, Epoch>* epochs = nullptr);
 /// The same, but where only markers and older records follow a time, it is the stable end.
 [[nodiscard]] Result<OffsetsFound> list_record_offsets(const std::shared_ptr<Session>& session,
                                                        const OffsetsWanted& wanted, bool stable);

@@ -1,7 +1,6 @@
 #pragma once
 /// ListOffsets: the offset of a time, or of an end. OffsetForLeaderEpoch: where an epoch ends.
 
-#include "kafka/extensions.h"
 #include "kafka/message.h"
 
 namespace spool::kafka {
@@ -38,14 +37,12 @@ struct ListOffsetsRequest {
   std::int8_t isolation_level = 0;
   std::vector<Topic> topics;
   std::int32_t timeout_ms = 0;
-  bool wants_stamps = false;
 
   static void fields(auto& io, auto& m) {
     io("replica_id", m.replica_id);
     io("isolation_level", m.isolation_level, since(2));
     io("topics", m.topics);
     io("timeout_ms", m.timeout_ms, since(10));
-    io.tagged(kFolderStampTag, "wants_stamps", m.wants_stamps, since(6));
   }
 };
 
@@ -57,14 +54,12 @@ struct ListOffsetsResponse {
     std::int64_t timestamp = -1;
     std::int64_t offset = -1;
     std::int32_t leader_epoch = -1;
-    std::int64_t folder_stamp = 0;
     static void fields(auto& io, auto& m) {
       io("partition_index", m.partition_index);
       io("error_code", m.error_code);
       io("timestamp", m.timestamp);
       io("offset", m.offset);
       io("leader_epoch", m.leader_epoch, since(4));
-      io.tagged(kFolderStampTag, "folder_stamp", m.folder_stamp, since(6));
     }
   };
   struct Topic {

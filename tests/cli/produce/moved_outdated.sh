@@ -18,11 +18,6 @@ loads trimmed --transaction
 for topic in trimmed healthy; do spool topics trim $topic -o end -y -q; done
 serve_cluster "$D"
 run spool produce healthy healthy.log -b "$b" --resume healthy.state
-expect_status 0
-# Its receipt has stayed in the directory, so the first run doubts the topic, but not the file.
-expect_err_has 'cannot tell whether healthy-0 was restored'
-expect_eq 1 "$(grep -c warning: err)"
-run spool produce healthy healthy.log -b "$b" --resume healthy.state
 expect_ok
 warned=
 for topic in plain trimmed; do

@@ -37,11 +37,6 @@ fresh() {
 back_up() {
 	rm -rf backup
 	spool topics backup -q -d "$D" backup
-	tar -C "$D" -cf backup.tar .
-}
-untar() {
-	rm -r "${D:?}"/*
-	tar -C "$D" -xf backup.tar
 }
 restore() {
 	spool topics delete -d "$D" t -y -q
@@ -77,7 +72,7 @@ expect_noticed() {
 
 for served in false true; do
 	for way in 'restore compact --lines' 'restore trim --transaction' 'copy_back compact --transaction' \
-		'restore_twice compact --lines' 'untar compact --lines' 'untar trim --transaction'; do
+		'restore_twice compact --lines'; do
 		# shellcheck disable=SC2086  # a list of words
 		set -- $way
 		fresh
@@ -99,107 +94,21 @@ for served in false true; do
 		expect_ok
 	done
 
-	# The note of a later restore does not vouch for the time before its backup.
+	# The backup has everything.
 	fresh
 	load
 	back_up
-	deliver 2
-	load
-	untar
-	compact
-	back_up
-	copy_back
-	load
-	expect_err_has 'cannot tell whether t-0 was restored'
-	load
-	expect_ok
-
-	# The backup has everything. Without its last record, the job doubts the new folder once.
-	for way in restore untar; do
-		fresh
-		load
-		back_up
-		"$way"
+	restore
+	for _ in 1 2; do
 		trim
+		deliver 1
 		load
-		expect_status 0
-		expect_err_has 'cannot tell whether t-0 was restored'
-		for _ in 1 2; do
-			trim
-			deliver 1
-			load
-			expect_ok
-		done
+		expect_ok
 	done
 done
-
-# Without a receipt: the job changes sides, or has no transactions.
-for way in 'false true --lines' 'true false --lines' 'true true --at-least-once'; do
-	# shellcheck disable=SC2086  # a list of words
-	set -- $way
-	served=$1
-	fresh
-	load "$3"
-	back_up
-	deliver 2
-	load "$3"
-	untar
-	compact
-	served=$2
-	load "$3"
-	expect_err_has 'cannot tell whether t-0 was restored'
-	compact
-	load "$3"
-	expect_ok
-done
-
-# The same, although the log ends just where the job has left it.
-fill_to() {
-	while [ "$(spool consume -d "$D" t -n 1 -F %o -q)" -lt $(($1 - 1)) ]; do
-		echo 1:other | spool produce -d "$D" t -K: -q
-	done
-}
-for way in 'false true 2' 'true false 4'; do
-	# shellcheck disable=SC2086  # a list of words
-	set -- $way
-	served=$1
-	fresh
-	load
-	back_up
-	deliver 2
-	load
-	untar
-	fill_to "$3"
-	spool topics trim -d "$D" t -o "$3" -y -q >/dev/null
-	served=$2
-	load
-	expect_err_has 'cannot tell whether t-0 was restored'
-	load
-	expect_ok
-done
-served=true
-fresh
-load --at-least-once
-back_up
-deliver 2
-load --at-least-once
-fill_to 3
-load --at-least-once
-untar
-fill_to 3
-spool topics compact -d "$D" t -q
-load --at-least-once
-expect_err_has 'cannot tell whether t-0 was restored'
-# Retention alone is no reason for doubt.
-deliver 3
-load --at-least-once
-spool topics trim -d "$D" t -o 4 -y -q >/dev/null
-load --at-least-once
-expect_ok
 
 # A running load.
-for way in false:restore true:restore false:untar true:untar; do
-	served=${way%:*}
+for served in false true; do
 	fresh
 	load
 	back_up
@@ -212,7 +121,7 @@ for way in false:restore true:restore false:untar true:untar; do
 	eventually 30 grep -q '^count 2$' state
 	eventually 30 idle "$running"
 	if "$served"; then stop_broker; else freeze "$running"; fi
-	"${way#*:}"
+	restore
 	compact
 	! "$served" || serve_cluster "$D"
 	kill -CONT "$running"
@@ -285,53 +194,6 @@ compact
 load
 expect_noticed
 
-# A skipped loss leaves the job with less than the backup's receipt, which must not cover the next.
-fresh
-spool topics alter -d "$D" t --partitions 4 -q >/dev/null
-seq -f %g:x 100 500 >>in
-load
-back_up
-for key in 2 3; do
-	deliver "$key"
-	load
-	expect_ok
-	untar
-	for _ in 1 2; do seq -f %g:y $((key * key * 500)) | spool produce -d "$D" t -K: -q; done
-	compact
-	load --skip-doubtful
-	expect_err_has 'was restored from'
-done
-
-# The copy is older than the job.
-fresh
-back_up
-load
-untar
-compact
-load
-expect_noticed
-
-# A receipt that could not be written is no evidence of a restore.
-fresh
-load
-start spool produce t in -K: --resume state -f -d "$D" 2>said
-deliver 1
-eventually 30 grep -q '^count 2$' state
-mv "$D/spool.receipts" receipts.old
-mkdir "$D/spool.receipts"
-deliver 1
-eventually 30 grep -q '^count 3$' state
-kill "$pid"
-finish "$pid" 30
-rmdir "$D/spool.receipts"
-mv receipts.old "$D/spool.receipts"
-spool topics trim -d "$D" t -o 3 -y -q >/dev/null
-load
-expect_status 0
-expect_err_has 'cannot tell whether t-0 was restored'
-load
-expect_ok
-
 # Version 1 of the note.
 fresh
 deliver 1
@@ -340,25 +202,3 @@ trim
 cp "${script%.sh}.restored" "$D/spool.restored"
 load
 expect_noticed
-
-# Version 1 of the receipts, with a job whose second run they lack.
-tar -xzf "${script%.sh}.tar.gz"
-run spool replay s --to-topic t --speed max --resume receipts/state -d receipts/log
-expect_noticed
-
-# A restored resume file, once the records of the later run are gone.
-python3 -c 'import os; os.setxattr("in", "user.test", b"")' 2>/dev/null || exit 0
-for copy in cp 'cp -a' mv; do
-	fresh
-	load
-	cp -a state state.old
-	deliver 2
-	load
-	trim
-	$copy state.old state
-	load
-	expect_err_has 'stored a second time'
-	compact
-	load
-	expect_ok
-done
