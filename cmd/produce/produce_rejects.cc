@@ -15,17 +15,17 @@ namespace {
 /// Attempts that may send a dead letter in place of a record that a broker has refused.
 constexpr int kRefusedLettersMax = 20;
 // The resume file has the kind of a refused record before any record is stored that follows it.
-constexpr std::string_view kRefusedFact = "refused";
-constexpr std::string_view kRefusedKeylessFact = "refused:keyless";
+constexpr SavedFact kRefusedFact{SavedFact::Kind::kRefused};
+constexpr SavedFact kRefusedKeylessFact{SavedFact::Kind::kRefusedKeyless};
 
 /// Rounded, because each new fact costs a checkpoint.
-std::string refused_size_fact(std::size_t bytes) {
-  return fmt::format("refused:{}", std::bit_floor(bytes));
+SavedFact refused_size_fact(std::size_t bytes) {
+  return {SavedFact::Kind::kRefusedSize, std::bit_floor(bytes)};
 }
 
-std::string refusal_fact(const ProducerRecord& record, const Error& why) {
+SavedFact refusal_fact(const ProducerRecord& record, const Error& why) {
   if (why.code == Errc::kTooLarge) return refused_size_fact(record.bytes());
-  return std::string(record.key ? kRefusedFact : kRefusedKeylessFact);
+  return record.key ? kRefusedFact : kRefusedKeylessFact;
 }
 
 bool is_of_refused_kind(ResumeFile& file, const ProducerRecord& record) {

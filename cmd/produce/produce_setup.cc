@@ -24,6 +24,17 @@ NodeNeeds node_needs_of(const ProduceOptions& options) {
   return out;
 }
 
+/// --after forgets the files that it has taken away, so they cannot be named.
+Result<void> note_input_to_reload(const ProduceOptions& options, const InputProgress& from,
+                                  const InputProgress& to, const std::string& time) {
+  if (options.after)
+    options.producer.reporter.warning(
+        fmt::format("the target lacks any files that --after has {} since {}",
+                    options.after->empty() ? "deleted" : "moved", time),
+        {"put back only those files: earlier ones would be stored a second time"});
+  return SeenFiles::note_going_back(*options.producer.resume, from, to);
+}
+
 }  // namespace
 
 int produce_at(const Endpoint& given, const Args& args) {
@@ -94,6 +105,8 @@ int produce_at(const Endpoint& given, const Args& args) {
   if (options->resume) {
     run.restarts.attach(endpoint);
     options->producer.resume->fs = endpoint.common.fs;
+    options->producer.resume->before_going_back =
+        std::bind_front(note_input_to_reload, std::cref(*options));
   }
   options->producer.reporter = run.restarts.reporter();
   options->producer.outlasts_outages = options->follow || options->live_pipe;

@@ -24,6 +24,7 @@ struct FileStat {
   /// A folder with the sticky bit that is not ours: files of others can't be replaced in it.
   bool sticky = false;
   TimestampMs modified{0};  ///< when its content changed
+  std::uint32_t owner = 0;  ///< user ID
 
   [[nodiscard]] bool same_file(const FileStat& o) const {
     return device == o.device && inode == o.inode;
@@ -118,6 +119,10 @@ class Fs {
   [[nodiscard]] virtual Result<void> make_dir(const std::string& path, std::uint32_t mode) = 0;
   [[nodiscard]] virtual Result<void> rename(const std::string& from, const std::string& to) = 0;
   [[nodiscard]] virtual Result<void> unlink(const std::string& path) = 0;
+  /// Gives a file a further name, which must be free.
+  [[nodiscard]] virtual Result<void> link(const std::string& /*from*/, const std::string& /*to*/) {
+    return fail(Errc::kUnsupported, "the file system has no hard links");
+  }
   /// Removes an empty folder.
   [[nodiscard]] virtual Result<void> remove_dir(const std::string& path) = 0;
   /// fsync of a folder: names made, renamed or removed in it before the call are on disk.

@@ -38,8 +38,8 @@ FileStat from_stat(const struct stat& st) {
       is_dir && (st.st_mode & S_ISVTX) != 0 && !is_root() && st.st_uid != ::getauxval(AT_EUID);
   const TimestampMs modified(std::int64_t{st.st_mtim.tv_sec} * 1000 +
                              st.st_mtim.tv_nsec / 1'000'000);
-  return {st.st_dev, st.st_ino,       st.st_size, st.st_mode & 07777U,
-          is_dir,    st.st_nlink > 0, sticky,     modified};
+  return {st.st_dev, st.st_ino, st.st_size, st.st_mode & 07777U, is_dir, st.st_nlink > 0,
+          sticky,    modified,  st.st_uid};
 }
 
 void give(int fd, const std::string& like) {
@@ -328,6 +328,12 @@ class PosixFs final : public Fs {
   [[nodiscard]] Result<void> unlink(const std::string& path) override {
     const DiskWatch::Call call(path);
     if (::unlink(path.c_str()) != 0) return sys_fail("remove", path);
+    return {};
+  }
+
+  [[nodiscard]] Result<void> link(const std::string& from, const std::string& to) override {
+    const DiskWatch::Call call(to);
+    if (::link(from.c_str(), to.c_str()) != 0) return sys_fail("link", from);
     return {};
   }
 

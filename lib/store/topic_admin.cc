@@ -17,6 +17,7 @@
 #include "log/segment.h"
 #include "store/import_topics.h"
 #include "store/internal_topics.h"
+#include "store/job_files.h"
 #include "store/log_dir.h"
 #include "store/store.h"
 #include "store/tier_file.h"
@@ -211,6 +212,15 @@ Result<void> import_checkpoints(const LogEnv& env, const std::string& from,
   return {};
 }
 
+/// Removes the copies of resume files whose last target was this topic. One that stays, as that of
+/// another user may, is in no backup.
+void forget_jobs(const LogEnv& env, const Catalogue& catalogue, const std::string& topic) {
+  const auto exists = [&](const auto& target) { return find_entry(catalogue, target.first).found; };
+  (void)remove_job_files_if(env, [&](const JobFileName& /*name*/, const JobFile& file) {
+    return file.targets.contains(topic) && std::ranges::none_of(file.targets, exists);
+  });
+}
+
 tl::unexpected<Error> not_ours(const std::string& name, const char* what) {
   return fail(Errc::kConflict,
               fmt::format("topic '{}' cannot be {}: its partition directories came from elsewhere "
@@ -235,6 +245,7 @@ std::optional<Error> Store::finish_leaving(Catalogue& catalogue, const std::stri
   const auto done = [&](const LeavingTopic& topic) {
     auto gone = remove_topic_folders(env_, topic);
     const bool again = find_entry(catalogue, topic.name).found;
+    if (!again) forget_jobs(env_, catalogue, topic.name);
     if (gone && !again) gone = forget_topic(env_, topic.name);
     if (gone && !again && on_deleted_) gone = on_deleted_(*this, topic.name);
     if (!gone && !problem && topic.name == name) problem = gone.error();

@@ -154,8 +154,14 @@ bool parse_legacy_line(std::string_view what, ResumeFields& f, ResumeState& out)
 
 bool parse_line(std::string_view line, const ResumePoint& base, ResumeState& out) {
   if (line.starts_with(kAdvisedPrefix)) {
-    for (line.remove_prefix(kAdvisedPrefix.size()); !line.empty();)
-      out.advised.emplace(take_field(line));
+    for (line.remove_prefix(kAdvisedPrefix.size()); !line.empty();) {
+      const std::string_view word = take_field(line);
+      if (const auto fact = SavedFact::parse(word)) {
+        out.facts.insert(*fact);
+      } else if (!SavedFact::is_obsolete(word)) {
+        out.advised.emplace(word);
+      }
+    }
     return true;
   }
   ResumeFields f(line);
@@ -283,7 +289,7 @@ bool is_noted(std::optional<Uuid>& noted, const std::optional<Uuid>& id) {
 }
 
 std::string format_resume_state(const ResumeState& state, const ResumeDigest* base,
-                                const std::set<std::string>& advised) {
+                                std::set<std::string> advised, const std::set<SavedFact>& facts) {
   const ResumeDigest none({});
   std::string out = base != nullptr ? std::string(kUpdateLine)
                                     : fmt::format("spool {} {}\n", command_of(state.kind),
@@ -293,6 +299,8 @@ std::string format_resume_state(const ResumeState& state, const ResumeDigest* ba
   if (base == nullptr) out.reserve(state.done.input.sources.size() * kBytesPerSource);
   if (base == nullptr) base = &none;
   format_point(state.done, *base, "", out);
+  for (const SavedFact& fact : facts)
+    advised.insert(fact.word());
   if (!advised.empty()) out += fmt::format("{}{}\n", kAdvisedPrefix, fmt::join(advised, " "));
   if (state.transactional_id.empty()) {
     out += fmt::format("next-producer {}\n", state.next_producer_id);

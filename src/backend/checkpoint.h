@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "backend/saved_fact.h"
 #include "base/result.h"
 #include "base/uuid.h"
 #include "group/offset_store.h"
@@ -107,6 +108,7 @@ struct ResumeState {
   bool legacy = false;  ///< read from a version that has none of the witnesses and ids
   ResumePoint done;
   std::set<std::string> advised;  ///< as read; see ResumeFile::advise_once()
+  std::set<SavedFact> facts;      ///< as read; see ResumeFile::remember()
 
   // For a directory.
   std::int64_t next_producer_id = 0;  ///< of a new source
@@ -140,7 +142,8 @@ struct ResumeDigest {
 /// begins with that checkpoint, and refers to the sources and notes that are the same there.
 [[nodiscard]] std::string format_resume_state(const ResumeState& state,
                                               const ResumeDigest* base = nullptr,
-                                              const std::set<std::string>& advised = {});
+                                              std::set<std::string> advised = {},
+                                              const std::set<SavedFact>& facts = {});
 /// Errc::kConflict for any other text.
 [[nodiscard]] Result<ResumeState> parse_resume_state(std::string_view text, const std::string& path,
                                                      ResumeKind kind);

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 #include <xxhash.h>
 
+#include "backend/job_mirror.h"
 #include "backend/resume_lock.h"
 #include "backend/rewind_job.h"
 #include "backend/transactional_id.h"
@@ -22,13 +23,21 @@
 namespace spool {
 namespace {
 
-constexpr std::string_view kDeadLetteringFact = "dead-lettering";
+constexpr SavedFact kDeadLetteringFact{SavedFact::Kind::kDeadLettering};
 constexpr std::uint32_t kResumeMode = 0644;
 /// Updates are appended until they are larger than this, and than the state that they follow.
 constexpr std::int64_t kUpdatesBytes = std::int64_t{256} << 10;
 
 constexpr std::string_view kStoreAgain =
     "store the lost records again as far as the input still has them, which may repeat others";
+constexpr std::string_view kKeepPosition =
+    "continue from the saved position, without any earlier records that the new topic lacks";
+
+std::string new_transactional_id(const ResumeOptions& options) {
+  return options.transactional_prefix +
+         (options.kind == ResumeKind::kReplay ? "spool-replay-" : "spool-") +
+         random_transactional_name(options.transactional_label);
+}
 
 /// Far from the producer ids of brokers and of other files.
 std::int64_t job_from_bits(std::uint64_t bits) {
@@ -125,6 +134,8 @@ Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool
   out->loaded_ = saved.has_value();
   if (saved) state = std::move(*saved);
   out->advised_.swap(state.advised);
+  out->facts_ = state.facts;
+  out->skipped_doubtful = out->facts_.erase({SavedFact::Kind::kForgotTarget}) > 0;
   const auto has_moved = [](const InputProgress::Source& s) { return s.next > Offset(0); };
   if (state.pending || state.done.target.count > 0 ||
       std::ranges::any_of(state.done.input.sources, has_moved))
@@ -142,8 +153,7 @@ Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool
   const std::string& prefix = out->options.transactional_prefix;
   const bool unused = !has_used_transactional_id(state);
   if (to_cluster && (!saved || (unused && !state.transactional_id.starts_with(prefix))))
-    state.transactional_id = prefix + (kind == ResumeKind::kReplay ? "spool-replay-" : "spool-") +
-                             random_transactional_name(out->options.transactional_label);
+    state.transactional_id = new_transactional_id(out->options);
   if (to_cluster && !state.transactional_id.starts_with(prefix))
     out->advise_once("transactional.id",
                      fmt::format("transactional.id does not apply, because '{}' has the id '{}'",
@@ -166,14 +176,14 @@ void ResumeFile::advise_once(std::string_view key, std::string text, Hints hints
   reporter_.report({level, std::move(text), std::move(hints)});
 }
 
-bool ResumeFile::remember(std::string_view key) {
+bool ResumeFile::remember(SavedFact fact) {
   const std::lock_guard guard(advice_mutex_);
-  return advised_.emplace(key).second;
+  return facts_.insert(fact).second;
 }
 
-bool ResumeFile::remembers(std::string_view key) {
+bool ResumeFile::remembers(SavedFact fact) {
   const std::lock_guard guard(advice_mutex_);
-  return advised_.contains(std::string(key));
+  return facts_.contains(fact);
 }
 
 Result<void> ResumeFile::begin_dead_letters() {
@@ -182,7 +192,7 @@ Result<void> ResumeFile::begin_dead_letters() {
 
 bool ResumeFile::end_dead_letters() {
   const std::lock_guard guard(advice_mutex_);
-  return advised_.erase(std::string(kDeadLetteringFact)) > 0;
+  return facts_.erase(kDeadLetteringFact) > 0;
 }
 
 void ResumeFile::start_from_done() {
@@ -201,9 +211,10 @@ Result<void> ResumeFile::require_program() const {
 
 /// The input of sealed results is read again, so a later run with a program must not find them.
 Result<void> ResumeFile::drop_results() {
-  const auto removed = fs_.unlink(real_path_ + kResultsSuffix);
+  const auto removed = fs_.unlink(results_path());
   if (!removed && removed.error().code != Errc::kNotFound) return removed;
   if (removed) TRY(fs_.sync_dir(parent_path(real_path_)));
+  if (mirror_) mirror_->remove_results();
   drops_program_ = false;
   reporter_.warning(fmt::format(
       "the last run with '{}' had a program; the rest is stored without one", options.path));
@@ -264,6 +275,29 @@ Result<void> ResumeFile::rewind(ResumePoint earlier) {
   return flush();
 }
 
+Result<void> ResumeFile::adopt(ResumeState restored) {
+  CHECK(!base_ && !mirror_);
+  state_ = std::move(restored);
+  advised_.merge(state_.advised);
+  facts_ = state_.facts;
+  drops_program_ = false;
+  return flush();
+}
+
+void ResumeFile::mirror_in(const LogEnv& env) {
+  CHECK(!base_);
+  mirror_ = std::make_unique<JobMirror>(env, *this);
+  // Other files are saved in their new form before any record is stored.
+  if (loaded_ && !state_.legacy && !is_for_cluster())
+    mirror_->replace(state_, formatted(state_, nullptr));
+  if (loaded_) mirror_->share_results(fs_, results_path());
+}
+
+std::string ResumeFile::formatted(const ResumeState& saved, const ResumeDigest* base) {
+  const std::lock_guard guard(advice_mutex_);
+  return format_resume_state(saved, base, advised_, facts_);
+}
+
 void ResumeFile::set_producer(std::int64_t id, std::int16_t epoch) {
   state_.producer_id = id;
   state_.producer_epoch = epoch;
@@ -274,12 +308,9 @@ void ResumeFile::set_producer(std::int64_t id, std::int16_t epoch) {
 /// not taken for a torn update.
 Result<void> ResumeFile::write(const ResumeState& saved) {
   if (drops_program_ && !saved.done.input.program) TRY(drop_results());
-  const auto formatted = [&](const ResumeDigest* base) {
-    const std::lock_guard guard(advice_mutex_);
-    return format_resume_state(saved, base, advised_);
-  };
-  if (base_ && (saved.pending || saved.done.target.unfinished())) {
-    const std::string update = formatted(&*base_);
+  if (base_ && (saved.pending || saved.done.target.unfinished()) &&
+      (!mirror_ || mirror_->can_append(saved))) {
+    const std::string update = formatted(saved, &*base_);
     const auto held = locked_->stat();
     const auto named = fs_.stat(real_path_);
     if (bytes_ + std::ssize(update) <= base_bytes_ + std::max(base_bytes_, kUpdatesBytes) && held &&
@@ -288,16 +319,18 @@ Result<void> ResumeFile::write(const ResumeState& saved) {
       if (appended) appended = locked_->sync();
       bytes_ += std::ssize(update);
       if (!appended) base_.reset();
+      if (appended && mirror_) mirror_->append(update);
       return appended;
     }
   }
   base_.reset();
+  if (mirror_) mirror_->remove_predecessors(saved);
+  const std::string text = formatted(saved, nullptr);
   const std::string temp = real_path_ + kTempSuffix;
   const auto replace = [&]() -> Result<void> {
     TRY_ASSIGN(auto file, fs_.open(temp, OpenMode::kReplace, mode_));
     file->give_to_owner_of(real_path_);
     TRY(file->lock(LockKind::kExclusive, 0, 0));
-    const std::string text = formatted(nullptr);
     TRY(file->write_at(as_bytes(text), 0));
     TRY(file->sync());
     TRY(fs_.rename(temp, real_path_));
@@ -314,6 +347,7 @@ Result<void> ResumeFile::write(const ResumeState& saved) {
                 {"mount the folder that has it instead"});
   if (done) done = fs_.sync_dir(parent_path(real_path_));
   if (done) base_.emplace(saved.done.input);
+  if (done && mirror_) mirror_->replace(saved, text);
   return done;
 }
 
@@ -378,14 +412,46 @@ Result<void> ResumeFile::check_target(const std::string& name, const TopicInfo* 
     return fail(Errc::kConflict, fmt::format("topic '{}' was deleted", name), start_over_hints());
   const std::string doubt = fmt::format("topic '{}' was deleted{} after '{}' was saved", name,
                                         found == nullptr ? "" : " and created again", options.path);
-  if (!options.resend_doubtful)
-    return fail(Errc::kConflict, doubt,
-                {"if it was not, check the directory or cluster: the file is for a different topic "
-                 "of that name",
-                 "if you have a backup, first bring the topic back with 'spool topics restore'",
-                 "run once with --resend-doubtful to store its records again"});
-  reporter_.warning(doubt, {fmt::format("spool will {}", kStoreAgain)});
-  return rewind_job(*this, {.topic = name, .extent = TargetLoss::Extent::kTopic});
+  if (options.resend_doubtful) {
+    reporter_.warning(doubt, {fmt::format("spool will {}", kStoreAgain)});
+    return rewind_job(*this, {.topic = name, .extent = TargetLoss::Extent::kTopic});
+  }
+  if (options.skip_doubtful && found != nullptr) {
+    reporter_.warning(doubt, {fmt::format("spool will {}", kKeepPosition)});
+    return forget_target(name);
+  }
+  Hints hints{
+      "if it was not, check the directory or cluster: the file is for a different topic "
+      "of that name",
+      is_for_cluster()
+          ? "if you have a backup, see \"Restoring a cluster\" in spool-backup(7)"
+          : "if you have a backup, first bring the topic back with 'spool topics restore'",
+      "run once with --resend-doubtful to store its records again"};
+  if (found != nullptr)
+    hints.push_back(fmt::format("or run once with --skip-doubtful to {}", kKeepPosition));
+  return fail(Errc::kConflict, doubt, std::move(hints));
+}
+
+/// Keeps the input position. Like rewind_job(), it always returns an error.
+Result<void> ResumeFile::forget_target(const std::string& name) {
+  ResumePoint point = state_.done;
+  point.target.targets[name] = {};
+  const auto is_in_topic = [&](const auto& end) { return end.first.topic == name; };
+  std::erase_if(point.target.ends, is_in_topic);
+  std::erase_if(point.target.unsaved, is_in_topic);
+  // The copy may have other offsets, so --groups must not use the old ones.
+  std::erase_if(point.input.notes, [](const std::string& n) { return n.starts_with("ranges "); });
+  // The file may be as old as the backup, and the coordinator has counted the later commits.
+  if (is_for_cluster()) {
+    state_.transactional_id = new_transactional_id(options);
+    state_.commits.reset();
+    set_producer(-1, -1);
+  }
+  remember({SavedFact::Kind::kForgotTarget});
+  TRY(rewind(std::move(point)));
+  return fail(Error{Errc::kProducerLost, 0,
+                    fmt::format("'{}' now belongs to the new topic '{}'", options.path, name),
+                    Cause::kRewound});
 }
 
 Result<std::vector<TopicInfo>> ResumeFile::check_moved(

@@ -19,9 +19,12 @@
 #include "backend/checkpoint.h"
 #include "base/reporter.h"
 #include "io/fs.h"
+#include "store/job_files.h"
 #include "store/store.h"
 
 namespace spool {
+
+class JobMirror;
 
 struct ResumeOptions {
   std::string path;
@@ -40,11 +43,13 @@ struct ResumeOptions {
   bool traces_refusal = false;            ///< an earlier attempt met RecordOrigin::kUntraced
   bool has_program = false;
   std::optional<std::int64_t> timeout_ms = {};  ///< of the wait for another run with the file
+  /// Called before the file goes back to the checkpoint of a backup, which was taken at `time`.
+  std::function<Result<void>(const InputProgress& from, const InputProgress& to,
+                             const std::string& time)>
+      before_going_back = {};
 };
 
-/// With a program, a file of this name beside the resume file has the results of the last commit.
-inline constexpr const char* kResultsSuffix = ".results";
-/// Of the file that is about to replace either.
+/// Of the file that is about to replace the resume file or its results.
 inline constexpr const char* kTempSuffix = ".tmp";
 
 /// Which partition of the target a record goes to: always the same one for the same record.
@@ -152,9 +157,9 @@ class ResumeFile {
   /// For advice that may first come up after a job's first run. It is an event the first time, and
   /// the next checkpoint remembers `key`, which is one word. Any thread.
   void advise_once(std::string_view key, std::string text, Hints hints = {});
-  /// Keeps a fact about the job among those keys, from the next save on. True if it is new.
-  bool remember(std::string_view key);
-  [[nodiscard]] bool remembers(std::string_view key);
+  /// Keeps a fact about the job, from the next save on. True if it is new.
+  bool remember(SavedFact fact);
+  [[nodiscard]] bool remembers(SavedFact fact);
   /// Before a dead letter is sent that no checkpoint covers, and while none is being saved.
   [[nodiscard]] Result<void> begin_dead_letters();
   /// The next checkpoint passes their records. Returns whether any run had begun and not ended
@@ -179,10 +184,19 @@ class ResumeFile {
   void settle(bool committed);
   /// Saves an earlier checkpoint as done, and drops a pending one. The file must be opened again.
   [[nodiscard]] Result<void> rewind(ResumePoint earlier);
+  /// Saves the state of a backup in place of everything. The file must be opened again.
+  [[nodiscard]] Result<void> adopt(ResumeState restored);
   void set_producer(std::int64_t id, std::int16_t epoch);
   void set_commits(std::optional<std::int64_t> commits) { state_.commits = commits; }
   /// Saves the changes of the functions above that return nothing.
   [[nodiscard]] Result<void> flush() { return write(state_); }
+
+  /// From now on, keeps a copy of the file and its results in the target's directory.
+  void mirror_in(const LogEnv& env);
+  /// Null before that.
+  [[nodiscard]] JobMirror* mirror() const { return mirror_.get(); }
+  [[nodiscard]] Fs& fs() const { return fs_; }
+  [[nodiscard]] std::string results_path() const { return real_path_ + kResultsSuffix; }
 
  private:
   ResumeFile(ResumeOptions given, Reporter reporter);
@@ -191,6 +205,8 @@ class ResumeFile {
   void promote_pending();
   void start_from_done();
   [[nodiscard]] Result<void> drop_results();
+  [[nodiscard]] Result<void> forget_target(const std::string& name);
+  [[nodiscard]] std::string formatted(const ResumeState& saved, const ResumeDigest* base);
   [[nodiscard]] Result<void> write(const ResumeState& saved);
 
   ResumeState state_;
@@ -200,11 +216,13 @@ class ResumeFile {
   Fs& fs_;
   const std::string real_path_;
   const Reporter reporter_;
-  std::mutex advice_mutex_;            ///< guards the next two
+  std::mutex advice_mutex_;  ///< guards the next three
+  std::set<SavedFact> facts_;
   std::set<std::string> advised_;      ///< by any run
   std::set<std::string> advised_now_;  ///< since open()
   std::unique_ptr<File> locked_;       ///< the file that the path names
   std::optional<ResumeDigest> base_;   ///< what it begins with, if this process wrote that
+  std::unique_ptr<JobMirror> mirror_;
   std::int64_t base_bytes_ = 0;
   std::int64_t bytes_ = 0;
   std::uint32_t mode_ = 0;

@@ -1,20 +1,18 @@
 #include "backend/unseen_restores.h"
 
-#include <fmt/format.h>
-
 #include "backend/loss_verdict.h"
 
 namespace spool {
 namespace {
 
-std::string seen_key(const RestoredEnds& restore) {
-  return fmt::format("restore:{}", restore.id);
+SavedFact seen_fact(const RestoredEnds& restore) {
+  return {SavedFact::Kind::kSeenRestore, restore.id};
 }
 
 }  // namespace
 
 UnseenRestores::UnseenRestores(ResumeFile& file, Restores all) : unseen_(std::move(all)) {
-  std::erase_if(unseen_, [&](const RestoredEnds& r) { return file.remembers(seen_key(r)); });
+  std::erase_if(unseen_, [&](const RestoredEnds& r) { return file.remembers(seen_fact(r)); });
 }
 
 std::optional<Offset> UnseenRestores::end_of(PartitionId partition) const {
@@ -33,7 +31,7 @@ std::string UnseenRestores::loss_of(PartitionId partition, Offset offset) const 
 
 void UnseenRestores::note_seen(ResumeFile& file) const {
   for (const RestoredEnds& restore : unseen_)
-    file.remember(seen_key(restore));
+    file.remember(seen_fact(restore));
 }
 
 }  // namespace spool

@@ -9,6 +9,7 @@
 
 #include "backup/closing.h"
 #include "backup/expiring_records.h"
+#include "backup/jobs.h"
 #include "backup/kept_topics.h"
 #include "backup/omissions.h"
 #include "backup/owners.h"
@@ -358,6 +359,7 @@ Result<void> BackupUpdate::complete_manifest() {
     if (!files.contains(name) || (present.contains(name) && present.at(name) == files.at(name)))
       TRY(fs_.unlink(join_path(root, name)));
   }
+  TRY(stage_jobs(snapshot_, backup_.env(), mode, next_, report_.diagnostics));
   return write_new_file(fs_, join_path(root, kManifestFile), format_manifest(next_), mode);
 }
 

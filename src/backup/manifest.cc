@@ -14,6 +14,7 @@
 #include "log/checkpoint.h"
 #include "log/segment.h"
 #include "log/walk.h"
+#include "store/job_files.h"
 #include "store/log_dir.h"
 
 namespace spool::backup {
@@ -121,7 +122,8 @@ bool is_written_by_idle_broker(std::string_view name) {
 Result<void> check_small_files(const LogEnv& env, Manifest& manifest) {
   TRY_ASSIGN(const SmallFiles files, read_directory_files(env));
   for (const auto& [name, crc] : manifest.files)
-    if (!files.contains(name) && name != "spool.cluster-id") manifest.missing.insert(name);
+    if (!files.contains(name) && !is_job_file(name) && name != "spool.cluster-id")
+      manifest.missing.insert(name);
   for (const auto& [name, text] : files) {
     if (is_written_by_idle_broker(name)) continue;
     const auto listed = manifest.files.find(name);

@@ -10,6 +10,7 @@
 #include "log/checkpoint.h"
 #include "log/epochs.h"
 #include "log/lookup.h"
+#include "store/job_files.h"
 
 namespace spool::backup {
 namespace {
@@ -46,7 +47,7 @@ Result<OpenedBackup> OpenedBackup::open(const Store::Options& options, const std
 
 std::optional<std::string> OpenedBackup::changed_entry() const {
   for (const auto& [name, crc] : manifest.files)
-    if (name != kCleanerCheckpoint &&
+    if (name != kCleanerCheckpoint && !is_job_file(name) &&
         (!snapshot.files.contains(name) || crc32c(as_bytes(snapshot.files.at(name))) != crc))
       return name;
   if (snapshot.files.contains(kLogStartCheckpoint) && !manifest.files.contains(kLogStartCheckpoint))

@@ -9,6 +9,7 @@
 #include "backup/closing.h"
 #include "backup/existing_topic.h"
 #include "backup/expiring_records.h"
+#include "backup/jobs.h"
 #include "backup/restored_directory.h"
 #include "backup/restored_groups.h"
 #include "backup/staged_files.h"
@@ -93,6 +94,7 @@ class Restore {
   std::vector<std::pair<TopicInfo, TopicInfo>> existing_;  ///< in the backup and in the target
   GroupRestore groups_{backup_};
   EarlierTopics earlier_;
+  std::vector<std::int64_t> offered_jobs_;
   RestoreReport report_;
 };
 
@@ -382,6 +384,7 @@ Result<void> Restore::commit() {
   return import_topics(*target_, staging_->root(), topics, [&]() -> Result<void> {
     TRY(note_earlier_topics(target_->env(), earlier_));
     TRY(note_restores(from_.env(), target_->env(), groups_.topics, ends));
+    TRY(leave_offers(backup_, groups_.topics, offered_jobs_, target_->env()));
     if (offsets_staged) return {};
     return restore_offsets(*target_, groups_.wanted,
                            [&](const std::string& topic) { return has_topic(chosen_, topic); });
@@ -400,6 +403,8 @@ Result<RestoreReport> Restore::run() {
     if (!request_.dry_run) TRY(stage_topics());
     TRY(choose_offsets());
     TRY(describe_topics());
+    TRY_ASSIGN(offered_jobs_,
+               plan_offers(backup_, groups_.topics, target_.get(), report_.diagnostics));
     if (!request_.dry_run) TRY(commit());
   } else if (request_.topics.empty() && report_.problems.empty()) {
     say(Level::kEvent, fmt::format("no topic of '{}' is missing", from_.root()));

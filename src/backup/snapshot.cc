@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "backup/jobs.h"
 #include "backup/manifest.h"
 #include "io/write_pause.h"
 #include "log/appender.h"
@@ -124,6 +125,9 @@ class Observer {
 };
 
 Result<void> Observer::observe_directory() {
+  TRY_ASSIGN(SourceJobs jobs, observe_jobs(env_));
+  if (jobs != snapshot.jobs) changed_ = "the checkpoint of a job keeps changing";
+  snapshot.jobs = std::move(jobs);
   TRY_ASSIGN(SmallFiles files, read_directory_files(env_));
   if (files != snapshot.files || snapshot.topics.empty()) {
     if (files != snapshot.files) changed_ = "its topics or settings keep changing";

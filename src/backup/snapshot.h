@@ -42,7 +42,24 @@ struct SourcePartition {
   std::optional<FileStat> settled_folder;
 };
 
+/// The mirror or offer of a job.
+struct SourceJob {
+  std::string path;
+  std::string text;
+  std::int64_t commits = 0;
+  std::shared_ptr<File> results;  ///< may be null; they never change, so they are copied later
+  FileStat results_stat;
+  std::optional<Error> denied;  ///< this user may not read it
+
+  bool operator==(const SourceJob& o) const {
+    return path == o.path && text == o.text && commits == o.commits &&
+           results_stat.same_file(o.results_stat);
+  }
+};
+using SourceJobs = std::map<std::int64_t, SourceJob>;
+
 struct Snapshot {
+  SourceJobs jobs;
   SmallFiles files;
   OmittedFiles omitted;
   std::vector<TopicInfo> topics;

@@ -8,7 +8,7 @@ namespace {
 /// So many records of a source share a seed of the partitioner, and a partition if they lack keys.
 constexpr std::int64_t kSeedRun = 4096;
 constexpr std::string_view kFilesTopic = "file";
-constexpr std::string_view kNumberedFact = "numbered";
+constexpr SavedFact kNumberedFact{SavedFact::Kind::kNumbered};
 
 std::size_t partitions_to_use(ResumeFile& file, const TopicProducer& topic) {
   const auto rule = file.pin_rule(topic.name(), {false, topic.info().partitions});

@@ -18,9 +18,10 @@ namespace {
 constexpr std::uint32_t kSeenMode = 0644;
 constexpr std::int64_t kSeenHeadBytes = 4096;
 
-Result<Sample> read_head(const TrackedFile& file, std::int64_t bytes) {
+Result<Sample> read_head(const TrackedFile& file, std::int64_t bytes,
+                         const FileText::Decoding& decoding = {true}) {
   TRY_ASSIGN(const auto open, OpenFile::open(file.path, file.version.id));
-  TRY_ASSIGN(FileText text, FileText::open(*open, FileText::Decoding{true}));
+  TRY_ASSIGN(FileText text, FileText::open(*open, decoding));
   TRY_ASSIGN(const std::string start, text.start(static_cast<std::size_t>(bytes)));
   return Sample::of(start);
 }
@@ -33,7 +34,8 @@ TrackedFile seen_at(const std::string& path) {
 }
 
 /// Whether `now` may have all the text of `seen`: as that file, a replacement, or a rotated copy.
-bool may_hold(const TrackedFile& now, const TrackedFile& seen) {
+bool may_hold(const TrackedFile& now, const TrackedFile& seen,
+              const FileText::Decoding& decoding = {true}) {
   if (now.version.id == FileId()) return false;
   const bool same_time = has_same_time(now.version, seen.version);
   const bool related = now.path == seen.path || now.home == seen.home ||
@@ -51,7 +53,7 @@ bool may_hold(const TrackedFile& now, const TrackedFile& seen) {
   const bool packed = now.path != seen.path && (unpacked_name(now.path) != now.path ||
                                                 unpacked_name(seen.path) != seen.path);
   return (packed || now.version.size >= seen.version.size) &&
-         read_head(now, seen.head.bytes).value_or(seen.head) == seen.head;
+         read_head(now, seen.head.bytes, decoding).value_or(seen.head) == seen.head;
 }
 
 /// Finds the tracked files that share the identity or the name of a seen one. Borrows them.
@@ -92,6 +94,11 @@ bool is_known(const TrackedFile& seen, const SeenRelatives& tracked) {
 }
 
 Result<void> lose_seen(const FileTracker& tracker, const TrackedFile& seen) {
+  if (seen.stored.bytes > 0)
+    return tracker.lose(
+        fmt::format("'{}' {}; what was loaded from it since the backup is lost", seen.path,
+                    version_of(seen.path) ? "was truncated or replaced" : "is gone"),
+        {"if you have a copy, put it back"});
   return tracker.lose(
       fmt::format("'{}' {}; the text that could not be loaded from it earlier is lost", seen.path,
                   version_of(seen.path) ? "was truncated or replaced" : "is gone"));
@@ -164,13 +171,33 @@ Result<void> SeenFiles::note_failure(const FileOptions& options, const ResumeOpt
   return {};
 }
 
+Result<void> SeenFiles::note_going_back(const ResumeOptions& resume, const InputProgress& from,
+                                        const InputProgress& to) {
+  const auto later = LoadNotes::parse(from.notes, false).value_or(LoadNotes::Saved());
+  const auto restored = LoadNotes::parse(to.notes, false).value_or(LoadNotes::Saved());
+  std::map<std::int32_t, Sample> in_backup;
+  for (const TrackedFile& file : restored.files)
+    in_backup[file.source] = file.stored;
+  TRY_ASSIGN(SeenFiles seen, read(resume, restored.files));
+  for (const TrackedFile& file : later.files) {
+    const bool is_saved =
+        file.stored.bytes == 0 ? !file.begun() : file.stored == in_backup[file.source];
+    if (is_saved) continue;
+    seen.files_.emplace(file.path, file);
+    seen.changed_ = true;
+  }
+  return seen.save();
+}
+
 Result<void> SeenFiles::review(FileTracker& tracker) {
   if (files_.empty() && tracker.unreadable_paths().empty()) return {};
   const SeenRelatives relatives(tracker.files());
   for (auto at = files_.begin(); at != files_.end();) {
     const TrackedFile& seen = at->second;
     const auto has_it = [&](const TrackedFile& f) {
-      return f.wanted() && (!f.gone() || f.open) && may_hold(f, seen);
+      // The head of a file that was once tracked is that of its converted text.
+      return f.wanted() && (!f.gone() || f.open) &&
+             (may_hold(f, seen) || may_hold(f, seen, tracker.decoding(f)));
     };
     if (!relatives.any_of(seen, has_it) && std::ranges::none_of(tracker.files(), has_it)) {
       const auto is_at = [&](const std::string& path) { return may_hold(seen_at(path), seen); };

@@ -1,7 +1,8 @@
 #pragma once
 /// Remembers files that a run has seen but could not track, because they were unreadable or the
 /// target had failed, so that a later look can report their loss. They are kept beside the resume
-/// file, since a checkpoint needs the target. They never decide what is loaded.
+/// file, since a checkpoint needs the target. They never decide what is loaded. The same serves for
+/// the files that have to be read again after a restore.
 
 #include <map>
 #include <optional>
@@ -23,6 +24,10 @@ class SeenFiles {
   [[nodiscard]] static Result<void> note_failure(const FileOptions& options,
                                                  const ResumeOptions& resume,
                                                  std::optional<Error>& unsaved);
+  /// For ResumeOptions::before_going_back: saves the files that have to be read again.
+  [[nodiscard]] static Result<void> note_going_back(const ResumeOptions& resume,
+                                                    const InputProgress& from,
+                                                    const InputProgress& to);
 
   /// After a look: reports the files whose text is gone, and keeps those that are still untracked.
   [[nodiscard]] Result<void> review(FileTracker& tracker);
@@ -37,7 +42,8 @@ class SeenFiles {
 
   Fs* fs_;
   std::string path_;
-  /// By path. Each has only its path, its version and, if it was readable, its head.
+  /// By path. Each has only its path, its version and, if it was readable, its head. One whose
+  /// records a restore has lost also has `stored`.
   std::multimap<std::string, TrackedFile> files_;
   bool changed_ = false;
 };

@@ -5,8 +5,11 @@
 
 #include <fmt/format.h>
 
+#include "backend/job_mirror.h"
+#include "base/check.h"
 #include "base/crc32c.h"
 #include "base/uuid.h"
+#include "log/deletion/remove_segments.h"
 
 namespace spool {
 namespace {
@@ -32,12 +35,17 @@ constexpr std::size_t kResultsVersionAt = 14;
 
 Result<void> HeldResults::write(Bytes bytes, std::int64_t at) {
   TRY(before_write_());
+  if (is_shared_) {
+    CHECK(spilled_ == 0);
+    remove();
+  }
   if (!file_ && path_.empty()) {
     const std::string name =
         fmt::format("{}/.spool-results-{}", scratch_dir_, Uuid::random().text());
     TRY_ASSIGN(file_, fs_.open(name, OpenMode::kReplace, kResultsMode));
     TRY(fs_.unlink(name));
   } else if (!file_) {
+    TRY(unlink_if_there(fs_, path_));
     TRY_ASSIGN(auto file, fs_.open(path_, OpenMode::kReplace, kResultsMode));
     file->give_to_owner_of(parent_path(path_));
     TRY(fs_.sync_dir(parent_path(path_)));
@@ -135,13 +143,17 @@ Result<void> HeldResults::seal(std::string_view note) {
   TRY(write(memory_.bytes(), kResultsAt + spilled_));
   TRY(write(as_bytes(note), kResultsAt + header.results_bytes));
   TRY(write(std::as_bytes(std::span(&header, 1)), 0));
-  return file_->sync();
+  TRY(file_->sync());
+  is_shared_ = mirror != nullptr;
+  if (is_shared_) mirror->share_results(fs_, path_);
+  return {};
 }
 
 Result<std::optional<std::string>> HeldResults::load() {
   auto file = fs_.open(path_, OpenMode::kReadWrite, kResultsMode);
   if (!file && file.error().code == Errc::kNotFound) return std::nullopt;
   TRY_ASSIGN(file_, std::move(file));
+  is_shared_ = true;
   // The run that wrote it may have died before either sync.
   TRY(file_->sync());
   TRY(fs_.sync_dir(parent_path(path_)));
@@ -173,13 +185,16 @@ Result<void> HeldResults::replace_by(const HeldResults& sealed) {
   TRY(fs_.rename(sealed.path_, path_));
   clear();
   TRY_ASSIGN(const auto note, load());
+  if (note && mirror != nullptr) mirror->share_results(fs_, path_);
   if (note) return {};
   return fail(Errc::kCorrupt, fmt::format("'{}' differs from what was written", path_));
 }
 
 void HeldResults::remove() {
   if (file_ && !path_.empty()) (void)fs_.unlink(path_);
+  if (file_ && mirror != nullptr) mirror->remove_results();
   file_.reset();
+  is_shared_ = false;
 }
 
 }  // namespace spool

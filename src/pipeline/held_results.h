@@ -31,6 +31,8 @@ class HeldResults {
 
   /// Whether the file is sure to be sealed, so that the disk may as well begin to write it.
   bool writes_back = false;
+  /// Gets the sealed results. It may link their file, so later results go to a new one.
+  JobMirror* mirror = nullptr;
 
   [[nodiscard]] Result<void> add(const QueuedHead& head, const ProducerRecord& record);
   /// each() gives them as one value, with QueuedHead::kLines.
@@ -70,6 +72,7 @@ class HeldResults {
   std::int64_t spilled_ = 0;
   std::uint32_t crc_ = 0;  ///< of those in the file
   std::optional<std::uint32_t> seal_id_;
+  bool is_shared_ = false;  ///< `file_` may have another name
 };
 
 }  // namespace spool

@@ -5,7 +5,6 @@
 
 #include <fmt/format.h>
 
-#include "backend/user_file.h"
 #include "base/check.h"
 #include "io/posix_fs.h"
 
@@ -51,10 +50,10 @@ HeldResults held_results_for(Producer& target, Backend& backend, bool in_parts) 
   const bool named = always_seals(target) ||
                      (file != nullptr && (in_parts || !file->target().unsaved.empty() ||
                                           (file->input().program && file->input().program->held)));
-  HeldResults out(named && file->options.fs != nullptr ? *file->options.fs : posix_fs(),
-                  named ? behind_links(file->options.path) + kResultsSuffix : "",
+  HeldResults out(named ? file->fs() : posix_fs(), named ? file->results_path() : "",
                   backend.scratch_dir(), [&target] { return target.await_checkpoint(); });
   out.writes_back = always_seals(target);
+  if (named) out.mirror = file->mirror();
   return out;
 }
 

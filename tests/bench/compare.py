@@ -17,6 +17,8 @@ WORKLOADS = {
     "produce": "spool produce out lines",
     "produce -K": "spool produce out fewer -K: --partitions 4",
     "produce -J": "spool produce out json -J",
+    "produce --resume": "spool produce out lines --resume $GROUP.state",
+    "produce --resume --pipe": "spool produce out lines --resume $GROUP.state --pipe cat",
     "produce a line x20": "for i in $(seq 20); do spool produce out --value v; done",
     "consume": "spool consume large",
     "consume -g": "spool consume large -g $GROUP",

@@ -97,6 +97,23 @@ TEST(ResumeFile, ReadsVersion3OfReplayAndVersion2OfProduce) {
   }
 }
 
+TEST(ResumeFile, TellsFactsFromAdviceAndDropsObsoleteOnes) {
+  using enum SavedFact::Kind;
+  const std::set<std::string> words{"dead-lettering", "forgot-target",   "numbered",  "refused",
+                                    "refused:64",     "refused:keyless", "restore:7", "writers"};
+  std::set<std::string> old = words;
+  old.insert({"marked", "receipt:0a", "retired:0b", "stamp:t-0=5"});
+  const ResumeState state =
+      must(parse_resume_state(format_resume_state({}, nullptr, old), "f", ResumeKind::kReplay));
+  const std::set<SavedFact> facts{{kDeadLettering}, {kForgotTarget},    {kNumbered},
+                                  {kRefused},       {kRefusedSize, 64}, {kRefusedKeyless},
+                                  {kSeenRestore, 7}};
+  EXPECT_TRUE(state.facts == facts);
+  EXPECT_EQ(state.advised, std::set<std::string>{"writers"});
+  EXPECT_EQ(format_resume_state(state, nullptr, state.advised, facts),
+            format_resume_state({}, nullptr, words));
+}
+
 TEST(ResumeFile, ReadsAppendedUpdates) {
   const std::string ids = "transactions id\nproducer 9 4\n";
   const std::string text =

@@ -7,6 +7,7 @@
 
 #include "backend/directory/batcher.h"
 #include "backend/directory/broker_commits.h"
+#include "backend/directory/job_offer.h"
 #include "backend/directory/node_view.h"
 #include "backend/directory/server_options.h"
 #include "backend/directory/topic_changes.h"
@@ -16,6 +17,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "io/posix_fs.h"
+#include "log/cluster_member.h"
 #include "record/builder.h"
 #include "store/upkeep.h"
 
@@ -166,6 +168,18 @@ Result<std::unique_ptr<Producer>> ReplayWriter::open(Store& store, const Produce
     TRY_ASSIGN(out->resume_, ResumeFile::open(*resume, false, options.reporter));
     const std::int64_t job = directory_job(out->resume_->state());
     TRY(take("resume " + std::to_string(job), out->job_lock_));  // a copy of the file has it too
+    if (resume->is_users && !is_cluster_node(store.env())) {
+      TRY_ASSIGN(const SettledOffers offers,
+                 settle_offers(store, *out->resume_, options.transactional_label));
+      if (offers.adopted) {
+        out->resume_.reset();
+        TRY_ASSIGN(out->resume_, ResumeFile::open(*resume, false, options.reporter));
+        if (const std::int64_t adopted = directory_job(out->resume_->state()); adopted != job)
+          TRY(take("resume " + std::to_string(adopted), out->job_lock_));
+      }
+      out->resume_->mirror_in(store.env());
+      TRY(remove_offers(store.env(), offers));
+    }
     TRY(settle_transactions(store, *out->resume_));
     out->tail_.emplace(out->batches_, *out->resume_,
                        options.copy != ProducerOptions::Copy::kBatches);
@@ -179,6 +193,7 @@ Result<std::unique_ptr<Producer>> ReplayWriter::open(Store& store, const Produce
 Result<TopicProducer*> ReplayWriter::add_topic(const TopicInfo& topic) {
   warn_once_of_no_age_limit(store_, topic, options_.reporter);
   if (tail_) {
+    TRY(check_no_offer(store_.env(), *resume_, options_.transactional_label));
     watch_->add(topic);
     TRY_ASSIGN(const std::vector<PartitionId> grown, tail_->add_target(topic));
     warn_of_unknown_producers(store_, *resume_, topic.name, tail_->take_committers());
@@ -344,6 +359,8 @@ Result<void> ReplayWriter::wait_for_sync() {
 
 Result<void> ReplayWriter::checkpoint(const InputProgress& input, Save save) {
   if (transactions_ && (save == Save::kBeside || discarded_)) return status_;
+  if (resume_ && status_)
+    note(check_no_offer(store_.env(), *resume_, options_.transactional_label));
   (void)flush();
   if (watch_ && status_) note(watch_->check_all());
   if (!status_) return status_;

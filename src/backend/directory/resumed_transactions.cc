@@ -5,6 +5,7 @@
 #include "backend/directory/broker_commits.h"
 #include "backend/directory/directory_batches.h"
 #include "backend/directory/server_options.h"
+#include "backend/transactional_id.h"
 #include "base/check.h"
 #include "base/text_file.h"
 #include "group/commit_witness.h"
@@ -15,18 +16,8 @@ namespace {
 
 constexpr std::size_t kCommitCountBytesMax = 4096;
 
-std::string commit_count_path(Store& store, const ResumeFile& file) {
-  return fmt::format("{}/spool.commits-{:016x}", store.root(),
-                     file.state().next_producer_id & ~kSourceIdBits);
-}
-
-/// 0 if the file is missing or damaged: the count is only evidence, and may lag.
-std::int64_t read_commit_count(Store& store, const ResumeFile& file) {
-  const std::string path = commit_count_path(store, file);
-  const std::string text = read_file(store.env().fs, path, kCommitCountBytesMax).value_or("");
-  std::string_view body = version_1_body(text, "commits", path).value_or("");
-  std::int64_t count = 0;
-  return number(next_line(body), count) ? count : 0;
+std::string commit_count_path(const LogEnv& env, std::int64_t job) {
+  return fmt::format("{}/spool.commits-{:016x}", env.root, job);
 }
 
 void warn_unless_noted(const ResumeFile& file, const Result<void>& noted) {
@@ -36,11 +27,8 @@ void warn_unless_noted(const ResumeFile& file, const Result<void>& noted) {
 
 /// After step 4.
 void write_commit_count(Store& store, const ResumeFile& file) {
-  const auto counted =
-      replace_file(store.env().fs, commit_count_path(store, file),
-                   with_checksum(fmt::format("spool commits 1\n{}\n", *file.state().commits)),
-                   store.env().file_mode, Durability::kSynced);
-  warn_unless_noted(file, counted);
+  warn_unless_noted(
+      file, set_commit_count(store.env(), directory_job(file.state()), *file.state().commits));
 }
 
 /// The topics of the pending checkpoint.
@@ -63,6 +51,20 @@ Result<std::vector<TopicInfo>> pending_targets(Store& store, ResumeFile& file) {
 
 }  // namespace
 
+std::int64_t read_commit_count(const LogEnv& env, std::int64_t job) {
+  const std::string path = commit_count_path(env, job);
+  const std::string text = read_file(env.fs, path, kCommitCountBytesMax).value_or("");
+  std::string_view body = version_1_body(text, "commits", path).value_or("");
+  std::int64_t count = 0;
+  return number(next_line(body), count) ? count : 0;
+}
+
+Result<void> set_commit_count(const LogEnv& env, std::int64_t job, std::int64_t count) {
+  return replace_file(env.fs, commit_count_path(env, job),
+                      with_checksum(fmt::format("spool commits 1\n{}\n", count)), env.file_mode,
+                      Durability::kSynced);
+}
+
 Result<void> settle_transactions(Store& store, ResumeFile& file) {
   const ResumeState& state = file.state();
   if (!file.loaded()) return {};
@@ -77,7 +79,7 @@ Result<void> settle_transactions(Store& store, ResumeFile& file) {
     warn_unless_noted(file, retire_transactional_id(store, state.transactional_id));
     file.move_to_directory();
   }
-  const std::int64_t counted = read_commit_count(store, file);
+  const std::int64_t counted = read_commit_count(store.env(), directory_job(state));
   const std::int64_t known = state.commits.value_or(0) + (state.pending ? 1 : 0);
   if (counted > known) {
     TRY(file.accept_outdated(

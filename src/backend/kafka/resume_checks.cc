@@ -305,7 +305,8 @@ Result<void> ResumeChecks::search_directory_run(const std::map<TopicPartition, O
 }
 
 Result<void> ResumeChecks::check_newest() {
-  if (!file_.loaded()) return {};
+  // A job that has just forgotten its target has a new id, which no other run can have used.
+  if (!file_.loaded() || file_.state().facts.contains({SavedFact::Kind::kForgotTarget})) return {};
   TRY_ASSIGN(auto stable, log_.offsets(partitions(), Edge::kLastStable));
   if (file_.state().commits && may_read_) TRY(search_directory_run(stable));
   TRY_ASSIGN(latest_, describe());

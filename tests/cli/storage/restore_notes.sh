@@ -34,8 +34,9 @@ fresh() {
 	spool topics create -d "$D" t -c cleanup.policy=compact,delete -c retention.ms=-1
 	deliver 1
 }
+# Without checkpoints, as older releases made it.
 back_up() {
-	rm -rf backup
+	rm -rf backup "$D"/spool.job-*
 	spool topics backup -q -d "$D" backup
 }
 restore() {

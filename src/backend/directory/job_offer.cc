@@ -1,0 +1,290 @@
+#include "backend/directory/job_offer.h"
+
+#include <algorithm>
+#include <array>
+#include <ctime>
+#include <unistd.h>
+
+#include <fmt/format.h>
+
+#include "backend/directory/directory_batches.h"
+#include "backend/directory/resumed_transactions.h"
+#include "backend/job_mirror.h"
+#include "backend/transactional_id.h"
+#include "base/shell_words.h"
+#include "log/deletion/remove_segments.h"
+
+namespace spool {
+namespace {
+
+constexpr std::uint32_t kAdoptedResultsMode = 0600;
+
+struct JobOffer {
+  JobFileName name;
+  JobFile file;
+  ResumeState state;
+};
+
+std::string backup_time_text(TimestampMs time) {
+  const std::time_t seconds = time.value() / 1000;
+  std::tm utc{};
+  ::gmtime_r(&seconds, &utc);
+  std::array<char, 32> text{};
+  return {text.data(), std::strftime(text.data(), text.size(), "%FT%TZ", &utc)};
+}
+
+Result<std::vector<JobFileName>> find_offers_by_path(const LogEnv& env, const ResumeFile& file,
+                                                     const std::string& target) {
+  std::vector<JobFileName> out;
+  const auto names = list_job_files(env);
+  if (!names && !has_restores(env)) return out;  // a broker's clients may be unable to list it
+  TRY(names);
+  for (const JobFileName& name : *names) {
+    if (!name.is_offer) continue;
+    const auto offer = JobFile::read(env.fs, name.path(env));
+    if (!offer && offer.error().code == Errc::kNotFound) continue;
+    if (!offer)
+      return fail(offer.error().with_hint(
+          "it may be the restored checkpoint of this job; delete it to start from the beginning"));
+    if (offer->resume_path == absolute_resume_path(file.options) &&
+        (target.empty() || file.options.accepts_new_topics || offer->targets.contains(target)))
+      out.push_back(name);
+  }
+  return out;
+}
+
+/// By the job's ID or, before its first checkpoint, by its path and target.
+Result<std::vector<JobFileName>> find_offers(const LogEnv& env, const ResumeFile& file,
+                                             const std::string& target) {
+  if (!file.loaded() && file.state().done.target.targets.empty())
+    return find_offers_by_path(env, file, target);
+  const JobFileName own{directory_job(file.state()), true};
+  const auto found = env.fs.stat(own.path(env));
+  if (!found && found.error().code != Errc::kNotFound) return fail(found.error());
+  return found ? std::vector{own} : std::vector<JobFileName>();
+}
+
+Result<JobOffer> read_offer(const LogEnv& env, const JobFileName& name, ResumeKind kind) {
+  TRY_ASSIGN(JobFile file, JobFile::read(env.fs, name.path(env)));
+  TRY_ASSIGN(ResumeState state, parse_resume_state(file.checkpoint, name.path(env), kind));
+  if (!file.taken || directory_job(state) != name.job)
+    return fail(Errc::kCorrupt, fmt::format("'{}' was not left by a restore", name.path(env)));
+  return JobOffer{name, std::move(file), std::move(state)};
+}
+
+/// nullopt if it is missing, or was created again.
+Result<std::optional<TopicInfo>> find_same_topic(Store& store, const std::string& name,
+                                                 const std::optional<Uuid>& id) {
+  auto topic = store.find_topic(name);
+  if (!topic && topic.error().code != Errc::kNotFound) return fail(topic.error());
+  return topic && topic->id == id ? std::optional(std::move(*topic)) : std::nullopt;
+}
+
+Result<bool> has_lost_records(Store& store, ResumeFile& file, const TargetProgress& saved) {
+  DirectoryBatches log(store);
+  for (const auto& [name, target] : saved.targets) {
+    TRY_ASSIGN(const auto topic, find_same_topic(store, name, target.id));
+    if (!topic) return true;
+    const UnseenRestores unseen(file, read_restores(store.env(), name));
+    for (const auto& [at, end] : saved.ends) {
+      if (at.topic != name) continue;
+      if (!std::ranges::binary_search(topic->partitions, at.partition)) return true;
+      TRY_ASSIGN(const auto bounds, log.bounds(*topic, at.partition));
+      TRY_ASSIGN(const std::string how,
+                 evidence_of_loss(log, *topic, at.partition, bounds, end, unseen));
+      if (!how.empty()) return true;
+    }
+  }
+  return false;
+}
+
+bool has_record_beyond(const TargetProgress& saved, EndsByTopic backup) {
+  return std::ranges::any_of(saved.ends, [&](const auto& entry) {
+    const auto& [at, end] = entry;
+    return end.last && backup.contains(at.topic) &&
+           end.last->offset >= backup[at.topic][at.partition];
+  });
+}
+
+bool has_unsaved_tail(const JobOffer& offer) {
+  EndsByTopic backup = offer.file.ends;
+  return std::ranges::any_of(offer.state.done.target.ends, [&](const auto& end) {
+    return end.second.offset < backup[end.first.topic][end.first.partition];
+  });
+}
+
+/// Whether `own` is the offered checkpoint or a successor. It may be older, or stem from the
+/// restore of another backup. Its witnesses do not show either, since they name only the source of
+/// a batch.
+bool descends_from(const ResumeState& own, const JobOffer& offer) {
+  const ResumeState& offered = offer.state;
+  const auto restores = [](std::set<SavedFact> facts) {
+    std::erase_if(facts, [](const auto& f) { return f.kind != SavedFact::Kind::kSeenRestore; });
+    return facts;
+  };
+  // A replay's source may have gone back with its target.
+  const auto is_passed = [&](const auto& theirs, const auto& ours) {
+    return theirs.producer_id == ours.producer_id &&
+           (own.kind == ResumeKind::kReplay ? theirs.next == ours.next : theirs.next <= ours.next);
+  };
+  const auto& sources = offered.done.input.sources;
+  const std::int64_t count = own.done.target.count;
+  // At the same count, only the offer is sure to explain what was stored beyond it.
+  const bool is_midway =
+      offered.pending || (offered.done.target.unfinished() && has_unsaved_tail(offer));
+  return restores(own.facts) == restores(offered.facts) &&
+         std::ranges::mismatch(sources, own.done.input.sources, is_passed).in1 == sources.end() &&
+         (count > offered.done.target.count || (count == offered.done.target.count && !is_midway));
+}
+
+Result<bool> needs_offer(Store& store, ResumeFile& file, const JobOffer& offer) {
+  const ResumeState& own = file.state();
+  if (!file.loaded()) return true;
+  TRY_ASSIGN(const bool lost, has_lost_records(store, file, own.done.target));
+  if (lost) return true;
+  // The newer records were put back after the restore.
+  if (has_record_beyond(own.done.target, offer.file.ends)) return false;
+  if (own.pending) {
+    TRY_ASSIGN(const bool lost_commit, has_lost_records(store, file, own.pending->target));
+    if (lost_commit) return true;
+    if (has_record_beyond(own.pending->target, offer.file.ends)) return false;
+  }
+  return !descends_from(own, offer);
+}
+
+Result<void> check_usable(Store& store, ResumeFile& file, const JobOffer& offer) {
+  const LogEnv& env = store.env();
+  const std::string path = offer.name.path(env);
+  TRY_ASSIGN(const FileStat root, env.fs.stat(env.root));
+  TRY_ASSIGN(const FileStat own, file.fs().stat(file.options.path));
+  for (const std::string& part : {path, path + kResultsSuffix})
+    if (const auto stat = env.fs.stat(part);
+        stat && stat->owner != root.owner && stat->owner != own.owner && stat->owner != ::geteuid())
+      return fail(
+          Errc::kConflict, fmt::format("'{}' belongs to another user", part),
+          {fmt::format("if you trust it, run as root: chown {} {}*", own.owner, shell_word(path))});
+  for (const auto& [name, id] : offer.file.targets) {
+    TRY_ASSIGN(const auto topic, find_same_topic(store, name, id));
+    if (!topic)
+      return fail(Errc::kConflict, fmt::format("topic '{}' is not restored", name),
+                  {"bring it back from the same backup with 'spool topics restore'"});
+  }
+  const TargetProgress& saved = file.state().done.target;
+  for (const auto& [at, end] : saved.ends) {
+    if (offer.file.targets.contains(at.topic) || !saved.targets.contains(at.topic)) continue;
+    TRY_ASSIGN(const auto topic, find_same_topic(store, at.topic, saved.targets.at(at.topic).id));
+    if (!topic || !UnseenRestores(file, read_restores(env, at.topic)).empty()) continue;
+    if (end.last || saved.unfinished())
+      return fail(
+          Errc::kConflict,
+          fmt::format(
+              "the job has since begun to write to topic '{}', and would repeat those records",
+              at.topic),
+          {"delete that topic, and restore it if the backup has it"});
+  }
+  return {};
+}
+
+Result<void> adopt_results(const LogEnv& env, const ResumeFile& file, const JobOffer& offer) {
+  const std::string path = file.results_path();
+  const auto results = env.fs.open(offer.name.path(env) + kResultsSuffix, OpenMode::kRead, 0);
+  if (!results && results.error().code != Errc::kNotFound) return fail(results.error());
+  if (results) {
+    TRY_ASSIGN(const auto copy, copy_results(**results, file.fs(), path, kAdoptedResultsMode));
+    copy->give_to_owner_of(parent_path(path));
+    TRY(copy->sync());
+  } else {
+    TRY(unlink_if_there(file.fs(), path));
+  }
+  return file.fs().sync_dir(parent_path(path));
+}
+
+Result<void> adopt_offer(const LogEnv& env, ResumeFile& file, JobOffer offer) {
+  const std::string time = backup_time_text(*offer.file.taken);
+  file.reporter().event(
+      fmt::format("'{}' went back to the checkpoint in the backup of {}", file.options.path, time));
+  if (const auto& tell = file.options.before_going_back)
+    TRY(tell(file.state().pending.value_or(file.state().done).input, offer.state.done.input, time));
+  if (offer.state.commits || file.state().commits ||
+      read_commit_count(env, offer.name.job) != offer.file.commits) {
+    TRY(set_commit_count(env, offer.name.job, offer.file.commits));
+    TRY(env.fs.sync_dir(env.root));
+  }
+  TRY(adopt_results(env, file, offer));
+  // The logs are those of this checkpoint, whatever other restores have cut off before.
+  for (const auto& [topic, id] : offer.file.targets)
+    for (const RestoredEnds& restore : read_restores(env, topic))
+      offer.state.facts.insert({SavedFact::Kind::kSeenRestore, restore.id});
+  return file.adopt(std::move(offer.state));
+}
+
+/// nullopt if the job has no need of one.
+Result<std::optional<JobOffer>> choose_offer(Store& store, ResumeFile& file,
+                                             const std::vector<JobFileName>& names) {
+  if (names.size() > 1)
+    return fail(Errc::kConflict, fmt::format("{} jobs had that path and target", names.size()),
+                {"first run those that still have their resume files"});
+  TRY_ASSIGN(JobOffer offer, read_offer(store.env(), names.front(), file.options.kind));
+  TRY_ASSIGN(const bool needed, needs_offer(store, file, offer));
+  if (!needed) return std::nullopt;
+  TRY(check_usable(store, file, offer));
+  return std::optional(std::move(offer));
+}
+
+}  // namespace
+
+Result<SettledOffers> settle_offers(Store& store, ResumeFile& file, const std::string& target) {
+  const LogEnv& env = store.env();
+  SettledOffers out;
+  TRY_ASSIGN(out.spent, find_offers(env, file, target));
+  // After a lost disk, the job may have started over in a topic that the restore has replaced.
+  const auto is_replaced = [&](const auto& saved) {
+    const auto topic = store.find_topic(saved.first);
+    return topic && topic->id != saved.second.id;
+  };
+  if (out.spent.empty() && has_restores(env) && !file.is_for_cluster() &&
+      std::ranges::any_of(file.state().done.target.targets, is_replaced)) {
+    TRY_ASSIGN(out.spent, find_offers_by_path(env, file, target));
+  }
+  if (out.spent.empty()) return out;
+  if (file.options.skip_doubtful && !file.options.resend_doubtful) {
+    if (!file.loaded())
+      file.reporter().warning(
+          fmt::format("--skip-doubtful discards the restored checkpoint of '{}', so this run "
+                      "starts from the beginning",
+                      file.options.path));
+    return out;
+  }
+  auto offer = choose_offer(store, file, out.spent);
+  if (!offer) {
+    Error error = offer.error().at(
+        fmt::format("'{}' cannot go back to its restored checkpoint", file.options.path));
+    if (error.code != Errc::kConflict && error.code != Errc::kCorrupt) return fail(error);
+    if (!file.options.resend_doubtful)
+      return fail(error.with_hint(
+          "to discard that checkpoint, run once with --resend-doubtful, which repeats records"));
+    file.reporter().warning(error.summary(), {"spool will discard it, and may repeat records"});
+    return out;
+  }
+  out.adopted = offer->has_value();
+  if (out.adopted) TRY(adopt_offer(env, file, std::move(**offer)));
+  return out;
+}
+
+Result<void> remove_offers(const LogEnv& env, const SettledOffers& offers) {
+  for (const JobFileName& name : offers.spent)
+    if (const auto removed = remove_job_file(env, name); !removed)
+      return fail(removed.error().with_hint(fmt::format(
+          "the job no longer needs it; as its owner, run: rm {}*", shell_word(name.path(env)))));
+  return {};
+}
+
+Result<void> check_no_offer(const LogEnv& env, const ResumeFile& file, const std::string& target) {
+  if (file.mirror() == nullptr) return {};
+  TRY_ASSIGN(const auto names, find_offers(env, file, target));
+  if (names.empty()) return {};
+  return fail(Errc::kProducerLost,
+              fmt::format("the target of '{}' was restored", file.options.path));
+}
+
+}  // namespace spool

@@ -1,0 +1,33 @@
+#pragma once
+/// What a starting job does with the checkpoint that a restore has left for it.
+///
+/// An offer and the restored logs are what a kill at the moment of the backup would have left. That
+/// stays true, because the offer is durable before the topics appear, and the job removes it before
+/// it stores a record. So adopting it twice does no harm, and a kill may interrupt these steps:
+///
+///   1. tell the user, and note the input that has to be read again;
+///   2. put back the commit count and the results, and then the resume file;
+///   3. write the mirror, which a backup ignores while there is an offer;
+///   4. remove the offer.
+
+#include "backend/resume_file.h"
+
+namespace spool {
+
+struct SettledOffers {
+  std::vector<JobFileName> spent;  ///< to be removed
+  bool adopted = false;            ///< the file must be opened again
+};
+
+/// Steps 1 and 2, unless the file's own checkpoint is the better one. `target` is one of the job's
+/// topics, or empty if none is certain. Errc::kConflict if the job needs an offer that it cannot
+/// use.
+[[nodiscard]] Result<SettledOffers> settle_offers(Store& store, ResumeFile& file,
+                                                  const std::string& target);
+/// Step 4.
+[[nodiscard]] Result<void> remove_offers(const LogEnv& env, const SettledOffers& offers);
+/// For a running job. Errc::kProducerLost if a restore has left an offer since its start.
+[[nodiscard]] Result<void> check_no_offer(const LogEnv& env, const ResumeFile& file,
+                                          const std::string& target);
+
+}  // namespace spool

@@ -1,0 +1,47 @@
+#include "backend/saved_fact.h"
+
+#include <algorithm>
+#include <array>
+
+#include "base/text_file.h"
+
+namespace spool {
+namespace {
+
+struct FactSpelling {
+  SavedFact::Kind kind;
+  std::string_view text;  ///< the value follows a final colon
+};
+constexpr auto kFactSpellings = std::to_array<FactSpelling>({
+    {SavedFact::Kind::kNumbered, "numbered"},
+    {SavedFact::Kind::kRefused, "refused"},
+    {SavedFact::Kind::kRefusedKeyless, "refused:keyless"},
+    {SavedFact::Kind::kRefusedSize, "refused:"},
+    {SavedFact::Kind::kDeadLettering, "dead-lettering"},
+    {SavedFact::Kind::kSeenRestore, "restore:"},
+    {SavedFact::Kind::kForgotTarget, "forgot-target"},
+});
+
+}  // namespace
+
+std::string SavedFact::word() const {
+  const std::string text(std::ranges::find(kFactSpellings, kind, &FactSpelling::kind)->text);
+  return text.ends_with(':') ? text + std::to_string(value) : text;
+}
+
+std::optional<SavedFact> SavedFact::parse(std::string_view word) {
+  for (const FactSpelling& spelling : kFactSpellings) {
+    if (!word.starts_with(spelling.text)) continue;
+    const std::string_view rest = word.substr(spelling.text.size());
+    SavedFact fact{spelling.kind};
+    if (spelling.text.ends_with(':') ? number(rest, fact.value) : rest.empty()) return fact;
+  }
+  return std::nullopt;
+}
+
+bool SavedFact::is_obsolete(std::string_view word) {
+  return word == "marked" || word.starts_with("receipt:") || word.starts_with("retired:") ||
+         word.starts_with("stamp:");
+}
+
+}  // namespace spool
