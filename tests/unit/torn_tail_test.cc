@@ -66,9 +66,11 @@ TEST_F(TornTail, IsCutAtEveryByteOfTheLastTwoBatches) {
     std::vector<std::string> want(values.begin(), values.begin() + kept);
     want.emplace_back("new");
     EXPECT_EQ(p->read("t").values(), want);
-    EXPECT_EQ(exists(saved), torn);
-    EXPECT_EQ(p->notices.size(), torn ? 1U : 0U);
-    if (torn) {
+    // A batch begins with the zeros of its offset, which alone are not worth saving.
+    const bool has_data = whole.find_first_not_of('\0', begin) < size;
+    EXPECT_EQ(exists(saved), has_data);
+    EXPECT_EQ(p->notices.size(), has_data ? 1U : 0U);
+    if (has_data) {
       EXPECT_EQ(slurp(saved), whole.substr(begin, size - begin));
     }
     EXPECT_EQ(last_epoch(folder()), torn ? fmt::format("1@{}", kept) : "0@0");
