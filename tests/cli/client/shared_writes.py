@@ -107,7 +107,8 @@ def test_new_topics_are_reported_or_forbidden(root):
     log = put_input(root, SMALL)
     address = Server(log, "-c", "auto.create.topics.enable=false").address
     pathlib.Path(root, "config").write_text("allow.auto.create.topics=false\n")
-    for n, words in enumerate(["produce {t} input", "replay in --speed max --to-topic {t}", "consume in -g {t} --to {t}",
+    for n, words in enumerate(["produce {t} input", "replay in --speed max --to-topic {t}",
+                               "consume in -g {t} --to {t}",
                                "consume in -g {t} --exec true --dead-letter {t}", "produce t0 input --dead-letter {t}",
                                "replay in --speed max --to-topic t0 --dead-letter {t}"]):
         command = words.format(t=f"t{n}") + " -q"
