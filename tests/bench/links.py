@@ -44,7 +44,8 @@ FLOW_GAP = 0.01
 # spool's own defaults, so that both sides of a row have the same codec.
 DEFAULT_CODEC = "gzip"
 KCAT_PRODUCE = ["-P", "-Xcompression.level=1", "-Xenable.idempotence=true", "-Xpartitioner=murmur2_random"]
-EVERYDAY = [f"-Xcompression.type={DEFAULT_CODEC}", "-Xlinger.ms=5", "-Xbatch.size=200000", "-Xenable.idempotence=true",
+# Without compression.type: a gzip that is named uses zlib, and the default ISA-L.
+EVERYDAY = ["-Xlinger.ms=5", "-Xbatch.size=200000", "-Xenable.idempotence=true",
             "-Xretries=10", "-Xacks=all", "-Xfetch.max.bytes=52428800"]
 
 
