@@ -363,7 +363,8 @@ Result<std::int32_t> ResumeFile::add_source(const TopicPartition& at, const std:
     return fail(
         Errc::kConflict,
         fmt::format("'{}' was saved for a different topic named '{}'", options.path, at.topic),
-        {"check the directory or cluster; a topic that was created again needs a file of its own"});
+        {"check the directory or cluster; a topic that was created again needs a file of its own",
+         "a run with a new file copies every record, also those that the target already has"});
   }
   known->at = at;
   known->id = id;
