@@ -50,6 +50,7 @@ void JobMirror::remove_predecessors(const ResumeState& state) {
 void JobMirror::replace(const ResumeState& state, std::string_view text) {
   const std::string path = name_.path(env_);
   header_ = header_for(state);
+  name_is_synced_ = false;
   bytes_ = std::ssize(header_) + std::ssize(text);
   const auto replaced = [&]() -> Result<void> {
     TRY_ASSIGN(file_, env_.fs.open(path + kTempSuffix, OpenMode::kReplace, env_.file_mode));
@@ -76,6 +77,15 @@ void JobMirror::append(std::string_view update) {
   if (appended) return;
   file_.reset();
   give_up(name_.path(env_), appended.error());
+}
+
+void JobMirror::sync() {
+  if (!file_) return;
+  auto synced = file_->sync();
+  if (synced && !std::exchange(name_is_synced_, true)) synced = env_.fs.sync_dir(env_.root);
+  if (synced) return;
+  file_.reset();
+  give_up(name_.path(env_), synced.error());
 }
 
 void JobMirror::share_results(Fs& fs, const std::string& path) {

@@ -2,7 +2,7 @@
 /// Repeats a resume file and its sealed results in the target's directory, for backups.
 ///
 /// Each change is repeated before the job acts on it. So at any moment, the logs and the mirror are
-/// what a kill could have left, and a run can continue from a snapshot of them. Nothing is synced,
+/// what a kill could have left, and a run can continue from a snapshot of them. Little is synced,
 /// because each start writes the mirror anew. A failure does not stop the job: it is reported, and
 /// removes the copy that would be out of date.
 
@@ -28,6 +28,9 @@ class JobMirror {
   /// False if the header is out of date, or the mirror was removed.
   [[nodiscard]] bool can_append(const ResumeState& state);
   void append(std::string_view update);
+  /// Before a transaction commits. Its batches do not name their source, so a run from an older
+  /// checkpoint, as a power cut may leave it, would store them again.
+  void sync();
 
   /// After results were sealed in this file, which must never be written to again.
   void share_results(Fs& fs, const std::string& path);
@@ -45,6 +48,7 @@ class JobMirror {
   std::unique_ptr<File> file_;  ///< null after a failure, until the next replacement
   std::string header_;
   std::int64_t bytes_ = 0;
+  bool name_is_synced_ = false;
   std::atomic<bool> reported_ = false;
 };
 

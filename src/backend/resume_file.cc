@@ -245,7 +245,9 @@ Result<void> ResumeFile::prepare(const InputProgress& input, std::int64_t produc
   check_follows(input);
   state_.pending = ResumePoint{input, target_};
   set_producer(producer_id, epoch);
-  return flush();
+  TRY(flush());
+  if (mirror_) mirror_->sync();
+  return {};
 }
 
 void ResumeFile::promote_pending() {
