@@ -149,6 +149,8 @@ Result<bool> needs_offer(Store& store, ResumeFile& file, const JobOffer& offer) 
     if (lost_commit) return true;
     if (has_record_beyond(own.pending->target, offer.file.ends)) return false;
   }
+  // Sealed results may stem from records that a restored source no longer has.
+  if (own.kind == ResumeKind::kReplay && file.fs().stat(file.results_path())) return true;
   return !descends_from(own, offer);
 }
 
