@@ -259,8 +259,10 @@ Result<Replayer::Flow> Replayer::handle(ReplaySource& source) {
     return source.target->stored_ahead(source.number, partition) >= record.offset;
   };
   if (selected != nullptr && file_ != nullptr && program_ == nullptr && is_stored()) {
+    const std::int64_t letters = account().totals().dead_lettered;
     TRY(emit(source, record, partition));
-    if (is_stored()) {  // it was only compared, and not resent for being different
+    // It was only compared, and neither refused nor resent for being different.
+    if (is_stored() && account().totals().dead_lettered == letters) {
       account().write(-1);
       account().give_back(1);
     }
