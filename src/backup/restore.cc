@@ -43,6 +43,7 @@ bool has_topic(const std::vector<TopicInfo>& topics, std::string_view name) {
 Result<void> remove_stale_staging(const LogEnv& env) {
   const std::string folder = join_path(env.root, kStagingFolder);
   if (!env.fs.stat(folder)) return {};
+  TRY(env.fs.sync_dir(env.root));  // it may have died before it synced the catalogue
   TRY_ASSIGN(const auto lock, env.locks.try_byte("backup"));
   return lock ? remove_recursively(env.fs, folder) : Result<void>();
 }
