@@ -191,7 +191,7 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
   spool_compile_as(backend_cold spool_writer_sim)
   spool_fewer_checks(spool_writer_sim)
   target_link_libraries(spool_writer_sim PRIVATE spool_cmd spool_flags fmt::fmt)
-  foreach(call access fcntl fdatasync open opendir pread readdir renameat2 statx unlink)
+  foreach(call access fcntl fdatasync link open opendir pread readdir renameat2 statx syncfs unlink)
     target_link_options(spool_writer_sim PRIVATE LINKER:--wrap=${call})
   endforeach()
   set(spool_schedules 2000)
@@ -209,6 +209,14 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
   foreach(kind files sources targets refusals transactions)
     spool_test(sim.${kind} COMMAND $<TARGET_FILE:spool_writer_sim> --${kind} 1 ${spool_schedules}
       LABELS sim COST 30 TIMEOUT 600)
+  endforeach()
+  math(EXPR spool_backup_schedules "${spool_schedules} * 2 / 5")
+  spool_test(sim.backups
+    COMMAND $<TARGET_FILE:spool_writer_sim> --backups 1 ${spool_backup_schedules}
+    LABELS sim COST 10 TIMEOUT 600)
+  foreach(seed 1693 3284 6105)
+    spool_test(sim.backups_${seed} COMMAND $<TARGET_FILE:spool_writer_sim> --backups ${seed} 1
+      LABELS sim COST 1 TIMEOUT 60)
   endforeach()
   foreach(seed 1166 1750 2206)
     spool_test(sim.sources_${seed} COMMAND $<TARGET_FILE:spool_writer_sim> --sources ${seed} 1

@@ -5,6 +5,7 @@
 #include <cstring>
 #include <limits>
 #include <set>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -192,8 +193,10 @@ Result<void> MemDisk::enter(Call call, const std::string& path) {
   if (dead_) return refuse(EIO, "reach", path);
   if (changes_something(call)) {
     if (on_change) on_change();
+    const int failure = std::exchange(change_errno_, 0);
     if (++changes_ == die_at_) die();
     if (dead_) return refuse(EIO, "reach", path);
+    if (failure != 0) return refuse(failure, call_name(call), path);
   }
   ++calls_.at(static_cast<std::size_t>(call));
   if (!due(call)) return {};
@@ -296,15 +299,33 @@ Result<void> MemDisk::make_dir(const std::string& path, std::uint32_t mode) {
   return {};
 }
 
-/// Within one folder only, as all of ours are.
+/// A move to another folder is on the medium at once, which keeps it atomic.
 Result<void> MemDisk::rename(const std::string& from, const std::string& to) {
   TRY(enter(Call::kRename, to));
   const auto source = find(from);
   const auto target = find(to);
   if (!source || source->node == 0 || !target) return refuse(ENOENT, "rename", from);
-  if (source->dir != target->dir) return refuse(EXDEV, "rename", from);
+  if (source->node == target->node) return {};  // both links stay, as POSIX has it
   if (target->node != 0 && nodes_[target->node].is_dir) return refuse(ENOTEMPTY, "rename", from);
-  change_names(source->dir, {{source->name, 0}, {target->name, source->node}});
+  if (source->dir == target->dir) {
+    change_names(source->dir, {{source->name, 0}, {target->name, source->node}});
+    return {};
+  }
+  change_names(source->dir, {{source->name, 0}});
+  change_names(target->dir, {{target->name, source->node}});
+  folder_to_medium(source->dir);
+  folder_to_medium(target->dir);
+  return {};
+}
+
+Result<void> MemDisk::link(const std::string& from, const std::string& to) {
+  TRY(enter(Call::kCreate, to));
+  const auto source = find(from);
+  const auto target = find(to);
+  if (!source || source->node == 0 || !target) return refuse(ENOENT, "link", from);
+  if (target->node != 0) return refuse(EEXIST, "link", from);
+  if (!has_links) return refuse(EXDEV, "link", from);
+  change_names(target->dir, {{target->name, source->node}});
   return {};
 }
 
@@ -326,24 +347,37 @@ Result<void> MemDisk::remove_dir(const std::string& path) {
   return {};
 }
 
-/// With one journal all that came before the folder's last change is on the medium too.
 Result<void> MemDisk::sync_dir(const std::string& path) {
   TRY(enter(Call::kSyncDir, path));
   const auto place = find(path);
   if (!place || place->node == 0) return refuse(ENOENT, "sync", path);
+  folder_to_medium(place->node);
+  return {};
+}
+
+Result<void> MemDisk::sync_all() {
+  TRY(enter(Call::kSync, "/"));
+  for (const NameChange& change : std::exchange(journal_, {}))
+    names_to_medium(change);
+  for (auto& [id, node] : nodes_)
+    to_medium(node);
+  return {};
+}
+
+/// With one journal all that came before the folder's last change is on the medium too.
+void MemDisk::folder_to_medium(NodeId dir) {
   std::vector<NameChange> rest;
   std::size_t last = 0;
   for (std::size_t i = 0; i < journal_.size(); ++i)
-    if (journal_[i].dir == place->node) last = i + 1;
+    if (journal_[i].dir == dir) last = i + 1;
   for (std::size_t i = 0; i < journal_.size(); ++i) {
-    if (one_journal_ ? i < last : journal_[i].dir == place->node) {
+    if (one_journal_ ? i < last : journal_[i].dir == dir) {
       names_to_medium(journal_[i]);
     } else {
       rest.push_back(std::move(journal_[i]));
     }
   }
   journal_ = std::move(rest);
-  return {};
 }
 
 Result<FsKind> MemDisk::kind(const std::string&) {

@@ -69,6 +69,8 @@ class MemDisk final : public Fs {
   void die_at(std::int64_t nth);
   /// The same from now on, or from within on_change for the call that is under way.
   void die() { dead_ = true; }
+  /// From within on_change: the call that is under way fails.
+  void fail_change(int sys_errno) { change_errno_ = sys_errno; }
   /// Called before each call that changes something.
   std::function<void()> on_change;
   [[nodiscard]] bool dead() const { return dead_; }
@@ -97,11 +99,16 @@ class MemDisk final : public Fs {
   Result<std::vector<DirEntry>> list(const std::string& path) override;
   Result<void> make_dir(const std::string& path, std::uint32_t mode) override;
   Result<void> rename(const std::string& from, const std::string& to) override;
+  Result<void> link(const std::string& from, const std::string& to) override;
   Result<void> unlink(const std::string& path) override;
   Result<void> remove_dir(const std::string& path) override;
   Result<void> sync_dir(const std::string& path) override;
   Result<FsKind> kind(const std::string& path) override;
   Result<std::string> boot_id() override;
+  /// As syncfs(2).
+  [[nodiscard]] Result<void> sync_all();
+
+  bool has_links = true;  ///< else link() fails, as between file systems
 
  private:
   friend class MemFile;
@@ -146,6 +153,7 @@ class MemDisk final : public Fs {
   [[nodiscard]] std::optional<Place> find(const std::string& path) const;
   void change_names(NodeId dir, std::vector<std::pair<std::string, NodeId>> names);
   void names_to_medium(const NameChange& change);
+  void folder_to_medium(NodeId dir);
   void to_medium(Node& node) const;
   [[nodiscard]] std::string survivor(const Node& node, std::mt19937_64& random) const;
   void drop_unreachable();
@@ -166,6 +174,7 @@ class MemDisk final : public Fs {
   std::int64_t fired_ = 0;
   std::int64_t changes_ = 0;
   std::int64_t die_at_ = 0;
+  int change_errno_ = 0;
   bool dead_ = false;
   bool sync_failed_ = false;
 };

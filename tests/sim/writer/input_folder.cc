@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <unistd.h>
 
+#include "backups.h"
 #include "base/check.h"
 
 namespace spool::sim {
@@ -164,6 +165,12 @@ extern "C" {
 int __real_statx(int fd, const char* path, int flags, unsigned mask, struct statx* out);
 int __wrap_statx(int fd, const char* path, int flags, unsigned mask, struct statx* out) {
   let_others_act();
+  // A backup notes the identity of its source.
+  if (auto* const disk = spool::sim::Backups::disk_in_use(); disk != nullptr && disk->stat(path)) {
+    *out = {};
+    out->stx_ino = disk->stat(path)->inode;
+    return 0;
+  }
   if (__real_statx(fd, path, flags, mask, out) != 0) return -1;
   if (const InputFolder::File* const file = simulated_file(fd, path)) {
     out->stx_mask |= STATX_BTIME;

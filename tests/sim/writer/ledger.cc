@@ -38,6 +38,11 @@ void Ledger::keep_only(int stream, std::span<const Record> records) {
     if (entries_[i].stream == stream && !kept.contains(i)) entries_[i].least = 0;
 }
 
+void Ledger::withdraw_from(std::size_t first) {
+  for (Entry& entry : std::span(entries_).subspan(first))
+    entry.least = entry.most = 0;
+}
+
 void Ledger::expect_report(std::span<const Record> records) {
   for (const Record& record : records) {
     Entry& entry = entries_[index_of(record)];

@@ -30,6 +30,8 @@ class Ledger {
 
   /// The stream has lost all its other records, perhaps before they were copied.
   void keep_only(int stream, std::span<const Record> records);
+  /// A restore has taken the records from that index on from both the source and the target.
+  void withdraw_from(std::size_t first);
   /// Retention has deleted these records. A job that had begun to copy their stream must report
   /// those that it has not copied.
   void expect_report(std::span<const Record> records);

@@ -5,7 +5,7 @@
 ///     spool_writer_sim --trace SEED            what happens in one schedule
 ///
 /// With --workers, --memories or --files first, the schedules are those of the header of that name.
-/// schedule.h describes those of --sources, --targets, --refusals and --transactions.
+/// schedule.h describes those of --sources, --targets, --refusals, --transactions and --backups.
 
 #include <charconv>
 #include <chrono>
@@ -73,6 +73,7 @@ int main(int argc, char** argv) {
                    : kind == "--targets"      ? run_targets
                    : kind == "--refusals"     ? run_refusals
                    : kind == "--transactions" ? run_transactions
+                   : kind == "--backups"      ? run_backups
                                               : run_schedule;
   argc -= run != run_schedule ? 1 : 0;
   argv += run != run_schedule ? 1 : 0;
@@ -89,6 +90,7 @@ int main(int argc, char** argv) {
   std::signal(SIGSEGV, on_crash);
 
   std::map<std::pair<std::string, std::string>, int> endings;
+  std::map<std::string, int> reached;
   int broken = 0;
   std::uint64_t seed = first;
   std::uint64_t digest = 0;
@@ -101,6 +103,8 @@ int main(int argc, char** argv) {
     if (!trace && seed % kRepeatEvery == 0 && run(seed, false, folder).digest != outcome.digest)
       outcome.broken = "the schedule does not repeat";
     ++endings[{outcome.job, outcome.ending}];
+    for (const auto& [situation, times] : outcome.reached)
+      reached[situation] += times;
     digest ^= outcome.digest;
     if (outcome.broken.empty()) continue;
     fmt::print("seed {}: {}\n", seed, outcome.broken);
@@ -109,6 +113,8 @@ int main(int argc, char** argv) {
   std::filesystem::remove_all(folder);
   for (const auto& [ending, times] : endings)
     fmt::print("{:7} {}: {}\n", times, ending.first, ending.second);
+  for (const auto& [situation, times] : reached)
+    fmt::print("{:7} {}\n", times, situation);
   const std::chrono::duration<double> took = std::chrono::steady_clock::now() - began;
   fmt::print("{} schedules from seed {} on: {} broken, digest {:016x}, {:.1f} s\n", seed - first,
              first, broken, digest, took.count());

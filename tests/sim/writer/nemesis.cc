@@ -69,6 +69,7 @@ World::Fate Nemesis::arm(std::int64_t ms) {
   World::Fate fate;
   if (wants(kKill, 75) || wants(kPowerCut, 50)) fate.kill_at = some_step();
   if (wants(kStall, 50)) fate.stall_at = some_step();
+  if (wants(kDiskError, 50)) fate.fail_at = some_step();
   return fate;
 }
 

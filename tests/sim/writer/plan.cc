@@ -42,6 +42,9 @@ Faults draw_faults(World& world, const Plan& plan, Focus focus) {
     case Focus::kRefusal:
       if (plan.cluster) maybe(25, {kLose, kMove, kWriteOnly, kRefuse});
       break;
+    case Focus::kBackup:
+      maybe(25, {kStall, kDiskError});
+      break;
     case Focus::kTransaction:
       maybe(40, {kLose, kDelay, kRepeat, kMove});
       maybe(15, {kStall, kOutage, kFreeze, kFence, kRefuse});
@@ -64,13 +67,17 @@ Faults draw_faults(World& world, const Plan& plan, Focus focus) {
 }  // namespace
 
 std::string_view name_of(Fault fault) {
-  constexpr auto kNames = std::to_array<std::string_view>(
-      {"kill",           "power-cut",       "stall",       "lose",           "delay",
-       "repeat",         "outage",          "freeze",      "refuse",         "move",
-       "expire",         "fence",           "write-only",  "other-writer",   "trim-target",
-       "compact-target", "truncate-target", "trim-source", "compact-source", "truncate-source",
-       "replace-file",   "restore-state",   "empty-reply", "throttle",       "grow-source",
-       "grow-target",    "lose-uncommitted"});
+  constexpr auto kNames =
+      std::to_array<std::string_view>({"kill",           "power-cut",       "stall",
+                                       "lose",           "delay",           "repeat",
+                                       "outage",         "freeze",          "refuse",
+                                       "move",           "expire",          "fence",
+                                       "write-only",     "other-writer",    "trim-target",
+                                       "compact-target", "truncate-target", "trim-source",
+                                       "compact-source", "truncate-source", "replace-file",
+                                       "restore-state",  "empty-reply",     "throttle",
+                                       "grow-source",    "grow-target",     "lose-uncommitted",
+                                       "disk-error"});
   return kNames.at(static_cast<std::size_t>(fault));
 }
 
@@ -89,8 +96,9 @@ Plan Plan::draw(World& world, Focus focus) {
                                                       : Job::kReplay;
   out.resumes = focus != Focus::kTransaction;
   if (!out.resumes) out.job = Job::kProduce;
-  out.cluster =
-      out.job != Job::kConsume && (!out.resumes || world.chance(focus == Focus::kTarget ? 80 : 60));
+  out.backs_up = focus == Focus::kBackup;
+  out.cluster = !out.backs_up && out.job != Job::kConsume &&
+                (!out.resumes || world.chance(focus == Focus::kTarget ? 80 : 60));
   if (out.job == Job::kReplay && (out.source_cluster || world.chance(50)))
     out.target_dir = kRoot + "/target";
   out.streams = world.pick(1, 3);
@@ -117,6 +125,11 @@ Plan Plan::draw(World& world, Focus focus) {
     if (out.program == Program::kNone)
       out.program = world.chance(30) ? Program::kBatches : Program::kPipe;
     return out;
+  }
+  if (out.backs_up) {
+    out.refuses_results = world.chance(30);
+    out.trickle = false;
+    if (out.program == Program::kNone && world.chance(30)) out.program = Program::kPipe;
   }
   out.in_place = out.source_cluster && out.cluster && world.chance(30);
   out.transactional = out.job == Job::kProduce && (!out.resumes || world.chance(30));

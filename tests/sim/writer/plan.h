@@ -20,6 +20,7 @@ enum class Focus : std::uint8_t {
   kTarget,       ///< its leaders and its partitions change, but it loses nothing that was committed
   kTransaction,  ///< the one transaction of a produce without a resume file
   kRefusal,      ///< the target refuses the long results of a program
+  kBackup,       ///< the target's directory is backed up, lost and restored
 };
 
 enum class Fault : std::uint8_t {
@@ -52,6 +53,7 @@ enum class Fault : std::uint8_t {
   /// An unclean election takes acknowledged records of the open transaction, at a time when the
   /// producer has yet to look at the partition. Other writers then fill the log again.
   kLoseUncommitted,
+  kDiskError,  ///< one call that changes the disk fails
 };
 [[nodiscard]] std::string_view name_of(Fault fault);
 
@@ -94,6 +96,7 @@ struct Plan {
   bool short_timeout = false;  ///< of transactions, too short to count the commits
   bool transactional = false;  ///< produce --transaction
   bool resumes = true;
+  bool backs_up = false;
   bool refuses_results = false;  ///< those with kPadding; a directory only from some run on
   bool tuned = false;            ///< with everyday client properties
   Faults faults;

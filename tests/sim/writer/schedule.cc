@@ -2,6 +2,7 @@
 
 #include <fmt/ranges.h>
 
+#include "backups.h"
 #include "directory_topic.h"
 #include "nemesis.h"
 #include "worker.h"
@@ -19,6 +20,8 @@ constexpr std::int64_t kBusyMs = 4 * kSecond;
 constexpr std::int64_t kCatchUpMs = 2000 * kSecond;
 /// Longer than metadata.max.age.ms, an election and an idle command's longest sleep together.
 constexpr std::int64_t kRefreshMs = 90 * kSecond;
+/// Of the batches of a target that refuses long records.
+constexpr int kLimitBytes = 300;
 
 bool mentions(const std::string& said, std::string_view text) {
   return said.find(text) != std::string::npos;
@@ -47,6 +50,8 @@ class Schedule {
   void run_until_done();
   std::string run_transaction();
   std::string run_with_refusals();
+  void restore_backup();
+  std::string run_with_backups();
   void judge_messages(const std::string& said);
   void judge_conflict(const std::string& said);
   [[nodiscard]] bool conflict_is_justified() const;
@@ -61,6 +66,8 @@ class Schedule {
   Topic* target_ = nullptr;
   std::unique_ptr<Source> source_;
   std::optional<Nemesis> nemesis_;
+  std::optional<Backups> backups_;
+  bool may_stop_ = false;         ///< with status 4, after a restore
   int runs_ = 0;                  ///< events of an earlier one are void
   bool caught_up_ = false;        ///< the follower was stopped with everything copied
   std::set<std::string> advice_;  ///< the options for the next run
@@ -222,8 +229,11 @@ bool Schedule::run_command(bool follow, bool faulty) {
   const std::int64_t stored_before = stored();
   const int withheld = cluster_ ? cluster_->withheld : 0;
   const bool alone = std::exchange(settled_, false);
-  const World::Exit exit =
-      world_.run(faulty ? nemesis_->arm(busy_ms) : World::Fate(), [&] { return execute(words); });
+  const int accidents = world_.disk_accidents();
+  World::Fate fate = faulty ? nemesis_->arm(busy_ms) : World::Fate();
+  if (backups_ && faulty) backups_->arm(fate);
+  const World::Exit exit = world_.run(fate, [&] { return execute(words); });
+  if (backups_) backups_->note_exit(exit);
   ++runs_;
   nemesis_->disarm();
 
@@ -243,6 +253,8 @@ bool Schedule::run_command(bool follow, bool faulty) {
     settled_ = true;
     return true;
   }
+  if (exit.status == status::kFailure && world_.disk_accidents() > accidents) return false;
+  if (exit.status == status::kConflict && may_stop_) return false;
   if (exit.status == status::kBadInput && plan_.refuses_results && past_refusals_.empty())
     return false;
   const bool gave_up =
@@ -331,7 +343,6 @@ std::string Schedule::run_transaction() {
 }
 
 std::string Schedule::run_with_refusals() {
-  constexpr int kLimitBytes = 300;
   std::optional<DirectoryTopic> dead;  // the simulated cluster has no topic for them
   if (plan_.job == Job::kReplay || (!plan_.cluster && world_.chance(60)))
     dead.emplace(world_, kSourceDir, kDeadTopic, 1, false);
@@ -356,7 +367,62 @@ std::string Schedule::run_with_refusals() {
   return "exactly once, with " + past_refusals_.front();
 }
 
+void Schedule::restore_backup() {
+  using enum Backups::Promise;
+  settled_ = false;
+  // An earlier loss may have taken the resume file, and then nothing could stop the job.
+  const bool has_state = !world_.disk.content(kStateFile).value_or("").empty();
+  if (has_state && backups_->has(kExactOrStop) && world_.chance(50)) {
+    backups_->lose_and_restore(kExactOrStop);
+    may_stop_ = true;
+    const bool exact = run_command(false, false);
+    may_stop_ = false;
+    world_.reach(exact ? "backup without the promise: exact"
+                       : "backup without the promise: status 4, so another is restored");
+    if (exact) return;
+  }
+  backups_->lose_and_restore(kExact);
+}
+
+std::string Schedule::run_with_backups() {
+  backups_.emplace(world_, plan_, ledger_);
+  std::optional<DirectoryTopic> dead;
+  if (plan_.refuses_results) {
+    dead.emplace(world_, kSourceDir, kDeadTopic, 1, false);
+    directory_->limit_batches(kLimitBytes);
+    past_refusals_ = {"--dead-letter", kDeadTopic};
+  }
+  const auto run_round = [&](bool faulty) {
+    grow_all();
+    const bool done = run_command(faulty && world_.chance(plan_.follow_percent), faulty);
+    if (faulty) nemesis_->strike_between_runs();
+    if (!faulty || world_.chance(25))
+      backups_->take(done && !caught_up_ ? "after a complete run" : "after an interrupted run");
+  };
+  for (int restores = world_.pick(1, 3); restores > 0; --restores) {
+    for (int rounds = world_.pick(runs_ == 0 ? 1 : 0, 2); rounds > 0; --rounds)
+      run_round(true);
+    while (!backups_->has(Backups::Promise::kExact)) {
+      run_round(false);
+      run_round(true);
+    }
+    restore_backup();
+    nemesis_->strike_between_runs();
+    if (world_.chance(15)) backups_->take("after a restore");
+    // A later restore would hide what this one has lost or repeated.
+    if (world_.chance(60)) run_round(true);
+    if (world_.chance(60)) run_until_done();
+  }
+  world_.trace("the faults stop");
+  if (!run_command(false, false)) throw Broken{"the last run has failed"};
+  if (dead) ledger_.check_dead_letters(*target_, *dead);
+  for (const Fault fault : world_.injected)
+    world_.reach(fmt::format("schedule with: {}", name_of(fault)));
+  return dead ? "exactly once, with --dead-letter" : "exactly once";
+}
+
 std::string Schedule::run() {
+  if (plan_.backs_up) return run_with_backups();
   if (plan_.refuses_results) return run_with_refusals();
   if (!plan_.resumes) return run_transaction();
   for (int rounds = world_.pick(1, 3); rounds > 0; --rounds) {
@@ -402,6 +468,7 @@ Outcome run_focused(Focus focus, std::uint64_t seed, bool trace, const std::stri
     out.broken = fmt::format("{}, after{}: {}", out.job, world.injected.text(), broken.what);
   }
   out.digest = world.digest();
+  out.reached = world.reached;
   return out;
 }
 
@@ -425,6 +492,10 @@ Outcome run_refusals(std::uint64_t seed, bool trace, const std::string& folder) 
 
 Outcome run_transactions(std::uint64_t seed, bool trace, const std::string& folder) {
   return run_focused(Focus::kTransaction, seed, trace, folder);
+}
+
+Outcome run_backups(std::uint64_t seed, bool trace, const std::string& folder) {
+  return run_focused(Focus::kBackup, seed, trace, folder);
 }
 
 }  // namespace spool::sim

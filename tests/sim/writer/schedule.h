@@ -3,6 +3,7 @@
 /// runs it without faults in the end.
 
 #include <cstdint>
+#include <map>
 #include <string>
 
 namespace spool::sim {
@@ -12,6 +13,7 @@ struct Outcome {
   std::string ending;  ///< such as "exactly once"
   std::string broken;  ///< empty unless a promise was
   std::uint64_t digest = 0;
+  std::map<std::string, int> reached;  ///< how often, by situation
 };
 
 /// `folder` is a real one, for input files.
@@ -28,5 +30,8 @@ struct Outcome {
 [[nodiscard]] Outcome run_refusals(std::uint64_t seed, bool trace, const std::string& folder);
 /// One `produce --transaction -b`. It stores all or nothing, and says nothing else.
 [[nodiscard]] Outcome run_transactions(std::uint64_t seed, bool trace, const std::string& folder);
+/// Into a directory that is backed up at any step, loses the job's topics or its disk, and is
+/// restored. Each record is stored once, without an option.
+[[nodiscard]] Outcome run_backups(std::uint64_t seed, bool trace, const std::string& folder);
 
 }  // namespace spool::sim

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -37,7 +38,7 @@ World::World(std::uint64_t seed, bool trace)
     : disk(seed), random_(seed), trace_(trace), step_ms_(chance(70) ? 1 : 40) {
   simulate_time(this);
   disk.on_change = [this] {
-    if (process_ == Process::kAlive && !in_event_) (void)step();
+    if (process_ == Process::kAlive && !in_event_) before_disk_change();
   };
 }
 
@@ -84,16 +85,20 @@ void World::pass(std::int64_t ms, const std::function<bool()>& done) {
     const auto event = events_.extract(events_.begin());
     ms_ = std::max(ms_, event.key());
     idle_waits_ = 0;
-    in_event_ = true;
-    try {
-      event.mapped()();
-    } catch (const Broken& broken) {
-      if (process_ == Process::kNone) throw;
-      broken_ = broken;
-      kill();
-    }
-    in_event_ = false;
+    run_event(event.mapped());
   }
+}
+
+void World::run_event(const std::function<void()>& event) {
+  in_event_ = true;
+  try {
+    event();
+  } catch (const Broken& broken) {
+    if (process_ == Process::kNone) throw;
+    broken_ = broken;
+    kill();
+  }
+  in_event_ = false;
 }
 
 World::Exit World::run(const Fate& fate, const std::function<int()>& command) {
@@ -127,9 +132,18 @@ bool World::step() {
     inject(Fault::kStall);
     ms_ += pick(55 * kSecond, 90 * kSecond);
   }
+  if (fate_.events.contains(steps_)) run_event(fate_.events.at(steps_));
   if (steps_ == kStepsMax) broken_ = Broken{"the command does not end"};
   if (steps_ == fate_.kill_at || broken_) kill();
   return !dead();
+}
+
+void World::before_disk_change() {
+  if (!step() || fate_.fail_at == 0 || steps_ < fate_.fail_at) return;
+  fate_.fail_at = 0;
+  inject(Fault::kDiskError, fmt::format("at step {}", steps_));
+  ++disk_accidents_;
+  disk.fail_change(chance(50) ? EIO : ENOSPC);
 }
 
 void World::kill() {
@@ -142,9 +156,15 @@ void World::kill() {
 
 void World::cut_power() {
   inject(Fault::kPowerCut);
+  ++disk_accidents_;
   // A generator of its own, because the sizes of files, which hold random ids, decide its use.
   std::mt19937_64 random(random_());
   disk.lose_power(random);
+}
+
+void World::reach(const std::string& situation) {
+  ++reached[situation];
+  trace("{}", situation);
 }
 
 void World::inject(Fault fault, std::string_view detail) {

@@ -58,6 +58,8 @@ class World final : public SimulatedTime {
   struct Fate {
     int kill_at = 0;
     int stall_at = 0;
+    int fail_at = 0;  ///< the first change of the disk from then on fails
+    std::map<int, std::function<void()>> events = {};  ///< these may find any lock held
   };
   struct Exit {
     int status = 0;
@@ -78,7 +80,10 @@ class World final : public SimulatedTime {
     return said_;
   }
   void cut_power();
+  /// The power cuts and disk errors so far.
+  [[nodiscard]] int disk_accidents() const { return disk_accidents_; }
 
+  void reach(const std::string& situation);
   void inject(Fault fault, std::string_view detail = {});
   template <class... T>
   void trace(fmt::format_string<T...> text, T&&... values) {
@@ -90,11 +95,14 @@ class World final : public SimulatedTime {
 
   test::MemDisk disk;
   Faults injected;
+  std::map<std::string, int> reached;
   /// A program has done some work, so the command that waits for it does not oversleep.
   void note_progress() { idle_waits_ = 0; }
 
  private:
   enum class Process : std::uint8_t { kNone, kAlive, kDead };
+  void before_disk_change();
+  void run_event(const std::function<void()>& event);
   void print(const std::string& line);
   void read_stderr();
 
@@ -104,6 +112,7 @@ class World final : public SimulatedTime {
   std::int64_t ms_ = 0;
   std::multimap<std::int64_t, std::function<void()>> events_;
   bool in_event_ = false;
+  int disk_accidents_ = 0;
   std::optional<Broken> broken_;  ///< by an event, during a command
 
   Process process_ = Process::kNone;
