@@ -214,7 +214,7 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
   spool_test(sim.backups
     COMMAND $<TARGET_FILE:spool_writer_sim> --backups 1 ${spool_backup_schedules}
     LABELS sim COST 10 TIMEOUT 600)
-  foreach(seed 1693 3284 6105)
+  foreach(seed 1693 2273 3284 6105 10235)
     spool_test(sim.backups_${seed} COMMAND $<TARGET_FILE:spool_writer_sim> --backups ${seed} 1
       LABELS sim COST 1 TIMEOUT 60)
   endforeach()

@@ -11,7 +11,9 @@
 #include "log/appender.h"
 #include "log/check/file_kinds.h"
 #include "log/checkpoint.h"
+#include "log/cursor.h"
 #include "log/lookup.h"
+#include "log/recover.h"
 #include "store/log_dir.h"
 
 namespace spool::backup {
@@ -87,6 +89,28 @@ Result<SourcePartition> list_source_partition(Fs& fs, const std::string& dir) {
     }
   }
   return out;
+}
+
+/// Where the next writer's recovery will end the segment. Beyond the recovery point, a power cut
+/// can leave whole batches after a torn one. It can also bring back a state from before the first
+/// transaction, so this corrects `plain`.
+Result<WalkEnd> end_after_reboot(const LogEnv& env, const PartitionPlace& place, Offset base,
+                                 const PartitionState& state, bool& plain) {
+  constexpr std::size_t kReadBytes = std::size_t{64} << 10;
+  TRY_ASSIGN(std::shared_ptr<File> file, open_segment_log(env.fs, place.dir, base));
+  const std::int64_t from = base < state.checkpoint
+                                ? position_for(env.fs, place.dir, base, *file, state.checkpoint - 1)
+                                : 0;
+  plain = plain && base <= state.checkpoint;
+  const auto on_batch = [&](std::int64_t /*position*/, const BatchView& batch) {
+    plain = plain && !batch.header.transactional();
+    return env.go_on();
+  };
+  BatchReader reader(std::move(file), from, kReadBytes);
+  return walk_segment(
+      reader, from == 0 ? std::optional(base) : std::nullopt, base,
+      {.dense = place.dense, .rot_below = state.trusted_point(), .still_dense = place.still_dense},
+      on_batch, {});
 }
 
 class Observer {
@@ -193,7 +217,12 @@ Result<void> Observer::find_end(const PartitionPlace& place, const FileStat& fol
     now.stable_file = read_file(env_.fs, join_path(place.dir, kStableFile)).value_or("");
   if (now.segments.empty()) return {};
   auto& [base, active] = *now.segments.rbegin();
-  TRY_ASSIGN(const WalkEnd end, end_of_segment(env_, place, base, now.recovery_point));
+  TRY_ASSIGN(const std::string boot, env_.fs.boot_id());
+  const bool rebooted = place.ours && may_end_at_damage(env_, place, state, boot, folder);
+  TRY_ASSIGN(const WalkEnd end,
+             rebooted
+                 ? end_after_reboot(env_, place, base, state.value_or(PartitionState()), now.plain)
+                 : end_of_segment(env_, place, base, now.recovery_point));
   now.end = end.next_offset;
   if (now.end >= now.recovery_point) active.bytes = end.size;
   return {};

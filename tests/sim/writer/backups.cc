@@ -84,15 +84,6 @@ void Backups::take(const std::string& when) {
   const backup::Report report =
       run_backup(world_, plan_.target_dir, dir,
                  continues ? backup::OnLoss::kKeepCopy : backup::OnLoss::kFollowSource);
-  // A known fault: until a writer recovers the log, a backup takes its torn tail for damage.
-  if (!promised && world_.injected.contains(Fault::kPowerCut) && !report.problems.empty() &&
-      report.problems[0].code == Errc::kCorrupt) {
-    world_.reach("backup: reports damage after a power cut, and is discarded");
-    must(remove_recursively(world_.disk, dir));
-    must(world_.disk.sync_dir(kRoot));
-    backups_.erase(dir);
-    return;
-  }
   if (!report.problems.empty()) throw Broken{"the backup says: " + report.problems[0].message()};
   world_.reach(earlier == backups_.end() ? "backup: full" : "backup: incremental");
   backups_[dir] = {promised ? Promise::kExact : Promise::kExactOrStop,
