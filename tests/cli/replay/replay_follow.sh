@@ -112,7 +112,7 @@ echo new | spool produce kept
 echo 1 | spool produce kept-too
 run spool replay --include 'kept.*' --verbatim --to-dir backup
 expect_status 4
-expect_err_has 'created again'
+expect_err_has 'a new directory'
 has 1 kept-too -d backup || fail 'the other topic was not copied'
 
 # A file of another target is refused before anything is created.

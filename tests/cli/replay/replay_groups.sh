@@ -45,7 +45,8 @@ spool consume state "$here" -g whole >/dev/null
 place first state 0
 spool replay state "$here" --verbatim --to-dir backup --groups half,whole,first
 run spool replay state -d backup --speed max --to-bootstrap-server "$b" --groups half,whole --groups first
-expect_ok
+expect_status 0
+expect_err_has 'other offsets than in the backup'
 for name in half whole first; do agree "$name" state "$here" "$there"; done
 [ -n "$(unread_of half state "$there")" ] || fail 'the group was not half finished'
 

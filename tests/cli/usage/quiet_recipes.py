@@ -27,6 +27,7 @@ NEW_INPUT = {
         echo '{"user":"ana","count":1,"price":'$RUN'}' >>orders.jsonl""",
     "man/spool-pipelines.7.md": r"""
         printf 'ana:{"n":%s}\nbob:{"n":200}\n' $RUN | spool produce orders -K:""",
+    "man/spool-backup.7.md": "echo $RUN >>orders.log",
 }
 # For the blocks that read something else.
 OTHER_INPUT = {
@@ -34,6 +35,7 @@ OTHER_INPUT = {
     "spool consume large -g": """echo 'bob:{"n":200}' | spool produce large -K:""",
     "-g requeue": "echo 4 | spool produce jobs.dlq",
     "days.state": "echo 1$RUN | gzip >>day.gz",
+    "--to-dir copy ": "echo $RUN | spool produce events -b 127.0.0.1:9092",
     "mkdir drop": r"printf 'id,eur\n1%s,5\n' $RUN >drop/$RUN.csv",
 }
 NOT_REPEATABLE = {
@@ -44,23 +46,19 @@ NOT_REPEATABLE = {
     "--resume logs.state": "is a service",
     "systemctl enable": "installs services",
     "psql -c": "needs PostgreSQL; the same job is run with SQLite",
+    "restore.log": "follows an accident",
+    "restic -r": "only archives the backup",
     "duckdb -c": "is an interactive query",
 }
-# Blocks without prompts, which get a broker for their directory.
-CLUSTER_SCRIPTS = ["--to-dir cluster-copy"]
 ONLY_ONCE = {
     "spool produce days day ": "its file is then compressed",
-    "spool topics restore ": "follows an accident",
 }
 # Commands with a bad record, and the lines that they may print.
 MAY_PRINT = {
     "test $n -ne 4": r"jobs-0|jobs\.dlq",
 }
-SERVE = """spool serve --listen 127.0.0.1:9092 --print-address >address & echo $! >broker.pid
-until test -s address; do sleep 0.05; done"""
-STOP = "kill $(cat broker.pid)"
 
-unused = {*OTHER_INPUT, *NOT_REPEATABLE, *CLUSTER_SCRIPTS, *ONLY_ONCE, *MAY_PRINT}
+unused = {*OTHER_INPUT, *NOT_REPEATABLE, *ONLY_ONCE, *MAY_PRINT}
 
 
 def listed(table, text):
@@ -106,8 +104,6 @@ def kill_group(group):
 
 
 def commands_of(language, block):
-    if listed(CLUSTER_SCRIPTS, block):
-        return [SERVE, block, STOP]
     commands = re.findall(r"^\$ (.*\n(?:>.*\n)*)", block, re.M)
     assert language == "console" and commands, f"neither run nor listed as not repeatable:\n{block}"
     return [re.sub(r"\n> ?", "\n", command) for command in commands]
