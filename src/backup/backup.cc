@@ -311,6 +311,14 @@ Result<void> BackupUpdate::stage_topic(const TopicInfo& topic) {
     snapshot_.partitions.erase(source);  // the source can free its deleted segments
     next_.partitions[name] = std::move(staged.saved);
     report_.copied_bytes += staged.copied_bytes;
+    // A limit that cuts a segment moves the log start as a trim does, and those are not listed.
+    if (continues && staged.dropped.empty() &&
+        is_lowered(saved->second.config.retention_bytes(), topic.config.retention_bytes())) {
+      const auto before = view_partition(backup_.env(), backup_.place(saved->second, partition));
+      const auto now = view_partition(staging_->env(), place);
+      if (before && now && before->log_start < std::min(now->log_start, before->log_end))
+        staged.dropped.emplace_back(before->log_start, std::min(now->log_start, before->log_end));
+    }
     for (const auto& [from, to] : staged.dropped)
       dropped.push_back(fmt::format("{} to {} of {}", from.value(), to.value() - 1, name));
     if (!staged.dropped.empty() && staged.dropped.back().second > staged.over_size_below)

@@ -32,10 +32,11 @@ def already_expired():
 
 
 def lowered_size():
-    run(f"seq -f %0100g 40000 | spool produce t --config-topic segment.bytes=1048576 && {BACKUP}")
-    run("spool topics alter t -c retention.bytes=1MB")
-    run(f"{BACKUP} -q").hint("retention.bytes was lowered")
-    assert not run(BACKUP).err
+    for topic, segment_bytes in ("many", 1 << 20), ("one", 1 << 30):
+        run(f"seq -f %0100g 40000 | spool produce {topic} --config-topic segment.bytes={segment_bytes} && {BACKUP}")
+        run(f"spool topics alter {topic} -c retention.bytes=1MB")
+        run(f"{BACKUP} -q").hint("retention.bytes was lowered")
+        assert not run(BACKUP).err
 
 
 def expired_in_backup():
