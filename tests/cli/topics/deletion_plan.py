@@ -20,7 +20,9 @@ from serve import SPOOL, Server, equal, main
 
 HOUR = 3_600_000
 DAY = 24 * HOUR
-NOW = int(time.time() * 1000)
+# Compaction stores timestamps as varints relative to the clock. They grow by a byte at ages of 8 seconds,
+# 17 minutes and 37.3 hours, so no record may reach such an age between a dry run and its run.
+NOW = int(time.time() * 1000) - 2 * HOUR
 TRANSACTIONAL, CONTROL = 0x10, 0x20
 HEADER = struct.Struct(">qiibIhiqqqhii")
 Record = collections.namedtuple("Record", "offset time key tombstone")
