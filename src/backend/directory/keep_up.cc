@@ -22,6 +22,14 @@ bool rolls_first(const TopicInfo& topic, const CompactOptions& options) {
   return topic.ours && !options.when_due;
 }
 
+/// Each pass rewrites the log, so a run that the user asked for takes memory to save passes. The
+/// runs that producers start stay small: many partitions can have one at the same time.
+CompactRules rules_of_run(const TopicInfo& topic, const CompactOptions& options) {
+  CompactRules rules = compact_rules(topic);
+  if (!options.when_due) rules.map_bytes = std::size_t{128} << 20;
+  return rules;
+}
+
 /// Rolls an idle segment for its upload, and deletes local copies by local.retention.*.
 Result<void> expire_local_copies(const LogEnv& env, const PartitionPlace& place) {
   TRY_ASSIGN(const bool tiered, has_remote_tier(env, place));
@@ -43,7 +51,7 @@ Result<Compacted> apply_configs(const LogEnv& env, const TopicInfo& topic,
     TRY(tier::purge_deleted(env));
   }
   if (!topic.config.compacts()) return out;
-  TRY_ASSIGN(out, compact(env, place, compact_rules(topic), options));
+  TRY_ASSIGN(out, compact(env, place, rules_of_run(topic, options), options));
   if (topic.ours && (out.passes > 0 || !options.when_due))
     TRY(leave_upkeep_failure(env, place, {}));
   return out;
@@ -75,7 +83,8 @@ Result<Compacted> predict_upkeep(Store& store, const TopicInfo& topic, Partition
   if (observer.planned) TRY(observer.planned(plan));
   if (observer.applied) observer.applied(plan);
   if (!topic.config.compacts()) return Compacted();
-  return predict_compaction(store.env(), place, compact_rules(topic), options, plan.new_start);
+  return predict_compaction(store.env(), place, rules_of_run(topic, options), options,
+                            plan.new_start);
 }
 
 Result<Compacted> keep_up(Store& store, const TopicInfo& topic, PartitionId partition,

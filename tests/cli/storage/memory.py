@@ -98,7 +98,7 @@ def main():
             run("produce, a key each", ("produce", "keys", "-K:", "--config-topic",
                 "cleanup.policy=compact", "--config-topic", "segment.bytes=8388608"), env,
                 DEFAULT_MAX, stdin=f)
-        run("compact, more keys than fit", ("topics", "compact", "keys"), env, DEFAULT_MAX)
+        run("compact, a map for 800,000 keys", ("topics", "compact", "keys"), env, 40 * MIB)
         with open(target, "wb") as f:
             run("consume, compacted", ("consume", "keys", "-F", "%k\\n"), env, DEFAULT_MAX, stdout=f)
         with open(target, "rb") as f:

@@ -235,11 +235,11 @@ def test_through_a_broker(root):
 def test_more_keys_than_one_pass_holds(root):
     topic = Topic(root, "t")
     topic.topics("create", "-c", "cleanup.policy=compact", "-c", "delete.retention.ms=0")
-    keys = [*range(1000), *range(700_000), *range(500, 2500)]
+    keys = [*range(1000), *range(5_400_000), *range(500, 2500)]
     topic.spool("produce", "t", "-K:", "-Z", stdin="tombstone:\n" + "".join(f"{k}:v\n" for k in keys))
     assert "would delete 3000 records" in topic.topics("compact", "--dry-run").stderr
     assert "deleted 3000 records" in topic.topics("compact").stderr
-    equal(topic.spool("consume", "t").stdout.count("\n"), 700_001)
+    equal(topic.spool("consume", "t").stdout.count("\n"), 5_400_001)
 
 
 if __name__ == "__main__":
