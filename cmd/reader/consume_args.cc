@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "cli/context.h"
+#include "format/format_names.h"
 #include "format/pattern.h"
 #include "format/values.h"
 #include "reader/group_args.h"
@@ -112,6 +113,7 @@ Result<void> read_shape(const Args& args, ConsumeOptions& out) {
   TRY(exclusive(args, {"format", "json", "key-delimiter"}));
   TRY(exclusive(args, {"json", "null-marker"}));
   out.format = args.value("format");
+  if (out.format) advise_of_header_names(*out.format, console());
   out.json = args.has("json");
   out.embed_json = args.has("embed-json");
   if (out.embed_json && !out.json) return fail(Errc::kUsage, "--embed-json requires -J");
@@ -124,6 +126,7 @@ Result<void> read_shape(const Args& args, ConsumeOptions& out) {
   }
   TRY(exclusive(args, {"pretty", "raw"}));
   out.pretty = args.has("pretty");
+  out.local_time = ::isatty(STDOUT_FILENO) == 1;
   out.color = wants_color(args.value("color").value_or("auto"), STDOUT_FILENO);
   out.csv = args.value("csv");
   out.formula_guard = !args.has("no-formula-guard");

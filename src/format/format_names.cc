@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "format/escapes.h"
+#include "format/format_tokens.h"
 
 namespace spool {
 
@@ -35,6 +36,16 @@ Result<void> refuse_format_name(std::string_view format) {
                 fmt::format("-F takes a format, but {} is a file name", in_quotes(format)),
                 {"use --command-config FILE for client properties"});
   return {};
+}
+
+void advise_of_header_names(std::string_view format, const Reporter& reporter) {
+  for (const FormatToken& token : tokenize_format(format).value_or(std::vector<FormatToken>())) {
+    if (token.verb != 'h' || token.text.empty() || token.text.find('%') != std::string::npos)
+      continue;
+    reporter.advice(fmt::format("%h{{{0}}} selects no header: it prints '{0}' once for each header",
+                                token.text),
+                    {"%h{%k=%v } prints the name and value of each header"});
+  }
 }
 
 }  // namespace spool

@@ -3,11 +3,15 @@
 
 #include <string_view>
 
+#include "base/reporter.h"
 #include "base/result.h"
 
 namespace spool {
 
 /// Errc::kUsage for "json" and its like: as a format it would be nothing but these letters.
 [[nodiscard]] Result<void> refuse_format_name(std::string_view format);
+
+/// Reports each `%h{NAME}` of an output format, which does not select a header.
+void advise_of_header_names(std::string_view format, const Reporter& reporter);
 
 }  // namespace spool

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <ctime>
 
 #include <fmt/format.h>
 
@@ -70,11 +71,25 @@ std::size_t first_column_length(std::string_view list) {
   return std::min(at, list.size());
 }
 
+/// Replaces the RFC 3339 time that starts `line`, which is `time` in UTC, by the local time.
+void localize_leading_time(TimestampMs time, std::string& line) {
+  const std::size_t zone = line.find(' ') - 1;
+  const std::time_t seconds = time.value() / 1000 - (time.value() % 1000 < 0 ? 1 : 0);
+  std::tm local{};
+  if (line[zone] != 'Z' || ::localtime_r(&seconds, &local) == nullptr) return;
+  std::array<char, 32> text{};
+  line.replace(zone, 1, text.data(), std::strftime(text.data(), text.size(), "%z", &local));
+  line.insert(zone + 3, 1, ':');
+  line.replace(0, line.find('.'), text.data(),
+               std::strftime(text.data(), text.size(), "%FT%T", &local));
+}
+
 }  // namespace
 
-Result<PrettyView> PrettyView::make(bool with_topic, bool color) {
+Result<PrettyView> PrettyView::make(bool with_topic, bool color, bool local_time) {
   PrettyView view;
   view.color_ = color;
+  view.local_time_ = local_time;
   TRY_ASSIGN(view.place_, OutputFormat::compile(fmt::format("%d{{iso}}  {}partition %p  offset %o",
                                                             with_topic ? "%t  " : ""),
                                                 ""));
@@ -121,6 +136,7 @@ void PrettyView::append(const RecordContext& context, std::string& out) const {
   const RecordView& record = *context.record;
   std::string place;
   place_->append(context, place);
+  if (local_time_) localize_leading_time(record.timestamp, place);
   paint(kPlaceColor, place, out);
   if (record.key) paint(kKeyColor, *record.key, out += "  key ");
   for (const HeaderView& header : *record.headers) {

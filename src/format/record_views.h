@@ -15,7 +15,7 @@ namespace spool {
 /// of the record, so the result must not be escaped again.
 class PrettyView {
  public:
-  [[nodiscard]] static Result<PrettyView> make(bool with_topic, bool color);
+  [[nodiscard]] static Result<PrettyView> make(bool with_topic, bool color, bool local_time);
   void append(const RecordContext& context, std::string& out) const;
 
  private:
@@ -24,6 +24,7 @@ class PrettyView {
 
   std::optional<OutputFormat> place_;
   bool color_ = false;
+  bool local_time_ = false;
 };
 
 class CsvView {

@@ -35,7 +35,8 @@ struct ConsumeOptions {
   bool json = false;
   bool embed_json = false;
   bool pretty = false;
-  bool color = false;  ///< of standard output
+  bool local_time = false;  ///< in --pretty
+  bool color = false;       ///< of standard output
   std::optional<std::string> csv;
   bool formula_guard = true;
   std::string delimiter = "\n";

@@ -39,8 +39,8 @@ Result<Printer> Printer::make(const ConsumeOptions& options, const Reporter& rep
   }
   p.embed_json_ = options.embed_json && !options.schemas.value;
   if (options.pretty) {
-    TRY_ASSIGN(p.pretty_,
-               PrettyView::make(options.topics.size() > 1 || options.include, options.color));
+    TRY_ASSIGN(p.pretty_, PrettyView::make(options.topics.size() > 1 || options.include,
+                                           options.color, options.local_time));
   }
   if (options.csv) {
     TRY_ASSIGN(p.csv_, CsvView::make(*options.csv, options.formula_guard, reporter));
