@@ -1,5 +1,5 @@
 #pragma once
-/// One search of a batch for a literal of --grep rules out all values before its next occurrence.
+/// Searching a batch for the literals of --grep rules out all values before the next occurrence.
 
 #include <algorithm>
 #include <cstdint>
@@ -13,21 +13,20 @@ namespace spool {
 /// For the records of one batch, in order.
 class BatchSearch {
  public:
-  /// `literal` is borrowed; an empty one rules out nothing.
-  explicit BatchSearch(std::string_view literal) : literal_(literal) {}
+  /// `literals` is borrowed; an empty set rules out nothing.
+  explicit BatchSearch(const LiteralSet& literals) : literals_(&literals) {}
 
-  /// False if the value lacks the literal. `record` is the last one that `records` has returned.
+  /// False if the value has none of them. `record` is the last one that `records` has returned.
   [[nodiscard]] bool may_match(const RecordView& record, const RecordIterator& records) {
-    if (literal_.empty() || !record.value) return true;
+    if (literals_->empty() || !record.value) return true;
     const std::string_view rest(record.value->data(),
                                 reinterpret_cast<const char*>(records.block_end()));
-    if (found_ > rest.size())
-      found_ = rest.size() - std::min(find_literal(rest, literal_), rest.size());
+    if (found_ > rest.size()) found_ = rest.size() - std::min(literals_->find(rest), rest.size());
     return found_ > rest.size() - record.value->size();
   }
 
  private:
-  std::string_view literal_;
+  const LiteralSet* literals_;
   std::size_t found_ = SIZE_MAX;  ///< the next occurrence, in bytes before the end of the batch
 };
 

@@ -1,8 +1,20 @@
 #include "format/byte_scan.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace spool {
+namespace {
+
+constexpr std::size_t kLiteralBuckets = 8;     ///< literal i is in bucket i % 8
+constexpr std::size_t kLiteralBytesMax = 128;  ///< bounds the cost of a false candidate
+
+/// The bit in which a byte may differ from `c`.
+int case_bit(char c, bool ignore_case) {
+  return ignore_case && (c | 0x20) >= 'a' && (c | 0x20) <= 'z' ? 0x20 : 0;
+}
+
+}  // namespace
 
 std::size_t find_literal(std::string_view text, std::string_view literal) {
   constexpr std::size_t kProbedMax = 128;  // memmem() stays linear for longer literals
@@ -37,6 +49,71 @@ std::size_t find_literal(std::string_view text, std::string_view literal) {
     }
     if (at == final_block) return text.npos;
   }
+}
+
+LiteralSet::LiteralSet(std::vector<std::string> literals, bool ignore_case)
+    : ignore_case_(ignore_case) {
+  std::ranges::sort(literals);
+  literals.erase(std::ranges::unique(literals).begin(), literals.end());
+  const bool uses_tables = literals.size() > 1 || ignore_case;
+  if (literals.size() > kLiteralsMax || (uses_tables && !can_shuffle())) return;
+  for (const std::string& literal : literals) {
+    if (literal.empty() || (uses_tables && literal.size() > kLiteralBytesMax)) return;
+    const auto bucket = static_cast<unsigned char>(1U << (probed_.size() % kLiteralBuckets));
+    // The end tends to be the rarest part, as in "level":"error", apart from its punctuation.
+    probed_.push_back(std::max(literal.find_last_not_of("\":, ") + 1, kProbes) - kProbes);
+    for (std::size_t i = 0, at = probed_.back(); i < kProbes; ++i, ++at) {
+      if (at < literal.size()) {
+        const auto c = static_cast<unsigned char>(literal[at]);
+        low_[i][c & 15] |= bucket;
+        high_[i][c >> 4] |= bucket;
+        high_[i][(c ^ case_bit(literal[at], ignore_case)) >> 4] |= bucket;
+      } else {  // any byte may follow a short literal
+        low_[i] |= bucket;
+        high_[i] |= bucket;
+      }
+    }
+  }
+  literals_ = std::move(literals);
+}
+
+/// Whether a literal of these buckets occurs with its first probed byte at `at`.
+bool LiteralSet::occurs(std::string_view text, std::size_t at, unsigned buckets) const {
+  const auto same = [&](char a, char b) { return a == b || (a ^ b) == case_bit(a, ignore_case_); };
+  for (; buckets != 0 && at < text.size(); buckets &= buckets - 1)
+    for (auto i = static_cast<std::size_t>(std::countr_zero(buckets)); i < literals_.size();
+         i += kLiteralBuckets)
+      if (at >= probed_[i] &&
+          std::ranges::equal(literals_[i], text.substr(at - probed_[i], literals_[i].size()), same))
+        return true;
+  return false;
+}
+
+std::size_t LiteralSet::find(std::string_view text) const {
+  if (empty()) return 0;
+  if (literals_.size() == 1 && !ignore_case_) return find_literal(text, literals_.front());
+  // The low nibbles and one high nibble rule out most blocks, at half the cost of all nibbles.
+  const auto candidates = [&](const char* block, std::size_t high_nibbles) {
+    ByteVector buckets = ~ByteVector{};
+    for (std::size_t i = 0; i < kProbes; ++i) {
+      buckets &= shuffle_bytes(low_[i], load_vector(block + i) & 15);
+      if (i < high_nibbles) buckets &= shuffle_bytes(high_[i], load_vector(block + i) >> 4);
+    }
+    return buckets;
+  };
+  std::array<char, sizeof(ByteVector) + kProbes> tail{};  // loads must not pass the end of the text
+  const std::size_t tail_at = text.size() - std::min(text.size(), tail.size());
+  for (std::size_t at = 0; at < text.size(); at += sizeof(ByteVector)) {
+    while (at < tail_at && high_bits(candidates(text.data() + at, 1) == 0) == 0xffff)
+      at += sizeof(ByteVector);
+    if (at >= tail_at) text.copy(tail.data(), tail.size(), at);
+    const ByteVector buckets = candidates(at < tail_at ? text.data() + at : tail.data(), kProbes);
+    for (auto bits = high_bits(buckets != 0); bits != 0; bits &= bits - 1) {
+      const auto i = static_cast<std::size_t>(std::countr_zero(bits));
+      if (occurs(text, at + i, buckets[i])) return at + i;
+    }
+  }
+  return text.npos;
 }
 
 LineSpan first_lines(std::string_view text, char delimiter, std::int64_t most, std::size_t shortest,

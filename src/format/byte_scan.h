@@ -6,7 +6,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #ifdef __SSE2__
 #include <emmintrin.h>
@@ -93,6 +95,34 @@ struct ShuffleTable {
 
 /// The same result as text.find(literal), which is slow when the first byte is a common one.
 [[nodiscard]] std::size_t find_literal(std::string_view text, std::string_view literal);
+
+/// Searches for several literals in one pass, with the nibble tables of the Teddy algorithm.
+/// Immutable, and so thread-safe. An empty set rules out no text.
+class LiteralSet {
+ public:
+  static constexpr std::size_t kLiteralsMax = 32;
+
+  LiteralSet() = default;
+  /// Stays empty if a literal is empty, or if a regex engine would be faster. Only ASCII has case.
+  LiteralSet(std::vector<std::string> literals, bool ignore_case);
+
+  [[nodiscard]] bool empty() const { return literals_.empty(); }
+  [[nodiscard]] const std::vector<std::string>& literals() const { return literals_; }
+  [[nodiscard]] bool ignores_case() const { return ignore_case_; }
+  /// A position within an occurrence, before which no occurrence ends; or npos. 0 if empty().
+  [[nodiscard]] std::size_t find(std::string_view text) const;
+
+ private:
+  static constexpr std::size_t kProbes = 4;
+  [[nodiscard]] bool occurs(std::string_view text, std::size_t at, unsigned buckets) const;
+
+  std::vector<std::string> literals_;
+  bool ignore_case_ = false;
+  /// For each probed byte, by its low and its high nibble: a bit for each bucket that accepts it.
+  std::array<ByteVector, kProbes> low_{};
+  std::array<ByteVector, kProbes> high_{};
+  std::vector<std::size_t> probed_;  ///< where the probed bytes begin in each literal
+};
 
 struct LineSpan {
   std::size_t bytes = 0;  ///< with the delimiters

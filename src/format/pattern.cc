@@ -6,12 +6,11 @@
 #include <fnmatch.h>
 #include <langinfo.h>
 #include <locale.h>
-#include <tuple>
+#include <ranges>
 #include <utility>
 
 #include <fmt/format.h>
 
-#include "format/byte_scan.h"
 #include "format/linear_regex.h"
 #include "format/utf8.h"
 
@@ -188,30 +187,58 @@ std::string without_nul(std::string_view text, char stand_in) {
   return out;
 }
 
-/// The longest literal part of an expression, and whether that is all of it. Empty if the
-/// expression has operators other than `.`, `.*`, `^` and `$`, or may name the stand-in for NUL.
-std::pair<std::string, bool> longest_literal(std::string_view text) {
-  constexpr std::string_view kOperators = R"(.^$*+?|()[]{}\)";
-  std::string longest;
-  std::string part;
-  bool whole = true;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const char c = text[i];
-    if (c == '.' || c == '^' || c == '$') {
-      if (text.substr(i).starts_with(".*")) ++i;
-      if (part.size() > longest.size()) longest = part;
-      part.clear();
-      whole = false;
-    } else if (c == '\\' && text.find_first_of(kOperators, i + 1) == i + 1) {
-      part += text[++i];
-    } else if (c == '\0' || c == '\x01' ||
-               (c != '}' && c != ']' && kOperators.find(c) != text.npos)) {
-      return {};
-    } else {
-      part += c;
+/// Takes an expression from `rest`, up to the end of its group, and multiplies out its
+/// alternatives. A NUL replaces each `.`, `.*`, `^` and `$`. Empty if the expression has any other
+/// operator, has too many alternatives, or may name the stand-in for NUL.
+std::vector<std::string> take_alternatives(std::string_view& rest) {
+  const auto take = [&](std::string_view any_of) {
+    const bool found = !rest.empty() && any_of.find(rest.front()) != any_of.npos;
+    if (found) rest.remove_prefix(1);
+    return found;
+  };
+  std::vector<std::string> out;
+  do {
+    std::vector<std::string> branch{""};
+    while (!rest.empty() && rest.front() != '|' && rest.front() != ')') {
+      const char c = rest.front();
+      std::vector<std::string> ends;
+      if (take("(")) {
+        ends = take_alternatives(rest);
+        if (ends.empty() || !take(")")) return {};
+      } else if (take(".^$")) {
+        if (c == '.') take("*");
+        ends.emplace_back(1, '\0');
+      } else if (take("\\")) {
+        ends.emplace_back(rest.substr(0, 1));
+        if (!take(R"(.^$*+?|()[]{}\ !"#%&,-/:;=@_~)")) return {};
+      } else {
+        const std::string_view run = rest.substr(0, rest.find_first_of(".^$*+?|()[{\\\x01"));
+        if (run.empty() || run.find('\0') != run.npos) return {};
+        ends.emplace_back(run);
+        rest.remove_prefix(run.size());
+      }
+      for (const std::string& start : std::exchange(branch, {}))
+        for (const std::string& end : ends)
+          branch.push_back(start + end);
+      if (out.size() + branch.size() > LiteralSet::kLiteralsMax) return {};
     }
+    out.insert(out.end(), branch.begin(), branch.end());
+  } while (take("|"));
+  return out;
+}
+
+/// The longest literal part of each alternative of an expression, and whether that is all of it.
+std::pair<std::vector<std::string>, bool> longest_literals(std::string_view text) {
+  std::vector<std::string> literals;
+  bool whole = true;
+  for (const std::string& alternative : take_alternatives(text)) {
+    std::string& longest = literals.emplace_back();
+    for (const auto part : std::views::split(alternative, '\0'))
+      if (part.size() > longest.size()) longest.assign(part.begin(), part.end());
+    whole = whole && longest == alternative;
   }
-  return {part.size() > longest.size() ? part : longest, whole};
+  if (!text.empty()) return {};
+  return {literals, whole};
 }
 
 }  // namespace
@@ -235,8 +262,14 @@ Result<Regex> Regex::compile_both(const std::string& text, std::string_view opti
   out.ascii_ = is_ascii(text);
   out.nul_ = stand_in_for_nul(text);
   // In other multibyte encodings, the bytes of one character can occur inside another.
-  if (!ignore_case && (locale.characters == nullptr || locale.utf8))
-    std::tie(out.required_, out.literal_) = longest_literal(text);
+  if ((out.ascii_ || !ignore_case) && (locale.characters == nullptr || locale.utf8)) {
+    auto [literals, whole] = longest_literals(text);
+    // These letters can match an ASCII one, so a text that has them is left to the regex engine.
+    if (ignore_case && locale.utf8 && !literals.empty() && text.find_first_of("iIsS") != text.npos)
+      literals.insert(literals.end(), {"\u0130", "\u0131", "\u017f"});
+    out.required_ = LiteralSet(std::move(literals), ignore_case);
+    out.literal_ = whole && !out.required_.empty();
+  }
   const bool bytewise = same_by_bytes(text) && (out.ascii_ || !ignore_case);
   if (locale.characters != nullptr && !(locale.utf8 && (bytewise || !is_utf8(text)))) {
     const WithCharacters with;
@@ -276,9 +309,24 @@ Result<Regex> Regex::compile_whole(const std::string& text, std::string_view opt
   return compile_both("^(" + with_literal_braces(text) + ")$", option, text, false);
 }
 
+LiteralSet Regex::required(std::span<const Regex> regexes) {
+  std::vector<std::string> literals;
+  bool ignore_case = false;
+  for (const Regex& regex : regexes) {
+    const LiteralSet& own = regex.required_;
+    if (own.empty()) return {};
+    literals.insert(literals.end(), own.literals().begin(), own.literals().end());
+    ignore_case = ignore_case || own.ignores_case();
+  }
+  return {std::move(literals), ignore_case};
+}
+
 bool Regex::matches(std::string_view text) const {
-  if (find_literal(text, required_) == std::string_view::npos) return false;
-  if (literal_) return true;
+  if (required_.find(text) == std::string_view::npos) return false;
+  // With -i, what was found may be a letter that compile_both() added; these are their first bytes.
+  if (literal_ && (!required_.ignores_case() ||
+                   (text.find('\xc4') == text.npos && text.find('\xc5') == text.npos)))
+    return true;
   if (text.find('\0') != std::string_view::npos) return matches(without_nul(text, nul_));
   if (!chars_ && linear_chars_ && has_case_of_ascii(text))
     if (const auto found = linear_chars_->finds(text)) return *found;

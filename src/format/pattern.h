@@ -12,10 +12,12 @@
 
 #include <memory>
 #include <regex.h>
+#include <span>
 #include <string>
 #include <string_view>
 
 #include "base/result.h"
+#include "format/byte_scan.h"
 
 namespace spool {
 
@@ -34,8 +36,8 @@ class Regex {
   /// The expression that finds just this text.
   [[nodiscard]] static std::string quote(std::string_view text);
   [[nodiscard]] bool matches(std::string_view text) const;
-  /// Bytes that every matching text contains; may be empty.
-  [[nodiscard]] std::string_view required() const { return required_; }
+  /// A text that matches any of `regexes` contains one of these literals; may be empty.
+  [[nodiscard]] static LiteralSet required(std::span<const Regex> regexes);
 
  private:
   struct Free {
@@ -56,8 +58,8 @@ class Regex {
   // Each answers in place of the above, where it can.
   std::shared_ptr<const LinearRegex> linear_chars_;
   std::shared_ptr<const LinearRegex> linear_bytes_;
-  std::string required_;
-  bool literal_ = false;  ///< containing required_ is also sufficient
+  LiteralSet required_;
+  bool literal_ = false;  ///< the expression is nothing but alternatives of literals
   bool ascii_ = false;
   char nul_ = '\x01';  ///< what a NUL byte is matched as
 };
