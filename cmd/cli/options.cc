@@ -7,6 +7,7 @@
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
+#include "base/shell_words.h"
 #include "cli/hints.h"
 #include "cli/subcommands.h"
 
@@ -95,6 +96,18 @@ void note_replaced(const OptionDef& o, const std::vector<std::string>& given,
           {Level::kAdvice,
            fmt::format("{} sets {} more than once, and only the last value counts", name, key)});
   }
+}
+
+/// A name may begin with a dash, but one of the command's options there suggests that it is
+/// missing. Advice would be held back if the command then failed before its first record.
+void note_option_as_name(const CommandDef& command, const OptionDef& o, const std::string& typed,
+                         const std::string& value, std::vector<Diagnostic>& advice) {
+  if (o.name != "group" && o.name != "groups" && o.name != "resume") return;
+  if (!is_option(value) || !read_option_word(&command, value).unknown.empty()) return;
+  advice.push_back({Level::kWarning,
+                    fmt::format("'{}' is taken as the value of {}, not as an option", value, typed),
+                    {fmt::format("write {0} {1} {2}, or --{3}={2} if that is the name", typed,
+                                 o.value, shell_word(value), o.name)}});
 }
 
 }  // namespace
@@ -220,6 +233,8 @@ Result<Args> parse_options(const CommandDef& command, const std::vector<std::str
         rest.insert(rest.end(), args.begin() + static_cast<std::ptrdiff_t>(i) + 1, args.end());
         break;
       }
+      if (seen.takes == 2)
+        note_option_as_name(command, *seen.defs.back(), word, args[i + 1], out.advice_);
       used.insert(used.end(), seen.defs.begin(), seen.defs.end());
       // Help is the one option whose spelling matters: has("--help") asks for the full text.
       if (word == "--help") out.values_[word] = {};

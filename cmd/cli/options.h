@@ -77,7 +77,7 @@ class Args {
   [[nodiscard]] const std::vector<std::string>& words() const { return words_; }
   /// How a message names the option: "--pipe" or "-n (--tail)", as it was typed.
   [[nodiscard]] std::string typed(std::string_view name) const;
-  /// For each value that a later one has replaced.
+  /// For each value that a later one has replaced, or that looks like an option.
   [[nodiscard]] const std::vector<Diagnostic>& advice() const { return advice_; }
 
  private:

@@ -45,7 +45,6 @@ std::string tsv(const std::string& text) {
 }
 
 constexpr std::size_t kColumnGap = 2;
-constexpr std::size_t kShortenedCellMin = 10;
 constexpr auto kShortTitles = std::to_array<std::pair<std::string_view, std::string_view>>({
     {"PARTITION", "PART"},
     {"CURRENT-OFFSET", "OFFSET"},
@@ -61,35 +60,34 @@ struct ShownColumn {
   std::string name;
   std::vector<std::string> cells;
   std::size_t width = 0;
-  bool has_text = false;
 
   void measure() { width = std::ranges::max(cells, {}, &std::string::size).size(); }
 };
 
-/// Keeps both ends of a name, where names tend to differ.
-void shorten(std::string& cell, std::size_t width) {
-  if (cell.size() <= width) return;
-  const auto continues = [&](std::size_t at) {
-    return static_cast<unsigned char>(cell[at]) >> 6 == 2;
-  };
-  std::size_t head = (width - 1) / 2;
-  std::size_t tail = cell.size() - (width - 2 - head);
-  while (head > 0 && continues(head))
-    --head;
-  while (tail < cell.size() && continues(tail))
-    ++tail;
-  cell.replace(head, tail - head, "..");
+/// Removes and returns the leading GROUP and TOPIC of a table of partitions or members.
+std::vector<ShownColumn> take_heading_columns(std::vector<ShownColumn>& columns) {
+  const auto rest = std::ranges::find_if(
+      columns, [](const auto& c) { return c.name != "GROUP" && c.name != "TOPIC"; });
+  if (rest == columns.end() || (rest->name != "PARTITION" && rest->name != "CONSUMER-ID"))
+    return {};
+  std::vector<ShownColumn> out(columns.begin(), rest);
+  columns.erase(columns.begin(), rest);
+  return out;
 }
 
-/// Shortens titles, then leaves out columns, then shortens names; never numbers.
-void fit_columns(std::vector<ShownColumn>& columns, const Table& table, std::size_t width) {
+/// Turns columns into headings, which it returns, shortens titles, and then leaves out columns.
+/// A cell is never shortened, so the terminal may still have to wrap a line.
+std::vector<ShownColumn> fit_columns(std::vector<ShownColumn>& columns, const Table& table,
+                                     std::size_t width) {
   const auto too_wide = [&] {
     return std::accumulate(columns.begin(), columns.end(), std::size_t{0},
                            [](std::size_t sum, const auto& c) {
                              return sum + c.width + kColumnGap;
                            }) > width + kColumnGap;
   };
-  if (!too_wide()) return;
+  std::vector<ShownColumn> headings;
+  if (too_wide() && !table.rows.empty()) headings = take_heading_columns(columns);
+  if (!too_wide()) return headings;
   for (ShownColumn& column : columns) {
     for (const auto& [name, title] : kShortTitles)
       if (column.name == name) column.cells.front() = title;
@@ -97,36 +95,54 @@ void fit_columns(std::vector<ShownColumn>& columns, const Table& table, std::siz
   }
   for (const std::string& name : table.dispensable)
     if (too_wide()) std::erase_if(columns, [&](const auto& c) { return c.name == name; });
-  while (too_wide() && !table.dispensable.empty()) {
-    ShownColumn& widest = *std::ranges::max_element(columns, {}, [](const ShownColumn& c) {
-      return c.has_text && c.name != "TIME-LEFT" ? c.width : 0;
-    });
-    if (!widest.has_text || widest.width <= kShortenedCellMin) break;
-    --widest.width;
+  if (too_wide() && !headings.empty()) {
+    // The widest column goes last, so that the others stay aligned when lines wrap.
+    const auto widest = std::ranges::max_element(columns, {}, &ShownColumn::width);
+    std::rotate(widest, widest + 1, columns.end());
   }
+  return headings;
+}
+
+/// The headings that change at this line, if any.
+std::string headings_before(const std::vector<ShownColumn>& headings, std::size_t line,
+                            bool is_total) {
+  std::string out;
+  for (const ShownColumn& heading : headings) {
+    if (line > 1 && out.empty() && heading.cells[line] == heading.cells[line - 1]) continue;
+    out += is_total ? "ALL TOPICS\n" : heading.name + ": " + heading.cells[line] + '\n';
+  }
+  return out;
+}
+
+std::string aligned_line(const std::vector<ShownColumn>& columns, std::size_t line) {
+  std::string out;
+  for (const ShownColumn& column : columns) {
+    const std::string& cell = column.cells[line];
+    out += cell;
+    if (&column != &columns.back()) out.append(column.width - cell.size() + kColumnGap, ' ');
+  }
+  return out + '\n';
 }
 
 std::string aligned(const Table& table) {
   std::vector<ShownColumn> columns;
   for (std::size_t i = 0; i < table.columns.size(); ++i) {
     ShownColumn& column = columns.emplace_back(ShownColumn{table.columns[i], {table.columns[i]}});
-    for (const auto& row : table.rows) {
+    for (const auto& row : table.rows)
       column.cells.push_back(i < row.size() ? shown(row[i]) : std::string());
-      column.has_text = column.has_text || (i < row.size() && row[i].index() == 0 &&
-                                            column.cells.back().size() > kShortenedCellMin);
-    }
     column.measure();
   }
-  if (const auto width = terminal_columns(STDOUT_FILENO)) fit_columns(columns, table, *width);
-  std::string out;
-  for (std::size_t line = 0; line <= table.rows.size(); ++line) {
-    for (ShownColumn& column : columns) {
-      std::string& cell = column.cells[line];
-      shorten(cell, column.width);
-      out += cell;
-      if (&column != &columns.back()) out.append(column.width - cell.size() + kColumnGap, ' ');
-    }
-    out += '\n';
+  std::vector<ShownColumn> headings;
+  if (const auto width = terminal_columns(STDOUT_FILENO))
+    headings = fit_columns(columns, table, *width);
+  const std::string titles = aligned_line(columns, 0);
+  const auto partition = std::ranges::find(columns, "PARTITION", &ShownColumn::name);
+  std::string out = headings.empty() ? titles : "";
+  for (std::size_t line = 1; line <= table.rows.size(); ++line) {
+    const bool is_total = partition != columns.end() && partition->cells[line] == "TOTAL";
+    if (const std::string text = headings_before(headings, line, is_total); !text.empty())
+      out.append(line > 1 ? "\n" : "").append(text).append(titles);
+    out += aligned_line(columns, line);
   }
   return out;
 }

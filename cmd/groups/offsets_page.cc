@@ -38,7 +38,7 @@ OffsetsPage::OffsetsPage(const Options& options) : options_(options) {
   if (options.rates)
     columns.insert(columns.end(), {"RATE", "IN-RATE", text ? "TIME-LEFT" : "TIME-LEFT-MS"});
   table_ = make_group_table(options.format, columns);
-  table_.dispensable = {"CLIENT-ID", "HOST", "LOG-START-OFFSET", "CONSUMER-ID"};
+  table_.dispensable = {"CLIENT-ID", "LOG-START-OFFSET", "HOST"};
   if (options.rates)
     table_.dispensable.insert(table_.dispensable.end(), {"LOG-END-OFFSET", "CURRENT-OFFSET"});
   watched_.at_ms = steady_ms();

@@ -393,6 +393,8 @@ int ReplayCommand::run() {
         {"a replay that has --resume FILE from its first run continues where it stopped"});
   printer_.report_failures();
   if (result != status::kOk) return result;
+  if (const std::int64_t n = from_.common.account->totals().written; n > 0 || options_.to_target())
+    console().routine(fmt::format("replayed {} record{}", human_count(n), n == 1 ? "" : "s"));
   return read_status(options_.read, from_.common, run_.damages, run_.timed_out, run_.records);
 }
 

@@ -1,6 +1,7 @@
 /// `spool topics list`, and `describe` of topics.
 
 #include <algorithm>
+#include <unistd.h>
 
 #include <fmt/format.h>
 
@@ -27,15 +28,32 @@ Cell topic_id_cell(const TopicsCall& call, const TopicInfo& topic) {
   return call.admin->features().segment_files ? Cell(std::string()) : Cell(std::monostate());
 }
 
-/// A JSON object, or null if the configs cannot be read.
-Cell effective_configs_cell(TopicsCall& call, const TopicInfo& topic,
-                            const TopicDescription& described) {
+/// Unset if the configs cannot be read.
+std::optional<EffectiveConfigs> configs_in_effect(TopicsCall& call, const TopicInfo& topic,
+                                                  const TopicDescription& described) {
   const auto served = served_configs(*call.backend, topic.name);
   if (!served) {
     console().report(Level::kRoutine, served.error().at("cannot read the broker's configs"));
-    return std::monostate();
+    return std::nullopt;
   }
-  const auto& configs = *served ? *served : described.configs;
+  return *served ? *served : described.configs;
+}
+
+/// Such as "7d00h, at most 1.0 GiB per partition".
+std::string effective_retention_text(const std::optional<EffectiveConfigs>& configs) {
+  if (!configs || !configs->contains("retention.ms")) return "not known";
+  TopicConfig config;
+  for (const auto& [name, entry] : *configs)
+    config.keep(name, entry.value);
+  const std::int64_t ms = config.deletes() ? config.retention_ms() : -1;
+  std::string out = ms < 0 ? "no time limit" : human_seconds(ms / 1000);
+  if (config.deletes() && config.retention_bytes() >= 0)
+    out += fmt::format(", at most {} per partition", human_bytes(config.retention_bytes()));
+  return config.compacts() ? out + ", compacted by key" : out;
+}
+
+/// A JSON object, or null.
+Cell effective_configs_cell(const std::optional<EffectiveConfigs>& configs) {
   if (!configs) return std::monostate();
   std::string out = "{";
   for (const auto& [name, config] : *configs) {
@@ -54,7 +72,8 @@ void add_description(TopicsCall& call, const TopicInfo& topic, const TopicDescri
   const auto& logs = described.partitions;
   const auto& listed = described.transactions;
   std::vector<Cell> json;
-  if (!table.json_columns.empty()) json.push_back(effective_configs_cell(call, topic, described));
+  if (!table.json_columns.empty())
+    json.push_back(effective_configs_cell(configs_in_effect(call, topic, described)));
   std::vector<PartitionId> readable;
   for (const auto& [p, log] : logs) {
     if (log) readable.push_back(p);
@@ -91,16 +110,21 @@ void add_description(TopicsCall& call, const TopicInfo& topic, const TopicDescri
     const std::vector<Cell> tier{log.remote_bytes, log.local_start.value()};
     if (tiered) page.rows.back().insert(page.rows.back().end(), tier.begin(), tier.end());
     std::vector<Cell>& row = table.rows.back();
-    if (row.size() + json.size() < table.columns.size())
+    if (std::ranges::count(table.columns, "local_bytes") > 0)
       row.insert(row.end(), {bytes, tier[0], tier[1]});
     row.insert(row.end(), json.begin(), json.end());
+    if (!json.empty()) row.push_back(in_sync);
   }
   const auto factor = replication_factor(topic);
-  text += fmt::format("{}TOPIC: {}{}  PARTITIONS: {}  REPLICATION-FACTOR: {}  CONFIGS: {}\n{}",
+  text += fmt::format("{}TOPIC: {}{}  PARTITIONS: {}  REPLICATION-FACTOR: {}  CONFIGS: {}\n",
                       text.empty() ? "" : "\n", topic.name,
                       files ? "  ID: " + (topic.id ? topic.id->text() : "-") : "",
                       topic.partitions.size(), factor ? std::to_string(*factor) : "-",
-                      config_text(topic), format_table(page, TableFormat::kText));
+                      config_text(topic));
+  if (call.format == TableFormat::kText && ::isatty(STDOUT_FILENO) == 1)
+    text +=
+        "RETENTION: " + effective_retention_text(configs_in_effect(call, topic, described)) + '\n';
+  text += format_table(page, TableFormat::kText);
   if (open != nullptr && !open->empty())
     text += "OPEN TRANSACTIONS:\n" +
             format_table(open_transactions_table(*open, true), TableFormat::kText);
@@ -222,8 +246,10 @@ Result<int> topics_describe(TopicsCall& call) {
       std::ranges::any_of(topics, [](const TopicInfo& t) { return t.config.uses_store(); }))
     table.columns.insert(table.columns.end(),
                          {"local_bytes", "remote_bytes", "local_start_offset"});
-  if (call.format == TableFormat::kJson || call.format == TableFormat::kJsonLines)
+  if (call.format == TableFormat::kJson || call.format == TableFormat::kJsonLines) {
     table.json_columns.push_back(table.columns.emplace_back("effective_configs"));
+    table.columns.emplace_back("isr");
+  }
   const auto described = call.admin->describe_topics(topics);
   for (std::size_t i = 0; i < topics.size(); ++i) {
     if (described[i]) add_description(call, topics[i], *described[i], text, table);

@@ -21,6 +21,21 @@ std::string transactional_name_of(const GroupOptions& group) {
   return out;
 }
 
+/// Partitions are not read in time order, but --from and --until expect that order in the target.
+void advise_of_mixed_times(SinkContext& context, const std::vector<TopicInfo>& sources,
+                           const TopicInfo& target) {
+  const auto& chosen = context.options.partitions;
+  std::size_t read = 0;
+  for (const TopicInfo& source : sources)
+    read += std::min(source.partitions.size(), chosen ? chosen->size() : SIZE_MAX);
+  if (read <= target.partitions.size() || target.config.log_append_time()) return;
+  context.reporter().advice(
+      fmt::format(
+          "{} partitions are written into {} of topic '{}', so its timestamps may be out of order",
+          read, target.partitions.size(), target.name),
+      {"to read it with --from or --until, add --exact-times"});
+}
+
 }  // namespace
 
 GroupTransaction::GroupTransaction(SinkContext& context, Backend& backend)
@@ -59,8 +74,11 @@ Result<void> GroupTransaction::open() {
       return fail(time_as_target().with_hint(
           fmt::format("for a topic named '{}', create it first", *group.to)));
   TRY_ASSIGN(const auto sources, subscription_.topics_with_configs());
+  const Likeness likeness{.partitions = keeps_partition,
+                          .timestamps = keeps_partition || group.stream || group.keep_metadata};
   const auto open_like = [&](const std::string& name, TopicSpec spec) -> Result<TopicProducer*> {
     TRY_ASSIGN(const TopicInfo topic, producer->find_or_create(name, std::move(spec)));
+    if (likeness.timestamps) advise_of_mixed_times(context_, sources, topic);
     return producer->open_topic(topic);
   };
   if (group.dead_letter) {
@@ -69,8 +87,6 @@ Result<void> GroupTransaction::open() {
                open_dead_letter_topic(*producer, *group.dead_letter, std::move(spec)));
   }
   if (group.to) {
-    const Likeness likeness{.partitions = keeps_partition,
-                            .timestamps = keeps_partition || group.stream || group.keep_metadata};
     TRY_ASSIGN(TopicSpec spec, topic_like(sources, likeness));
     if (backend_.store() != nullptr) spec.config.erase("retention.ms");  // it keeps all by default
     TRY_ASSIGN(topic_, open_like(*group.to, spec));

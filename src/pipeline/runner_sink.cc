@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "format/human_numbers.h"
 #include "pipeline/failure_hints.h"
 #include "pipeline/group_transaction.h"
 #include "pipeline/own_offsets.h"
@@ -178,6 +179,10 @@ Result<void> RunnerSink::finish(bool clean) {
   if (const std::int64_t n = context_.account().totals().dead_lettered; n > 0)
     context_.reporter().event(fmt::format("{} record{} dead-lettered to '{}'", n, n == 1 ? "" : "s",
                                           *rules_.options.dead_letter));
+  if (const auto t = context_.account().totals(); rules_.options.to && t.written + t.processed > 0)
+    context_.reporter().routine(fmt::format(
+        "stored {} record{} in topic '{}'{}", human_count(t.written), t.written == 1 ? "" : "s",
+        *rules_.options.to, rules_.options.other_outputs.empty() ? "" : " and the other targets"));
   return read_status_ ? finished : read_status_;
 }
 

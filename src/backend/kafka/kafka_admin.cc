@@ -49,7 +49,9 @@ class KafkaAdmin final : public Admin {
 
   Result<TopicInfo> find_topic(const std::string& name) override {
     TRY(check_topic_name(name));
-    TRY_ASSIGN(const auto metadata, client_.metadata(name));
+    auto found = client_.metadata(name);
+    if (!found) backend_.suggest_topic(found.error(), name, [this] { return list_topics(); });
+    TRY_ASSIGN(const auto metadata, std::move(found));
     nodes_ = metadata.nodes;
     return topic_info(metadata.topics.front());
   }

@@ -4,6 +4,7 @@
 
 #include "backend/kafka/kafka_fetcher.h"
 #include "backend/kafka/sender.h"
+#include "base/nearest.h"
 #include "client/cluster/advertised.h"
 #include "client/cluster/fetch_group.h"
 #include "client/cluster/offset_finder.h"
@@ -175,6 +176,20 @@ Result<std::unique_ptr<KafkaReads>> KafkaBackend::reads(const ConsumerOptions& o
   return choice(ClientRole::kFetch).client == ClientKind::kNative
              ? make_native_reads(*this, options)
              : make_rdkafka_reads(*this, options);
+}
+
+void KafkaBackend::suggest_topic(Error& error, const std::string& name,
+                                 const std::function<Result<std::vector<TopicInfo>>()>& list) {
+  if (error.code != Errc::kNotFound) return;
+  if (!topic_names_) {
+    topic_names_.emplace();
+    for (const TopicInfo& topic : list().value_or(std::vector<TopicInfo>()))
+      topic_names_->push_back(topic.name);
+  }
+  Nearest nearest(name);
+  for (const std::string& other : *topic_names_)
+    nearest.offer(other);
+  error.context += nearest.question();
 }
 
 void KafkaBackend::limit_native(std::optional<std::int64_t> timeout_ms, std::int64_t patience_ms) {

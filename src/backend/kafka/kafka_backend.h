@@ -7,6 +7,7 @@
 
 #include <array>
 #include <atomic>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -84,6 +85,11 @@ class KafkaBackend final : public Backend {
   void forget_topic(const std::string& name) {
     if (session_) session_->forget(name);
   }
+  /// If `error` says that topic `name` is missing, adds the name that was probably meant. Listing
+  /// is costly on a large cluster, and commands poll for missing topics, so only one call uses
+  /// `list`.
+  void suggest_topic(Error& error, const std::string& name,
+                     const std::function<Result<std::vector<TopicInfo>>()>& list);
   /// Native requests end with Errc::kCancelled at a signal or after `timeout_ms` without a
   /// response, and with their own error once they have failed for `patience_ms`.
   void limit_native(std::optional<std::int64_t> timeout_ms, std::int64_t patience_ms = INT64_MAX);
@@ -116,7 +122,8 @@ class KafkaBackend final : public Backend {
   Capabilities capabilities_;
   std::array<std::unique_ptr<remote::Client>, 2> clients_;  ///< by read_committed
   std::shared_ptr<remote::Session> session_;
-  std::set<std::string> warned_;  ///< or said with -v
+  std::set<std::string> warned_;                         ///< or said with -v
+  std::optional<std::vector<std::string>> topic_names_;  ///< for suggest_topic()
   bool probed_ = false;
   bool may_warn_groups_ = true;  ///< until the cluster turns out to offer no such warnings
   std::map<ClientRole, std::string> missing_apis_;    ///< as the probe found

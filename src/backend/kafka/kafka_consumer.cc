@@ -53,6 +53,7 @@ class KafkaConsumer final : public Consumer {
 
   Result<TopicInfo> find_topic(const std::string& name) override {
     auto found = reads_->find_topic(name);
+    if (!found) backend_.suggest_topic(found.error(), name, [this] { return list_topics(); });
     next_metadata_ms_ = steady_ms() + kNewPartitionsMs;
     return found;
   }

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/admin.h"
 #include "backend/kafka/target_topic.h"
 #include "backend/key_sample.h"
 #include "backend/signals.h"
@@ -235,7 +236,13 @@ std::int64_t KafkaProducer::propagation_ms(const std::string& topic) const {
 }
 
 Result<TopicInfo> KafkaProducer::find_topic(const std::string& name) {
-  TRY_ASSIGN(TopicInfo topic, sender_->find_topic(name, propagation_ms(name)));
+  auto found = sender_->find_topic(name, propagation_ms(name));
+  if (!found && !options_.create && backend_.options().transport == nullptr)
+    backend_.suggest_topic(found.error(), name, [this]() -> Result<std::vector<TopicInfo>> {
+      TRY_ASSIGN(const auto admin, backend_.admin());
+      return admin->list_topics();
+    });
+  TRY_ASSIGN(TopicInfo topic, std::move(found));
   const auto configs = sender_->topic_configs(name);
   // Where the limit is unknown, the broker judges whatever the client can send.
   topic.config.keep("max.message.bytes", std::to_string(INT32_MAX));

@@ -48,7 +48,7 @@ def metadata(text):
         if configs := row.get("effective_configs"):  # a broker has defaults of its own, as for max.message.bytes
             row["effective_configs"] = {name: c for name, c in configs.items() if c["source"] == "topic"}
         for field in (
-            "leader", "replicas", "replication_factor",  # a directory has no brokers
+            "leader", "replicas", "isr", "replication_factor",  # a directory has no brokers
             "segments", "bytes", "open_transactions",  # read from the log files; sizes also depend on batching
             "generation",  # counts the rebalances of a broker, and DescribeGroups does not return it
         ):
