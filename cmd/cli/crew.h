@@ -15,10 +15,12 @@ namespace spool {
 /// The destructor waits for the pieces that are being done.
 class Crew final : public Helpers {
  public:
-  /// `size` threads, the caller's counted; 0: as many as there are cores, eight at most.
-  explicit Crew(std::size_t size = 0);
+  /// `size` threads, the caller's counted; 0: default_size().
+  explicit Crew(std::size_t size = 0) : size_(size) {}
   ~Crew() override;
-  [[nodiscard]] std::size_t size() const override { return size_; }
+  /// The cores that CPU affinity and cgroup quotas leave to this process, eight at most.
+  [[nodiscard]] static std::size_t default_size();
+  [[nodiscard]] std::size_t size() const override { return size_ > 0 ? size_ : default_size(); }
   void ask(const std::shared_ptr<SharedWork>& work) override;
   void forget(const std::shared_ptr<SharedWork>& work) override;
 

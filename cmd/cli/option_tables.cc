@@ -200,6 +200,8 @@ constexpr auto kConsume = std::to_array<OptionDef>({
     {"pid", '\0', kValue, "P", "with -f: exit when process P exits"},
     {"exit", 'e', kFlag, "", "exit at the end of the log (the default)"},
     {"tail", 'n', kValue, "N", "print the last N records by timestamp; +N starts at the Nth"},
+    {"last", '\0', kValue, "N", "print the last N records that pass the filters"},
+    {"by-time", '\0', kFlag, "", "merge partitions and topics by timestamp"},
     {"count", 'c', kValue, "N", "stop after N records", "", "max-messages,num"},
     {"offset", 'o', kList, "SPEC",
      "start offset or range, such as 100:200; P=SPEC for one partition", "", "", "", "start,end"},

@@ -13,6 +13,7 @@
 #include "cli/progress.h"
 #include "commands.h"
 #include "consume/batch_search.h"
+#include "consume/print_pool.h"
 #include "endpoint/endpoint.h"
 #include "endpoint/offset_reset.h"
 #include "pipeline/command.h"
@@ -34,8 +35,6 @@ namespace {
 /// Partitions are read in turns of about this size; shorter ones let a rebalance start sooner.
 constexpr std::int64_t kTurnBytes = std::int64_t{1} << 20;
 constexpr std::int64_t kGroupTurnBytes = std::int64_t{256} << 10;
-/// With more partitions, each releases its file and memory between turns.
-constexpr std::size_t kUnparkedMax = 32;
 constexpr int kDirectoryRetryMs = 250;
 constexpr int kCommitFailurePollMs = 1000;
 constexpr int kProgressPollMs = 200;
@@ -88,13 +87,18 @@ class ConsumeLoop {
            (context_.counted() && (!group_.stream || sink_->idle()));
   }
   bool readable(const ConsumedPartition& p) const {
-    return p.state == ConsumedPartition::State::kReading && !p.finished && p.fetcher->ready &&
-           !context_.counted() && sink_->accepts(p);
+    return p.readable() && !context_.counted() && sink_->accepts(p);
   }
-  Result<void> apply_tail(const std::string& topic);
+  Result<void> first_pass();
+  Result<void> merge_backlog(const std::vector<PartitionReader*>& readers);
+  void make_way() {
+    if (progress_.enabled() && shares_stdout_ && !group_.exec)
+      progress_.make_way(delivery_.is_pipe());
+  }
   bool skips(ConsumedPartition& p);
   void deliver(ConsumedPartition& p, bool bulk, bool may_match = true);
-  Result<void> read_turn(ConsumedPartition& p);
+  Result<bool> read_records(ReadTurn& turn);
+  Result<void> read_turn(ReadTurn& turn);
   Result<void> read_round();
   Result<void> start_assigned() {
     return subscription_.start_assigned([this] { return sink_->settle(); });
@@ -122,9 +126,11 @@ class ConsumeLoop {
   Subscription subscription_;
   SinkContext context_;
   std::unique_ptr<Sink> sink_;
+  std::optional<PrintPool> pool_;
   std::optional<ProcessWatch> process_;        ///< of --pid, until it has ended
   std::map<std::string, std::int64_t> skips_;  ///< by topic, what -n +N has yet to leave out
   LastPerKey last_per_key_;
+  bool unordered_ = false;  ///< it has printed a range of several partitions
   bool stop_ = false;
   bool timed_out_ = false;
   bool stdout_closed_ = false;
@@ -135,32 +141,46 @@ class ConsumeLoop {
   bool blocked_ = false;
 };
 
-/// -n. Printed records are merged by time; commands get theirs partition by partition.
-Result<void> ConsumeLoop::apply_tail(const std::string& topic) {
-  const auto readers = subscription_.readers(topic);
-  if (readers.empty()) return {};
+/// Finds where each topic starts, and prints what has to be merged by time.
+Result<void> ConsumeLoop::first_pass() {
+  std::vector<PartitionReader*> all;
+  for (const std::string& topic : subscription_.topic_names()) {
+    if (stopping()) return {};
+    const auto readers = subscription_.readers(topic);
+    if (options_.last_per_key)
+      TRY(last_per_key_.scan(readers, context_.printer, !options_.schemas.key));
+    if (options_.tail) TRY(start_at_tail(readers, *options_.tail));
+    if (options_.from_nth > 1) skips_[topic] = *options_.from_nth - 1;
+    if (options_.last) {
+      TRY_ASSIGN(const auto filtered, start_at_last_matches(readers, *options_.last, decoder_));
+      context_.account().take(filtered);
+      context_.account().filter(filtered);
+    }
+    if (!options_.by_time && !options_.last_per_key) TRY(merge_backlog(readers));
+    all.insert(all.end(), readers.begin(), readers.end());
+  }
+  return options_.by_time ? merge_backlog(all) : Result<void>();
+}
+
+/// Moves each start past what it has read. Commands get their records partition by partition, so
+/// for them it only counts off those of -n +N.
+Result<void> ConsumeLoop::merge_backlog(const std::vector<PartitionReader*>& readers) {
   for (PartitionReader* reader : readers)
     reader->end = reader->fetcher->last_stable;
-  if (options_.tail) TRY(start_at_tail(readers, *options_.tail));
-  std::int64_t skip = options_.from_nth.value_or(1) - 1;
   TimeMerge merge(readers);
-  while (!stopping() && (!group_.exec || skip > 0)) {
+  for (std::int64_t read = 1; !stopping(); ++read) {
+    if (group_.exec && !skips_.contains(readers.front()->at().topic)) break;
     TRY_ASSIGN(PartitionReader* const reader, merge.next());
     if (reader == nullptr) break;
     reader->start = reader->record().offset + 1;
-    if (skip > 0) {
-      --skip;
-    } else {
-      deliver(static_cast<ConsumedPartition&>(*reader), false);
-      if (context_.records % 4096 == 0) progress_.update(output_.bytes(), context_.records, {});
-    }
+    if (auto& p = static_cast<ConsumedPartition&>(*reader); !skips(p)) deliver(p, false);
+    if (read % 4096 == 0) show_progress();
   }
   for (PartitionReader* reader : readers) {
-    if (reader->finished) reader->start = reader->position();
+    if (reader->finished) reader->start = std::max(reader->start, reader->position());
     reader->close();
     if (options_.follow) reader->end = kNoLimit;
   }
-  if (skip > 0) skips_[topic] = skip;
   return {};
 }
 
@@ -183,33 +203,35 @@ void ConsumeLoop::deliver(ConsumedPartition& p, bool bulk, bool may_match) {
     if (!why) decode_error_ = record.error();
     if (!why || !sink_->reject(p, *why)) stop_ = true;
   } else if (*record != nullptr) {
-    if (progress_.enabled() && shares_stdout_ && !group_.exec)
-      progress_.make_way(delivery_.is_pipe());
+    make_way();
     if (!sink_->deliver(p, **record, bulk)) stop_ = true;
   } else if (group_.commits_printed()) {
     committer_.mark_skipped(p.id, p.record().offset + 1);
   }
 }
 
-Result<void> ConsumeLoop::read_turn(ConsumedPartition& p) {
-  const bool bulk = !options_.count && skips_.empty() && !options_.last_per_key;
+/// Reads record by record, to the end of the turn. True if the pool should go on instead.
+Result<bool> ConsumeLoop::read_records(ReadTurn& turn) {
+  ConsumedPartition& p = *turn.at;
+  const bool skipping = !skips_.empty() || options_.last_per_key;
+  const bool bulk = !options_.count && !skipping;
+  bool active = false;
+  bool pooled = false;
+  const std::int64_t turn_end = p.bytes() + turn.left;
+  const LiteralSet& required = context_.printer.required();
   // Filters see the first record by themselves, as a sample for explain_empty().
-  bool active = bulk && (!context_.printer.filters() || context_.account().has_taken()) &&
-                sink_->deliver_segments(p);
-  const std::int64_t turn_end = p.bytes() + (group_.commits() ? kGroupTurnBytes : kTurnBytes);
-  const std::string_view literal = bulk && !options_.schemas.any() && context_.account().has_taken()
-                                       ? context_.printer.required()
-                                       : "";
-  BatchSearch search(literal);
+  const bool searches = bulk && !required.empty() && !options_.schemas.any();
+  BatchSearch search(required);
   Offset searched(-1);
   const auto may_match = [&] {
-    const RecordIterator* const rest = literal.empty() ? nullptr : p.rest_of_batch();
+    const RecordIterator* const rest =
+        searches && context_.account().has_taken() ? p.rest_of_batch() : nullptr;
     if (rest == nullptr) return true;
     if (const Offset base = p.batch().base_offset; std::exchange(searched, base) != base)
-      search = BatchSearch(literal);
+      search = BatchSearch(required);
     return search.may_match(p.record(), *rest);
   };
-  for (bool more = !active; more;) {
+  for (bool more = turn.left > 0; more;) {
     auto next = p.next();
     // The sink completes the records before a loss that --strict does not pass.
     if (!next && next.error().code == Errc::kOutOfRange && context_.account().strict()) {
@@ -221,27 +243,49 @@ Result<void> ConsumeLoop::read_turn(ConsumedPartition& p) {
     if (!more) break;
     active = true;
     if (bulk || !skips(p)) deliver(p, bulk, may_match());
-    more = !stop_ && context_.records != options_.count && sink_->accepts(p) &&
-           (p.bytes() < turn_end || !p.between_batches());
+    more = !stop_ && context_.records != options_.count && sink_->accepts(p);
+    if (!more || !p.between_batches()) continue;
+    pooled = pool_ && !skipping && pool_->pays_off(p, std::ssize(p.record().value.value_or("")));
+    more = !pooled && p.bytes() < turn_end;
   }
   if (active) context_.activity_ms = steady_ms();
   if (output_.failed()) stop_ = true;
   if (!stop_) subscription_.consume_skipped(p);
+  turn.left = turn_end - p.bytes();
+  return pooled && !stop_;
+}
+
+/// Advances `turn`, which after an error is at the partition that caused it.
+Result<void> ConsumeLoop::read_turn(ReadTurn& turn) {
+  TRY_ASSIGN(const bool pooled, read_records(turn));
+  if (!pooled) {
+    turn.pass(subscription_.partitions().size());
+    return {};
+  }
+  const std::int64_t printed = context_.records;
+  TRY(pool_->run(turn));
+  if (context_.records > printed) flush();  // the next match may be far away
+  context_.activity_ms = steady_ms();
+  if (output_.failed()) stop_ = true;
+  if (!stopping() && group_.commits())
+    for (ConsumedPartition& p : subscription_.partitions())
+      if (p.owned() && p.finished) subscription_.consume_skipped(p);
   return {};
 }
 
-/// Gives each readable partition one turn.
+/// Gives each readable partition one turn, or the pool several.
 Result<void> ConsumeLoop::read_round() {
-  for (ConsumedPartition& p : subscription_.partitions()) {
-    if (!readable(p)) continue;
-    if (const auto read = read_turn(p); !read) {
-      if (read.error().code != Errc::kDeleted) return read;
-      return subscription_.on_deleted(p.at().topic, read.error());
+  auto& partitions = subscription_.partitions();
+  if (pool_) pool_->begin_round();
+  for (ReadTurn turn{partitions.begin(), group_.commits() ? kGroupTurnBytes : kTurnBytes};
+       turn.at != partitions.end();) {
+    if (!readable(*turn.at)) {
+      turn = {std::next(turn.at), turn.bytes};
+      continue;
     }
-    if (p.finished) {
-      p.close();
-    } else if (subscription_.partitions().size() > kUnparkedMax) {
-      p.park();
+    if (const auto read = read_turn(turn); !read) {
+      if (read.error().code != Errc::kDeleted) return read;
+      return subscription_.on_deleted(turn.at->at().topic, read.error());
     }
     show_progress();
     if (stopping() || consumer_.rebalance_due()) break;
@@ -318,6 +362,9 @@ Result<void> ConsumeLoop::run(Backend& backend) {
     sink_ = make_stdout_sink(context_);
     committer_.on_tick = [this] { report_blocked(); };
   }
+  // The threads would only add a copy to the plain output of a cluster's records.
+  if (sink_->takes_text() && (backend.store() != nullptr || !context_.printer.plain()))
+    pool_.emplace(context_, *sink_, decoder_, [this] { make_way(); });
   if (group_.name && !group_.offsets_file && group_.commit != CommitRule::kNever)
     subscription_.undo.emplace(backend, *group_.name, console());
   TRY(subscription_.discover());
@@ -333,19 +380,17 @@ Result<void> ConsumeLoop::run(Backend& backend) {
   }
   MissedKeys missed_keys;
   // The next run of a group reads the updates.
-  if (!group_.name && !group_.commits() && !options_.tail && !options_.from_nth)
+  if (!group_.name && !group_.commits() && !options_.tail && !options_.from_nth && !options_.last)
     for (const ConsumedPartition& p : subscription_.partitions())
       missed_keys.add(p);
-  if (options_.scans_first())
-    for (const std::string& topic : subscription_.topic_names()) {
-      if (stopping()) break;
-      TRY(options_.last_per_key ? last_per_key_.scan(subscription_.readers(topic), context_.printer,
-                                                     !options_.schemas.key)
-                                : apply_tail(topic));
-    }
+  if (options_.scans_first()) TRY(first_pass());
+  const bool several = std::ranges::count_if(subscription_.partitions(), [](const auto& p) {
+                         return p.start < std::min(p.limit(), p.fetcher->last_stable);
+                       }) > 1;
+  if (several && options_.follow) suggest_time_order(options_);
   if (options_.tail && !group_.exec && !stopping()) {
     flush();
-    explain_filtered_tail(context_.common);
+    explain_filtered_tail(*options_.tail, context_.common);
   }
   // Even with -c 0, so that an offsets file records the start.
   if (!group_.name && (group_.commits() || !stopping())) TRY(start_assigned());
@@ -353,6 +398,8 @@ Result<void> ConsumeLoop::run(Backend& backend) {
   committer_.start();
   while (!stopping())
     TRY(step());
+  if (several && !options_.follow && context_.records > 1 && pending_signal() == 0)
+    unordered_ = true;
   const bool complete = subscription_.all_finished() && !context_.counted() && !options_.follow;
   if (const std::int64_t n = last_per_key_.missed();
       n > 0 && complete && !output_.failed() && !decode_error_)
@@ -509,7 +556,9 @@ int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
     std::vector<const Fetcher*> logs;
     for (const ConsumedPartition& p : subscription_.partitions())
       logs.push_back(p.fetcher.get());
-    if (options_.tail && group_.exec && !options_.follow) explain_filtered_tail(context_.common);
+    if (options_.tail && group_.exec && !options_.follow)
+      explain_filtered_tail(*options_.tail, context_.common);
+    if (unordered_) suggest_time_order(options_);
     explain_empty(options_, context_.common, context_.printer, logs);
   }
 
@@ -573,7 +622,7 @@ void apply_offset_reset(const Args& args, const Endpoint& endpoint, GroupOptions
     group.reset_time = TimestampMs(std::max<std::int64_t>(SystemClock().now().value() - *ms, 0));
   if (group.commits())
     group.reset = *policy == "error" ? ResetPolicy::kError : ResetPolicy::kLatest;
-  else if (!args.has("offset") && !args.has("tail"))
+  else if (!args.has("offset") && !args.has("tail") && !args.has("last"))
     console().advice("ignoring property auto.offset.reset",
                      {"without -g or --offsets-file, -o sets the start"});
 }

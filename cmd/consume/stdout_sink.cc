@@ -7,7 +7,6 @@
 
 #include "base/long_wait.h"
 #include "consume/ack_fd.h"
-#include "consume/print_run.h"
 #include "reading/record_output.h"
 #include "reading/sink.h"
 
@@ -15,6 +14,8 @@ namespace spool {
 namespace {
 
 constexpr int kAckPollMs = 50;
+/// Longer text is written by the thread that has it in its cache.
+constexpr std::size_t kBufferedTextMax = std::size_t{16} << 10;
 
 class StdoutSink final : public Sink {
  public:
@@ -25,11 +26,7 @@ class StdoutSink final : public Sink {
         marks_(context.options.group.rule() != CommitRule::kNever),
         mark_each_(marks_ && context.delivery.is_pipe()),
         plain_(context.printer.plain() && !context.options.group.ack_fd &&
-               !context.options.unbuffered),
-        run_(context.options, context.printer, output_, [this](Offset next, std::size_t bytes) {
-          mark(*run_partition_, next, bytes);
-          committer_.publish();
-        }) {
+               !context.options.unbuffered) {
     if (context.options.group.ack_fd) acks_.emplace(*context.options.group.ack_fd);
     if (context.options.unbuffered) output_.write_directly();
     // Acknowledgements and rebalances must be handled while the reader is behind.
@@ -49,19 +46,21 @@ class StdoutSink final : public Sink {
     return !bulk || !plain_ || print_rest_of_batch(p);
   }
 
-  bool deliver_segments(ConsumedPartition& p) override {
+  bool takes_text() const override {
     // count_partly_written() can find the record boundaries only in plain output.
-    if (marks_ && !plain_) return false;
-    if (!run_.supported() || mark_each_ || !output_.blocks() || output_.escapes() || p.until_time)
-      return false;
-    RecordStream* const stream = p.segments();
-    if (stream == nullptr) return false;
-    run_partition_ = &p;
-    const auto counts = run_.print(*stream, p.at(), p.limit());
-    if (!counts) return false;
-    count_printed(counts->printed);
-    context_.account().take(counts->read - counts->printed);
-    context_.account().filter(counts->read - counts->printed);
+    return (!marks_ || plain_) && !mark_each_ && output_.blocks();
+  }
+  bool deliver_text(ConsumedPartition& p, std::string_view text, std::int64_t records,
+                    Offset next) override {
+    context_.records += records;
+    context_.account().write(records);
+    mark(p, next, text.size());
+    if (text.size() <= kBufferedTextMax || output_.escapes()) {
+      output_.text() += text;
+      return pass_on(context_.options.unbuffered);
+    }
+    committer_.publish();
+    if (!output_.write_through(text)) return false;
     output_.note_records(context_.records);
     return true;
   }
@@ -124,8 +123,6 @@ class StdoutSink final : public Sink {
   const bool marks_;
   const bool mark_each_;  ///< a pipe's reader may stop at any record
   const bool plain_;
-  PrintRun run_;
-  ConsumedPartition* run_partition_ = nullptr;
   std::optional<AckReader> acks_;
 };
 

@@ -1,5 +1,6 @@
 #include "produce/feed_run.h"
 
+#include <array>
 #include <cstring>
 #include <string>
 
@@ -83,7 +84,7 @@ std::int64_t feed_run(Input& input, TopicProducer& topic, const FeedRules& rules
     feed.rest = buffer.text();
     FeedHand one(feed, first);
     FeedHand other(feed, second);
-    Relay().run(one, other);
+    Relay().run(std::array{&one, &other});
     buffer.clear();
     for (const FeedHand* hand :
          {one.order() < other.order() ? &one : &other, one.order() < other.order() ? &other : &one})

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "base/shell_words.h"
 #include "cli/context.h"
 #include "format/format_names.h"
 #include "format/pattern.h"
@@ -78,6 +79,25 @@ Result<void> read_span(const Args& args, TimestampMs now, ConsumeOptions& out) {
       if (!std::binary_search(out.partitions->begin(), out.partitions->end(), *spec.partition))
         return fail(Errc::kUsage, fmt::format("-o names partition {}, which -p leaves out",
                                               spec.partition->value()));
+  }
+  return {};
+}
+
+Result<void> read_order(const Args& args, ConsumeOptions& out) {
+  TRY(exclusive(args, {"last", "tail", "last-per-key"}));
+  for (const std::string_view name : {"group", "offsets-file"}) {
+    TRY(exclusive(args, {"last", name}));
+    TRY(exclusive(args, {"by-time", name}));
+  }
+  for (const std::string_view name : {"pipe", "exec", "run"})
+    if (auto alone = exclusive(args, {"by-time", name}); !alone)
+      return fail(alone.error().with_hint("to keep the order, pipe the output into the program"));
+  out.by_time = args.has("by-time");
+  if (const auto n = args.value("last")) {
+    auto count = read_number("last", *n, 0, kInt64Max);
+    if (!count && parse_duration_ms(*n))
+      count.error().hints.push_back("for a time, use --from " + shell_word(*n));
+    TRY_ASSIGN(out.last, std::move(count));
   }
   return {};
 }
@@ -176,6 +196,9 @@ Result<ConsumeOptions> read_consume_options(const Args& args, TimestampMs now) {
   out.include = args.value("include");
   if (out.include) TRY(Regex::compile_whole(*out.include, "--include"));
   if (out.topics.empty() && !out.include) return fail(Errc::kUsage, "no topic");
+  if (args.has("stream") && !args.has("exec") && !args.has("pipe") && out.topics.size() > 1)
+    return fail(Errc::kUsage, "--stream requires --exec",
+                {"--stream takes no value; write --stream --exec CMD"});
   std::set<std::string> seen;  // each is read once, as by the members of a group
   std::erase_if(out.topics, [&](const std::string& topic) { return !seen.insert(topic).second; });
   for (const std::string& topic : out.topics) {
@@ -193,7 +216,8 @@ Result<ConsumeOptions> read_consume_options(const Args& args, TimestampMs now) {
   out.retry = args.has("retry");
   for (const std::string_view name : {"retry", "pid"})
     if (args.has(name) && !out.follow)
-      return fail(Errc::kUsage, fmt::format("--{} requires -f", name));
+      return fail(Errc::kUsage, fmt::format("--{} requires -f", name),
+                  {out.topics.empty() ? "" : retries_hint(out, out.topics.back())});
   if (const auto p = args.value("pid")) {
     TRY_ASSIGN(const std::int64_t pid,
                read_number("pid", *p, 1, std::numeric_limits<std::int32_t>::max()));
@@ -203,6 +227,7 @@ Result<ConsumeOptions> read_consume_options(const Args& args, TimestampMs now) {
     TRY_ASSIGN(out.count, read_number("count", *c, 0, kInt64Max));
   }
   TRY(read_span(args, now, out));
+  TRY(read_order(args, out));
   TRY(read_exact_times(args, out));
   TRY(read_shape(args, out));
   TRY(read_filters(args, out));

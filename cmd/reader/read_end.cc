@@ -1,5 +1,7 @@
 #include "reader/read_end.h"
 
+#include <unistd.h>
+
 #include <fmt/format.h>
 
 #include "base/shell_words.h"
@@ -11,7 +13,7 @@ void explain_empty(const ConsumeOptions& options, const Common& common, const Pr
                    const std::vector<const Fetcher*>& logs) {
   const Account::Totals t = common.account->totals();
   if (!console().shows(Level::kRoutine) || t.read > t.filtered + t.skipped || t.pending > 0 ||
-      options.count == 0 || options.tail == 0)
+      options.count == 0 || options.tail == 0 || options.last == 0)
     return;
   if (t.read > 0)
     return console().routine(
@@ -39,12 +41,21 @@ void explain_empty(const ConsumeOptions& options, const Common& common, const Pr
   }
 }
 
-void explain_filtered_tail(const Common& common) {
+void explain_filtered_tail(std::int64_t tail, const Common& common) {
   const Account::Totals t = common.account->totals();
   if (t.filtered == 0) return;
   console().routine(fmt::format("-n counts before the filters, which left {} of the last {}",
                                 human_count(t.read - t.filtered), human_count(t.read)),
-                    {"for the last matches, leave out -n and pipe to tail"});
+                    {fmt::format("for the last matches, use --last {} instead of -n", tail)});
+}
+
+void suggest_time_order(const ConsumeOptions& options) {
+  const auto is_time = [](const auto& bound) { return bound && bound->kind == Bound::Kind::kTime; };
+  if ((is_time(options.from) || is_time(options.until) || options.before) &&
+      !options.scans_first() && !options.group.name && !options.group.offsets_file &&
+      !options.group.exec && ::isatty(STDOUT_FILENO) == 1)
+    console().routine("records are in order only within each partition",
+                      {"to merge the partitions by timestamp, add --by-time"});
 }
 
 std::string way_past_damage(const ConsumeOptions& options, const Common& common) {

@@ -113,6 +113,12 @@ void report_notes(const ResetOptions& options, const GroupPlan& plan) {
       console().report(
           {row.skipped || row.clamped || row.unverified ? Level::kEvent : Level::kRoutine,
            fmt::format("group '{}', {}: {}", plan.group, name(row), row.note)});
+  const auto slip = std::ranges::find_if(
+      plan.rows, [](const ResetRow& row) { return row.like_time.has_value(); });
+  if (slip != plan.rows.end())
+    console().warning(fmt::format("group '{}', {}: offset {} is beyond the log end offset",
+                                  plan.group, name(*slip), slip->like_time->value()),
+                      {fmt::format("for a time, write --to @{}", slip->like_time->value())});
   if (!options.execute) return;
   const auto summarize = [&](bool ResetRow::* flag, Level level, std::string_view what) {
     std::vector<std::string> names;

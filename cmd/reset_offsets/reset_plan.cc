@@ -359,7 +359,8 @@ class Planner {
     const std::string what =
         fmt::format("{} is out of range {} to {}{}", row.after->value(), log->start.value(),
                     log->end.value(), *row.after > log->end ? time_hint(row.after->value()) : "");
-    if (options_.to_takes_times && *row.after > log->end && !time_hint(row.after->value()).empty())
+    if (*row.after > log->end && !time_hint(row.after->value()).empty()) row.like_time = row.after;
+    if (options_.to_takes_times && row.like_time)
       return fail(Errc::kUsage,
                   fmt::format("--to: {}-{}: offset {}", at.topic, at.partition.value(), what));
     if (options_.strict)

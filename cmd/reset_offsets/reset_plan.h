@@ -67,7 +67,8 @@ struct ResetRow {
   Offset log_end;
   std::string metadata;  ///< that was committed with `before`
   std::string note;
-  bool skipped = false;  ///< nothing can be done here; `note` says why
+  bool skipped = false;                  ///< nothing can be done here; `note` says why
+  std::optional<Offset> like_time = {};  ///< was asked for beyond the log, and looks like a time
   bool clamped = false;
   bool unverified = false;  ///< the offset may be of an earlier topic of this name
 };

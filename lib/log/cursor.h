@@ -84,6 +84,7 @@ class Cursor {
   void skip_damage();
   /// Offsets that were asked for and had been deleted from the front; resets the count.
   [[nodiscard]] std::int64_t take_gone() { return std::exchange(gone_, 0); }
+  [[nodiscard]] bool has_gone() const { return gone_ > 0; }
 
  private:
   struct Damage {

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "log/find_batch.h"
 #include "log/lookup.h"
 
 namespace spool {
@@ -35,6 +36,7 @@ Result<RecordStream::Step> RecordStream::next() {
       if (!good) return bad_content(Error{Errc::kCorrupt, 0, "its records are malformed"});
       position_ = std::max(position_, batch().next_offset());
     }
+    if (failure_) return fail(*std::exchange(failure_, std::nullopt));
     if (!held_) {
       TRY_ASSIGN(const Cursor::Step step, cursor_.next());
       if (step == Cursor::Step::kEnd) {
@@ -48,18 +50,17 @@ Result<RecordStream::Step> RecordStream::next() {
   }
 }
 
-Result<TransactionFilter::Verdict> RecordStream::verdict(const BatchHeader& header,
-                                                         Offset keep_from) {
+Result<TransactionFilter::Verdict> RecordStream::verdict(const BatchHeader& header) {
   if (header.control() ? options_.control : !options_.read_committed)
     return TransactionFilter::Verdict::kDeliver;
-  return filter_.judge(header, cursor_.remote_segment(), keep_from);
+  return filter_.judge(header, cursor_.remote_segment());
 }
 
 /// Decides about the cursor's batch; opens it when its records are to be given out.
 Result<std::optional<RecordStream::Step>> RecordStream::open_batch() {
   const BatchHeader& h = batch();
   held_ = true;  // until it is decided: after an error it is asked again
-  TRY_ASSIGN(const auto decided, verdict(h, h.base_offset));
+  TRY_ASSIGN(const auto decided, verdict(h));
   if (decided == TransactionFilter::Verdict::kUndecided) {
     position_ = std::max(position_, h.base_offset);
     return std::optional(Step::kUndecided);
@@ -84,7 +85,7 @@ tl::unexpected<Error> RecordStream::bad_content(const Error& why) {
 
 /// Whether the batch at hand is done with.
 bool RecordStream::leave_batch() {
-  if (held_ || bad_content_ || !between_batches()) return false;
+  if (held_ || failure_ || bad_content_ || !between_batches()) return false;
   if (!records_) return true;
   if (records_->next() != nullptr || !records_->ok())
     return false;  // next() will say what is wrong
@@ -93,14 +94,63 @@ bool RecordStream::leave_batch() {
   return true;
 }
 
-const Cursor* RecordStream::at_next_batch() {
-  return leave_batch() && cursor_.next_offset() >= position_ ? &cursor_ : nullptr;
+bool RecordStream::add_to_run(const BatchHeader& header, Offset end, BatchRun& run) {
+  using Verdict = TransactionFilter::Verdict;
+  if (cursor_.has_gone() || !BatchRun::admits(header, position_, end)) return false;
+  const Verdict decided = verdict(header).value_or(Verdict::kUndecided);
+  if (decided == Verdict::kUndecided) return false;
+  run.add(header, decided == Verdict::kDeliver);
+  position_ = header.next_offset();
+  return true;
 }
 
-void RecordStream::go_on(std::int64_t position, Offset next, std::int64_t bytes) {
-  cursor_.go_on(position, next);
-  position_ = next;
-  bytes_ += bytes;
+/// Reads from the open segment straight into the run, as far as the headers are plainly in order.
+void RecordStream::read_unverified(Offset end, BatchRun& run) {
+  const auto place = cursor_.next_place();
+  if (!place || place->next != position_ || cursor_.remote_segment() != nullptr) return;
+  const auto read = [&](std::int64_t bytes) {
+    run.bytes.resize(static_cast<std::size_t>(bytes) + kBatchHeaderBytes);
+    const auto got = place->file->read_at(run.bytes.mutable_bytes(), place->position);
+    return run.bytes.bytes().first(got.value_or(0));
+  };
+  Bytes left = read(0);
+  const BatchHeader first =
+      left.size() == kBatchHeaderBytes ? BatchHeader::decode(left.data()) : BatchHeader();
+  if (first.plausible() && BatchRun::admits(first, position_, end)) {
+    // Neighbours have about the same size, so little is read in vain.
+    const std::int64_t wanted = std::min(run.room, BatchRun::kBytes / BatchRun::expansion(first));
+    left = read(std::max(first.size(), wanted - wanted % first.size()));
+  }
+  std::int64_t whole = 0;
+  while (left.size() >= kBatchHeaderBytes && !run.full()) {
+    const BatchHeader h = BatchHeader::decode(left.data());
+    if (!h.plausible() || h.size() > std::ssize(left) || !cursor_.accepts(h, position_)) break;
+    left = left.subspan(static_cast<std::size_t>(h.size()));
+    if (offset_grown(place->file, h, place->position + whole + h.size(), position_, left) ||
+        !add_to_run(h, end, run))
+      break;
+    whole += h.size();
+  }
+  run.bytes.resize(static_cast<std::size_t>(whole));
+  if (whole == 0) return;
+  run.verified = false;
+  bytes_ += whole;
+  cursor_.go_on(place->position + whole, position_);
+}
+
+void RecordStream::next_run(Offset end, BatchRun& run) {
+  if (!leave_batch()) return;
+  read_unverified(end, run);
+  if (!run.batches.empty()) return;
+  while (!run.full() && position_ < end) {
+    const auto step = cursor_.next();
+    if (!step) failure_ = step.error();
+    if (step != Cursor::Step::kBatch) return;
+    bytes_ += batch().size();
+    held_ = !add_to_run(batch(), end, run);
+    if (held_) return;
+    run.bytes.append(cursor_.batch().bytes);
+  }
 }
 
 void RecordStream::park() {

@@ -7,7 +7,7 @@
 
 #include "log/cursor.h"
 #include "log/transactions.h"
-#include "record/batch.h"
+#include "record/batch_run.h"
 
 namespace spool {
 
@@ -40,14 +40,9 @@ class RecordStream {
   /// in it.
   [[nodiscard]] RecordIterator* rest_of_batch() { return records_ ? &*records_ : nullptr; }
 
-  /// Between batches: the cursor, for a reader of its own as Cursor::next_place() says; nullptr
-  /// where next() has to go on first. go_on() is to be called here, with the bytes that were read.
-  [[nodiscard]] const Cursor* at_next_batch();
-  void go_on(std::int64_t position, Offset next, std::int64_t bytes);
-  /// Whether the stream would deliver a batch of the cursor's segment. Such a reader asks for each
-  /// batch in order, and calls go_on() with `keep_from` or a later offset.
-  [[nodiscard]] Result<TransactionFilter::Verdict> verdict(const BatchHeader& header,
-                                                           Offset keep_from);
+  /// Between batches: moves the next ones below `end` into an empty run. It stops before whatever
+  /// next() has to deal with: an error, a loss, an open transaction or a part of a batch.
+  void next_run(Offset end, BatchRun& run);
 
   /// Whether the records of the batch at hand are all given out.
   [[nodiscard]] bool between_batches() const { return !records_ || records_->left() == 0; }
@@ -68,8 +63,13 @@ class RecordStream {
   [[nodiscard]] std::int64_t take_gone() { return cursor_.take_gone(); }
   /// Bytes of batches read so far.
   [[nodiscard]] std::int64_t bytes() const { return bytes_; }
+  /// The size of the last batch that was decompressed.
+  [[nodiscard]] std::size_t decompressed_bytes() const { return scratch_.size(); }
 
  private:
+  [[nodiscard]] Result<TransactionFilter::Verdict> verdict(const BatchHeader& header);
+  [[nodiscard]] bool add_to_run(const BatchHeader& header, Offset end, BatchRun& run);
+  void read_unverified(Offset end, BatchRun& run);
   [[nodiscard]] Result<std::optional<Step>> open_batch();
   [[nodiscard]] tl::unexpected<Error> bad_content(const Error& why);
   [[nodiscard]] bool leave_batch();
@@ -82,8 +82,9 @@ class RecordStream {
   std::optional<RecordIterator> records_;
   const RecordView* record_ = nullptr;
   Offset position_;
-  bool held_ = false;         ///< the cursor's batch is undecided and still to be given out
-  bool bad_content_ = false;  ///< the damage is within a batch, which the cursor has passed
+  std::optional<Error> failure_;  ///< that next_run() has met, for next()
+  bool held_ = false;             ///< the cursor's batch is undecided and still to be given out
+  bool bad_content_ = false;      ///< the damage is within a batch, which the cursor has passed
   std::int64_t bytes_ = 0;
 };
 

@@ -26,16 +26,14 @@ constexpr std::int64_t kSkippedBatchMin = std::int64_t{8} << 10;
 
 }  // namespace
 
-std::optional<bool> TransactionFilter::known(std::int64_t producer_id, Offset at,
-                                             Offset keep_from) {
+std::optional<bool> TransactionFilter::known(std::int64_t producer_id, Offset at) {
   const auto found = ends_.find(producer_id);
   if (found == ends_.end()) return std::nullopt;
   auto& ends = found->second;
-  while (!ends.empty() && ends.front().marker <= keep_from)
+  while (!ends.empty() && ends.front().marker <= at)
     ends.pop_front();
-  const auto end = std::ranges::upper_bound(ends, at, {}, &End::marker);
-  if (end != ends.end()) return end->committed;
-  if (ends.empty()) ends_.erase(found);
+  if (!ends.empty()) return ends.front().committed;
+  ends_.erase(found);
   return std::nullopt;
 }
 
@@ -74,8 +72,7 @@ void TransactionFilter::skip_large_batches() {
 }
 
 Result<TransactionFilter::Verdict> TransactionFilter::judge(const BatchHeader& header,
-                                                            const RemoteSegment* remote,
-                                                            std::optional<Offset> keep_from) {
+                                                            const RemoteSegment* remote) {
   if (header.control()) return Verdict::kDrop;
   if (!header.transactional()) return Verdict::kDeliver;
   if (remote != nullptr) {
@@ -92,9 +89,8 @@ Result<TransactionFilter::Verdict> TransactionFilter::judge(const BatchHeader& h
                          at->second <= header.base_offset;
     return aborted ? Verdict::kDrop : Verdict::kDeliver;
   }
-  const Offset oldest = keep_from.value_or(header.base_offset);
   for (std::int64_t last_size = header.size();;) {
-    if (const auto committed = known(header.producer_id, header.base_offset, oldest))
+    if (const auto committed = known(header.producer_id, header.base_offset))
       return *committed ? Verdict::kDeliver : Verdict::kDrop;
     // Catching up is cheaper than a new cursor, unless the reader has gone far ahead.
     if (!ahead_ || (passed_bytes_ > kCatchUpBytesMax && ahead_->next_offset() < header.base_offset))
@@ -121,7 +117,7 @@ Result<TransactionFilter::Verdict> TransactionFilter::judge(const BatchHeader& h
     if (!type) continue;  // a marker that cannot be read ends nothing
     if (*type != kControlAbort && *type != kControlCommit) continue;
     ends_[batch.header.producer_id].push_back({batch.header.base_offset, *type == kControlCommit});
-    if (ends_.size() > ends_max_) drop_ends_below(oldest);
+    if (ends_.size() > ends_max_) drop_ends_below(header.base_offset);
   }
 }
 

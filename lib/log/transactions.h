@@ -26,11 +26,9 @@ class TransactionFilter {
     kDrop,       ///< aborted, or a control batch
     kUndecided,  ///< its transaction has no end yet: the reader stops here
   };
-  /// Batches must be asked for in offset order, but those from `keep_from` on may be asked for
-  /// again. `remote` is the segment of an offloaded batch.
+  /// Batches must be asked for in offset order. `remote` is the segment of an offloaded batch.
   [[nodiscard]] Result<Verdict> judge(const BatchHeader& header,
-                                      const RemoteSegment* remote = nullptr,
-                                      std::optional<Offset> keep_from = {});
+                                      const RemoteSegment* remote = nullptr);
   /// Gives file and memory back until the next call of judge().
   void park() {
     if (ahead_) ahead_->park();
@@ -41,7 +39,7 @@ class TransactionFilter {
     Offset marker;
     bool committed = false;
   };
-  [[nodiscard]] std::optional<bool> known(std::int64_t producer_id, Offset at, Offset keep_from);
+  [[nodiscard]] std::optional<bool> known(std::int64_t producer_id, Offset at);
   void skip_large_batches();
   void drop_ends_below(Offset offset);
 

@@ -15,4 +15,17 @@ bool RecordIterator::parse_headers(VarintReader& in, std::int64_t count) {
   return true;
 }
 
+RecordIterator RecordIterator::copy_from_current(std::size_t bytes, Buffer& out) const {
+  const std::byte* end = at_;
+  std::int32_t count = 1;
+  for (RecordIterator rest = *this; std::cmp_less(end - current_, bytes) && rest.next() != nullptr;
+       ++count)
+    end = rest.at_;
+  out.clear();
+  out.append({current_, end});
+  return {
+      out.bytes(),     count,          base_offset_, static_cast<std::int32_t>(last_offset_delta_),
+      base_timestamp_, max_timestamp_, append_time_};
+}
+
 }  // namespace spool

@@ -12,8 +12,10 @@
 #include <limits>
 #include <optional>
 #include <string_view>
+#include <utility>
 #include <vector>
 
+#include "base/buffer.h"
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "base/result.h"
@@ -73,6 +75,10 @@ class RecordIterator {
     return true;
   }
 
+  /// Copies the record of the last next() and about `bytes` of those after it into `out`, and
+  /// returns an iterator over the copies.
+  [[nodiscard]] RecordIterator copy_from_current(std::size_t bytes, Buffer& out) const;
+
   /// The end of the block: so far may be read behind a value.
   [[nodiscard]] const std::byte* block_end() const { return end_; }
   /// Records that were not given out yet.
@@ -87,7 +93,7 @@ class RecordIterator {
     const Bytes body = outer.take(length);
     if (!outer.ok() || body.empty()) [[unlikely]]
       return false;
-    at_ = outer.at();
+    current_ = std::exchange(at_, outer.at());
 
     VarintReader in(body.data() + 1, body.data() + body.size());  // one byte of unused attributes
     const std::int64_t timestamp_delta = in.varint();
@@ -155,6 +161,7 @@ class RecordIterator {
   }
   [[nodiscard]] bool parse_headers(VarintReader& in, std::int64_t count);
 
+  const std::byte* current_ = nullptr;
   const std::byte* at_;
   const std::byte* end_;
   std::int32_t left_;

@@ -144,8 +144,9 @@ class Fetcher {
   virtual void reached_log_end() {}
   /// Those that the partition has now. It costs a search or several requests.
   [[nodiscard]] virtual Result<std::vector<client::OpenTransaction>> open_transactions() = 0;
-  /// For bulk readers of the segment files; null where there are none.
-  [[nodiscard]] virtual RecordStream* segments() { return nullptr; }
+  /// Between batches: moves whole ones below `end` into an empty run, without decoding them. If it
+  /// stays empty, next() has to go on.
+  [[nodiscard]] virtual Result<void> next_run(Offset end, BatchRun& run) = 0;
 
   /// Offers the records of a stable range in offset order, for a fetcher that is closed.
   [[nodiscard]] virtual Result<void> scan(Offset from, Offset to, RecordTimes& times) = 0;

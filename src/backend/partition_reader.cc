@@ -51,24 +51,41 @@ void PartitionReader::close() {
   if (!open_) return;
   position_ = position();
   batch_ = {};
+  detached_.reset();
   open_ = false;
   fetcher->close();
 }
 
 void PartitionReader::park() {
-  if (!open_ || !between_batches()) return;
+  if (!open_ || detached_ || !between_batches()) return;
   batch_ = {};
   fetcher->park();
 }
 
-RecordStream* PartitionReader::segments() {
-  if (!open_ || !between_batches()) return nullptr;
+void PartitionReader::detach(std::size_t bytes, std::size_t peers) {
+  Buffer copy;
+  RecordIterator records = batch_.rest->copy_from_current(bytes, copy);
+  if (copy.size() > 2 * bytes) return close();
+  detached_ =
+      std::make_unique<Detached>(Detached{batch(), std::move(copy), std::move(records), peers});
+  record_ = detached_->records.next();
+  batch_ = {Fetcher::Status::kRecords, &detached_->header, record_, &detached_->records};
+  fetcher->close();
+}
+
+Result<void> PartitionReader::next_run(BatchRun& run) {
+  if (!open_ || !between_batches() || until_time) return {};
+  if (position() >= limit()) {
+    finish();
+    return {};
+  }
   batch_ = {};
-  return fetcher->segments();
+  caught_up = false;
+  return fetcher->next_run(limit(), run);
 }
 
 Offset PartitionReader::position() const {
-  const bool ask = open_ && between_batches();
+  const bool ask = open_ && !detached_ && between_batches();
   return std::min(ask ? std::max(position_, fetcher->position()) : position_, limit());
 }
 
@@ -112,6 +129,7 @@ void PartitionReader::check_held_up() {
 Result<bool> PartitionReader::next_batch() {
   using Status = Fetcher::Status;
   if (position() < limit()) {
+    if (detached_) TRY(open(position_, Access::kMerged, detached_->peers));
     batch_ = {};
     TRY_ASSIGN(batch_, fetcher->next(end == kNoLimit ? kNoLimit : limit()));
     if (batch_.status == Status::kRecords) {

@@ -41,6 +41,9 @@ class PartitionReader {
   }
   [[nodiscard]] bool is_open() const { return open_; }
   void park();
+  /// For Access::kMerged, at a record: keeps a copy of about `bytes` of the batch from there on,
+  /// and closes the fetcher until these are read. If the record is larger, it closes the reader.
+  void detach(std::size_t bytes, std::size_t peers);
 
   /// Moves to the next record below the limit. False when there is none at the moment.
   [[nodiscard]] Result<bool> next() {
@@ -56,13 +59,13 @@ class PartitionReader {
   }
   /// The remaining records of this batch, for the caller to drain; null if the range may end in it.
   [[nodiscard]] RecordIterator* rest_of_batch() {
-    return batch().next_offset() > limit() || until_time ? nullptr : batch_.rest;
+    return batch().next_offset() > limit() || until_time || detached_ ? nullptr : batch_.rest;
   }
   [[nodiscard]] bool between_batches() const {
     return batch_.rest == nullptr || batch_.rest->left() == 0;
   }
-  /// As Fetcher::segments(); null in the middle of a batch.
-  [[nodiscard]] RecordStream* segments();
+  /// As Fetcher::next_run(). At the limit, the reader finishes instead.
+  [[nodiscard]] Result<void> next_run(BatchRun& run);
   /// Everything below this offset was returned or skipped. Never beyond the limit.
   [[nodiscard]] Offset position() const;
   /// The size of the batches read so far.
@@ -90,6 +93,13 @@ class PartitionReader {
 
   const ConsumerOptions& options_;
   Fetcher::Batch batch_;
+  struct Detached {
+    BatchHeader header;
+    Buffer bytes;
+    RecordIterator records;
+    std::size_t peers;
+  };
+  std::unique_ptr<Detached> detached_;
   const RecordView* record_ = nullptr;
   Offset position_;
   std::int64_t bytes_ = 0;
@@ -100,6 +110,19 @@ class PartitionReader {
     Offset stops_at;  ///< the reader cannot pass this while it is open
   };
   std::optional<OpenTransaction> transaction_;
+};
+
+/// A record as it is stored, and where it is from. Borrows all of it.
+struct FetchedRecord {
+  FetchedRecord(const Fetcher& from, const BatchHeader& header, const RecordView& view)
+      : log(from), batch(header), record(view) {}
+  /// The record that the reader stands at.
+  FetchedRecord(const PartitionReader& reader)
+      : FetchedRecord(*reader.fetcher, reader.batch(), reader.record()) {}
+
+  const Fetcher& log;
+  const BatchHeader& batch;
+  const RecordView& record;
 };
 
 /// The fetchers of any range of pointers to readers.

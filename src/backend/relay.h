@@ -1,6 +1,6 @@
 #pragma once
-/// Work in pieces by two threads, each of which does all of a piece: takes it in its turn, works on
-/// it beside the other, and gives it on in the order of taking.
+/// Work in pieces by several threads, each of which does all of a piece: takes it in its turn,
+/// works on it beside the others, and gives it on in the order of taking.
 ///
 /// A piece that went from thread to thread would go from one core's cache to the other's, which can
 /// take longer than all the rest.
@@ -9,7 +9,9 @@
 #include <condition_variable>
 #include <cstdint>
 #include <mutex>
+#include <system_error>
 #include <thread>
+#include <vector>
 
 #include "backend/signals.h"
 
@@ -17,19 +19,30 @@ namespace spool {
 
 class Relay {
  public:
-  /// Each hand is one thread's. Of both together one call at a time, in order:
+  /// Each hand is one thread's. Of all together one call at a time, in order:
   ///   bool take()    the next piece; false: there is none, and none is looked for again
   ///   bool give()    false: nothing after it is given, whatever was taken
   /// and side by side:
   ///   void make()    between the two
-  template <class Hand>
-  void run(Hand& one, Hand& other) {
-    std::thread thread([&] {
-      const NudgedThread nudged;  // so that who takes nothing from us cannot outlast a signal
-      work(other);
-    });
-    work(one);
-    thread.join();
+  /// `hands` has pointers. The first is the caller's, and no thread starts unless it gets a piece.
+  void run(const auto& hands) {
+    std::int64_t turn = 0;
+    if (!take(*hands[0], turn)) return;
+    std::vector<std::thread> threads;
+    for (std::size_t i = 1; i < hands.size(); ++i) {
+      try {
+        threads.emplace_back([this, &hand = *hands[i]] {
+          const NudgedThread nudged;  // so that a blocked write cannot outlast a signal
+          work(hand);
+        });
+      } catch (const std::system_error&) {
+        break;  // fewer threads do the same work
+      }
+    }
+    hands[0]->make();
+    if (give(*hands[0], turn)) work(*hands[0]);
+    for (std::thread& thread : threads)
+      thread.join();
   }
 
  private:
@@ -73,7 +86,7 @@ class Relay {
     guard.lock();
     ended_ = !good;
     ++given_;
-    turn_.notify_one();
+    turn_.notify_all();
     return good;
   }
 

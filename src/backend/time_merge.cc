@@ -7,8 +7,14 @@
 namespace spool {
 namespace {
 
-constexpr std::size_t kMergeOpenMax = 512;
-constexpr std::size_t kMergeBytesMax = std::size_t{12} << 20;
+constexpr std::size_t kMergeOpenMax = 4096;
+
+/// The memory for open readers, or that for detached ones. It grows up to 1,000 readers, which
+/// would otherwise read each batch many times.
+std::size_t merge_bytes(std::size_t readers) {
+  return std::clamp(readers * (std::size_t{48} << 10), std::size_t{12} << 20,
+                    std::size_t{48} << 20);
+}
 
 std::size_t merge_open_max(std::size_t readers) {
   rlimit files{};
@@ -22,65 +28,71 @@ std::size_t merge_open_max(std::size_t readers) {
 }  // namespace
 
 TimeMerge::TimeMerge(std::vector<PartitionReader*> readers)
-    : unopened_(std::move(readers)), open_max_(merge_open_max(unopened_.size())) {}
+    : unopened_(std::move(readers)),
+      open_max_(merge_open_max(unopened_.size())),
+      open_bytes_max_(merge_bytes(unopened_.size())),
+      detached_bytes_(open_bytes_max_ / std::max<std::size_t>(unopened_.size(), 1)) {}
 
-/// Records what the reader holds now, and closes the least recently used ones over the limits.
+/// Records what the reader holds now, and detaches the others that exceed the limits.
 void TimeMerge::account(PartitionReader& reader) {
+  const auto forget = [this](const PartitionReader* known) {
+    const auto place = places_.extract(known);
+    if (!place) return;
+    open_bytes_ -= place.mapped()->bytes;
+    open_.erase(place.mapped());
+  };
+  forget(&reader);
   const std::size_t bytes = reader.is_open() ? reader.fetcher->reclaimable_bytes() : 0;
-  const auto known = std::find_if(open_.rbegin(), open_.rend(),
-                                  [&](const Open& open) { return open.reader == &reader; });
-  if (known != open_.rend()) {
-    open_.splice(open_.end(), open_, std::next(known).base());
-  } else if (bytes == 0) {
-    return;
-  } else {
-    open_.push_back({&reader, 0});
+  if (bytes == 0) return;
+  open_bytes_ += bytes;
+  while (!open_.empty() && (open_.size() >= open_max_ || open_bytes_ > open_bytes_max_)) {
+    open_.front().reader->detach(detached_bytes_, open_max_);
+    forget(open_.front().reader);
   }
-  open_bytes_ += bytes - std::exchange(open_.back().bytes, bytes);
-  if (bytes == 0) open_.pop_back();
-  while (open_.size() > 1 && (open_.size() > open_max_ || open_bytes_ > kMergeBytesMax)) {
-    open_bytes_ -= open_.front().bytes;
-    open_.front().reader->close();
-    open_.pop_front();
-  }
+  places_[&reader] = open_.insert(open_.end(), {&reader, bytes});
 }
 
-Result<void> TimeMerge::advance(PartitionReader& reader) {
+Result<bool> TimeMerge::advance(PartitionReader& reader) {
+  const bool new_batch = reader.between_batches();
   TRY_ASSIGN(const bool got, reader.next());
-  enqueue(reader, got);
+  if (!got) reader.close();
+  if (!got || new_batch) account(reader);
+  return got;
+}
+
+/// Moves the first reader to its next record, and down the heap: half the work of a pop and a push.
+Result<void> TimeMerge::advance_first() {
+  PartitionReader& reader = *heads_.front().reader;
+  TRY_ASSIGN(const bool got, advance(reader));
+  const Head head = got ? Head{reader.time(), &reader} : heads_.back();
+  if (!got) heads_.pop_back();
+  std::size_t at = 0;
+  for (std::size_t child = 1; child < heads_.size(); child = 2 * at + 1) {
+    if (child + 1 < heads_.size()) child += heads_[child] > heads_[child + 1] ? 1U : 0U;
+    if (heads_[child] > head) break;
+    heads_[std::exchange(at, child)] = heads_[child];
+  }
+  if (!heads_.empty()) heads_[at] = head;
   return {};
 }
 
-void TimeMerge::enqueue(PartitionReader& reader, bool has_record) {
-  if (has_record) {
-    heads_.push({reader.time(), &reader});
-  } else {
-    reader.close();
-  }
-  account(reader);
-}
-
 Result<PartitionReader*> TimeMerge::next() {
-  if (PartitionReader* const reader = std::exchange(current_, nullptr)) {
-    const bool same_batch = !reader->between_batches();
-    TRY_ASSIGN(const bool got, reader->next());
-    if (got && same_batch && (heads_.empty() || heads_.top() > Head{reader->time(), reader}))
-      return current_ = reader;
-    enqueue(*reader, got);
-  }
+  if (!heads_.empty()) TRY(advance_first());
   for (PartitionReader* reader : unopened_)
     reader->expect(Access::kMerged);
   for (PartitionReader* reader : std::exchange(unopened_, {})) {
     TRY(reader->open(reader->start, Access::kMerged, open_max_));
-    TRY(advance(*reader));
+    TRY_ASSIGN(const bool got, advance(*reader));
+    if (!got) continue;
+    heads_.push_back({reader->time(), reader});
+    std::ranges::push_heap(heads_, std::greater<>());
   }
   while (!heads_.empty()) {
-    const Head head = heads_.top();
-    heads_.pop();
-    if (head.reader->is_open()) return current_ = head.reader;
+    const Head& head = heads_.front();
+    if (head.reader->is_open()) return head.reader;
     // It queues again, because the record may have been deleted while the reader was closed.
     TRY(head.reader->open(head.record.offset, Access::kMerged, open_max_));
-    TRY(advance(*head.reader));
+    TRY(advance_first());
   }
   return nullptr;
 }

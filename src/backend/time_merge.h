@@ -2,7 +2,7 @@
 /// Several partitions in timestamp order, each of them in offset order.
 
 #include <list>
-#include <queue>
+#include <unordered_map>
 #include <vector>
 
 #include "backend/partition_reader.h"
@@ -10,7 +10,7 @@
 namespace spool {
 
 /// Not thread-safe. Borrows the readers, which need a `start` and an `end`, and keeps only as many
-/// of them open as descriptors and memory allow.
+/// of them open as descriptors and memory allow. The others are detached.
 class TimeMerge {
  public:
   explicit TimeMerge(std::vector<PartitionReader*> readers);
@@ -28,19 +28,23 @@ class TimeMerge {
     PartitionReader* reader;
     /// A total order: a reopened reader must come first again, though topics may tie on the rest.
     bool operator>(const Head& other) const {
+      if (record.timestamp != other.record.timestamp)
+        return record.timestamp.value() > other.record.timestamp.value();
       return record != other.record ? record > other.record : reader->at() > other.reader->at();
     }
   };
 
-  [[nodiscard]] Result<void> advance(PartitionReader& reader);
-  void enqueue(PartitionReader& reader, bool has_record);
+  [[nodiscard]] Result<bool> advance(PartitionReader& reader);
+  [[nodiscard]] Result<void> advance_first();
   void account(PartitionReader& reader);
 
   std::vector<PartitionReader*> unopened_;
   const std::size_t open_max_;
-  PartitionReader* current_ = nullptr;
-  std::priority_queue<Head, std::vector<Head>, std::greater<>> heads_;
-  std::list<Open> open_;  ///< least recently used first
+  const std::size_t open_bytes_max_;
+  const std::size_t detached_bytes_;  ///< for each reader
+  std::vector<Head> heads_;           ///< a heap; the first is the one that next() has returned
+  std::list<Open> open_;              ///< in the order in which they have read their batches
+  std::unordered_map<const PartitionReader*, std::list<Open>::iterator> places_;
   std::size_t open_bytes_ = 0;
 };
 

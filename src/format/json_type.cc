@@ -91,6 +91,9 @@ void set_json_type(const std::string& json, const std::shared_ptr<const JsonType
     slot = all.begin();
     slot->owner = &json;
   }
+  // The memory may have belonged to a buffer that has since been freed.
+  for (TypedBuffer& other : all)
+    if (other.text.data() == json.data()) other.text = {};
   slot->text = type ? json : std::string_view();
   if (type && type != slot->type) slot->type = type;
 }

@@ -16,4 +16,10 @@ bool end_is_given(const ConsumeOptions& options, PartitionId partition) {
   return options.until.has_value();
 }
 
+std::string retries_hint(const ConsumeOptions& options, const std::string& topic) {
+  const bool number = topic.find_first_not_of("0123456789") == std::string::npos;
+  if (!options.retry || !number || (options.topics.size() < 2 && !options.include)) return {};
+  return "--retry takes no value; to repeat a failed command, write --retries " + topic;
+}
+
 }  // namespace spool

@@ -26,6 +26,8 @@ struct ConsumeOptions {
   std::optional<std::int32_t> pid;
   std::optional<std::int64_t> tail;      ///< -n N
   std::optional<std::int64_t> from_nth;  ///< -n +N
+  std::optional<std::int64_t> last;
+  bool by_time = false;
   std::optional<std::int64_t> count;
   std::optional<Bound> from;
   std::optional<Bound> until;
@@ -64,12 +66,16 @@ struct ConsumeOptions {
   GroupOptions group;
 
   /// Whether a pass over each topic decides where it starts.
-  [[nodiscard]] bool scans_first() const { return tail || from_nth || last_per_key; }
+  [[nodiscard]] bool scans_first() const {
+    return tail || from_nth || last || by_time || last_per_key;
+  }
 };
 
 /// Whether -o says where to begin in this partition.
 [[nodiscard]] bool start_is_given(const ConsumeOptions& options, PartitionId partition);
 /// Whether -o or --until says where to end in it.
 [[nodiscard]] bool end_is_given(const ConsumeOptions& options, PartitionId partition);
+/// The hint for a topic that was probably meant as the value of --retry; else empty.
+[[nodiscard]] std::string retries_hint(const ConsumeOptions& options, const std::string& topic);
 
 }  // namespace spool

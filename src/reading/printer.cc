@@ -61,9 +61,11 @@ Result<Printer> Printer::make(const ConsumeOptions& options, const Reporter& rep
     TRY_ASSIGN(JsonQuery query, JsonQuery::expression(text, "--where"));
     p.where_.push_back(std::move(query));
   }
-  p.filters_ = !p.key_globs_.empty() || !p.headers_.empty() || !p.greps_.empty() ||
-               !p.where_.empty() || options.not_before || options.before ||
-               (p.csv_ && p.csv_->learns_columns());
+  if (!p.invert_match_) p.required_ = Regex::required(p.greps_);
+  p.filters_besides_grep_ = !p.key_globs_.empty() || !p.headers_.empty() || !p.where_.empty() ||
+                            options.not_before || options.before ||
+                            (p.csv_ && p.csv_->learns_columns());
+  p.filters_ = p.filters_besides_grep_ || !p.greps_.empty();
   return p;
 }
 

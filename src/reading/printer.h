@@ -55,9 +55,11 @@ class Printer {
   /// Includes wants_time(): all that needs no decoding.
   [[nodiscard]] bool wants_headers(const RecordView& record) const;
   [[nodiscard]] Verdict judge_value(const RecordView& record) const;
-  /// Bytes that every wanted value contains; may be empty.
-  [[nodiscard]] std::string_view required() const {
-    return greps_.size() == 1 && !invert_match_ ? greps_.front().required() : std::string_view();
+  /// Every wanted value contains one of these; may be empty.
+  [[nodiscard]] const LiteralSet& required() const { return required_; }
+  /// Whether values are printed as they are stored, and --grep is the only filter, if any.
+  [[nodiscard]] bool needs_only_values() const {
+    return value_as_it_stands() && !key_delimiter_ && !schemas_.any() && !filters_besides_grep_;
   }
   /// What precedes the first record.
   [[nodiscard]] std::string heading() const { return csv_ ? csv_->header() : std::string(); }
@@ -110,6 +112,7 @@ class Printer {
   bool invert_match_ = false;
   bool all_tombstones_ = false;  ///< they pass the filters on values and headers
   bool filters_ = false;
+  bool filters_besides_grep_ = false;
   std::optional<OutputFormat> format_;
   std::optional<PrettyView> pretty_;
   std::optional<CsvView> csv_;
@@ -118,6 +121,7 @@ class Printer {
   std::vector<std::string> key_globs_;
   std::vector<HeaderFilter> headers_;
   std::vector<Regex> greps_;
+  LiteralSet required_;
   std::vector<JsonQuery> where_;
   /// For each of `key_globs_`, whether a key has matched it; then whether any key was tried.
   std::shared_ptr<std::vector<std::atomic<bool>>> keys_met_;

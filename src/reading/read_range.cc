@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include <fmt/format.h>
 
@@ -26,8 +27,10 @@ Offset offset_of(const Bound& bound, const Fetcher& log, const OffsetsByTime& by
   return bound.offset_in(log.log_start, log.last_stable);
 }
 
+/// `warned` has the offsets that look like times, so that each is reported for one partition only.
 Result<void> set_range(Consumer& consumer, const ConsumeOptions& options, const RangeQuery& query,
-                       const OffsetsByTime& by_time, PartitionReader& reader) {
+                       const OffsetsByTime& by_time, std::set<Offset>& warned,
+                       PartitionReader& reader) {
   const OffsetSpec bounds = bounds_for(options, reader.at().partition, query);
   const Fetcher& log = *reader.fetcher;
   const Reporter& reporter = consumer.options.reporter;
@@ -38,8 +41,9 @@ Result<void> set_range(Consumer& consumer, const ConsumeOptions& options, const 
     } else {
       reader.until = stop;
       reader.until_is_offset = bounds.until->kind == Bound::Kind::kOffset;
-      if (const auto hint = time_hint(stop.value()); stop > log.last_stable && !hint.empty())
-        reporter.advice(
+      if (const auto hint = time_hint(stop.value());
+          stop > log.last_stable && !hint.empty() && warned.insert(stop).second)
+        reporter.warning(
             fmt::format("{}: the requested end is offset {}{}", log.name(), stop.value(), hint));
     }
   }
@@ -50,9 +54,11 @@ Result<void> set_range(Consumer& consumer, const ConsumeOptions& options, const 
   // A follower can wait for records that an open transaction hides.
   const Offset last = options.follow ? log.high_watermark : log.last_stable;
   if (reader.start > last && bounds.from && bounds.from->kind == Bound::Kind::kOffset) {
-    reporter.event(fmt::format("{}: offset {} is beyond the log end offset {}{}", log.name(),
-                               reader.start.value(), last.value(),
-                               time_hint(reader.start.value())));
+    const std::string hint = time_hint(reader.start.value());
+    if (hint.empty() || warned.insert(reader.start).second)
+      reporter.report({hint.empty() ? Level::kEvent : Level::kWarning,
+                       fmt::format("{}: offset {} is beyond the log end offset {}{}", log.name(),
+                                   reader.start.value(), last.value(), hint)});
     if (!options.follow) reader.start = last;
   }
   if (!options.follow) reader.end = log.last_stable;
@@ -172,8 +178,8 @@ Result<void> resolve_ranges(Consumer& consumer, const ConsumeOptions& options,
                             const std::vector<PartitionReader*>& readers, RangeQuery query) {
   if (readers.empty()) return {};
   // Only a reader that begins at the log start and has no end meets open transactions by itself.
-  if (options.tail || options.last_per_key || options.until || !options.for_partition.empty() ||
-      (options.from && options.from->kind != Bound::Kind::kStart))
+  if (options.tail || options.last || options.last_per_key || options.until ||
+      !options.for_partition.empty() || (options.from && options.from->kind != Bound::Kind::kStart))
     query.offsets.last_stable = true;
   TRY(consumer.load_offsets(fetchers_of(readers), query.offsets));
 
@@ -190,8 +196,10 @@ Result<void> resolve_ranges(Consumer& consumer, const ConsumeOptions& options,
   for (const auto& [time, fetchers] : times) {
     TRY_ASSIGN(by_time[time], consumer.offsets_for_time(fetchers, TimestampMs(time)));
   }
+  std::set<Offset> warned;
   for (PartitionReader* reader : readers)
-    if (reader->fetcher->available) TRY(set_range(consumer, options, query, by_time, *reader));
+    if (reader->fetcher->available)
+      TRY(set_range(consumer, options, query, by_time, warned, *reader));
   advise_of_markers(consumer.options.reporter, options, readers, query);
   return {};
 }

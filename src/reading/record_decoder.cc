@@ -16,17 +16,24 @@ Result<void> decode_in_place(schema::Serde* serde, std::string_view topic, const
   return {};
 }
 
-Result<void> RecordDecoder::drop(const PartitionReader& reader, Printer::Verdict verdict,
+std::optional<schema::Serdes> RecordDecoder::snapshot() const {
+  schema::Serdes out{serdes_.key ? serdes_.key->snapshot() : nullptr,
+                     serdes_.value ? serdes_.value->snapshot() : nullptr};
+  if ((serdes_.key && !out.key) || (serdes_.value && !out.value)) return std::nullopt;
+  return out;
+}
+
+Result<void> RecordDecoder::drop(const FetchedRecord& stored, Printer::Verdict verdict,
                                  Offset& counted) {
   using Verdict = Printer::Verdict;
-  const Offset offset = reader.record().offset;
+  const Offset offset = stored.record.offset;
   if (offset < counted) return {};
   account_.take();
   const auto skip = [&](Account::Cause cause, std::string_view why) {
     return account_.skip(
         cause,
         {.code = Errc::kInvalid,
-         .context = fmt::format("{} offset {}: {}", reader.name(), offset.value(), why),
+         .context = fmt::format("{} offset {}: {}", stored.log.name(), offset.value(), why),
          .hints = {std::string(serdes_.value ? "" : schema_hint(shown_->value.value_or("")))}});
   };
   switch (verdict) {
@@ -50,11 +57,11 @@ Result<void> RecordDecoder::drop(const PartitionReader& reader, Printer::Verdict
   return {};
 }
 
-Result<Printer::Verdict> RecordDecoder::decode(const PartitionReader& reader) {
+Result<Printer::Verdict> RecordDecoder::decode(const FetchedRecord& stored) {
   using Verdict = Printer::Verdict;
   const auto failed = [&](std::string_view part, Error error) -> Result<Verdict> {
     error.context = fmt::format("topic '{}', partition {}, offset {}: cannot decode the {}: {}",
-                                reader.at().topic, reader.at().partition.value(),
+                                stored.log.at.topic, stored.log.at.partition.value(),
                                 record_.offset.value(), part, error.context);
     if (error.code != Errc::kInvalid) return fail(std::move(error));
     undecodable_ = error;
@@ -64,15 +71,15 @@ Result<Printer::Verdict> RecordDecoder::decode(const PartitionReader& reader) {
   };
   shown_ = &record_;
   // Filtering first lets a header or key pick one record type from a topic that has several.
-  record_ = reader.record();
+  record_ = stored.record;
   if (!printer_.wants_headers(record_)) return Verdict::kFiltered;
   if (const auto done =
-          decode_in_place(serdes_.key.get(), reader.at().topic, record_, record_.key, key_);
+          decode_in_place(serdes_.key.get(), stored.log.at.topic, record_, record_.key, key_);
       !done)
     return failed("key", done.error());
   if (!printer_.wants_key(record_)) return Verdict::kFiltered;
   if (const auto done =
-          decode_in_place(serdes_.value.get(), reader.at().topic, record_, record_.value, value_);
+          decode_in_place(serdes_.value.get(), stored.log.at.topic, record_, record_.value, value_);
       !done)
     return failed("value", done.error());
   return printer_.judge_value(record_);

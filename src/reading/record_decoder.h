@@ -19,16 +19,16 @@ class RecordDecoder {
                 Account& account)
       : serdes_(std::move(serdes)), printer_(printer), skip_(skip_undecodable), account_(account) {}
 
-  /// The reader's current record in the form to print, valid until the next call; the caller must
+  /// The record in the form to print, valid until the next call; the caller must
   /// settle it. Null if it is filtered out or skipped, which is counted once: `counted` is the
   /// partition's offset after the last such record. An error names the record.
   /// `may_match` is false if the caller knows that --grep rejects it.
-  [[nodiscard]] Result<const RecordView*> select(const PartitionReader& reader, Offset& counted,
+  [[nodiscard]] Result<const RecordView*> select(const FetchedRecord& stored, Offset& counted,
                                                  bool may_match = true) {
     TRY_ASSIGN(const Printer::Verdict verdict,
-               may_match ? judge(reader) : Printer::Verdict::kFiltered);
+               may_match ? judge(stored) : Printer::Verdict::kFiltered);
     if (verdict != Printer::Verdict::kWanted) {
-      TRY(drop(reader, verdict, counted));
+      TRY(drop(stored, verdict, counted));
       return nullptr;
     }
     account_.take();
@@ -41,19 +41,24 @@ class RecordDecoder {
     return undecodable_;
   }
   /// Whether select() would return the record. Counts nothing.
-  [[nodiscard]] Result<bool> selects(const PartitionReader& reader) {
-    TRY_ASSIGN(const Printer::Verdict verdict, judge(reader));
+  [[nodiscard]] Result<bool> selects(const FetchedRecord& stored) {
+    TRY_ASSIGN(const Printer::Verdict verdict, judge(stored));
     return verdict == Printer::Verdict::kWanted;
   }
-
- private:
-  [[nodiscard]] Result<Printer::Verdict> judge(const PartitionReader& reader) {
-    if ((serdes_.key || serdes_.value) && !reader.batch().control()) return decode(reader);
-    shown_ = &reader.record();
+  /// What select() would do with the record. Counts nothing.
+  [[nodiscard]] Result<Printer::Verdict> judge(const FetchedRecord& stored) {
+    if ((serdes_.key || serdes_.value) && !stored.batch.control()) return decode(stored);
+    shown_ = &stored.record;
     return printer_.judge(*shown_);
   }
-  [[nodiscard]] Result<Printer::Verdict> decode(const PartitionReader& reader);
-  [[nodiscard]] Result<void> drop(const PartitionReader& reader, Printer::Verdict verdict,
+  /// After Verdict::kWanted: the form to print.
+  [[nodiscard]] const RecordView& shown() const { return *shown_; }
+  /// As Serde::snapshot(), for the decoder of another thread.
+  [[nodiscard]] std::optional<schema::Serdes> snapshot() const;
+
+ private:
+  [[nodiscard]] Result<Printer::Verdict> decode(const FetchedRecord& stored);
+  [[nodiscard]] Result<void> drop(const FetchedRecord& stored, Printer::Verdict verdict,
                                   Offset& counted);
 
   schema::Serdes serdes_;

@@ -2,21 +2,21 @@
 
 namespace spool {
 
-RecordContext record_context(const PartitionReader& reader, const RecordView& record,
+RecordContext record_context(const FetchedRecord& stored, const RecordView& record,
                              std::int64_t number) {
-  const BatchHeader& batch = reader.batch();
+  const BatchHeader& batch = stored.batch;
   RecordContext context;
-  context.topic = reader.at().topic;
-  context.partition = reader.at().partition.value();
+  context.topic = stored.log.at.topic;
+  context.partition = stored.log.at.partition.value();
   context.record = &record;
-  context.stored = &reader.record();
+  context.stored = &stored.record;
   context.leader_epoch = batch.leader_epoch.value();
   context.producer_id = batch.producer_id;
   context.producer_epoch = batch.producer_epoch;
   context.attributes = static_cast<std::int16_t>(batch.attributes);
-  context.log_start = reader.fetcher->log_start.value();
-  context.last_stable = reader.fetcher->last_stable.value();
-  context.high_watermark = reader.fetcher->high_watermark.value();
+  context.log_start = stored.log.log_start.value();
+  context.last_stable = stored.log.last_stable.value();
+  context.high_watermark = stored.log.high_watermark.value();
   context.number = number;
   return context;
 }

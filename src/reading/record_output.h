@@ -15,9 +15,9 @@ namespace spool {
 /// A larger value is written from where it stands.
 inline constexpr std::size_t kLargeValue = std::size_t{1} << 20;
 
-/// What there is to print of the record at which the reader stands, the `number`th.
+/// What there is to print of a record, the `number`th.
 /// `record` is that record or its decoded form.
-[[nodiscard]] RecordContext record_context(const PartitionReader& reader, const RecordView& record,
+[[nodiscard]] RecordContext record_context(const FetchedRecord& stored, const RecordView& record,
                                            std::int64_t number);
 /// False when writing has failed.
 [[nodiscard]] bool print_record(const RecordContext& context, const Printer& printer,

@@ -44,8 +44,14 @@ class Sink {
   [[nodiscard]] virtual bool reject(ConsumedPartition& /*partition*/, const Error& /*why*/) {
     return false;
   }
-  /// Takes many batches straight from the segment files. False if it took none.
-  [[nodiscard]] virtual bool deliver_segments(ConsumedPartition& /*partition*/) { return false; }
+  [[nodiscard]] virtual bool takes_text() const { return false; }
+  /// If so: takes formatted records, the last of them below `next`. For any thread, one at a time,
+  /// while the loop waits. False as deliver().
+  [[nodiscard]] virtual bool deliver_text(ConsumedPartition& /*partition*/,
+                                          std::string_view /*text*/, std::int64_t /*records*/,
+                                          Offset /*next*/) {
+    return false;
+  }
   [[nodiscard]] virtual bool accepts(const ConsumedPartition& /*partition*/) const { return true; }
   /// Whether work is under way that keeps this assignment from being released.
   [[nodiscard]] virtual bool busy(int /*id*/) const { return false; }

@@ -160,7 +160,7 @@ Result<void> Subscription::add_partitions(const TopicInfo& topic,
   return {};
 }
 
-/// -n and --last-per-key need all partitions at once.
+/// A first pass needs all partitions at once.
 bool Subscription::may_defer() const {
   return options_.follow && !draining_ && (finder_.discovered() || !options_.scans_first());
 }

@@ -32,6 +32,9 @@ struct ConsumedPartition : PartitionReader {
   };
   State state = State::kUnassigned;
   [[nodiscard]] bool owned() const { return state >= State::kReading; }
+  [[nodiscard]] bool readable() const {
+    return state == State::kReading && !finished && fetcher->ready;
+  }
   /// Whether --exec or --ack-fd have yet to confirm a record.
   [[nodiscard]] bool in_flight() const { return processed < delivered; }
   /// Whether a record is waiting to be delivered.
@@ -109,6 +112,8 @@ class Subscription {
   /// so once. `in_transaction`: the transaction may also have timed out meanwhile. Any thread.
   [[nodiscard]] bool outlasts(const Error& error, bool in_transaction = false);
 
+  /// Reads an owned partition from this offset on.
+  [[nodiscard]] Result<void> open(ConsumedPartition& partition, Offset from);
   /// Delivers an assignment's records again from `offset`, after the next poll().
   void rewind(int id, Offset offset);
   /// Ends an assignment but keeps the partition, which starts again at the group's offset.
@@ -170,7 +175,6 @@ class Subscription {
   void note_unavailable(ConsumedPartition& partition);
   void drop_lost(const std::vector<TopicPartition>& lost);
   void unassign(ConsumedPartition& partition);
-  [[nodiscard]] Result<void> open(ConsumedPartition& partition, Offset from);
   [[nodiscard]] Result<void> try_start_assigned();
   [[nodiscard]] Result<void> report_own_offset(ConsumedPartition& partition,
                                                const PartitionOffsets& own,

@@ -45,8 +45,11 @@ Result<void> TopicFinder::discover_topic(const std::string& name, bool may_be_mi
         topic->partitions.size() <= known->second.partitions.size())
       return {};
   } else if (!topic) {
-    if (topic.error().code == Errc::kNotFound && may_be_missing) return {};
-    return fail(topic.error());
+    if (topic.error().code != Errc::kNotFound || !may_be_missing) return fail(topic.error());
+    if (const auto hint = retries_hint(options_, name); !hint.empty() && !discovered_)
+      consumer_.options.reporter.warning(fmt::format("waiting for a topic named '{}'", name),
+                                         {hint});
+    return {};
   }
   return add(*topic);
 }

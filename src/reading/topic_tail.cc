@@ -17,17 +17,23 @@ constexpr std::int64_t kTailKeptMin = 16;
 constexpr std::int64_t kTailGrowthMax = 8;
 /// A scan takes at most so many more offsets than records, for transaction markers.
 constexpr std::int64_t kTailSlackMax = 1000;
+/// The offsets of the first scan for matches.
+constexpr std::int64_t kSearchStep = 1024;
+/// As if so many were read at once, which keeps a scan from reading ahead beyond its end.
+constexpr std::size_t kSearchPeers = 16;
 
 /// Goes through a partition from its end backwards, by scanning one block after another.
 class BackwardReader final : public RecordTimes {
  public:
-  BackwardReader(PartitionReader& reader, std::int64_t kept)
+  /// Without a `decoder`, every record matches.
+  BackwardReader(PartitionReader& reader, std::int64_t kept, RecordDecoder* decoder)
       : reader_(reader),
         log_(*reader.fetcher),
-        kept_(kept),
+        decoder_(decoder),
+        kept_(decoder != nullptr ? std::min(kept, kSearchStep) : kept),
         kept_max_(kept * kTailGrowthMax),
         from_(reader.start),
-        unscanned_end_(log_.last_stable) {
+        unscanned_end_(std::min(log_.last_stable, reader.until)) {
     reader.start = std::max(from_, unscanned_end_);
   }
 
@@ -44,28 +50,60 @@ class BackwardReader final : public RecordTimes {
          step *= 2) {
       if (pending_signal() != 0) return fail(Errc::kCancelled, "cancelled");
       const Offset from = block_start(step);
-      TRY(log_.scan(from, unscanned_end_, *this));
-      unscanned_end_ = std::ssize(block_) == kept_ ? block_.front().offset : from;
+      TRY(decoder_ != nullptr ? search(from) : log_.scan(from, unscanned_end_, *this));
+      unscanned_end_ = std::ssize(block_) == kept_ ? block_.front().time.offset : from;
     }
     kept_ = std::min(2 * kept_, kept_max_);
     return !block_.empty();
   }
-  [[nodiscard]] const RecordTime& last() const { return block_.back(); }
+  [[nodiscard]] const RecordTime& last() const { return block_.back().time; }
   void take_all() { reader_.start = first(); }
-  void take_last() {
-    reader_.start = last().offset;
+  /// Whether it was a match. A record that is skipped is read again too, for its warning.
+  bool take_last() {
+    const auto [time, verdict] = block_.back();
     block_.pop_back();
+    filtered_ = verdict == Verdict::kFiltered ? filtered_ + 1 : 0;
+    if (filtered_ == 0) reader_.start = time.offset;
+    return verdict == Verdict::kWanted;
   }
+  /// The records that were taken, and lie before the reader's start.
+  [[nodiscard]] std::int64_t filtered() const { return filtered_; }
 
   void offer(const RecordTime& record) override {
     if (std::ssize(block_) == kept_) block_.pop_front();
-    block_.push_back(record);
+    block_.push_back({record, Verdict::kWanted});
   }
   [[nodiscard]] bool wants(TimestampMs /*timestamp*/) const override { return true; }
 
  private:
+  using Verdict = Printer::Verdict;
+  struct Judged {
+    RecordTime time;
+    Verdict verdict;
+  };
+
+  Result<void> search(Offset from) {
+    const Offset end = std::exchange(reader_.end, unscanned_end_);
+    TRY(reader_.open(from, Access::kScan, kSearchPeers));
+    for (;;) {
+      TRY_ASSIGN(const bool got, reader_.next());
+      if (!got) break;
+      if (reader_.between_batches() && pending_signal() != 0)
+        return fail(Errc::kCancelled, "cancelled");
+      const auto verdict = decoder_->judge(reader_);
+      if (!verdict && verdict.error().code != Errc::kInvalid) return fail(verdict.error());
+      offer(reader_.time());
+      // An undecodable record may be a match, so it is an error only if it is among the last ones.
+      if (verdict) block_.back().verdict = *verdict;
+    }
+    reader_.close();
+    reader_.rewind(from);
+    reader_.end = end;
+    return {};
+  }
   [[nodiscard]] Offset first() const { return std::max(from_, log_.log_start); }
   [[nodiscard]] std::int64_t first_step(std::int64_t wanted) const {
+    if (decoder_ != nullptr) return kept_;
     return std::min(wanted + std::min(wanted, kTailSlackMax), kept_);
   }
   /// A tiered store is slow and may be down, so it is not read while local records are left.
@@ -77,19 +115,24 @@ class BackwardReader final : public RecordTimes {
 
   PartitionReader& reader_;
   Fetcher& log_;
+  RecordDecoder* const decoder_;
+  std::int64_t filtered_ = 0;
   std::int64_t kept_;
   const std::int64_t kept_max_;
   const Offset from_;
   Offset unscanned_end_;
-  std::deque<RecordTime> block_;
+  std::deque<Judged> block_;
 };
 
-Result<void> take_from_ends(const std::vector<PartitionReader*>& readers, std::int64_t count) {
+/// Returns the sum of BackwardReader::filtered().
+Result<std::int64_t> take_from_ends(const std::vector<PartitionReader*>& readers,
+                                    std::int64_t count, RecordDecoder* decoder) {
   std::deque<BackwardReader> partitions;
   for (PartitionReader* reader : readers)
-    partitions.emplace_back(*reader, std::max(kTailKept / std::ssize(readers), kTailKeptMin))
+    partitions
+        .emplace_back(*reader, std::max(kTailKept / std::ssize(readers), kTailKeptMin), decoder)
         .expect(count);
-  if (count == 0) return {};
+  if (count == 0) return 0;
   const auto is_older = [](const BackwardReader* a, const BackwardReader* b) {
     return b->last() > a->last();
   };
@@ -102,14 +145,16 @@ Result<void> take_from_ends(const std::vector<PartitionReader*>& readers, std::i
   while (!ends.empty()) {
     BackwardReader* const newest = ends.top();
     ends.pop();
-    newest->take_last();
-    if (++taken == count) return {};
+    if (newest->take_last() && ++taken == count) break;
     TRY_ASSIGN(const bool more, newest->has_record(count - taken));
     if (more) ends.push(newest);
   }
-  for (BackwardReader& partition : partitions)
-    partition.take_all();
-  return {};
+  std::int64_t filtered = 0;
+  for (BackwardReader& partition : partitions) {
+    if (taken < count && decoder == nullptr) partition.take_all();
+    filtered += partition.filtered();
+  }
+  return filtered;
 }
 
 }  // namespace
@@ -118,7 +163,13 @@ Result<void> start_at_tail(const std::vector<PartitionReader*>& readers, std::in
   std::int64_t offsets = 0;
   for (const PartitionReader* reader : readers)
     offsets += std::max<std::int64_t>(reader->fetcher->last_stable - reader->start, 0);
-  return count < offsets ? take_from_ends(readers, count) : Result<void>();
+  if (count < offsets) TRY(take_from_ends(readers, count, nullptr));
+  return {};
+}
+
+Result<std::int64_t> start_at_last_matches(const std::vector<PartitionReader*>& readers,
+                                           std::int64_t count, RecordDecoder& decoder) {
+  return take_from_ends(readers, count, &decoder);
 }
 
 }  // namespace spool

@@ -1,10 +1,11 @@
 #pragma once
-/// Where the last records of a topic begin, for -n.
+/// Where the last records of a topic begin, for -n and --last.
 
 #include <cstdint>
 #include <vector>
 
 #include "backend/partition_reader.h"
+#include "reading/record_decoder.h"
 
 namespace spool {
 
@@ -14,5 +15,10 @@ namespace spool {
 /// memory does not grow with `count`. No `start` moves back, so fewer records may follow.
 [[nodiscard]] Result<void> start_at_tail(const std::vector<PartitionReader*>& readers,
                                          std::int64_t count);
+
+/// Likewise, but only records below `until` that the decoder selects are counted. Returns how many
+/// it has found to be filtered out before the new starts.
+[[nodiscard]] Result<std::int64_t> start_at_last_matches(
+    const std::vector<PartitionReader*>& readers, std::int64_t count, RecordDecoder& decoder);
 
 }  // namespace spool

@@ -15,8 +15,8 @@ struct Source {
   std::string text;
 };
 
-/// Not thread-safe. Both calls append to `out`, which is unspecified after a failure. Failures are
-/// Errc::kInvalid and name the field and the cause.
+/// Not thread-safe, except for Avro's decode(). Both calls append to `out`, which is unspecified
+/// after a failure. Failures are Errc::kInvalid and name the field and the cause.
 class Codec {
  public:
   virtual ~Codec() = default;

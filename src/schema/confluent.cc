@@ -115,9 +115,9 @@ class AvroBytesPayload final : public Codec {
   }
 
   Result<> decode(std::string_view data, std::string& out) override {
-    buffer_.clear();
-    append_payload_count(data.size(), buffer_);
-    return avro_->decode(buffer_.append(data), out);
+    std::string counted;
+    append_payload_count(data.size(), counted);
+    return avro_->decode(counted.append(data), out);
   }
 
   Result<> encode(std::string_view json, std::string& out) override {

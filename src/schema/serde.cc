@@ -126,6 +126,9 @@ class FileSerde final : public Serde {
     // the earlier ones of their topic.
     const bool certain = frame->header_rest || choice_.id || local_.type == "PROTOBUF";
     const bool framed = certain || framed_topics_.contains(topic);
+    if (is_snapshot_)
+      return certain || compared_ ? read(framed)
+                                  : fail(Errc::kInvalid, "the framing is not known yet");
     auto done = read(framed);
     if (done && !certain && !compared_) {
       compared_ = true;
@@ -160,6 +163,14 @@ class FileSerde final : public Serde {
   CellType cell_type(std::string_view /*topic*/, std::string_view field) override {
     return choice_.id ? (*local_.framed)->cell_type(field) : local_.plain->cell_type(field);
   }
+  std::unique_ptr<Serde> snapshot() const override {
+    if (local_.type != "AVRO") return nullptr;
+    auto copy = std::make_unique<FileSerde>(choice_);
+    copy->framed_topics_ = framed_topics_;
+    copy->compared_ = compared_;
+    copy->is_snapshot_ = true;
+    return copy;
+  }
 
  private:
   static bool plausible(const ConfluentFrame& frame) {
@@ -170,6 +181,7 @@ class FileSerde final : public Serde {
   const LocalSchema& local_;
   std::set<std::string, std::less<>> framed_topics_;
   bool compared_ = false;  ///< both readings of a record have been tried
+  bool is_snapshot_ = false;
 };
 
 struct RegisteredCodec {
@@ -232,6 +244,16 @@ class RegistrySerde final : public Serde {
     return {};
   }
 
+  std::unique_ptr<Serde> snapshot() const override {
+    std::unique_ptr<RegistrySerde> copy;
+    for (const auto& known : by_id_) {
+      if (!known.second || known.second->type != "AVRO") continue;
+      if (!copy) copy = std::make_unique<RegistrySerde>(nullptr, choice_);
+      copy->by_id_.insert(known);
+    }
+    return copy;
+  }
+
  private:
   /// --schema-id accepts this, so that a repeated command can be silent.
   void advise_unvalidated(std::string_view topic, std::uint32_t id) const {
@@ -255,6 +277,7 @@ class RegistrySerde final : public Serde {
   Result<const RegisteredCodec*> for_frame(std::string_view topic, const ConfluentFrame& frame) {
     auto known = by_id_.find(cache_key_.assign(frame.id).append(topic));
     if (known == by_id_.end()) {
+      if (!client_) return fail(Errc::kInvalid, "the schema is not known yet");
       const auto id = frame.number();
       const auto schema =
           id ? client_->by_id(*id, choice_.subject_of(topic)) : client_->by_guid(frame.name());
@@ -348,7 +371,7 @@ class RegistrySerde final : public Serde {
     return RegisteredCodec{static_cast<std::uint32_t>(schema.id), schema.type, std::move(codec)};
   }
 
-  std::shared_ptr<registry::Client> client_;
+  std::shared_ptr<registry::Client> client_;  ///< null in a snapshot
   const SchemaChoice choice_;
   std::map<std::string, RegisteredCodec, std::less<>> by_topic_;  ///< for writing
   /// By id and topic, because an id names different schemas in different contexts.

@@ -31,6 +31,9 @@ class Serde {
   virtual Result<> prepare(std::string_view topic) = 0;
   /// As Codec::cell_type(). After prepare().
   [[nodiscard]] virtual CellType cell_type(std::string_view topic, std::string_view field) = 0;
+  /// A copy for decode() on another thread. It learns and reports nothing, and fails for a record
+  /// that would need that. Null unless it has an Avro schema, the only kind that threads can share.
+  [[nodiscard]] virtual std::unique_ptr<Serde> snapshot() const = 0;
 };
 
 struct SerdeOptions {

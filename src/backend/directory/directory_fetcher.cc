@@ -139,7 +139,9 @@ void DirectoryFetcher::close() {
 }
 
 std::size_t DirectoryFetcher::reclaimable_bytes() const {
-  return chunk_bytes_ + static_cast<std::size_t>(stream_->batch().size());
+  // A decompressor keeps a window as large as its output.
+  return chunk_bytes_ + static_cast<std::size_t>(stream_->batch().size()) +
+         2 * stream_->decompressed_bytes();
 }
 
 /// After a read, and before its result is used. Batches within one millisecond share a check,
@@ -224,6 +226,11 @@ Result<Fetcher::Batch> DirectoryFetcher::next(Offset end) {
     break;
   }
   return Batch{};
+}
+
+Result<void> DirectoryFetcher::next_run(Offset end, BatchRun& run) {
+  stream_->next_run(end, run);
+  return run.batches.empty() ? Result<void>() : check_folder(&run.batches.back().header);
 }
 
 Result<std::optional<BatchView>> DirectoryFetcher::next_stored(Offset end) {

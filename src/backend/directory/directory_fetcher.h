@@ -61,7 +61,7 @@ class DirectoryFetcher final : public Fetcher {
   }
   Result<std::vector<client::OpenTransaction>> open_transactions() override;
   void reached_log_end() override;
-  RecordStream* segments() override { return &*stream_; }
+  Result<void> next_run(Offset end, BatchRun& run) override;
   Result<void> scan(Offset from, Offset to, RecordTimes& times) override {
     return offer_range(env_, place_, view_, from, to, options_.read_committed, times);
   }

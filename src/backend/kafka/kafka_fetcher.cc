@@ -15,6 +15,8 @@ constexpr std::size_t kFetchedBatchMax = std::size_t{1} << 30;
 /// A new leader may not know for this long how far its log reaches.
 constexpr std::int64_t kShortLogMs = 30'000;
 constexpr std::int64_t kShortLogWarningMs = 5000;
+/// A run waits so long for a response, because an empty one ends the threads that take runs.
+constexpr std::int64_t kRunWaitMs = 20;
 constexpr std::size_t kScanPeers = 16;
 constexpr std::int64_t kRereadOffsetsMax = 10'000;
 constexpr const char* kLostRecordsHint =
@@ -42,6 +44,7 @@ void KafkaFetcher::park() {
 
 void KafkaFetcher::close() {
   until_ = kNoLimit;
+  held_.reset();
   records_.reset();
   short_since_ms_.reset();
   scratch_.shrink(0);
@@ -186,7 +189,7 @@ Result<void> KafkaFetcher::check_reread(const BatchView& batch) {
 
 Result<Fetcher::Batch> KafkaFetcher::next(Offset end) {
   while (!records_ || records_->ok()) {
-    TRY_ASSIGN(const auto batch, next_batch(end));
+    TRY_ASSIGN(const auto batch, held_ ? *std::exchange(held_, std::nullopt) : next_batch(end));
     if (!batch) {
       // The log may end just before the record to compare, so that fetches succeed.
       warn_of_short_log();
@@ -216,6 +219,29 @@ Result<Fetcher::Batch> KafkaFetcher::next(Offset end) {
   return fail(Errc::kCorrupt,
               fmt::format("{}: the batch of offsets {} to {} is malformed", name(),
                           header_.base_offset.value(), header_.last_offset().value()));
+}
+
+Result<void> KafkaFetcher::next_run(Offset end, BatchRun& run) {
+  // These need note_read() for a record of each batch.
+  if (shared_.options.follow || shared_.options.resumable) return {};
+  if (records_ && (records_->next() != nullptr || !records_->ok())) return {};
+  const std::int64_t deadline = steady_ms() + kRunWaitMs;
+  while (!held_ && !run.full() && position_ < end) {
+    MaybeBatch batch = next_batch(end);
+    if (batch && !*batch) {
+      const std::int64_t ms = deadline - steady_ms();
+      if (!run.batches.empty() || position_ >= end || ms <= 0 || !await_response(ms)) break;
+    } else if (batch && BatchRun::admits((*batch)->header, position_, end)) {
+      short_since_ms_.reset();
+      position_ = delivered_to_ = (*batch)->header.next_offset();
+      if (position_ > empty_tail_start_) empty_tail_start_ = kNoLimit;
+      run.add((*batch)->header, true);
+      run.bytes.append((*batch)->bytes);
+    } else {
+      held_.emplace(std::move(batch));
+    }
+  }
+  return {};
 }
 
 Result<void> KafkaFetcher::scan(Offset from, Offset to, RecordTimes& times) {

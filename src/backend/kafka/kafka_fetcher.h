@@ -69,6 +69,7 @@ class KafkaFetcher : public Fetcher {
   void park() final;
   void close() override;
   Result<Batch> next(Offset end) final;
+  Result<void> next_run(Offset end, BatchRun& run) final;
   Offset position() const final { return position_; }
   Result<std::vector<client::OpenTransaction>> open_transactions() final;
   Result<void> scan(Offset from, Offset to, RecordTimes& times) final;
@@ -83,6 +84,8 @@ class KafkaFetcher : public Fetcher {
   /// The next batch that a consumer may see, valid until the next call. Where there is none, the
   /// position has reached `fetched_`.
   [[nodiscard]] virtual MaybeBatch next_batch(Offset end) = 0;
+  /// After that had no batch: waits for a fetch that is under way. False if there is none.
+  [[nodiscard]] virtual bool await_response(std::int64_t /*ms*/) { return false; }
 
   void set_range(Offset from, Offset until);
   /// Tells the user that compaction seems to have removed all from `fetched_` up to `end`.
@@ -126,6 +129,7 @@ class KafkaFetcher : public Fetcher {
   Offset empty_tail_end_{-1};
   Offset reread_at_{-1};  ///< the position at the last begin_reread()
 
+  std::optional<MaybeBatch> held_;  ///< what next_run() has left for next()
   Buffer scratch_;
   BatchHeader header_;
   std::optional<RecordIterator> records_;

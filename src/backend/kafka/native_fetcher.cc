@@ -62,6 +62,7 @@ class NativeFetcher final : public KafkaFetcher {
     return access == Access::kSequential || access == Access::kInterleaved;
   }
   MaybeBatch next_batch(Offset end) override;
+  bool await_response(std::int64_t ms) override;
   [[nodiscard]] bool must_wait() const;
   void limit_waiting();
   [[nodiscard]] Result<void> start_fetching();
@@ -266,6 +267,16 @@ KafkaFetcher::MaybeBatch NativeFetcher::next_batch(Offset end) {
     if (!out_of_range) return fail(error);
     TRY(skip_deleted(end));
   }
+}
+
+bool NativeFetcher::await_response(std::int64_t ms) {
+  if (!batches_ || must_wait() || !reads_.poll()) return false;
+  if (has_news()) return true;
+  WaitSet wait;
+  reads_.prepare_wait(wait);
+  wait.at_most(ms);
+  wait.wait();
+  return true;
 }
 
 /// Moves `fetched_`.

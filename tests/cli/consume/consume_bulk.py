@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # ctest: threads
-"""consume filters and formats a large log on two threads. The result must equal that of the
-record-by-record path, which -c selects.
+"""consume filters and formats a large log on several threads. The result must equal that of the
+path that formats record by record, which -c selects.
 
 $SPOOL names the program."""
 
@@ -22,7 +22,7 @@ def records():
         value = None if n % 97 == 0 else "".join(words)
         yield json.dumps({
             "key": rng.choice([None, "needle", "k"]),
-            "value": "needle" * 50_000 if n == 7000 else value,  # too large for the two threads
+            "value": "needle" * 50_000 if n == 7000 else value,  # too large for the threads
             "headers": rng.choice([[], [["h", "needle"]]]),
             "timestamp": 1_700_000_000_000 + n,
         })
