@@ -42,8 +42,8 @@ class PrintPool::Hand {
   Hand(PrintPool& pool, Printer printer, std::size_t memory)
       : pool_(pool), printer_(std::move(printer)), memory_(memory) {
     const ConsumeOptions& o = pool.context_.options;
-    values_only_ = pool.formats_ && printer_.needs_only_values() &&
-                   o.delimiter.size() + o.null_marker.size() <= kRecordFraming;
+    values_only_ =
+        printer_.needs_only_values() && o.delimiter.size() + o.null_marker.size() <= kRecordFraming;
     if (!o.schemas.any()) required_ = printer_.required();
     if (!printer_.plain()) formatted_.reserve(memory);
   }
@@ -57,6 +57,11 @@ class PrintPool::Hand {
 
   [[nodiscard]] bool take() {
     if (!pool_.take(run_)) return false;
+    const auto& count = pool_.context_.options.count;
+    if (count)
+      for (const BatchRun::Entry& batch : run_.batches)
+        pool_.records_max_ += batch.header.count;
+    formats_ = pool_.formats_ && (!count || pool_.records_max_ < *count);
     turn_ = pool_.turn_;
     pool_.turn_.left = run_.room;
     ungiven_ = pool_.taken_from_;
@@ -154,7 +159,7 @@ class PrintPool::Hand {
 
   /// The fast way through a batch. It knows no offsets, so it can neither defer nor pause.
   [[gnu::flatten]] void format_values() {
-    RecordIterator records = std::move(*records_);
+    RecordIterator& records = *records_;
     const std::int64_t count = records.left();
     std::int64_t printed = 0;
     if (printer_.plain()) {
@@ -173,12 +178,11 @@ class PrintPool::Hand {
     }
     printed_ += printed;
     filtered_ += count - printed;
-    records_ = std::move(records);
   }
 
   /// False if it has paused before the end of the batch.
   [[nodiscard, gnu::flatten]] bool format_batch(const BatchHeader& header) {
-    if (values_only_ || printer_.plain()) {
+    if ((values_only_ && formats_) || printer_.plain()) {
       format_values();
       return true;
     }
@@ -208,7 +212,7 @@ class PrintPool::Hand {
       ++filtered_;
       return true;
     }
-    if (verdict != Printer::Verdict::kWanted || !pool_.formats_ || crowded()) return false;
+    if (verdict != Printer::Verdict::kWanted || !formats_ || crowded()) return false;
     const std::size_t size = formatted_.size();
     const std::int64_t failures = JsonQuery::failures_in_thread();
     printer_.print(record_context(stored, decoder_->shown(), 0), formatted_);
@@ -261,6 +265,7 @@ class PrintPool::Hand {
   Decompressor decompressor_;
 
   BatchRun run_;
+  bool formats_ = false;           ///< not if -c may end within the run
   ReadTurn turn_;                  ///< before the current batch
   std::optional<Offset> ungiven_;  ///< from here on, the run is not printed yet
   std::size_t batch_ = 0;
@@ -285,14 +290,14 @@ PrintPool::PrintPool(SinkContext& context, Sink& sink, RecordDecoder& decoder,
       decoder_(decoder),
       before_output_(std::move(before_output)),
       formats_(!context.printer.prints_reader_state() && !context.options.pretty &&
-               !context.options.unbuffered && !context.options.count) {}
+               !context.options.unbuffered) {}
 
 PrintPool::~PrintPool() = default;
 
 void PrintPool::begin_round() {
   round_ends_ms_ = steady_ms() + kSliceMs;
   backlog_ = 0;
-  if (!formats_ && !context_.printer.filters()) return;
+  if ((!formats_ || context_.options.count) && !context_.printer.filters()) return;
   for (const ConsumedPartition& p : context_.subscription.partitions())
     if (p.has_records())
       backlog_ += std::clamp<std::int64_t>(
@@ -334,6 +339,7 @@ Result<void> PrintPool::run(ReadTurn& turn) {
   }
   if (!std::ranges::all_of(hands_, &Hand::prepare)) return {};
   turn_ = turn;
+  records_max_ = context_.records;
   stopped_at_.reset();
   read_ = {};
   run_ends_ms_ = steady_ms() + kSliceMs;

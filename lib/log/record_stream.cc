@@ -97,7 +97,9 @@ bool RecordStream::leave_batch() {
 bool RecordStream::add_to_run(const BatchHeader& header, Offset end, BatchRun& run) {
   using Verdict = TransactionFilter::Verdict;
   if (cursor_.has_gone() || !BatchRun::admits(header, position_, end)) return false;
-  const Verdict decided = verdict(header).value_or(Verdict::kUndecided);
+  const Verdict decided = header.transactional() || header.control()
+                              ? verdict(header).value_or(Verdict::kUndecided)
+                              : Verdict::kDeliver;
   if (decided == Verdict::kUndecided) return false;
   run.add(header, decided == Verdict::kDeliver);
   position_ = header.next_offset();
@@ -105,7 +107,7 @@ bool RecordStream::add_to_run(const BatchHeader& header, Offset end, BatchRun& r
 }
 
 /// Reads from the open segment straight into the run, as far as the headers are plainly in order.
-void RecordStream::read_unverified(Offset end, BatchRun& run) {
+[[gnu::flatten]] void RecordStream::read_unverified(Offset end, BatchRun& run) {
   const auto place = cursor_.next_place();
   if (!place || place->next != position_ || cursor_.remote_segment() != nullptr) return;
   const auto read = [&](std::int64_t bytes) {

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # ctest: threads
 """consume filters and formats a large log on several threads. The result must equal that of the
-path that formats record by record, which -c selects.
+path that formats record by record, which -u selects.
 
 $SPOOL names the program."""
 
@@ -44,7 +44,7 @@ def main(directory):
                         ["--grep", "absent"], ["--key", "k", "-K", ":"], ["--header", "h=n*"]):
             argv = ["consume", codec, "-p", "1", *options]
             got = spool(*argv)
-            if got != spool(*argv, "-c", "99999") or bool(got[0]) == ("absent" in options[-1]):
+            if got != spool(*argv, "-u") or bool(got[0]) == ("absent" in options[-1]):
                 sys.exit(f"FAIL: {argv}")
 
     values = [json.dumps({"n": n, "pad": "x" * 1000}) for n in range(9000)]
@@ -54,7 +54,7 @@ def main(directory):
         argv = ["consume", "fields", "--where", ".n >= 10", "-F", layout]
         out, err = spool(*argv)
         assert out.count(b"\n") == 8988 and b"skipped 2 values" in err, (argv, err)
-        assert (out, err) == spool(*argv, "-c", "99999"), argv
+        assert (out, err) == spool(*argv, "-u"), argv
 
 
 with tempfile.TemporaryDirectory() as scratch:

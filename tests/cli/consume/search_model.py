@@ -139,6 +139,8 @@ def check_threads(source, records):
     out, err = consume(source, "a", *WHERE, "-c", 40, "-F", r"%i %o\n", "--summary", cores=8)
     same(out, [f"{i} {r.offset}" for i, r in enumerate(want, 1)], source)
     equal(json.loads(err[-1])["read"], records.index(want[-1]) + 1)
+    want = [r.value for r in records if "ok" in r.value][:7000]
+    same(consume(source, "a", "--grep", "ok", "-c", 7000, cores=8)[0], want, source)
     bad = next(i for i, r in enumerate(records) if r.value[0] == "x")
     out, err = consume(source, "a", *WHERE, *PLACE, "--strict", cores=8, status=5)
     same(out, places(filter(IS_LOST, records[:bad])), source)
