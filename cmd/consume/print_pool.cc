@@ -36,7 +36,7 @@ void ReadTurn::pass(std::size_t partitions) {
   left = bytes;
 }
 
-/// One thread's run of batches, and what it has made of them.
+/// A run of batches, and what a thread has made of them.
 class PrintPool::Hand {
  public:
   Hand(PrintPool& pool, Printer printer, std::size_t memory)
@@ -332,10 +332,12 @@ bool PrintPool::take(BatchRun& run) {
 
 Result<void> PrintPool::run(ReadTurn& turn) {
   const std::size_t threads = time_is_simulated() ? 1 : Crew::default_size();
-  while (hands_.size() < threads) {
+  // Little of a filter's output has to cross from one core's cache to another's.
+  const std::size_t spares = threads > 1 && context_.printer.filters() ? 2 : 0;
+  while (hands_.size() < threads + spares) {
     TRY_ASSIGN(Printer printer, context_.printer.for_thread(context_.options));
-    hands_.push_back(std::make_unique<Hand>(*this, std::move(printer),
-                                            kPoolMemory / std::max<std::size_t>(threads, 3)));
+    hands_.push_back(std::make_unique<Hand>(
+        *this, std::move(printer), kPoolMemory / std::max<std::size_t>(threads + spares, 3)));
   }
   if (!std::ranges::all_of(hands_, &Hand::prepare)) return {};
   turn_ = turn;
@@ -343,7 +345,7 @@ Result<void> PrintPool::run(ReadTurn& turn) {
   stopped_at_.reset();
   read_ = {};
   run_ends_ms_ = steady_ms() + kSliceMs;
-  Relay().run(hands_);
+  Relay().run(hands_, spares);
   turn = stopped_at_.value_or(turn_);
   for (const auto& hand : hands_)
     TRY(hand->give_back());
