@@ -40,7 +40,6 @@ OTHER_INPUT = {
 }
 NOT_REPEATABLE = {
     "sh tests/quickstart.sh": "builds spool",
-    "[program]": "is a diagram",
     "mktemp -d": "prepares the shell",
     "cat >post.sh": "is a service",
     "--resume logs.state": "is a service",
