@@ -140,9 +140,11 @@ std::string aligned(const Table& table) {
   std::string out = headings.empty() ? titles : "";
   for (std::size_t line = 1; line <= table.rows.size(); ++line) {
     const bool is_total = partition != columns.end() && partition->cells[line] == "TOTAL";
-    if (const std::string text = headings_before(headings, line, is_total); !text.empty())
-      out.append(line > 1 ? "\n" : "").append(text).append(titles);
-    out += aligned_line(columns, line);
+    const std::string heading = headings_before(headings, line, is_total);
+    const std::string text = aligned_line(columns, line);
+    if (is_total && !heading.empty() && out.ends_with(text)) continue;  // the sum of one topic
+    if (!heading.empty()) out.append(line > 1 ? "\n" : "").append(heading).append(titles);
+    out += text;
   }
   return out;
 }

@@ -44,7 +44,8 @@ OffsetSpec& for_partition(PartitionId partition, ConsumeOptions& out) {
 Result<void> read_span(const Args& args, TimestampMs now, ConsumeOptions& out) {
   TRY(exclusive(args, {"tail", "offset", "from-beginning"}));
   TRY(exclusive(args, {"offset", "from", "from-beginning"}));
-  TRY(exclusive(args, {"tail", "until"}));
+  if (auto alone = exclusive(args, {"tail", "until"}); !alone)
+    return fail(alone.error().with_hint("--last N prints the last records before --until"));
   if (const auto n = args.value("tail")) {
     const bool from_nth = n->starts_with('+');
     TRY_ASSIGN(const std::int64_t value,
@@ -133,7 +134,7 @@ Result<void> read_shape(const Args& args, ConsumeOptions& out) {
   TRY(exclusive(args, {"format", "json", "key-delimiter"}));
   TRY(exclusive(args, {"json", "null-marker"}));
   out.format = args.value("format");
-  if (out.format) advise_of_header_names(*out.format, console());
+  if (out.format) warn_of_header_names(*out.format, console());
   out.json = args.has("json");
   out.embed_json = args.has("embed-json");
   if (out.embed_json && !out.json) return fail(Errc::kUsage, "--embed-json requires -J");

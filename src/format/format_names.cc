@@ -38,13 +38,14 @@ Result<void> refuse_format_name(std::string_view format) {
   return {};
 }
 
-void advise_of_header_names(std::string_view format, const Reporter& reporter) {
+void warn_of_header_names(std::string_view format, const Reporter& reporter) {
   for (const FormatToken& token : tokenize_format(format).value_or(std::vector<FormatToken>())) {
     if (token.verb != 'h' || token.text.empty() || token.text.find('%') != std::string::npos)
       continue;
-    reporter.advice(fmt::format("%h{{{0}}} selects no header: it prints '{0}' once for each header",
-                                token.text),
-                    {"%h{%k=%v } prints the name and value of each header"});
+    reporter.warning(
+        fmt::format("%h{{{0}}} selects no header: it prints '{0}' once for each header",
+                    token.text),
+        {"%h{%k=%v } prints the name and value of each header"});
   }
 }
 

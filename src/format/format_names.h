@@ -12,6 +12,6 @@ namespace spool {
 [[nodiscard]] Result<void> refuse_format_name(std::string_view format);
 
 /// Reports each `%h{NAME}` of an output format, which does not select a header.
-void advise_of_header_names(std::string_view format, const Reporter& reporter);
+void warn_of_header_names(std::string_view format, const Reporter& reporter);
 
 }  // namespace spool

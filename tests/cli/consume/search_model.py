@@ -250,6 +250,7 @@ def test_other_options(root):
                     f"--by-time --offsets-file {root}/f", "--by-time --pipe cat"):
         assert "cannot be used together" in consume(local, "t", *options.split(), status=2)[1][0]
     for options, status, hint in (("-n 3 --grep 5 -v", 0, "--last 3"), ("--last 5m", 2, "--from 5m"),
+                                  ("-n 1 --until 5", 2, "--last N"),
                                   ("-q --from 1700000000", 0, "@1700000000"),
                                   ("-q --until 1700000000", 0, "@1700000000"), ("--retry 3", 2, "--retries 3"),
                                   ("-q -f -c 1 --retry 3", 0, "--retries 3"), ("--stream ./x", 2, "--exec CMD")):

@@ -42,6 +42,7 @@ def test_tables_keep_names_and_the_owner(root):
             equal([line for line in shown.splitlines() if line.startswith(("GROUP", "TOPIC"))],
                   [f"GROUP: {group}", *(f"TOPIC: {topic}" for topic in sorted(topics))])
         assert owner in offsets and "\nALL TOPICS\n" in offsets, offsets
+        assert "ALL TOPICS" not in screen(root, *describe, "-t", topics[0])
         assert all(name in members for name in (group, owner, min(topics))), members
         equal(piped(*describe).stdout.splitlines()[1].split()[:3], [group, min(topics), "0"])
 
