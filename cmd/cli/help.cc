@@ -39,10 +39,10 @@ constexpr auto kSummaries = std::to_array<Summary>({
     {"topics", "abort", "abort a hanging transaction"},
     {"topics", "reassign", "spread replicas over a cluster's nodes, or drain a node"},
     {"topics", "dump", "print the contents of segment and index files"},
-    {"topics", "backup", "copy the whole directory as it is at one moment"},
-    {"topics", "tier", "set or print the store for tiered storage"},
-    {"topics", "offload", "upload closed segments to the store now"},
-    {"topics", "restore", "bring back lost topics from a backup or a store"},
+    {"topics", "backup", "write a consistent snapshot of the directory"},
+    {"topics", "tier", "set or print the URL of remote storage"},
+    {"topics", "offload", "upload closed segments to remote storage now"},
+    {"topics", "restore", "restore topics from a backup or remote storage"},
     {"groups", "list", "print the names of all groups"},
     {"groups", "describe", "show offsets and lag, members or states"},
     {"groups", "delete", "delete groups that have no active members"},
@@ -159,11 +159,11 @@ constexpr auto kHelpPages = std::to_array<HelpPage>({
      "key-delimiter key-from header input follow resume pipe transaction compression partitions "
      "dir bootstrap-server",
      {"echo hello | spool produce events", "echo 'alice:login' | spool produce events -K :",
-      "spool produce errors '*.log' --resume state --pipe 'grep ERROR'"}},
+      "spool produce errors '*.log' --resume state --pipe 'grep -a ERROR'"}},
     {"consume",
      "follow tail from grep where format json group pipe exec to dir bootstrap-server",
      {"spool consume events -n 10 -f", "spool consume events --from 10m --grep 42 --last 5 -J",
-      "spool consume events -g billing --pipe 'grep 7' --to sevens"}},
+      "spool consume events -g billing --pipe 'grep -a 7' --to sevens"}},
     {"topics",
      "dir bootstrap-server",
      {"spool topics create orders -p 3", "spool topics describe events",
@@ -414,7 +414,7 @@ constexpr auto kBriefTexts = std::to_array<BriefText>({
     {"", "from", "start at an offset or a time, such as 1h"},
     {"", "until", "stop before an offset or a time"},
     {"", "dir", "log directory (default ~/.local/state/spool)"},
-    {"", "bootstrap-server", "use a Kafka cluster instead: HOST:PORT,..."},
+    {"", "bootstrap-server", "Kafka at HOST:PORT; log in with --command-config"},
 });
 
 std::string_view summary_of(std::string_view command, std::string_view action) {

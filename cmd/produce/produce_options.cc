@@ -474,7 +474,7 @@ Result<void> read_program(const Args& args, ProduceOptions& out) {
   if (out.program.stream && args.has("record-start") && !args.has("null"))
     return fail(Errc::kUsage, "--stream needs one line for each record",
                 {"with --record-start, add -0, so that a NUL byte ends each record and each "
-                 "answer, as for sed -z"});
+                 "result, as for sed -z"});
   for (const std::string_view name : {"whole", "format", "source-key", "source-header"})
     if (out.program.batch > 1 && args.has(name))
       return fail(

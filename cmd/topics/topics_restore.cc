@@ -10,11 +10,13 @@ namespace spool {
 
 Result<int> topics_restore(TopicsCall& call) {
   if (call.words.empty() || call.words.front().empty())
-    return fail(Errc::kUsage, "restore needs the directory of a backup, or the URL of a store");
+    return fail(Errc::kUsage,
+                "restore needs the directory of a backup, or the URL of remote storage");
   if (call.words.front().find("://") != std::string::npos) return topics_restore_store(call);
   for (const char* option : {"owner", "take-over"})
     if (call.args.has(option))
-      return fail(Errc::kUsage, fmt::format("--{} applies only to the URL of a store", option));
+      return fail(Errc::kUsage,
+                  fmt::format("--{} applies only to the URL of remote storage", option));
   backup::RestoreRequest request{.backup = call.words.front(),
                                  .target = call.common.dir,
                                  .topics = {call.words.begin() + 1, call.words.end()},

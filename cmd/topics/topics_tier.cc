@@ -68,7 +68,7 @@ Result<void> offload_topic(TopicsCall& call, TierAdmin& admin, const TopicInfo& 
 Result<int> topics_tier(TopicsCall& call) {
   if (call.words.size() > 1) return fail(Errc::kUsage, "tier takes one URL");
   if (call.words.empty() && call.args.has("take-over"))
-    return fail(Errc::kUsage, "--take-over needs the URL of the store");
+    return fail(Errc::kUsage, "--take-over needs the URL of the remote storage");
   if (call.words.empty()) return print_store(call);
   TRY_ASSIGN(const std::string url, tier::normalize_store_url(call.words.front()));
   TRY(call.open(Intent::kCreate));
@@ -76,7 +76,8 @@ Result<int> topics_tier(TopicsCall& call) {
   if (call.args.has("take-over") && is_cluster_node(store.env())) {
     TRY_ASSIGN(const TierFile file, require_tier_file(store.env()));
     if (file.url != url)
-      return fail(Errc::kConflict, fmt::format("the store of this cluster is '{}'", file.url));
+      return fail(Errc::kConflict,
+                  fmt::format("the remote storage of this cluster is '{}'", file.url));
     TRY(store.env().locks.take_over({}));  // fails while the node runs
   }
   TRY(call.args.has("take-over") ? tier::set_store(store, url, true)

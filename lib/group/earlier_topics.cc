@@ -90,7 +90,7 @@ std::optional<Diagnostic> take_earlier_topics_warning(
   (void)update_earlier_notes(env, [&](EarlierNotes& now) { now.warned.merge(hashes); });
   return Diagnostic{
       Level::kWarning,
-      fmt::format("{} may lack results or repeat them: a backup kept {} from an earlier moment "
+      fmt::format("{} may lack results or repeat them: a backup kept {} from an earlier snapshot "
                   "than the other topics",
                   group.empty() ? "groups" : fmt::format("group '{}'", group),
                   fmt::join(topics, ", ")),

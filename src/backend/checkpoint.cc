@@ -280,7 +280,7 @@ bool TargetProgress::unfinished() const {
 }
 
 std::string_view job_of(ResumeKind kind) {
-  return kind == ResumeKind::kReplay ? "replay" : "load";
+  return kind == ResumeKind::kReplay ? "replay" : "produce job";
 }
 
 bool is_noted(std::optional<Uuid>& noted, const std::optional<Uuid>& id) {

@@ -400,10 +400,11 @@ Result<void> ResumeFile::check_target(const std::string& name, const TopicInfo* 
   if (target == target_.targets.end()) {
     if (!state_.done.target.targets.empty() && !options.accepts_new_topics &&
         name != options.side_target)
-      return fail(Errc::kConflict,
-                  fmt::format("'{}' belongs to a {} into topic '{}', not '{}'", options.path,
-                              job_of(options.kind), target_.targets.begin()->first, name),
-                  {"use another file"});
+      return fail(
+          Errc::kConflict,
+          fmt::format("'{}' belongs to a {} that writes to topic '{}', not '{}'", options.path,
+                      job_of(options.kind), target_.targets.begin()->first, name),
+          {"use a new --resume file for this target"});
     if (found != nullptr) target_.targets[name].id = found->id;
     return {};
   }
@@ -467,10 +468,11 @@ Result<std::vector<TopicInfo>> ResumeFile::check_moved(
       return fail(
           Errc::kConflict,
           fmt::format(
-              "'{}' belongs to a {} into {}, and no topic here shows the ID of its target '{}'",
+              "'{}' belongs to a {} that writes to {}, and no topic here shows the ID of its "
+              "target '{}'",
               options.path, job_of(options.kind),
               is_for_cluster() ? "a cluster, not a directory" : "a directory, not a cluster", name),
-          {"use another file"});
+          {"use a new --resume file for this target"});
     out.push_back(std::move(*topic));
   }
   return out;

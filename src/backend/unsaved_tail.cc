@@ -91,7 +91,7 @@ Result<void> UnsavedTail::add_moved_target(const TopicInfo& topic) {
 Result<void> UnsavedTail::check_for_transactions() const {
   if (!has_unpassed(file_.input())) return {};
   return fail(Errc::kConflict,
-              fmt::format("the load with '{}' was interrupted, and had no --transaction",
+              fmt::format("the job with '{}' was interrupted, and had no --transaction",
                           file_.options.path),
               {"finish it without that option"});
 }

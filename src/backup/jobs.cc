@@ -203,7 +203,7 @@ Result<std::vector<std::int64_t>> plan_offers(const OpenedBackup& backup,
          fmt::format("the job with '{}' cannot continue from the backup without topic{} {}",
                      job->resume_path, others.size() == 1 ? "" : "s", topic_list(others)),
          {worst == JobTarget::kUnsaved
-              ? "this backup does not have all of the job's topics from one moment"
+              ? "this backup does not have all of the job's topics in one snapshot"
               : "before the job runs, restore its other topics too; first delete any that exist"}});
   }
   return out;

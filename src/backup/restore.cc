@@ -143,7 +143,7 @@ Result<void> Restore::check_restorable(const TopicInfo& topic) {
   TRY_ASSIGN(const auto saved, read_tier_file(from_.env()));
   TRY_ASSIGN(const auto present, read_tier_file(target_->env()));
   if (!saved || (present ? present->url == saved->url : is_new_)) return {};
-  return fail(Errc::kConflict, fmt::format("it needs the store '{}'", saved->url),
+  return fail(Errc::kConflict, fmt::format("it needs the remote storage '{}'", saved->url),
               {present ? "restore it into a new directory"
                        : "to set that store first, run: " +
                              spool_command("topics tier " + shell_word(saved->url))});
@@ -355,7 +355,7 @@ void Restore::describe_moments() {
   for (const auto& [moment, topics] : by_moment)
     say(Level::kWarning,
         fmt::format(
-            "{} topic{} {} from an earlier moment: that copy is {} old, and the rest of the "
+            "{} topic{} {} from an earlier snapshot: that copy is {} old, and the rest of the "
             "backup {}",
             verb, topics.size() == 1 ? "" : "s", topic_list(topics), age(moment),
             age(manifest.taken)),

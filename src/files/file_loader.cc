@@ -611,12 +611,12 @@ Result<void> FileLoader::check_settings() {
     numbers_->add(f.source);
     if (f.stored.bytes > 0 && !notes_->has_same_framing())
       return fail(Errc::kConflict,
-                  fmt::format("'{}' belongs to a load with other framing options, such as --input",
+                  fmt::format("'{}' belongs to a job with other framing options, such as --input",
                               *options_.resume),
                   {"use the same options, or another file to load everything again"});
     if (numbers_->is_ahead(f.source) && !notes_->has_same_records())
       return fail(Errc::kConflict,
-                  fmt::format("the load of '{}' was interrupted, and had other options for "
+                  fmt::format("the job with '{}' was interrupted, and had other options for "
                               "parsing, keys, partitions or dead letters",
                               f.path),
                   {"finish it with the same options"});

@@ -383,7 +383,7 @@ void FileTracker::report(const FoundVerdict& verdict) {
     case Reason::kSameText:
       return reporter.warning(
           fmt::format("'{}' is a copy of '{}'; skipping it", file.path, verdict.other),
-          {"if it is another delivery "
+          {"if it is a new file "
            "with the same text, rename it to have it loaded"});
     case Reason::kOutgrownCopy:
       return reporter.warning(
@@ -403,7 +403,7 @@ void FileTracker::report(const FoundVerdict& verdict) {
           "similar",
           fmt::format("'{}' is named like '{}', but is not loaded, because no argument matches it",
                       file.path, verdict.other),
-          {"if such files are deliveries or rotations, name them too"});
+          {"if such files are new input or rotated logs, name them too"});
     case Reason::kNone:
       return;
   }

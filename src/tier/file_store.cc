@@ -93,7 +93,7 @@ class FileStore final : public ObjectStore {
     auto marker = fs_.stat(join_path(root_, kStoreMarker));
     if (marker) return {};
     if (marker.error().code == Errc::kNotFound)
-      return fail(Errc::kUnreachable, fmt::format("the store has no {}", kStoreMarker),
+      return fail(Errc::kUnreachable, fmt::format("the remote storage has no {}", kStoreMarker),
                   {"check that it is mounted"});
     if (marker.error().code == Errc::kIo) marker.error().code = Errc::kUnreachable;
     return fail(marker.error());

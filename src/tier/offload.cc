@@ -118,7 +118,7 @@ class Offload {
     }
     if (!view_.remote)
       return fail(Errc::kCorrupt,
-                  fmt::format("'{}' is missing, but the store has a copy",
+                  fmt::format("'{}' is missing, but remote storage has a copy",
                               join_path(place_.dir, kRemoteLogFile)),
                   {repair_hint(place_)});
     TRY_ASSIGN(file_, change_owner(env_, "is older than its store"));

@@ -64,7 +64,7 @@ Result<std::string> prepare_store(const LogEnv& env, const std::string& url,
     const Errc code = read.error().code;
     return fail(
         code == Errc::kNotFound ? Errc::kConflict : code,
-        fmt::format("the store must have the segments that are already offloaded; copy "
+        fmt::format("the remote storage must have the segments that are already offloaded; copy "
                     "them there first{}: {}",
                     url.starts_with("file:")
                         ? ""

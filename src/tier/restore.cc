@@ -223,7 +223,8 @@ Result<void> restore(Store& store, const RestoreOptions& options, RestorePlan& p
   TRY_ASSIGN(const auto operation, env.locks.begin());
   TRY_ASSIGN(const auto before, read_tier_file(env));
   if (before && before->url != options.url)
-    return fail(Errc::kConflict, fmt::format("'{}' uses the store '{}'", env.root, before->url),
+    return fail(Errc::kConflict,
+                fmt::format("'{}' uses the remote storage '{}'", env.root, before->url),
                 {"restore into a new directory"});
   for (const RestorePlan::Topic& topic : plan.topics)
     if (const auto there = store.find_topic(topic.entry.name); there && there->id != topic.entry.id)
@@ -250,7 +251,7 @@ Result<void> restore(Store& store, const RestoreOptions& options, RestorePlan& p
       if (!there) TRY(restore_partition(env, place, *objects, *partition.log));
       if (there && std::exchange(partition.log, there)->end() > there->end())
         options.reporter.warning(
-            place.name() + " was restored before and lacks the store's newer records",
+            place.name() + " was restored before and lacks the newer records in remote storage",
             {"restore into a new directory to get them"});
     }
   }
@@ -272,10 +273,11 @@ Result<void> repair_manifest(const LogEnv& env, const PartitionPlace& place, boo
   TRY_ASSIGN(const auto object, newest_manifest(env, *store, partition_prefix(file.owner, place)));
   if (!object) {
     if (!local)
-      steps.push_back({path, 0, Offset(-1), Offset(-1),
-                       "stays: the store has no copy under this directory's owner ID; use 'spool "
-                       "topics restore' with a new directory",
-                       false});
+      steps.push_back(
+          {path, 0, Offset(-1), Offset(-1),
+           "stays: remote storage has no copy under this directory's owner ID; use 'spool "
+           "topics restore' with a new directory",
+           false});
     return {};
   }
   TRY_ASSIGN(const StoredManifest stored, read_stored(*store, *object, stop_of(env)));
@@ -291,7 +293,8 @@ Result<void> repair_manifest(const LogEnv& env, const PartitionPlace& place, boo
     log.start = std::min(log.start, files->segments.front());
     --log.revision;
   }
-  steps.push_back({path, 0, Offset(-1), Offset(-1), "is replaced by the copy in the store", true});
+  steps.push_back(
+      {path, 0, Offset(-1), Offset(-1), "is replaced by the copy in remote storage", true});
   return apply ? write_remote_log(env, place, log) : Result<void>();
 }
 

@@ -83,7 +83,7 @@ Result<void> settle_transactions(Store& store, ResumeFile& file) {
   const std::int64_t known = state.commits.value_or(0) + (state.pending ? 1 : 0);
   if (counted > known) {
     TRY(file.accept_outdated(
-        fmt::format("the load has made {} commits, and the file knows {}", counted, known)));
+        fmt::format("the job has made {} commits, and the file knows {}", counted, known)));
     file.set_commits(counted);
   }
   if (!state.pending) return {};

@@ -54,7 +54,7 @@ constexpr std::array kTexts = std::to_array<Text>({
     {"remote.log.delete.on.disable",
      "Allows turning off remote.storage.enable, which deletes the offloaded segments."},
     {"remote.storage.enable",
-     "Offloads closed segments to the store that 'spool topics tier' sets."},
+     "Offloads closed segments to the remote storage that 'spool topics tier' sets."},
     {"retention.bytes",
      "Partition size above which the oldest segments are deleted; -1: no limit."},
     {"retention.ms", "Age at which segments are deleted; -1: no limit."},

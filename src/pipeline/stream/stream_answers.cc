@@ -44,7 +44,8 @@ Result<void> StreamAnswers::check(const InputRecord& record) const {
     return fail(Errc::kInvalid, "the record contains the delimiter",
                 {std::string(rules.framing_advice)});
   if (rules.is_blank && rules.is_blank(record))
-    return fail(Errc::kInvalid, "the value is empty or null, which as an answer means no result",
+    return fail(Errc::kInvalid,
+                "the value is empty or null, which as an output line means no result",
                 {"rewrite the command for -J, which passes whole records as JSON"});
   return {};
 }

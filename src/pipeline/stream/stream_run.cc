@@ -123,7 +123,7 @@ Result<std::optional<std::string_view>> StreamRun::next_line(Worker& worker) {
   worker.searched = text.size() - std::min(text.size(), delimiter_.size() - 1);
   if (text.size() <= kAnswerBytesMax) return std::nullopt;
   return fail(Errc::kTooLarge,
-              fmt::format("--stream: an answer is longer than {} MiB", kAnswerBytesMax >> 20));
+              fmt::format("--stream: an output line is longer than {} MiB", kAnswerBytesMax >> 20));
 }
 
 /// So many records of oldest() are answered.
@@ -159,7 +159,7 @@ Result<void> StreamRun::take_tagged(Worker& worker, std::string_view line,
   const auto ahead = static_cast<std::size_t>(tag - passed_ - 1);
   const bool repeated = tag > 0 && (tag <= passed_ || early_.contains(tag));
   if (repeated || ahead >= unanswered() || &workers_[sent_[answered_ + ahead].worker] != &worker)
-    return fail(Errc::kCancelled, fmt::format("--tagged: the command has answered number {}{}",
+    return fail(Errc::kCancelled, fmt::format("--tagged: the command has printed number {}{}",
                                               line.substr(0, std::min<std::size_t>(digits, 20)),
                                               repeated ? " twice" : ", which it was not given"));
   ++worker.answered;

@@ -328,7 +328,7 @@ Result<void> StreamRunner::take_answer(const StreamRun::Sent& sent, std::string_
     lane.next = sent.record.offset + 1;
     ++lane.done;
   } else if (options_.dead_letter && options_.to && is_bad_record(taken.error())) {
-    const Failure failure{"--stream: the answer: " + taken.error().message(), {}, attempt()};
+    const Failure failure{"--stream: the output line: " + taken.error().message(), {}, attempt()};
     // The program remembers an update that will not be stored, so it must start again.
     restart_ = options_.state && results_.refuse(lane.at, sent.record.offset, failure.text);
     if (restart_) return taken;
@@ -336,7 +336,7 @@ Result<void> StreamRunner::take_answer(const StreamRun::Sent& sent, std::string_
     letter_bytes_ += sizeof(Letter) + sent.record.bytes();
   } else {
     if (taken.error().code != Errc::kCancelled)
-      taken.error().context = fmt::format("--stream: the answer to {}: {}; {}",
+      taken.error().context = fmt::format("--stream: the output for {}: {}; {}",
                                           context_.place(lane.at, sent.record.offset),
                                           taken.error().context, uncommitted());
     if (is_bad_record(taken.error()) && options_.to)
@@ -349,7 +349,7 @@ Result<void> StreamRunner::take_answer(const StreamRun::Sent& sent, std::string_
 
 /// "t-0 is not committed from offset 5", for a message.
 std::string StreamRunner::uncommitted() const {
-  if (phase_ == Phase::kProbing) return "none of its answers is committed";
+  if (phase_ == Phase::kProbing) return "none of its output is committed";
   if (lanes_.empty()) return "all records are committed";
   const Lane& lane = lanes_.begin()->second;
   return context_.uncommitted(lane.at, lane.first) +
@@ -359,7 +359,7 @@ std::string StreamRunner::uncommitted() const {
 Error StreamRunner::miscounted(const std::string& what) const {
   const Error error{Errc::kCancelled, 0, fmt::format("--stream: {}; {}", what, uncommitted())};
   if (options_.tagged)
-    return error.with_hint("answer each record with its number and a tab, then the result if any");
+    return error.with_hint("for each record, print its number and a tab, then the result if any");
   return error.with_hint("print one line for each record, and an empty one for no result")
       .with_hint(std::string(context_.rules.filter_advice));
 }
@@ -568,7 +568,8 @@ Result<void> StreamRunner::steer(bool delivered) {
       !std::exchange(told_restarts_, true))
     context_.late_advice.give(
         "stream-holds",
-        "--stream: the command holds back or omits answers, so it is restarted for each commit",
+        "--stream: the command holds back or omits output lines, so it is restarted for each "
+        "commit",
         {"to keep it running, make it flush each line, as jq --unbuffered does"});
   if (step == Step::kClose) run_->close_input();
   if (step == Step::kTimeOut) run_->stop(true);
@@ -576,7 +577,7 @@ Result<void> StreamRunner::steer(bool delivered) {
     context_.late_advice.give(
         "stream-stays",
         "--stream: the command does not exit at the end of its input, so spool cannot count its "
-        "answers",
+        "output lines",
         {"spool now checks that it prints nothing without input; --tagged needs no such check"});
     trials_.trust();
     begin_probe();

@@ -56,10 +56,11 @@ void StreamSteering::warn_of_silence(const Sight& s, std::int64_t now) {
     rules_.reporter.event("waiting for the command to read its input");
   const bool silent = s.has_read_all && rules_.follows && silent_ms >= kSilenceNoticeMs;
   if ((silent || is_overdue(s, now)) && !std::exchange(told_silence_, true))
-    rules_.reporter.warning("--stream: the command has read records and has not answered them",
-                            {"if it buffers its output, use jq --unbuffered, sed -u, awk's "
-                             "fflush(), python3 -u or stdbuf -oL",
-                             "if it drops records, print an empty line for them or use --pipe"});
+    rules_.reporter.warning(
+        "--stream: the command has read records and has printed nothing for them",
+        {"if it buffers its output, use jq --unbuffered, sed -u, awk's "
+         "fflush(), python3 -u or stdbuf -oL",
+         "if it drops records, print an empty line for them or use --pipe"});
 }
 
 bool StreamSteering::must_close(const Sight& s, std::int64_t now) const {

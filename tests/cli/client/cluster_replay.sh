@@ -115,10 +115,10 @@ here
 here
 run spool replay -d "$D" new --to-dir near --resume there
 expect_status 4
-expect_err_has 'into a cluster, not a directory'
+expect_err_has 'writes to a cluster, not a directory'
 run spool replay -d "$D" new --to-bootstrap-server "$b" --resume here.resume
 expect_status 4
-expect_err_has 'into a directory, not a cluster'
+expect_err_has 'writes to a directory, not a cluster'
 
 # What was trimmed meanwhile is said, and does not come.
 seq 5 | spool produce -b "$b" trimmed

@@ -67,5 +67,5 @@ expect_err_has "warning: " "b.txt.gz' is a copy of"
 seq 4 6 | zstd >drop/b.txt.zst
 touch -d '+1 minute' drop/b.txt.zst
 run spool produce starts 'drop/*' --resume starts.state
-expect_err_has "b.txt.zst' is a copy of" 'another delivery'
+expect_err_has "b.txt.zst' is a copy of" 'a new file'
 expect_eq 1,2,3,1,2,4,5,6 "$(spool consume starts | paste -s -d ,)"

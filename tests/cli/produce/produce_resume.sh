@@ -47,7 +47,7 @@ common_scenes() {
 	loaded a f
 	run spool produce other --resume state f
 	expect_status 4
-	expect_err_has "into topic 'target', not 'other'"
+	expect_err_has "writes to topic 'target', not 'other'"
 	run spool topics describe other
 	expect_status 3
 	spool topics delete target --yes >/dev/null

@@ -198,7 +198,7 @@ spool replay t --to-topic x --resume mine --speed max
 cp mine before
 run spool replay t --to-topic y --resume mine
 expect_status 4
-expect_err_has "into topic 'x', not 'y'"
+expect_err_has "writes to topic 'x', not 'y'"
 cmp mine before || fail 'the file of another replay changed'
 # An empty one is as good as none.
 : >fresh

@@ -46,7 +46,7 @@ def outdated_file():
 def file_of_another_target():
     for line in jobs():
         stopped = stops(line.replace(" out", " other"), status=4)
-        stopped.hint("use another file")
+        stopped.hint("use a new --resume file")
         run(stopped.line + "2")
         assert stored("other") == stored() == numbers(1, 3)
 
@@ -55,7 +55,7 @@ def file_of_another_backend():
     run("seq 3 >in; spool produce out in --resume job")
     with broker() as address:
         stopped = stops(f"spool produce out in -b {address} --resume job", status=4)
-        stopped.hint("use another file")
+        stopped.hint("use a new --resume file")
         run(stopped.line + "2")
         assert values("out", f"-b {address}") == numbers(1, 3)
 

@@ -165,16 +165,16 @@ def earlier_moment():
     run("cp -a nightly copied")
     for directory in "log", "new":
         done = run(f"{RESTORE} -d {directory}")
-        assert "warning: restored topic 'out' from an earlier moment" in done.err, done
+        assert "warning: restored topic 'out' from an earlier snapshot" in done.err, done
         done.follow("compute them again")
     for directory, job in itertools.product(["log", "new", "copied"], [stage, "spool consume out -g other"]):
-        assert "earlier moment" in run(f"{job} -d {directory} -q").err
+        assert "earlier snapshot" in run(f"{job} -d {directory} -q").err
         assert not run(f"{job} -d {directory}").err
     run(f"{RESTORE} -d served")
     with broker() as address:
         for job in stage, "spool consume out -g other":
-            assert "earlier moment" in run(f"{job} -b {address} -q").err
-            assert "earlier moment" not in run(f"{job} -b {address} && {job} -d served").err
+            assert "earlier snapshot" in run(f"{job} -b {address} -q").err
+            assert "earlier snapshot" not in run(f"{job} -b {address} && {job} -d served").err
     assert values("out") == values("out", "-d new") == numbers(1, 9)
     assert not run("spool topics backup nightly").err
 

@@ -267,7 +267,7 @@ def test_restore_drill(root):
     drill.run("topics", "restore", url)
     log.run("topics", "offload", "--roll")
     again = drill.call("topics", "restore", url, "--format", "json")
-    assert json.loads(again.stdout)[0]["end_offset"] == 300 and "lacks the store's newer" in again.stderr
+    assert json.loads(again.stdout)[0]["end_offset"] == 300 and "lacks the newer records" in again.stderr
     shutil.copytree(drill.path, root / "lost")
     (root / "lost" / "t-0" / "spool.remote").unlink()
     Directory(root / "lost").fails(6, "spool.remote", "consume", "t")
