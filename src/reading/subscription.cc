@@ -479,7 +479,8 @@ Result<void> Subscription::report_own_offset(ConsumedPartition& p, const Partiti
       reporter().warning(
           fmt::format("--offsets-from has no line for {}, which continues at the group's offset {}",
                       p.name(), ours.value()),
-          {"to load an empty store, reset the group"});
+          {"to load an empty store, stop this job, empty the store again, and then reset the "
+           "group"});
     return {};
   }
   const Offset theirs = own.at(p.at());
@@ -572,6 +573,7 @@ Result<void> Subscription::try_start_assigned() {
     }
     p->state = State::kReading;
     p->delivered = p->processed = p->start;
+    p->first_start = offsets.contains(p->at()) ? std::nullopt : std::optional(p->start);
     const bool passed_loss = reason == Start::Reason::kCommitted && offsets.contains(p->at()) &&
                              p->start > offsets.at(p->at());
     // These are committed even if no record follows.

@@ -64,6 +64,7 @@ struct ConsumedPartition : PartitionReader {
   Offset start_counted_from = kNoLimit;  ///< for -o end and -o -N: the end at that time
   bool rewound = false;                  ///< it is closed, and opens again at `delivered`
   std::optional<Offset> uncommitted;     ///< where it was released under --commit never
+  std::optional<Offset> first_start;     ///< its start, if it was assigned without a saved offset
   std::int64_t stuck_at_ms = INT64_MAX;  ///< when the wait for a leader becomes a warning
 };
 
