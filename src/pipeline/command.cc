@@ -90,22 +90,27 @@ std::vector<std::string> assignments(const JobVariables& job, const std::string&
   return out;
 }
 
-std::vector<std::string> command_words(const GroupOptions& options, const ShellPipeline& pipeline,
-                                       int statuses_fd) {
+std::vector<std::string> command_words(const GroupOptions& options, const std::string& reporting) {
   const std::string trap = options.grace_ms ? "trap '' INT; " : "";
-  if (options.pipe)
-    return {
-        "bash", "--norc", "-c",
-        trap + (statuses_fd < 0 ? *options.exec : pipeline.reporting(*options.exec, statuses_fd))};
-  if (options.run.empty()) return {"sh", "-c", trap + *options.exec};
+  const std::string& command = reporting.empty() ? *options.exec : reporting;
+  if (options.pipe) return {"bash", "--norc", "-c", trap + command};
+  if (options.run.empty()) return {"sh", "-c", trap + command};
   std::vector<std::string> words = options.run;
   if (!trap.empty()) words.insert(words.begin(), {"sh", "-c", trap + "exec \"$@\"", "sh"});
   return words;
 }
 
-}  // namespace
-
-namespace {
+/// Empty if the command runs as it is. --stream needs no report, since it counts the answers.
+std::string reporting_command(const GroupOptions& options, const ShellPipeline& pipeline) {
+  if (pipeline.stages.size() < 2) return {};
+  if (options.pipe) return pipeline.reporting(*options.exec, spare_descriptor());
+  if (!options.to || options.stream) return {};
+  std::string wrapped = pipeline.wrapping(*options.exec, spare_descriptor());
+  // If sh splits the command differently, the added brackets do not match.
+  const auto pid = spawn({"sh", "-c", R"(exec sh -n -c "$0" 2>/dev/null)", wrapped}, {});
+  if (int status = 0; !pid || ::waitpid(*pid, &status, 0) != *pid || status != 0) return {};
+  return wrapped;
+}
 
 constexpr const char* kStdinHint =
     "the command gets the records on its standard input, so a shell command can use \"$(cat)\" "
@@ -186,7 +191,8 @@ CommandLauncher::CommandLauncher(const GroupOptions& options, const Common& comm
       scratch_dir_(::access(scratch_dir.c_str(), W_OK) == 0
                        ? std::move(scratch_dir)
                        : environment("TMPDIR").value_or("/tmp")),
-      pipeline_(options.run.empty() ? ShellPipeline::parse(*options.exec) : ShellPipeline()) {
+      pipeline_(options.run.empty() ? ShellPipeline::parse(*options.exec) : ShellPipeline()),
+      reporting_(reporting_command(options, pipeline_)) {
   for (char** entry = environ; *entry != nullptr; ++entry) {
     const std::string_view text = *entry;
     if (std::ranges::count(kJobVariables, text.substr(0, text.find('='))) == 0)
@@ -284,14 +290,13 @@ Result<void> Command::start(Output output, const JobVariables& variables) {
     SpawnOptions how{{unread_fd_, their_output, their_errors},
                      options.exec_timeout_ms.has_value(),
                      environment.data()};
-    if (options.pipe && launcher_.pipeline_.stages.size() > 1) {
+    if (!launcher_.reporting_.empty()) {
       statuses_ = UniqueFd(how.extra = ::memfd_create("spool-statuses", MFD_CLOEXEC));
       if (how.extra < 0) return fail(system_error(errno, "cannot create a file in memory"));
       how.extra_as = spare_descriptor();
     }
     launcher_.guard_->watch(processes_.id, 0, input_fd_);
-    return spawn(command_words(options, launcher_.pipeline_, how.extra < 0 ? -1 : how.extra_as),
-                 how);
+    return spawn(command_words(options, launcher_.reporting_), how);
   }();
   close_fd(their_output);
   close_fd(their_errors);
@@ -437,12 +442,14 @@ bool Command::awaits_late_output() {
 void Command::judge_stages() {
   const ShellPipeline& pipeline = launcher_.pipeline_;
   if (*status_ == 0 && statuses_.get() < 0) return;
-  std::string text((pipeline.stages.size() + 1) * sizeof "255 ", '\0');
+  std::string text((pipeline.stages.size() + 1) * sizeof "9999 255", '\0');
   const ssize_t n = statuses_.get() < 0 ? 0 : ::pread(statuses_.get(), text.data(), text.size(), 0);
   statuses_ = UniqueFd();
   text.resize(static_cast<std::size_t>(std::max<ssize_t>(n, 0)));
-  const std::vector<int> statuses =
-      pipeline.stages.size() == 1 ? std::vector{*status_} : pipeline.statuses_in(text);
+  const bool wrapped = !launcher_.options_.pipe && !launcher_.reporting_.empty();
+  const std::vector<int> statuses = wrapped ? pipeline.wrapped_statuses_in(text, *status_)
+                                    : pipeline.stages.size() == 1 ? std::vector{*status_}
+                                                                  : pipeline.statuses_in(text);
   if (!pipeline.is_lone || !launcher_.options_.pipe) {
     ending_.status = *status_;
     return pipeline.explain(statuses, unread() > 0, ending_);
@@ -493,6 +500,9 @@ const std::optional<CommandEnd>& Command::poll() {
   launcher_.guard_->forget(processes_.id);
   ending_.status = ending_.timed_out ? status::kTimeout : *status_;
   ending_.interrupted = interrupted_ || ((exited_ms_ || waiting_) && launcher_.shares_signal());
+  // Under --exec, a command with a result has dealt with the failure.
+  const bool printed = !kept_.empty() || !blocks_.empty() || spilled_bytes_ > 0;
+  if (!launcher_.options_.pipe && (printed || terminated_)) ending_.ignored_failure.clear();
   waiting_.reset();
   return end_ = std::move(ending_);
 }

@@ -42,7 +42,8 @@ class CommandLauncher {
   const GroupOptions& options_;
   const Common& common_;
   const std::string scratch_dir_;
-  const ShellPipeline pipeline_;    ///< unless --run
+  const ShellPipeline pipeline_;  ///< unless --run
+  std::string reporting_;  ///< the command, if it is rewritten to report the statuses of its stages
   std::vector<char*> environment_;  ///< ours, without the variables of a job
   std::optional<JobGuard> guard_;
   SignalWitness witness_;
@@ -101,7 +102,7 @@ class Command final : public Process {
   int unread_fd_ = -1;  ///< the command's end of that pipe
   int output_fd_ = -1;
   int errors_fd_ = -1;
-  UniqueFd statuses_;  ///< where bash reports those of a pipeline's stages
+  UniqueFd statuses_;  ///< where the shell reports those of a pipeline's stages
   bool is_wide_ = false;
   mutable std::size_t moved_bytes_ = 0;  ///< through its pipes since the last wait
   std::optional<LongWait> waiting_;

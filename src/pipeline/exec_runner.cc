@@ -91,6 +91,7 @@ class ExecRunner final : public Runner {
   Result<void> on_failure(Job& job, Outcome outcome, const CommandEnd& end, std::string why);
   Result<void> complete_front(int id, JobLane& lane);
   void tell_of_front(JobLane& lane);
+  void warn_of_repeated_jobs() const;
   void warn_of_vanished_failure(const Job& job);
   Result<void> settle_doubt(int id, JobLane& lane);
   bool in_order() const { return !options_.jobs || options_.commits_each || own_offsets_; }
@@ -316,13 +317,10 @@ Result<void> ExecRunner::on_failure(Job& job, Outcome outcome, const CommandEnd&
   const std::int64_t failures = job.attempts().failures;
   if (why.empty()) why = describe_failure(end, options_, failures, context_.stdout_closed());
   switch (action) {
-    case Action::kRetry: {
-      const std::int64_t delay_ms = job.attempts().delay_ms(outcome, options_);
-      context_.reporter().event(fmt::format("{}: {}; retrying in {} ms",
-                                            context_.place(job.at, job.first()), why, delay_ms));
-      job.schedule(Stage::kWaiting, delay_ms);
+    case Action::kRetry:
+      job.schedule(Stage::kWaiting, context_.plan_retry(job.attempts(), outcome,
+                                                        context_.place(job.at, job.first()), why));
       return {};
-    }
     case Action::kRunFirstHalf:
       job.failure_unexplained = job.failure_unexplained || (options_.pipe && !end.timed_out);
       if (end.timed_out)
@@ -497,6 +495,21 @@ void ExecRunner::tell_of_front(JobLane& lane) {
                     done, done == 1 ? "" : "s"));
 }
 
+/// Without a saved position, the next run repeats everything anyway.
+void ExecRunner::warn_of_repeated_jobs() const {
+  const bool resumes = options_.commits() || (options_.to && !context_.rules.rerun_repeats);
+  if (in_order() || !resumes) return;
+  std::int64_t finished = 0;
+  for (const auto& [id, lane] : lanes_)
+    finished += std::ranges::count_if(lane.jobs, [](const Job& job) {
+      return job.command && (job.stage == Stage::kDone || job.stage == Stage::kUnparsed);
+    });
+  if (finished > 0)
+    context_.reporter().warning(
+        fmt::format("-j: {} finished job{} will run again, because an earlier job is not committed",
+                    finished, finished == 1 ? "" : "s"));
+}
+
 Result<void> ExecRunner::collect() {
   Result<void> result;
   const auto note = [&](const Result<void>& done) {
@@ -507,6 +520,7 @@ Result<void> ExecRunner::collect() {
     for (auto next = lane.open.begin(); next != lane.open.end();) {
       Job& job = *next++->second;
       if (job.running()) note(poll_command(id, lane, job));
+      if (job.stage == Stage::kWaiting) context_.retries.check(job.attempts(), steady_ms());
       if (job.stage == Stage::kUnparsed) note(validate_output(id, lane, job));
       if (job.stage == Stage::kSignalled && job.due_ms <= steady_ms() && pending_signal() == 0)
         job.stage = Stage::kDone;
@@ -590,6 +604,7 @@ Result<void> ExecRunner::finish(bool clean) {
                                             context_.input.find(id) && !context_.failed_record)
       context_.failed_record = context_.input.place(job.at, job.first());
   if (!results_.in_doubt()) crashes_.finish();
+  warn_of_repeated_jobs();
   if (clean && result && pending_signal() == 0)
     for (const auto& [id, lane] : lanes_)
       for (const Job& job : lane.jobs)

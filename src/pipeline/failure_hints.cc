@@ -45,10 +45,13 @@ std::string skipping_program(bool piped, Offset offset) {
 std::string dead_letter_hint(const ProgramRules& rules, const TopicPartition& at) {
   const GroupOptions& options = rules.options;
   if (options.dead_letter || options.offsets_file || (!options.name && !options.to)) return {};
+  // A failed batch runs again in parts, and spool can take back only the results for --to.
+  const std::string_view condition =
+      options.to ? "only if the command treats each line alone, with no header or total: "
+                 : "only if the command is all or nothing, so that a failed run has no effect, and "
+                   "treats each line alone: ";
   return fmt::format("{}{}--dead-letter {}.dlq{} sets aside the records that fail",
-                     runs_for_each_record(options)
-                         ? ""
-                         : "only if the command treats each line alone, with no header or total: ",
+                     runs_for_each_record(options) ? "" : condition,
                      options.pipes_all() ? "--batch 1000 " : "", at.topic,
                      rules.has_on_bad ? " in place of --on-bad" : "");
 }

@@ -58,7 +58,7 @@ class ExecJob {
   [[nodiscard]] bool is_last() const { return end() == entries_.size(); }
   [[nodiscard]] Offset first() const { return entries_[begin_].offset; }
   [[nodiscard]] Offset next() const { return entries_[end() - 1].offset + 1; }
-  [[nodiscard]] const Attempts& attempts() const { return attempts_; }
+  [[nodiscard]] Attempts& attempts() { return attempts_; }
   [[nodiscard]] JobVariables variables() const;
   [[nodiscard]] ResultOrigin origin(int id) const;
   /// Its first record. Requires --dead-letter or --keep-metadata.

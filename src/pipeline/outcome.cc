@@ -9,6 +9,7 @@
 #include "backend/signals.h"
 #include "base/backoff.h"
 #include "base/check.h"
+#include "base/long_wait.h"
 #include "runtime/status.h"
 
 namespace spool {
@@ -53,6 +54,21 @@ std::int64_t Attempts::delay_ms(Outcome outcome, const GroupOptions& options) co
   // So that the jobs of an outage do not all return at once.
   const std::int64_t now = steady_ns();
   return full - static_cast<std::int64_t>(XXH3_64bits(&now, sizeof now) >> 1) % (full / 2 + 1);
+}
+
+void RetryWatch::note_failure(Attempts& attempts, std::string text, std::int64_t now_ms) {
+  attempts.last_failure = std::move(text);
+  if (!attempts.stuck_at_ms) attempts.stuck_at_ms = now_ms + kStalledMs;
+  check(attempts, now_ms);
+}
+
+void RetryWatch::check(Attempts& attempts, std::int64_t now_ms) {
+  if (now_ms < attempts.stuck_at_ms.value_or(INT64_MAX)) return;
+  attempts.stuck_at_ms = INT64_MAX;
+  if (now_ms < next_warning_ms_) return;
+  next_warning_ms_ = now_ms + kStalledMs;
+  reporter_.warning(
+      fmt::format("{}; still retrying after {} seconds", attempts.last_failure, kStalledMs / 1000));
 }
 
 std::string describe_failure(const CommandEnd& end, const GroupOptions& options,

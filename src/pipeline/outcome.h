@@ -2,8 +2,10 @@
 /// What the end of a command means for its records: one table for --exec, --batch, -j and --stream.
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
+#include "base/reporter.h"
 #include "pipeline/process.h"
 #include "reading/group_options.h"
 
@@ -24,13 +26,30 @@ enum class Outcome : std::uint8_t {
 /// The failures of one record, or of one batch.
 struct Attempts {
   std::int64_t failures = 0;
-  std::int64_t waits = 0;  ///< after Outcome::kTryLater
+  std::int64_t waits = 0;                        ///< after Outcome::kTryLater
+  std::optional<std::int64_t> stuck_at_ms = {};  ///< when its retries become a warning
+  std::string last_failure = {};                 ///< with its place
 
   enum class Action : std::uint8_t { kRetry, kSetAside, kStop };
   /// Counts an outcome other than kDone.
   [[nodiscard]] Action count(Outcome outcome, const GroupOptions& options);
   /// Before the retry after that outcome.
   [[nodiscard]] std::int64_t delay_ms(Outcome outcome, const GroupOptions& options) const;
+};
+
+/// Warns once of a record that has been retried for kStalledMs. An outage hits all parallel jobs,
+/// so one warning stands for the records that get there within the next kStalledMs.
+class RetryWatch {
+ public:
+  explicit RetryWatch(Reporter reporter) : reporter_(std::move(reporter)) {}
+
+  void note_failure(Attempts& attempts, std::string text, std::int64_t now_ms);
+  /// While the record waits for its next attempt.
+  void check(Attempts& attempts, std::int64_t now_ms);
+
+ private:
+  Reporter reporter_;
+  std::int64_t next_warning_ms_ = 0;
 };
 
 /// Why a record is set aside.

@@ -285,10 +285,8 @@ Result<void> PipeRunner::on_end(CommandEnd end) {
     return fail(Errc::kCancelled, fmt::format("--pipe: {}; {}", why, uncommitted()),
                 hints_for_failure(rules_, first, outcome, end));
   }
-  const std::int64_t delay_ms = run.attempts.delay_ms(outcome, options_);
-  context_.reporter().event(fmt::format("{}: {}; retrying in {} ms",
-                                        context_.place(run.first().at, run.first().first), why,
-                                        delay_ms));
+  const std::int64_t delay_ms = context_.plan_retry(
+      run.attempts, outcome, context_.place(run.first().at, run.first().first), why);
   run.due_ms = steady_ms() + delay_ms;
   run.command.reset();
   run.feed.rewind();
@@ -364,6 +362,8 @@ Result<void> PipeRunner::step() {
 Result<void> PipeRunner::poll() {
   if (status_) status_ = step();
   if (!status_ && run_) drop_run();
+  if (run_ && !run_->command && !run_->succeeded)
+    context_.retries.check(run_->attempts, steady_ms());
   CHECK(run_.has_value() == (phase_ != Phase::kIdle));
   return status_;
 }

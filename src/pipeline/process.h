@@ -28,7 +28,7 @@ struct CommandEnd {
   bool timed_out = false;
   bool interrupted = false;  ///< it got spool's signal too, or spool had to stop it
   std::string errors = {};   ///< the end of its standard error, with --dead-letter
-  // With --pipe.
+  // Of a shell pipeline.
   std::string stage = {};            ///< names the stage that `status` is from
   Hints hints = {};                  ///< for the error
   std::string ignored_failure = {};  ///< of a stage whose status the shell does not pass on

@@ -21,6 +21,8 @@ namespace {
 constexpr std::size_t kStatePieceBytes = std::size_t{256} << 10;
 constexpr std::size_t kChangeBytesMax = std::size_t{4} << 20;
 constexpr std::size_t kChangeOverheadBytes = 100;
+/// About 4 MB. A program that groups by the wrong field splits most keys, so a sample shows it.
+constexpr std::size_t kTrackedKeysMax = 100'000;
 /// Cannot occur in a key, whose quotes are escaped.
 constexpr std::string_view kValueField = R"(,"value":)";
 
@@ -110,7 +112,37 @@ bool ProgramState::send() {
   return true;
 }
 
+std::optional<PartitionId> ProgramState::track_key(std::string_view key, PartitionId partition,
+                                                   bool present) {
+  if (told_of_split_ || topic_->partition_count() == 1) return std::nullopt;
+  const std::size_t hash = KeyHash()(key);
+  const auto known = key_partitions_.find(hash);
+  if (known == key_partitions_.end()) {
+    if (present && key_partitions_.size() < kTrackedKeysMax) key_partitions_[hash] = partition;
+  } else if (known->second == partition) {
+    if (!present) key_partitions_.erase(known);
+  } else if (present) {
+    return std::exchange(known->second, std::nullopt);
+  }
+  return std::nullopt;
+}
+
+void ProgramState::warn_of_split_key() {
+  for (const auto& [partition, updates] : updates_)
+    for (const auto& [key, update] : updates)
+      if (const auto first = track_key(key, partition, update.has_value())) {
+        told_of_split_ = true;
+        context_.reporter().warning(
+            fmt::format("--state: the key {} now has separate values in partitions {} and {} of "
+                        "'{}', because each input partition has its own state",
+                        in_quotes(key), first->value(), partition.value(), name_),
+            {"for one value per key, first write the input to a topic with that key, and run this "
+             "job on that topic"});
+      }
+}
+
 void ProgramState::committed() {
+  warn_of_split_key();
   for (const auto& [partition, updates] : updates_)
     for (auto update = updates.begin(); update != updates.end() && changes_; ++update) {
       std::string start;
@@ -247,8 +279,10 @@ Result<bool> ProgramState::restore(Writer& out) {
   }
   awaited_.clear();
   waiting_.reset();
+  key_partitions_.clear();
   for (PartitionReader& reader : readers)
     TRY(each_current(reader, [&](const RecordView& record) {
+      track_key(*record.key, reader.at().partition, true);
       append_line_start(reader.at().partition, *record.key, out.text);
       append_line_rest(*record.value, out.text);
       return out.flush(kStatePieceBytes);

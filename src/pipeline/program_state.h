@@ -66,6 +66,10 @@ class ProgramState {
       PartitionReader& reader, const std::function<Result<void>(const RecordView&)>& call);
   [[nodiscard]] Result<TopicInfo> find_topic();
   [[nodiscard]] Result<void> merge(Writer& out);
+  /// Notes that the partition has the key, or no longer has it. If it is the second to have it,
+  /// returns the first.
+  std::optional<PartitionId> track_key(std::string_view key, PartitionId partition, bool present);
+  void warn_of_split_key();
 
   SinkContext& context_;
   Backend& backend_;
@@ -74,6 +78,9 @@ class ProgramState {
   TopicProducer* topic_ = nullptr;
   std::map<PartitionId, Updates> updates_;
   bool sent_ = false;  ///< they are
+  /// The partition of each committed key, by its hash; nullopt for a key that several have.
+  std::unordered_map<std::size_t, std::optional<PartitionId>> key_partitions_;
+  bool told_of_split_ = false;
 
   std::unique_ptr<Consumer> consumer_;
   PartitionOffsets awaited_;  ///< the ends when the restoring began

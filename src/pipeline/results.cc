@@ -11,7 +11,7 @@
 namespace spool {
 namespace {
 
-/// Without --max-failures, so many dead letters in a row are worth a warning.
+/// So many failed records in a row are worth a warning.
 constexpr std::int64_t kFailuresWarned = 10;
 /// So many records without a result are worth a warning before the input pauses.
 constexpr std::int64_t kFruitlessRecords = 10'000;
@@ -37,6 +37,10 @@ Result<void> Results::set_aside(Failed letter) {
   held_.push_back(std::move(letter));
   if (failures_ < *limit) {
     const Failed& last = held_.back();
+    if (failures_ == kFailuresWarned)
+      context_.reporter().warning(fmt::format(
+          "{} records in a row have failed, and --max-failures stops at {}; the last is {}: {}",
+          failures_, *limit, context_.place(last.at, last.record.offset), last.failure.text));
     if (failures_ == 1 && context_.rules.is_live)
       context_.reporter().event(
           fmt::format("{}: {}; it is dead-lettered once another record succeeds",
@@ -192,7 +196,7 @@ void Results::committed(std::int64_t took_ms) {
 void Results::warn_if_fruitless() {
   const Account::Totals t = context_.account().totals();
   const auto& to = options_.to;
-  if (!to || options_.pipe || t.processed == 0 || t.written > 0 ||
+  if (!to || options_.pipe || t.processed == 0 || t.written > 0 || context_.told_of_failed_stage ||
       std::exchange(warned_of_nothing_, true))
     return;
   context_.reporter().advice(

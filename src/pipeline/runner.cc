@@ -1,8 +1,11 @@
 #include "pipeline/runner.h"
 
+#include <utility>
+
 #include <fmt/format.h>
 
 #include "backend/record_limit.h"
+#include "base/clock.h"
 #include "pipeline/command.h"
 #include "pipeline/shell_pipeline.h"
 
@@ -34,11 +37,29 @@ ProgramRules rules_for_topics(const ConsumeOptions& options) {
   return out;
 }
 
+std::int64_t RunnerContext::plan_retry(Attempts& attempts, Outcome outcome,
+                                       const std::string& place, const std::string& why) {
+  const std::int64_t delay_ms = attempts.delay_ms(outcome, rules.options);
+  reporter().event(fmt::format("{}: {}; retrying in {} ms", place, why, delay_ms));
+  retries.note_failure(attempts, fmt::format("{}: {}", place, why), steady_ms());
+  if (on_retry) on_retry();
+  return delay_ms;
+}
+
 void RunnerContext::report_ignored_failure(const CommandEnd& end, const TopicPartition& at,
-                                           Offset first) const {
+                                           Offset first) {
   if (end.ignored_failure.empty() || end.interrupted) return;
-  const std::string text = fmt::format("--pipe: {}: {}", place(at, first), end.ignored_failure);
+  if (!rules.options.pipe && std::exchange(told_of_failed_stage, true)) return;
+  const std::string text =
+      fmt::format("{}: {}: {}", rules.options.flag(), place(at, first), end.ignored_failure);
   if (end.status != 0) return reporter().warning(text);
+  if (!rules.options.pipe)
+    return reporter().warning(text +
+                                  " and the command printed nothing, but it counts as successful; "
+                                  "further cases are not reported",
+                              end.hints.empty() ? Hints{"to fail when any stage does, write the "
+                                                        "command as bash -o pipefail -c 'PIPELINE'"}
+                                                : end.hints);
   reporter().warning(text + ", but the run counts as successful",
                      end.hints.empty() ? Hints{kPipefailHint} : end.hints);
   if (rules.on_gap) rules.on_gap(ProgramRules::Gap::kVanishedFailure, first, first + 1);

@@ -97,9 +97,15 @@ struct RunnerContext {
   /// After Runner::finish(): a record that has failed alone, if all before it are processed.
   std::optional<InputPlace> failed_record = {};
   CommitPolicy::Input latest_input = {};
+  RetryWatch retries{common.reporter};
+  std::function<void()> on_retry = {};  ///< may be empty
+  bool told_of_failed_stage = false;    ///< in a pipeline of --exec
 
+  /// Reports that the run that began at `place` is repeated, and returns the delay before that.
+  [[nodiscard]] std::int64_t plan_retry(Attempts& attempts, Outcome outcome,
+                                        const std::string& place, const std::string& why);
   /// Warns of CommandEnd::ignored_failure, for the run that began at `first`.
-  void report_ignored_failure(const CommandEnd& end, const TopicPartition& at, Offset first) const;
+  void report_ignored_failure(const CommandEnd& end, const TopicPartition& at, Offset first);
 
   /// The run that began at `first` has succeeded, but left input unread. Fails under --strict.
   [[nodiscard]] Result<void> skip_unread(const std::string& what, const TopicPartition& at,

@@ -77,7 +77,7 @@ class RunnerSink final : public Sink {
   bool working() const override { return runner_->working(); }
   bool only_awaits_commit() const override { return runner_->only_awaits_commit(); }
   Result<void> settle() override { return runner_->settle(); }
-  Result<void> poll() override { return runner_->poll(); }
+  Result<void> poll() override { return noting_failure(runner_->poll()); }
   void prepare_wait(WaitSet& wait) override { runner_->prepare_wait(wait); }
   Result<void> finish(bool clean) override;
   std::string way_past_failure() const override {
@@ -95,6 +95,8 @@ class RunnerSink final : public Sink {
            record.value->size() < kGatheredBytesMax &&
            record.value->find(rules_.delimiter.front()) == std::string_view::npos;
   }
+  [[nodiscard]] Result<void> noting_failure(Result<void> done);
+  void commit_first_starts();
   [[nodiscard]] bool deliver_one(ConsumedPartition& p, const RecordView& shown);
   [[nodiscard]] bool deliver_lines(ConsumedPartition& p, std::int64_t wanted);
 
@@ -127,7 +129,24 @@ RunnerSink::RunnerSink(SinkContext& context, Backend& backend)
         &own_offsets_.emplace(rules_.options, context.common, wiring_.scratch_dir);
     context.subscription.own_offsets = std::bind_front(&OwnOffsets::ask, wiring_.own_offsets);
   }
+  wiring_.on_retry = [this] { commit_first_starts(); };
   runner_ = make_runner(wiring_);
+}
+
+Result<void> RunnerSink::noting_failure(Result<void> done) {
+  if (!done && recovery_of(done.error().code) == Recovery::kStop && !wiring_.stopping())
+    commit_first_starts();
+  return done;
+}
+
+/// A group without offsets has no lag, so no check would notice that its program fails. The
+/// Committer ignores the start of a partition that has got further.
+void RunnerSink::commit_first_starts() {
+  if (!rules_.options.name || !rules_.options.exec) return;
+  // After a transaction in doubt, this commit could rewind the group.
+  if (output_.state() != ProgramOutput::State::kReady) return;
+  for (const ConsumedPartition& p : context_.subscription.partitions())
+    if (p.owned() && p.first_start) context_.committer.done(p.id, *p.first_start);
 }
 
 bool RunnerSink::deliver_one(ConsumedPartition& p, const RecordView& shown) {
@@ -174,7 +193,7 @@ bool RunnerSink::deliver(ConsumedPartition& p, const RecordView& record, bool bu
 }
 
 Result<void> RunnerSink::finish(bool clean) {
-  const auto finished = runner_->finish(clean && read_status_);
+  const auto finished = noting_failure(runner_->finish(clean && read_status_));
   output_.close();
   if (const std::int64_t n = context_.account().totals().dead_lettered; n > 0)
     context_.reporter().event(fmt::format("{} record{} dead-lettered to '{}'", n, n == 1 ? "" : "s",

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/text_file.h"
+#include "format/values.h"
 #include "runtime/status.h"
 
 namespace spool {
@@ -278,9 +279,10 @@ class ShellCommands {
   std::string_view last_word_;
 };
 
-ShellPipeline::Stage stage_of(std::span<const ShellLexer::Token> tokens) {
+ShellPipeline::Stage stage_of(std::span<const ShellLexer::Token> tokens, std::string_view command) {
   using Token = ShellLexer::Token;
   ShellPipeline::Stage out{std::string(tokens.front().text.begin(), tokens.back().text.end())};
+  out.at = static_cast<std::size_t>(tokens.front().text.data() - command.data());
   out.redirects = std::ranges::any_of(tokens, &Token::opens_file);
   for (const Token& token : tokens) {
     if (token.kind == Token::Kind::kRedirection || precedes_program(token.text)) continue;
@@ -347,7 +349,7 @@ ShellPipeline ShellPipeline::parse(std::string_view command) {
     const bool is_pipe = is_one_of(op, {"|", "|&"}) && !nesting.in_pattern();
     if (nesting.is_top() && (is_pipe || is_one_of(op, {";", "\n", "&&", "||", "&"}))) {
       if (!stage.empty()) {
-        out.stages.push_back(stage_of(std::exchange(stage, {})));
+        out.stages.push_back(stage_of(std::exchange(stage, {}), command));
         if (!is_pipe) separator = op;
       }
     } else {
@@ -370,7 +372,7 @@ ShellPipeline ShellPipeline::parse(std::string_view command) {
     if (token->kind == Kind::kOperator) nesting.take_operator(op);
     if (token->kind == Kind::kWord) nesting.take_word(token->text);
   }
-  if (!stage.empty()) out.stages.push_back(stage_of(stage));
+  if (!stage.empty()) out.stages.push_back(stage_of(stage, command));
   out.first_program = commands.first_program;
   out.pipefail = commands.pipefail;
   if (!lexer.is_closed() && !commands.pipefail)
@@ -402,6 +404,31 @@ std::vector<int> ShellPipeline::statuses_in(std::string_view report) const {
   }
   for (report = report.substr(0, report.find('\n')); !report.empty();)
     if (!number(take_field(report), out.emplace_back())) out.back() = status::kFailure;
+  return out;
+}
+
+std::string ShellPipeline::wrapping(std::string command, int fd) const {
+  if (!is_lone || stages.size() < 2) return {};
+  for (std::size_t i = stages.size() - 1; i-- > 0;) {
+    const std::string& text = stages[i].text;
+    // In dash, &> ends a command. In bash, `time` applies to the whole pipeline.
+    if (text.find("&>") != std::string::npos || text.starts_with("time ")) return {};
+    // The subshell confines `exit` and `exec`, and `||` after it would disable `set -e` in it.
+    // dash can name no descriptor above 9, and the lower ones are the user's.
+    command.replace(stages[i].at, text.size(),
+                    fmt::format("{{ ( {} ); set -- $?; [ $1 = 0 ] || echo {} $1 2>/dev/null "
+                                ">>/proc/self/fd/{}; exit $1; }}",
+                                text, i, fd));
+  }
+  return command;
+}
+
+std::vector<int> ShellPipeline::wrapped_statuses_in(std::string_view report, int last) const {
+  std::vector<int> out(stages.size());
+  for (std::string_view line : split(report, '\n'))
+    if (std::size_t i = 0; number(take_field(line), i) && i < out.size() && !number(line, out[i]))
+      out[i] = status::kFailure;
+  out.back() = last;
   return out;
 }
 

@@ -4,6 +4,8 @@
 /// bash runs the command without pipefail, which would change what it prints. If the command ends
 /// in a pipeline, a line after it reports PIPESTATUS. The stages of a lone pipeline decide whether
 /// the run has failed; in any other command, only the shell's status does.
+///
+/// sh, which runs the command of --exec, has no PIPESTATUS, so there each stage reports for itself.
 
 #include <set>
 #include <span>
@@ -25,7 +27,8 @@ struct ShellPipeline {
     bool searches = false;  ///< it is a grep, whose status 1 means that nothing was found
     bool compares = false;  ///< it is a diff, whose status 1 means that something differs
     bool redirects =
-        false;  ///< so status 1 may also be the shell's, for a file that it cannot open
+        false;           ///< so status 1 may also be the shell's, for a file that it cannot open
+    std::size_t at = 0;  ///< where `text` begins in the command
   };
   std::vector<Stage> stages;  ///< of the top-level pipeline that ends the command, if any
   bool is_lone = false;       ///< that pipeline is the whole command
@@ -41,6 +44,11 @@ struct ShellPipeline {
   [[nodiscard]] std::string reporting(std::string command, int fd) const;
   /// Of what it has written. Not one for each stage unless the pipeline ran.
   [[nodiscard]] std::vector<int> statuses_in(std::string_view report) const;
+  /// The command for sh, in which each stage before the last writes a failure to that descriptor.
+  /// Empty unless it is a lone pipeline of several stages, whose meaning that leaves alone.
+  [[nodiscard]] std::string wrapping(std::string command, int fd) const;
+  /// One for each stage, from what they have written and the status of the shell.
+  [[nodiscard]] std::vector<int> wrapped_statuses_in(std::string_view report, int last) const;
   /// Where the shell's status counts, which `end` has: adds what the stages show beyond that.
   void explain(std::span<const int> statuses, bool left_input, CommandEnd& end) const;
   /// Sets the status, the stage and the advice of `end`. Requires one status for each stage. Among

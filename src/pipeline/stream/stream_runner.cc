@@ -455,9 +455,7 @@ Result<void> StreamRunner::on_failure(const CommandEnd& end) {
   const TopicPartition& at = lanes_.at(first_->lane).at;
   std::int64_t delay_ms = shutdown_skew_ms(end);
   if (action == Attempts::Action::kRetry) {
-    delay_ms = retry.attempts.delay_ms(outcome, options_);
-    context_.reporter().event(
-        fmt::format("{}: {}; retrying in {} ms", context_.place(at, retry.offset), why, delay_ms));
+    delay_ms = context_.plan_retry(retry.attempts, outcome, context_.place(at, retry.offset), why);
   } else {
     retry.condemned = Failure{why, end, retry.attempts.failures};
   }
@@ -721,6 +719,8 @@ void StreamRunner::reopen() {
 
 Result<void> StreamRunner::poll() {
   auto done = step();
+  for (auto& [id, retry] : retries_)
+    if (retry.due_ms > steady_ms()) context_.retries.check(retry.attempts, steady_ms());
   if (auto logged = log_.flush(); done) done = logged;
   if (!done) {
     drop_run();
@@ -750,7 +750,7 @@ void StreamRunner::prepare_wait(WaitSet& wait) {
   const std::int64_t now = steady_ms();
   for (const auto& [id, retry] : retries_)
     if (retry.due_ms > now || phase_ == Phase::kIdle)
-      wait.at_most(std::max<std::int64_t>(retry.due_ms - now, 1));
+      wait.at_most(std::clamp<std::int64_t>(retry.due_ms - now, 1, Committer::kTickMs));
   if (!results_.accepts() || (run_ && (phase_ != Phase::kRunning || run_->ended()))) {
     wait.at_most(Committer::kPipeTickMs);
   } else if (taken_ > 0 || (run_ && run_->closing())) {

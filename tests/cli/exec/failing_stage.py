@@ -1,0 +1,144 @@
+#!/usr/bin/env python3
+"""A stage whose program fails warns, and shows as lag. A healthy one is silent."""
+
+import contextlib
+import itertools
+import subprocess
+from pathlib import Path
+from shlex import quote
+
+import search_path  # noqa: F401
+from harness import PATIENCE, equal, eventually
+from hints import Run, broker, environment, main, run, stops, values
+
+MODES = ("--exec", "--batch 2 --exec", "--pipe", "--stream --exec")
+names = (f"g{n}" for n in itertools.count())
+
+
+def warnings(text):
+    return [line for line in text.splitlines() if "warning: " in line]
+
+
+def lines(path):
+    return Path(path).read_text().splitlines() if Path(path).exists() else []
+
+
+@contextlib.contextmanager
+def running(line):
+    """Stops the command with SIGTERM at the end. Its messages are in ./err."""
+    with subprocess.Popen(["sh", "-c", f"exec {line} 2>err"], env=environment()) as job:
+        try:
+            yield
+        finally:
+            job.terminate()
+            job.wait(PATIENCE)
+
+
+def earlier_stage_fails():
+    run("seq 3 | spool produce in")
+    for command, failure in (("false | cat", "stage 1 of 2 (false) exited with status 1"),
+                             ("cat | exit 7 | cat", "stage 2 of 3 (exit 7) exited with status 7"),
+                             ("grep x missing | cat", "status 2"), ("grep x | cat", None),
+                             ("yes | head -n 0", None), ("false | echo default", None), ("cat | cat", None)):
+        group = next(names)
+        done = run(f"spool consume in -g {group} --to out -q --strict --exec {quote(command)}")
+        assert [failure in line for line in warnings(done.err)] == [True] if failure else not done.err, done
+        equal(run(f"spool groups export {group}").out, "in,0,3\n")
+    equal(run("spool consume in -g printing --exec 'false | cat'").err, "")
+    done = run("spool consume in -g hinted --to out --exec 'false | cat'")
+    command = done.option("bash .*").replace("PIPELINE", "false | cat")
+    stops(f"spool consume in -g checked --to out --exec {quote(command)}", status=1)
+
+
+def pipeline_means_the_same_as_in_sh():
+    run("echo record | spool produce in; echo inherited >nine")
+    for command in ("cat|tr a-z A-Z;", """echo "a | b" 'c )' \\| $# $? $0 | cat # d | e""", "cat |\n # a | b\n cat",
+                    "cat <<END | cat\na | $(echo b)\nEND", "exec cat | cat", "cat <&9 | cat", "cat | exit 3",
+                    "{ set -e; echo a; false; echo b; } | cat", "(trap 'echo end' EXIT; cat) | cat",
+                    "case a in a|b) cat;; esac | cat", "echo a &>/dev/null | sed s/a/b/", "! cat | false",
+                    "./missing | echo a", "sh -c 'kill -9 $$' | echo a", "yes | head -n 1",
+                    "grep -E 'Sig(Ign|Blk)' /proc/self/status | cat", "echo $(echo a # it's\n) ') | b' | cat"):
+        plain, wrapped = next(names), next(names)
+        job = f"spool consume in -q --exec {quote(command)} 9<nine"
+        want, got = Run(f"{job} -g {plain}"), Run(f"{job} -g {wrapped} --to {wrapped}")
+        equal((command, got.status, values(wrapped), got.err.replace(wrapped, plain)),
+              (command, want.status, want.out.splitlines(), want.err))
+
+
+def signal_reaches_an_earlier_stage():
+    run("echo 1 | spool produce in")
+    Path("stage.sh").write_text("trap 'echo TERM >>seen; exit 1' TERM; echo up >seen; while :; do sleep 0.05; done")
+    with running("spool consume in -g g --to out --grace 10ms --exec 'sh stage.sh | cat'"):
+        eventually("the stage runs", lambda: lines("seen"))
+    equal((lines("seen"), warnings(Path("err").read_text()), values("in", "-g g")), (["up", "TERM"], [], ["1"]))
+
+
+def ten_failures_below_the_limit():
+    for count in 9, 12:
+        run(f"seq {count} | spool produce in")
+        done = run("spool consume in -g g -q --dead-letter dead --max-failures 50 --exec false")
+        equal(["10 records in a row" in line for line in warnings(done.err)], [True] if count > 9 else [])
+
+
+def state_key_in_two_partitions():
+    program = quote("""sed -u 's/"topic":"in"/"topic":"state"/; s/"value":"-"/"value":null/'""")
+    for partition, records, split in ((0, "a:1 b:1 c:1 d:1", None), (0, "a:2 c:-", None), (1, "c:1 d:- e:1", None),
+                                      (1, "a:1 b:1", "partitions 0 and 1"), (1, "a:2", None)):
+        run(f"spool produce in -K: --partitions 2 -p {partition}", records.replace(" ", "\n"))
+        done = run(f"spool consume in -g g -q -J --to out --state state --stream --exec {program}")
+        assert [split in line for line in warnings(done.err)] == [True] if split else not done.err, done
+
+
+def finished_jobs_run_again():
+    run("seq 6 | spool produce in")
+    job = "spool consume in -g g -q -j 3 --retry-on 75 --retry-delay 1h --joblog ended --exec"
+    with running(f"{job} 'grep -qv 2 || exit 75'"):
+        eventually("each job has run", lambda: len(lines("ended")) == 6)
+    equal(["4 finished jobs will run again" in line for line in lines("err")], [True])
+    done = run(f"{job} cat")
+    equal((done.out.split(), done.err), (list("23456"), ""))
+
+
+def dead_letters_for_a_sink():
+    run("seq 3 | spool produce in")
+    for mode, target in itertools.product(MODES, ("", "--to out")):
+        hint = stops(f"spool consume in -g g {target} {mode} false").hint("--dead-letter")
+        equal("all or nothing" in hint, mode != "--exec" and not target)
+
+
+def emptied_sink():
+    job = "spool consume in -g g --batch 9 --offsets-from 'cat position' --exec"
+    load = f"{job} 'cat >>rows; echo in 0 $((SPOOL_LAST_OFFSET + 1)) >position'"
+    empty = ": >rows; : >position"
+    stops(f"{empty}; seq 3 | spool produce in; {job} false")
+    equal(run(load).err, "")
+    run(f"{empty}; echo 4 | spool produce in; {load}").hint("empty the store again, and then reset the group")
+    run(f"{empty}; spool reset-offsets -g g -t in --to-earliest --execute; {load}")
+    equal(lines("rows"), list("1234"))
+
+
+def first_failure_commits_the_start():
+    with broker() as address:
+        for where in "", f"-b {address}":
+            run(f"seq 3 | spool produce in {where}")
+            for mode in (*MODES, "-J --state state --exec"):
+                group = next(names)
+                job = f"spool consume in {where} -g {group} --to {group} {mode}"
+                stops(f"{job} false", status=1)
+                equal(run(f"spool groups export {group} {where}").out, "in,0,0\n")
+                stops(f"spool groups describe {where} --max-lag 0")
+                equal((run(f"{job} cat").err, values(group, where)), ("", list("123")))
+                run(f"spool groups describe {where} --max-lag 0")
+
+
+def first_retry_commits_the_start():
+    run("seq 3 | spool produce in")
+    for mode in MODES:
+        group = next(names)
+        with running(f"spool consume in -g {group} --to out --retry-on 1 --retry-delay 1h {mode} false"):
+            eventually(mode, lambda group=group: Run(f"spool groups export {group}").out == "in,0,0\n")
+
+
+main(earlier_stage_fails, pipeline_means_the_same_as_in_sh, signal_reaches_an_earlier_stage,
+     ten_failures_below_the_limit, state_key_in_two_partitions, finished_jobs_run_again, dead_letters_for_a_sink,
+     emptied_sink, first_failure_commits_the_start, first_retry_commits_the_start)
