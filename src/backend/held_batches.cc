@@ -13,7 +13,8 @@ namespace spool::client {
 
 namespace {
 
-constexpr std::size_t kMemoryMax = std::size_t{4} << 20;
+/// A stage on a cluster holds two transactions.
+constexpr std::size_t kMemoryMax = std::size_t{2} << 20;
 /// A file up to this size is used again, which is cheaper than allocating its pages anew.
 constexpr std::int64_t kFileKeptMax = std::int64_t{128} << 20;
 

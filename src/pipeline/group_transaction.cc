@@ -98,6 +98,7 @@ Result<void> GroupTransaction::open() {
   // Until the transaction of a killed run has ended, the group's offsets cannot be fetched.
   if (!producing.transactional_name.empty()) TRY(producer->abort_transaction());
   producer_ = std::move(producer);
+  overlapping_ = dynamic_cast<OverlappingProducer*>(producer_.get());
   state_ = State::kReady;
   return {};
 }
@@ -178,6 +179,13 @@ Result<ProgramOutput::Commit> GroupTransaction::commit(const InputPositions& pos
   return Commit::kAbandoned;
 }
 
+/// With --state or --dead-letter, a command needs the last commit before it gets more records: for
+/// its state file, and for the marks that count crashes.
+bool GroupTransaction::send_ahead() {
+  return overlapping_ != nullptr && !program_state_ && dead_letters_ == nullptr &&
+         overlapping_->send_ahead();
+}
+
 bool GroupTransaction::outlasts(const Error& error) {
   // The loop drops the partitions of a deleted topic, and the next commit finds them lost.
   return subscription_.outlasts(error) ||
@@ -199,7 +207,7 @@ void GroupTransaction::release(const InputPositions& positions) {
     committer_.done(id, next);
     subscription_.consume_skipped(*p);
   }
-  holds_records_ = false;
+  if (overlapping_ == nullptr) holds_records_ = false;  // else it may hold the next window
   if (program_state_) program_state_->committed();
   if (topic_ != nullptr) topic_->rotate();
   for (const auto& [name, other] : other_outputs_)

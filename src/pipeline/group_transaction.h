@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "backend/overlapping_producer.h"
 #include "pipeline/program_output.h"
 #include "pipeline/program_state.h"
 #include "reading/sink.h"
@@ -40,6 +41,8 @@ class GroupTransaction final : public ProgramOutput {
   void discard() override;
 
   Result<Commit> commit(const InputPositions& positions) override;
+  bool send_ahead() override;
+  bool is_sending() const override { return overlapping_->is_sending(); }
   bool outlasts(const Error& error) override;
   bool abandon(const InputPositions& positions) override;
   void release(const InputPositions& positions) override;
@@ -67,6 +70,7 @@ class GroupTransaction final : public ProgramOutput {
   State state_ = State::kReady;
   std::optional<ProgramState> program_state_;
   std::unique_ptr<Producer> producer_;
+  OverlappingProducer* overlapping_ = nullptr;  ///< the same, on a cluster
   TopicProducer* topic_ = nullptr;
   std::map<std::string, TopicProducer*, std::less<>> other_outputs_;
   TopicProducer* dead_letters_ = nullptr;

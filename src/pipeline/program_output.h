@@ -68,6 +68,11 @@ class ProgramOutput {
     kAbandoned,  ///< the results are dropped, and their records come again under new ids
   };
   [[nodiscard]] virtual Result<Commit> commit(const InputPositions& positions) = 0;
+  /// Starts sending the held results, if it can. The next commit() is then for those alone, and
+  /// discard() drops only what is added from now on.
+  [[nodiscard]] virtual bool send_ahead() { return false; }
+  /// After that: whether commit() would have to wait for them.
+  [[nodiscard]] virtual bool is_sending() const { return false; }
   /// Before commit(): how many input records it settles, dead letters included.
   virtual void note_records(std::int64_t /*count*/) {}
   /// After an error of settle() or commit(): whether to try again later.

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "pipeline/dead_letter.h"
 
@@ -120,6 +121,7 @@ Result<void> Results::add_dead_letter(const Failed& failed) {
 }
 
 void Results::complete(int id, const TopicPartition& at, Offset next, std::int64_t count) {
+  CHECK(!sent_ahead());
   staged_records_ += count;
   if (count > 0) last_done_ = {id, next};
   const auto [staged, added] = staged_.try_emplace(id, next);
@@ -138,6 +140,7 @@ std::int64_t Results::commit_wait_ms(bool caught_up) const {
   const bool awaited = !accepts() || full() || options_.commits_each || !notices_.empty() ||
                        (caught_up && (input.ended() || input.pressed())) ||
                        std::ranges::any_of(staged_, leaves);
+  if (sent_ahead() && !awaited) return Committer::kPipeTickMs;
   return awaited ? 0 : policy_.wait_ms(steady_ms(), caught_up);
 }
 
@@ -168,6 +171,7 @@ std::int64_t Results::count_processed() const {
 }
 
 void Results::committed(std::int64_t took_ms) {
+  ++commits_;
   output_.release(staged_);
   records.forget_route();
   for (const auto& [id, next] : staged_)
@@ -207,8 +211,10 @@ void Results::warn_if_fruitless() {
 }
 
 void Results::discard() {
-  context_.input.give_back(staged_records_ + std::ssize(notices_));
   output_.discard();
+  records.added = {};
+  if (sent_ahead()) return;
+  context_.input.give_back(staged_records_ + std::ssize(notices_));
   clear();
 }
 
@@ -237,11 +243,34 @@ Result<void> Results::try_commit() {
 }
 
 Result<void> Results::commit() {
+  CHECK(!sent_ahead());
   if (state_ == State::kSpoiled) staged_.clear();
   if (staged_.empty()) return {};
   const auto done = try_commit();
   if (state_ == State::kRefused && !waiting_) waiting_.emplace("the group to accept a commit");
   return done || output_.outlasts(done.error()) ? Result<void>() : spoil(done.error());
+}
+
+bool Results::send_ahead() {
+  if (!lingers() || options_.commits_each || !output_.send_ahead()) return false;
+  ahead_ = std::exchange(records.added, {});
+  state_ = State::kSentAhead;
+  return true;
+}
+
+Result<bool> Results::commit_ahead() {
+  CHECK(sent_ahead());
+  state_ = State::kOpen;
+  const ResultRecords::Tally next = std::exchange(records.added, ahead_);
+  const std::int64_t before = commits_;
+  const auto done = commit();
+  if (commits_ > before) {
+    records.added = next;
+    return true;
+  }
+  output_.discard();
+  TRY(done);
+  return false;
 }
 
 Result<void> Results::finish() {

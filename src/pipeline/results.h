@@ -31,7 +31,8 @@ class Results {
   [[nodiscard]] Result<void> settle();
   /// Whether anything may be added.
   [[nodiscard]] bool accepts() const {
-    return state_ == State::kOpen && output_.state() == ProgramOutput::State::kReady;
+    return (state_ == State::kOpen || sent_ahead()) &&
+           output_.state() == ProgramOutput::State::kReady;
   }
   [[nodiscard]] bool in_doubt() const { return output_.state() == ProgramOutput::State::kInDoubt; }
 
@@ -86,7 +87,14 @@ class Results {
   /// of the partitions was lost, the others are assigned anew, and start at their committed
   /// offsets.
   [[nodiscard]] Result<void> commit();
-  /// Drops what was added. Requires accepts().
+  /// In place of commit(): has the results sent while those of the next window are added. Nothing
+  /// may be completed or committed until commit_ahead(). False if the output cannot do that now.
+  [[nodiscard]] bool send_ahead();
+  [[nodiscard]] bool sent_ahead() const { return state_ == State::kSentAhead; }
+  /// As commit(), for what was sent ahead. Unless it returns true, that is not committed, and the
+  /// next window is dropped: the caller must read its records again.
+  [[nodiscard]] Result<bool> commit_ahead();
+  /// Drops what was added, and not sent ahead. Requires accepts().
   void discard();
   /// After adding failed part-way, or a commit failed for good: nothing more is committed.
   [[nodiscard]] Result<void> spoil(const Error& error);
@@ -96,8 +104,9 @@ class Results {
  private:
   enum class State : std::uint8_t {
     kOpen,
-    kRefused,  ///< its commit has to be repeated; then any other
-    kSpoiled,  ///< for good
+    kSentAhead,  ///< `staged_` is being sent, and `records` adds the next window; then any other
+    kRefused,    ///< its commit has to be repeated; then any other
+    kSpoiled,    ///< for good
   };
   /// Without a target, it is the Committer that waits for a long --linger.
   [[nodiscard]] static std::optional<std::int64_t> linger_ms(const GroupOptions& options) {
@@ -127,6 +136,8 @@ class Results {
   std::map<int, TopicPartition> staged_names_;
   std::vector<std::string> notices_;  ///< one for each staged dead letter
   std::int64_t staged_records_ = 0;
+  ResultRecords::Tally ahead_;
+  std::int64_t commits_ = 0;
   std::size_t bytes_max_ = SIZE_MAX;
   bool warned_of_nothing_ = false;
   std::optional<LongWait> waiting_;

@@ -11,8 +11,10 @@
 #include "backend/key_sample.h"
 #include "backend/signals.h"
 #include "backend/transactional_id.h"
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/long_wait.h"
+#include "base/signals_blocked.h"
 #include "client/config/java_config.h"
 #include "client/config/property_roles.h"
 #include "rdkafka/transactions.h"
@@ -31,6 +33,7 @@ constexpr std::int64_t kMetadataAgeMs = 30'000;
 constexpr std::size_t kHeldBatchBytes = std::size_t{256} << 10;
 constexpr std::size_t kHeldBatchBytesMin = std::size_t{8} << 10;
 constexpr std::size_t kHeldOpenBytes = std::size_t{2} << 20;
+constexpr const char* kConfirmation = "the cluster to confirm a transaction";
 
 }  // namespace
 
@@ -91,7 +94,7 @@ class KafkaProducer::Topic final : public TopicProducer {
   /// With a resume file, the record's last header is its origin, as hold() has added it.
   bool produce_held(PartitionId partition, const RecordView& held) {
     ProducerRecord record{held.timestamp, held.key, held.value, *held.headers};
-    if (!owner_.resume_) return produce(partition, record);
+    if (!owner_.resume_) return out_.add(partition, record);
     std::array<std::int64_t, 2> origin{};
     std::memcpy(origin.data(), record.headers.back().value->data(), sizeof origin);
     record.origin = {static_cast<std::int32_t>(origin[0]), Offset(origin[1])};
@@ -210,7 +213,10 @@ class KafkaProducer::Topic final : public TopicProducer {
 };
 
 KafkaProducer::KafkaProducer(KafkaBackend& backend, const ProducerOptions& options)
-    : Producer(options), backend_(backend), held_(backend.scratch_dir()) {}
+    : Producer(options),
+      backend_(backend),
+      held_(std::make_unique<client::HeldBatches>(backend.scratch_dir())),
+      ahead_batches_(std::make_unique<client::HeldBatches>(backend.scratch_dir())) {}
 
 KafkaProducer::~KafkaProducer() = default;
 
@@ -308,10 +314,12 @@ std::vector<std::string> KafkaProducer::topics_to_check() {
 }
 
 Result<void> KafkaProducer::add_partitions(TopicProducer& topic, const TopicInfo& now) {
+  await_sender();
   return resume_ ? Result<void>() : static_cast<Topic&>(topic).out().add_partitions(now);
 }
 
 void KafkaProducer::reconfigure(TopicProducer& topic) {
+  await_sender();
   static_cast<Topic&>(topic).out().reconfigure(topic.info());
 }
 
@@ -338,10 +346,23 @@ Result<void> KafkaProducer::seal(std::size_t index) {
   BatchBuilder& builder = held_partitions_[index].builder;
   if (builder.empty()) return {};
   TRY_ASSIGN(const MutableBytes batch, sender_->seal(builder));
-  TRY(held_.add(index, batch));
+  TRY(held_->add(index, batch));
   builder.reset();
   builder.shrink(2 * held_batch_bytes());
   return {};
+}
+
+Result<void> KafkaProducer::seal_all() {
+  for (std::size_t i = 0; i < held_partitions_.size(); ++i)
+    TRY(seal(i));
+  return {};
+}
+
+KafkaProducer::Targets KafkaProducer::targets() const {
+  Targets out;
+  for (const HeldPartition& partition : held_partitions_)
+    out.push_back(&partition);
+  return out;
 }
 
 /// A signal ends a pipeline with a last commit, but a load that saves no position with an abort.
@@ -349,31 +370,30 @@ bool KafkaProducer::is_interrupted() const {
   return !options_.commits_offsets && !resume_ && pending_signal() != 0;
 }
 
-Result<void> KafkaProducer::produce_held() {
+Result<void> KafkaProducer::produce_held(client::HeldBatches& batches, const Targets& targets) {
   Decompressor decompressor;
   Buffer scratch;
   const auto send_batch = [&](std::size_t index, MutableBytes raw) -> Result<void> {
     if (is_interrupted()) return fail(Errc::kCancelled, "cancelled");
-    const HeldPartition& to = held_partitions_[index];
+    const HeldPartition& to = *targets[index];
     return to.topic->produce_held(to.partition, raw, decompressor, scratch);
   };
-  return held_.each(client::HeldBatches::Order::kAsAdded, send_batch);
+  return batches.each(client::HeldBatches::Order::kAsAdded, send_batch);
 }
 
 Result<void> KafkaProducer::send_and_drop_held() {
-  for (std::size_t i = 0; i < held_partitions_.size(); ++i)
-    TRY(seal(i));
-  const auto sent = produce_held();
-  held_.clear();
+  TRY(seal_all());
+  const auto sent = produce_held(*held_, targets());
+  held_->clear();
   return !sent && failed() ? KafkaProducer::finish() : sent;
 }
 
-Result<void> KafkaProducer::send_held() {
+Result<void> KafkaProducer::send_held(client::HeldBatches& batches, const Targets& targets) {
   const std::int64_t began = steady_ms();
-  auto sent = produce_held();
+  auto sent = produce_held(batches, targets);
   if (is_interrupted()) return fail(Errc::kCancelled, "cancelled");
   TRY(sender_->finish());  // has the cause of a failed send
-  const auto bytes = static_cast<std::size_t>(held_.bytes());
+  const auto bytes = static_cast<std::size_t>(batches.bytes());
   window_.note(bytes, bytes, steady_ms() - began);
   return sent;
 }
@@ -386,23 +406,61 @@ Result<void> KafkaProducer::take_epoch() {
   return {};
 }
 
+bool KafkaProducer::send_ahead() {
+  CHECK(ahead_ == Ahead::kNone && options_.commits_offsets);
+  if (status_) status_ = seal_all();
+  if (!status_ || held_->empty() || !sender_->can_send_ahead()) return false;
+  std::swap(held_, ahead_batches_);
+  ahead_ = Ahead::kOpen;
+  const SignalsBlocked blocked;
+  sending_ = std::async(std::launch::async, [this, to = targets()]() -> Result<void> {
+    const LongWait waiting(kConfirmation);
+    TRY(sender_->begin());
+    return send_held(*ahead_batches_, to);
+  });
+  return true;
+}
+
+bool KafkaProducer::is_sending() const {
+  return ahead_ == Ahead::kOpen &&
+         sending_.wait_for(std::chrono::seconds(0)) != std::future_status::ready;
+}
+
+void KafkaProducer::await_sender() const {
+  if (ahead_ == Ahead::kOpen) sending_.wait();
+}
+
+void KafkaProducer::drop_ahead() {
+  await_sender();
+  if (std::exchange(ahead_, Ahead::kNone) == Ahead::kOpen) sender_->abort();
+  ahead_batches_->clear();
+}
+
 Result<void> KafkaProducer::commit_transaction(const TransactionOffsets* offsets) {
   if (!status_) return status_;
   sender_->note_sending();
-  for (std::size_t i = 0; i < held_partitions_.size(); ++i)
-    TRY(seal(i));
-  if (held_.empty() && offsets == nullptr) return {};
-  const LongWait waiting("the cluster to confirm a transaction");
-  TRY(take_epoch());
-  TRY(sender_->begin());
-  auto done = send_held();
+  if (ahead_ == Ahead::kNone) TRY(seal_all());
+  client::HeldBatches& batches = ahead_ == Ahead::kNone ? *held_ : *ahead_batches_;
+  await_sender();
+  if (batches.empty() && offsets == nullptr) return {};
+  const LongWait waiting(kConfirmation);
+  Result<void> done;
+  if (ahead_ == Ahead::kOpen) {
+    done = sending_.get();
+    ahead_ = Ahead::kAborted;  // unless it is committed below
+  } else {
+    TRY(take_epoch());
+    TRY(sender_->begin());
+    done = send_held(batches, targets());
+  }
   if (done && offsets != nullptr) done = sender_->add_offsets(*offsets);
   if (done && is_interrupted()) done = fail(Errc::kCancelled, "cancelled");
   const bool prepared = done.has_value();
   if (prepared) done = sender_->commit();
   if (done) {
     committed_ = true;
-    discard();
+    if (ahead_ == Ahead::kNone) discard();
+    drop_ahead();
   } else if (prepared && (done.error().code == Errc::kCancelled ||
                           (!options_.commits_offsets && done.error().code == Errc::kUnreachable))) {
     doubt_ = remote::kUnconfirmedCommit;
@@ -417,7 +475,7 @@ Result<void> KafkaProducer::commit_transaction(const TransactionOffsets* offsets
     const bool limits_known =
         std::ranges::all_of(open_, [](const auto& t) { return t->info().config_known; });
     TRY_ASSIGN(const bool adapted,
-               sender_->adapt_to_refusal(static_cast<std::size_t>(held_.bytes()), limits_known));
+               sender_->adapt_to_refusal(static_cast<std::size_t>(batches.bytes()), limits_known));
     if (adapted) return commit_transaction(offsets);
   }
   return done;
@@ -425,12 +483,13 @@ Result<void> KafkaProducer::commit_transaction(const TransactionOffsets* offsets
 
 void KafkaProducer::discard() {
   sender_->forget_expected();
-  held_.clear();
+  held_->clear();
   for (HeldPartition& held : held_partitions_)
     held.builder.reset();
 }
 
 Result<void> KafkaProducer::abort_transaction() {
+  drop_ahead();
   discard();
   if (sender_->has_epoch() || options_.transactional_name.empty()) return {};
   const LongWait waiting("the cluster to end the transaction of an earlier run");
@@ -438,6 +497,7 @@ Result<void> KafkaProducer::abort_transaction() {
 }
 
 Result<void> KafkaProducer::close() {
+  drop_ahead();
   if (committed_) sender_->await_visible();
   return {};
 }

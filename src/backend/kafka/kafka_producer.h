@@ -3,16 +3,18 @@
 /// gives the rest of the work to a Sender.
 
 #include <deque>
+#include <future>
 #include <set>
 
 #include "backend/held_batches.h"
 #include "backend/kafka/sender.h"
+#include "backend/overlapping_producer.h"
 #include "backend/unsaved_tail.h"
 #include "client/cluster/send_window.h"
 
 namespace spool {
 
-class KafkaProducer : public Producer {
+class KafkaProducer : public Producer, public OverlappingProducer {
  public:
   KafkaProducer(KafkaBackend& backend, const ProducerOptions& options);
   ~KafkaProducer() override;
@@ -31,6 +33,8 @@ class KafkaProducer : public Producer {
   void discard() override;
   Result<void> abort_transaction() override;
   Result<void> close() override;
+  bool send_ahead() override;
+  bool is_sending() const override;
 
   /// If its configs cannot be described, the topic has Kafka's defaults.
   Result<TopicInfo> find_topic(const std::string& name) override;
@@ -63,6 +67,14 @@ class KafkaProducer : public Producer {
     PartitionId partition;
     BatchBuilder builder;
   };
+  /// As `held_partitions_`, which may grow while another thread sends.
+  using Targets = std::vector<const HeldPartition*>;
+  /// The transaction of send_ahead().
+  enum class Ahead : std::uint8_t {
+    kNone,
+    kOpen,     ///< until `sending_` is ready, its thread has the sender and `ahead_batches_`
+    kAborted,  ///< the next commit sends its batches again
+  };
 
   Result<TopicInfo> create_topic(const std::string& name, const TopicSpec& spec) override;
   std::int64_t metadata_age_ms() const override;
@@ -73,19 +85,26 @@ class KafkaProducer : public Producer {
   [[nodiscard]] std::int64_t propagation_ms(const std::string& topic) const;
   [[nodiscard]] std::size_t held_batch_bytes() const;
   [[nodiscard]] Result<void> seal(std::size_t index);
-  [[nodiscard]] Result<void> produce_held();
-  [[nodiscard]] Result<void> send_held();
+  [[nodiscard]] Result<void> seal_all();
+  [[nodiscard]] Targets targets() const;
+  [[nodiscard]] Result<void> produce_held(client::HeldBatches& batches, const Targets& targets);
+  [[nodiscard]] Result<void> send_held(client::HeldBatches& batches, const Targets& targets);
+  void await_sender() const;
+  void drop_ahead();
   [[nodiscard]] Result<void> take_epoch();
 
   std::vector<std::unique_ptr<Topic>> open_;
   std::set<std::string> created_;
   std::shared_ptr<remote::Session> watch_;  ///< asks for metadata while the sender is busy
-  client::HeldBatches held_;
+  std::unique_ptr<client::HeldBatches> held_;
+  std::unique_ptr<client::HeldBatches> ahead_batches_;
   std::deque<HeldPartition> held_partitions_;
   std::string_view doubt_;
   remote::SendWindow window_;  ///< of whole transactions
   bool committed_ = false;
   bool left_aborted_ = false;
+  Ahead ahead_ = Ahead::kNone;
+  std::future<Result<void>> sending_;  ///< last, because its destructor joins the thread
 };
 
 /// The Producer for ProducerOptions::resume.

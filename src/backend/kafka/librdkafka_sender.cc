@@ -69,6 +69,7 @@ class LibrdkafkaSender final : public Sender {
   Result<remote::Properties> topic_configs(const std::string& name) override;
   Result<Topic*> add_topic(const TopicInfo& topic, std::int64_t wait_ms) override;
   void forget_expected() override { expects_zstd_ = false; }
+  bool can_send_ahead() override;
   bool take_batch_done() override { return producer_->take_batch_done(); }
   int wake_fd() const override { return producer_ ? producer_->wake_fd() : -1; }
   void poll() override {
@@ -120,7 +121,8 @@ class LibrdkafkaSender final : public Sender {
   Result<void> status_;  ///< of replacing the instance
   remote::SendWindow window_;
   std::size_t unpaced_bytes_ = 0;
-  bool expects_zstd_ = false;  ///< in the next transaction
+  bool expects_zstd_ = false;       ///< in the next transaction
+  std::size_t expected_bytes_ = 0;  ///< of the largest record so far
   bool has_epoch_ = false;
   kafka::TxnProducer epoch_;  ///< as far as it is known
   std::unique_ptr<remote::Producer> producer_;
@@ -162,11 +164,15 @@ class LibrdkafkaSender::LibrdkafkaTopic final : public Topic {
   }
 
   bool expect(const ProducerRecord& record) override {
-    if (!owner_.options_.resume && needs_zstd(record)) {
+    const std::size_t bytes = record.bytes();
+    if (owner_.options_.resume) return owner_.make_room(bytes);
+    if (needs_zstd(record)) {
       owner_.expects_zstd_ = true;
       warn_of_zstd();
     }
-    return owner_.make_room(record.bytes());
+    // A transaction may be open, so take_epoch() makes room.
+    owner_.expected_bytes_ = std::max(owner_.expected_bytes_, bytes);
+    return true;
   }
   /// librdkafka cannot retry a batch with another codec, so a hidden limit counts as Kafka's
   /// default.
@@ -414,9 +420,16 @@ std::optional<RecordOrigin> LibrdkafkaSender::refused() {
   return mark ? std::optional(RecordOrigin{mark->source, mark->offset}) : std::nullopt;
 }
 
+bool LibrdkafkaSender::can_send_ahead() {
+  return has_epoch_ && !transactions().needs_new_epoch() && !expects_zstd_ &&
+         !producer_->options().zstd_level &&
+         expected_bytes_ + kFramingBytes <= producer_->options().message_bytes_max;
+}
+
 Result<kafka::TxnProducer> LibrdkafkaSender::take_epoch(
     std::optional<std::int32_t> /*timeout_ms*/) {
   TRY(connect());
+  if (!make_room(expected_bytes_)) return fail(status_.error());
   if (!use_zstd(search_ ? search_->needs_zstd() : expects_zstd_)) return fail(status_.error());
   if (transactions().needs_new_epoch()) TRY(reopen());
   if (has_epoch_) return epoch_;

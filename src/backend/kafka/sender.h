@@ -22,7 +22,7 @@ namespace spool {
 /// The epoch of a producer that does not tell its own. No coordinator gives this one out.
 inline constexpr std::int16_t kUnknownEpoch = INT16_MAX;
 
-/// For one thread. Borrows the backend and the options.
+/// For one thread, but see can_send_ahead(). Borrows the backend and the options.
 class Sender {
  public:
   /// Owned by its Sender. After a false or nullopt, Sender::finish() has the error.
@@ -75,6 +75,9 @@ class Sender {
                                                    std::size_t limit) const;
   /// The records that Topic::expect() has announced are committed or dropped.
   virtual void forget_expected() {}
+  /// Whether those records need no take_epoch(). Then another thread may run their transaction from
+  /// begin() to finish(), while this one looks up topics, and seals and announces further records.
+  [[nodiscard]] virtual bool can_send_ahead() { return false; }
   /// The option or property, if there is one.
   [[nodiscard]] std::optional<std::size_t> batch_bytes() const { return batch_bytes_; }
   /// Seals a batch that a transaction holds, in the form that is cheapest to send.
@@ -136,7 +139,9 @@ class Sender {
   /// nullopt is the codec's own default.
   [[nodiscard]] std::optional<int> level_of(Codec codec) const;
   /// Restarts the wait that --timeout limits.
-  void note_progress() { wait_.in_flight = -1; }
+  void note_progress() {
+    if (timeout_ms_) wait_.in_flight = -1;
+  }
   /// The size of the largest batch that the topic accepts.
   [[nodiscard]] static std::size_t message_limit(const TopicInfo& topic);
 

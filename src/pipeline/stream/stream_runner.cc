@@ -1,189 +1,22 @@
-/// --exec --stream: keeps commands running, and commits what they have answered.
-///
-/// The window is what was taken since the last commit. Its results and dead letters are in the open
-/// transaction, and are committed or dropped together; a dropped window is read again. StreamTrials
-/// says how many records a run gets, and StreamSteering when it commits or ends.
+#include "pipeline/stream/stream_runner.h"
 
 #include <algorithm>
-#include <map>
 
 #include <fmt/format.h>
 
 #include "base/check.h"
-#include "pipeline/command.h"
-#include "pipeline/crash_count.h"
 #include "pipeline/failure_hints.h"
-#include "pipeline/job_log.h"
 #include "pipeline/program_state.h"
-#include "pipeline/results.h"
-#include "pipeline/runner.h"
-#include "pipeline/stream/stream_answers.h"
-#include "pipeline/stream/stream_forecast.h"
-#include "pipeline/stream/stream_run.h"
-#include "pipeline/stream/stream_steering.h"
-#include "pipeline/stream/stream_trials.h"
 
 namespace spool {
 namespace {
 
 constexpr std::int64_t kFastAnswers = 100'000;
-/// No block of InputLines is larger, unless transactions have no limit.
-constexpr std::size_t kBlockBytesMax = std::size_t{256} << 10;
-constexpr std::size_t kLetterBytesMax = std::size_t{4} << 20;
 /// A command without input is watched for so long, and twice the time that its first line took.
 constexpr std::int64_t kProbeMs = 500;
 constexpr std::int64_t kProbeEndMs = 10'000;
 
-class StreamRunner final : public Runner {
- public:
-  explicit StreamRunner(RunnerContext& context);
-
-  bool take(const InputRecord& record) override;
-  void reject(const InputRecord& record, const Failure& why) override;
-  std::int64_t lines_wanted(int /*id*/) const override {
-    const bool singly =
-        options_.tagged || options_.jobs > 1 || options_.dead_letter || options_.joblog;
-    return singly || would_fill(kBlockBytesMax) ? 0 : allowed_ - sent_;
-  }
-  void take_lines(const InputLines& lines) override;
-  bool accepts(int id) const override { return sent_ < allowed_ && may_send(id) && has_room(); }
-  bool busy(int id) const override {
-    return (lanes_.contains(id) && !answers_.blocked()) || results_.has(id);
-  }
-  bool idle() const override {
-    return results_.empty() && lanes_.empty() && phase_ != Phase::kProbing &&
-           !((run_ || results_.holds_back()) && context_.input.ended());
-  }
-  bool working() const override {
-    return !results_.empty() || !retries_.empty() || phase_ == Phase::kProbing ||
-           (sent_ > 0 && (context_.input.has_records() || run_->closing()));
-  }
-  bool only_awaits_commit() const override {
-    return options_.to && taken_ > 0 && steering_.state() == StreamSteering::State::kAnswered;
-  }
-  Result<void> settle() override;
-  Result<void> poll() override;
-  void prepare_wait(WaitSet& wait) override;
-  Result<void> finish(bool clean) override;
-
- private:
-  enum class Phase : std::uint8_t {
-    kIdle,       ///< no run, and the window has at most dead letters
-    kAdmitting,  ///< the window has a partition that the CrashCount has yet to mark
-    kRunning,
-    kProbing,  ///< a command whose lines cannot be counted gets no input, to show whether it greets
-  };
-  /// A partition's part of the window.
-  struct Lane {
-    TopicPartition at;
-    Offset first;
-    Offset next{-1};  ///< after the last record that has succeeded
-    std::int64_t taken = 0;
-    std::int64_t done = 0;
-  };
-  struct Letter {
-    std::int64_t after = 0;  ///< so many sent records of the window precede it
-    bool was_sent = false;
-    Results::Failed letter;
-  };
-  /// A record that has failed alone. It holds up its partition until `due_ms`.
-  struct Retry {
-    Offset offset;
-    Attempts attempts = {};
-    std::int64_t due_ms = 0;
-    std::optional<Failure> condemned = {};  ///< it is set aside when it comes again
-  };
-  struct First {
-    int lane = 0;
-    RecordCopy record;
-    std::int64_t ms = 0;
-  };
-
-  bool may_send(int id) const {
-    return only_lane_ ? *only_lane_ == id : retries_.empty() || !retries_.contains(id);
-  }
-  /// Whether the transaction is full once the records that were sent, and so much more input, are
-  /// answered. Tagged answers can wait for the next transaction instead.
-  bool would_fill(std::size_t more_bytes) const {
-    const std::size_t owed = run_ && !options_.tagged ? run_->owed_bytes() : 0;
-    return results_.fills_link(forecast_.result_bytes(owed + more_bytes));
-  }
-  bool has_room() const {
-    return letter_bytes_ < kLetterBytesMax && !would_fill(0) && (!run_ || run_->has_room());
-  }
-  bool has_input() const;
-  bool reads() const { return context_.printed == nullptr || !context_.printed->congested(); }
-  std::int64_t attempt() const;
-  Lane& lane_of(int id) {
-    return last_lane_.first == id ? *last_lane_.second
-                                  : *(last_lane_ = {id, &lanes_.at(id)}).second;
-  }
-  void begin_run();
-  void drop_run() {
-    run_.reset();
-    phase_ = Phase::kIdle;
-    settled_ = false;
-  }
-  void add_to_window(int id, const TopicPartition& at, Offset first, std::int64_t count);
-  void prepare_send(int id, const TopicPartition& at, Offset first, std::int64_t count);
-  Result<LineSpan> take_answers(const StreamRun::Sent& sent, std::string_view text);
-  Result<void> take_answer(const StreamRun::Sent& sent, std::string_view answer);
-  Result<void> stage_letters();
-  Result<void> commit();
-  void start_over();
-  void choose_lane();
-  Result<void> admit();
-  Result<void> pump();
-  StreamSteering::Sight sight(bool delivered);
-  Result<void> steer(bool delivered);
-  Result<void> on_end();
-  Result<void> on_failure(const CommandEnd& end);
-  void begin_probe();
-  Result<void> probe();
-  Result<void> step();
-  void reopen();
-  Error miscounted(const std::string& what) const;
-  std::string uncommitted() const;
-
-  RunnerContext& context_;
-  const GroupOptions& options_;
-  CommandLauncher launcher_;
-  Results results_;
-  CrashCount crashes_;
-  JobLog log_;
-  StreamAnswers answers_;
-  StreamTrials trials_;
-  StreamSteering steering_;
-  StreamForecast forecast_;
-  Phase phase_ = Phase::kIdle;
-  std::optional<StreamRun> run_;               ///< unless kIdle
-  std::int64_t run_ms_ = 0;                    ///< when it began
-  std::optional<std::int64_t> first_line_ms_;  ///< after that
-  std::int64_t sent_before_ = 0;               ///< to it, in earlier windows
-  std::int64_t allowed_ = 0;                   ///< records to send in this window
-
-  // The window.
-  std::map<int, Lane> lanes_;  ///< by assignment
-  std::pair<int, Lane*> last_lane_{-1, nullptr};
-  std::int64_t taken_ = 0;
-  std::int64_t sent_ = 0;
-  std::int64_t answered_ = 0;
-  std::vector<Letter> letters_;
-  std::size_t letter_bytes_ = 0;
-  std::optional<First> first_;  ///< that was sent
-  /// Its commit waits only for its time, so it stands even if the command is stopped or fails.
-  bool settled_ = false;
-
-  std::map<int, Retry> retries_;   ///< by assignment
-  std::optional<int> only_lane_;   ///< while a record is retried, or after a crash
-  std::int64_t probed_lines_ = 0;  ///< that the command had printed for its input; 0 before a probe
-  bool restart_ = false;
-  bool told_restarts_ = false;
-  bool has_ended_once_ = false;  ///< a command has answered all its records, and has exited
-  bool told_forgetting_ = false;
-  bool finishing_ = false;
-  Result<void> refusal_;
-};
+}  // namespace
 
 StreamRunner::StreamRunner(RunnerContext& context)
     : context_(context),
@@ -401,7 +234,7 @@ Result<void> StreamRunner::stage_letters() {
 }
 
 /// The answered part of the window, which without tags is all of it.
-Result<void> StreamRunner::commit() {
+Result<void> StreamRunner::commit(bool may_overlap) {
   CHECK(options_.tagged || answered_ == sent_);
   settled_ = false;
   if (const auto staged = stage_letters(); !staged) return results_.spoil(staged.error());
@@ -421,7 +254,19 @@ Result<void> StreamRunner::commit() {
   if (sent_ > 0)
     first_.emplace(First{run_->oldest().lane, run_->oldest().record, run_->oldest().sent_ms});
   if (run_) steering_.committed(steady_ms());
-  return results_.commit();
+  return may_overlap && results_.send_ahead() ? Result<void>() : results_.commit();
+}
+
+/// Commits the window before this one, if it was sent ahead. A failure also ends the run.
+Result<void> StreamRunner::commit_ahead() {
+  if (!results_.sent_ahead()) return {};
+  const auto committed = results_.commit_ahead();
+  if (!committed.value_or(false)) start_over();
+  TRY(committed);
+  // The command did not have that time.
+  steering_.begin_window(steady_ms());
+  if (answered_ < sent_) steering_.heard(steady_ms());
+  return {};
 }
 
 Result<void> StreamRunner::on_failure(const CommandEnd& end) {
@@ -580,7 +425,12 @@ Result<void> StreamRunner::steer(bool delivered) {
     trials_.trust();
     begin_probe();
   }
-  if (step == Step::kCommit || step == Step::kYield) TRY(commit());
+  if (step != Step::kCommit && step != Step::kYield) return {};
+  if (results_.sent_ahead()) {
+    TRY(commit_ahead());
+    return run_ ? steer(delivered) : Result<void>();  // the window may have room again
+  }
+  TRY(commit(step == Step::kCommit && seen.has_input && !seen.revoked && !seen.must_end));
   if (step == Step::kYield && results_.empty()) {
     trials_.passed(sent_before_);
     has_ended_once_ = true;
@@ -642,7 +492,8 @@ Result<void> StreamRunner::pump() {
   if (!delivered && delivered.error().code == Errc::kCancelled)
     delivered.error().context += "; " + uncommitted();
   TRY(delivered);
-  if (!results_.accepts()) return {};
+  if (run_->ended() || run_->failure()) TRY(commit_ahead());
+  if (!run_ || !results_.accepts()) return {};
   if (settled_ && run_->failure()) return commit();
   if (run_->ended()) return *delivered ? on_end() : Result<void>();
   if (!run_->failure()) return steer(*delivered);
@@ -672,6 +523,7 @@ void StreamRunner::choose_lane() {
 Result<void> StreamRunner::step() {
   launcher_.relay_daemons();
   if (!results_.accepts()) TRY(results_.commit());
+  if (results_.sent_ahead() && (finishing_ || !context_.output.is_sending())) TRY(commit_ahead());
   if (std::ranges::any_of(lanes_, [&](const auto& l) { return !context_.input.find(l.first); }))
     start_over();
   if (results_.narrowed() && run_ && !trials_.trial()) start_over();
@@ -742,6 +594,7 @@ Result<void> StreamRunner::poll() {
 
 void StreamRunner::prepare_wait(WaitSet& wait) {
   launcher_.prepare_wait(wait);
+  if (results_.sent_ahead()) wait.at_most(Committer::kPipeTickMs);
   const bool pumps = results_.accepts() && (phase_ == Phase::kRunning || phase_ == Phase::kProbing);
   const bool restores = run_ && options_.state && !run_->has_state();
   if (pumps && !restores) run_->prepare_wait(wait, reads());
@@ -782,8 +635,6 @@ Result<void> StreamRunner::finish(bool /*clean*/) {
         0, context_.printed->written_records() - context_.account().totals().written);
   return result ? refusal_ : result;
 }
-
-}  // namespace
 
 std::unique_ptr<Runner> make_stream_runner(RunnerContext& context) {
   return std::make_unique<StreamRunner>(context);
