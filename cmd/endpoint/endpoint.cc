@@ -472,4 +472,9 @@ int report_failure(std::string_view command, const Error& error) {
   return error.code == Errc::kUsage ? usage_error(command, error) : report_error(error);
 }
 
+bool needs_librdkafka(const Backend& backend) {
+  const auto* const cluster = dynamic_cast<const KafkaBackend*>(&backend);
+  return cluster != nullptr && !cluster->capabilities().native();
+}
+
 }  // namespace spool

@@ -62,4 +62,7 @@ struct Endpoint {
 /// operation that a signal cancelled ends the process by that signal.
 [[nodiscard]] int report_failure(std::string_view command, const Error& error);
 
+/// Whether this is a cluster that the native client cannot connect to.
+[[nodiscard]] bool needs_librdkafka(const Backend& backend);
+
 }  // namespace spool

@@ -22,6 +22,7 @@
 #include "format/values.h"
 #include "groups/group_change.h"
 #include "groups/offsets_page.h"
+#include "groups/pipeline_page.h"
 
 namespace spool {
 
@@ -88,6 +89,8 @@ Result<GroupsCommand> read_groups_command(const Args& args) {
     TRY_ASSIGN(out.max_lag, read_number("max-lag", *n, 0, INT64_MAX));
   }
   if (args.has("watch")) {
+    if (out.action == "list" && !args.has("long"))
+      return fail(Errc::kUsage, "list takes --watch only with -l");
     std::int64_t seconds = 2;
     if (const auto n = args.value("watch")) {
       TRY_ASSIGN(seconds, read_number("watch", *n, 1, kWatchSecondsMax));
@@ -368,6 +371,23 @@ Result<int> describe_groups(Admin& admin, const Args& args, const GroupsCommand&
   }
 }
 
+Result<int> list_pipeline(Backend& backend, Admin& admin, const Args& args,
+                          const GroupsCommand& command) {
+  const TableFormat format = table_format(args.value("format").value_or("text"));
+  if (command.watch_ms) install_signals();
+  for (bool first = true;; first = false) {
+    std::map<std::string, Error> forbidden;
+    TRY_ASSIGN(const auto groups, choose_groups(admin, args, command, forbidden));
+    for (const auto& [name, error] : forbidden)
+      if (first) console().report(Level::kEvent, error);
+    TRY_ASSIGN(const std::string page,
+               pipeline_page(backend, admin, groups, command.topics, format));
+    const int printed = print_out((first || format != TableFormat::kText ? "" : "\n") + page);
+    if (printed != status::kOk || !command.watch_ms) return printed;
+    if (!pause_for(*command.watch_ms)) die_of(pending_signal());
+  }
+}
+
 Result<int> list_groups(Admin& admin, const Args& args, const GroupsCommand& command) {
   const TableFormat format = table_format(args.value("format").value_or("text"));
   if (!args.has("state") && format == TableFormat::kText) {
@@ -408,11 +428,12 @@ Result<int> run_groups_action(const Args& args) {
   if (excuses_missing_directory(args, endpoint)) return status::kOk;
   // Without a login, the node's files may still have the answer.
   if (const auto routed = endpoint.follow_leaders({.reads_any = true, .groups = true});
-      action != "list" && action != "export")
+      (action != "list" && action != "export") || args.has("long"))
     TRY(routed);
   TRY_ASSIGN(const auto backend, endpoint.open(reads ? Intent::kRead : Intent::kWrite));
   TRY_ASSIGN(const auto admin, backend->admin());
   if (reads) TRY(admin->check_location());
+  if (action == "list" && args.has("long")) return list_pipeline(*backend, *admin, args, command);
   if (action == "list") return list_groups(*admin, args, command);
   if (action == "delete") return delete_groups(*admin, names, args.has("if-exists"));
   if (action == "delete-offsets") return delete_offsets(*admin, names[0], command.topics);

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/commit_note.h"
 #include "base/clock.h"
 #include "base/crc32c.h"
 #include "group/commit_witness.h"
@@ -135,9 +136,12 @@ Result<bool> GroupMover::commit(const std::string& name, Group& group, const std
       return text == kTranslated || text == kCopiedMark;
     };
     // A reset keeps the metadata, so in a verbatim copy a mark counts only at the source's offset.
-    if (options_.verbatim && present == offset &&
-        is_mark(without_witness(record->offsets.at(at).metadata)))
-      noted[moved_key(name, *copy)] = std::to_string(offset.value());
+    // The source's own commit time is as good as a mark.
+    if (options_.verbatim && present == offset) {
+      const std::string found = without_witness(record->offsets.at(at).metadata);
+      if (is_mark(found) || (found == metadata && CommitNote::parse(found).time))
+        noted[moved_key(name, *copy)] = std::to_string(offset.value());
+    }
     const bool ours =
         present && ((!options_.verbatim && is_mark(record->offsets.at(at).metadata)) ||
                     (note != notes.end() && note->second == std::to_string(present->value())));

@@ -16,6 +16,7 @@
 #include "base/nearest.h"
 #include "cli/console.h"
 #include "commands.h"
+#include "endpoint/affected_stages.h"
 #include "endpoint/endpoint.h"
 #include "io/posix_fs.h"
 #include "reading/start_undo.h"
@@ -90,10 +91,10 @@ std::string format_export(const std::vector<GroupPlan>& plans, bool with_group) 
 
 void report_state(Admin& admin, const GroupPlan& plan) {
   const auto row = std::ranges::find_if(plan.rows, [](const ResetRow& r) {
-    return !r.skipped && r.after < r.before && r.metadata.starts_with(kStateMetadata);
+    return !r.skipped && r.after < r.before && CommitNote::parse(r.metadata).state;
   });
   if (row == plan.rows.end()) return;
-  const std::string state = row->metadata.substr(kStateMetadata.size());
+  const std::string state = *CommitNote::parse(row->metadata).state;
   if (const auto found = admin.find_topic(state); !found && found.error().code == Errc::kNotFound)
     return;
   console().warning(
@@ -164,6 +165,17 @@ void report_new_group(Admin& admin, const ResetOptions& options, const GroupPlan
 
 bool moves_offset(const ResetRow& row) {
   return !row.skipped && row.after != row.before;
+}
+
+Result<void> report_later_stages(AffectedStages& affected, const GroupPlan& plan) {
+  std::set<std::string> outputs;
+  bool rewinds = false;
+  for (const ResetRow& row : plan.rows) {
+    if (!moves_offset(row)) continue;
+    outputs.merge(CommitNote::parse(row.metadata).outputs());
+    rewinds = rewinds || row.after < row.before;
+  }
+  return affected.report_reset(plan.group, std::move(outputs), rewinds);
 }
 
 Result<void> prepare_undo(Admin& admin, LogEnds& ends, const GroupPlan& plan, UndoPoint& undo) {
@@ -293,7 +305,9 @@ class Resets {
     for (const ResetRow& row : plan.rows) {
       if (row.skipped) continue;
       TRY_ASSIGN(const TopicInfo* const topic, ends_.topic(row.at.topic));
-      if (row.before || row.after) update.changes.push_back({row.at, row.after, ""});
+      // Other metadata describes the old position, as the stream time of Kafka Streams does.
+      if (row.before || row.after)
+        update.changes.push_back({row.at, row.after, CommitNote::parse(row.metadata).text()});
       if (update.topics.empty() || update.topics.back().name != topic->name)
         update.topics.push_back(*topic);
     }
@@ -344,7 +358,7 @@ Result<std::vector<std::string>> groups_to_reset(Admin& admin, const ResetOption
   return std::vector<std::string>(names.begin(), names.end());
 }
 
-int run_resets(Admin& admin, const ResetOptions& options, TableFormat format) {
+int run_resets(Backend& backend, Admin& admin, const ResetOptions& options, TableFormat format) {
   FileOffsets file;
   if (options.mode == ResetOptions::Mode::kFile) {
     auto read = read_input(options.source);
@@ -387,6 +401,11 @@ int run_resets(Admin& admin, const ResetOptions& options, TableFormat format) {
                                ? format_export(plans, options.all_groups || groups->size() > 1)
                                : format_plans(plans, format);
   if (const int unwritten = print_out(text); unwritten != status::kOk) return unwritten;
+  AffectedStages affected(backend, admin);
+  if (options.execute || !options.export_csv)
+    for (const GroupPlan& plan : plans)
+      if (const auto told = report_later_stages(affected, plan); !told)
+        return report_error(told.error());
   // Only for people: programs ask for another format, and know what they do.
   if (!options.execute && !options.export_csv && format == TableFormat::kText && !plans.empty())
     console().report({options.dry_run ? Level::kRoutine : Level::kAdvice,
@@ -422,7 +441,7 @@ int run_reset_offsets(const Args& args) {
                     fmt::format("group '{}': the time of the undo point", group));
       };
     options.reporter = console();
-    return run_resets(*admin, options, format);
+    return run_resets(*backend, *admin, options, format);
   };
   const auto result = run();
   return result ? *result : report_failure("reset-offsets", result.error());

@@ -9,6 +9,7 @@
 #include "cli/config_values.h"
 #include "cli/confirm.h"
 #include "cli/console.h"
+#include "endpoint/affected_stages.h"
 #include "format/escapes.h"
 #include "format/values.h"
 #include "topics/reassignment.h"
@@ -283,6 +284,7 @@ Result<int> topics_delete(TopicsCall& call) {
       topics.push_back(topic);
     }
   }
+  if (call.backend) TRY(AffectedStages(*call.backend, *call.admin).report_deletion(topics));
   if (call.args.has("dry-run")) {
     TRY_ASSIGN(const int printed, print_delete_plan(call, topics));
     return std::max(printed, call.status_after(found.size()));

@@ -6,6 +6,7 @@
 
 #include "cli/confirm.h"
 #include "cli/console.h"
+#include "endpoint/affected_stages.h"
 #include "format/escapes.h"
 #include "reading/offset_spec.h"
 #include "store/internal_topics.h"
@@ -82,6 +83,7 @@ class Trimmer {
       : call_(call),
         admin_(*call.admin),
         sources_(call),
+        affected_(*call.backend, admin_),
         bound_(bound),
         sizes_(admin_.features().segment_files),
         // Only an explicit offset is an error if it has been deleted already.
@@ -122,6 +124,7 @@ class Trimmer {
     if (bound_.kind == Bound::Kind::kFromEnd && bound_.value > 0)
       targets = keep_last_records(topic, targets);
     TRY_ASSIGN(const auto plans, admin_.delete_records(topic, targets, below_, true));
+    TRY(affected_.report_trim(topic, plans));
     partitions_ += plans.size();
     for (const auto& [p, one] : plans) {
       if (!one) {
@@ -191,6 +194,7 @@ class Trimmer {
   TopicsCall& call_;
   Admin& admin_;
   PlanSources sources_;
+  AffectedStages affected_;
   const Bound bound_;
   const bool sizes_;
   const TrimBelowStart below_;

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "backend/commit_note.h"
 #include "backup/commit_history.h"
 #include "backup/existing_topic.h"
 #include "backup/topic_list.h"
@@ -189,7 +190,7 @@ void GroupAdvisor::advise_rejoining(const TopicInfo& topic, const std::string& n
                                fmt::join(steps, " && "))}});
 }
 
-/// Nothing records which topics a group writes to, only that both use transactions.
+/// A group that has not noted its targets may write to any topic, if both use transactions.
 void GroupAdvisor::advise_writers(const std::vector<std::string>& results, TimestampMs moment) {
   const Manifest& manifest = restore_.backup.manifest;
   PastCommits earlier;
@@ -197,6 +198,7 @@ void GroupAdvisor::advise_writers(const std::vector<std::string>& results, Times
     earlier = last_commits(backup_, restore_.backup.snapshot.topics, moment);
   std::map<std::string, GroupMoves> moves;
   std::set<std::string> unknown;
+  std::map<std::string, std::set<std::string>> written;  // by group, as it has noted
   for (const GroupRecords* groups : {&restore_.wanted, &std::as_const(present_)})
     for (const auto& [name, group] : *groups) {
       if (!uses_transactions(past_, name) && !uses_transactions(saved_past_, name)) continue;
@@ -204,6 +206,10 @@ void GroupAdvisor::advise_writers(const std::vector<std::string>& results, Times
         if (groups == &present_ &&
             std::ranges::count(restore_.staying, at.topic, &TopicInfo::name) == 0)
           continue;
+        const CommitNote note = CommitNote::parse(now.metadata);
+        const auto writes = std::bind_front(&CommitNote::writes, &note);
+        if (!note.outputs().empty() && std::ranges::none_of(results, writes)) continue;
+        std::ranges::copy_if(results, std::inserter(written[name], written[name].end()), writes);
         auto then = offset_in(restore_.saved, name, at);
         if (manifest.moment_of(at.topic) != moment) {
           const PastCommit* const past = commit_in(earlier, name, at);
@@ -214,13 +220,17 @@ void GroupAdvisor::advise_writers(const std::vector<std::string>& results, Times
       }
     }
   for (const auto& [name, back] : moves)
-    out_.push_back({Level::kWarning,
-                    fmt::format("if group '{}' writes to '{}', its later results are missing there",
-                                name, fmt::join(results, "' or '")),
-                    {fmt::format("to compute them again{}, move the group before it next starts; "
-                                 "run: {}",
-                                 unknown.contains(name) ? ", which may repeat earlier ones" : "",
-                                 move_command(name, back))}});
+    out_.push_back(
+        {Level::kWarning,
+         !written[name].empty()
+             ? fmt::format("group '{}' writes to '{}', where its later results are missing", name,
+                           fmt::join(written[name], "' and '"))
+             : fmt::format("if group '{}' writes to '{}', its later results are missing there",
+                           name, fmt::join(results, "' or '")),
+         {fmt::format("to compute them again{}, move the group before it next starts; "
+                      "run: {}",
+                      unknown.contains(name) ? ", which may repeat earlier ones" : "",
+                      move_command(name, back))}});
 }
 
 Result<std::vector<Diagnostic>> GroupAdvisor::run() {

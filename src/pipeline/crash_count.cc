@@ -5,13 +5,13 @@
 
 #include <fmt/format.h>
 
+#include "backend/commit_note.h"
 #include "base/text_file.h"
 #include "runtime/status.h"
 
 namespace spool {
 namespace {
 
-constexpr std::string_view kCrashesPrefix = "spool.crashes=";
 /// Longer than the work between two commits takes, even one record at a time.
 constexpr std::int64_t kCautiousMs = 3000;
 
@@ -29,9 +29,8 @@ Result<bool> CrashCount::enter(int id) {
   TRY_ASSIGN(const auto metadata, context_.output.mark(id));
   if (!metadata) return false;
   std::int64_t crashes = 0;
-  if (!metadata->starts_with(kCrashesPrefix) ||
-      !number(std::string_view(*metadata).substr(kCrashesPrefix.size()), crashes)) {
-    return mark(id, context_.output.position(id), fmt::format("{}0", kCrashesPrefix));
+  if (!number(metadata_value(*metadata, kCrashesWord), crashes)) {
+    return mark(id, context_.output.position(id), fmt::format("{}0", kCrashesWord));
   }
   lanes_[id] = {context_.input.find(id)->start, crashes, options.batch * options.jobs.value_or(1),
                 steady_ms() + kCautiousMs};
@@ -58,7 +57,7 @@ Result<CrashCount::Verdict> CrashCount::begin(int id, Offset first, std::int64_t
   if (lane.crashes >= kCrashesMax && records == 1) return Verdict::kDeadLetter;
   TRY_ASSIGN(
       const bool marked,
-      mark(id, first, fmt::format("{}{}", kCrashesPrefix, records == 1 ? lane.crashes + 1 : 0)));
+      mark(id, first, fmt::format("{}{}", kCrashesWord, records == 1 ? lane.crashes + 1 : 0)));
   return marked ? Verdict::kRun : Verdict::kNotNow;
 }
 

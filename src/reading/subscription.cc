@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "backend/commit_note.h"
 #include "backend/signals.h"
 #include "base/clock.h"
 #include "base/shell_words.h"
@@ -693,8 +694,9 @@ Result<void> Subscription::commit(const std::vector<LaneCommit>& commits, Produc
                                   const std::string& metadata) {
   PartitionOffsets offsets;
   Consumer::CommitTarget target{transaction};
-  target.metadata =
-      metadata.empty() && group_.state ? std::string(kStateMetadata) + *group_.state : metadata;
+  CommitNote note{group_.other_outputs, group_.dead_letter, group_.state, SystemClock().now()};
+  if (group_.to) note.targets.insert(*group_.to);
+  target.metadata = note.text(metadata);
   {
     const std::lock_guard guard(mutex_);
     for (const LaneCommit& c : commits)

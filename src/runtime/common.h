@@ -20,9 +20,6 @@ class Transport;
 }
 class Process;
 
-/// The metadata of the offsets of a group with --state, before the topic's name.
-inline constexpr std::string_view kStateMetadata = "spool.state=";
-
 struct Common {
   explicit Common(Reporter to)
       : reporter(std::move(to)), account(std::make_shared<Account>(reporter)) {}

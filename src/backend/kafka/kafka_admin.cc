@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "backend/admin.h"
+#include "backend/commit_note.h"
 #include "backend/kafka/first_records.h"
 #include "backend/kafka/kafka_backend.h"
 #include "client/cluster/alter_configs.h"
@@ -24,6 +25,8 @@ namespace {
 constexpr std::size_t kTopicsOneByOneMax = 4;
 /// librdkafka's cost for a ListOffsets response grows with the square of its partitions.
 constexpr std::size_t kListedPartitionsMax = 2000;
+/// librdkafka sends four requests for each group; the native client needs connections of its own.
+constexpr std::size_t kGroupsOneByOneMax = 8;
 
 class KafkaAdmin final : public Admin {
  public:
@@ -302,6 +305,11 @@ class KafkaAdmin final : public Admin {
     std::set<std::string> changed;
     for (const auto& [group, update] : updates) {
       Result<void>& done = out[group];
+      if (!done && done.error().code == Errc::kTooLarge) {
+        for (OffsetChange& change : set.at(group))
+          change.metadata = essential_metadata(change.metadata);
+        done = requests_.set_group_offsets({{group, set.at(group)}}).at(group);
+      }
       if (done && deleted.contains(group))
         done = requests_.delete_group_offsets(group, deleted.at(group));
       if (done) changed.insert(group);
@@ -481,8 +489,28 @@ class KafkaAdmin final : public Admin {
   }
 
   /// `listed` has the states that ListGroups reports, if it was sent already.
-  Result<Groups> describe(const std::set<std::string>& names,
+  Result<Groups> describe(std::set<std::string> names,
                           std::optional<std::map<std::string, std::string>> listed) {
+    Groups out;
+    if (names.size() > kGroupsOneByOneMax && backend_.capabilities().native())
+      for (auto& [name, group] : remote::fetch_groups(backend_.options(), names)) {
+        names.erase(name);
+        Result<GroupView>& view = out[name];
+        if (!group) {
+          view = fail(group.error());
+          continue;
+        }
+        view = GroupView{name, std::move(group->record), {}};
+        add_members(*view, group->described);
+      }
+    if (names.empty()) return out;
+    TRY_ASSIGN(Groups rest, describe_one_by_one(names, std::move(listed)));
+    out.merge(rest);
+    return out;
+  }
+
+  Result<Groups> describe_one_by_one(const std::set<std::string>& names,
+                                     std::optional<std::map<std::string, std::string>> listed) {
     TRY_ASSIGN(const auto described, requests_.describe_groups(names));
     std::set<std::string> permitted;
     for (const auto& [name, group] : described)
@@ -530,16 +558,17 @@ class KafkaAdmin final : public Admin {
     if (names.empty() || !backend_.capabilities().native()) return;
     const auto described = remote::describe_consumer_groups(backend_.options(), names);
     if (!described) return;
-    for (const client::ToldGroup& told : *described) {
-      if (names.erase(told.name) == 0) continue;
-      GroupView& group = *groups.at(told.name);
-      group.broker_state = told.members.empty() ? "" : told.state;
-      for (const client::ToldMember& member : told.members) {
-        std::map<std::string, std::set<std::int32_t>> assignment;
-        for (const auto& [topic, partitions] : member.share)
-          assignment[topic] = {partitions.begin(), partitions.end()};
-        group.add_member(member.member_id, member.client_id, member.host, assignment);
-      }
+    for (const client::ToldGroup& told : *described)
+      if (names.erase(told.name) > 0) add_members(*groups.at(told.name), told);
+  }
+
+  static void add_members(GroupView& group, const client::ToldGroup& told) {
+    group.broker_state = told.members.empty() ? "" : told.state;
+    for (const client::ToldMember& member : told.members) {
+      std::map<std::string, std::set<std::int32_t>> assignment;
+      for (const auto& [topic, partitions] : member.share)
+        assignment[topic] = {partitions.begin(), partitions.end()};
+      group.add_member(member.member_id, member.client_id, member.host, assignment);
     }
   }
 

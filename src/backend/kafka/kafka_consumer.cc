@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/commit_note.h"
 #include "backend/kafka/foreign_group.h"
 #include "backend/kafka/kafka_fetcher.h"
 #include "backend/producer.h"
@@ -149,8 +150,9 @@ class KafkaConsumer final : public Consumer {
   bool resubscribe_ = false;
   bool replace_group_ = false;  ///< once all partitions are released
   std::int64_t next_metadata_ms_ = 0;
-  std::atomic<bool> rejected_{false};  ///< the last commit was
-  std::atomic<bool> fenced_{false};    ///< a commit was rejected since the revocation began
+  std::atomic<bool> rejected_{false};           ///< the last commit was
+  std::atomic<bool> metadata_refused_ = false;  ///< for its size
+  std::atomic<bool> fenced_{false};  ///< a commit was rejected since the revocation began
 };
 
 Result<void> KafkaConsumer::load_config(TopicInfo& topic) {
@@ -274,6 +276,7 @@ Result<std::optional<Consumer::Rebalance>> KafkaConsumer::poll_group() {
 }
 
 Result<void> KafkaConsumer::note_commit(Result<void> done) {
+  if (!done && done.error().code == Errc::kTooLarge) metadata_refused_ = true;
   // A static assignment is rejected for as long as the group has members.
   rejected_ = !done && done.error().code == Errc::kConflict && !options.static_assignment;
   if (!rejected_) return done;
@@ -288,14 +291,24 @@ Result<void> KafkaConsumer::commit(const PartitionOffsets& offsets, const Commit
     for (const auto& [at, offset] : offsets)
       if (deleted.contains(at.topic)) return fail(topic_deleted(at.topic));
     if (target.store) return target.store(offsets);
+    const bool shortened = metadata_refused_;
+    const std::string metadata = shortened ? essential_metadata(target.metadata) : target.metadata;
+    Result<void> done;
     if (target.transaction != nullptr) {
       TransactionOffsets consumed;
       consumed.add_remote = [&](remote::Transactions& transactions) {
-        return note_commit(transactions.add_offsets(*group_, offsets, target.metadata));
+        return note_commit(transactions.add_offsets(*group_, offsets, metadata));
       };
-      return target.transaction->commit_transaction(&consumed);
+      done = target.transaction->commit_transaction(&consumed);
+    } else {
+      done = note_commit(group_->commit(offsets, metadata));
     }
-    auto done = note_commit(group_->commit(offsets, target.metadata));
+    if (!done && metadata_refused_ && !shortened) {
+      options.reporter.routine(
+          "the broker limits commit metadata, so 'groups list -l' will lack this job's details");
+      continue;
+    }
+    if (target.transaction != nullptr) return done;
     if (done || done.error().code != Errc::kNotFound || steady_ms() - since > kUnknownTopicMs)
       return done;
     (void)::poll(nullptr, 0, kUnknownTopicPollMs);

@@ -11,23 +11,32 @@
 #include "group/offset_records.h"
 #include "kafka/messages/coordinator.h"
 #include "kafka/messages/group_admin.h"
+#include "kafka/messages/offsets.h"
 
 namespace spool::remote {
 namespace {
 
+// The first versions that take many groups, and the last of OffsetFetch that names topics.
+constexpr std::int16_t kFindManyCoordinators = 4;
+constexpr std::int16_t kFetchManyGroups = 8;
+constexpr std::int16_t kFetchOffsetsByName = 9;
+
 using GroupsByCoordinator = std::map<std::int32_t, std::vector<std::string>>;
 
-Result<GroupsByCoordinator> find_coordinators(Session& session,
-                                              const std::set<std::string>& groups) {
+Result<GroupsByCoordinator> find_coordinators(Session& session, const std::set<std::string>& groups,
+                                              std::vector<std::string>* forbidden = nullptr) {
   TRY_ASSIGN(client::Connection* const server, session.any_server());
   // Every broker with the consumer protocol takes many keys in one request.
   GroupsByCoordinator out;
-  if (server->version_of(kafka::ApiKey::kConsumerGroupDescribe) < 0) return out;
+  if (server->version_of(kafka::ApiKey::kFindCoordinator) < kFindManyCoordinators) return out;
   kafka::FindCoordinatorRequest request;
   request.coordinator_keys.assign(groups.begin(), groups.end());
   TRY_ASSIGN(const auto found, server->call<kafka::FindCoordinatorResponse>(request));
   for (const auto& c : found.coordinators) {
-    if (c.error_code == kafka::ErrorCode::kGroupAuthorizationFailed) continue;
+    if (c.error_code == kafka::ErrorCode::kGroupAuthorizationFailed) {
+      if (forbidden != nullptr) forbidden->emplace_back(c.key);
+      continue;
+    }
     if (c.error_code != kafka::ErrorCode::kNone)
       return fail(kafka::error_of(c.error_code, fmt::format("group '{}'", c.key)));
     session.add_node(c.node_id, c.host, c.port);
@@ -50,7 +59,54 @@ Result<void> add_described(client::Connection& coordinator, const std::vector<st
   return {};
 }
 
+Result<void> add_fetched(client::Connection& coordinator, const std::vector<std::string>& names,
+                         std::map<std::string, Result<FetchedGroup>>& out) {
+  if (coordinator.version_of(kafka::ApiKey::kOffsetFetch) < kFetchManyGroups) return {};
+  TRY_ASSIGN(const auto described, client::describe_groups(coordinator, names));
+  kafka::OffsetFetchRequest request;
+  for (const std::string& name : names)
+    request.groups.push_back({name, std::nullopt, -1, std::nullopt});
+  TRY(coordinator.send(request, kFetchOffsetsByName));
+  TRY_ASSIGN(const auto reply, coordinator.receive<kafka::OffsetFetchResponse>());
+  std::map<std::string_view, GroupRecord> records;
+  for (const auto& group : reply.groups) {
+    bool complete = group.error_code == kafka::ErrorCode::kNone;
+    GroupRecord record;
+    for (const auto& topic : group.topics)
+      for (const auto& p : topic.partitions) {
+        complete = complete && p.error_code == kafka::ErrorCode::kNone;
+        if (p.committed_offset < 0) continue;
+        OffsetValue& value =
+            record.offsets[{std::string(topic.name), PartitionId(p.partition_index)}];
+        value.offset = Offset(p.committed_offset);
+        value.metadata = p.metadata.value_or("");
+      }
+    if (complete) records.emplace(group.group_id, std::move(record));
+  }
+  for (const client::ToldGroup& group : described)
+    if (group.state != "Dead" && records.contains(group.name))
+      out.emplace(group.name, FetchedGroup{group, std::move(records.at(group.name))});
+  return {};
+}
+
 }  // namespace
+
+std::map<std::string, Result<FetchedGroup>> fetch_groups(const ClientOptions& options,
+                                                         const std::set<std::string>& groups) {
+  std::map<std::string, Result<FetchedGroup>> out;
+  const auto session = Session::create(options, options.reach_ms);
+  if (!session) return out;
+  std::vector<std::string> forbidden;
+  for (const auto& [node, names] :
+       find_coordinators(**session, groups, &forbidden).value_or(GroupsByCoordinator()))
+    if (const auto coordinator = (*session)->broker(node))
+      (void)add_fetched(**coordinator, names, out);
+  for (const std::string& name : forbidden)
+    out.emplace(name,
+                fail(*denial_of(kafka::ErrorCode::kGroupAuthorizationFailed,
+                                fmt::format("group '{}'", name), {on_group("DESCRIBE", name)})));
+  return out;
+}
 
 Result<std::map<std::string, std::string>> list_consumer_groups(const ClientOptions& options) {
   TRY_ASSIGN(const auto session, Session::create(options, options.reach_ms));

@@ -1,6 +1,6 @@
 #pragma once
-/// What librdkafka cannot do for consumer groups: list them while a broker is away, and in older
-/// versions describe those of the consumer protocol (KIP-848).
+/// What librdkafka cannot do for consumer groups: list them while a broker is away, ask for many
+/// in one request, and in older versions describe those of the consumer protocol (KIP-848).
 
 #include <map>
 #include <set>
@@ -19,6 +19,15 @@ namespace spool::remote {
 /// Asks the coordinators with the native client. Leaves out other types of group, and those that
 /// ACLs hide.
 [[nodiscard]] Result<std::vector<client::ToldGroup>> describe_consumer_groups(
+    const ClientOptions& options, const std::set<std::string>& groups);
+
+struct FetchedGroup {
+  client::ToldGroup described;
+  GroupRecord record;
+};
+/// Members and offsets, in three requests for each coordinator at most. A forbidden group has an
+/// error. It tries once, and leaves out unknown groups, those that fail, and all before Kafka 3.0.
+[[nodiscard]] std::map<std::string, Result<FetchedGroup>> fetch_groups(
     const ClientOptions& options, const std::set<std::string>& groups);
 
 }  // namespace spool::remote

@@ -112,7 +112,7 @@ def rewind_without_state():
     clicks()
     for rewind in ("spool reset-offsets -g g -t in --to-earliest --execute", f"{COUNT} -o 0"):
         run(f"{COUNT} && spool topics delete state --yes")
-        assert "twice" not in run(rewind).err
+        assert "count twice" not in run(rewind).err
         run(COUNT)
         assert counts() == ["5", "5"]
 

@@ -16,7 +16,8 @@ expect_ok
 expect_eq 3 "$(offsets | wc -l)" 'rows of both groups'
 
 run spool topics delete t -y
-expect_ok
+expect_status 0
+expect_err_has "affects group 'h', which reads 't'"
 expect_eq "$(printf 'g\tother\t0\t3')" "$(offsets)" 'what is left of the groups'
 
 seq 11 20 | spool produce t

@@ -1,0 +1,144 @@
+#include "endpoint/affected_stages.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "base/shell_words.h"
+#include "cli/console.h"
+#include "endpoint/endpoint.h"
+
+namespace spool {
+namespace {
+
+/// librdkafka sends four requests for each group.
+constexpr std::size_t kUnbatchedGroupsMax = 200;
+constexpr std::size_t kListedStagesMax = 20;
+/// On a cluster, more unread offsets than this count as records without being fetched.
+constexpr std::int64_t kProbedOffsetsMax = 8;
+
+}  // namespace
+
+Result<void> AffectedStages::load() {
+  if (std::exchange(loaded_, true) || !console().shows(Level::kEvent)) return {};
+  if (needs_librdkafka(backend_)) {
+    TRY_ASSIGN(const auto names, admin_.list_groups(true));
+    if (names.size() > kUnbatchedGroupsMax)
+      return fail(Errc::kTooLarge,
+                  fmt::format("searching {} groups is slow with librdkafka", names.size()),
+                  {"to see all stages, run: " + spool_command("groups list -l")});
+  }
+  TRY_ASSIGN(groups_, admin_.describe_groups([](const std::string&) { return true; }));
+  for (const auto& [name, group] : groups_) {
+    if (!group) continue;
+    std::string_view last;
+    for (const auto& [at, value] : group->record.offsets)
+      if (std::exchange(last, at.topic) != at.topic)
+        stages_.emplace(at.topic,
+                        Stage{&*group, at.topic, CommitNote::newest(group->record, at.topic)});
+  }
+  return {};
+}
+
+Result<AffectedStages::Stages> AffectedStages::starting_at(
+    const std::function<bool(const Stage&)>& chosen) {
+  if (const auto loaded = load(); !loaded) {
+    if (loaded.error().code == Errc::kCancelled) return fail(loaded.error());
+    console().report(Level::kEvent, loaded.error().at("affected stages are not listed"));
+  }
+  Stages out;
+  for (const auto& [topic, stage] : stages_)
+    if (chosen(stage)) out.push_back(&stage);
+  std::set<const Stage*> seen(out.begin(), out.end());
+  for (std::size_t i = 0; i < out.size(); ++i)
+    for (const std::string& topic : out[i]->note.outputs())
+      for (auto [next, end] = stages_.equal_range(topic); next != end; ++next)
+        if (seen.insert(&next->second).second) out.push_back(&next->second);
+  return out;
+}
+
+void AffectedStages::list(std::string_view change, const Stages& stages) {
+  for (const Stage* stage : std::span(stages).first(std::min(stages.size(), kListedStagesMax))) {
+    auto written = stage->note.outputs();
+    if (stage->note.state) written.insert(*stage->note.state);
+    console().event(fmt::format(
+        "{} affects group '{}', which reads '{}'{}", change, stage->group->name, stage->topic,
+        written.empty() ? "" : fmt::format(" and writes '{}'", fmt::join(written, "', '"))));
+  }
+  if (stages.size() > kListedStagesMax)
+    console().event(fmt::format("{} affects {} stages in all", change, stages.size()),
+                    {"to see all stages, run: " + spool_command("groups list -l")});
+}
+
+Result<void> AffectedStages::report_deletion(const std::vector<TopicInfo>& topics) {
+  if (topics.empty()) return {};
+  const auto reads = [&](const Stage& stage) {
+    return std::ranges::count(topics, stage.topic, &TopicInfo::name) > 0;
+  };
+  TRY_ASSIGN(Stages stages, starting_at(reads));
+  for (const auto& [input, stage] : stages_)
+    for (const TopicInfo& topic : topics)
+      if (stage.note.writes(topic.name) && std::ranges::count(stages, &stage) == 0)
+        stages.insert(stages.begin(), &stage);
+  list("the deletion", stages);
+  return {};
+}
+
+Result<void> AffectedStages::report_trim(const TopicInfo& topic,
+                                         const PerPartition<TrimResult>& plans) {
+  std::map<std::pair<PartitionId, Offset>, bool> has_records;  // from that offset on
+  const auto loses_records = [&](const Stage& stage) {
+    if (stage.topic != topic.name) return false;
+    const auto& offsets = stage.group->record.offsets;
+    for (const auto& [p, plan] : plans) {
+      if (!plan) continue;
+      Admin::Probe unread{&topic, p, {plan->old_start, plan->new_start}};
+      if (const auto commit = offsets.find({topic.name, p}); commit != offsets.end())
+        unread.range.start = std::max(plan->old_start, commit->second.offset);
+      if (unread.range.start >= unread.range.end) continue;
+      if (backend_.store() == nullptr && unread.range.end - unread.range.start > kProbedOffsetsMax)
+        return true;
+      const auto [known, is_new] = has_records.try_emplace({p, unread.range.start});
+      if (is_new) {
+        admin_.probe_first_records({&unread, 1});
+        known->second = !unread.time || unread.time->has_value();
+      }
+      if (known->second) return true;
+    }
+    return false;
+  };
+  TRY_ASSIGN(const Stages stages, starting_at(loses_records));
+  list(fmt::format("trimming unread records of '{}'", topic.name), stages);
+  return {};
+}
+
+Result<void> AffectedStages::report_reset(const std::string& group, std::set<std::string> outputs,
+                                          bool rewinds) {
+  if (outputs.empty()) return {};
+  TRY_ASSIGN(const Stages stages,
+             starting_at([&](const Stage& stage) { return outputs.contains(stage.topic); }));
+  list(fmt::format("the reset of '{}'", group), stages);
+  if (!rewinds) return {};
+  for (const Stage* stage : stages)
+    outputs.merge(stage->note.outputs());
+  const auto has_no_results = [this](const std::string& name) {
+    const auto topic = admin_.find_topic(name);
+    if (!topic) return topic.error().code == Errc::kNotFound;
+    const auto logs = admin_.log_ranges(*topic, topic->partitions);
+    return logs && std::ranges::all_of(*logs, [](const auto& log) {
+             return log.second && log.second->start == log.second->end;
+           });
+  };
+  std::erase_if(outputs, has_no_results);
+  if (!outputs.empty())
+    console().event(
+        fmt::format(
+            "group '{}' moves back, so '{}' would get results twice, unless restored to that point",
+            group, fmt::join(outputs, "', '")),
+        {"see \"Rerun a pipeline after a bug\" in spool-troubleshooting(7)"});
+  return {};
+}
+
+}  // namespace spool

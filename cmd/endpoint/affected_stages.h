@@ -1,0 +1,50 @@
+#pragma once
+/// Reports the groups that a reset, a deletion or a trim affects, directly or through the topics
+/// that other groups write. It only informs, so each call fails only if it is cancelled.
+
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "backend/admin.h"
+#include "backend/backend.h"
+#include "backend/commit_note.h"
+
+namespace spool {
+
+class AffectedStages {
+ public:
+  AffectedStages(Backend& backend, Admin& admin) : backend_(backend), admin_(admin) {}
+
+  /// To be called before the deletion, which removes the offsets of the topics' readers.
+  [[nodiscard]] Result<void> report_deletion(const std::vector<TopicInfo>& topics);
+  [[nodiscard]] Result<void> report_trim(const TopicInfo& topic,
+                                         const PerPartition<TrimResult>& plans);
+  /// For a group that writes to `outputs`.
+  [[nodiscard]] Result<void> report_reset(const std::string& group, std::set<std::string> outputs,
+                                          bool rewinds);
+
+ private:
+  /// A group as the reader of one topic.
+  struct Stage {
+    const GroupView* group;
+    std::string topic;
+    CommitNote note;
+  };
+  using Stages = std::vector<const Stage*>;
+
+  [[nodiscard]] Result<void> load();
+  /// The stages that `chosen` accepts, and then all that follow them.
+  [[nodiscard]] Result<Stages> starting_at(const std::function<bool(const Stage&)>& chosen);
+  static void list(std::string_view change, const Stages& stages);
+
+  Backend& backend_;
+  Admin& admin_;
+  bool loaded_ = false;
+  Admin::Groups groups_;
+  std::multimap<std::string, Stage> stages_;  ///< by input topic
+};
+
+}  // namespace spool

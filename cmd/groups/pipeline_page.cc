@@ -1,0 +1,247 @@
+#include "groups/pipeline_page.h"
+
+#include <algorithm>
+#include <deque>
+#include <unistd.h>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "backend/commit_note.h"
+#include "base/human_time.h"
+#include "base/printable.h"
+#include "base/text_file.h"
+#include "cli/context.h"
+#include "log/deletion/deletion.h"
+
+namespace spool {
+namespace {
+
+using KnownCount = std::optional<std::int64_t>;
+
+struct StageRow {
+  const GroupView* group;
+  std::string topic = {};  ///< empty if the group has none yet
+  CommitNote note = {};
+  KnownCount lag = {};
+  KnownCount dead_letters = {};
+};
+
+KnownCount count_dead_letters(Store* store, LogEnds& ends, const std::string& name) {
+  const auto topic = ends.topic(name);
+  if (!topic) return std::nullopt;
+  if (*topic == nullptr) return 0;
+  std::int64_t sum = 0;
+  for (const PartitionId p : (*topic)->partitions) {
+    const auto log = ends.of({name, p}).value_or(std::nullopt);
+    if (!log) return std::nullopt;
+    Result<RecordCount> count = RecordCount{log->end - log->start};
+    if (store != nullptr)
+      count = count_records(store->env(), store->place(**topic, p), log->start, log->end);
+    if (!count) return std::nullopt;
+    sum += count->value;
+  }
+  return sum;
+}
+
+Result<std::vector<StageRow>> stage_rows(Store* store, Admin& admin,
+                                         const std::vector<GroupView>& groups,
+                                         const std::vector<TopicChoice>& choices) {
+  std::vector<StageRow> out;
+  std::set<std::string> topics;
+  for (const GroupView& group : groups) {
+    const auto inputs = topics_of(group, {});
+    if (inputs.empty()) out.push_back({&group});
+    for (const std::string& topic : inputs) {
+      if (!choices.empty() && std::ranges::count(choices, topic, &TopicChoice::topic) == 0)
+        continue;
+      out.push_back({&group, topic, CommitNote::newest(group.record, topic)});
+      topics.insert({topic, out.back().note.dead_letter.value_or(topic)});
+    }
+  }
+  LogEnds ends(admin);
+  ends.load(topics);
+  LagProbe probe(admin);
+  std::map<std::string, KnownCount> counted;
+  std::vector<OffsetRow> partitions;
+  const GroupView* last = nullptr;
+  for (StageRow& row : out) {
+    if (std::exchange(last, row.group) != row.group) {
+      TRY_ASSIGN(partitions, offset_rows(ends, *row.group, choices));
+    }
+    if (!row.topic.empty()) row.lag = 0;
+    for (const OffsetRow& p : partitions) {
+      if (p.at.topic != row.topic) continue;
+      if (!p.lag) row.lag.reset();
+      if (row.lag && (store == nullptr || probe.exceeds(ends, {p}, 0))) *row.lag += *p.lag;
+    }
+    if (const auto& topic = row.note.dead_letter) {
+      if (!counted.contains(*topic)) counted[*topic] = count_dead_letters(store, ends, *topic);
+      row.dead_letters = counted.at(*topic);
+    }
+  }
+  return out;
+}
+
+std::string stage_table(const std::vector<StageRow>& rows, TableFormat format) {
+  Table table{.columns = {"group", "topic", "targets", "members", "lag", "last_commit",
+                          "dead_letter_topic", "dead_letters"},
+              .rows = {},
+              .json_columns = {"targets"}};
+  const Cell unknown = std::monostate();
+  const auto known = [&](const auto& value) { return value ? Cell(*value) : unknown; };
+  for (const auto& [group, topic, note, lag, dead_letters] : rows) {
+    std::string targets = fmt::to_string(fmt::join(note.targets, ","));
+    // Valid topic names need no escapes.
+    if (format == TableFormat::kJson || format == TableFormat::kJsonLines)
+      targets =
+          targets.empty() ? "[]" : fmt::format(R"(["{}"])", fmt::join(note.targets, R"(",")"));
+    table.rows.push_back({group->name, topic.empty() ? unknown : Cell(topic), targets,
+                          known(group->member_count()), known(lag),
+                          note.time ? Cell(note.time->value()) : unknown, known(note.dead_letter),
+                          known(dead_letters)});
+  }
+  return format_table(table, format);
+}
+
+/// Shows the readers of each topic once, so that cycles end.
+class StageTree {
+ public:
+  explicit StageTree(const std::vector<StageRow>& rows) {
+    std::set<std::string> written;
+    for (const StageRow& row : rows) {
+      readers_[row.topic].push_back(&row);
+      written.merge(row.note.outputs());
+    }
+    for (const auto& [topic, readers] : readers_)
+      if (!written.contains(topic)) add_root(topic);
+    // The rest begin in a cycle. The usual one puts dead letters back into their source.
+    for (const StageRow& row : rows)
+      if (row.note.dead_letter) add_root(row.topic);
+    for (const auto& [topic, readers] : readers_)
+      add_root(topic);
+  }
+
+  /// What does not fit continues on the next line. A name is never shortened.
+  [[nodiscard]] std::string text(std::size_t width) const {
+    std::size_t lag_width = 0;
+    for (const Line& line : lines_)
+      lag_width = std::max(lag_width, line.lag.size());
+    std::size_t label_width = columns(lines_.front().label);
+    for (const Line& line : lines_) {
+      const std::size_t whole = columns(line.branch + line.label);
+      const bool fits = whole + lag_width + kOtherColumns <= width;
+      label_width = std::max(label_width, fits ? whole : columns(line.indent) + 2);
+    }
+    std::string out;
+    for (const Line& line : lines_) {
+      std::string part = line.branch;
+      const auto wrap = [&] {
+        out += part.substr(0, part.find_last_not_of(' ') + 1) + '\n';
+        part = line.indent + "  ";
+      };
+      const auto add_words = [&](std::string_view rest) {
+        while (!rest.empty()) {
+          const std::string_view word = take_field(rest);
+          if (part != line.branch && columns(part) + columns(word) > width) wrap();
+          part.append(word).append(rest.empty() ? "" : " ");
+        }
+      };
+      add_words(line.label);
+      if (!line.lag.empty() && columns(part) > label_width) wrap();
+      part = fmt::format("{:{}}  {:>7}  {:>{}}  {:11}  ", part, label_width, line.members, line.lag,
+                         lag_width, line.age);
+      if (!line.dead_letters.empty() && columns(part + line.dead_letters) > width) {
+        wrap();
+        if (&line != &lines_.front()) part += "dead letters: ";
+      }
+      add_words(line.dead_letters);
+      wrap();
+    }
+    return out;
+  }
+
+ private:
+  static constexpr std::size_t kOtherColumns = 38;  ///< than the label and the lag, with the gaps
+  static constexpr std::size_t kIndentMax = 24;     ///< a longer chain continues as a new root
+
+  struct Line {
+    std::string branch;  ///< before the label
+    std::string indent;  ///< before the lines below it
+    std::string label;
+    std::string members = {};
+    std::string lag = {};
+    std::string age = {};
+    std::string dead_letters = {};
+  };
+
+  static std::size_t columns(std::string_view utf8) {
+    return static_cast<std::size_t>(std::ranges::count_if(
+        utf8, [](char c) { return (static_cast<unsigned char>(c) & 0xC0U) != 0x80U; }));
+  }
+
+  Line& add_child(const std::string& indent, bool last, std::string label) {
+    return lines_.emplace_back(Line{indent + (last ? "\u2514\u2500 " : "\u251c\u2500 "),
+                                    indent + (last ? "   " : "\u2502  "), std::move(label)});
+  }
+
+  void add_root(const std::string& first) {
+    for (roots_ = {first}; !roots_.empty(); roots_.pop_front())
+      if (const std::string& topic = roots_.front(); !shown_.contains(topic))
+        add_readers(
+            lines_.emplace_back(Line{"", "", topic.empty() ? "(no topic)" : printable(topic)}),
+            topic);
+  }
+
+  void add_readers(Line& parent, const std::string& topic) {
+    if (shown_.contains(topic)) {
+      parent.label += " (above)";
+    } else if (columns(parent.indent) >= kIndentMax) {
+      parent.label += " (below)";
+      roots_.push_back(topic);
+    } else {
+      shown_.insert(topic);
+      for (const StageRow* row : readers_.at(topic))
+        add_stage(
+            add_child(parent.indent, row == readers_.at(topic).back(), printable(row->group->name)),
+            *row);
+    }
+  }
+
+  void add_stage(Line& line, const StageRow& row) {
+    const auto count = [](KnownCount n) { return n ? std::to_string(*n) : "-"; };
+    const CommitNote& note = row.note;
+    if (!note.targets.empty()) line.label += fmt::format(" -> {}", fmt::join(note.targets, ", "));
+    line.members = count(row.group->member_count());
+    line.lag = count(row.lag);
+    line.age = note.time
+                   ? human_seconds(std::max<std::int64_t>(now_ - *note.time, 0) / 1000) + " ago"
+                   : "unknown";
+    if (note.dead_letter) line.dead_letters = count(row.dead_letters) + " in " + *note.dead_letter;
+    auto read = note.outputs();
+    std::erase_if(read, [this](const std::string& topic) { return !readers_.contains(topic); });
+    const bool only_target = read.size() == 1 && read == note.targets;
+    for (const std::string& topic : read)
+      add_readers(only_target ? line : add_child(line.indent, topic == *read.rbegin(), topic),
+                  topic);
+  }
+
+  const TimestampMs now_ = SystemClock().now();
+  std::map<std::string, std::vector<const StageRow*>> readers_;
+  std::set<std::string> shown_;
+  std::deque<std::string> roots_;
+  std::deque<Line> lines_{
+      Line{"", "", "TOPIC / GROUP", "MEMBERS", "LAG", "LAST-COMMIT", "DEAD-LETTERS"}};
+};
+
+}  // namespace
+
+Result<std::string> pipeline_page(Backend& backend, Admin& admin,
+                                  const std::vector<GroupView>& groups,
+                                  const std::vector<TopicChoice>& choices, TableFormat format) {
+  TRY_ASSIGN(const auto rows, stage_rows(backend.store(), admin, groups, choices));
+  if (format != TableFormat::kText) return stage_table(rows, format);
+  return StageTree(rows).text(terminal_columns(STDOUT_FILENO).value_or(SIZE_MAX));
+}
+
+}  // namespace spool

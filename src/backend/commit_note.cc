@@ -1,0 +1,77 @@
+#include "backend/commit_note.h"
+
+#include <vector>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "base/text_file.h"
+
+namespace spool {
+namespace {
+
+constexpr std::string_view kStateWord = "spool.state=";
+constexpr std::string_view kTargetsWord = "spool.to=";
+constexpr std::string_view kDeadLetterWord = "spool.dlq=";
+constexpr std::string_view kTimeWord = "spool.at=";
+/// Metadata is stored with a 16-bit length, whatever a broker's limit is.
+constexpr std::size_t kNoteBytesMax = 32'000;
+
+std::optional<std::string> noted_topic(std::string_view name) {
+  return !name.empty() && check_topic_name(name) ? std::optional<std::string>(name) : std::nullopt;
+}
+
+}  // namespace
+
+std::string_view metadata_value(std::string_view metadata, std::string_view prefix) {
+  while (!metadata.empty())
+    if (const std::string_view word = take_field(metadata); word.starts_with(prefix))
+      return word.substr(prefix.size());
+  return {};
+}
+
+CommitNote CommitNote::parse(std::string_view metadata) {
+  CommitNote out{.dead_letter = noted_topic(metadata_value(metadata, kDeadLetterWord)),
+                 .state = noted_topic(metadata_value(metadata, kStateWord))};
+  for (std::string_view rest = metadata_value(metadata, kTargetsWord); !rest.empty();)
+    if (const auto topic = noted_topic(take_field(rest, ','))) out.targets.insert(*topic);
+  if (std::int64_t ms = 0; number(metadata_value(metadata, kTimeWord), ms) && ms >= 0)
+    out.time = TimestampMs(ms);
+  return out;
+}
+
+CommitNote CommitNote::newest(const GroupRecord& group, const std::string& topic) {
+  CommitNote out;
+  for (auto at = group.offsets.lower_bound({topic, PartitionId(0)});
+       at != group.offsets.end() && at->first.topic == topic; ++at)
+    if (CommitNote note = parse(at->second.metadata); note.time >= out.time) out = std::move(note);
+  return out;
+}
+
+std::string CommitNote::text(std::string_view mark) const {
+  std::vector<std::string> words;
+  // Older releases look for the state topic only at the start.
+  if (state) words.push_back(fmt::format("{}{}", kStateWord, *state));
+  if (!mark.empty()) words.emplace_back(mark);
+  if (!targets.empty()) words.push_back(fmt::format("{}{}", kTargetsWord, fmt::join(targets, ",")));
+  if (dead_letter) words.push_back(fmt::format("{}{}", kDeadLetterWord, *dead_letter));
+  if (time) words.push_back(fmt::format("{}{}", kTimeWord, time->value()));
+  const std::string out = fmt::to_string(fmt::join(words, " "));
+  return out.size() > kNoteBytesMax ? essential_metadata(out) : out;
+}
+
+std::set<std::string> CommitNote::outputs() const {
+  std::set<std::string> out = targets;
+  if (dead_letter) out.insert(*dead_letter);
+  return out;
+}
+
+std::string essential_metadata(const std::string& metadata) {
+  const CommitNote note = CommitNote::parse(metadata);
+  if (!note.time) return metadata;
+  const std::string_view crashes = metadata_value(metadata, kCrashesWord);
+  return CommitNote{.state = note.state}.text(
+      crashes.empty() ? "" : fmt::format("{}{}", kCrashesWord, crashes));
+}
+
+}  // namespace spool
