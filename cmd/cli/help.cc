@@ -414,7 +414,7 @@ constexpr auto kBriefTexts = std::to_array<BriefText>({
     {"", "from", "start at an offset or a time, such as 1h"},
     {"", "until", "stop before an offset or a time"},
     {"", "dir", "log directory (default ~/.local/state/spool)"},
-    {"", "bootstrap-server", "Kafka at HOST:PORT; log in with --command-config"},
+    {"", "bootstrap-server", "Kafka HOST:PORT; SASL, TLS: --command-config"},
 });
 
 std::string_view summary_of(std::string_view command, std::string_view action) {
