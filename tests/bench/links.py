@@ -323,10 +323,40 @@ class Links(run.Bench):
                                           "--to", target), target)
 
     @on_cluster
+    def stage(self, name):
+        """--stream --to with cat against kcat | cat | kcat, on JSON lines in one partition."""
+        source = self.topic(1)
+        file = self.json_lines(self.bulk_records)
+        self.seconds(self.ours("produce", source, file))
+
+        def ours(codec, target):
+            how = [] if codec == DEFAULT_CODEC else [f"-Xcompression.type={codec}"]
+            return self.ours("consume", source, "-g", self.new_name(), "--stream", "--exec", "cat", "--to", target,
+                             *how)
+
+        def pipe(codec, target):
+            commands = self.kcat(*KCAT_CONSUME, "-t", source), self.kcat(*KCAT_PRODUCE, "-z", codec, "-t", target)
+            return ["sh", "-c", " | cat | ".join(map(shlex.join, commands))]
+
+        def checked(measure, command, codec):
+            target = self.topic(1)
+            result = measure(command(codec, target))
+            self.seconds(self.ours("consume", target), stdout=self.path("out"))
+            self.same(self.path("out"), file)
+            return result
+
+        for codec in DEFAULT_CODEC, "zstd":
+            sides = (functools.partial(checked, self.seconds, command, codec) for command in (ours, pipe))
+            yield self.ratio(f"{name}-{codec}-time", self.runs, *sides, 1)
+            used = checked(self.peak, ours, codec)
+            yield self.row(f"{name}-{codec}-memory", "MB", used / run.MB, 0, "most", MEMORY_MB_MAX)
+
+    @on_cluster
     def one_line(self, name):
         topic, line = self.topic(), self.keyed(1)
+        theirs = self.kcat("-P", "-z", DEFAULT_CODEC, "-Xcompression.level=1", "-t", topic)
         yield self.ratio(name, self.pairs, lambda: self.seconds(self.ours("produce", topic), stdin=line),
-                         lambda: self.seconds(self.kcat("-P", "-t", topic), stdin=line), 1)
+                         lambda: self.seconds(theirs, stdin=line), 1)
 
     def pipeline_delay(self, stages, gap):
         """Appends a line to a file every `gap` seconds. Returns the median milliseconds until a consumer of the
@@ -410,7 +440,7 @@ class Links(run.Bench):
              ("distant-reset", distant_reset), ("keyed-zstd", keyed_zstd), ("follow-cpu", follow_cpu),
              ("default-codec", default_codec), ("everyday-cpu", everyday_cpu),
              ("topics-groups", topics_groups), ("topics-json", topics_json), ("memory-replay", memory_replay),
-             ("memory-stream", memory_stream), ("one-line", one_line), ("worker-delay", worker_delay),
+             ("memory-stream", memory_stream), ("stage", stage), ("one-line", one_line), ("worker-delay", worker_delay),
              ("flow-stages", flow_stages), ("flow-linger", flow_linger), ("resume-syncs", resume_syncs))
 
 

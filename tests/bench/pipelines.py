@@ -222,6 +222,7 @@ class Pipelines(run.Bench):
     def ship(self, name):
         """From a file through jq to the cluster at $BENCH_BROKERS, or else to spool serve."""
         jq = "jq -c '.amount *= 2'"
+        pipe = f'{jq} "$IN" | kcat -P -b $B -t $T -z gzip -Xcompression.level=1'  # spool's default codec
         self.shell_seconds(f'{jq} "$IN" >"$OUT" && sync "$OUT"', IN=self.lines(), OUT=self.expected)
         with subprocess.Popen([self.spool, "serve", "-d", self.fresh("served"), "--listen", "127.0.0.1:0",
                                "--print-address"], stdout=subprocess.PIPE, text=True) as server:
@@ -237,7 +238,7 @@ class Pipelines(run.Bench):
             try:
                 for case, more, limits in ((name, "", (1.15, 1)), (name + "-jobs", "--batch 30000 -j 2", (0.85,))):
                     ours = f'spool produce $T "$IN" --resume "$STATE" -b $B -q {more} --pipe "{jq}"'
-                    yield from self.against_pipe(case, ours, f'{jq} "$IN" | kcat -P -b $B -t $T', limits, prepare)
+                    yield from self.against_pipe(case, ours, pipe, limits, prepare)
                     self.seconds([self.spool, "consume", names["T"], "-b", names["B"]], stdout=self.out)
                     self.same(self.out, self.expected)
                     prepare()

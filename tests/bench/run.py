@@ -560,9 +560,9 @@ class Bench:
         topic = f"spool-bench-{os.getpid()}"
         sent = []
 
-        def send():
+        def send(codec=""):
             sent.append(f"{topic}-{len(sent)}")
-            return self.shell_seconds('"$K" -q -b "$B" -P -t "$N" <"$I"', K=kcat, B=bootstrap,
+            return self.shell_seconds('"$K" -q -b "$B" -P -t "$N" $Z <"$I"', K=kcat, B=bootstrap, Z=codec,
                                       N=sent[-1], I=self.lines())
 
         def receive():
@@ -582,7 +582,7 @@ class Bench:
         ours, other = self.turns(runs, self.consume_once, receive)
         yield self.row(name + "consume", "ms", ours * 1e3, other * 1e3, "faster", 4.0)
 
-        # The same cluster for both.
+        # The same cluster for both, and spool's default codec for producing.
         there = []
 
         def send_there():
@@ -602,7 +602,7 @@ class Bench:
             return lambda: self.shell_seconds(program + " >/dev/null", K=kcat, S=self.spool,
                                               B=bootstrap, N=sent[0])
 
-        ours, other = self.turns(runs, send_there, send)
+        ours, other = self.turns(runs, send_there, lambda: send("-z gzip -Xcompression.level=1"))
         yield self.row(name + "cluster-produce", "ms", ours * 1e3, other * 1e3, "faster", 1.2)
         ours, other = self.turns(runs, receive_there, receive)
         yield self.row(name + "cluster-consume", "ms", ours * 1e3, other * 1e3, "faster", 1.2)
