@@ -130,10 +130,30 @@ Result<std::map<std::string, GroupAdvisor::Reader>> GroupAdvisor::readers_of(con
 
 void GroupAdvisor::advise_reader(const TopicInfo& topic, const std::string& group,
                                  const Reader& reader) {
-  const bool restores_its_results = restore_.staying.empty() && restore_.topics.size() > 1 &&
-                                    uses_transactions(saved_past_, group);
+  const CommitNote note = restore_.wanted.contains(group)
+                              ? CommitNote::newest(restore_.wanted.at(group), topic.name)
+                              : CommitNote();
+  const auto goes_back = [&](const std::string& name) {
+    const Manifest& manifest = restore_.backup.manifest;
+    return std::ranges::count(restore_.topics, name, &TopicInfo::name) > 0 &&
+           manifest.moment_of(name) == manifest.moment_of(topic.name);
+  };
+  const bool targets_go_back = goes_back(topic.name) && !note.targets.empty() &&
+                               std::ranges::all_of(note.targets, goes_back);
+  const bool restores_its_results =
+      targets_go_back || (restore_.staying.empty() && restore_.topics.size() > 1 &&
+                          uses_transactions(saved_past_, group));
+  const auto ahead = std::ranges::find_if(
+      restore_.staying, [&](const TopicInfo& other) { return note.writes(other.name); });
   if (reader.known && reader.reached.empty()) {
     outcomes_[{group, Outcome::kUnmoved}].push_back(topic.name);
+  } else if (targets_go_back && ahead != restore_.staying.end()) {
+    out_.push_back(
+        {Level::kWarning,
+         fmt::format("group '{}' returns to the backup, but its topic '{}' does not, so records "
+                     "may count twice there",
+                     group, ahead->name),
+         {"before the group starts, also delete and restore its state and dead-letter topics"}});
   } else if (restores_its_results) {
     outcomes_[{group, Outcome::kRecomputes}].push_back(topic.name);
   } else if (reader.skips.empty()) {

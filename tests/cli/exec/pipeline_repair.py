@@ -13,7 +13,7 @@ import sys
 from pathlib import Path
 
 import search_path  # noqa: F401
-from harness import PATIENCE, SPOOL, Server, equal, main
+from harness import PATIENCE, SPOOL, Server, equal, eventually, main
 
 MANUAL = Path(__file__).resolve().parents[3] / "man"
 FROM_START, FROM_BACKUP = re.findall(r"```sh\n(set -e\n.*?)```", (MANUAL / "spool-troubleshooting.7.md").read_text(),
@@ -44,7 +44,7 @@ class Shop:
             "PATH": f"{Path(SPOOL).parent}:{os.environ['PATH']}", "PYTHON": sys.executable, "XDG_STATE_HOME": root}
         (self.root / "total.py").write_text(TOTAL)
         (self.root / "load.py").write_text(re.sub(r"(?m)^> ", "", LOAD))
-        self.sh("spool topics create raw orders priced totals --partitions 2")
+        self.sh("spool topics create raw orders priced totals --partitions 2 -c retention.ms=30d")
 
     def sh(self, script, stdin="", fails=False):
         done = subprocess.run(["sh", "-c", script], input=stdin, text=True, capture_output=True, cwd=self.root,
@@ -60,8 +60,14 @@ class Shop:
 
     def repair(self, recipe):
         wrong = self.sh("spool consume priced totals totals.state | sort")
+        shape = "spool topics describe priced totals totals.state -J | jq 'map([.partition, .configs])'"
+        before = self.sh(shape)
         self.sh(recipe)
+        equal(self.sh(shape), before)
         equal(self.sh("spool consume priced totals totals.state -d before-repair/log | sort"), wrong)
+        self.rerun()
+
+    def rerun(self):
         self.day()
         sums, rows = collections.Counter(), []
         for user, eur in self.orders:
@@ -70,10 +76,10 @@ class Shop:
         with contextlib.closing(sqlite3.connect(self.root / "shop.db")) as db:
             equal(sorted(db.execute("select line from records")), sorted(rows))
 
-    def refuses(self, recipe):
+    def refuses(self, recipe, why="lost records"):
         look = "spool consume priced totals totals.state; spool groups export price; ls"
         before = self.sh(look)
-        assert "lost records" in self.sh(recipe, fails=True)
+        assert why in self.sh(recipe, fails=True)
         equal(self.sh(look), before)
 
 
@@ -104,6 +110,27 @@ def test_the_source_has_lost_records_since_the_backup(root):
     shop.day(bug=True)
     shop.sh("spool topics trim orders -o -1 -y")
     shop.refuses(FROM_BACKUP)
+
+
+def test_a_stage_still_runs(root):
+    shop = Shop(root)
+    shop.day()
+    shop.sh("spool topics backup nightly")
+    Server.running.append(subprocess.Popen([SPOOL, "consume", "orders", "-g", "price", "-f"], env=shop.env))
+    eventually("a member", lambda: '"members":1' in shop.sh("spool groups list -l -J"))
+    for recipe in FROM_START, FROM_BACKUP:
+        shop.refuses(recipe, "is running")
+
+
+def test_the_state_topic_is_forgotten(root):
+    shop = Shop(root)
+    shop.day()
+    shop.sh("spool topics backup nightly")
+    shop.day(bug=True)
+    said = shop.sh("exec 2>&1\n" + FROM_BACKUP.replace(" totals.state", ""))
+    assert "warning: group 'total' returns to the backup, but its topic 'totals.state'" in said, said
+    shop.sh("spool topics delete totals.state -y && spool topics restore nightly totals.state")
+    shop.rerun()
 
 
 if __name__ == "__main__":
