@@ -142,7 +142,9 @@ Result<void> RunnerSink::noting_failure(Result<void> done) {
 /// A group without offsets has no lag, so no check would notice that its program fails. The
 /// Committer ignores the start of a partition that has got further.
 void RunnerSink::commit_first_starts() {
-  if (!rules_.options.name || !rules_.options.exec) return;
+  const GroupOptions& o = rules_.options;
+  // Only for a stage. Scripts rely on a plain program's failure leaving no group behind.
+  if (!o.name || !o.exec || !(o.to || o.dead_letter || o.offsets_from)) return;
   // After a transaction in doubt, this commit could rewind the group.
   if (output_.state() != ProgramOutput::State::kReady) return;
   for (const ConsumedPartition& p : context_.subscription.partitions())

@@ -59,7 +59,7 @@ run timeout 60 spool consume two -f -g two --batch 10 --to beside \
 expect_status 1
 sed -i '/^hint: /d' err
 expect_err 'spool: --exec: the command exited with status 1; two-0 is not committed from offset 0\n'
-expect_eq two,1,2 "$(spool groups export two)" committed
+expect_eq 'two,0,0 two,1,2' "$(spool groups export two | paste -s -d ' ')" committed
 run spool consume beside
 expect_out 'c\nd\n'
 

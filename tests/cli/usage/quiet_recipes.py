@@ -52,9 +52,10 @@ NOT_REPEATABLE = {
 ONLY_ONCE = {
     "spool produce days day ": "its file is then compressed",
 }
-# Commands with a bad record, and the lines that they may print.
+# Commands with a bad record or a rewind, and the lines that they may print.
 MAY_PRINT = {
     "test $n -ne 4": r"jobs-0|jobs\.dlq",
+    "-g totals --undo": "would get results twice",  # every second run undoes the undo
 }
 
 unused = {*OTHER_INPUT, *NOT_REPEATABLE, *ONLY_ONCE, *MAY_PRINT}
