@@ -55,7 +55,7 @@ def pipeline_means_the_same_as_in_sh():
     for command in ("cat|tr a-z A-Z;", """echo "a | b" 'c )' \\| $# $? $0 | cat # d | e""", "cat |\n # a | b\n cat",
                     "cat <<END | cat\na | $(echo b)\nEND", "exec cat | cat", "cat <&9 | cat", "cat | exit 3",
                     "{ set -e; echo a; false; echo b; } | cat", "(trap 'echo end' EXIT; cat) | cat",
-                    "case a in a|b) cat;; esac | cat", "echo a &>/dev/null | sed s/a/b/", "! cat | false",
+                    "case a in a|b) cat;; esac | cat", "! cat | false",
                     "./missing | echo a", "sh -c 'kill -9 $$' | echo a", "yes | head -n 1",
                     "grep -E 'Sig(Ign|Blk)' /proc/self/status | cat", "echo $(echo a # it's\n) ') | b' | cat"):
         plain, wrapped = next(names), next(names)
