@@ -466,7 +466,10 @@ void Client::note_failed_connect(int tolerated) {
   const std::lock_guard guard(mutex_);
   const std::int64_t failures = watchdog_.count_failure();
   if (failures == 1) outage_ = {};
-  if (failures <= tolerated || !was_down_ || !login_) return;
+  // It does not always say so when the last broker stops. Enough failures in a row show it too.
+  constexpr std::int64_t kConclusiveFailures = 8;
+  const bool down = was_down_ || (reached_ && failures >= kConclusiveFailures);
+  if (failures <= tolerated || !down || !login_) return;
   const std::string& why = problem_.context;
   outage_.note_failure(options_, fmt::format("all brokers are unreachable, retrying{}{}",
                                              why.empty() ? "" : ": ", why));
