@@ -27,7 +27,7 @@ Literals required_by(const Literals& patterns) {
 }
 
 TEST(LiteralSet, HasALiteralOfEachAlternative) {
-  if (!can_shuffle()) GTEST_SKIP();
+  if (!can_shuffle()) GTEST_SKIP() << "the CPU has no byte shuffle instruction";
   EXPECT_EQ(required_by({"a|b"}), (Literals{"a", "b"}));
   EXPECT_EQ(required_by({"(a|b)", "c", "a"}), (Literals{"a", "b", "c"}));
   EXPECT_EQ(required_by({R"(x(a\||\/|)y)"}), (Literals{"x/y", "xa|y", "xy"}));
@@ -38,7 +38,7 @@ TEST(LiteralSet, HasALiteralOfEachAlternative) {
 }
 
 TEST(LiteralSet, FindPassesNoOccurrence) {
-  if (!can_shuffle()) GTEST_SKIP();
+  if (!can_shuffle()) GTEST_SKIP() << "the CPU has no byte shuffle instruction";
   std::mt19937 rng(1);
   const Literals pieces{"a", "b", "A", "qr", "\"", ":", "\xff", {'\0'}};
   for (int i = 0; i < 5000; ++i) {
@@ -95,7 +95,7 @@ TEST(LiteralSet, FindPassesNoOccurrence) {
 }
 
 TEST(LiteralSet, AgreesWithTheRegexEngine) {
-  if (!can_shuffle()) GTEST_SKIP();
+  if (!can_shuffle()) GTEST_SKIP() << "the CPU has no byte shuffle instruction";
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   EXPECT_EXIT(compare_with_regex_engine("C", 2000), testing::ExitedWithCode(0), "");
   EXPECT_EXIT(compare_with_regex_engine("C.UTF-8", 600), testing::ExitedWithCode(0), "");
