@@ -15,6 +15,7 @@
 #include "log/deletion/retention.h"
 #include "store/catalogue_watch.h"
 #include "store/gaps.h"
+#include "store/internal_topics.h"
 #include "store/log_dir.h"
 #include "store/staged_update.h"
 #include "store/upkeep.h"
@@ -292,6 +293,18 @@ std::optional<std::vector<std::string>> Store::recent_foreign_names() {
 
 namespace {
 
+// Among this many topics, a listing of the foreign ones is used again for a moment.
+constexpr std::size_t kManyTopics = 64;
+constexpr std::int64_t kListingLastsMs = 100;
+
+std::vector<std::string> topic_names(const std::vector<TopicInfo>& topics) {
+  std::vector<std::string> names;
+  names.reserve(topics.size());
+  for (const TopicInfo& t : topics)
+    names.push_back(t.name);
+  return names;
+}
+
 std::string missing_topic(const std::string& name, const std::string& root) {
   return fmt::format("topic '{}' does not exist in the directory '{}'", name, root);
 }
@@ -323,6 +336,32 @@ Error no_topic(const LogEnv& env, const std::string& name, const Catalogue& cata
 
 }  // namespace
 
+Result<void> Store::check_new_name(const std::string& name, const Catalogue& catalogue) {
+  TRY(check_creatable(name));
+  auto foreign = recent_foreign_names();
+  if (!foreign) {
+    TRY_ASSIGN(const auto topics, foreign_topics(nullptr, catalogue));
+    foreign = topic_names(topics);
+    const std::lock_guard guard(metadata_mutex_);
+    foreign_names_ = *foreign;
+    if (catalogue.topics.size() >= kManyTopics)
+      foreign_names_until_ms_ = steady_ms() + kListingLastsMs;
+  }
+  const auto check = [&](const std::string& other) -> Result<void> {
+    const auto blurred = [](char c) { return c == '.' ? '_' : c; };
+    if (!std::ranges::equal(name, other, {}, blurred, blurred)) return {};
+    if (other == name) return fail(Errc::kExists, fmt::format("topic '{}' already exists", name));
+    return fail(Errc::kExists, fmt::format("topic '{}' collides with '{}': Kafka does not allow "
+                                           "names that differ only in '.' and '_'",
+                                           name, other));
+  };
+  for (const CatalogueEntry& e : catalogue.topics)
+    TRY(check(e.name));
+  for (const std::string& other : *foreign)
+    TRY(check(other));
+  return {};
+}
+
 Result<TopicInfo> Store::find_topic(const std::string& name) {
   TRY(check_topic_name(name));
   if (const auto recent = recent_foreign_names();
@@ -336,6 +375,13 @@ Result<TopicInfo> Store::find_topic(const std::string& name) {
   if (const auto place = find_entry(catalogue, name); place.found)
     return topic_info(catalogue.topics[place.at]);
   auto& foreign = seen.foreign;
+  // Until the first commit, a group looks for the offsets' topic at each topic that it joins.
+  if (foreign.empty() && is_internal_topic(name) && catalogue.topics.size() >= kManyTopics) {
+    TRY_ASSIGN(const Seen all, look(nullptr));
+    const std::lock_guard guard(metadata_mutex_);
+    foreign_names_ = topic_names(all.foreign);
+    foreign_names_until_ms_ = steady_ms() + kListingLastsMs;
+  }
   if (foreign.empty()) return fail(no_topic(env_, name, catalogue));
   TopicInfo topic = std::move(foreign.front());
   const auto first = place(topic, topic.partitions.front());

@@ -28,8 +28,6 @@ namespace {
 
 constexpr std::size_t kFolderNameMax = 255;
 constexpr std::string_view kDeleteSuffix = "-delete";
-constexpr std::size_t kManyTopics = 64;
-constexpr std::int64_t kListingLastsMs = 100;
 
 std::string hex(const Uuid& id) {
   std::string out;
@@ -254,34 +252,6 @@ std::optional<Error> Store::finish_leaving(Catalogue& catalogue, const std::stri
   catalogue.leaving.erase(std::remove_if(catalogue.leaving.begin(), catalogue.leaving.end(), done),
                           catalogue.leaving.end());
   return problem;
-}
-
-Result<void> Store::check_new_name(const std::string& name, const Catalogue& catalogue) {
-  TRY(check_creatable(name));
-  auto foreign = recent_foreign_names();
-  if (!foreign) {
-    TRY_ASSIGN(const auto topics, foreign_topics(nullptr, catalogue));
-    foreign.emplace();
-    for (const TopicInfo& t : topics)
-      foreign->push_back(t.name);
-    const std::lock_guard guard(metadata_mutex_);
-    foreign_names_ = *foreign;
-    if (catalogue.topics.size() >= kManyTopics)
-      foreign_names_until_ms_ = steady_ms() + kListingLastsMs;
-  }
-  const auto check = [&](const std::string& other) -> Result<void> {
-    const auto blurred = [](char c) { return c == '.' ? '_' : c; };
-    if (!std::ranges::equal(name, other, {}, blurred, blurred)) return {};
-    if (other == name) return fail(Errc::kExists, fmt::format("topic '{}' already exists", name));
-    return fail(Errc::kExists, fmt::format("topic '{}' collides with '{}': Kafka does not allow "
-                                           "names that differ only in '.' and '_'",
-                                           name, other));
-  };
-  for (const CatalogueEntry& e : catalogue.topics)
-    TRY(check(e.name));
-  for (const std::string& other : *foreign)
-    TRY(check(other));
-  return {};
 }
 
 Result<void> Store::may_create(const std::string& name) {

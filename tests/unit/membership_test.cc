@@ -112,6 +112,31 @@ TEST_F(MembershipTest, AServerThatBeginsWakesMembersAndIsCounted) {
   EXPECT_EQ(must(file.read_all()).size(), 1U);
 }
 
+TEST_F(MembershipTest, JoiningManyTopicsDoesNotListTheDirectoryForEach) {
+  struct CountsListings final : PassFs {
+    using PassFs::PassFs;
+    Result<std::vector<DirEntry>> list(const std::string& path) override {
+      ++listings;
+      return inner_.list(path);
+    }
+    int listings = 0;
+  };
+  constexpr int kTopics = 200;
+  CountsListings counting(fast_fs());
+  const auto maker = new_process(counting);
+  for (int i = 0; i < kTopics; ++i)
+    must(maker->store->create_topic(fmt::format("t{}", i), 1, {}));
+  Member joining(new_process(counting));
+  counting.listings = 0;
+  for (int i = 0; i < kTopics; ++i)
+    must(joining.membership->join(fmt::format("t{}", i), numbers(1)));
+  EXPECT_LT(counting.listings, kTopics);
+
+  // The offsets' topic is seen as soon as another process has made it.
+  must(maker->store->create_topic(std::string(kOffsetsTopic), 1, {}));
+  EXPECT_TRUE(joining.process->store->find_topic(std::string(kOffsetsTopic)));
+}
+
 TEST_F(MembershipTest, SharesAreAsEvenAsTheyCanBe) {
   for (int partitions = 0; partitions < 20; ++partitions)
     for (int members = 1; members < 10; ++members) {
