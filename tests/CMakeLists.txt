@@ -24,6 +24,10 @@ endif()
 # Status 77 skips a test.
 function(spool_test name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "COST;TIMEOUT" "COMMAND;LABELS;ENVIRONMENT")
+  # A limit only ends a test that hangs. Instrumented code runs several times as long.
+  if(SPOOL_SANITIZE)
+    math(EXPR arg_TIMEOUT "${arg_TIMEOUT} * 3")
+  endif()
   # timeout sends SIGTERM, so that the test cleans up; ctest would only kill it.
   add_test(NAME ${name} COMMAND ${runner} timeout --verbose --kill-after=5 ${arg_TIMEOUT} ${arg_COMMAND})
   # XDG_STATE_HOME keeps the undo points of commands with -b out of the user's home.
