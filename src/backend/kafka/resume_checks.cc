@@ -1,6 +1,7 @@
 #include "backend/kafka/resume_checks.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include <fmt/format.h>
 
@@ -166,7 +167,13 @@ Result<void> ResumeChecks::check_after_outage() {
     if (!UnseenRestores(file_, std::move(restores)).empty())
       return fail(Errc::kProducerLost, fmt::format("topic '{}' was restored", at.topic));
   }
-  TRY_ASSIGN(auto stable, expect_witnesses(partitions()));
+  return check_witnesses(ends);
+}
+
+/// Errc::kProducerLost if one of the partitions, which have these log ends, has lost its witness.
+Result<void> ResumeChecks::check_witnesses(const std::map<TopicPartition, Offset>& ends) {
+  const auto keys = std::views::keys(ends);
+  TRY_ASSIGN(auto stable, expect_witnesses({keys.begin(), keys.end()}));
   const auto check = [&]() -> Result<void> {
     for (const auto& [at, end] : file_.state().done.target.ends) {
       if (!end.last || !ends.contains(at)) continue;
@@ -206,6 +213,7 @@ Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
     TRY_ASSIGN(const std::string how, loss_in(at, end, starts_.at(at), now, stable[at], unseen));
     if (how.empty()) {
       now.last = end.last;
+      if (end.last && end.last->offset >= stable[at]) unstable_[at] = offset;
       continue;
     }
     TRY_ASSIGN(const ResumeFile::Answer answer,
@@ -342,6 +350,8 @@ Result<void> ResumeChecks::check_overtaken(const kafka::TxnProducer& taken) {
     TRY(search_later_commits(taken.id == latest_->producer.id &&
                              taken.epoch > latest_->producer.epoch + steps));
   }
+  // If a partition lacks the marker of the last commit, the new epoch may have aborted its records.
+  TRY(check_witnesses(unstable_));
   (void)log_.take_reconnected();
   for (const auto& [at, now] : ends_)
     file_.target().ends[at] = now;

@@ -36,7 +36,8 @@ class ResumeChecks {
   /// that the file lacks.
   [[nodiscard]] Result<void> check_newest();
   /// After that epoch is taken: the same for a commit in between, whose count the epoch has
-  /// replaced. Moves the file's ends to those of the logs.
+  /// replaced. Errc::kProducerLost if committed records are aborted by now. Moves the file's ends
+  /// to those of the logs.
   [[nodiscard]] Result<void> check_overtaken(const kafka::TxnProducer& taken);
   /// Whether a partition has kept what was committed and what was sent since, although its leader
   /// epoch has changed. `sent_under` is the oldest epoch that may have taken the latter.
@@ -62,6 +63,7 @@ class ResumeChecks {
                                             const UnseenRestores& unseen = {});
   [[nodiscard]] Result<std::map<TopicPartition, Offset>> expect_witnesses(
       const std::vector<TopicPartition>& partitions);
+  [[nodiscard]] Result<void> check_witnesses(const std::map<TopicPartition, Offset>& ends);
   [[nodiscard]] std::vector<TopicPartition> partitions() const;
   [[nodiscard]] Result<void> search_later_commits(bool thorough);
   [[nodiscard]] Result<void> search_directory_run(const std::map<TopicPartition, Offset>& stable);
@@ -70,6 +72,8 @@ class ResumeChecks {
   TargetLog& log_;
   remote::NativeTransactions* const coordinator_;
   std::map<TopicPartition, TargetProgress::End> ends_;  ///< as check_topic() found them
+  /// The ends of the partitions where an open transaction hid the outcome of the witness.
+  std::map<TopicPartition, Offset> unstable_;
   std::map<TopicPartition, Offset> starts_;
   std::map<TopicPartition, Offset> checked_;  ///< no commit below these is unknown
   std::optional<Latest> latest_;              ///< as check_newest() found it
