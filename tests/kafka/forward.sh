@@ -38,4 +38,5 @@ unread_records >got
 cmp want got || fail "the group reads $(wc -l <got) records instead of $(wc -l <want)"
 kafka_stop
 
-HOME=$kafka_home SPOOL_KAFKA_TOOLS=$tools python3 "${script%/*}/../cli/replay/replay_outages.py"
+# The newer broker loses committed records in such restarts; see launcher/common.sh.
+KAFKA_OLDER=1 HOME=$kafka_home SPOOL_KAFKA_TOOLS=$tools python3 "${script%/*}/../cli/replay/replay_outages.py"

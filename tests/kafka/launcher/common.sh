@@ -7,10 +7,15 @@ die() {
 	exit 1
 }
 
+# With $KAFKA_OLDER set, this release replaces that of pom.xml. From 4.3.0, a broker that restarts
+# during a commit can drop the transaction's markers, and so lose its records (KAFKA-20734).
+older=${KAFKA_OLDER:+4.2.2}
+
 # find_cache: sets $cache, which differs for each version of pom.xml, and $jars in it.
 find_cache() {
 	command -v java >/dev/null || die 'java is not installed; Apache Kafka needs Java 17 or later'
 	cache=${XDG_CACHE_HOME:-$HOME/.cache}/spool/kafka-$(sha256sum <"${here:?}/pom.xml" | cut -c 1-16)
+	cache=$cache${older:+-$older}
 	# shellcheck disable=SC2034  # for the scripts
 	jars=$cache/jars
 }
