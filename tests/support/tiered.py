@@ -81,7 +81,9 @@ class Directory:
 
 
 def files_in(store):
-    return {str(path.relative_to(store)): path.read_bytes() for path in Path(store).rglob("*") if path.is_file()}
+    """A server may be removing empty folders meanwhile, which os.walk tolerates and rglob does not."""
+    paths = (Path(folder, name) for folder, _, names in os.walk(store) for name in names)
+    return {str(path.relative_to(store)): path.read_bytes() for path in paths if path.is_file()}
 
 
 def run_tests(namespace, *arguments):

@@ -2,6 +2,7 @@
 # ctest: long
 """No side file overrules the log, nothing is deleted without agreement, and a stalled disk is a failure."""
 
+import os
 import shutil
 from pathlib import Path
 
@@ -159,7 +160,8 @@ def test_only_a_deleted_topic_is_erased():
         for topic in "new", "moved":
             kept, = cluster.root.glob(f"node?/spool.orphans/*/{topic}-0")
             equal(cluster.run("-d", kept.parent, "consume", topic).stdout, ALL)
-        equal(list(cluster.root.glob("**/deleted-0*")), [])
+        names = [name for _, folders, files in os.walk(cluster.root) for name in folders + files]
+        equal([name for name in names if name.startswith("deleted-0")], [])
         cluster.spool(1, "topics", "verify")
 
 
