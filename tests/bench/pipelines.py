@@ -278,7 +278,9 @@ class Pipelines(run.Bench):
                                    SPOOL_STATE=os.devnull)
         mine = self.seconds([*spool, "consume", "t", "-g", "g", "-J", "--stream", "--to", "counts",
                              "--state", "counts.state", "--run", sys.executable, count])
-        yield self.row(name, "ms", mine * 1e3, other * 1e3, "ratio", 1.3)
+        # The floor is 1.05 to 1.65: the script flushes each answer, which wakes spool. That takes nearly half of
+        # the CPU time, so the result depends on the cost of system calls and on a free second core.
+        yield self.row(name, "ms", mine * 1e3, other * 1e3, "ratio", 1.8)
         self.seconds([*spool, "consume", "counts", "--last-per-key"], stdout=self.out)
         with open(self.out, encoding="ascii") as f:
             if sum(map(int, f)) != self.lines_count:
@@ -355,7 +357,8 @@ class Pipelines(run.Bench):
                 worker.terminate()
         if done > 5:
             raise SystemExit("pipelines.py: the worker has not kept up")
-        yield self.row(f"{name}-cpu", "%", 100 * cpu / seconds, 0, "most", 3)
+        # The floor is 2.6 to 4.4, by the machine: a line takes about 33 system calls, and most time is the kernel's.
+        yield self.row(f"{name}-cpu", "%", 100 * cpu / seconds, 0, "most", 5)
         yield self.row(f"{name}-written", "MB/s", written / seconds / run.MB, 0, "most", 0.2)
 
     def jobs(self, name):
