@@ -213,7 +213,11 @@ class BrokerReplicaAdmin final : public ReplicaAdmin {
 
   Result<void> set_rates(const ClusterState& cluster, std::string_view rate) {
     for (const auto& [node, rack] : cluster.racks) {
-      auto done = set_sides(std::to_string(node), node, {rate, rate});
+      const std::string name = std::to_string(node);
+      auto done = set_sides(name, node, {rate, rate});
+      // A cluster lists a dead node for ten seconds or a few more, and one call waits only ten.
+      if (!done && done.error().code == Errc::kUnreachable)
+        done = set_sides(name, node, {rate, rate});
       if (!done && done.error().code != Errc::kNotFound) return done;  // unless it has stopped
     }
     return {};
