@@ -24,7 +24,8 @@ endif()
 # Status 77 skips a test.
 function(spool_test name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "COST;TIMEOUT" "COMMAND;LABELS;ENVIRONMENT")
-  # A limit only ends a test that hangs. Instrumented code runs several times as long.
+  # A limit only ends a test that hangs. On two slow cores and beside a build, the longest scripts
+  # and simulations take over 400 seconds. Instrumented code runs several times as long.
   if(SPOOL_SANITIZE)
     math(EXPR arg_TIMEOUT "${arg_TIMEOUT} * 3")
   endif()
@@ -175,14 +176,14 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
     set(spool_schedules 100)
   endif()
   spool_test(sim.cluster COMMAND $<TARGET_FILE:spool_sim> 1 ${spool_schedules}
-    LABELS sim COST 30 TIMEOUT 600)
+    LABELS sim COST 30 TIMEOUT 1200)
   # Rare schedules: a restored copy with the longest log, and damaged uncommitted batches.
   foreach(seed 4485 6236 11658)
     spool_test(sim.cluster.${seed} COMMAND $<TARGET_FILE:spool_sim> ${seed} 1
       LABELS sim COST 1 TIMEOUT 600)
   endforeach()
   spool_test(sim.quorum COMMAND $<TARGET_FILE:spool_sim> --quorum 1 ${spool_schedules}
-    LABELS sim COST 10 TIMEOUT 600)
+    LABELS sim COST 10 TIMEOUT 1200)
 endif()
 
 # The commands that write exactly once, under seeded faults; its arguments are those of spool_sim.
@@ -203,7 +204,7 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
     set(spool_schedules 300)
   endif()
   spool_test(sim.writer COMMAND $<TARGET_FILE:spool_writer_sim> 1 ${spool_schedules}
-    LABELS sim COST 30 TIMEOUT 600)
+    LABELS sim COST 30 TIMEOUT 1200)
   # Rare schedules that a longer search has found.
   foreach(seed 10475 11059)
     spool_test(sim.writer_${seed} COMMAND $<TARGET_FILE:spool_writer_sim> ${seed} 1
@@ -212,12 +213,12 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
   math(EXPR spool_schedules "${spool_schedules} / 2")
   foreach(kind files sources targets refusals transactions)
     spool_test(sim.${kind} COMMAND $<TARGET_FILE:spool_writer_sim> --${kind} 1 ${spool_schedules}
-      LABELS sim COST 30 TIMEOUT 600)
+      LABELS sim COST 30 TIMEOUT 1200)
   endforeach()
   math(EXPR spool_backup_schedules "${spool_schedules} * 2 / 5")
   spool_test(sim.backups
     COMMAND $<TARGET_FILE:spool_writer_sim> --backups 1 ${spool_backup_schedules}
-    LABELS sim COST 10 TIMEOUT 600)
+    LABELS sim COST 10 TIMEOUT 1200)
   foreach(seed 1693 2273 3284 6105 10235)
     spool_test(sim.backups_${seed} COMMAND $<TARGET_FILE:spool_writer_sim> --backups ${seed} 1
       LABELS sim COST 1 TIMEOUT 60)
@@ -228,7 +229,7 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
   endforeach()
   foreach(kind workers memories)
     spool_test(sim.${kind} COMMAND $<TARGET_FILE:spool_writer_sim> --${kind} 1 ${spool_schedules}
-      LABELS sim COST 30 TIMEOUT 600)
+      LABELS sim COST 30 TIMEOUT 1200)
     math(EXPR spool_schedules "${spool_schedules} / 3")
   endforeach()
 endif()
@@ -293,7 +294,7 @@ foreach(script IN LISTS cli_scripts)
   if(long IN_LIST words)
     set(cost 60)
   endif()
-  spool_test(cli.${name} COMMAND ${shell} ${script} LABELS cli ${words} COST ${cost} TIMEOUT 400)
+  spool_test(cli.${name} COMMAND ${shell} ${script} LABELS cli ${words} COST ${cost} TIMEOUT 1200)
 endforeach()
 
 # The quorum: what its library must keep, and three nodes that are killed, stopped and emptied.
