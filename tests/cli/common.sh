@@ -160,6 +160,10 @@ expect_plan() {
 	! grep -vE ' ((would|would then|will) delete|deleted) [0-9]+ record|: (this shortens|retention applies) |^hint: ' "$T/err" ||
 		fail 'unexpected messages'
 }
+# allow_torn_batches FILE: removes the warnings about batches that a killed writer left incomplete.
+allow_torn_batches() {
+	python3 "${script%/tests/*}/tests/support/diagnostics.py" "$1"
+}
 # records TOPIC: how many there are.
 records() {
 	spool consume "$1" -F 'r\n' | wc -l

@@ -34,7 +34,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
 
-from diagnostics import messages
+from diagnostics import messages, without_torn_batches
 
 MEMBERS = 20
 WRITERS = 4
@@ -233,7 +233,7 @@ class Stress:
                 topic, partition, offset = line.split()
                 printed[topic.decode(), int(partition)][int(offset)].append(m)
             with open(m.path + ".err", errors="replace") as f:
-                said = f.read()
+                said = without_torn_batches(f.read())
                 said_at = os.fstat(f.fileno()).st_mtime
             if m.killed_ms is None and "lock" in said and len(messages(said)) == 1 and any(
                     since < said_at and until > said_at - WAITED * SLOW

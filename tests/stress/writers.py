@@ -14,7 +14,6 @@ but that the tail of a killed writer was cut.
 
 import os
 import random
-import re
 import shutil
 import signal
 import subprocess
@@ -25,14 +24,13 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
 
-from diagnostics import messages
+from diagnostics import messages, without_torn_batches
 
 WRITERS = 8
 FOLLOWERS = 4
 ALPHABET = b"abcdefghijklmnopqrstuvwxyz0123456789-_" * 24000
 LARGE = 800_000
 LAST = 999_999_999
-TAIL_CUT = re.compile(r"truncat|spool\.cut-")  # the cause, or the file that keeps the tail
 
 
 def value_of(seed, writer, sequence):
@@ -211,7 +209,7 @@ class Stress:
                 continue
             with open(self.path(name), errors="replace") as f:
                 for message in messages(f.read()):
-                    if name.startswith("writer") and TAIL_CUT.search(message):
+                    if name.startswith("writer") and not without_torn_batches(message):
                         cuts += 1
                     else:
                         self.fail(f"{name}: {message[:300]}")

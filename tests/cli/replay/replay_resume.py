@@ -14,6 +14,9 @@ import sys
 import tempfile
 import time
 
+import search_path  # noqa: F401
+from diagnostics import without_torn_batches
+
 SPOOL = os.path.abspath(os.environ["SPOOL"])
 SLOW = bool(os.environ.get("SPOOL_SANITIZE"))
 SEED = int(os.environ.get("SPOOL_SEED", "1"))
@@ -86,8 +89,7 @@ def run(arguments, other, rng, longest):
     child.stderr.close()
     if child.returncode == -signal.SIGKILL:
         return None
-    # A kill in the middle of a write leaves an incomplete batch, which the next run reports.
-    if child.returncode != 0 or any("truncated the last" not in line for line in said.splitlines()):
+    if child.returncode != 0 or without_torn_batches(said):
         fail(f"{arguments}: status {child.returncode}, said {said!r}")
     return 0
 

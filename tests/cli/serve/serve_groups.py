@@ -16,6 +16,7 @@ import time
 
 import search_path  # noqa: F401
 import serve
+from diagnostics import without_torn_batches
 from harness import eventually
 from serve import SLOW, SPOOL, Client, Server, batch, equal, spool, string
 
@@ -111,7 +112,7 @@ def test_one_member_across_servers(root):
         writer.write(9)
     eventually("the last records", lambda: len(member.lines()) >= writer.written)
     caught_up(log)
-    equal((member.end(), member.said()), (-signal.SIGTERM, b""))
+    equal((member.end(), without_torn_batches(member.said())), (-signal.SIGTERM, b""))
     each_once(member.lines(), writer)
     equal(spool(log, "consume", "t", "-g", "g"), b"")
 
@@ -166,9 +167,10 @@ def test_members_across_servers(root):
     eventually("the last records", lambda: len(printed()) >= writer.written)
     caught_up(log)
     for m in all_of_them[1:]:
-        equal((m.end(), m.said()), (-signal.SIGTERM, b""))
+        equal((m.end(), without_torn_batches(m.said())), (-signal.SIGTERM, b""))
     equal(members(log), [])
-    equal(server.end(), (0, b"", b""))
+    status, out, err = server.end()
+    equal((status, out, without_torn_batches(err)), (0, b"", b""))
     each_once(printed(), writer)
 
 

@@ -16,6 +16,7 @@ import time
 
 import search_path  # noqa: F401
 import serve
+from diagnostics import without_torn_batches
 from replicas import eventually, free_ports
 from serve import SLOW, SPOOL, Server, equal, spool, wait_idle
 
@@ -415,12 +416,6 @@ def test_a_member_beside_a_node_that_restarts(root):
     equal(node.server.end()[0], 0)
 
 
-# What a kill in the middle of a write leaves, and was acknowledged to nobody.
-TORN = re.compile(rb"spool: warning: [a-z]+-[0-9]: truncated the last [0-9]+ bytes, from offset [0-9]+ on, "
-                  rb"at an incomplete or damaged batch; they are saved in '[^']*'"
-                  rb"\nhint: to salvage any intact batches, run: spool topics repair .*\n")
-
-
 class Writer:
     """Writes numbered lines into `spool produce`, as `tail -f` would."""
 
@@ -455,7 +450,7 @@ class Writer:
         status = self.process.wait()
         self.process.stdout.close()
         self.process.stderr.close()
-        equal((status, TORN.sub(b"", err)), (0, b""))
+        equal((status, without_torn_batches(err)), (0, b""))
 
 
 def test_servers_come_and_go(root):

@@ -44,6 +44,10 @@ printf 'record 7\n' >in
 run spool produce t <in
 expect_status 0
 expect_err_has 'spool.cut-5'
+# Tests that kill a writer allow that warning and its hint, but not the one about older damage.
+allow_torn_batches err
+expect_err_has 'offsets 2 to 2 are unreadable' 'hint: to remove the damage'
+lines err 2 || fail 'the warning about the torn batch is not recognized'
 expect_eq "$batch" "$(stat -c %s "$D/t-0/spool.cut-5")" 'size of the saved copy'
 run spool consume t -o 3 -F '%o %v\n'
 expect_ok

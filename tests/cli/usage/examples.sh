@@ -58,10 +58,8 @@ run_examples() {
 		if example_processes_gone "$group"; then
 			pids=${pids% *}
 		fi
-		# A kill in the middle of a write leaves half a batch, which the next command reports.
 		if grep -q -e '-s KILL' -e 'kill -9' "$T"/examples/*.sh; then
-			sed -i -e '/^spool: warning: [^ ]*: truncated the last [0-9]* bytes, from offset/d' \
-				-e '/^hint: to salvage any intact batches/d' "$base.got"
+			allow_torn_batches "$base.got"
 		fi
 		# A stream's first run ends after two seconds, which a busy machine may need to start it.
 		sed -i '/^spool: --stream: the command is started again at /,+1d' "$base.got"
