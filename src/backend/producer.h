@@ -32,7 +32,7 @@ namespace client {
 class Transaction;
 }
 namespace remote {
-class Transactions;
+struct GroupCommit;
 }
 
 enum class Fsync : std::uint8_t {
@@ -138,8 +138,10 @@ struct ProducerOptions {
 struct TransactionOffsets {
   /// Called instead of Transaction::commit().
   std::function<Result<void>(client::Transaction&)> commit_local;
-  /// Called before the commit. Its error aborts the transaction and is returned unchanged.
-  std::function<Result<void>(remote::Transactions&)> add_remote;
+  const remote::GroupCommit* group = nullptr;  ///< on a cluster
+  /// Gets the group's answer to those offsets. Its error aborts the transaction and is returned
+  /// unchanged.
+  std::function<Result<void>(Result<void>)> on_answer;
 };
 
 /// Builds and appends batches on the calling thread. Two writers may build() concurrently, but

@@ -55,6 +55,7 @@ Result<void> GroupTransaction::open() {
   const bool keeps_partition = options.json || !group.exec;
   ProducerOptions producing;
   producing.transactional = producing.commits_offsets = true;  // opens no partition
+  producing.outlasts_outages = options.follow;
   producing.transactional_name = transactional_name_of(group);
   producing.transactional_label = group.name.value_or("");
   producing.reporter = context_.reporter();

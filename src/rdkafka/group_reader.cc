@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/long_wait.h"
 #include "kafka/errors.h"
+#include "rdkafka/group_metadata.h"
 #include "rdkafka/partition_list.h"
 
 namespace spool::remote {
@@ -48,8 +49,11 @@ bool has_moved(rd_kafka_resp_err_t code) {
 
 Result<std::unique_ptr<GroupReader>> GroupReader::open(Options options) {
   configure_consumer(options.client, options.read_committed, 1);
-  // The range assignor gives all topics of one partition to the same member.
-  options.client.presets.emplace_back("partition.assignment.strategy", "roundrobin,range");
+  // The range assignor gives all topics of one partition to the same member. With the consumer
+  // protocol the broker assigns, and librdkafka refuses the property.
+  if (const std::string* const protocol = options.client.settings.find("group.protocol");
+      protocol == nullptr || lower(*protocol) != "consumer")
+    options.client.presets.emplace_back("partition.assignment.strategy", "roundrobin,range");
   options.client.overrides.push_back({"group.id", options.group});
   auto slot = std::make_unique<GroupReader*>(nullptr);
   options.client.owner = slot.get();
@@ -98,6 +102,15 @@ GroupReader::~GroupReader() {
 
 Permissions GroupReader::permissions(const rd_kafka_topic_partition_list_t& list) const {
   return {on_group("READ", group()), on_topics("READ", topics_of(list))};
+}
+
+Result<GroupIdentity> GroupReader::identity() {
+  auto* const metadata = rd_.consumer_group_metadata(client_->handle());
+  if (metadata == nullptr)
+    return fail(Errc::kIo, "cannot get the consumer group metadata from librdkafka");
+  GroupIdentity out = read_group_metadata(rd_, *metadata).value_or(GroupIdentity{group()});
+  out.opaque.reset(metadata, rd_.consumer_group_metadata_destroy);
+  return out;
 }
 
 Result<void> GroupReader::subscribe(const std::vector<std::string>& topics) {

@@ -1,5 +1,5 @@
 #pragma once
-/// Membership in a consumer group of a cluster, and its offsets. It fetches no records.
+/// The GroupMembership of librdkafka.
 
 #include <atomic>
 #include <cstdint>
@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "client/cluster/group_membership.h"
 #include "rdkafka/reader.h"
 
 namespace spool::remote {
@@ -17,8 +18,7 @@ namespace spool::remote {
 /// Whether an error says that the group went on without us, or is about to share out anew.
 [[nodiscard]] bool has_moved(rd_kafka_resp_err_t code);
 
-/// For one thread, but for commit().
-class GroupReader {
+class GroupReader final : public GroupMembership {
  public:
   struct Options {
     Client::Options client;
@@ -27,36 +27,26 @@ class GroupReader {
   };
   [[nodiscard]] static Result<std::unique_ptr<GroupReader>> open(Options options);
   /// Leaves the group, if it can be told within some seconds.
-  ~GroupReader();
+  ~GroupReader() override;
   GroupReader(const GroupReader&) = delete;
   GroupReader& operator=(const GroupReader&) = delete;
 
-  [[nodiscard]] Client& client() { return *client_; }
-  /// What a commit of these partitions needs.
-  [[nodiscard]] Permissions permissions(const rd_kafka_topic_partition_list_t& list) const;
-  /// Becomes a member, which shares the partitions of just these topics with the others.
-  [[nodiscard]] Result<void> subscribe(const std::vector<std::string>& topics);
-  /// Handles what the coordinator has sent, without blocking. A revocation lasts until the caller
-  /// has `released` all partitions, and the group waits for that.
-  [[nodiscard]] Result<void> poll(bool released);
-  /// Readable when poll() has something to do.
-  [[nodiscard]] int wake_fd() const { return wake_fd_; }
-  /// Whether assignment() may be read from.
-  [[nodiscard]] bool stable() const { return stable_; }
-  [[nodiscard]] const std::set<TopicPartition>& assignment() const { return share_; }
-  [[nodiscard]] bool revoking() const { return pending_.has_value(); }
-  /// Whether other members may have the partitions already.
-  [[nodiscard]] bool lost() const { return rd_.assignment_lost(client_->handle()) != 0; }
-
-  /// What the group has committed; partitions without an offset are left out. Waits for the end of
-  /// transactions that commit some. `metadata` receives that of the last partition.
-  [[nodiscard]] Result<std::map<TopicPartition, Offset>> committed(
-      const std::vector<TopicPartition>& partitions, std::string* metadata = nullptr);
-  /// On return the cluster has them. Errc::kConflict when the partitions are somebody else's by
-  /// now, Errc::kNotFound when the cluster does not know one of the topics: it may have the other
-  /// offsets then. Any thread.
-  [[nodiscard]] Result<void> commit(const std::map<TopicPartition, Offset>& offsets,
-                                    const std::string& metadata);
+  /// librdkafka delays the join until it has the topic's metadata.
+  void expect_topic(const std::string& name) override { (void)client_->metadata(name); }
+  bool remembers_topics() const override { return caches_topic_ids(*client_); }
+  void note_refused_login(const Error& error) override { client_->note_problem(error); }
+  Result<void> subscribe(const std::vector<std::string>& topics) override;
+  Result<void> poll(bool released) override;
+  int wake_fd() const override { return wake_fd_; }
+  bool stable() const override { return stable_; }
+  const std::set<TopicPartition>& assignment() const override { return share_; }
+  bool revoking() const override { return pending_.has_value(); }
+  bool lost() const override { return rd_.assignment_lost(client_->handle()) != 0; }
+  Result<GroupIdentity> identity() override;
+  Result<std::map<TopicPartition, Offset>> committed(const std::vector<TopicPartition>& partitions,
+                                                     std::string* metadata) override;
+  Result<void> commit(const std::map<TopicPartition, Offset>& offsets,
+                      const std::string& metadata) override;
 
  private:
   /// A rebalance callback that has not been answered yet.
@@ -69,6 +59,8 @@ class GroupReader {
       : client_(std::move(client)), rd_(client_->rd()) {}
   static void on_rebalance(rd_kafka_t* handle, rd_kafka_resp_err_t code,
                            rd_kafka_topic_partition_list_t* partitions, void* opaque);
+  /// What a commit of these partitions needs.
+  [[nodiscard]] Permissions permissions(const rd_kafka_topic_partition_list_t& list) const;
   [[nodiscard]] Result<void> complete_rebalance();
   [[nodiscard]] Result<void> done(rd_kafka_resp_err_t code) const;
   [[nodiscard]] Result<void> done(rd_kafka_error_t* error) const;

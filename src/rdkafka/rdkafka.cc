@@ -34,6 +34,12 @@ Result<Rdkafka> load() {
   if (const auto found = library.found_all(); !found)
     return fail(Errc::kUnsupported,
                 found.error().message() + ": librdkafka 2.0 or newer is needed");
+  Rdkafka::GroupMetadataAccessors get{};
+  library.find("rd_kafka_consumer_group_metadata_group_id", get.group_id);
+  library.find("rd_kafka_consumer_group_metadata_member_id", get.member_id);
+  library.find("rd_kafka_consumer_group_metadata_group_instance_id", get.group_instance_id);
+  library.find("rd_kafka_consumer_group_metadata_generation_id", get.generation_id);
+  if (library.found_all()) out.group_metadata = get;
   set_sasl_plugin_path(library);
   return out;
 }

@@ -2,7 +2,9 @@
 /// librdkafka, opened when a cluster is first asked for: a command that works on a directory does
 /// not pay for linking it, nor need it.
 
+#include <cstdint>
 #include <librdkafka/rdkafka.h>
+#include <optional>
 
 #include "base/result.h"
 
@@ -53,6 +55,8 @@ namespace spool::remote {
   X(send_offsets_to_transaction)              \
   X(consumer_group_metadata)                  \
   X(consumer_group_metadata_destroy)          \
+  X(consumer_group_metadata_new_with_genid)   \
+  X(consumer_group_metadata_write)            \
   X(topic_new)                                \
   X(topic_destroy)                            \
   X(topic_name)                               \
@@ -185,6 +189,14 @@ struct Rdkafka {
 #define SPOOL_RDKAFKA_MEMBER(name) decltype(&::rd_kafka_##name) name = nullptr;
   SPOOL_RDKAFKA_FUNCTIONS(SPOOL_RDKAFKA_MEMBER)
 #undef SPOOL_RDKAFKA_MEMBER
+
+  struct GroupMetadataAccessors {
+    template <class Value>
+    using Accessor = Value (*)(const rd_kafka_consumer_group_metadata_t*);
+    Accessor<const char*> group_id, member_id, group_instance_id;
+    Accessor<std::int32_t> generation_id;
+  };
+  std::optional<GroupMetadataAccessors> group_metadata;  ///< from librdkafka 2.8
 };
 
 /// Loaded by the first call, and kept until the process ends. Errc::kUnsupported when the library

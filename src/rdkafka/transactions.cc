@@ -76,23 +76,19 @@ Result<void> Transactions::begin() {
   });
 }
 
-Result<void> Transactions::add_offsets(GroupReader& reader,
-                                       const std::map<TopicPartition, Offset>& offsets,
-                                       const std::string& metadata) {
+Result<void> Transactions::add_offsets(const GroupCommit& commit) {
   const Rdkafka& rd = producer_.client().rd();
-  const std::unique_ptr<rd_kafka_consumer_group_metadata_t,
-                        decltype(rd.consumer_group_metadata_destroy)>
-      who(rd.consumer_group_metadata(reader.client().handle()), rd.consumer_group_metadata_destroy);
-  if (!who) return fail(Errc::kIo, "cannot get the consumer group metadata from librdkafka");
-  const Partitions list = make_list(rd, offsets, metadata);
+  const auto* const who =
+      static_cast<const rd_kafka_consumer_group_metadata_t*>(commit.member.opaque.get());
+  const Partitions list = make_list(rd, commit.offsets, commit.metadata);
   // Unlike the other calls, this one starts over, so a distant cluster needs a longer try.
   int timeout_ms = kOffsetsFirstTryMs / 2;
   const auto send = [&](int /*tick_ms*/) {
     timeout_ms = std::min(2 * timeout_ms, kOffsetsLongestTryMs);
-    return rd.send_offsets_to_transaction(producer_.client().handle(), list.get(), who.get(),
-                                          timeout_ms);
+    return rd.send_offsets_to_transaction(producer_.client().handle(), list.get(), who, timeout_ms);
   };
-  return until_done("cannot commit the group's offsets", send, reader.permissions(*list));
+  return until_done("cannot commit the group's offsets", send,
+                    {on_group("READ", commit.member.group), on_topics("READ", topics_of(*list))});
 }
 
 Result<void> Transactions::commit() {

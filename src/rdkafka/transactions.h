@@ -26,11 +26,9 @@ class Transactions {
   /// producer that still lives can do nothing: Errc::kFenced for that one.
   [[nodiscard]] Result<void> init();
   [[nodiscard]] Result<void> begin();
-  /// How far the group of `reader` has read, as a part of the transaction: it counts when that is
+  /// How far a group has read, as a part of the transaction: it counts when that is
   /// committed, and not otherwise. Errc::kConflict when the partitions are somebody else's by now.
-  [[nodiscard]] Result<void> add_offsets(GroupReader& reader,
-                                         const std::map<TopicPartition, Offset>& offsets,
-                                         const std::string& metadata = {});
+  [[nodiscard]] Result<void> add_offsets(const GroupCommit& commit);
   /// All that was added must be acknowledged: see Producer::finish(). After Errc::kCancelled or
   /// Errc::kUnreachable nobody knows whether it is committed.
   [[nodiscard]] Result<void> commit();

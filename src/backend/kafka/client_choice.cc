@@ -20,7 +20,6 @@ ClientChoice choose_client(ClientRole role, const remote::Settings& settings, Na
   };
   if (std::string obstacle = native_obstacle(settings, mode); !obstacle.empty())
     return librdkafka(std::move(obstacle));
-  if (needs.group_offsets) return librdkafka("the transactions commit a group's offsets");
   if (needs.no_acknowledgements) return librdkafka("--acks is 0");
   std::string others = remote::librdkafka_only_properties(
       settings,

@@ -21,8 +21,6 @@ enum class ClientKind : std::uint8_t { kNative, kLibrdkafka };
 
 /// What a command needs of its sender, besides the properties.
 struct SendNeeds {
-  /// The transactions commit a group's offsets, which takes the member's librdkafka instance.
-  bool group_offsets = false;
   bool no_acknowledgements = false;  ///< --acks 0
   /// An earlier attempt could not tell which record of a transaction a broker had refused.
   bool traces_refusal = false;

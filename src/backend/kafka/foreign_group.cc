@@ -10,7 +10,6 @@
 #include "client/cluster/session.h"
 #include "client/config/delivery.h"
 #include "client/group_calls.h"
-#include "kafka/messages/coordinator.h"
 #include "rdkafka/admin.h"
 
 namespace spool {
@@ -21,20 +20,13 @@ constexpr std::int64_t kDescribeMembersMs = 3000;
 using ClientIds = std::vector<std::string>;  ///< one for each member
 
 Result<ClientIds> ask_for_members(remote::Session& session, const std::string& group) {
-  const kafka::FindCoordinatorRequest request{group, kafka::kGroupKey, {group}};
-  TRY_ASSIGN(const auto found, session.call_any<kafka::FindCoordinatorResponse>(request));
-  const auto describe_at = [&](const auto& node) -> Result<ClientIds> {
-    ClientIds out;
-    if (node.error_code != kafka::ErrorCode::kNone) return out;
-    session.add_node(node.node_id, node.host, node.port);
-    TRY_ASSIGN(client::Connection* const coordinator, session.broker(node.node_id));
-    TRY_ASSIGN(const auto groups, client::describe_groups(*coordinator, {group}));
-    for (const client::ToldGroup& described : groups)
-      for (const client::ToldMember& member : described.members)
-        out.push_back(member.client_id);
-    return out;
-  };
-  return found.coordinators.empty() ? describe_at(found) : describe_at(found.coordinators.front());
+  TRY_ASSIGN(client::Connection* const coordinator, session.group_coordinator(group));
+  TRY_ASSIGN(const auto groups, client::describe_groups(*coordinator, {group}));
+  ClientIds out;
+  for (const client::ToldGroup& described : groups)
+    for (const client::ToldMember& member : described.members)
+      out.push_back(member.client_id);
+  return out;
 }
 
 /// Shares the consumer's connections, which saves a login at each start.

@@ -13,6 +13,7 @@
 #include "kafka/extensions.h"
 #include "kafka/messages/coordinator.h"
 #include "rdkafka/admin.h"
+#include "rdkafka/group_metadata.h"
 
 namespace spool {
 namespace {
@@ -66,9 +67,13 @@ ClientChoice KafkaBackend::choice(ClientRole role, const SendNeeds& needs) {
 
 Result<std::unique_ptr<Sender>> KafkaBackend::sender(const ProducerOptions& options,
                                                      std::string transactional_id) {
+  if (options.commits_offsets && options_.transport == nullptr) {
+    TRY_ASSIGN(const remote::Rdkafka* const rd, remote::load_rdkafka());
+    if (!remote::can_read_group_metadata(*rd))
+      missing_apis_.try_emplace(ClientRole::kSend, "its group metadata has an unknown format");
+  }
   const ClientChoice chosen = choice(
-      ClientRole::kSend, {.group_offsets = options.commits_offsets,
-                          .no_acknowledgements = options.acks == "0",
+      ClientRole::kSend, {.no_acknowledgements = options.acks == "0",
                           .traces_refusal = options.resume && options.resume->traces_refusal});
   if (!chosen.ignored.empty())
     options.reporter.event(

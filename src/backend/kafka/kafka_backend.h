@@ -16,7 +16,6 @@
 
 #include "backend/backend.h"
 #include "backend/kafka/client_choice.h"
-#include "backend/kafka/heap_policy.h"
 #include "client/cluster/raw_topic.h"
 #include "rdkafka/client.h"
 
@@ -50,7 +49,6 @@ class KafkaBackend final : public Backend {
   bool may_create_targets = true;
   std::optional<bool> auto_creates;  ///< auto.create.topics.enable, once a new target has asked
   bool fetcher_reconnected = false;  ///< until restores_after_reconnect() takes it
-  HeapPolicy heap;
 
   Store* store() override { return nullptr; }
   Result<std::string> cluster_id() override;
@@ -126,7 +124,7 @@ class KafkaBackend final : public Backend {
   std::optional<std::vector<std::string>> topic_names_;  ///< for suggest_topic()
   bool probed_ = false;
   bool may_warn_groups_ = true;  ///< until the cluster turns out to offer no such warnings
-  std::map<ClientRole, std::string> missing_apis_;    ///< as the probe found
+  std::map<ClientRole, std::string> missing_apis_;    ///< of the cluster, or of librdkafka
   std::atomic<std::int64_t> native_deadline_ms_ = 0;  ///< threads that connect read it
   std::optional<std::int64_t> native_timeout_ms_;
   std::int64_t native_patience_ms_ = INT64_MAX;

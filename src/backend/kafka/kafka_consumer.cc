@@ -17,7 +17,6 @@
 #include "group/earlier_topics.h"
 #include "rdkafka/group_reader.h"
 #include "rdkafka/reader.h"
-#include "rdkafka/transactions.h"
 
 namespace spool {
 namespace {
@@ -27,27 +26,31 @@ constexpr std::int64_t kNewPartitionsMs = 5000;
 constexpr std::int64_t kUnknownTopicMs = 10'000;
 constexpr int kUnknownTopicPollMs = 50;
 
-Result<std::unique_ptr<remote::GroupReader>> open_group_reader(KafkaBackend& backend,
-                                                               const ConsumerOptions& options) {
+Result<std::unique_ptr<remote::GroupMembership>> open_group_reader(KafkaBackend& backend,
+                                                                   const ConsumerOptions& options) {
   auto client = backend.options();
+  if (auto* const simulated = dynamic_cast<remote::MembershipSource*>(client.transport))
+    return simulated->membership(*options.group);
   if (options.rebalance_timeout_ms)
     client.overrides.push_back({"max.poll.interval.ms",
                                 std::to_string(*options.rebalance_timeout_ms),
                                 "a rebalance must wait for running commands"});
-  return remote::GroupReader::open({std::move(client), *options.group, options.read_committed});
+  TRY_ASSIGN(auto reader, remote::GroupReader::open(
+                              {std::move(client), *options.group, options.read_committed}));
+  return reader;
 }
 
 class KafkaConsumer final : public Consumer {
  public:
   KafkaConsumer(KafkaBackend& backend, ConsumerOptions given,
-                std::unique_ptr<remote::GroupReader> group)
+                std::unique_ptr<remote::GroupMembership> group)
       : Consumer(std::move(given)), backend_(backend), group_(std::move(group)) {}
 
   Result<void> open() {
     TRY_ASSIGN(reads_, backend_.reads(options));
     // A commit would wait for ever: the group's client learns of this only while it is polled.
     reads_->on_failure = [this](const Error& error) {
-      if (group_ && error.code == Errc::kLoginRefused) group_->client().note_problem(error);
+      if (group_ && error.code == Errc::kLoginRefused) group_->note_refused_login(error);
     };
     return {};
   }
@@ -69,7 +72,7 @@ class KafkaConsumer final : public Consumer {
   void unsubscribe(const std::string& topic) override {
     reads_->forget(topic);
     topics_.erase(topic);
-    replace_group_ = group_ && remote::caches_topic_ids(group_->client());
+    replace_group_ = group_ && group_->remembers_topics();
     resubscribe_ = true;
     std::erase_if(owned_, [&](const TopicPartition& at) { return at.topic == topic; });
   }
@@ -79,7 +82,6 @@ class KafkaConsumer final : public Consumer {
   }
 
   std::unique_ptr<Fetcher> fetcher(const TopicInfo& topic, PartitionId partition) override {
-    backend_.heap.add_partitions(1);
     return reads_->fetcher(topic, partition);
   }
   Result<void> load_offsets(const std::vector<Fetcher*>& fetchers, OffsetsQuery query) override;
@@ -114,7 +116,7 @@ class KafkaConsumer final : public Consumer {
                                      bool stable) override {
     // The coordinator answers nothing on this connection until the join has completed.
     if (!stable && !fully_assigned()) return PartitionOffsets();
-    return group_->committed(partitions);
+    return group_->committed(partitions, nullptr);
   }
   Result<std::string> committed_metadata(const TopicPartition& at) override {
     std::string metadata;
@@ -143,7 +145,7 @@ class KafkaConsumer final : public Consumer {
 
   KafkaBackend& backend_;
   std::unique_ptr<KafkaReads> reads_;
-  std::unique_ptr<remote::GroupReader> group_;
+  std::unique_ptr<remote::GroupMembership> group_;
   std::map<std::string, std::vector<PartitionId>> topics_;  ///< the subscription
   std::set<TopicPartition> owned_;                          ///< assigned, and not yet released
   bool members_checked_ = false;
@@ -174,8 +176,7 @@ Result<std::optional<Uuid>> KafkaConsumer::subscribe(const TopicInfo& topic,
   resubscribe_ = true;
   if (group_ && !options.static_assignment && !std::exchange(members_checked_, true))
     warn_of_foreign_group(backend_, *options.group);
-  // librdkafka delays the join until it has the topic's metadata.
-  if (group_ && !replace_group_) (void)group_->client().metadata(topic.name);
+  if (group_ && !replace_group_) group_->expect_topic(topic.name);
   if (!topics_.insert_or_assign(topic.name, partitions).second)
     return std::nullopt;  // it has grown
   const auto id = reads_->watch.add(topic.name, topic.id);
@@ -292,10 +293,11 @@ Result<void> KafkaConsumer::commit(const PartitionOffsets& offsets, const Commit
     const std::string metadata = shortened ? essential_metadata(target.metadata) : target.metadata;
     Result<void> done;
     if (target.transaction != nullptr) {
+      TRY_ASSIGN(remote::GroupIdentity member, group_->identity());
+      const remote::GroupCommit commit{std::move(member), offsets, metadata};
       TransactionOffsets consumed;
-      consumed.add_remote = [&](remote::Transactions& transactions) {
-        return note_commit(transactions.add_offsets(*group_, offsets, metadata));
-      };
+      consumed.group = &commit;
+      consumed.on_answer = std::bind_front(&KafkaConsumer::note_commit, this);
       done = target.transaction->commit_transaction(&consumed);
     } else {
       done = note_commit(group_->commit(offsets, metadata));
@@ -329,7 +331,7 @@ Result<std::unique_ptr<Consumer>> KafkaBackend::consumer(const ConsumerOptions& 
       options.stored && !names.empty())
     options_.reporter.advice("replay --verbatim fetches with the native client, which ignores: " +
                              names);
-  std::unique_ptr<remote::GroupReader> group;
+  std::unique_ptr<remote::GroupMembership> group;
   if (options.group) {
     TRY_ASSIGN(group, open_group_reader(*this, options));
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstring>
+#include <malloc.h>
 
 #include <fmt/format.h>
 
@@ -14,7 +15,6 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/long_wait.h"
-#include "base/signals_blocked.h"
 #include "client/config/java_config.h"
 #include "client/config/property_roles.h"
 #include "rdkafka/transactions.h"
@@ -33,6 +33,17 @@ constexpr std::int64_t kMetadataAgeMs = 30'000;
 constexpr std::size_t kHeldBatchBytes = std::size_t{256} << 10;
 constexpr std::size_t kHeldBatchBytesMin = std::size_t{8} << 10;
 constexpr std::size_t kHeldOpenBytes = std::size_t{2} << 20;
+
+/// For a command that both reads records and sends them. glibc raises these thresholds to the
+/// largest block that was freed, so after one fetch response each thread's heap would keep its
+/// peak.
+void limit_kept_heap() {
+  constexpr int kBlockBytes = 256 << 10;
+  // NOLINTBEGIN(concurrency-mt-unsafe)
+  (void)::mallopt(M_MMAP_THRESHOLD, kBlockBytes);
+  (void)::mallopt(M_TRIM_THRESHOLD, kBlockBytes);
+  // NOLINTEND(concurrency-mt-unsafe)
+}
 
 }  // namespace
 
@@ -214,8 +225,8 @@ class KafkaProducer::Topic final : public TopicProducer {
 KafkaProducer::KafkaProducer(KafkaBackend& backend, const ProducerOptions& options)
     : Producer(options),
       backend_(backend),
-      held_(std::make_unique<client::HeldBatches>(backend.scratch_dir())),
-      ahead_batches_(std::make_unique<client::HeldBatches>(backend.scratch_dir())) {}
+      held_(std::make_unique<Held>(backend.scratch_dir())),
+      ahead_batches_(std::make_unique<Held>(backend.scratch_dir())) {}
 
 KafkaProducer::~KafkaProducer() = default;
 
@@ -284,7 +295,6 @@ std::uint64_t KafkaProducer::last_checksum(const TopicPartition& at) const {
 
 Result<TopicProducer*> KafkaProducer::add_topic(const TopicInfo& topic) {
   TRY_ASSIGN(Sender::Topic* const out, sender_->add_topic(topic, propagation_ms(topic.name)));
-  backend_.heap.add_partitions(topic.partitions.size());
   return open_.emplace_back(std::make_unique<Topic>(*this, topic, *out)).get();
 }
 
@@ -313,12 +323,10 @@ std::vector<std::string> KafkaProducer::topics_to_check() {
 }
 
 Result<void> KafkaProducer::add_partitions(TopicProducer& topic, const TopicInfo& now) {
-  await_sender();
   return resume_ ? Result<void>() : static_cast<Topic&>(topic).out().add_partitions(now);
 }
 
 void KafkaProducer::reconfigure(TopicProducer& topic) {
-  await_sender();
   static_cast<Topic&>(topic).out().reconfigure(topic.info());
 }
 
@@ -344,8 +352,9 @@ std::size_t KafkaProducer::held_batch_bytes() const {
 Result<void> KafkaProducer::seal(std::size_t index) {
   BatchBuilder& builder = held_partitions_[index].builder;
   if (builder.empty()) return {};
+  held_->bytes += builder.size();
   TRY_ASSIGN(const MutableBytes batch, sender_->seal(builder));
-  TRY(held_->add(index, batch));
+  TRY(held_->batches.add(index, batch));
   builder.reset();
   builder.shrink(2 * held_batch_bytes());
   return {};
@@ -357,44 +366,43 @@ Result<void> KafkaProducer::seal_all() {
   return {};
 }
 
-KafkaProducer::Targets KafkaProducer::targets() const {
-  Targets out;
-  for (const HeldPartition& partition : held_partitions_)
-    out.push_back(&partition);
-  return out;
-}
-
 /// A signal ends a pipeline with a last commit, but a load that saves no position with an abort.
 bool KafkaProducer::is_interrupted() const {
   return !options_.commits_offsets && !resume_ && pending_signal() != 0;
 }
 
-Result<void> KafkaProducer::produce_held(client::HeldBatches& batches, const Targets& targets) {
+Result<void> KafkaProducer::produce_held(Held& held) {
   Decompressor decompressor;
   Buffer scratch;
   const auto send_batch = [&](std::size_t index, MutableBytes raw) -> Result<void> {
     if (is_interrupted()) return fail(Errc::kCancelled, "cancelled");
-    const HeldPartition& to = *targets[index];
+    const HeldPartition& to = held_partitions_[index];
     return to.topic->produce_held(to.partition, raw, decompressor, scratch);
   };
-  return batches.each(client::HeldBatches::Order::kAsAdded, send_batch);
+  return held.batches.each(client::HeldBatches::Order::kAsAdded, send_batch);
 }
 
 Result<void> KafkaProducer::send_and_drop_held() {
   TRY(seal_all());
-  const auto sent = produce_held(*held_, targets());
+  const auto sent = produce_held(*held_);
   held_->clear();
   return !sent && failed() ? KafkaProducer::finish() : sent;
 }
 
-Result<void> KafkaProducer::send_held(client::HeldBatches& batches, const Targets& targets) {
-  const std::int64_t began = steady_ms();
-  auto sent = produce_held(batches, targets);
+/// Opens a transaction and gives its batches to the sender. await_sent() has their errors.
+Result<void> KafkaProducer::begin_with(Held& held) {
+  TRY(take_epoch());
+  TRY(sender_->begin());
+  began_ms_ = steady_ms();
+  queued_ = produce_held(held);
+  return {};
+}
+
+Result<void> KafkaProducer::await_sent(const Held& held) {
   if (is_interrupted()) return fail(Errc::kCancelled, "cancelled");
   TRY(sender_->finish());  // has the cause of a failed send
-  const auto bytes = static_cast<std::size_t>(batches.bytes());
-  window_.note(bytes, bytes, steady_ms() - began);
-  return sent;
+  window_.note(held.bytes, held.bytes, steady_ms() - began_ms_);
+  return queued_;
 }
 
 Result<void> KafkaProducer::take_epoch() {
@@ -408,30 +416,26 @@ Result<void> KafkaProducer::take_epoch() {
 bool KafkaProducer::send_ahead() {
   CHECK(ahead_ == Ahead::kNone && options_.commits_offsets);
   if (status_) status_ = seal_all();
-  if (!status_ || held_->empty() || !sender_->can_send_ahead()) return false;
+  // A sender that keeps its epoch may have to replace its client for the next records.
+  if (!status_ || held_->batches.empty() || !sender_->has_epoch_per_transaction()) return false;
+  const auto waiting = sender_->watch_transaction();
+  if (!begin_with(*held_)) return false;
+  (void)sender_->flush();
   std::swap(held_, ahead_batches_);
   ahead_ = Ahead::kOpen;
-  const SignalsBlocked blocked;
-  sending_ = std::async(std::launch::async, [this, to = targets()]() -> Result<void> {
-    const auto waiting = sender_->watch_transaction();
-    TRY(sender_->begin());
-    return send_held(*ahead_batches_, to);
-  });
   return true;
 }
 
 bool KafkaProducer::is_sending() const {
-  return ahead_ == Ahead::kOpen &&
-         sending_.wait_for(std::chrono::seconds(0)) != std::future_status::ready;
-}
-
-void KafkaProducer::await_sender() const {
-  if (ahead_ == Ahead::kOpen) sending_.wait();
+  return ahead_ == Ahead::kOpen && sender_->is_sending();
 }
 
 void KafkaProducer::drop_ahead() {
-  await_sender();
-  if (std::exchange(ahead_, Ahead::kNone) == Ahead::kOpen) sender_->abort();
+  if (std::exchange(ahead_, Ahead::kNone) == Ahead::kOpen) {
+    const auto waiting = sender_->watch_transaction();
+    (void)sender_->finish();  // so that it can go on after the abort
+    sender_->abort();
+  }
   ahead_batches_->clear();
 }
 
@@ -439,20 +443,16 @@ Result<void> KafkaProducer::commit_transaction(const TransactionOffsets* offsets
   if (!status_) return status_;
   sender_->note_sending();
   if (ahead_ == Ahead::kNone) TRY(seal_all());
-  client::HeldBatches& batches = ahead_ == Ahead::kNone ? *held_ : *ahead_batches_;
-  await_sender();
-  if (batches.empty() && offsets == nullptr) return {};
+  Held& held = ahead_ == Ahead::kNone ? *held_ : *ahead_batches_;
+  if (held.batches.empty() && offsets == nullptr) return {};
   const auto waiting = sender_->watch_transaction();
-  Result<void> done;
   if (ahead_ == Ahead::kOpen) {
-    done = sending_.get();
     ahead_ = Ahead::kAborted;  // unless it is committed below
   } else {
-    TRY(take_epoch());
-    TRY(sender_->begin());
-    done = send_held(batches, targets());
+    TRY(begin_with(held));
   }
-  if (done && offsets != nullptr) done = sender_->add_offsets(*offsets);
+  Result<void> done = await_sent(held);
+  if (done && offsets != nullptr) done = offsets->on_answer(sender_->add_offsets(*offsets->group));
   if (done && is_interrupted()) done = fail(Errc::kCancelled, "cancelled");
   const bool prepared = done.has_value();
   if (prepared) done = sender_->commit();
@@ -473,8 +473,7 @@ Result<void> KafkaProducer::commit_transaction(const TransactionOffsets* offsets
     sender_->abort();
     const bool limits_known =
         std::ranges::all_of(open_, [](const auto& t) { return t->info().config_known; });
-    TRY_ASSIGN(const bool adapted,
-               sender_->adapt_to_refusal(static_cast<std::size_t>(batches.bytes()), limits_known));
+    TRY_ASSIGN(const bool adapted, sender_->adapt_to_refusal(held.bytes, limits_known));
     if (adapted) return commit_transaction(offsets);
   }
   return done;
@@ -506,8 +505,7 @@ Result<std::unique_ptr<Producer>> KafkaBackend::producer(const ProducerOptions& 
     return fail(Errc::kUsage,
                 "--fsync is for directories, not for a cluster: the brokers decide when to sync",
                 {"use --acks"});
-  if (options.commits_offsets || options.copy != ProducerOptions::Copy::kNothing)
-    heap.start(options.commits_offsets);
+  if (options.commits_offsets || options.copy != ProducerOptions::Copy::kNothing) limit_kept_heap();
   ProducerOptions configured = options;
   const auto kind = remote::configured_partitioner(options_.settings);
   if (kind) configured.default_partitioner = *kind;

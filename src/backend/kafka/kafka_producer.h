@@ -3,7 +3,6 @@
 /// gives the rest of the work to a Sender.
 
 #include <deque>
-#include <future>
 #include <set>
 
 #include "backend/held_batches.h"
@@ -67,12 +66,20 @@ class KafkaProducer : public Producer, public OverlappingProducer {
     PartitionId partition;
     BatchBuilder builder;
   };
-  /// As `held_partitions_`, which may grow while another thread sends.
-  using Targets = std::vector<const HeldPartition*>;
+  /// The sealed batches of a transaction.
+  struct Held {
+    explicit Held(const std::string& scratch_dir) : batches(scratch_dir) {}
+    void clear() {
+      batches.clear();
+      bytes = 0;
+    }
+    client::HeldBatches batches;
+    std::size_t bytes = 0;  ///< before compression
+  };
   /// The transaction of send_ahead().
   enum class Ahead : std::uint8_t {
     kNone,
-    kOpen,     ///< until `sending_` is ready, its thread has the sender and `ahead_batches_`
+    kOpen,     ///< the sender has got `ahead_batches_`
     kAborted,  ///< the next commit sends its batches again
   };
 
@@ -86,25 +93,25 @@ class KafkaProducer : public Producer, public OverlappingProducer {
   [[nodiscard]] std::size_t held_batch_bytes() const;
   [[nodiscard]] Result<void> seal(std::size_t index);
   [[nodiscard]] Result<void> seal_all();
-  [[nodiscard]] Targets targets() const;
-  [[nodiscard]] Result<void> produce_held(client::HeldBatches& batches, const Targets& targets);
-  [[nodiscard]] Result<void> send_held(client::HeldBatches& batches, const Targets& targets);
-  void await_sender() const;
+  [[nodiscard]] Result<void> produce_held(Held& held);
+  [[nodiscard]] Result<void> begin_with(Held& held);
+  [[nodiscard]] Result<void> await_sent(const Held& held);
   void drop_ahead();
   [[nodiscard]] Result<void> take_epoch();
 
   std::vector<std::unique_ptr<Topic>> open_;
   std::set<std::string> created_;
   std::shared_ptr<remote::Session> watch_;  ///< asks for metadata while the sender is busy
-  std::unique_ptr<client::HeldBatches> held_;
-  std::unique_ptr<client::HeldBatches> ahead_batches_;
+  std::unique_ptr<Held> held_;
+  std::unique_ptr<Held> ahead_batches_;
   std::deque<HeldPartition> held_partitions_;
   std::string_view doubt_;
   remote::SendWindow window_;  ///< of whole transactions
   bool committed_ = false;
   bool left_aborted_ = false;
   Ahead ahead_ = Ahead::kNone;
-  std::future<Result<void>> sending_;  ///< last, because its destructor joins the thread
+  Result<void> queued_;        ///< the outcome of giving the sender the open transaction
+  std::int64_t began_ms_ = 0;  ///< that transaction
 };
 
 /// The Producer for ProducerOptions::resume.

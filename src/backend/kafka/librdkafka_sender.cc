@@ -29,9 +29,7 @@ constexpr int kLeadersPollMs = 20;
 constexpr std::string_view kCopyLingerMs = "5";
 /// What librdkafka may add to a record before it applies message.max.bytes.
 constexpr std::size_t kFramingBytes = 1024;
-/// A group waits this long for the offsets of a member that died in a transaction.
-constexpr std::string_view kOffsetsTransactionMs = "15000";
-/// Such a member also holds what its consumer reads ahead.
+/// A stage also holds what its consumer reads ahead.
 constexpr std::string_view kStageQueueRecords = "40000";
 
 /// Waits up to `wait_ms` for the leaders of a topic that was just created.
@@ -69,7 +67,6 @@ class LibrdkafkaSender final : public Sender {
   Result<remote::Properties> topic_configs(const std::string& name) override;
   Result<Topic*> add_topic(const TopicInfo& topic, std::int64_t wait_ms) override;
   void forget_expected() override { expects_zstd_ = false; }
-  bool can_send_ahead() override;
   bool take_batch_done() override { return producer_->take_batch_done(); }
   int wake_fd() const override { return producer_ ? producer_->wake_fd() : -1; }
   void poll() override {
@@ -84,9 +81,8 @@ class LibrdkafkaSender final : public Sender {
   Result<kafka::TxnProducer> take_epoch(std::optional<std::int32_t> timeout_ms) override;
   Result<void> fence() override;
   Result<void> begin() override { return transactions().begin(); }
-  Result<void> add_offsets(const TransactionOffsets& offsets) override {
-    remote::Transactions transaction = transactions();
-    return offsets.add_remote(transaction);
+  Result<void> add_offsets(const remote::GroupCommit& commit) override {
+    return transactions().add_offsets(commit);
   }
   Result<void> commit() override;
   void abort() override;
@@ -170,7 +166,7 @@ class LibrdkafkaSender::LibrdkafkaTopic final : public Topic {
       owner_.expects_zstd_ = true;
       warn_of_zstd();
     }
-    // A transaction may be open, so take_epoch() makes room.
+    // take_epoch() makes room, once for the whole transaction.
     owner_.expected_bytes_ = std::max(owner_.expected_bytes_, bytes);
     return true;
   }
@@ -245,19 +241,18 @@ remote::Producer::Options LibrdkafkaSender::producer_options() {
   out.linger_ms = options_.linger_ms;
   out.batch_bytes = options_.batch_bytes;
   out.report = options_.resume || options_.on_stored;
-  out.follows = options_.outlasts_outages;
+  // A stage outlasts an outage by starting over, once its transaction has failed.
+  out.follows = options_.outlasts_outages && !options_.commits_offsets;
   out.renews_id = out.follows && !options_.resume;
   out.resumes = options_.resume.has_value();
   out.report_contents = options_.report_contents;
   out.on_delivered = std::bind_front(&LibrdkafkaSender::on_delivered, this);
   remote::Properties& presets = out.client.presets;
-  if (options_.commits_offsets) {
-    presets.emplace_back("transaction.timeout.ms", kOffsetsTransactionMs);
+  if (options_.commits_offsets)
     presets.emplace_back("queue.buffering.max.messages", kStageQueueRecords);
-  }
   if (options_.resume || options_.copy != ProducerOptions::Copy::kNothing)
     presets.emplace_back("linger.ms", kCopyLingerMs);
-  if (options_.outlasts_outages && !options_.resume) {
+  if (out.follows && !options_.resume) {
     // librdkafka wants more than the time that a record lingers, and takes 0 for no limit.
     const auto limit = backend_.idle_timeout_ms();
     const std::int64_t least = 2 * std::max<std::int64_t>(options_.linger_ms.value_or(0), 1000);
@@ -418,12 +413,6 @@ std::optional<RecordOrigin> LibrdkafkaSender::refused() {
     return RecordOrigin{RecordOrigin::kUntraced, {}};
   const auto mark = remote::RefusalSearch::refused(*producer_);
   return mark ? std::optional(RecordOrigin{mark->source, mark->offset}) : std::nullopt;
-}
-
-bool LibrdkafkaSender::can_send_ahead() {
-  return has_epoch_ && !transactions().needs_new_epoch() && !expects_zstd_ &&
-         !producer_->options().zstd_level &&
-         expected_bytes_ + kFramingBytes <= producer_->options().message_bytes_max;
 }
 
 Result<kafka::TxnProducer> LibrdkafkaSender::take_epoch(

@@ -4,8 +4,11 @@
 #include <algorithm>
 #include <sys/eventfd.h>
 
+#include <fmt/format.h>
+
 #include "backend/kafka/ordered_reports.h"
 #include "backend/kafka/sender.h"
+#include "backend/signals.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "client/cluster/native_producer.h"
@@ -22,6 +25,8 @@ constexpr std::size_t kUnreportedBytesMax = std::size_t{16} << 20;
 constexpr std::int32_t kRecordsPerLingerCheck = 64;
 /// A command that has failed does not wait longer to abort its transaction.
 constexpr std::int64_t kAbortMs = 10'000;
+/// Nor does one that is done wait longer for its last commit to become visible.
+constexpr std::int64_t kAwaitVisibleMs = 5000;
 
 class NativeSender final : public Sender {
  public:
@@ -56,16 +61,10 @@ class NativeSender final : public Sender {
     return {};
   }
   Result<void> begin() override { return {}; }
-  Result<void> add_offsets(const TransactionOffsets& /*offsets*/) override {
-    return fail(Errc::kUnsupported, "the native client cannot commit a group's offsets");
-  }
-  Result<void> commit() override {
-    return ask_coordinator([&] { return coordinator()->end(*epoch_, true); });
-  }
+  Result<void> add_offsets(const remote::GroupCommit& commit) override;
+  Result<void> commit() override;
   void abort() override;
-  void await_visible() override {
-    coordinator()->wait_until_visible([&] { (void)coordinator()->end(*epoch_, true); });
-  }
+  void await_visible() override;
 
  private:
   class NativeTopic;
@@ -79,6 +78,11 @@ class NativeSender final : public Sender {
   [[nodiscard]] Result<void> ask_coordinator(const std::function<Result<void>()>& request);
   [[nodiscard]] bool after_adding(std::int32_t records);
   void deliver_reports();
+  [[nodiscard]] remote::TransactionParts parts() const {
+    return {producer_->in_transaction(), offsets_};
+  }
+  [[nodiscard]] Result<void> note_markers(Result<void> confirmed);
+  [[nodiscard]] Result<void> abort_everywhere(bool acknowledged);
 
   std::optional<OrderedReports> reports_;
   std::optional<Compressor> compressor_;  ///< of held batches
@@ -88,6 +92,8 @@ class NativeSender final : public Sender {
   bool lingered_ = false;  ///< the open batches were sent before they were full
   std::optional<kafka::TxnProducer> epoch_;
   std::int32_t transaction_ms_ = remote::kTransactionTimeoutMs;  ///< of `epoch_`
+  std::optional<remote::TransactionParts::Offsets> offsets_;     ///< that its transaction may have
+  bool committed_ = false;  ///< the coordinator has accepted its commit
   std::vector<std::unique_ptr<Topic>> topics_;
   std::unique_ptr<remote::NativeProducer> producer_;  ///< last, as its thread asks the rest
 };
@@ -176,10 +182,12 @@ remote::NativeProducer::Options NativeSender::producer_options() {
 
 Result<void> NativeSender::open() {
   const remote::NativeProducer::Options options = producer_options();
-  return connect_natively([&]() -> Result<void> {
+  TRY(connect_natively([&]() -> Result<void> {
     TRY_ASSIGN(producer_, remote::NativeProducer::open(options));
     return {};
-  });
+  }));
+  // A stage must fail before its program has any effect.
+  return options_.commits_offsets ? session()->require_transactions() : Result<void>();
 }
 
 Result<Sender::Topic*> NativeSender::add_topic(const TopicInfo& topic, std::int64_t /*wait_ms*/) {
@@ -220,9 +228,9 @@ void NativeSender::poll() {
 }
 
 bool NativeSender::flush() {
-  const bool copies = options_.copy != ProducerOptions::Copy::kNothing;
+  const bool now = options_.commits_offsets || options_.copy != ProducerOptions::Copy::kNothing;
   send_by_ms_.reset();
-  return producer_->push(copies) || copies || failed();
+  return producer_->push(now) || now || failed();
 }
 
 std::optional<RecordOrigin> NativeSender::refused() {
@@ -239,31 +247,97 @@ Result<void> NativeSender::await_acknowledgements() {
 
 /// With a resume file, --timeout is the session's patience.
 Result<void> NativeSender::ask_coordinator(const std::function<Result<void>()>& request) {
+  if (options_.commits_offsets && options_.outlasts_outages && !backend_.idle_timeout_ms()) {
+    // Whatever message.timeout.ms says: the next producer could not end this one's transaction.
+    session()->set_patience(INT64_MAX);
+    auto done = request();
+    session()->set_patience(client_.write_patience_ms);
+    return done;
+  }
   if (!timeout_ms_ || options_.resume) return request();
   return within(std::max(*timeout_ms_, remote::kSilenceMinMs), request);
 }
 
 Result<kafka::TxnProducer> NativeSender::take_epoch(std::optional<std::int32_t> timeout_ms) {
+  TRY(producer_->pause());  // fails if an abort has stopped it
   transaction_ms_ = timeout_ms.value_or(transaction_ms_);
   TRY(ask_coordinator([&]() -> Result<void> {
     TRY_ASSIGN(epoch_, coordinator()->init(transaction_ms_, epoch_));
     return {};
   }));
   producer_->begin(*epoch_);
+  offsets_.reset();
+  committed_ = false;
   return *epoch_;
+}
+
+Result<void> NativeSender::add_offsets(const remote::GroupCommit& commit) {
+  if (commit.offsets.empty()) return {};
+  return ask_coordinator([&]() -> Result<void> {
+    TRY(coordinator()->add_group(*epoch_, commit.member.group));
+    auto done = coordinator()->commit_offsets(*epoch_, commit);
+    // After a rebalance, unstable offsets are those of the partition's new owner.
+    if (done || done.error().code != Errc::kConflict)
+      offsets_ = {commit.member.group, commit.offsets.begin()->first};
+    return done;
+  });
+}
+
+/// Only with a resume file does the next run check the markers that this one could not.
+Result<void> NativeSender::note_markers(Result<void> confirmed) {
+  if (!confirmed && !options_.resume)
+    client_.reporter.warning(
+        fmt::format("the last transaction is {}, but a partition may still have it open",
+                    committed_ ? "committed" : "aborted"),
+        {"if the target's consumers stall, see \"Guarantees\" in spool-pipelines(7)"});
+  return confirmed;
+}
+
+Result<void> NativeSender::commit() {
+  if (parts().empty()) return {};  // the coordinator knows of no transaction
+  return ask_coordinator([&]() -> Result<void> {
+    TRY(coordinator()->end(*epoch_, true));
+    committed_ = true;
+    return note_markers(markers().confirm(*epoch_, true, parts()));
+  });
+}
+
+Result<void> NativeSender::abort_everywhere(bool acknowledged) {
+  const auto by_new_epoch = [&](std::optional<kafka::TxnProducer> last) -> Result<void> {
+    TRY_ASSIGN(epoch_, coordinator()->init(transaction_ms_, last));
+    return note_markers(markers().repair(*epoch_, false, parts()));
+  };
+  const auto by_request = [&]() -> Result<void> {
+    TRY(coordinator()->end(*epoch_, false));
+    return note_markers(markers().confirm(*epoch_, false, parts()));
+  };
+  // Under the same epoch, a batch that is still on its way could open a transaction for ever.
+  auto done = acknowledged ? by_request() : by_new_epoch(epoch_);
+  if (done || done.error().code != Errc::kFenced || options_.resume) return done;
+  // The transaction has timed out, or a successor has the ID. So fence only for a missing marker.
+  TRY_ASSIGN(const remote::TransactionParts missing, markers().missing(*epoch_, parts()));
+  return missing.empty() ? Result<void>() : by_new_epoch(std::nullopt);
 }
 
 void NativeSender::abort() {
   CHECK(epoch_);
+  if (committed_) return;
   const bool acknowledged = producer_->under_way() == 0;
-  producer_->stop();
-  const auto request = [&]() -> Result<void> {
-    if (acknowledged) return coordinator()->end(*epoch_, false);
-    // By a new epoch, so that a batch that is still on its way cannot open a transaction for ever.
-    TRY(coordinator()->init(transaction_ms_, epoch_));
+  // After a rebalance, a stage sends the same batches again.
+  if (!acknowledged || !options_.commits_offsets || !producer_->pause()) producer_->stop();
+  const auto request = [&] { return abort_everywhere(acknowledged); };
+  const bool has_own_limit = options_.resume || timeout_ms_ || options_.commits_offsets;
+  (void)(has_own_limit ? ask_coordinator(request) : within(kAbortMs, request));
+}
+
+/// A marker that its leader has may not be replicated yet, and not every user may look for it.
+void NativeSender::await_visible() {
+  // Taking a later epoch has waited for the markers.
+  if (!committed_ || (options_.commits_offsets && pending_signal() != 0)) return;
+  (void)within(kAwaitVisibleMs, [&]() -> Result<void> {
+    coordinator()->wait_until_visible([&] { (void)coordinator()->end(*epoch_, true); });
     return {};
-  };
-  (void)(options_.resume || timeout_ms_ ? ask_coordinator(request) : within(kAbortMs, request));
+  });
 }
 
 }  // namespace

@@ -2,7 +2,7 @@
 ///
 ///   1. take an epoch, send the records, and wait for their acknowledgements;
 ///   2. save the checkpoint as pending, with the producer id and epoch;
-///   3. commit;
+///   3. commit, and confirm that each partition has its marker;
 ///   4. save it as done, and only then take the next epoch.
 ///
 /// A run that finds a pending checkpoint repeats step 3. No other transaction has that epoch, so
@@ -68,6 +68,7 @@ class ResumingProducer final : public KafkaProducer {
   [[nodiscard]] std::string denied_id_hint() const;
   Result<void> settle_pending();
   Result<void> take_first_epoch();
+  Result<void> abort_leftovers();
   Result<void> take_next_epoch();
   Result<void> note_stored();
   Result<void> commit(const InputProgress& input, Save save);
@@ -140,16 +141,20 @@ Result<void> ResumingProducer::settle_pending() {
   if (!asked && asked.error().code == Errc::kDenied)
     asked.error().hints.push_back(denied_id_hint());
   TRY_ASSIGN(std::optional<bool> committed, std::move(asked));
+  remote::TransactionParts written;
+  std::set<std::string> names;
+  for (const auto& [at, end] : state.pending->target.ends) {
+    if (state.done.target.ends.contains(at) && state.done.target.ends.at(at) == end) continue;
+    written.partitions.insert(at);
+    if (committed == false || !names.insert(at.topic).second) continue;
+    // This also waits for a broker that does not know the topic yet.
+    const auto topic = find_topic(at.topic);
+    if (!topic && topic.error().code != Errc::kNotFound) return fail(topic.error());
+    if (!committed) TRY(resume_->check_target(at.topic, topic ? &*topic : nullptr));
+  }
+  if (committed == true)
+    TRY(sender_->markers().confirm({state.producer_id, state.producer_epoch}, true, written));
   if (!committed) {
-    std::set<std::string> written;
-    for (const auto& [at, end] : state.pending->target.ends)
-      if (!state.done.target.ends.contains(at) || state.done.target.ends.at(at) != end)
-        written.insert(at.topic);
-    for (const std::string& name : written) {
-      const auto topic = find_topic(name);
-      if (!topic && topic.error().code != Errc::kNotFound) return fail(topic.error());
-      TRY(resume_->check_target(name, topic ? &*topic : nullptr));
-    }
     if (sender_->coordinator() == nullptr || !state.commits || state.producer_id < 0)
       TRY(sender_->fence());
     TRY_ASSIGN(committed, checks_->read_outcome());
@@ -197,9 +202,27 @@ Result<void> ResumingProducer::take_first_epoch() {
       (void)sender_->coordinator()->init(timeout_after(*state.commits + 1));
     return newest;
   }
+  if (resume_->loaded() && sender_->has_epoch_per_transaction()) TRY(abort_leftovers());
   resume_->set_producer(producer_.id, producer_.epoch);
   phase_ = Phase::kIdle;
   return {};
+}
+
+/// Where an earlier transaction lacks its abort marker, the next commit would take its records too.
+Result<void> ResumingProducer::abort_leftovers() {
+  const auto& saved = resume_->state().done.target.ends;
+  std::set<TopicPartition> partitions;
+  for (const auto& [name, topic] : topics())
+    for (const PartitionId partition : topic->info().partitions)
+      partitions.insert({name, partition});
+  TRY_ASSIGN(const auto open, sender_->markers().open_from(producer_, partitions));
+  remote::TransactionParts aborted;
+  // What is open below the saved end was committed, by a sender that confirmed no markers.
+  for (const auto& [at, first] : open)
+    if (!saved.contains(at) || first >= saved.at(at).offset) aborted.partitions.insert(at);
+  if (aborted.empty()) return {};
+  TRY(sender_->markers().repair(producer_, false, std::move(aborted)));
+  return take_next_epoch();
 }
 
 Result<void> ResumingProducer::take_next_epoch() {

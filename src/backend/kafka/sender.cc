@@ -20,6 +20,10 @@ constexpr int kNewTopicPollMs = 20;
 /// After so long librdkafka takes over the wait for a bootstrap server.
 constexpr std::int64_t kFirstConnectMs = 3000;
 constexpr std::int64_t kDefaultMessageBytesMax = 1'048'588;
+/// A group waits this long for the offsets of a member that died in a transaction.
+constexpr std::int64_t kOffsetsTransactionMs = 15'000;
+/// Kafka's default transaction.max.timeout.ms.
+constexpr std::int64_t kLongestTransactionMs = 900'000;
 
 }  // namespace
 
@@ -41,12 +45,27 @@ Sender::Sender(KafkaBackend& backend, const ProducerOptions& options, std::strin
     codec_ = codec_from_name(remote::lower(*name));
   if (const auto bytes = remote::number_property(settings, "batch.size"); bytes && !batch_bytes_)
     batch_bytes_ = static_cast<std::size_t>(*bytes);
-  const auto idle_ms = backend.idle_timeout_ms();
-  if (options.outlasts_outages && !options.resume)
-    client_.write_patience_ms = idle_ms.value_or(INT64_MAX);
-  if (const auto ms = remote::number_property(settings, "message.timeout.ms"))
-    client_.write_patience_ms = *ms == 0 ? INT64_MAX : *ms;
-  if (options.resume && idle_ms) client_.write_patience_ms = *idle_ms;
+  set_timeouts();
+}
+
+void Sender::set_timeouts() {
+  const auto idle_ms = backend_.idle_timeout_ms();
+  const auto delivery_ms = remote::number_property(client_.settings, "message.timeout.ms");
+  std::int64_t& patience_ms = client_.write_patience_ms;
+  if (options_.outlasts_outages && !options_.resume) patience_ms = idle_ms.value_or(INT64_MAX);
+  if (options_.commits_offsets) {
+    client_.presets.emplace_back(
+        "transaction.timeout.ms",
+        std::to_string(
+            std::clamp(delivery_ms.value_or(0), kOffsetsTransactionMs, kLongestTransactionMs)));
+    if (idle_ms) patience_ms = std::max(*idle_ms, remote::kSilenceMinMs);
+  }
+  if (delivery_ms) patience_ms = *delivery_ms == 0 ? INT64_MAX : *delivery_ms;
+  if (options_.resume && idle_ms) patience_ms = *idle_ms;
+}
+
+remote::TransactionMarkers& Sender::markers() {
+  return markers_ ? *markers_ : markers_.emplace(*session(), *coordinator());
 }
 
 /// Removes those that this producer cannot use, with a warning.

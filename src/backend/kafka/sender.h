@@ -17,13 +17,14 @@
 #include "client/cluster/native_transactions.h"
 #include "client/cluster/produce_rules.h"
 #include "client/cluster/record_marks.h"
+#include "client/cluster/transaction_markers.h"
 
 namespace spool {
 
 /// The epoch of a producer that does not tell its own. No coordinator gives this one out.
 inline constexpr std::int16_t kUnknownEpoch = INT16_MAX;
 
-/// For one thread, but see can_send_ahead(). Borrows the backend and the options.
+/// For one thread. Borrows the backend and the options.
 class Sender {
  public:
   /// Owned by its Sender. After a false or nullopt, Sender::finish() has the error.
@@ -62,6 +63,8 @@ class Sender {
   [[nodiscard]] virtual std::shared_ptr<remote::Session> session() const = 0;
   /// Likewise, for the transactional id.
   [[nodiscard]] virtual remote::NativeTransactions* coordinator() = 0;
+  /// Requires a coordinator().
+  [[nodiscard]] remote::TransactionMarkers& markers();
 
   /// Asks again for `wait_ms` while the topic is unknown. Its configs are not loaded.
   [[nodiscard]] virtual Result<TopicInfo> find_topic(const std::string& name, std::int64_t wait_ms);
@@ -76,9 +79,6 @@ class Sender {
                                                    std::size_t limit) const;
   /// The records that Topic::expect() has announced are committed or dropped.
   virtual void forget_expected() {}
-  /// Whether those records need no take_epoch(). Then another thread may run their transaction from
-  /// begin() to finish(), while this one looks up topics, and seals and announces further records.
-  [[nodiscard]] virtual bool can_send_ahead() { return false; }
   /// The option or property, if there is one.
   [[nodiscard]] std::optional<std::size_t> batch_bytes() const { return batch_bytes_; }
   /// Seals a batch that a transaction holds, in the form that is cheapest to send.
@@ -96,6 +96,8 @@ class Sender {
   [[nodiscard]] virtual bool flush() = 0;
   [[nodiscard]] bool failed() { return wait_.timed_out || has_error(); }
   [[nodiscard]] virtual std::optional<RecordOrigin> refused() = 0;
+  /// After flush(): whether finish() would have to wait.
+  [[nodiscard]] bool is_sending() { return !failed() && in_flight() > 0; }
   /// Waits until all records are acknowledged or have failed. More may follow if it succeeds.
   [[nodiscard]] Result<void> finish();
   /// With a resume file: what was acknowledged since the last call, in the order of each log.
@@ -115,10 +117,10 @@ class Sender {
   /// While the result lives, a long time without progress gives a warning.
   [[nodiscard]] std::shared_ptr<void> watch_transaction();
   [[nodiscard]] virtual Result<void> begin() = 0;
-  [[nodiscard]] virtual Result<void> add_offsets(const TransactionOffsets& offsets) = 0;
+  [[nodiscard]] virtual Result<void> add_offsets(const remote::GroupCommit& commit) = 0;
   /// After Errc::kCancelled or Errc::kUnreachable the outcome is unknown.
   [[nodiscard]] virtual Result<void> commit() = 0;
-  /// If this fails, the transaction times out.
+  /// If this fails, the transaction times out. It never undoes a commit() that took effect.
   virtual void abort() = 0;
   /// After abort(): whether sending the transaction's `bytes` again may succeed, with another codec
   /// or in smaller batches. `limits_known`: so far they have kept to the topics' limits.
@@ -166,7 +168,9 @@ class Sender {
   /// Whether a broker has announced a pause for a quota, which is not over yet.
   [[nodiscard]] virtual bool throttled() const = 0;
   void ignore_properties();
+  void set_timeouts();
 
+  std::optional<remote::TransactionMarkers> markers_;
   std::optional<std::size_t> batch_bytes_;
   std::atomic<bool> sending_ = false;
   std::atomic<std::int64_t> deadline_ms_ = INT64_MAX;  ///< of within()

@@ -65,10 +65,11 @@ class NativeProducer {
   NativeProducer(const NativeProducer&) = delete;
   NativeProducer& operator=(const NativeProducer&) = delete;
 
-  // The sender has these two from a record until the next successful finish() or pause(), or
+  // The sender has these three from a record until the next successful finish() or pause(), or
   // stop().
   [[nodiscard]] const std::shared_ptr<Session>& session() const { return session_; }
   [[nodiscard]] NativeTransactions& transactions() { return transactions_; }
+  [[nodiscard]] const std::set<TopicPartition>& in_transaction() const { return in_transaction_; }
 
   /// With a transactional id: the records that follow are a transaction of this epoch.
   void begin(const kafka::TxnProducer& producer);

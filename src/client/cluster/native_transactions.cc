@@ -17,12 +17,21 @@ using kafka::TxnState;
 
 // Later versions are for brokers, or raise the epoch at a commit.
 constexpr std::int16_t kAddPartitionsVersion = 3;
+constexpr std::int16_t kTxnOffsetsVersion = 3;
 constexpr std::int16_t kEndTxnVersion = 3;
 constexpr std::int16_t kInitWithEpochVersion = 3;
 /// Writing the markers of a transaction takes milliseconds, so that is polled for.
 constexpr std::int64_t kMarkersPauseMaxMs = 32;
 constexpr std::int64_t kVisibleMs = 5000;
 constexpr std::int64_t kVisiblePollMs = 2;
+/// A coordinator that has just started may not know a topic yet.
+constexpr std::int64_t kUnknownSourceMs = 10'000;
+constexpr const char* kOffsetsSubject = "cannot commit the group's offsets";
+
+bool means_rebalance(ErrorCode code) {
+  return code == ErrorCode::kIllegalGeneration || code == ErrorCode::kUnknownMemberId ||
+         code == ErrorCode::kRebalanceInProgress || code == ErrorCode::kStaleMemberEpoch;
+}
 
 }  // namespace
 
@@ -35,7 +44,7 @@ Error refused_timeout(std::string_view subject) {
 /// `check` gives the error code of a response, and the subject for its message.
 template <class Response, class Request>
 Result<Response> NativeTransactions::call(const Request& request, std::int16_t version_max,
-                                          const auto& check) {
+                                          const auto& check, std::string_view group) {
   return session_.retry([&]() -> Result<Response> {
     TRY_ASSIGN(client::Connection* const coordinator, session_.coordinator(id_));
     for (std::int64_t waited = 0;;) {
@@ -46,7 +55,7 @@ Result<Response> NativeTransactions::call(const Request& request, std::int16_t v
         const std::string subject(what);  // a partition, if a topic is denied
         if (code == ErrorCode::kInvalidTransactionTimeout) return fail(refused_timeout(subject));
         TRY(session_.check(code, subject,
-                           {on_transactional_id("WRITE", id_),
+                           {on_transactional_id("WRITE", id_), on_group("READ", group),
                             on_topic("WRITE", subject.substr(0, subject.rfind('-')))}));
         return response;
       }
@@ -107,6 +116,52 @@ Result<void> NativeTransactions::add(const TxnProducer& producer,
   };
   TRY(call<kafka::AddPartitionsToTxnResponse>(request, kAddPartitionsVersion, check));
   return {};
+}
+
+Result<void> NativeTransactions::add_group(const TxnProducer& producer, const std::string& group) {
+  const kafka::AddOffsetsToTxnRequest request{id_, producer.id, producer.epoch, group};
+  const auto check = [](const auto& told) { return std::pair(told.error_code, kOffsetsSubject); };
+  TRY(call<kafka::AddOffsetsToTxnResponse>(request, kTxnOffsetsVersion, check, group));
+  return {};
+}
+
+Result<void> NativeTransactions::commit_offsets(const TxnProducer& producer,
+                                                const GroupCommit& commit) {
+  const GroupIdentity& member = commit.member;
+  kafka::TxnOffsetCommitRequest request{id_,
+                                        member.group,
+                                        producer.id,
+                                        producer.epoch,
+                                        member.generation,
+                                        member.member_id,
+                                        member.instance_id,
+                                        {}};
+  for (const auto& [at, offset] : commit.offsets) {
+    if (request.topics.empty() || request.topics.back().name != at.topic)
+      request.topics.push_back({at.topic, {}});
+    request.topics.back().partitions.push_back(
+        {at.partition.value(), offset.value(), -1, commit.metadata});
+  }
+  const std::int64_t began = steady_ms();
+  const auto check = [&](ErrorCode code, std::string_view topic) {
+    auto checked = session_.check(code, kOffsetsSubject,
+                                  {on_group("READ", member.group), on_topic("READ", topic),
+                                   on_transactional_id("WRITE", id_)});
+    if (means_rebalance(code)) checked.error().code = Errc::kConflict;
+    // The topic may have been deleted, which only the consumer can find out.
+    if (code == ErrorCode::kUnknownTopicOrPartition && steady_ms() - began > kUnknownSourceMs)
+      checked.error().code = Errc::kTimeout;
+    return checked;
+  };
+  return session_.retry([&]() -> Result<void> {
+    TRY_ASSIGN(client::Connection* const coordinator, session_.group_coordinator(member.group));
+    TRY(coordinator->send(request, kTxnOffsetsVersion));
+    TRY_ASSIGN(const auto told, coordinator->receive<kafka::TxnOffsetCommitResponse>());
+    for (const auto& topic : told.topics)
+      for (const auto& p : topic.partitions)
+        if (p.error_code != ErrorCode::kNone) return check(p.error_code, topic.name);
+    return {};
+  });
 }
 
 Result<void> NativeTransactions::end(const TxnProducer& producer, bool commit) {

@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 
+#include "client/cluster/group_membership.h"
 #include "client/cluster/session.h"
 #include "kafka/txn_record.h"
 
@@ -31,6 +32,12 @@ class NativeTransactions {
   [[nodiscard]] Result<kafka::TxnProducer> fence();
   [[nodiscard]] Result<void> add(const kafka::TxnProducer& producer,
                                  const std::set<TopicPartition>& partitions);
+  [[nodiscard]] Result<void> add_group(const kafka::TxnProducer& producer,
+                                       const std::string& group);
+  /// After add_group(), and to the group's coordinator. Errc::kConflict if the group has
+  /// rebalanced.
+  [[nodiscard]] Result<void> commit_offsets(const kafka::TxnProducer& producer,
+                                            const GroupCommit& commit);
   /// Also succeeds if the transaction has already ended that way. A failure proves no outcome.
   [[nodiscard]] Result<void> end(const kafka::TxnProducer& producer, bool commit);
 
@@ -56,7 +63,7 @@ class NativeTransactions {
  private:
   template <class Response, class Request>
   [[nodiscard]] Result<Response> call(const Request& request, std::int16_t version_max,
-                                      const auto& check);
+                                      const auto& check, std::string_view group = {});
 
   Session& session_;
   const std::string id_;

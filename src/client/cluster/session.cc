@@ -329,21 +329,35 @@ Result<void> Session::require_transactions() {
   return {};
 }
 
+Result<std::int32_t> Session::find_coordinator(std::int8_t key_type, const std::string& key,
+                                               const std::string& subject, const Permission& need) {
+  const kafka::FindCoordinatorRequest request{key, key_type, {key}};
+  TRY_ASSIGN(const auto found, call_any<kafka::FindCoordinatorResponse>(request));
+  const auto take = [&](const auto& node) -> Result<std::int32_t> {
+    TRY(check(node.error_code, subject, {need}));
+    add_node(node.node_id, node.host, node.port);
+    return node.node_id;
+  };
+  return found.coordinators.empty() ? take(found) : take(found.coordinators.front());
+}
+
 Result<client::Connection*> Session::coordinator(const std::string& transactional_id) {
   if (coordinator_) return broker(*coordinator_);
   TRY(require_transactions());
-  kafka::FindCoordinatorRequest find;
-  find.key = transactional_id;
-  find.key_type = kafka::kTransactionKey;
-  find.coordinator_keys.push_back(transactional_id);
-  TRY_ASSIGN(const auto found, call_any<kafka::FindCoordinatorResponse>(find));
-  const auto open = [&](const auto& node) -> Result<client::Connection*> {
-    TRY(check(node.error_code, "cannot initialize transactions",
-              {on_transactional_id("WRITE", transactional_id)}));
-    add_node(node.node_id, node.host, node.port);
-    return broker(coordinator_.emplace(node.node_id));
-  };
-  return found.coordinators.empty() ? open(found) : open(found.coordinators.front());
+  TRY_ASSIGN(coordinator_, find_coordinator(kafka::kTransactionKey, transactional_id,
+                                            "cannot initialize transactions",
+                                            on_transactional_id("WRITE", transactional_id)));
+  return broker(*coordinator_);
+}
+
+Result<client::Connection*> Session::group_coordinator(const std::string& group) {
+  if (!group_coordinators_.contains(group)) {
+    TRY_ASSIGN(const std::int32_t node,
+               find_coordinator(kafka::kGroupKey, group, fmt::format("group '{}'", group),
+                                on_group("READ", group)));
+    group_coordinators_[group] = node;
+  }
+  return broker(group_coordinators_.at(group));
 }
 
 Result<void> Session::ask_coordinators(
@@ -394,6 +408,7 @@ Result<void> Session::check(ErrorCode code, const std::string& subject,
 void Session::disconnect() {
   ++disconnections_;
   coordinator_.reset();
+  group_coordinators_.clear();
   bootstrap_.reset();
   witness_.reset();
   for (auto& [id, broker] : brokers_)

@@ -59,6 +59,7 @@ class Session {
   void add_node(std::int32_t id, std::string_view host, int port);
   /// For connections that are opened from now on.
   void set_timeout(std::int64_t ms) { connecting_.timeout_ms = ms; }
+  [[nodiscard]] std::int64_t patience_ms() const { return patience_ms_; }
   /// For the failures from now on.
   void set_patience(std::int64_t ms) {
     patience_ms_ = ms;
@@ -95,6 +96,8 @@ class Session {
   [[nodiscard]] Result<void> require_transactions();
   /// No response may be due from any broker. Every call names the same id.
   [[nodiscard]] Result<client::Connection*> coordinator(const std::string& transactional_id);
+  /// No response may be due from any broker.
+  [[nodiscard]] Result<client::Connection*> group_coordinator(const std::string& group);
   template <class Response, class Request>
   [[nodiscard]] Result<Response> call_any(const Request& request) {
     TRY_ASSIGN(client::Connection* const server, any_server());
@@ -158,6 +161,9 @@ class Session {
   [[nodiscard]] bool gives_up_on(const net::Address& silent, std::int64_t silent_ms);
   [[nodiscard]] bool is_superseded(const net::Address& silent);
   [[nodiscard]] Result<void> take_topic(const kafka::MetadataResponse::Topic& told);
+  [[nodiscard]] Result<std::int32_t> find_coordinator(std::int8_t key_type, const std::string& key,
+                                                      const std::string& subject,
+                                                      const Permission& need);
   [[nodiscard]] Error unreachable(Error why) const;
 
   const ClientOptions options_;
@@ -166,6 +172,7 @@ class Session {
   std::unique_ptr<client::Connection> bootstrap_;  ///< until a broker of that address needs it
   std::unique_ptr<client::Connection> witness_;    ///< is asked about a silent broker
   std::optional<std::int32_t> coordinator_;
+  std::map<std::string, std::int32_t> group_coordinators_;
   std::map<std::int32_t, Broker> brokers_;
   std::map<std::string, Topic> topics_;
   std::int64_t error_patience_ms_ = 0;

@@ -1,17 +1,21 @@
 #!/usr/bin/env python3
-"""A cluster confirms a commit without writing its marker, as in KAFKA-20734. The job's next run aborts those records
-by taking an epoch, and must then report their loss."""
+"""A cluster confirms a commit without writing its marker, as in KAFKA-20734. The native client ends the transaction
+again. If librdkafka sends, the job's next run aborts those records by taking an epoch, and must report their loss."""
 
 import os
+import signal
 import struct
 import subprocess
+import threading
 from pathlib import Path
 
 import search_path  # noqa: F401
 from fault_proxy import FaultProxy, Request
 from harness import PATIENCE, SPOOL, Server, equal, eventually, main, spool
 
-END_TXN = 26
+ADD_PARTITIONS, ADD_OFFSETS, END_TXN = 24, 25, 26
+LOAD = ["produce", "out", "input", "--resume", "state"]
+STAGE = ["consume", "in", "-g", "g", "--to", "out"]
 
 
 def confirm_without_marker(request):
@@ -44,8 +48,76 @@ def check(root, command, **environment):
     equal(job(), "")
 
 
-def test_native_client(root):
-    check(root, "produce")
+class Cluster:
+    """Writes no marker until a transaction has been opened again `repairs` times."""
+
+    def __init__(self, root, repairs):
+        self.root, self.log, self.repairs = root, f"{root}/log", repairs
+        self.skipped, self.ended = threading.Event(), False
+        Path(root, "input").write_text("a\nb\n")
+        spool(self.log, "topics", "create", "in", "out")
+        spool(self.log, "produce", "in", f"{root}/input")
+        self.proxy = FaultProxy()
+        self.proxy.broker_port = Server(self.log, "--advertise", self.proxy.address).port
+        self.proxy.fault = self.handle
+
+    def handle(self, request):
+        if request.key in (ADD_PARTITIONS, ADD_OFFSETS) and self.ended:
+            self.ended = False
+            self.repairs -= 1
+        if request.key != END_TXN or self.repairs <= 0:
+            return request.forward()
+        self.ended = True
+        self.skipped.set()
+        return confirm_without_marker(request)
+
+    def run(self, *command, stop=None):
+        job = subprocess.Popen([SPOOL, *command, "-b", self.proxy.address], cwd=self.root, text=True,
+                               stderr=subprocess.PIPE)
+        Server.running.append(job)
+        if stop:
+            assert self.skipped.wait(PATIENCE)
+            job.send_signal(stop)
+        said = job.communicate(timeout=PATIENCE)[1]
+        return job.returncode, said
+
+    def check_repaired(self, *command, stored=b"a\nb\n"):
+        status, said = self.run(*command)
+        assert status == 0 and said.count("ending it again") == 1, (status, said)
+        equal(spool(self.log, "consume", "out"), stored)
+
+
+def test_load_is_repaired(root):
+    cluster = Cluster(root, repairs=2)
+    cluster.check_repaired(*LOAD)
+    equal(cluster.run(*LOAD), (0, ""))
+
+
+def test_transaction_is_repaired(root):
+    Cluster(root, repairs=1).check_repaired("produce", "out", "input", "--transaction")
+
+
+def test_stage_is_repaired(root):
+    Cluster(root, repairs=1).check_repaired(*STAGE)
+
+
+def test_offsets_alone_are_repaired(root):
+    cluster = Cluster(root, repairs=1)
+    cluster.check_repaired(*STAGE, "--pipe", "sed d", stored=b"")
+    equal(spool(cluster.log, "consume", "in", "-g", "g"), b"")
+
+
+def test_next_run_repairs_after_a_timeout(root):
+    cluster = Cluster(root, repairs=1000)
+    status, said = cluster.run(*LOAD, "--timeout", "3s")
+    assert status > 0 and "without writing its marker" in said, (status, said)
+    cluster.repairs = 1
+    cluster.check_repaired(*LOAD)
+
+
+def test_stopped_stage_warns(root):
+    status, said = Cluster(root, repairs=1000).run(*STAGE, "-f", stop=signal.SIGTERM)
+    assert status != 0 and "is committed, but a partition may still have it open" in said, (status, said)
 
 
 def test_librdkafka_sends(root):

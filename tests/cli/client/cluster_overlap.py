@@ -3,8 +3,8 @@
 """consume --stream --to sends one window while the next fills, and stores each result once and in order whatever
 happens in between.
 
-A proxy holds the first batch of each transaction until spool waits. The second transaction is the first that can
-overlap, and meets an accident. $SPOOL_SEED chooses the input and the options.
+A proxy holds the first batch of each transaction until spool waits. The second transaction meets an accident.
+$SPOOL_SEED chooses the input and the options.
 """
 
 import concurrent.futures
@@ -80,7 +80,7 @@ class Run:
             wait_idle(self.members["a"], main_only=True)
             if self.transaction == 2:
                 self.strike()
-        if request.key == END_TXN:
+        if request.key == END_TXN and self.last_held == self.transaction:  # not a repeat that waits for markers
             if self.transaction == 2 and self.accident in UNTAGGED:
                 sent = self.stored("--isolation-level", "read_uncommitted").count(b"\n")
                 self.overlapped = (self.root / "seen").read_bytes().count(b"\n") > sent
