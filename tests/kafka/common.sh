@@ -21,6 +21,26 @@ kafka_start() {
 	broker=$(HOME=$kafka_home "$tools/start" "$@")
 	spool topics list -b "$broker" >out 2>&1 || fail "the broker at $broker does not answer"
 }
+# kafka_start_with_acls NODES: the files `admin` and `edge` are for --command-config. The user admin
+# may do everything, and edge only what an ACL allows.
+kafka_start_with_acls() {
+	extra='listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:SASL_PLAINTEXT
+inter.broker.listener.name=PLAINTEXT
+sasl.enabled.mechanisms=PLAIN
+sasl.mechanism.inter.broker.protocol=PLAIN
+listener.name.plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="admin" user_admin="admin" user_edge="edge";
+super.users=User:ANONYMOUS;User:admin
+allow.everyone.if.no.acl.found=false
+'"${KAFKA_EXTRA-}"
+	broker=$(KAFKA_EXTRA="$extra" HOME=$kafka_home "$tools/start" "$1")
+	for user in admin edge; do
+		printf '%s\n' "bootstrap.servers=$broker" security.protocol=SASL_PLAINTEXT sasl.mechanism=PLAIN \
+			"sasl.username=$user" "sasl.password=$user" >$user
+	done
+}
+admin() {
+	spool "$@" --command-config admin
+}
 kafka_stop() {
 	"$tools/stop"
 }

@@ -38,5 +38,5 @@ unread_records >got
 cmp want got || fail "the group reads $(wc -l <got) records instead of $(wc -l <want)"
 kafka_stop
 
-# The newer broker loses committed records in such restarts; see launcher/common.sh.
-KAFKA_OLDER=1 HOME=$kafka_home SPOOL_KAFKA_TOOLS=$tools python3 "${script%/*}/../cli/replay/replay_outages.py"
+# Kafka 4.3 drops markers in such restarts (KAFKA-20734), which a librdkafka sender cannot repair.
+KAFKA_OLDER=4.2.2 HOME=$kafka_home SPOOL_KAFKA_TOOLS=$tools python3 "${script%/*}/../cli/replay/replay_outages.py"

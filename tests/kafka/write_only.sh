@@ -4,23 +4,9 @@
 . "$(dirname "$0")/common.sh"
 
 need_broker
-export KAFKA_EXTRA='listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:SASL_PLAINTEXT
-inter.broker.listener.name=PLAINTEXT
-sasl.enabled.mechanisms=PLAIN
-sasl.mechanism.inter.broker.protocol=PLAIN
-listener.name.plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="admin" user_admin="admin" user_edge="edge";
-super.users=User:ANONYMOUS;User:admin
-allow.everyone.if.no.acl.found=false
-log.cleaner.backoff.ms=200'
+KAFKA_EXTRA=log.cleaner.backoff.ms=200
 unset SPOOL_DIR
-broker=$(HOME=$kafka_home "$tools/start" 3)
-for user in admin edge; do
-	printf '%s\n' "bootstrap.servers=$broker" security.protocol=SASL_PLAINTEXT sasl.mechanism=PLAIN \
-		"sasl.username=$user" "sasl.password=$user" >$user
-done
-admin() {
-	spool "$@" --command-config admin
-}
+kafka_start_with_acls 3
 admin topics create t -p 3 -r 3 -c cleanup.policy=compact -c segment.ms=500 -c min.cleanable.dirty.ratio=0.01
 admin serve acls create --allow-principal edge --operation write --topic t
 admin serve acls create --allow-principal edge --operation write --transactional-id spool- \

@@ -7,9 +7,8 @@ die() {
 	exit 1
 }
 
-# With $KAFKA_OLDER set, this release replaces that of pom.xml. From 4.3.0, a broker that restarts
-# during a commit can drop the transaction's markers, and so lose its records (KAFKA-20734).
-older=${KAFKA_OLDER:+4.2.2}
+# $KAFKA_OLDER names a release that replaces that of pom.xml. It must be one that `fetch` lists.
+older=${KAFKA_OLDER-}
 
 # find_cache: sets $cache, which differs for each version of pom.xml, and $jars in it.
 find_cache() {
