@@ -6,6 +6,8 @@
 Options and output are those of run.py; --only runs single rows. The requests of each API go to stderr. The cluster
 is the warm one on loopback at $BENCH_BOOTSTRAP or $BENCH_BROKERS, where topics are created and deleted; or a new one
 of the `start` script beside $SPOOL_KAFKA, as in tests/kafka; or else spool serve. Needs kcat, strace and a C compiler.
+The `baseline` rows compare with the binary at $SPOOL_OLD, and are left out without it. Their limits are for commit
+3a6517a, which does not confirm transaction markers.
 """
 
 import atexit
@@ -48,6 +50,8 @@ KCAT_PRODUCE = ["-P", "-Xcompression.level=1", "-Xenable.idempotence=true", "-Xp
 # Without compression.type: a gzip that is named uses zlib, and the default ISA-L.
 EVERYDAY = ["-Xlinger.ms=5", "-Xbatch.size=200000", "-Xenable.idempotence=true",
             "-Xretries=10", "-Xacks=all", "-Xfetch.max.bytes=52428800"]
+STREAM_CAT = ["--stream", "--exec", "cat"]
+BASELINE_RATIO_MAX = 1.2
 
 
 @functools.cache
@@ -62,6 +66,37 @@ def kafka_servers():
     atexit.register(subprocess.call, [Path(launcher).with_name("stop")], env=environ)
     servers = subprocess.check_output([Path(launcher).with_name("start")], env=environ, text=True).strip()
     return servers
+
+
+def children_cpu():
+    used = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return used.ru_utime + used.ru_stime
+
+
+def peak_mb(processes):
+    """The largest peak memory among running processes."""
+    return max(int(Path(f"/proc/{process.pid}/status").read_text().split("VmHWM:")[1].split()[0])
+               for process in processes) * 1024 / run.MB
+
+
+def line_delay(file, reader):
+    """Appends a line to the file, and returns the seconds until the process `reader` prints it."""
+    began = time.perf_counter()
+    with file.open("ab") as out:
+        out.write(b"line\n")
+    if not select.select([reader.stdout], [], [], 60)[0] or reader.stdout.readline() != b"line\n":
+        raise SystemExit("links.py: a line did not arrive")
+    return time.perf_counter() - began
+
+
+def with_baseline(case):
+    """Gives a case this binary and the earlier one."""
+    def wrapped(self, name):
+        if old := os.environ.get("SPOOL_OLD"):
+            yield from case(self, name, (self.spool, os.path.abspath(old)))
+        else:
+            print(f"{name}: left out, because SPOOL_OLD is not set", file=sys.stderr)
+    return wrapped
 
 
 def on_cluster(case):
@@ -106,8 +141,8 @@ class Links(run.Bench):
         subprocess.run(self.ours("topics", "delete", "-y", "--if-exists", "--regex", self.prefix + "-.*"),
                        env=self.environ, stdout=subprocess.DEVNULL, check=True)
 
-    def ours(self, *words, relay=None):
-        return [self.spool, "-q", "-b", relay.address if relay else self.servers, *map(str, words)]
+    def ours(self, *words, relay=None, program=None):
+        return [program or self.spool, "-q", "-b", relay.address if relay else self.servers, *map(str, words)]
 
     def kcat(self, *words, relay=None):
         return ["kcat", "-q", "-b", relay.address if relay else self.servers, *map(str, words)]
@@ -138,7 +173,9 @@ class Links(run.Bench):
 
     def json_lines(self, records):
         """A file of orders, with repeated names and random values."""
-        path, draw = self.fresh("orders"), random.Random(1)
+        path, draw = self.path(f"orders-{records}"), random.Random(1)
+        if os.path.exists(path):
+            return path
         with open(path, "w", encoding="ascii") as out:
             for n in range(records):
                 order = {"id": n, "user": f"user-{draw.randrange(100_000)}", "trace": f"{draw.getrandbits(64):016x}",
@@ -159,10 +196,9 @@ class Links(run.Bench):
         return took
 
     def cpu_seconds(self, argv, lines):
-        before = resource.getrusage(resource.RUSAGE_CHILDREN)
+        before = children_cpu()
         self.printing(argv, lines)
-        after = resource.getrusage(resource.RUSAGE_CHILDREN)
-        return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+        return children_cpu() - before
 
     def ratio(self, name, count, ours, reference, limit):
         mine, other = self.turns(count, ours, reference)
@@ -323,35 +359,98 @@ class Links(run.Bench):
         yield self.memory(name, self.ours("consume", source, "-g", self.new_name(), "--stream", "--exec", "cat",
                                           "--to", target), target)
 
-    @on_cluster
-    def stage(self, name):
-        """--stream --to with cat against kcat | cat | kcat, on JSON lines in one partition."""
-        source = self.topic(1)
-        file = self.json_lines(self.bulk_records)
+    def copying(self, file, measure, command):
+        """Measures `command(topic)`, which must fill a new topic with the lines of the file."""
+        target = self.topic(1)
+        result = measure(command(target))
+        self.seconds(self.ours("consume", target), stdout=self.path("out"))
+        self.same(self.path("out"), file)
+        os.unlink(self.path("out"))
+        return result
+
+    def stages(self, codec, variants):
+        """consume --to against kcat | cat | kcat, on JSON lines in one partition. `variants` maps each name to its
+        options and limits. The CPU time is that of all processes but the broker."""
+        source, file = self.topic(1), self.json_lines(self.bulk_records)
         self.seconds(self.ours("produce", source, file))
 
-        def ours(codec, target):
-            how = [] if codec == DEFAULT_CODEC else [f"-Xcompression.type={codec}"]
-            return self.ours("consume", source, "-g", self.new_name(), "--stream", "--exec", "cat", "--to", target,
-                             *how)
+        def stage(how, target):
+            return self.ours("consume", source, "-g", self.new_name(), "--to", target, *how)
 
-        def pipe(codec, target):
+        def pipe(target):
             commands = self.kcat(*KCAT_CONSUME, "-t", source), self.kcat(*KCAT_PRODUCE, "-z", codec, "-t", target)
             return ["sh", "-c", " | cat | ".join(map(shlex.join, commands))]
 
-        def checked(measure, command, codec):
-            target = self.topic(1)
-            result = measure(command(codec, target))
-            self.seconds(self.ours("consume", target), stdout=self.path("out"))
-            self.same(self.path("out"), file)
-            return result
+        def costs(argv):
+            before = children_cpu()
+            return {"time": self.seconds(argv), "cpu": children_cpu() - before}
 
-        for codec in DEFAULT_CODEC, "zstd":
-            sides = (functools.partial(checked, self.seconds, command, codec) for command in (ours, pipe))
-            # With gzip the floor is 1, because one thread of librdkafka compresses for both sides.
-            yield self.ratio(f"{name}-{codec}-time", self.runs, *sides, 1.1 if codec == "gzip" else 1)
-            used = checked(self.peak, ours, codec)
-            yield self.row(f"{name}-{codec}-memory", "MB", used / run.MB, 0, "most", MEMORY_MB_MAX)
+        sides = {name: functools.partial(stage, how) for name, (how, _) in variants.items()} | {"kcat": pipe}
+        turns = [{side: self.copying(file, costs, command) for side, command in sides.items()}
+                 for _ in range(self.runs + 1)][1:]  # the first warms up
+        for name, (_, limits) in variants.items():
+            for cost, limit in limits.items():
+                mine, other = (statistics.median(turn[side][cost] for turn in turns) for side in (name, "kcat"))
+                yield self.row(f"{name}-{cost}", "ms", mine * 1e3, other * 1e3, "ratio", limit)
+            used = self.copying(file, self.peak, sides[name])
+            yield self.row(f"{name}-memory", "MB", used / run.MB, 0, "most", MEMORY_MB_MAX)
+
+    @on_cluster
+    def stage_gzip(self, name):
+        yield from self.stages(DEFAULT_CODEC, {name: (STREAM_CAT, {"time": 0.5, "cpu": 0.3}),
+                                               f"{name}-pipe": (["--pipe", "cat"], {"time": 0.65})})
+
+    @on_cluster
+    def stage_zstd(self, name):
+        yield from self.stages("zstd", {name: ([*STREAM_CAT, "-Xcompression.type=zstd"], {"time": 1})})
+
+    @on_cluster
+    @with_baseline
+    def baseline_load(self, name, programs):
+        file = self.json_lines(self.bulk_records)
+
+        def load(measure, program):
+            return self.copying(file, measure, lambda target: self.ours(
+                "produce", target, file, "--resume", self.fresh("state"), program=program))
+
+        sides = (functools.partial(load, self.seconds, program) for program in programs)
+        yield self.ratio(f"{name}-time", self.runs, *sides, BASELINE_RATIO_MAX)
+        yield self.row(f"{name}-memory", "MB", load(self.peak, self.spool) / run.MB, 0, "most", MEMORY_MB_MAX)
+
+    def single_delays(self, name, programs, commands):
+        """The delay of single lines from a file to a consumer, through `commands(program, file, target)`."""
+        def prepare(program):
+            file, target = Path(self.fresh("followed")), self.topic(1)
+            file.touch()
+            processes = [self.start(argv) for argv in commands(program, file, target)]
+            reader = self.start(self.kcat("-C", "-u", "-t", target, "-o", "beginning"))
+
+            def delay():
+                time.sleep(PAUSE / 2)  # the other side's turn is the other half
+                return line_delay(file, reader)
+
+            return delay, processes
+
+        (ours, processes), (theirs, _) = map(prepare, programs)
+        yield self.ratio(f"{name}-delay", self.pairs, ours, theirs, BASELINE_RATIO_MAX)
+        yield self.row(f"{name}-memory", "MB", peak_mb(processes), 0, "most", MEMORY_MB_MAX)
+
+    @on_cluster
+    @with_baseline
+    def baseline_stage(self, name, programs):
+        def commands(program, file, target):
+            source = self.topic(1)
+            return [self.ours("produce", source, file, "-f"),
+                    self.ours("consume", source, "-f", "-g", self.new_name(), *STREAM_CAT, "--to", target,
+                              program=program)]
+
+        yield from self.single_delays(name, programs, commands)
+
+    @on_cluster
+    @with_baseline
+    def baseline_resume(self, name, programs):
+        yield from self.single_delays(name, programs, lambda program, file, target: [
+            self.ours("produce", target, file, "-f", "--resume", self.fresh("state"), program=program)])
 
     @on_cluster
     def one_line(self, name):
@@ -382,11 +481,10 @@ class Links(run.Bench):
                 if select.select([reader.stdout], [], [], max(due - time.perf_counter(), 0))[0]:
                     *lines, rest = (rest + reader.stdout.read(1 << 16)).split(b"\n")
                     delays += [time.perf_counter() - written[int(line[:9])] for line in lines]
-        peak_kib = max(int(Path(f"/proc/{process.pid}/status").read_text().split("VmHWM:")[1].split()[0])
-                       for process in processes)
+        memory = peak_mb(processes)
         for process in *processes, reader:
             self.stop(process)
-        return statistics.median(delays[warm_up:]) * 1e3, peak_kib * 1024 / run.MB
+        return statistics.median(delays[warm_up:]) * 1e3, memory
 
     def two_stages(self, file, first, second, *how):
         return [self.ours("produce", first, file, "-f", "--resume", self.fresh("state"), *how),
@@ -427,10 +525,7 @@ class Links(run.Bench):
         reader = self.start(self.ours("consume", topic, "-f"))
 
         def syncs_after_a_line():
-            with file.open("ab") as out:
-                out.write(b"line\n")
-            if not select.select([reader.stdout], [], [], 60)[0] or reader.stdout.readline() != b"line\n":
-                raise SystemExit("links.py: a line did not arrive")
+            line_delay(file, reader)
             time.sleep(PAUSE)
             return trace.read_text().count("sync(")
 
@@ -443,7 +538,9 @@ class Links(run.Bench):
              ("distant-reset", distant_reset), ("keyed-zstd", keyed_zstd), ("follow-cpu", follow_cpu),
              ("default-codec", default_codec), ("everyday-cpu", everyday_cpu),
              ("topics-groups", topics_groups), ("topics-json", topics_json), ("memory-replay", memory_replay),
-             ("memory-stream", memory_stream), ("stage", stage), ("one-line", one_line), ("worker-delay", worker_delay),
+             ("memory-stream", memory_stream), ("stage-gzip", stage_gzip), ("stage-zstd", stage_zstd),
+             ("baseline-load", baseline_load), ("baseline-stage", baseline_stage),
+             ("baseline-resume", baseline_resume), ("one-line", one_line), ("worker-delay", worker_delay),
              ("flow-stages", flow_stages), ("flow-linger", flow_linger), ("resume-syncs", resume_syncs))
 
 
