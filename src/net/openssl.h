@@ -119,6 +119,7 @@ namespace spool::net {
   X(X509_STORE_add_cert)                    \
   X(X509_STORE_set_flags)                   \
   X(X509_VERIFY_PARAM_set1_ip_asc)          \
+  X(X509_check_issued)                      \
   X(X509_free)                              \
   X(X509_get0_notAfter)                     \
   X(X509_get_ext_d2i)                       \

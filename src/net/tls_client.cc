@@ -1,10 +1,12 @@
 #include "net/tls_client.h"
 
+#include <algorithm>
 #include <cstring>
 #include <sstream>
 #include <string_view>
 #include <sys/stat.h>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -95,7 +97,26 @@ Result<void> add_certificates(const OpenSsl& o, SSL_CTX* c, const std::string& p
   }
   TRY(check_tls_property(o, result, trusted ? "the CA certificates" : "the certificate"));
   o.ERR_clear_error();  // reaching the end of the text counts as an error
+  // As in Java, each of them is a trust anchor, even if it is not a root.
+  if (trusted) o.X509_STORE_set_flags(o.SSL_CTX_get_cert_store(c), X509_V_FLAG_PARTIAL_CHAIN);
   return {};
+}
+
+bool has_partial_chain(const std::string& pem) {
+  if (pem.empty() || !load_openssl()) return false;
+  const OpenSsl& o = **load_openssl();
+  const auto in = pem_reader(o, pem);
+  std::string no_password;
+  std::vector<std::unique_ptr<X509, decltype(o.X509_free)>> all;
+  while (X509* const x = o.PEM_read_bio_X509(in.get(), nullptr, give_password, &no_password))
+    all.emplace_back(x, o.X509_free);
+  const bool partial = std::ranges::any_of(all, [&](const auto& subject) {
+    return std::ranges::none_of(all, [&](const auto& issuer) {
+      return o.X509_check_issued(issuer.get(), subject.get()) == X509_V_OK;
+    });
+  });
+  o.ERR_clear_error();
+  return partial;
 }
 
 bool set_private_key(const OpenSsl& o, SSL_CTX* c, const std::string& pem, std::string password) {

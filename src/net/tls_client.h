@@ -26,6 +26,9 @@ struct TlsClientOptions {
   bool tls13_only = false;
 };
 
+/// Whether one of these certificates lacks its issuer among them. A root is its own issuer.
+[[nodiscard]] bool has_partial_chain(const std::string& pem);
+
 /// Files, read once. Thread-safe.
 class TlsClient {
  public:

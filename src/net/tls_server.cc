@@ -144,8 +144,6 @@ Result<void> set_client_auth(const OpenSsl& o, SSL_CTX* c, const TlsServerOption
                                                                 : CertificateUse::kTrustedAndNamed;
   if (const auto added = add_certificates(o, c, store.certificates, use); !added)
     return fail(Errc::kUsage, trust.name + ": " + added.error().message());
-  // As in Java, every certificate of the store is a trust anchor, not only a root.
-  o.X509_STORE_set_flags(o.SSL_CTX_get_cert_store(c), X509_V_FLAG_PARTIAL_CHAIN);
   const bool required = options.client_auth == ClientAuth::kRequired;
   o.SSL_CTX_set_verify(c, SSL_VERIFY_PEER | (required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
                        nullptr);

@@ -234,7 +234,8 @@ bool needs_native_connections(const Settings& settings) {
            security.error().subject.starts_with("sasl.");
   const Tls& tls = security->files;
   return security->login.bearer || tls.tls13_only || tls.ciphers.starts_with("TLS_") ||
-         tls.certificate_pem.find("-BEGIN") != tls.certificate_pem.rfind("-BEGIN");
+         tls.certificate_pem.find("-BEGIN") != tls.certificate_pem.rfind("-BEGIN") ||
+         net::has_partial_chain(tls.authorities_pem);
 }
 
 std::string librdkafka_only_properties(const Settings& settings, PropertyRole role,

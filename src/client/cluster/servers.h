@@ -22,7 +22,7 @@ namespace spool::remote {
 [[nodiscard]] std::string librdkafka_only_properties(
     const Settings& settings, PropertyRole role, NativeSupport support = NativeSupport::kMissing);
 /// Whether librdkafka needs the native client to connect: for a token, a route, an inline
-/// certificate chain, IANA cipher names or a minimum TLS version.
+/// certificate chain, a truststore without a root, IANA cipher names or a minimum TLS version.
 [[nodiscard]] bool needs_native_connections(const Settings& settings);
 
 [[nodiscard]] bool is_bootstrap(const Settings& settings, const net::Address& address);

@@ -58,9 +58,9 @@ class Cluster:
         subprocess.run(["openssl", "pkcs12", "-export", "-out", name, "-passout", "pass:storepw", *argv],
                        cwd=self.root, check=True)
 
-    def jks(self, name, key=False):
-        data = struct.pack(">III", 0xFEEDFEED, 2, 2)
-        for alias in ("other", "ca"):
+    def jks(self, name, key=False, aliases=("other", "ca")):
+        data = struct.pack(">III", 0xFEEDFEED, 2, len(aliases))
+        for alias in aliases:
             der = ssl.PEM_cert_to_DER_cert(Path(self.root, alias + ".pem").read_text())
             data += struct.pack(">I", 1 if key else 2) + string(alias) + bytes(8)
             data += struct.pack(">I3sI", 3, b"key", 1) * key
@@ -84,6 +84,36 @@ class Cluster:
     def rejects(self, words, *lines, status=2):
         err = run("consume", "t", self.config(lines), status=status)[1]
         assert words in err, err
+
+
+def test_every_certificate_of_a_truststore_is_trusted(root):
+    c = Cluster(root, login=True)
+    login = "sasl.mechanism=PLAIN\n" + LOGIN
+    for name, issuer, address in (("issuing", "ca", 1), ("host", "issuing", 1), ("sibling", "issuing", 2)):
+        certificate(f"{root}/{name}", "-nodes", "-addext", f"subjectAltName=IP:127.0.0.{address}",
+                    "-CA", f"{root}/{issuer}.pem", "-CAkey", f"{root}/{issuer}.key")
+    certificate(root + "/unrelated", "-nodes")
+
+    def present(*chain):
+        c.bundle("chain.pem", *(name + ".pem" for name in chain))
+        c.context.load_cert_chain(root + "/chain.pem", f"{root}/{chain[0]}.key")
+
+    for name in "issuing", "host":
+        c.bundle("trust.pem", "unrelated.pem", name + ".pem")
+        c.pkcs12("trust.p12", "-nokeys", "-in", "trust.pem")
+        c.jks("trust.jks", aliases=("unrelated", name))
+        for chain in ["host"], ["host", "issuing", "ca"], ["host", "issuing"]:
+            present(*chain)
+            c.accepts(login, c.store("trust", "trust.pem"))
+        c.accepts(login, "ssl.truststore.certificates=" + c.inline("trust.pem"))
+        c.accepts(SCRAM, c.store("trust", "trust.p12"))
+        equal(run("consume", "t", "-g", name, c.config([login, c.store("trust", "trust.jks")])), ("one\n", ""))
+    for name in "unrelated", "other", "sibling":
+        c.rejects("certificate", login, c.store("trust", name + ".pem"), status=7)
+    c.rejects("certificate", login, f"ssl.ca.location={root}/issuing.pem", status=7)
+    # Trust does not replace the check of the host name.
+    present("sibling", "issuing")
+    c.rejects("mismatch", login, c.store("trust", "sibling.pem"), status=7)
 
 
 def test_sasl_services(root):
