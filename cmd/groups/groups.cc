@@ -278,6 +278,9 @@ Result<Look> look(Admin& admin, LagProbe& probe, const Args& args, const GroupsC
     if (waits) {
       console().event("found no group to wait for",
                       {"to wait for a group that has not started yet, name it"});
+    } else if (command.max_lag || command.max_lag_ms) {
+      console().event("found no group to check for lag",
+                      {"to make the check fail if a group is missing, name it"});
     } else if (!command.topics.empty()) {
       console().routine(fmt::format("no group reads topic '{}'", command.topics.front().topic));
     }

@@ -116,7 +116,8 @@ Result<std::map<std::string, std::string>> list_consumer_groups(const ClientOpti
                coordinator.call<kafka::ListGroupsResponse>(kafka::ListGroupsRequest{}));
     TRY(check_code(told.error_code, "cannot list groups", {on_cluster("DESCRIBE")}));
     for (const auto& group : told.groups)
-      if (group.protocol_type.empty() || group.protocol_type == "consumer")
+      if (group.protocol_type.empty() || group.protocol_type == "consumer" ||
+          group.protocol_type == "streams")
         out[std::string(group.group_id)] =
             group.group_state.empty() ? "Unknown" : group.group_state;
     return {};

@@ -12,7 +12,7 @@ from cluster_reading import lines, run
 from serve import SLOW, SPOOL, equal, main, spool, string
 from transactions import Producer
 
-OFFSET_COMMIT, OFFSET_FETCH, DESCRIBE_GROUPS = 8, 9, 15
+OFFSET_COMMIT, OFFSET_FETCH, DESCRIBE_GROUPS, LIST_GROUPS = 8, 9, 15, 16
 GROUP_AUTHORIZATION_FAILED = 30
 
 
@@ -120,6 +120,28 @@ def test_a_consumer_protocol_group_is_active(root):
             equal(both(root, proxy, *reset)[0], 4)
         finally:
             member.kill()
+
+
+def test_a_streams_group_is_listed_and_checked_for_lag(root):
+    proxy, _ = serve(root)
+    spool(root, "produce", "t", input=lines(3))
+    spool(root, "reset-offsets", "-g", "wordcount", "-t", "t", "--to-earliest", "--execute")
+
+    def like_kafka(request):
+        if request.key != LIST_GROUPS:
+            return describe_as_dead("wordcount", 0)(request)
+        equal(request.version, 5)
+        groups = (b"wordcount", b"streams", state, b"streams"), (b"workers", b"connect", b"Stable", b"classic")
+        rows = [b"".join(bytes([len(field) + 1]) + field for field in group) + b"\0" for group in groups]
+        return request.correlation + struct.pack(">xihB", 0, 0, len(rows) + 1) + b"".join(rows) + b"\0"
+
+    proxy.fault = like_kafka
+    for state in b"Empty", b"Stable":
+        equal(run(proxy.address, "groups", "list"), (0, b"wordcount\n", b""))
+        assert state in run(proxy.address, "groups", "list", "--state")[1]
+        for chosen in [], ["wordcount"], ["-t", "t"]:
+            equal([run(proxy.address, "groups", "describe", *chosen, "--max-lag", n)[0] for n in "23"], [1, 0])
+    equal(run(proxy.address, "reset-offsets", "-g", "wordcount", "-t", "t", "--to-latest", "--execute")[0], 4)
 
 
 def test_copy_keeps_commit_metadata(root):

@@ -52,6 +52,11 @@ expect_err_has "group 'hlaf' does not exist"
 run spool groups describe --regex 'hlaf.*' --until-caught-up
 expect_status 0
 expect_err_has 'no group to wait for'
+for limit in --max-lag=0 --max-lag-time=1s; do
+	run spool groups describe --regex 'hlaf.*' "$limit"
+	expect_status 0
+	expect_err_has 'no group to check'
+done
 for wait in '' --until-caught-up; do
 	run spool groups describe half -t nothing $wait
 	expect_status 3
