@@ -244,6 +244,8 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
   const auto set_all = [&]() -> Result<void> {
     Properties defaults{
         {"client.id", "spool"},
+        // Versions 2.5 to 2.8 can miss a wake-up of their telemetry, and wait a second at the end.
+        {"enable.metrics.push", "false"},
         {"log.connection.close", "false"},
         {"socket.nagle.disable", "true"},
         {"socket.keepalive.enable", "true"},
@@ -262,7 +264,7 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
     for (const std::string& warning : result.warnings)
       warn(warning);
     resolved_ = std::move(result.settings);
-    if (role == Role::kConsumer) fit_consumer(resolved_);
+    if (role == Role::kConsumer) fit_consumer(resolved_, rd_.version());
     if (role == Role::kProducer) fit_producer(resolved_);
     std::erase_if(resolved_.properties, [](const auto& p) { return is_codec_level(p.first); });
     TRY(configure_kerberos());

@@ -32,6 +32,19 @@ void fit_reconnects(Settings& settings) {
   first.lower_to(longest.value());
 }
 
+void fit_session(Settings& settings, int rdkafka_version) {
+  // With the consumer protocol the broker sets the session timeout, and 2.10 refuses the property.
+  constexpr int kRefusesSessionTimeout = 0x020a0000;
+  if (const std::string* const protocol = settings.find("group.protocol");
+      protocol != nullptr && lower(*protocol) == "consumer" &&
+      rdkafka_version >= kRefusesSessionTimeout)
+    return;
+  const NumericProperty poll{settings, "max.poll.interval.ms", 300'000};
+  const NumericProperty session{settings, "session.timeout.ms", 45'000};
+  if (!session.is_set()) session.lower_to(poll.value());
+  poll.raise_to(session.value());
+}
+
 }  // namespace
 
 void fit_defaults(const Settings& user, Properties& defaults) {
@@ -54,13 +67,10 @@ void fit_defaults(const Settings& user, Properties& defaults) {
   }
 }
 
-void fit_consumer(Settings& settings) {
+void fit_consumer(Settings& settings, int rdkafka_version) {
   constexpr std::int64_t kLeastMessageBytes = 1000;
   fit_reconnects(settings);
-  const NumericProperty poll{settings, "max.poll.interval.ms", 300'000};
-  const NumericProperty session{settings, "session.timeout.ms", 45'000};
-  if (!session.is_set()) session.lower_to(poll.value());
-  poll.raise_to(session.value());
+  fit_session(settings, rdkafka_version);
   const NumericProperty response{settings, "fetch.max.bytes", 52'428'800};
   const NumericProperty message{settings, "message.max.bytes", 1'000'000};
   response.raise_to(kLeastMessageBytes);

@@ -9,7 +9,7 @@ namespace spool::remote {
 void fit_defaults(const Settings& user, Properties& defaults);
 
 // These adjust the resolved properties.
-void fit_consumer(Settings& settings);
+void fit_consumer(Settings& settings, int rdkafka_version);
 void fit_producer(Settings& settings);
 
 }  // namespace spool::remote
