@@ -15,11 +15,6 @@ namespace {
 
 using PlaceKind = OffsetTranslator::Place::Kind;
 
-/// In a verbatim copy this replaces empty metadata, to mark a copied offset. It is
-/// base64, because Kafka Streams decodes metadata.
-constexpr std::string_view kCopiedMark = "c3Bvb2wgcmVwbGF5";
-/// The mark of older releases.
-constexpr std::string_view kTranslated = "spool replay";
 constexpr std::int64_t kActiveGroupRetryMs = 2000;
 
 std::string target_place(const CopiedPartition& copy) {
@@ -95,7 +90,7 @@ Result<bool> GroupMover::move(const GroupOffsets& offsets,
       std::string metadata = without_witness(record->offsets.at(at).metadata);
       if (metadata == kTranslated || metadata == kCopiedMark) metadata.clear();
       // A plain consume may have advanced a group of Kafka Streams, which cannot decode its note.
-      if (metadata == CommitNote{.time = CommitNote::parse(metadata).time}.text()) metadata.clear();
+      if (is_only_a_time(metadata)) metadata.clear();
       if (metadata.empty() && options_.verbatim) metadata = kCopiedMark;
       due.push_back({&copy, offset, std::move(metadata)});
     }

@@ -306,8 +306,9 @@ class Resets {
       if (row.skipped) continue;
       TRY_ASSIGN(const TopicInfo* const topic, ends_.topic(row.at.topic));
       // Other metadata describes the old position, as the stream time of Kafka Streams does.
-      if (row.before || row.after)
-        update.changes.push_back({row.at, row.after, CommitNote::parse(row.metadata).text()});
+      std::string note = CommitNote::parse(row.metadata).text();
+      if (is_only_a_time(note)) note.clear();  // the group's application may be unable to decode it
+      if (row.before || row.after) update.changes.push_back({row.at, row.after, std::move(note)});
       if (update.topics.empty() || update.topics.back().name != topic->name)
         update.topics.push_back(*topic);
     }

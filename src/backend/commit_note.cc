@@ -6,6 +6,7 @@
 #include <fmt/ranges.h>
 
 #include "base/text_file.h"
+#include "group/commit_witness.h"
 
 namespace spool {
 namespace {
@@ -16,6 +17,16 @@ constexpr std::string_view kDeadLetterWord = "spool.dlq=";
 constexpr std::string_view kTimeWord = "spool.at=";
 /// Metadata is stored with a 16-bit length, whatever a broker's limit is.
 constexpr std::size_t kNoteBytesMax = 32'000;
+/// Version 1 and the time -1. Kafka Streams reads it like empty metadata, but the next run of spool
+/// can still tell whose group this is.
+constexpr std::string_view kUnknownStreamTime = "Af//////////";
+
+/// Kafka Streams commits base64 of a version byte, which is 1 or 2, and a 64-bit time or -1.
+bool is_stream_time(std::string_view metadata) {
+  const std::string_view head = metadata.substr(0, 4);
+  return metadata.size() >= kUnknownStreamTime.size() &&
+         (head == "AQAA" || head == "AgAA" || head == "Af//" || head == "Av//");
+}
 
 std::optional<std::string> noted_topic(std::string_view name) {
   return !name.empty() && check_topic_name(name) ? std::optional<std::string>(name) : std::nullopt;
@@ -72,6 +83,25 @@ std::string essential_metadata(const std::string& metadata) {
   const std::string_view crashes = metadata_value(metadata, kCrashesWord);
   return CommitNote{.state = note.state}.text(
       crashes.empty() ? "" : fmt::format("{}{}", kCrashesWord, crashes));
+}
+
+bool is_only_a_time(std::string_view metadata) {
+  return !metadata.empty() &&
+         metadata == CommitNote{.time = CommitNote::parse(metadata).time}.text();
+}
+
+void ForeignMetadata::observe(const std::string& metadata) {
+  const std::string text = without_witness(metadata);
+  if (text.empty() || text.starts_with("spool.") || text == kCopiedMark || text == kTranslated)
+    return;
+  if (is_stream_time(text)) of_streams_ = true;
+  found_ = true;
+}
+
+std::string ForeignMetadata::fit(const std::string& note) const {
+  if (!found_ || !is_only_a_time(note)) return note;
+  // The application's own metadata describes the old position, so it cannot be kept.
+  return std::string(of_streams_ ? kUnknownStreamTime : "");
 }
 
 }  // namespace spool

@@ -2,6 +2,7 @@
 /// What consume notes about its job in the metadata of each commit, as words of the form
 /// `spool.NAME=VALUE`. Any client can write metadata, so invalid values are ignored.
 
+#include <atomic>
 #include <optional>
 #include <set>
 #include <string>
@@ -12,6 +13,11 @@
 namespace spool {
 
 inline constexpr std::string_view kCrashesWord = "spool.crashes=";
+/// In a verbatim copy this replaces empty metadata, to mark a copied offset. It is
+/// base64, because Kafka Streams decodes metadata.
+inline constexpr std::string_view kCopiedMark = "c3Bvb2wgcmVwbGF5";
+/// The mark of older releases.
+inline constexpr std::string_view kTranslated = "spool replay";
 
 /// The rest of the first word that has this prefix; empty if there is none.
 [[nodiscard]] std::string_view metadata_value(std::string_view metadata, std::string_view prefix);
@@ -37,5 +43,22 @@ struct CommitNote {
 /// For a broker that refuses the metadata's size: only the state topic and the crash count. The
 /// metadata of other applications stays as it is.
 [[nodiscard]] std::string essential_metadata(const std::string& metadata);
+
+/// Whether this is the note of a consumer that writes to no topic.
+[[nodiscard]] bool is_only_a_time(std::string_view metadata);
+
+/// Keeps such a note out of the group of another application, which may be unable to decode it.
+/// Thread-safe.
+class ForeignMetadata {
+ public:
+  /// Takes the metadata of an offset that the consumer has fetched.
+  void observe(const std::string& metadata);
+  /// What to commit for `note`, in all partitions.
+  [[nodiscard]] std::string fit(const std::string& note) const;
+
+ private:
+  std::atomic<bool> found_{false};
+  std::atomic<bool> of_streams_{false};
+};
 
 }  // namespace spool

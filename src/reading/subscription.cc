@@ -87,7 +87,7 @@ Result<std::vector<TopicInfo>> Subscription::topics_with_configs() {
 
 bool Subscription::has_own_commit(const ConsumedPartition& p) {
   const auto metadata = committed_metadata(p);
-  // A reset keeps the note of an earlier commit, and writes none of its own.
+  // A reset keeps the note of a stage, and writes none of its own.
   return !metadata || !CommitNote::parse(*metadata).text().empty();
 }
 

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/commit_note.h"
 #include "backend/directory/directory_backend.h"
 #include "backend/directory/directory_batches.h"
 #include "backend/directory/directory_fetcher.h"
@@ -145,6 +146,8 @@ class DirectoryConsumer final : public Consumer {
         out[at] = value.offset;
         group_commits_[at] = value;
       }
+    for (const TopicPartition& at : partitions)
+      if (out.contains(at)) foreign_.observe(group_commits_.at(at).metadata);
     return out;
   }
 
@@ -192,6 +195,7 @@ class DirectoryConsumer final : public Consumer {
   std::vector<TopicPartition> self_assigned_;  ///< without a member, for the next poll_group()
   std::set<std::string> subscribed_;
   std::map<TopicPartition, OffsetValue> group_commits_;
+  ForeignMetadata foreign_;
   std::mutex mutex_;  ///< guards the members below, which commit() uses
   std::map<TopicPartition, PartitionPlace> places_;
   std::map<TopicPartition, std::shared_ptr<FolderIdentity>> folders_;
@@ -323,7 +327,8 @@ Result<void> DirectoryConsumer::commit(const PartitionOffsets& offsets,
   }
   std::vector<OffsetChange> changes;
   for (const auto& [at, offset] : offsets)
-    changes.push_back({at, offset, with_witness(target.metadata, witness(at, offset))});
+    changes.push_back(
+        {at, offset, with_witness(foreign_.fit(target.metadata), witness(at, offset))});
   if (target.transaction == nullptr) return member_->commit(changes, topics_exist);
   TransactionOffsets consumed;
   consumed.commit_local = [&](client::Transaction& transaction) {
