@@ -65,6 +65,7 @@ Result<std::unique_ptr<GroupReader>> GroupReader::open(Options options) {
   std::unique_ptr<GroupReader> out(new GroupReader(std::move(client)));
   *slot = out.get();
   out->self_ = std::move(slot);
+  out->on_metadata_ = std::move(options.on_metadata);
   (void)out->rd_.poll_set_consumer(out->client_->handle());
   out->wake_fd_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   if (out->wake_fd_ < 0) return fail(system_error(errno, "cannot create an eventfd"));
@@ -229,8 +230,10 @@ Result<std::map<TopicPartition, Offset>> GroupReader::committed(
       return fail(error_of(rd_, p.err, fmt::format("{}-{}", p.topic, p.partition), {},
                            {on_group("READ", group()), on_topic("READ", p.topic)}));
     if (p.offset >= 0) out[{p.topic, PartitionId(p.partition)}] = Offset(p.offset);
-    if (metadata != nullptr && p.metadata != nullptr)
-      metadata->assign(static_cast<const char*>(p.metadata), p.metadata_size);
+    if (p.metadata == nullptr) continue;
+    const std::string text(static_cast<const char*>(p.metadata), p.metadata_size);
+    if (metadata != nullptr) *metadata = text;
+    if (on_metadata_) on_metadata_(text);
   }
   return out;
 }

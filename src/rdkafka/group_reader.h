@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -24,6 +25,8 @@ class GroupReader final : public GroupMembership {
     Client::Options client;
     std::string group;
     bool read_committed = true;
+    /// Gets the metadata of each offset that committed() fetches.
+    std::function<void(const std::string&)> on_metadata = {};
   };
   [[nodiscard]] static Result<std::unique_ptr<GroupReader>> open(Options options);
   /// Leaves the group, if it can be told within some seconds.
@@ -71,6 +74,7 @@ class GroupReader final : public GroupMembership {
   std::unique_ptr<GroupReader*> self_;  ///< where the callback finds this; null at the end
   std::unique_ptr<Client> client_;
   const Rdkafka& rd_;
+  std::function<void(const std::string&)> on_metadata_;
   std::set<TopicPartition> share_;  ///< what the group has given us
   std::optional<Change> pending_;
   std::set<std::string> topics_;

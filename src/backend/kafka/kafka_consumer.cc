@@ -27,7 +27,8 @@ constexpr std::int64_t kUnknownTopicMs = 10'000;
 constexpr int kUnknownTopicPollMs = 50;
 
 Result<std::unique_ptr<remote::GroupMembership>> open_group_reader(KafkaBackend& backend,
-                                                                   const ConsumerOptions& options) {
+                                                                   const ConsumerOptions& options,
+                                                                   ForeignMetadata& foreign) {
   auto client = backend.options();
   if (auto* const simulated = dynamic_cast<remote::MembershipSource*>(client.transport))
     return simulated->membership(*options.group);
@@ -35,18 +36,21 @@ Result<std::unique_ptr<remote::GroupMembership>> open_group_reader(KafkaBackend&
     client.overrides.push_back({"max.poll.interval.ms",
                                 std::to_string(*options.rebalance_timeout_ms),
                                 "a rebalance must wait for running commands"});
-  TRY_ASSIGN(auto reader, remote::GroupReader::open(
-                              {std::move(client), *options.group, options.read_committed}));
+  TRY_ASSIGN(auto reader,
+             remote::GroupReader::open({std::move(client), *options.group, options.read_committed,
+                                        std::bind_front(&ForeignMetadata::observe, &foreign)}));
   return reader;
 }
 
 class KafkaConsumer final : public Consumer {
  public:
-  KafkaConsumer(KafkaBackend& backend, ConsumerOptions given,
-                std::unique_ptr<remote::GroupMembership> group)
-      : Consumer(std::move(given)), backend_(backend), group_(std::move(group)) {}
+  KafkaConsumer(KafkaBackend& backend, ConsumerOptions given)
+      : Consumer(std::move(given)), backend_(backend) {}
 
   Result<void> open() {
+    if (options.group) {
+      TRY_ASSIGN(group_, open_group_reader(backend_, options, foreign_));
+    }
     TRY_ASSIGN(reads_, backend_.reads(options));
     // A commit would wait for ever: the group's client learns of this only while it is polled.
     reads_->on_failure = [this](const Error& error) {
@@ -145,6 +149,7 @@ class KafkaConsumer final : public Consumer {
 
   KafkaBackend& backend_;
   std::unique_ptr<KafkaReads> reads_;
+  ForeignMetadata foreign_;
   std::unique_ptr<remote::GroupMembership> group_;
   std::map<std::string, std::vector<PartitionId>> topics_;  ///< the subscription
   std::set<TopicPartition> owned_;                          ///< assigned, and not yet released
@@ -241,7 +246,7 @@ Result<std::optional<Consumer::Rebalance>> KafkaConsumer::poll_group() {
   if (!group_) return std::nullopt;
   if (replace_group_ && owned_.empty()) {
     group_.reset();
-    TRY_ASSIGN(group_, open_group_reader(backend_, options));
+    TRY_ASSIGN(group_, open_group_reader(backend_, options, foreign_));
     replace_group_ = false;
   }
   std::set<TopicPartition> chosen;
@@ -290,7 +295,8 @@ Result<void> KafkaConsumer::commit(const PartitionOffsets& offsets, const Commit
       if (deleted.contains(at.topic)) return fail(topic_deleted(at.topic));
     if (target.store) return target.store(offsets);
     const bool shortened = metadata_refused_;
-    const std::string metadata = shortened ? essential_metadata(target.metadata) : target.metadata;
+    const std::string metadata =
+        shortened ? essential_metadata(target.metadata) : foreign_.fit(target.metadata);
     Result<void> done;
     if (target.transaction != nullptr) {
       TRY_ASSIGN(remote::GroupIdentity member, group_->identity());
@@ -331,11 +337,7 @@ Result<std::unique_ptr<Consumer>> KafkaBackend::consumer(const ConsumerOptions& 
       options.stored && !names.empty())
     options_.reporter.advice("replay --verbatim fetches with the native client, which ignores: " +
                              names);
-  std::unique_ptr<remote::GroupMembership> group;
-  if (options.group) {
-    TRY_ASSIGN(group, open_group_reader(*this, options));
-  }
-  auto consumer = std::make_unique<KafkaConsumer>(*this, options, std::move(group));
+  auto consumer = std::make_unique<KafkaConsumer>(*this, options);
   TRY(consumer->open());
   return consumer;
 }
