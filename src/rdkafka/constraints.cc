@@ -35,8 +35,7 @@ void fit_reconnects(Settings& settings) {
 void fit_session(Settings& settings, int rdkafka_version) {
   // With the consumer protocol the broker sets the session timeout, and 2.10 refuses the property.
   constexpr int kRefusesSessionTimeout = 0x020a0000;
-  if (const std::string* const protocol = settings.find("group.protocol");
-      protocol != nullptr && lower(*protocol) == "consumer" &&
+  if (uses_consumer_protocol(settings, rdkafka_version) &&
       rdkafka_version >= kRefusesSessionTimeout)
     return;
   const NumericProperty poll{settings, "max.poll.interval.ms", 300'000};
@@ -65,6 +64,13 @@ void fit_defaults(const Settings& user, Properties& defaults) {
     if (name == "transaction.timeout.ms") n = std::max(n, given("message.timeout.ms", 0));
     text = std::to_string(n);
   }
+}
+
+bool uses_consumer_protocol(const Settings& settings, int rdkafka_version) {
+  constexpr int kHasConsumerProtocol = 0x02040000;
+  const std::string* const protocol = settings.find("group.protocol");
+  return protocol != nullptr && lower(*protocol) == "consumer" &&
+         rdkafka_version >= kHasConsumerProtocol;
 }
 
 void fit_consumer(Settings& settings, int rdkafka_version) {

@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/long_wait.h"
 #include "kafka/errors.h"
+#include "rdkafka/constraints.h"
 #include "rdkafka/group_metadata.h"
 #include "rdkafka/partition_list.h"
 
@@ -48,11 +49,11 @@ bool has_moved(rd_kafka_resp_err_t code) {
 }
 
 Result<std::unique_ptr<GroupReader>> GroupReader::open(Options options) {
+  TRY_ASSIGN(const Rdkafka* const rd, load_rdkafka());
   configure_consumer(options.client, options.read_committed, 1);
   // The range assignor gives all topics of one partition to the same member. With the consumer
   // protocol the broker assigns, and librdkafka refuses the property.
-  if (const std::string* const protocol = options.client.settings.find("group.protocol");
-      protocol == nullptr || lower(*protocol) != "consumer")
+  if (!uses_consumer_protocol(options.client.settings, rd->version()))
     options.client.presets.emplace_back("partition.assignment.strategy", "roundrobin,range");
   options.client.overrides.push_back({"group.id", options.group});
   auto slot = std::make_unique<GroupReader*>(nullptr);
@@ -151,18 +152,20 @@ void GroupReader::on_rebalance(rd_kafka_t* handle, rd_kafka_resp_err_t code,
 
 /// A cooperative rebalance names only what changes, but is handled like an eager one, because
 /// commits are rejected while it runs. After a revocation it has a second round, so the assignment
-/// between the two is not read from.
+/// between the two is not read from. The consumer protocol has no second round.
 Result<void> GroupReader::complete_rebalance() {
   const Change change = *std::exchange(pending_, std::nullopt);
   const char* const protocol = rd_.rebalance_protocol(client_->handle());
   const bool cooperative = protocol != nullptr && std::string_view(protocol) == "COOPERATIVE";
+  const bool two_rounds =
+      cooperative && !uses_consumer_protocol(client_->resolved(), rd_.version());
   stable_ = !std::exchange(shares_again_, false) && change.gains;
   if (!cooperative) share_.clear();
   for (const TopicPartition& at : change.partitions) {
     if (change.gains) share_.insert(at);
     if (!change.gains) share_.erase(at);
     // Unsubscribing from a topic needs no second round.
-    if (!change.gains && cooperative && !lost() && topics_.contains(at.topic)) shares_again_ = true;
+    if (!change.gains && two_rounds && !lost() && topics_.contains(at.topic)) shares_again_ = true;
   }
   const Partitions none = make_list(rd_, {});
   if (!cooperative) return done(rd_.assign(client_->handle(), change.gains ? none.get() : nullptr));

@@ -1,0 +1,89 @@
+#!/usr/bin/env python3
+"""What only newer versions of librdkafka have: telemetry (KIP-714) and the consumer protocol (KIP-848).
+
+If the installed version is too old, the one in the package confluent-kafka is used."""
+
+import ctypes
+import os
+import subprocess
+import tempfile
+from pathlib import Path
+
+import search_path  # noqa: F401
+from consumer_protocol import FAST
+from fault_proxy import FaultProxy
+from harness import SPOOL, Server, equal, eventually, main, spool
+from live_group import run
+from venv_packages import PACKAGES
+
+JOIN_GROUP, CONSUMER_GROUP_HEARTBEAT = 11, 68
+OLDEST = 0x02080000
+PROTOCOL = "-Xgroup.protocol=consumer"
+
+
+def fill(root, first, end):
+    spool(root, "produce", "t", "--partitions", "4", "--partitioner", "rr",
+          input=b"".join(b"%d\n" % n for n in range(first, end)))
+
+
+def numbers(text):
+    return sorted(map(int, text.split()))
+
+
+def test_telemetry_is_off_by_default(root):
+    fill(root, 0, 4)
+    address = Server(root).address
+    for command in ["consume", "t", "-g", "g"], ["groups", "describe", "g"], ["produce", "t", "--value", "x"]:
+        for given, wanted in ([], "false"), (["-Xenable.metrics.push=true"], "true"):
+            said = run(*command, "-b", address, "-v", "-Xdebug=conf", *given, SPOOL_NATIVE_CLIENT="off").stderr
+            assert said.count(f"enable.metrics.push = {wanted}") == said.count("Client configuration") > 0, said
+
+
+def test_the_consumer_protocol(root):
+    fill(root, 0, 8)
+    proxy, keys = FaultProxy(), set()
+    proxy.broker_port = Server(root, "--advertise", proxy.address, *FAST).port
+    proxy.fault = lambda request: keys.add(request.key) or request.forward()
+    for group, more in ("plain", []), ("short", ["-Xmax.poll.interval.ms=30000"]), ("program", ["--exec", "cat"]):
+        for wanted in range(8), []:
+            done = run("consume", "t", "-g", group, "-b", proxy.address, PROTOCOL, *more)
+            equal((numbers(done.stdout), done.stderr), (list(wanted), ""))
+    for _ in range(2):
+        run("consume", "t", "-g", "stage", "--to", "out", "-b", proxy.address, PROTOCOL)
+    equal(numbers(spool(root, "consume", "out")), list(range(8)))
+    equal(keys & {JOIN_GROUP, CONSUMER_GROUP_HEARTBEAT}, {CONSUMER_GROUP_HEARTBEAT})
+
+
+def test_members_of_the_consumer_protocol_rebalance(root):
+    fill(root, 0, 8)
+    address = Server(root, *FAST).address
+
+    def join():
+        Server.running.append(subprocess.Popen([SPOOL, "consume", "t", "-g", "g", "-fq", "--to", "out", "-b", address,
+                                                PROTOCOL]))
+        return Server.running[-1]
+
+    def shares():
+        rows = run("groups", "describe", "--members", "--format", "csv", "-b", address).stdout.splitlines()
+        return [int(row.split(",")[5]) for row in rows[1:]]
+
+    def check(wanted, end):
+        eventually(f"the shares {wanted}", lambda: shares() == wanted)
+        fill(root, end - 8, end)
+        run("groups", "describe", "g", "--until-caught-up", "-b", address)
+        eventually("each record once", lambda: numbers(spool(root, "consume", "out")) == list(range(end)))
+
+    first = join()
+    check([4], 16)
+    join()
+    check([2, 2], 24)
+    first.terminate()
+    check([4], 32)
+
+
+if __name__ == "__main__":
+    with tempfile.TemporaryDirectory() as libraries:
+        if ctypes.CDLL("librdkafka.so.1").rd_kafka_version() < OLDEST:
+            Path(libraries, "librdkafka.so.1").symlink_to(next(PACKAGES.glob("confluent_kafka.libs/librdkafka*")))
+            os.environ["LD_LIBRARY_PATH"] = libraries
+        main(globals())
