@@ -145,7 +145,6 @@ class Overhead(pipelines.Pipelines):
             yield self.memory(name, ours())
 
     def wide_stream(self, name):
-        """With 16 partitions on each side, spool still keeps freed memory."""
         for partitions in 16, 200:
             with self.cluster(partitions, "--key-from .id") as (at, source, lines, create):
                 to = create()
