@@ -139,8 +139,8 @@ class Overhead(pipelines.Pipelines):
                 return f"sh -c 'spool consume {source} {at} | cat | spool produce {create()} {at}'"
 
             times = self.turns(self.runs, lambda: self.cpu_ms(ours()), lambda: self.cpu_ms(pipe()))
-            # The floor is 3.8: a group's results go through librdkafka and zlib, and the pipe's through ISA-L.
-            yield self.row(name, "ms", *times, "ratio", 4.4)
+            # The floor is 1.3, as for a stage on a local directory.
+            yield self.row(name, "ms", *times, "ratio", 1.6)
             self.check(f"{targets[-1]} {at}", lines)
             yield self.memory(name, ours())
 
