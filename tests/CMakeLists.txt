@@ -211,7 +211,7 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
       LABELS sim COST 1 TIMEOUT 60)
   endforeach()
   math(EXPR spool_schedules "${spool_schedules} / 2")
-  foreach(kind files sources targets refusals transactions)
+  foreach(kind files sources targets refusals transactions stages markers)
     spool_test(sim.${kind} COMMAND $<TARGET_FILE:spool_writer_sim> --${kind} 1 ${spool_schedules}
       LABELS sim COST 30 TIMEOUT 1200)
   endforeach()

@@ -15,10 +15,25 @@ struct Served {
 using Requests = Served<ApiVersionsRequest, MetadataRequest, DescribeConfigsRequest,
                         FindCoordinatorRequest, InitProducerIdRequest, AddPartitionsToTxnRequest,
                         EndTxnRequest, DescribeTransactionsRequest, ProduceRequest,
-                        ListOffsetsRequest, OffsetForLeaderEpochRequest, FetchRequest>;
+                        ListOffsetsRequest, OffsetForLeaderEpochRequest, FetchRequest,
+                        DescribeProducersRequest, DescribeGroupsRequest, AddOffsetsToTxnRequest,
+                        TxnOffsetCommitRequest, OffsetFetchRequest>;
 
 Bytes records_of(const FetchResponse::Partition& row) {
   return std::get<Bytes>(row.records);
+}
+
+std::vector<DescribeProducersResponse::Producer> producers_of(const ClusterTopic::Partition& p) {
+  std::map<std::int64_t, std::int16_t> epochs;
+  for (const std::string& batch : p.batches)
+    if (const BatchHeader h = view_of(batch).header; h.producer_id >= 0)
+      epochs[h.producer_id] = h.producer_epoch;
+  std::vector<DescribeProducersResponse::Producer> out;
+  for (const auto& [id, epoch] : epochs)
+    out.push_back({.producer_id = id,
+                   .producer_epoch = epoch,
+                   .current_txn_start_offset = p.open.contains(id) ? p.open.at(id).value() : -1});
+  return out;
 }
 
 }  // namespace
@@ -29,14 +44,21 @@ Cluster::Cluster(World& world, const Plan& plan)
       coordinator(world, target, brokers),
       world_(world),
       plan_(plan),
-      verifies_(world.chance(70)),
+      verifies_(world.chance(70) || plan.forbids_hanging()),
       newest_fetch_(plan.source_cluster ? world.pick<std::int16_t>(11, 13) : std::int16_t{12}) {
   if (plan.source_cluster) source.emplace(world, kSourceTopic, plan.streams, brokers);
+  if (plan.is_cluster_stage()) coordinator.group = &group.emplace(world, *source, brokers);
 }
 
 std::vector<ClusterTopic*> Cluster::topics() {
   if (source) return {&target, &*source};
   return {&target};
+}
+
+bool Cluster::is_recovering() {
+  for (int partition = 0; partition < target.size(); ++partition)
+    if (target.at(partition).restarting) return true;
+  return (group && group->log.at(0).restarting) || coordinator.needs_repair();
 }
 
 ClusterTopic& Cluster::find(std::string_view name, const Uuid& id) {
@@ -84,10 +106,10 @@ Cluster::Reply Cluster::answer(int node, const std::string& request) {
 
 ApiVersionsResponse Cluster::handle(const ApiVersionsRequest& /*request*/) {
   // The last versions before KIP-890's second part.
-  const std::map<ApiKey, std::int16_t> limits{{ApiKey::kProduce, 11},
-                                              {ApiKey::kEndTxn, 3},
-                                              {ApiKey::kAddPartitionsToTxn, 3},
-                                              {ApiKey::kFetch, newest_fetch_}};
+  const std::map<ApiKey, std::int16_t> limits{
+      {ApiKey::kProduce, 11},         {ApiKey::kEndTxn, 3},      {ApiKey::kAddOffsetsToTxn, 3},
+      {ApiKey::kTxnOffsetCommit, 3},  {ApiKey::kOffsetFetch, 7}, {ApiKey::kAddPartitionsToTxn, 3},
+      {ApiKey::kFetch, newest_fetch_}};
   ApiVersionsResponse out;
   for (const wire::Api& api : kApis) {
     const auto limit = limits.find(static_cast<ApiKey>(api.key));
@@ -143,18 +165,21 @@ DescribeConfigsResponse Cluster::handle(const DescribeConfigsRequest& request) {
 
 FindCoordinatorResponse Cluster::handle(const FindCoordinatorRequest& request) {
   FindCoordinatorResponse out;
-  out.node_id = coordinator.node();
+  const bool of_group = request.key_type == kGroupKey;
+  out.node_id = of_group ? group.value().node() : coordinator.node();
+  if (out.node_id < 0) out.error_code = ErrorCode::kCoordinatorNotAvailable;
   out.host = kBrokerHost;
   out.port = out.node_id + 1;
   for (const std::string_view key : request.coordinator_keys) {
-    coordinator.look_up(key);
-    out.coordinators.push_back({key, out.node_id, out.host, out.port});
+    if (!of_group) coordinator.look_up(key);
+    out.coordinators.push_back({key, out.node_id, out.host, out.port, out.error_code});
   }
   return out;
 }
 
 InitProducerIdResponse Cluster::handle(const InitProducerIdRequest& request) {
   if (!request.transactional_id) throw Broken{"a producer without a transactional id"};
+  ++inits;
   broker::TxnInit init{0, std::string(*request.transactional_id), request.transaction_timeout_ms,
                        std::nullopt};
   if (request.producer_id >= 0) init.known = {request.producer_id, request.producer_epoch};
@@ -193,7 +218,7 @@ DescribeTransactionsResponse Cluster::handle(const DescribeTransactionsRequest& 
   told.transactional_id = request.transactional_ids.at(0);
   told.error_code = coordinator.availability(node_);
   if (told.error_code != ErrorCode::kNone) return out;
-  const TxnRecord* const record = coordinator.find();
+  const TxnRecord* const record = coordinator.find(told.transactional_id);
   if (record == nullptr) {
     told.error_code = ErrorCode::kTransactionalIdNotFound;
     return out;
@@ -211,7 +236,8 @@ ErrorCode Cluster::leadership(const ClusterTopic::Partition& p, std::int32_t kno
   return p.leader == node_ ? ErrorCode::kNone : ErrorCode::kNotLeaderOrFollower;
 }
 
-ErrorCode Cluster::store(int partition, std::string batch, std::int64_t& base_offset) {
+ErrorCode Cluster::store(std::string_view transactional_id, int partition, std::string batch,
+                         std::int64_t& base_offset) {
   const auto& p = target.at(partition);
   if (const ErrorCode error = leadership(p); error != ErrorCode::kNone) return error;
   BatchHeader h;
@@ -228,19 +254,15 @@ ErrorCode Cluster::store(int partition, std::string batch, std::int64_t& base_of
     });
     if (too_long) return ErrorCode::kMessageTooLarge;
   }
-  const TxnRecord* const txn = coordinator.find();
   const auto judged = p.producers.judge(h);
   using enum Producers::Verdict;
   base_offset = (judged.verdict == kDuplicate ? judged.stored.base_offset : p.end).value();
   if (judged.verdict == kDuplicate) return ErrorCode::kNone;
   if (judged.verdict == kFenced) return ErrorCode::kInvalidProducerEpoch;
   if (verifies_ && !p.open.contains(h.producer_id)) {
-    if (txn == nullptr || txn->producer.id != h.producer_id)
-      return ErrorCode::kInvalidProducerIdMapping;
-    if (txn->producer.epoch != h.producer_epoch) return ErrorCode::kInvalidProducerEpoch;
-    if (txn->state != TxnState::kOngoing ||
-        !txn->partitions.contains({kTargetTopic, PartitionId(partition)}))
-      return ErrorCode::kInvalidTxnState;
+    const ErrorCode error = coordinator.verify(transactional_id, {h.producer_id, h.producer_epoch},
+                                               {kTargetTopic, PartitionId(partition)});
+    if (error != ErrorCode::kNone) return error;
   }
   if (judged.verdict == kOutOfOrder) return ErrorCode::kOutOfOrderSequenceNumber;
   target.append(partition, std::move(batch));
@@ -254,8 +276,8 @@ ProduceResponse Cluster::handle(const ProduceRequest& request) {
   for (const auto& data : request.topic_data.at(0).partition_data) {
     auto& row = told.partition_responses.emplace_back();
     row.index = data.index;
-    row.error_code =
-        store(data.index, std::string(as_text(std::get<Bytes>(data.records))), row.base_offset);
+    row.error_code = store(request.transactional_id.value_or(""), data.index,
+                           std::string(as_text(std::get<Bytes>(data.records))), row.base_offset);
     row.log_start_offset = target.at(data.index).start.value();
     if (row.error_code != ErrorCode::kNone) row.base_offset = -1;
   }
@@ -388,6 +410,86 @@ FetchResponse Cluster::handle(const FetchRequest& request) {
       }
     }
   if (waits) delay_ms_ = request.max_wait_ms;
+  return out;
+}
+
+DescribeProducersResponse Cluster::handle(const DescribeProducersRequest& request) {
+  DescribeProducersResponse out;
+  for (const auto& topic : request.topics) {
+    auto& told = out.topics.emplace_back();
+    told.name = topic.name;
+    for (const std::int32_t partition : topic.partition_indexes) {
+      const auto& p = find(topic.name).at(partition);
+      auto& row = told.partitions.emplace_back();
+      row.partition_index = partition;
+      row.error_code = plan_.faults.contains(Fault::kWriteOnly)
+                           ? ErrorCode::kTopicAuthorizationFailed
+                           : leadership(p);
+      if (row.error_code == ErrorCode::kNone) row.active_producers = producers_of(p);
+    }
+  }
+  return out;
+}
+
+/// Names no members: a stage asks only to warn of another application.
+DescribeGroupsResponse Cluster::handle(const DescribeGroupsRequest& request) {
+  DescribeGroupsResponse out;
+  auto& told = out.groups.emplace_back();
+  told.group_id = request.groups.at(0);
+  told.group_state = "Empty";
+  return out;
+}
+
+AddOffsetsToTxnResponse Cluster::handle(const AddOffsetsToTxnRequest& request) {
+  const broker::TxnAdd add{0,
+                           std::string(request.transactional_id),
+                           {request.producer_id, request.producer_epoch},
+                           {{kGroupLogTopic, PartitionId(0)}}};
+  return {0, coordinator.take(node_, add).error};
+}
+
+TxnOffsetCommitResponse Cluster::handle(const TxnOffsetCommitRequest& request) {
+  Group::Commits offsets;
+  for (const auto& p : request.topics.at(0).partitions)
+    offsets[p.partition_index] = {Offset(p.committed_offset),
+                                  std::string(p.committed_metadata.value_or(""))};
+  ErrorCode error = ErrorCode::kNotCoordinator;
+  if (group.value().node() == node_)
+    error =
+        coordinator.verify(request.transactional_id, {request.producer_id, request.producer_epoch},
+                           {kGroupLogTopic, PartitionId(0)});
+  if (error == ErrorCode::kNone)
+    error = group->commit({request.generation_id, std::string(request.member_id)}, offsets,
+                          request.producer_id);
+  TxnOffsetCommitResponse out;
+  auto& told = out.topics.emplace_back();
+  told.name = kSourceTopic;
+  for (const auto& [partition, offset] : offsets)
+    told.partitions.push_back({partition, error});
+  return out;
+}
+
+OffsetFetchResponse Cluster::handle(const OffsetFetchRequest& request) {
+  OffsetFetchResponse out;
+  if (group.value().node() != node_) {
+    out.error_code = ErrorCode::kNotCoordinator;
+    return out;
+  }
+  for (const auto& topic : request.topics.value()) {
+    auto& told = out.topics.emplace_back();
+    told.name = topic.name;
+    for (const std::int32_t partition : topic.partition_indexes) {
+      auto& row = told.partitions.emplace_back();
+      row.partition_index = partition;
+      row.committed_offset = -1;
+      if (request.require_stable && !group->is_stable(partition)) {
+        row.error_code = ErrorCode::kUnstableOffsetCommit;
+      } else if (group->committed().contains(partition)) {
+        row.committed_offset = group->committed().at(partition).offset.value();
+        row.metadata = group->committed().at(partition).metadata;
+      }
+    }
+  }
   return out;
 }
 

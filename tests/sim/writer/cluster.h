@@ -8,8 +8,10 @@
 #include "kafka/messages/configs.h"
 #include "kafka/messages/coordinator.h"
 #include "kafka/messages/fetch.h"
+#include "kafka/messages/group_admin.h"
 #include "kafka/messages/list_offsets.h"
 #include "kafka/messages/metadata.h"
+#include "kafka/messages/offsets.h"
 #include "kafka/messages/produce.h"
 #include "kafka/messages/producers.h"
 #include "kafka/messages/txn.h"
@@ -30,16 +32,20 @@ class Cluster {
   /// The partitions of the target that a request writes to, or whose offsets it asks for.
   [[nodiscard]] static std::vector<int> target_partitions_in(const std::string& request);
   [[nodiscard]] std::vector<ClusterTopic*> topics();
+  /// Whether a partition is restarting, or still lacks a marker that was skipped then.
+  [[nodiscard]] bool is_recovering();
 
   const int brokers;
   ClusterTopic target;
   Coordinator coordinator;
   std::optional<ClusterTopic> source;
+  std::optional<Group> group;
   int fenced = -1;  ///< a broker that the metadata leaves out
   // So many of the next fetches that would return records of the source return none.
   int empty_replies = 0;
   int throttled_replies = 0;
   int withheld = 0;  ///< how many empty replies there were, without the throttled ones
+  int inits = 0;     ///< how many InitProducerId requests there were
 
  private:
   using ErrorCode = kafka::ErrorCode;
@@ -55,12 +61,18 @@ class Cluster {
   kafka::ListOffsetsResponse handle(const kafka::ListOffsetsRequest& request);
   kafka::OffsetForLeaderEpochResponse handle(const kafka::OffsetForLeaderEpochRequest& request);
   kafka::FetchResponse handle(const kafka::FetchRequest& request);
+  kafka::DescribeProducersResponse handle(const kafka::DescribeProducersRequest& request);
+  kafka::DescribeGroupsResponse handle(const kafka::DescribeGroupsRequest& request);
+  kafka::AddOffsetsToTxnResponse handle(const kafka::AddOffsetsToTxnRequest& request);
+  kafka::TxnOffsetCommitResponse handle(const kafka::TxnOffsetCommitRequest& request);
+  kafka::OffsetFetchResponse handle(const kafka::OffsetFetchRequest& request);
 
   /// By name, or by id if the name is empty.
   [[nodiscard]] ClusterTopic& find(std::string_view name, const Uuid& id = {});
   [[nodiscard]] ErrorCode leadership(const ClusterTopic::Partition& partition,
                                      std::int32_t known_epoch = -1) const;
-  [[nodiscard]] ErrorCode store(int partition, std::string batch, std::int64_t& base_offset);
+  [[nodiscard]] ErrorCode store(std::string_view transactional_id, int partition, std::string batch,
+                                std::int64_t& base_offset);
   [[nodiscard]] kafka::FetchResponse::Partition read(ClusterTopic& topic,
                                                      const kafka::FetchRequest::Partition& wanted,
                                                      bool committed);

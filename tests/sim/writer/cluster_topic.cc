@@ -167,8 +167,21 @@ void ClusterTopic::elect(int partition) {
   std::erase_if(p.epoch_starts, [&](const auto& e) { return e.second >= p.end; });
   p.epoch_starts[++p.epoch] = p.end;
   p.leader = -1;
-  world_.after(world_.chance(70) ? 0 : world_.pick<std::int64_t>(1, kElectionMaxMs),
-               [this, &p] { p.leader = world_.pick(0, brokers_ - 1); });
+  world_.after(world_.chance(70) ? 0 : world_.pick<std::int64_t>(1, kElectionMaxMs), [this, &p] {
+    if (!p.restarting) p.leader = world_.pick(0, brokers_ - 1);
+  });
+}
+
+void ClusterTopic::restart(int partition, std::int64_t ms) {
+  Partition& p = at(partition);
+  world_.inject(Fault::kSkipMarker, fmt::format("{}-{} restarts for {} ms", name, partition, ms));
+  p.restarting = true;
+  const std::int64_t shutdown_ms = world_.chance(50) ? 0 : world_.pick<std::int64_t>(1, kSecond);
+  world_.after(shutdown_ms, [this, partition] { elect(partition); });
+  world_.after(shutdown_ms + ms, [this, &p] {
+    p.restarting = false;
+    p.leader = world_.pick(0, brokers_ - 1);
+  });
 }
 
 }  // namespace spool::sim

@@ -20,7 +20,8 @@ class ClusterTopic final : public Topic {
       Offset first;
       Offset marker;
     };
-    int leader = 0;  ///< -1 during an election
+    int leader = 0;           ///< -1 during an election
+    bool restarting = false;  ///< the transaction coordinator skips its markers
     std::int32_t epoch = 0;
     std::map<std::int32_t, Offset> epoch_starts{{0, Offset(0)}};
     Offset start;
@@ -63,6 +64,8 @@ class ClusterTopic final : public Topic {
   void empty_tail(int partition);
   /// Begins a leader epoch, sometimes after a time without a leader.
   void elect(int partition);
+  /// The only replica is away for `ms`. While it shuts down, it may still answer clients.
+  void restart(int partition, std::int64_t ms);
   [[nodiscard]] Partition& at(int index) { return partitions_.at(static_cast<std::size_t>(index)); }
 
   const std::string name;

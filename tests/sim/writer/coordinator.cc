@@ -9,20 +9,46 @@ ErrorCode Coordinator::availability(int node) const {
   return world_.now() < loaded_at_ ? ErrorCode::kCoordinatorLoadInProgress : ErrorCode::kNone;
 }
 
-const kafka::TxnRecord* Coordinator::find() {
+const kafka::TxnRecord* Coordinator::find(std::string_view id) {
   broker::TxnActions actions;
   state_.on_time(now(), actions);
   perform(std::move(actions));
-  return state_.find(id_);
+  return state_.find(id);
+}
+
+ErrorCode Coordinator::verify(std::string_view id, kafka::TxnProducer producer,
+                              const TopicPartition& at) {
+  const kafka::TxnRecord* const txn = find(id);
+  if (txn == nullptr || txn->producer.id != producer.id)
+    return ErrorCode::kInvalidProducerIdMapping;
+  if (txn->producer.epoch != producer.epoch) return ErrorCode::kInvalidProducerEpoch;
+  if (txn->state != kafka::TxnState::kOngoing || !txn->partitions.contains(at))
+    return ErrorCode::kInvalidTxnState;
+  return ErrorCode::kNone;
+}
+
+bool Coordinator::is_open(const TopicPartition& at, std::int64_t producer_id) {
+  return at.topic == kGroupLogTopic ? group->pending().contains(producer_id)
+                                    : topic_.at(at.partition.value()).open.contains(producer_id);
+}
+
+std::optional<std::string> Coordinator::open_transaction() {
+  if (group != nullptr && !group->pending().empty()) return "a transaction hangs in the group";
+  std::optional<std::string> out;
+  state_.each([&](const std::string& /*id*/, const kafka::TxnRecord& record) {
+    for (int partition = 0; partition < topic_.size(); ++partition)
+      if (topic_.at(partition).open.contains(record.producer.id))
+        out = fmt::format("a transaction hangs in {}-{}", topic_.name, partition);
+  });
+  return out;
 }
 
 broker::TxnReply Coordinator::take(int node, broker::TxnEvent event) {
   if (const ErrorCode error = availability(node); error != ErrorCode::kNone)
     return {0, error, {}, {}};
-  if (std::visit([&](const auto& e) { return e.id != id_; }, event))
-    return {0, ErrorCode::kProducerFenced, {}, {}};
+  const std::string id = std::visit([](const auto& e) { return e.id; }, event);
   const broker::TxnReply busy{0, ErrorCode::kConcurrentTransactions, {}, {}};
-  if (const auto* record = find(); record != nullptr && record->prepared()) return busy;
+  if (const auto* record = find(id); record != nullptr && record->prepared()) return busy;
   std::visit([&](auto& e) { e.token = ++token_; }, event);
   auto* const init = std::get_if<broker::TxnInit>(&event);
   if (init != nullptr) init->fresh_id = next_producer_id_++;
@@ -46,6 +72,9 @@ std::optional<broker::TxnReply> Coordinator::perform(broker::TxnActions actions)
         world_.trace("coordinator: {}, producer {} epoch {}, timeout {}",
                      txn_state_name(store->value->state), store->value->producer.id,
                      store->value->producer.epoch, store->value->timeout_ms);
+      // It times out also if no request comes.
+      if (store->value && store->value->state == kafka::TxnState::kOngoing)
+        world_.after(store->value->timeout_ms, [this] { (void)find(); });
       state_.stored(store->ticket, true, now(), actions);
     } else if (const auto* markers = std::get_if<broker::WriteMarkers>(&action)) {
       state_.written(markers->ticket, actions);
@@ -56,19 +85,33 @@ std::optional<broker::TxnReply> Coordinator::perform(broker::TxnActions actions)
 }
 
 void Coordinator::write_markers(const broker::WriteMarkers& markers) {
-  marking_ = markers.ticket;
+  marking_[markers.producer.id] = markers.ticket;
   const std::int64_t delay_max = world_.chance(70) ? 1 : world_.chance(85) ? 20 : kMarkerDelayMaxMs;
   for (const TopicPartition& at : markers.partitions)
     world_.after(world_.pick<std::int64_t>(0, delay_max), [this, markers, at] {
-      if (markers.ticket != marking_) return;
-      topic_.append(at.partition.value(), make_marker(markers.producer.id, markers.producer.epoch,
-                                                      markers.commit, world_.now()));
+      if (markers.ticket == marking_[markers.producer.id]) write_marker(markers, at);
     });
   world_.after(delay_max, [this, ticket = markers.ticket] {
     broker::TxnActions actions;
     state_.marked(ticket, true, now(), actions);
     perform(std::move(actions));
   });
+}
+
+/// A marker decides all that its producer id has open there, under any epoch.
+void Coordinator::write_marker(const broker::WriteMarkers& markers, const TopicPartition& at) {
+  const auto [producer_id, epoch] = markers.producer;
+  ClusterTopic& topic = at.topic == kGroupLogTopic ? group->log : topic_;
+  if (topic.at(at.partition.value()).restarting) {
+    if (!is_open(at, producer_id)) return;
+    world_.reach(
+        fmt::format("{} marker skipped in {}", markers.commit ? "commit" : "abort", at.topic));
+    skipped_.emplace(producer_id, at);
+    return;
+  }
+  skipped_.erase({producer_id, at});
+  if (at.topic == kGroupLogTopic) return group->write_marker(producer_id, markers.commit);
+  topic.append(at.partition.value(), make_marker(producer_id, epoch, markers.commit, world_.now()));
 }
 
 void Coordinator::move() {
@@ -80,12 +123,13 @@ void Coordinator::move() {
 
 /// Keeps only what the log has: not the waiting requests, nor the producer's previous epoch.
 void Coordinator::reload() {
-  const kafka::TxnRecord* const found = find();
-  if (found == nullptr) return;
-  const kafka::TxnRecord record = *found;
+  if (find() == nullptr) return;
+  std::vector<std::pair<std::string, kafka::TxnRecord>> records;
+  state_.each([&](const auto& id, const auto& record) { records.emplace_back(id, record); });
   broker::TxnActions actions;
   state_.unload();
-  state_.load(id_, record, now(), actions);
+  for (const auto& [id, record] : records)
+    state_.load(id, record, now(), actions);
   perform(std::move(actions));
 }
 

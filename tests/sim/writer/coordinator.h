@@ -3,11 +3,11 @@
 /// are written, and refuses requests with CONCURRENT_TRANSACTIONS until they are.
 
 #include "broker/txn/transactions.h"
-#include "cluster_topic.h"
+#include "group.h"
 
 namespace spool::sim {
 
-/// Serves the newest transactional id. An earlier one is of a run that died before it saved it.
+/// Faults strike the newest transactional id.
 class Coordinator {
  public:
   static constexpr std::int64_t kMarkerDelayMaxMs = 300;
@@ -25,11 +25,21 @@ class Coordinator {
   /// kNone if broker `node` can answer for the id now.
   [[nodiscard]] kafka::ErrorCode availability(int node) const;
   /// Null if the id is unknown.
-  [[nodiscard]] const kafka::TxnRecord* find();
+  [[nodiscard]] const kafka::TxnRecord* find(std::string_view id);
+  [[nodiscard]] const kafka::TxnRecord* find() { return find(id_); }
+  /// Whether the partition belongs to the producer's ongoing transaction, as in KIP-890.
+  [[nodiscard]] kafka::ErrorCode verify(std::string_view id, kafka::TxnProducer producer,
+                                        const TopicPartition& at);
+  /// Describes a transaction of any id that a partition or the group has open.
+  [[nodiscard]] std::optional<std::string> open_transaction();
+  /// Whether one is open because its marker was skipped.
+  [[nodiscard]] bool needs_repair() const { return !skipped_.empty(); }
 
   void move();
   void expire();
   void fence();
+
+  Group* group = nullptr;  ///< of a stage
 
  private:
   [[nodiscard]] kafka::TxnTime now() { return kafka::TxnTime(world_.now().value()); }
@@ -37,6 +47,8 @@ class Coordinator {
   std::optional<broker::TxnReply> perform(broker::TxnActions actions);
   void reload();
   void write_markers(const broker::WriteMarkers& markers);
+  void write_marker(const broker::WriteMarkers& markers, const TopicPartition& at);
+  [[nodiscard]] bool is_open(const TopicPartition& at, std::int64_t producer_id);
 
   World& world_;
   ClusterTopic& topic_;
@@ -47,7 +59,9 @@ class Coordinator {
   std::set<std::string> ids_;
   TimestampMs loaded_at_;
   broker::TxnToken token_ = 0;
-  broker::TxnTicket marking_ = 0;  ///< markers of any other ticket are a former coordinator's
+  /// By producer id. Markers of any other ticket are a former coordinator's.
+  std::map<std::int64_t, broker::TxnTicket> marking_;
+  std::set<std::pair<std::int64_t, TopicPartition>> skipped_;  ///< with the producer id
   std::int64_t next_producer_id_ = 1;
 };
 

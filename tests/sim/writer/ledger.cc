@@ -63,6 +63,11 @@ void Ledger::repeat(std::span<const Record> records) {
   }
 }
 
+void Ledger::note_rival_commit(const Record& record) {
+  if (++entries_[index_of(record)].by_rival > 1)
+    throw Broken{fmt::format("the group was rewound to record {}", index_of(record))};
+}
+
 void Ledger::allow_duplicates() {
   for (Entry& entry : entries_)
     if (entry.most > 0) entry = {entry.record, entry.stream, entry.least, INT_MAX, true};
@@ -77,6 +82,7 @@ void Ledger::allow_losses() {
 
 std::optional<std::string> Ledger::check(Topic& target, std::size_t count) {
   std::vector<int> copies(size());
+  std::ranges::transform(entries_, copies.begin(), &Entry::by_rival);
   std::map<std::pair<int, std::string>, std::set<int>> partitions_of_key;
   const int partition_counts = 1 + target.size() - plan_.target_partitions;  // that the target had
   for (int partition = 0; partition < target.size(); ++partition) {

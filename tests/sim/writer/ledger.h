@@ -17,6 +17,7 @@ class Ledger {
     int most = 1;
     bool loose = false;       ///< exempt from the order
     bool unreported = false;  ///< retention has deleted it, and no command has said so
+    int by_rival = 0;         ///< how often another member of the group has stored it
   };
   /// The value of a record of another writer.
   static constexpr std::string_view kForeign = "foreign";
@@ -38,6 +39,8 @@ class Ledger {
   void note_report(int stream);
   /// These records begin a new file too, which is stored whole unless it continues the old one.
   void repeat(std::span<const Record> records);
+  /// Another member of the group has committed the record, which counts as a copy in the target.
+  void note_rival_commit(const Record& record);
   // For the records that exist now.
   void allow_duplicates();
   void allow_losses();

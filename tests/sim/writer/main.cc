@@ -5,7 +5,8 @@
 ///     spool_writer_sim --trace SEED            what happens in one schedule
 ///
 /// With --workers, --memories or --files first, the schedules are those of the header of that name.
-/// schedule.h describes those of --sources, --targets, --refusals, --transactions and --backups.
+/// schedule.h describes those of --sources, --targets, --refusals, --transactions, --backups,
+/// --stages and --markers.
 
 #include <charconv>
 #include <chrono>
@@ -74,6 +75,8 @@ int main(int argc, char** argv) {
                    : kind == "--refusals"     ? run_refusals
                    : kind == "--transactions" ? run_transactions
                    : kind == "--backups"      ? run_backups
+                   : kind == "--stages"       ? run_stages
+                   : kind == "--markers"      ? run_markers
                                               : run_schedule;
   argc -= run != run_schedule ? 1 : 0;
   argv += run != run_schedule ? 1 : 0;

@@ -7,9 +7,10 @@ using enum Fault;
 namespace {
 
 /// These may happen at any time.
-constexpr std::array kAnyTime{
-    kOutage,        kFreeze,     kMove,          kExpire,     kFence,    kOtherWriter, kTrimTarget,
-    kCompactTarget, kTrimSource, kCompactSource, kEmptyReply, kThrottle, kGrowSource,  kGrowTarget};
+constexpr std::array kAnyTime{kOutage,     kFreeze,        kMove,       kExpire,
+                              kFence,      kOtherWriter,   kTrimTarget, kCompactTarget,
+                              kTrimSource, kCompactSource, kEmptyReply, kThrottle,
+                              kGrowSource, kGrowTarget,    kRebalance,  kEvict};
 constexpr int kPartitionsMax = 5;
 
 }  // namespace
@@ -28,6 +29,7 @@ Nemesis::Nemesis(World& world, const Plan& plan, Ledger& ledger, Source& source,
   if (network == nullptr) return;
   network->on_request = [this](const std::string& request) {
     if (uncommitted_losses_ > 0) lose_uncommitted(request);
+    if (!in_transaction_.empty()) strike_transaction(request);
     for (++requests_; at_request_.contains(requests_);)
       strike(at_request_.extract(requests_).mapped());
   };
@@ -35,6 +37,7 @@ Nemesis::Nemesis(World& world, const Plan& plan, Ledger& ledger, Source& source,
 
 void Nemesis::strike_between_runs() {
   if (wants(kPowerCut, 60)) world_.cut_power();
+  if (!plan_.is_cluster_stage() && wants(kSkipMarker, 30)) restart_replicas();
   world_.pass(world_.pick<std::int64_t>(1, world_.chance(80) ? 300 : 100 * kSecond));
   for (const Fault fault : kAnyTime)
     if (wants(fault, fault == kOutage ? 10 : 40)) strike(fault);
@@ -70,12 +73,19 @@ World::Fate Nemesis::arm(std::int64_t ms) {
   if (wants(kKill, 75) || wants(kPowerCut, 50)) fate.kill_at = some_step();
   if (wants(kStall, 50)) fate.stall_at = some_step();
   if (wants(kDiskError, 50)) fate.fail_at = some_step();
+  for (const Fault fault : {kRebalance, kEvict, kSkipMarker, kSkipMarker})
+    if (wants(fault, 50)) in_transaction_.push_back(fault);
+  if (plan_.is_cluster_stage() && std::ranges::count(in_transaction_, kSkipMarker) > 0) {
+    // A known limit: no later run repairs the transaction of a stage that has stopped.
+    fate.kill_at = 0;
+  }
   return fate;
 }
 
 void Nemesis::disarm() {
   ++round_;
   at_request_.clear();
+  in_transaction_.clear();
   uncommitted_losses_ = 0;
   if (network_ != nullptr) network_->disturb(0);
 }
@@ -91,6 +101,10 @@ void Nemesis::strike(Fault fault) {
       return network_->freeze();
     case kMove:
       if (world_.chance(40)) return cluster_->coordinator.move();
+      if (cluster_->group && world_.chance(40)) {
+        world_.inject(kMove, "of the group's coordinator");
+        return cluster_->group->log.elect(0);
+      }
       return move_leader(partition);
     case kExpire:
       return cluster_->coordinator.expire();
@@ -118,6 +132,12 @@ void Nemesis::strike(Fault fault) {
     case kThrottle:
       cluster_->throttled_replies = burst();
       return;
+    case kRebalance:
+      return cluster_->group->rebalance();
+    case kEvict:
+      return cluster_->group->evict();
+    case kSkipMarker:
+      return restart_replicas();
     case kGrowTarget:
       return grow_target();
     case kGrowSource:
@@ -136,6 +156,27 @@ void Nemesis::move_leader(int target_partition) {
   const int partition = of_source ? world_.pick(0, topic.size() - 1) : target_partition;
   world_.inject(kMove, fmt::format("of {}-{}", topic.name, partition));
   topic.elect(partition);
+}
+
+void Nemesis::strike_transaction(const std::string& request) {
+  using enum kafka::ApiKey;
+  const kafka::ApiKey key = key_of(request);
+  const bool writes = key == kInitProducerId || key == kProduce || key == kTxnOffsetCommit;
+  std::erase_if(in_transaction_, [&](Fault fault) {
+    if (!world_.chance(key == kEndTxn ? 40 : writes ? 15 : 0)) return false;
+    strike(fault);
+    return true;
+  });
+}
+
+/// Of some partitions of the target, and of the group's offsets. Some restarts outlast a
+/// transaction's timeout.
+void Nemesis::restart_replicas() {
+  if (cluster_->is_recovering()) return;  // a known limit: a second outage during the repair
+  const std::int64_t ms = world_.pick<std::int64_t>(1, (world_.chance(70) ? 8 : 90) * kSecond);
+  for (int partition = 0; partition < target_.size(); ++partition)
+    if (world_.chance(60)) cluster_->target.restart(partition, ms);
+  if (cluster_->group && world_.chance(40)) cluster_->group->log.restart(0, ms);
 }
 
 void Nemesis::grow_target() {

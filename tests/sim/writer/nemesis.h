@@ -28,6 +28,8 @@ class Nemesis {
   void strike(Fault fault);
   void move_leader(int target_partition);
   void grow_target();
+  void restart_replicas();
+  void strike_transaction(const std::string& request);
   void lose_uncommitted(const std::string& request);
   [[nodiscard]] std::vector<Record> foreign_records(std::size_t count);
   void write_as_another(int partition);
@@ -44,7 +46,8 @@ class Nemesis {
   std::multimap<int, Fault> at_request_;
   int requests_ = 0;
   int truncations_ = 0;
-  int uncommitted_losses_ = 0;  ///< that the running command may still meet
+  int uncommitted_losses_ = 0;         ///< that the running command may still meet
+  std::vector<Fault> in_transaction_;  ///< these wait for a request of a transaction
   std::int64_t producers_ = 1000;
   std::vector<std::string> backups_;  ///< of the state file
 };

@@ -15,11 +15,11 @@ tl::unexpected<Error> unreachable(int sys_errno) {
   return fail(Error{Errc::kUnreachable, sys_errno, "cannot reach the simulated broker"});
 }
 
+}  // namespace
+
 kafka::ApiKey key_of(const std::string& request) {
   return must(kafka::read_request(as_bytes(request))).header.api_key;
 }
-
-}  // namespace
 
 class Network::Socket final : public client::Stream {
  public:
@@ -80,7 +80,8 @@ Result<std::unique_ptr<client::Stream>> Network::connect(const net::Address& add
 std::optional<Fault> Network::draw_fault(const std::string& request) {
   using enum kafka::ApiKey;
   const kafka::ApiKey key = key_of(request);
-  const bool writes = key == kProduce || key == kInitProducerId || key == kAddPartitionsToTxn;
+  const bool writes = key == kProduce || key == kInitProducerId || key == kAddPartitionsToTxn ||
+                      key == kAddOffsetsToTxn || key == kTxnOffsetCommit;
   if (faults_left_ == 0 || !world_.chance(key == kEndTxn ? 50 : writes ? 25 : 4)) return {};
   const Fault fault =
       std::array{Fault::kLose, Fault::kDelay, Fault::kRepeat}[world_.pick<std::size_t>(0, 2)];

@@ -6,15 +6,21 @@
 
 #include "client/transport.h"
 #include "cluster.h"
+#include "member.h"
 
 namespace spool::sim {
 
-class Network final : public client::Transport {
+[[nodiscard]] kafka::ApiKey key_of(const std::string& request);
+
+class Network final : public client::Transport, public remote::MembershipSource {
  public:
   Network(World& world, const Plan& plan, Cluster& cluster)
       : world_(world), plan_(plan), cluster_(cluster) {}
 
   Result<std::unique_ptr<client::Stream>> connect(const net::Address& address) override;
+  std::unique_ptr<remote::GroupMembership> membership(const std::string& group) override {
+    return make_member(world_, cluster_.group.value(), group);
+  }
 
   /// Up to `count` of the next requests meet a fault.
   void disturb(int count) { faults_left_ = count; }

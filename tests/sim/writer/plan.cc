@@ -49,6 +49,15 @@ Faults draw_faults(World& world, const Plan& plan, Focus focus) {
       maybe(40, {kLose, kDelay, kRepeat, kMove});
       maybe(15, {kStall, kOutage, kFreeze, kFence, kRefuse});
       break;
+    case Focus::kStage:
+      maybe(55, {kRebalance, kEvict, kSkipMarker});
+      maybe(30, {kLose, kMove, kDelay, kRepeat});
+      maybe(20, {kStall, kOutage, kFreeze});
+      break;
+    case Focus::kMarker:
+      out.insert(kSkipMarker);
+      maybe(25, {kLose, kMove});
+      break;
   }
 
   // Known limits: the other faults would destroy all evidence of the first.
@@ -61,6 +70,8 @@ Faults draw_faults(World& world, const Plan& plan, Focus focus) {
   exclude(kTruncateTarget, {kTrimTarget});
   if (!plan.cluster) exclude(kTruncateTarget, {kCompactTarget});
   if (!plan.cluster) exclude(kRestoreState, {kTrimTarget, kCompactTarget, kTruncateTarget});
+  // A second fault can make a repair time out, and that abort decides the records.
+  exclude(kSkipMarker, {kStall, kOutage, kFreeze, kDelay, kRepeat});
   return out;
 }
 
@@ -77,7 +88,8 @@ std::string_view name_of(Fault fault) {
                                        "compact-source", "truncate-source", "replace-file",
                                        "restore-state",  "empty-reply",     "throttle",
                                        "grow-source",    "grow-target",     "lose-uncommitted",
-                                       "disk-error"});
+                                       "disk-error",     "rebalance",       "evict",
+                                       "skip-marker"});
   return kNames.at(static_cast<std::size_t>(fault));
 }
 
@@ -90,7 +102,7 @@ std::string Faults::text() const {
 
 Plan Plan::draw(World& world, Focus focus) {
   Plan out;
-  out.source_cluster = focus == Focus::kSource;
+  out.source_cluster = focus == Focus::kSource || focus == Focus::kStage;
   out.job = focus == Focus::kNone && world.chance(10) ? Job::kConsume
             : !out.source_cluster && world.chance(50) ? Job::kProduce
                                                       : Job::kReplay;
@@ -99,6 +111,8 @@ Plan Plan::draw(World& world, Focus focus) {
   out.backs_up = focus == Focus::kBackup;
   out.cluster = !out.backs_up && out.job != Job::kConsume &&
                 (!out.resumes || world.chance(focus == Focus::kTarget ? 80 : 60));
+  if (focus == Focus::kStage) out.job = Job::kConsume;
+  if (focus == Focus::kStage || focus == Focus::kMarker) out.cluster = true;
   if (out.job == Job::kReplay && (out.source_cluster || world.chance(50)))
     out.target_dir = kRoot + "/target";
   out.streams = world.pick(1, 3);
@@ -119,6 +133,14 @@ Plan Plan::draw(World& world, Focus focus) {
   out.short_timeout = out.cluster && world.chance(25) &&
                       !out.faults.any(Fault::kWriteOnly, Fault::kTrimTarget, Fault::kCompactTarget);
   if (focus == Focus::kNone) return out;
+  if (focus == Focus::kMarker) {
+    out.short_timeout = false;  // a known limit after a skipped abort
+    out.trickle = false;
+  }
+  if (focus == Focus::kStage) {
+    out.static_member = world.chance(40);
+    if (world.chance(40)) out.program = Program::kStream;
+  }
   if (focus == Focus::kRefusal) {
     out.refuses_results = true;
     out.trickle = false;
@@ -166,7 +188,9 @@ std::vector<std::string> Plan::options(World& world, bool follow) const {
       if (!follow) add("--speed", paced ? "1" : "max");
       break;
     case Job::kConsume:
-      add("-d", kSourceDir, "-g", "copy", "--to", kTargetTopic);
+      add(cluster ? "-b" : "-d", cluster ? bootstrap : kSourceDir);
+      add("-g", "copy", "--to", kTargetTopic);
+      if (static_member) add("-X", "group.instance.id=first");
       break;
   }
   if (program == Program::kStream) add("--stream");

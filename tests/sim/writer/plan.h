@@ -21,6 +21,8 @@ enum class Focus : std::uint8_t {
   kTransaction,  ///< the one transaction of a produce without a resume file
   kRefusal,      ///< the target refuses the long results of a program
   kBackup,       ///< the target's directory is backed up, lost and restored
+  kStage,        ///< the group of a `consume -b -g --to`, and its transactions
+  kMarker,       ///< the markers of a job with a resume file
 };
 
 enum class Fault : std::uint8_t {
@@ -54,6 +56,11 @@ enum class Fault : std::uint8_t {
   /// producer has yet to look at the partition. Other writers then fill the log again.
   kLoseUncommitted,
   kDiskError,  ///< one call that changes the disk fails
+  kRebalance,  ///< another member joins the group, and leaves later
+  kEvict,      ///< the group goes on without the command, which learns of that later
+  /// The only replica of a partition restarts. Meanwhile the coordinator takes the partition for
+  /// deleted, and completes transactions without its markers (KAFKA-20734).
+  kSkipMarker,
 };
 [[nodiscard]] std::string_view name_of(Fault fault);
 
@@ -68,6 +75,7 @@ inline const std::string kStateFile = kRoot + "/state";
 inline const std::string kSourceDir = kRoot + "/source";
 inline const std::string kSourceTopic = "in";
 inline const std::string kTargetTopic = "out";
+inline const std::string kGroupLogTopic = "__consumer_offsets";
 /// Broker N listens on port N + 1. The first two are the bootstrap servers.
 inline const std::string kBrokerHost = "127.0.0.1";
 /// The values that a filter selects contain this.
@@ -99,9 +107,15 @@ struct Plan {
   bool backs_up = false;
   bool refuses_results = false;  ///< those with kPadding; a directory only from some run on
   bool tuned = false;            ///< with everyday client properties
+  bool static_member = false;    ///< so all runs of a stage have one transactional id
   Faults faults;
 
   [[nodiscard]] static Plan draw(World& world, Focus focus);
+  [[nodiscard]] bool is_cluster_stage() const { return job == Job::kConsume && cluster; }
+  /// Whether no fault of the plan excuses a hanging transaction.
+  [[nodiscard]] bool forbids_hanging() const {
+    return is_cluster_stage() || faults.contains(Fault::kSkipMarker);
+  }
   /// Whether its key alone chooses a record's partition.
   [[nodiscard]] bool hashes_keys() const {
     return keyed && program == Program::kNone && (hashed || job == Job::kProduce);

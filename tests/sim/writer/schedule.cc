@@ -20,6 +20,8 @@ constexpr std::int64_t kBusyMs = 4 * kSecond;
 constexpr std::int64_t kCatchUpMs = 2000 * kSecond;
 /// Longer than metadata.max.age.ms, an election and an idle command's longest sleep together.
 constexpr std::int64_t kRefreshMs = 90 * kSecond;
+/// Longer than a restart, or a transaction's timeout and its markers.
+constexpr std::int64_t kSettleMs = 100 * kSecond;
 /// Of the batches of a target that refuses long records.
 constexpr int kLimitBytes = 300;
 
@@ -49,6 +51,7 @@ class Schedule {
   void judge_account(std::int64_t stored_before, bool alone);
   void run_until_done();
   std::string run_transaction();
+  std::string run_without_hanging();
   std::string run_with_refusals();
   void restore_backup();
   std::string run_with_backups();
@@ -96,6 +99,8 @@ Schedule::Schedule(World& world, const Plan& plan, const std::string& folder)
                                       : make_source_topic(world, plan, ledger_);
   nemesis_.emplace(world, plan, ledger_, *source_, *target_, cluster_ ? &*cluster_ : nullptr,
                    network_ ? &*network_ : nullptr);
+  if (plan.is_cluster_stage())
+    cluster_->group->on_rival_commit = std::bind_front(&Ledger::note_rival_commit, &ledger_);
 }
 
 void Schedule::grow_all() {
@@ -122,6 +127,7 @@ void Schedule::feed_follower(std::int64_t& busy_ms) {
 }
 
 std::optional<std::string> Schedule::missing_among(std::size_t records) {
+  if (cluster_ && cluster_->coordinator.needs_repair()) return "a skipped marker is not repaired";
   // Only the next start has to notice a loss.
   return ledger_.check(*target_, nemesis_->truncations() == truncations_ ? records : 0);
 }
@@ -133,7 +139,8 @@ void Schedule::watch_follower(std::int64_t patience_ms, std::optional<std::size_
     judge_messages(world_.said());
     const auto missing = missing_among(ledger_.size());
     if (missing && patience_ms > kCatchUpMs) throw Broken{"a follower is idle, but " + *missing};
-    if (missing) return watch_follower(2 * patience_ms, probes);
+    if (missing || (cluster_ && cluster_->is_recovering()))
+      return watch_follower(2 * patience_ms, probes);
     if (probes) {
       ledger_.check_hashed(*target_, *probes);
     } else if (world_.injected.contains(kGrowTarget) && plan_.hashes_keys() &&
@@ -197,6 +204,7 @@ void Schedule::judge_account(std::int64_t stored_before, bool alone) {
   const std::int64_t gained = stored() - stored_before;
   if (nemesis_->truncations() == 0 && (alone ? t.written != gained : t.written > gained))
     throw Broken{fmt::format("the account has {} written, the target {}", t.written, gained)};
+  if (plan_.is_cluster_stage()) return;  // it reads records again after a rebalance
   if (t.read != (plan_.program == Plan::Program::kNone ? t.written : t.processed) + t.filtered ||
       (t.filtered > 0 && !plan_.filtered))
     throw Broken{fmt::format("the account has {} read and {} filtered", t.read, t.filtered)};
@@ -228,6 +236,7 @@ bool Schedule::run_command(bool follow, bool faulty) {
   const std::size_t records = ledger_.size();
   const std::int64_t stored_before = stored();
   const int withheld = cluster_ ? cluster_->withheld : 0;
+  const int inits = cluster_ ? cluster_->inits : 0;
   const bool alone = std::exchange(settled_, false);
   const int accidents = world_.disk_accidents();
   World::Fate fate = faulty ? nemesis_->arm(busy_ms) : World::Fate();
@@ -260,14 +269,25 @@ bool Schedule::run_command(bool follow, bool faulty) {
   const bool gave_up =
       (exit.status == status::kUnreachable || exit.status == status::kTimeout) && faulty &&
       (world_.injected.any(kLose, kDelay, kOutage, kFreeze, kMove, kStall, kTruncateTarget,
-                           kEmptyReply, kThrottle, kLoseUncommitted) ||
+                           kEmptyReply, kThrottle, kLoseUncommitted, kSkipMarker) ||
        (plan_.source_cluster && world_.injected.contains(kTruncateSource)));
+  if (plan_.is_cluster_stage()) {
+    // Only a follower outlasts a lost transaction, and even that must reach the cluster at first.
+    if (gave_up && cluster_->inits == inits) return false;
+    if (exit.status == status::kConflict && faulty && !endless &&
+        world_.injected.any(kRebalance, kEvict, kSkipMarker, kLose, kDelay, kRepeat, kOutage,
+                            kFreeze, kMove, kStall))
+      return false;
+  }
+  // The last commit of a failing run is not repeated, and its error decides the status.
+  const bool expired =
+      exit.status == status::kConflict && mentions(exit.said, "transaction timed out");
   // The next run must then find the change, or copy the new records.
   const bool saw_truncation =
-      exit.status == status::kFailure && faulty && plan_.source_cluster &&
+      (exit.status == status::kFailure || expired) && faulty && plan_.source_cluster &&
       world_.injected.contains(kTruncateSource) &&
       (mentions(exit.said, "truncated") || mentions(exit.said, "disappeared"));
-  if (exit.status == status::kConflict) {
+  if (exit.status == status::kConflict && !saw_truncation) {
     judge_conflict(exit.said);
   } else if (endless ||
              !(gave_up || saw_truncation || (follow && exit.status == status::kTimeout))) {
@@ -421,10 +441,37 @@ std::string Schedule::run_with_backups() {
   return dead ? "exactly once, with --dead-letter" : "exactly once";
 }
 
+std::string Schedule::run_without_hanging() {
+  for (int rounds = world_.pick(1, 3); rounds > 0; --rounds) {
+    grow_all();
+    // Only with a backlog does --stream send one transaction while it fills the next.
+    if (plan_.program == Plan::Program::kStream && world_.chance(50)) grow(world_.pick(20, 200));
+    const bool done = run_command(world_.chance(plan_.follow_percent), true);
+    if (plan_.is_cluster_stage() && plan_.faults.contains(kSkipMarker)) {
+      world_.pass(kSettleMs);  // so that no restart meets the transaction of an earlier run
+      if (!done && cluster_->coordinator.needs_repair()) {
+        (void)ledger_.check(*target_, 0);
+        return "gave up during a restart, which is a known limit";
+      }
+    }
+    nemesis_->strike_between_runs();
+  }
+  network_->heal();
+  world_.pass(cluster_->is_recovering() ? kSettleMs : ClusterTopic::kElectionMaxMs);
+  world_.trace("the faults stop");
+  if (world_.chance(50)) grow_all();
+  run_until_done();
+  world_.pass(kSettleMs);
+  if (const auto open = cluster_->coordinator.open_transaction()) throw Broken{*open};
+  if (const auto missing = missing_among(ledger_.size())) throw Broken{"in the end, " + *missing};
+  return doubts_.empty() ? "exactly once" : "exactly once, despite " + *doubts_.begin();
+}
+
 std::string Schedule::run() {
   if (plan_.backs_up) return run_with_backups();
   if (plan_.refuses_results) return run_with_refusals();
   if (!plan_.resumes) return run_transaction();
+  if (plan_.forbids_hanging()) return run_without_hanging();
   for (int rounds = world_.pick(1, 3); rounds > 0; --rounds) {
     grow_all();
     run_command((plan_.trickle && runs_ == 0) || world_.chance(plan_.follow_percent), true);
@@ -496,6 +543,14 @@ Outcome run_transactions(std::uint64_t seed, bool trace, const std::string& fold
 
 Outcome run_backups(std::uint64_t seed, bool trace, const std::string& folder) {
   return run_focused(Focus::kBackup, seed, trace, folder);
+}
+
+Outcome run_stages(std::uint64_t seed, bool trace, const std::string& folder) {
+  return run_focused(Focus::kStage, seed, trace, folder);
+}
+
+Outcome run_markers(std::uint64_t seed, bool trace, const std::string& folder) {
+  return run_focused(Focus::kMarker, seed, trace, folder);
 }
 
 }  // namespace spool::sim

@@ -33,5 +33,10 @@ struct Outcome {
 /// Into a directory that is backed up at any step, loses the job's topics or its disk, and is
 /// restored. Each record is stored once, without an option.
 [[nodiscard]] Outcome run_backups(std::uint64_t seed, bool trace, const std::string& folder);
+/// `consume -b -g --to` under rebalances, evictions and skipped markers. Each record's result is
+/// stored once, by the command or by another member, and no transaction is left hanging.
+[[nodiscard]] Outcome run_stages(std::uint64_t seed, bool trace, const std::string& folder);
+/// A job with a resume file, into a cluster that skips markers. The promises are those of a stage.
+[[nodiscard]] Outcome run_markers(std::uint64_t seed, bool trace, const std::string& folder);
 
 }  // namespace spool::sim

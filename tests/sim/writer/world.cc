@@ -66,7 +66,8 @@ int World::wait_for(std::span<pollfd> fds, int timeout_ms) {
   // A command that only polls oversleeps more and more, so that idle time is cheap.
   idle_waits_ = idle + 1;
   const std::int64_t oversleep = idle < 4 ? 0 : std::int64_t{16} << std::min(idle - 4, 10);
-  pass(timeout_ms < 0 ? kHour : timeout_ms);
+  const bool may_wake = std::ranges::count(fds, kWakeFd, &pollfd::fd) > 0;
+  pass(timeout_ms < 0 ? kHour : timeout_ms, may_wake ? wakes : nullptr);
   pass(oversleep, [this] { return idle_waits_ == 0; });
   return 0;
 }

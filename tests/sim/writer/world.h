@@ -93,6 +93,10 @@ class World final : public SimulatedTime {
   /// Differs between two courses, with all likelihood.
   [[nodiscard]] std::uint64_t digest() { return random_() ^ static_cast<std::uint64_t>(ms_); }
 
+  /// A wait that includes this descriptor ends as soon as `wakes` returns true.
+  static constexpr int kWakeFd = 1'000'000;
+  std::function<bool()> wakes;
+
   test::MemDisk disk;
   Faults injected;
   std::map<std::string, int> reached;
