@@ -568,7 +568,9 @@ int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
     const bool cancelled = signal != 0 && error.code == Errc::kCancelled;
     // A look-up that a signal ended needs no message; uncommitted work does.
     if (cancelled && committed && !group_.exec && !group_.ack_fd) die_of(signal);
-    if (committed && error.sys_errno == EPIPE) die_of(SIGPIPE);
+    // A connection to a broker can fail with EPIPE too.
+    if (committed && error.sys_errno == EPIPE && error.cause != Cause::kDisconnected)
+      die_of(SIGPIPE);
     if (error.code == Errc::kCorrupt && !subscription_.partitions().empty())
       error.hints.push_back(way_past_damage(options_, context_.common));
     if (error.code == Errc::kNoSpace && group_.to && error.hints.empty())
