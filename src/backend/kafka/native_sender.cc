@@ -285,7 +285,12 @@ Result<void> NativeSender::add_offsets(const remote::GroupCommit& commit) {
 
 /// Only with a resume file does the next run check the markers that this one could not.
 Result<void> NativeSender::note_markers(Result<void> confirmed) {
-  if (!confirmed && !options_.resume)
+  if (confirmed) return {};
+  if (committed_ && recovery_of(confirmed.error().code) == Recovery::kNewEpoch)
+    client_.reporter.warning(
+        "the repair of a committed transaction has failed, so the partitions that lacked its "
+        "marker may have lost its records");
+  else if (!options_.resume)
     client_.reporter.warning(
         fmt::format("the last transaction is {}, but a partition may still have it open",
                     committed_ ? "committed" : "aborted"),
