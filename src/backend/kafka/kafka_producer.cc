@@ -452,6 +452,10 @@ Result<void> KafkaProducer::commit_transaction(const TransactionOffsets* offsets
     TRY(begin_with(held));
   }
   Result<void> done = await_sent(held);
+  // A stage with -f starts over with a new producer, which creates its target again and warns.
+  if (!done && done.error().code == Errc::kDeleted && options_.commits_offsets &&
+      options_.outlasts_outages)
+    done.error().code = Errc::kProducerLost;
   if (done && offsets != nullptr) done = offsets->on_answer(sender_->add_offsets(*offsets->group));
   if (done && is_interrupted()) done = fail(Errc::kCancelled, "cancelled");
   const bool prepared = done.has_value();

@@ -25,7 +25,7 @@ constexpr std::int64_t kMarkersPauseMaxMs = 32;
 constexpr std::int64_t kVisibleMs = 5000;
 constexpr std::int64_t kVisiblePollMs = 2;
 /// A coordinator that has just started may not know a topic yet.
-constexpr std::int64_t kUnknownSourceMs = 10'000;
+constexpr std::int64_t kUnknownSourceMs = 3000;
 constexpr const char* kOffsetsSubject = "cannot commit the group's offsets";
 
 bool means_rebalance(ErrorCode code) {
@@ -53,10 +53,14 @@ Result<Response> NativeTransactions::call(const Request& request, std::int16_t v
       const auto [code, what] = check(response);
       if (code != ErrorCode::kConcurrentTransactions || waited > kTellAfterMs) {
         const std::string subject(what);  // a partition, if a topic is denied
+        const std::string topic = subject.substr(0, subject.rfind('-'));
         if (code == ErrorCode::kInvalidTransactionTimeout) return fail(refused_timeout(subject));
+        // Only metadata tells a deleted topic from one that the coordinator does not know yet.
+        if (code == ErrorCode::kUnknownTopicOrPartition && session_.has_topic(topic))
+          TRY(session_.refresh(topic));
         TRY(session_.check(code, subject,
                            {on_transactional_id("WRITE", id_), on_group("READ", group),
-                            on_topic("WRITE", subject.substr(0, subject.rfind('-')))}));
+                            on_topic("WRITE", topic)}));
         return response;
       }
       const std::int64_t pause = std::clamp<std::int64_t>(waited / 2, 1, kMarkersPauseMaxMs);
