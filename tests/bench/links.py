@@ -211,7 +211,8 @@ class Links(run.Bench):
         relay.requests.clear()
         took = measure()
         print(f"{name}: {took * 1e3:.0f} ms, {dict(relay.requests.most_common())}", file=sys.stderr)
-        return self.row(f"{name}-requests", "req", relay.requests.total(), 0, "most", REQUESTS_MAX)
+        marker_checks = relay.requests["EndTxn"]  # a DescribeProducers follows each
+        return self.row(f"{name}-requests", "req", relay.requests.total(), 0, "most", REQUESTS_MAX + marker_checks)
 
     def keyed_produce(self, name, records, relay=None, resume=False, codec=None):
         topic, file, copies = self.topic(), self.keyed(records), []
