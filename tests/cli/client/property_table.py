@@ -136,13 +136,15 @@ def test_wrong_security_values(root):
 def test_wrong_login_values(root):
     """Only a KDC or an issuer can judge a name or a secret; their own tests cover those."""
     address, oauth = serve(root), "sasl.oauthbearer."
-    free_text = "service.name", "principal", "client.id", "client.secret", "scope"
+    free_text = "service.name", "principal", "client.id", "client.secret", "scope", "claim.name"
     issuer = ["sasl.mechanism=OAUTHBEARER", f"{oauth}token.endpoint.url=http://{address}/token",
               f"{oauth}client.id=me", f"{oauth}client.secret={PASSWORD}"]
     logins = {"sasl.kerberos.": ["sasl.mechanism=GSSAPI"],
               f"{oauth}config": ["sasl.mechanism=OAUTHBEARER", "enable.sasl.oauthbearer.unsecure.jwt=true"],
               oauth: issuer, f"enable.{oauth}": ["sasl.mechanism=OAUTHBEARER", f"{oauth}config=principal=me"]}
     names = [name for name, *_ in table() if name.startswith(tuple(logins)) and not name.endswith(free_text)]
+    # Newer librdkafka also lists the parts of a JWT assertion, which this login does not have.
+    names = [name for name in names if not name.startswith(f"{oauth}assertion.")]
     names += [oauth + name for name in ("grant.type", "retry.backoff.ms", "retry.backoff.max.ms",
                                         "assertion.private.key.file")]
     Path(root, "krb5.conf").write_text(
