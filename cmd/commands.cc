@@ -61,6 +61,8 @@ int run_command(std::string_view name, const Args& args) {
         !hint.empty() && !schema::is_registry_property(property.substr(0, property.find('='))))
       return usage_error(name,
                          misuse(fmt::format("'{}' is not a librdkafka property", property), hint));
+  if (const auto fits = check_combination(*find_command(name), args); !fits)
+    return usage_error(name, fits.error());
   if (args.has("exec") || args.has("transaction")) note_inherited_descriptors();
   const auto on_cluster = asks_for_cluster(name, args);
   if (!on_cluster) return usage_error(name, on_cluster.error());

@@ -75,11 +75,11 @@ bool is_descriptor_path(std::string_view path) {
 }
 
 std::string location_options_of(const Args& args) {
-  constexpr auto kSpellings = std::to_array<std::pair<std::string_view, std::string_view>>(
-      {{"dir", "-d"},
-       {"bootstrap-server", "-b"},
-       {"profile", "--profile"},
-       {"command-config", "--command-config"}});
+  constexpr auto kSpellings = std::to_array<std::pair<OptionName, std::string_view>>(
+      {{OptionName("dir"), "-d"},
+       {OptionName("bootstrap-server"), "-b"},
+       {OptionName("profile"), "--profile"},
+       {OptionName("command-config"), "--command-config"}});
   std::vector<std::string> words;
   for (const auto& [name, spelling] : kSpellings)
     if (const auto value = args.value(name)) {
@@ -136,21 +136,19 @@ std::string other_properties_for_hint(const Args& args) {
 }
 
 std::string command_without_program(std::string_view command, const std::vector<std::string>& words,
-                                    const Args& args,
-                                    std::initializer_list<std::string_view> dropped) {
-  constexpr auto kOfProgram = std::to_array<std::string_view>(
-      {"pipe",         "exec",        "run",      "batch",       "linger",
-       "stream",       "tagged",      "jobs",     "rate",        "keep-metadata",
-       "retries",      "retry-delay", "retry-on", "reject-on",   "max-failures",
-       "exec-timeout", "grace",       "joblog",   "dead-letter", "follow"});
+                                    const Args& args, OptionNames dropped) {
+  const auto is_among = [](const OptionDef& o, OptionNames names) {
+    return std::count(names.begin(), names.end(), o.name) > 0;
+  };
   std::string out(command);
   for (const std::string& word : words)
     out += ' ' + shell_word(word);
   for (const OptionDef& o : find_command(command)->options) {
-    if (!args.has(o.name) || std::ranges::count(kOfProgram, o.name) > 0 ||
-        std::ranges::count(dropped, o.name) > 0)
+    if (!args.has(o) || o.heading == declared::kPrograms[0].heading ||
+        o.heading == declared::kRetries[0].heading ||
+        is_among(o, {"linger", "rate", "dead-letter", "follow"}) || is_among(o, dropped))
       continue;
-    const std::vector<std::string> values = args.list(o.name);
+    const std::vector<std::string> values = args.list(o);
     if (values.empty()) out += fmt::format(" --{}", o.name);
     for (const std::string& value : values) {
       const bool has_login = o.value == "URL" && value.find('@') != value.npos;

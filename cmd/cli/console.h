@@ -32,8 +32,8 @@ void show_status(std::string_view text);
 
 /// For a hint: the command with these `words` and its own options, except for those of its program,
 /// for -f, and for `dropped`.
-[[nodiscard]] std::string command_without_program(
-    std::string_view command, const std::vector<std::string>& words, const Args& args,
-    std::initializer_list<std::string_view> dropped = {});
+[[nodiscard]] std::string command_without_program(std::string_view command,
+                                                  const std::vector<std::string>& words,
+                                                  const Args& args, OptionNames dropped = {});
 
 }  // namespace spool

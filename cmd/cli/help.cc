@@ -61,87 +61,6 @@ constexpr auto kSummaries = std::to_array<Summary>({
     {"serve quotas", "delete", "delete all quotas of a user or client id"},
 });
 
-/// A heading in --help. Both lists are separated by spaces. Every option of the option table must
-/// be under one heading, and appears there in the order of this list.
-struct HelpSection {
-  std::string_view commands;
-  std::string_view heading;
-  std::string_view options;
-};
-constexpr auto kHelpSections = std::to_array<HelpSection>({
-    {"produce", "topic options", "topic partitions no-create config-topic"},
-    {"produce", "input options",
-     "lines delimiter null whole record-start key-delimiter null-marker format json value "
-     "encoding skip-lines count"},
-    {"produce", "JSON and CSV options", "input columns no-header separator"},
-    {"produce", "file options",
-     "resume follow exclude skip-existing settle complete after source-header source-key "
-     "resend-doubtful skip-doubtful at-least-once"},
-    {"produce", "record options",
-     "key key-from header tombstone timestamp timestamp-from partition partitioner"},
-    {"consume replay", "source options", "topic include partition isolation-level"},
-    {"consume replay", "position options",
-     "tail last by-time count offset from until exact-times from-beginning last-per-key"},
-    {"consume", "follow options", "follow retry pid exit"},
-    {"replay", "pacing options", "speed"},
-    {"replay", "target options",
-     "to-topic to-dir to-bootstrap-server to-profile to-command-config timestamps partitions "
-     "origin-headers verbatim"},
-    {"replay", "forwarding options",
-     "follow resume groups backlog dead-letter resend-doubtful skip-doubtful at-least-once"},
-    {"produce", "filter options", "grep where"},
-    {"consume replay", "filter options",
-     "key header grep ignore-case fixed-strings invert-match where"},
-    {"consume", "output options",
-     "format json embed-json pretty csv no-formula-guard delimiter null key-delimiter null-marker "
-     "control unbuffered raw"},
-    {"replay", "output options (without a target)",
-     "format json embed-json delimiter null key-delimiter null-marker unbuffered raw"},
-    {"consume", "consumer group options", "group reset commit offsets-file offsets-from ack-fd"},
-    {"produce", "program options", "pipe exec run batch stream tagged jobs keep-metadata"},
-    {"consume replay", "program options",
-     "pipe exec run batch linger stream tagged jobs rate to state keep-metadata"},
-    {"produce replay", "retry and timeout options",
-     "retries retry-delay retry-on reject-on max-failures exec-timeout grace joblog"},
-    {"consume", "retry and timeout options",
-     "retries retry-delay retry-on reject-on dead-letter max-failures exec-timeout grace joblog"},
-    {"produce consume replay", "Avro and Protobuf options",
-     "value-schema key-schema to-value-schema schema-registry subject schema-id register "
-     "proto-path proto-defaults proto-names skip-undecodable"},
-    {"produce", "delivery options", "transaction compression acks fsync linger batch-bytes rate"},
-    {"produce", "bad record options", "on-bad dead-letter max-record-bytes strict"},
-    {"produce", "output options", "tee report summary"},
-    {"consume replay", "error and reporting options", "strict skip-damaged fail-empty summary"},
-    {"topics", "topic options", "partitions replication-factor config delete-config"},
-    {"topics", "selection options",
-     "topic regex internal cluster offset start-offset at if-exists if-not-exists if-due"},
-    {"topics", "reassignment options", "drain leaders-only from-file status cancel throttle"},
-    {"topics", "histogram options", "histogram from until"},
-    {"topics", "tiered storage options", "roll owner take-over"},
-    {"groups reset-offsets", "selection options", "group topic all-groups all-topics regex"},
-    {"groups", "monitoring options", "watch max-lag max-lag-time until-caught-up"},
-    {"reset-offsets", "new offset options",
-     "to-earliest to-latest to-current to-offset shift-by to-datetime by-duration from-file "
-     "to-group to undo"},
-    {"users", "password options", "password-file mechanism iterations"},
-    {"acls", "principal options", "allow-principal deny-principal principal allow-host deny-host"},
-    {"acls", "resource options", "topic group transactional-id cluster resource-pattern-type"},
-    {"acls", "operation options", "operation consumer producer idempotent"},
-    {"quotas", "quota options",
-     "user user-defaults client-id client-defaults config delete-config"},
-    {"groups users acls quotas", "execution options", "if-exists if-not-exists dry-run yes"},
-    {"topics reset-offsets", "execution options", "execute yes dry-run strict force"},
-    {"topics groups reset-offsets users acls quotas", "output options",
-     "members state offsets export export-current long format json print-data-log"},
-    {"serve", "broker options", "listen advertise config properties"},
-    {"serve", "security options", "tls-cert tls-key tls-client-ca sasl"},
-    {"serve", "cluster options", "node-id peers join peer-listen rack"},
-    {"serve", "cluster maintenance options",
-     "transfer-leader remove-node force leave-cluster new-cluster"},
-    {"serve", "peer TLS options", "peer-cert peer-key peer-ca peer-plaintext"},
-    {"serve", "monitoring options", "metrics health ready-fd print-address stdin-eof-exits"},
-});
-
 /// What the help of one subject adds to the option table. tests/cli/usage/help_examples.py runs
 /// every example, and checks that each -h fits one screen.
 struct HelpPage {
@@ -493,27 +412,15 @@ bool action_takes(std::string_view action, const OptionDef& o) {
   return action.empty() || o.actions.empty() || lists_word(o.actions, action);
 }
 
-const OptionDef* option_named(std::span<const OptionDef> options, std::string_view name) {
-  const auto found = std::ranges::find(options, name, &OptionDef::name);
-  return found == options.end() ? nullptr : &*found;
-}
-
 /// The options of `action`, or of the whole command if it is empty, under their headings.
 std::string option_sections(const CommandDef& command, std::string_view action) {
   std::string out;
-  std::size_t with_heading = 0;
-  for (const HelpSection& section : kHelpSections) {
-    if (!lists_word(section.commands, last_word(command))) continue;
-    std::string body;
-    for (const std::string_view name : split(section.options, ' ')) {
-      const OptionDef* const o = option_named(command.options, name);
-      if (o == nullptr) continue;  // only another command of this section has it
-      ++with_heading;
-      if (action_takes(action, *o)) body += option_line(*o);
-    }
-    if (!body.empty()) out += fmt::format("\n{}:\n{}", section.heading, body);
+  std::string_view heading;
+  for (const OptionDef& o : command.options) {
+    if (!action_takes(action, o)) continue;
+    if (std::exchange(heading, o.heading) != o.heading) out += fmt::format("\n{}:\n", heading);
+    out += option_line(o);
   }
-  CHECK(with_heading == command.options.size());
   return out + common_lines();
 }
 
@@ -594,10 +501,9 @@ std::string everyday_options(const CommandDef& command, std::string_view action)
   const std::string subject = subject_of(command, action);
   std::vector<HelpRow> rows;
   for (const std::string_view name : split(help_page(subject).everyday, ' ')) {
-    const OptionDef* o = option_named(command.options, name);
-    if (o == nullptr) o = option_named(common_options(), name);
-    CHECK(o != nullptr && action_takes(action, *o));
-    rows.push_back({option_term(*o), std::string(brief_text(subject, *o))});
+    const auto found = options_named(command, name);
+    CHECK(found.size() == 1 && action_takes(action, *found[0]));
+    rows.push_back({option_term(*found[0]), std::string(brief_text(subject, *found[0]))});
   }
   return brief_section("options", rows);
 }

@@ -115,7 +115,27 @@ void note_option_as_name(const CommandDef& command, const OptionDef& o, const st
                                  o.value, shell_word(value), o.name)}});
 }
 
+/// "-g or --offsets-file" if none of them was given; else empty.
+std::string unmet_need(const CommandDef& command, const Args& args, std::string_view names) {
+  std::string out;
+  const auto choices = options_named(command, names);
+  for (const OptionDef* const o : choices) {
+    if (args.has(*o)) return {};
+    if (!out.empty()) out += o == choices.back() ? " or " : ", ";
+    out += o->letter != '\0' ? fmt::format("-{}", o->letter) : fmt::format("--{}", o->name);
+  }
+  return out;
+}
+
 }  // namespace
+
+std::vector<const OptionDef*> options_named(const CommandDef& command, std::string_view names) {
+  std::vector<const OptionDef*> out;
+  for (const std::string_view name : split(names, ' '))
+    if (const auto* o = find_option(&command, [&](const OptionDef& d) { return d.name == name; }))
+      out.push_back(o);
+  return out;
+}
 
 OptionWord read_option_word(const CommandDef* command, const std::string& word) {
   OptionWord out;
@@ -167,18 +187,18 @@ const CommandDef* find_command(std::string_view name) {
   return nullptr;
 }
 
-std::optional<std::string> Args::value(std::string_view name) const {
+std::optional<std::string> Args::value(OptionName name) const {
   const auto found = values_.find(name);
   if (found == values_.end() || found->second.empty()) return std::nullopt;
   return found->second.back();
 }
 
-std::vector<std::string> Args::list(std::string_view name) const {
+std::vector<std::string> Args::list(OptionName name) const {
   const auto found = values_.find(name);
   return found == values_.end() ? std::vector<std::string>() : found->second;
 }
 
-std::string Args::typed(std::string_view name) const {
+std::string Args::typed(OptionName name) const {
   const auto found = typed_.find(name);
   return found == typed_.end() ? fmt::format("--{}", name) : found->second;
 }
@@ -283,11 +303,11 @@ Result<Args> parse_options(const CommandDef& command, const std::vector<std::str
     if (option->count() == 0) continue;
     std::vector<std::string> given = option->results();
     if (def->kind == OptionKind::kFlag) given.clear();
-    TRY(check_choice(*def, out.typed(def->name), given));
+    TRY(check_choice(*def, out.typed(*def), given));
     for (const std::string& value : given)
       if (auto hint = foreign_hint(command, fmt::format("--{}={}", def->name, value));
           !hint.empty())
-        return fail(Errc::kUsage, fmt::format("{} does not take '{}'", out.typed(def->name), value),
+        return fail(Errc::kUsage, fmt::format("{} does not take '{}'", out.typed(*def), value),
                     {hint});
     note_replaced(*def, given, out.advice_);
     if (def->kind == OptionKind::kOptional && given.back() == "true") given.clear();
@@ -296,17 +316,17 @@ Result<Args> parse_options(const CommandDef& command, const std::vector<std::str
     out.values_[std::string(def->name)] = std::move(given);
   }
   for (const OptionDef& o : command.options)
-    if (const auto meant = split(o.means, '='); meant.size() == 2 && out.has(o.name)) {
-      TRY(exclusive(out, {o.name, meant.front()}));
+    if (const auto meant = split(o.means, '='); meant.size() == 2 && out.has(o)) {
+      TRY(exclusive(out, {o, *find_long(&command, meant.front())}));
       out.values_[std::string(meant.front())] = {std::string(meant.back())};
-      out.typed_[meant.front()] = out.typed(o.name);
+      out.typed_[meant.front()] = out.typed(o);
     }
   return out;
 }
 
-Result<void> exclusive(const Args& args, std::initializer_list<std::string_view> names) {
-  std::string_view first;
-  for (const std::string_view name : names) {
+Result<void> exclusive(const Args& args, OptionNames names) {
+  OptionName first;
+  for (const OptionName name : names) {
     if (!args.has(name)) continue;
     if (!first.empty())
       return fail(Errc::kUsage, fmt::format("{} and {} cannot be used together", args.typed(first),
@@ -314,6 +334,44 @@ Result<void> exclusive(const Args& args, std::initializer_list<std::string_view>
     first = name;
   }
   return {};
+}
+
+Result<void> check_combination(const CommandDef& command, const Args& args) {
+  for (const OptionDef& o : command.options)
+    for (const OptionDef* const other : options_named(command, args.has(o) ? o.conflicts : ""))
+      if (auto alone = exclusive(args, {o, *other}); !alone)
+        return fail(alone.error().with_hint(std::string(o.conflict_hint)));
+  for (const OptionDef& o : command.options) {
+    if (!args.has(o)) continue;
+    std::string unmet;
+    for (const std::string_view names : o.needs)
+      if (const std::string need = unmet_need(command, args, names); !need.empty())
+        unmet += (unmet.empty() ? "" : unmet.find(' ') == unmet.npos ? " and " : ", and ") + need;
+    if (!unmet.empty())
+      return fail(Errc::kUsage, fmt::format("{} requires {}", args.typed(o), unmet),
+                  {std::string(o.needs_hint)});
+  }
+  return {};
+}
+
+std::string option_text(const Args& args, const OptionDef& option) {
+  if (args.has(option) && option.kind != OptionKind::kList)
+    return fmt::format("{}={}\n", option.name, args.value(option).value_or(""));
+  std::string out;
+  for (const std::string& value : args.list(option))
+    out += fmt::format("{}={}\n", option.name, value);
+  return out;
+}
+
+std::vector<const OptionDef*> options_with_role(std::string_view command, ResumeRole role,
+                                                OptionNames saved_order) {
+  std::vector<const OptionDef*> out;
+  for (const OptionDef& o : find_command(command)->options)
+    if ((o.resume & role) != 0) out.push_back(&o);
+  std::ranges::sort(out, {}, [&](const OptionDef* o) {
+    return std::pair(std::find(saved_order.begin(), saved_order.end(), o->name), o->name);
+  });
+  return out;
 }
 
 }  // namespace spool

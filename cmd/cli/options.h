@@ -1,6 +1,5 @@
 #pragma once
-/// One table of options: what a command takes is written down once, and parsing (CLI11), --help and
-/// the tests of manual and completions all read it.
+/// Parses a command line by the declared options.
 
 #include <cstdint>
 #include <map>
@@ -12,42 +11,33 @@
 
 #include "base/reporter.h"
 #include "base/result.h"
+#include "cli/admin_options.h"
+#include "cli/record_options.h"
 #include "format/values.h"
 
 namespace spool {
 
-enum class OptionKind : std::uint8_t {
-  kFlag,
-  kValue,     ///< the last one given counts, with advice
-  kList,      ///< repeatable, order kept
-  kOptional,  ///< a flag that may carry a value, with '=' only
-  kRest,      ///< takes the rest of the command line
-};
+/// The long name of a declared option. A literal that is none does not compile.
+class OptionName : public std::string_view {
+ public:
+  constexpr OptionName() = default;
+  constexpr OptionName(const OptionDef& option) : std::string_view(option.name) {}
+  consteval OptionName(const char* name) : std::string_view(name) {
+    namespace d = declared;
+    // "--" has the words after it, and "--help" tells that spelling from -h.
+    if (*this == "--" || *this == "--help") return;
+    for (const auto table : std::initializer_list<std::span<const OptionDef>>{
+             d::kCommon, d::kProduce, d::kConsume, d::kReplay, d::kTopics, d::kGroups,
+             d::kResetOffsets, d::kServe, d::kServeUsers, d::kServeAcls, d::kServeQuotas})
+      for (const OptionDef& option : table)
+        if (option.name == *this) return;
+    no_option_has_this_name();
+  }
 
-struct OptionDef {
-  std::string_view name;  ///< long name, without dashes
-  char letter = '\0';     ///< short name, or none
-  OptionKind kind = OptionKind::kFlag;
-  std::string_view value{};    ///< what help calls the value
-  std::string_view help{};     ///< one line, lower case
-  std::string_view choices{};  ///< comma separated, where only these are taken
-  std::string_view aliases{};  ///< more long names, comma separated
-  std::string_view actions{};  ///< of `topics` and its like: the actions that take it, blank
-                               ///< separated; empty: all
-  std::string_view hints{};    ///< comma separated: what completions offer where other values are
-                               ///< taken too
-  /// What it is another spelling of: "ARGUMENT", or "OPTION=VALUE".
-  std::string_view means{};
+ private:
+  static void no_option_has_this_name();
 };
-
-/// -J for the actions that print a table.
-[[nodiscard]] constexpr OptionDef json_table_option(std::string_view actions) {
-  return {.name = "json",
-          .letter = 'J',
-          .help = "the same as --format json",
-          .actions = actions,
-          .means = "format=json"};
-}
+using OptionNames = std::initializer_list<OptionName>;
 
 [[nodiscard]] inline bool takes_value(const OptionDef& o) {
   return o.kind != OptionKind::kFlag && o.kind != OptionKind::kOptional;
@@ -66,17 +56,21 @@ struct CommandDef {
 [[nodiscard]] std::span<const CommandDef> commands();
 [[nodiscard]] const CommandDef* find_command(std::string_view name);
 
+/// The command's options among blank separated names, in their order.
+[[nodiscard]] std::vector<const OptionDef*> options_named(const CommandDef& command,
+                                                          std::string_view names);
+
 /// What was typed, checked against the table.
 class Args {
  public:
-  [[nodiscard]] bool has(std::string_view name) const { return values_.contains(name); }
+  [[nodiscard]] bool has(OptionName name) const { return values_.contains(name); }
   /// The last value, or nullopt when the option was not given.
-  [[nodiscard]] std::optional<std::string> value(std::string_view name) const;
+  [[nodiscard]] std::optional<std::string> value(OptionName name) const;
   /// All values in order.
-  [[nodiscard]] std::vector<std::string> list(std::string_view name) const;
+  [[nodiscard]] std::vector<std::string> list(OptionName name) const;
   [[nodiscard]] const std::vector<std::string>& words() const { return words_; }
   /// How a message names the option: "--pipe" or "-n (--tail)", as it was typed.
-  [[nodiscard]] std::string typed(std::string_view name) const;
+  [[nodiscard]] std::string typed(OptionName name) const;
   /// For each value that a later one has replaced, or that looks like an option.
   [[nodiscard]] const std::vector<Diagnostic>& advice() const { return advice_; }
 
@@ -123,7 +117,16 @@ struct OptionWord {
 [[nodiscard]] std::string command_list();
 
 /// Errc::kUsage when more than one of these were given.
-[[nodiscard]] Result<void> exclusive(const Args& args,
-                                     std::initializer_list<std::string_view> names);
+[[nodiscard]] Result<void> exclusive(const Args& args, OptionNames names);
+/// Errc::kUsage for a declared conflict, or if an option lacks one that it needs.
+[[nodiscard]] Result<void> check_combination(const CommandDef& command, const Args& args);
+
+/// "NAME=VALUE\n" for each value that counts; empty if the option was not given.
+[[nodiscard]] std::string option_text(const Args& args, const OptionDef& option);
+/// The options with that role. Resume files have checksums of their texts, so those that released
+/// versions knew come in the `saved_order`, and all others after them by name.
+[[nodiscard]] std::vector<const OptionDef*> options_with_role(std::string_view command,
+                                                              ResumeRole role,
+                                                              OptionNames saved_order);
 
 }  // namespace spool

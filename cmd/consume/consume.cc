@@ -149,13 +149,8 @@ Result<void> ConsumeLoop::first_pass() {
     const auto readers = subscription_.readers(topic);
     if (options_.last_per_key)
       TRY(last_per_key_.scan(readers, context_.printer, !options_.schemas.key));
-    if (options_.tail) TRY(start_at_tail(readers, *options_.tail));
+    TRY(start_near_end(readers, options_, decoder_, context_.account()));
     if (options_.from_nth > 1) skips_[topic] = *options_.from_nth - 1;
-    if (options_.last) {
-      TRY_ASSIGN(const auto filtered, start_at_last_matches(readers, *options_.last, decoder_));
-      context_.account().take(filtered);
-      context_.account().filter(filtered);
-    }
     if (!options_.by_time && !options_.last_per_key) TRY(merge_backlog(readers));
     all.insert(all.end(), readers.begin(), readers.end());
   }

@@ -68,7 +68,7 @@ Result<NativeClient> read_native_client() {
 /// Adds -X and --connect-to, and expands placeholders.
 Result<remote::Settings> complete_settings(const Args& args, remote::Settings settings,
                                            const std::vector<std::string>& properties,
-                                           std::string_view servers_option, bool uses_registry) {
+                                           OptionName servers_option, bool uses_registry) {
   for (const std::string& text : properties) {
     TRY_ASSIGN(auto property, remote::parse_property(text));
     settings.set(std::move(property.first), std::move(property.second));
@@ -198,7 +198,6 @@ Result<Endpoint> schema_endpoint(const Args& args, bool on_cluster, bool writing
                                .register_schemas = args.has("register"),
                                .subject = args.value("subject")};
   if (schemas.subject == "") return fail(Errc::kUsage, "--subject needs a name, not ''");
-  TRY(exclusive(args, {"schema-id", "register"}));
   if (const auto id = args.value("schema-id")) {
     TRY_ASSIGN(const std::int64_t n, read_number("schema-id", *id, 0, INT32_MAX));
     schemas.schema_id = static_cast<std::uint32_t>(n);
@@ -221,14 +220,14 @@ Result<Endpoint> schema_endpoint(const Args& args, bool on_cluster, bool writing
 
 /// Errc::kUsage for an option that no schema could use.
 Result<> read_protobuf_options(const Args& args) {
-  const auto is_file = [&](std::string_view option) {
+  const auto is_file = [&](OptionName option) {
     const std::string schema = args.value(option).value_or("");
     return schema.ends_with(".proto") || schema.find(".proto:") != std::string::npos;
   };
-  const auto may_be_protobuf = [&](std::string_view option) {
+  const auto may_be_protobuf = [&](OptionName option) {
     return args.has(option) && !args.value(option).value_or("").ends_with(".avsc");
   };
-  for (const std::string_view option : {"proto-defaults", "proto-names"})
+  for (const OptionName option : OptionNames{"proto-defaults", "proto-names"})
     if (args.has(option) && !may_be_protobuf("key-schema") && !may_be_protobuf("value-schema"))
       return fail(Errc::kUsage, fmt::format("--{} needs a Protobuf schema or registry in "
                                             "--value-schema or --key-schema",
@@ -347,8 +346,8 @@ Result<std::unique_ptr<Backend>> Endpoint::open(Intent mode) const {
 }
 
 Result<bool> asks_for_cluster(std::string_view command, const Args& args) {
-  std::string_view by;
-  for (const std::string_view name : {"profile", "command-config", "bootstrap-server"})
+  OptionName by;
+  for (const OptionName name : OptionNames{"profile", "command-config", "bootstrap-server"})
     if (args.has(name)) by = name;
   if (command == "serve") {
     if (by.empty() && !args.has("property")) return false;
@@ -368,7 +367,7 @@ Result<bool> asks_for_cluster(std::string_view command, const Args& args) {
     // How the target is reached, then.
     if (names_target_cluster(args) && by != "bootstrap-server") return false;
     if (names_schema(args) && by != "bootstrap-server") by = {};
-    if (by.empty() && cluster_property) by = "property";
+    if (by.empty() && cluster_property) by = OptionName("property");
     if (by.empty()) return directory();
     return fail(Errc::kUsage,
                 fmt::format("{} selects a directory and {} is for a cluster", args.typed("dir"),
@@ -394,14 +393,6 @@ Result<Endpoint> read_endpoint(std::string_view command, const Args& args) {
   TRY(read_protobuf_options(args));
   if (args.has("connect-to") && !on_cluster && !names_target_cluster(args))
     return fail(Errc::kUsage, "--connect-to applies only to a cluster", {"give -b HOST:PORT"});
-  for (const std::string_view name : {"subject", "schema-id"})
-    if (args.has(name) && !args.has("value-schema"))
-      return fail(Errc::kUsage, fmt::format("--{} requires a schema", name),
-                  {"use --value-schema registry or a file"});
-  for (const std::string_view name : {"schema-registry", "register", "skip-undecodable"})
-    if (args.has(name) && !args.has("key-schema") && !args.has("value-schema") &&
-        !(name == "schema-registry" && args.has("to-value-schema")))
-      return fail(Errc::kUsage, fmt::format("--{} requires --value-schema or --key-schema", name));
   if (names_schema(args)) return schema_endpoint(args, on_cluster, command == "produce");
   if (on_cluster) return cluster_endpoint(args, args.value("bootstrap-server"));
   return directory_endpoint(args);
@@ -422,7 +413,7 @@ Result<Endpoint> target_cluster_endpoint(const Args& args, const Endpoint& sourc
   auto file = args.value("to-command-config");
   if (!file && !args.has("to-profile")) return cluster_endpoint(args, servers);
   if (!source.cluster && !names_schema(args))
-    for (const std::string_view name : {"profile", "command-config"})
+    for (const OptionName name : OptionNames{"profile", "command-config"})
       if (args.has(name) && (file || name == "profile"))
         return fail(Errc::kUsage, fmt::format("--{} is not used, because the source is a directory "
                                               "and the target has its own properties",

@@ -138,9 +138,6 @@ Reporter Restarts::reporter() {
 
 Result<std::optional<ResumeOptions>> read_resume(const Args& args, ResumeKind kind) {
   const auto path = args.value("resume");
-  for (const std::string_view name : {"resend-doubtful", "skip-doubtful", "at-least-once"})
-    if (args.has(name) && !path)
-      return fail(Errc::kUsage, fmt::format("--{} requires --resume", name));
   if (!path) return std::nullopt;
   if (path->empty()) return fail(Errc::kUsage, "--resume requires a file name, not ''");
   return std::optional(ResumeOptions{.path = *path,

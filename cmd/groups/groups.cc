@@ -54,14 +54,14 @@ Result<GroupsCommand> read_groups_command(const Args& args) {
     return fail(Errc::kUsage, fmt::format("unknown action '{}'", out.action),
                 {action_hint(*find_command("groups"), out.action)});
   for (const OptionDef& o : find_command("groups")->options) {
-    if (!args.has(o.name) || o.actions.empty()) continue;
+    if (!args.has(o) || o.actions.empty()) continue;
     if (fmt::format(" {} ", o.actions).find(fmt::format(" {} ", out.action)) == std::string::npos)
       return fail(Errc::kUsage,
-                  fmt::format("{} cannot be used with {}", args.typed(o.name), out.action));
+                  fmt::format("{} cannot be used with {}", args.typed(o), out.action));
   }
   TRY(exclusive(args, {"members", "state", "offsets"}));
   TRY(exclusive(args, {"members", "state", "long"}));
-  for (const std::string_view limit : {"max-lag", "max-lag-time"})
+  for (const OptionName limit : OptionNames{"max-lag", "max-lag-time"})
     TRY(exclusive(args, {"watch", "until-caught-up", limit}));
   if (const auto text = args.value("max-lag-time")) {
     TRY_ASSIGN(out.max_lag_ms, parse_duration_ms(*text));

@@ -31,41 +31,45 @@ constexpr TopicProducer::Remedies kProduceRemedies{
     "-K DELIM or -k KEY gives keys",
     "--partitions N sets the count for a new topic; --partitioner repartitions the records"};
 
-/// `stopping`: as they would be without the options that get past bad records.
-LoadSettings load_settings(const Args& args, bool stopping) {
-  const auto text = [&](std::initializer_list<std::string_view> names) {
-    std::string out;
-    for (const std::string_view name : names)
-      if (args.has(name) && !(stopping && (name == "on-bad" || name == "dead-letter")))
-        out += fmt::format("{}={}\n", name, args.value(name).value_or(""));
-    return out;
-  };
-  LoadSettings out{
-      text({"delimiter", "null", "whole", "json", "format", "input", "no-header"}),
-      text({"separator", "skip-lines", "record-start", "key-delimiter", "key", "key-from",
-            "key-schema", "null-marker", "on-bad", "partition", "partitioner", "columns",
-            "source-key", "dead-letter", "encoding"}),
-      text({"key-delimiter", "key-from", "key-schema", "value-schema", "timestamp-from",
-            "source-header", "subject", "schema-id", "columns", "source-key"})};
-  for (const std::string_view name : {"grep", "where"})
-    for (const std::string& value : args.list(name))
-      out.records += fmt::format("{}={}\n", name, value);
-  // Positions then count lines, whatever the form of the program's text.
-  if (args.has("pipe") || args.has("record-start")) out.framing.clear();
-  if (args.has("pipe")) out.records = text({"skip-lines", "encoding"});
-  // A stray quote may show only after some rows that a table needs --input tsv-escaped.
-  constexpr std::string_view kEscaped = "-escaped";
-  out.earlier_framing = out.framing;
-  if (args.value("input") == "tsv-escaped" && !out.framing.empty())
-    out.earlier_framing.erase(out.framing.find(kEscaped), kEscaped.size());
-  // A table with unusable column names needs --no-header, and the job's next one may not.
-  if (args.has("no-header") && !out.framing.empty()) out.usual_framing = text({"input"});
+/// The options with that role, as they would be `without` some.
+LoadSettings::Group settings_group(const Args& args, ResumeRole role, OptionNames without = {}) {
+  const OptionNames saved_order{
+      "delimiter",     "null",      "whole",       "json",         "format",
+      "input",         "no-header", "separator",   "skip-lines",   "record-start",
+      "key-delimiter", "key",       "key-from",    "key-schema",   "null-marker",
+      "on-bad",        "partition", "partitioner", "value-schema", "timestamp-from",
+      "source-header", "subject",   "schema-id",   "columns",      "source-key",
+      "dead-letter",   "encoding",  "grep",        "where"};
+  LoadSettings::Group out;
+  for (const OptionDef* const o : options_with_role("produce", role, saved_order)) {
+    if (std::count(without.begin(), without.end(), o->name) > 0) continue;
+    // The command may be corrected between runs.
+    const bool is_pipe = o->name == "pipe";
+    const std::string text = is_pipe && args.has(*o) ? "pipe" : option_text(args, *o);
+    // Positions then count lines, whatever the form of the program's text.
+    if (role == kNumbersRecords && args.has("pipe") && !is_pipe && o->name != "skip-lines" &&
+        o->name != "encoding")
+      continue;
+    out.options[o->name] = text;
+    if (!is_pipe) out.text += text;
+  }
+  if (role == kFramesInput && (args.has("pipe") || args.has("record-start"))) out.text.clear();
   return out;
 }
 
 LoadSettings load_settings(const Args& args) {
-  LoadSettings out = load_settings(args, false);
-  out.stopping_records = load_settings(args, true).records;
+  LoadSettings out{.framing = settings_group(args, kFramesInput),
+                   .records = settings_group(args, kNumbersRecords),
+                   .contents = settings_group(args, kShapesRecords),
+                   .encoding = args.value("encoding").value_or("")};
+  out.stopping_records = settings_group(args, kNumbersRecords, {"on-bad", "dead-letter"}).text;
+  // A stray quote may show only after some rows that a table needs --input tsv-escaped.
+  constexpr std::string_view kEscaped = "-escaped";
+  out.earlier_framing = out.framing.text;
+  if (args.value("input") == "tsv-escaped" && !out.framing.text.empty())
+    out.earlier_framing.erase(out.framing.text.find(kEscaped), kEscaped.size());
+  // A table with unusable column names needs --no-header, and the job's next one may not.
+  out.usual_framing = settings_group(args, kFramesInput, {"no-header"}).text;
   return out;
 }
 
@@ -599,6 +603,12 @@ bool ProduceLoop::check(const Result<void>& done) {
     // Mention an interrupted operation only if it names what did not answer.
     if (error.subject.empty()) return false;
   }
+  // The warning that a rerun would repeat the stored records must come before that advice.
+  const auto has_records = [](const auto& topic) { return topic.second->acknowledged() > 0; };
+  if (!options_.resume && !options_.producer.transactional && !args_.has("summary") &&
+      std::ranges::any_of(producer_.topics(), has_records) &&
+      std::erase(error.hints, kBadRecordHint) > 0)
+    run_.last_hint = kBadRecordHint;
   if (std::exchange(last_error_, error.message()) != error.message()) status_ = report_error(error);
   return false;
 }

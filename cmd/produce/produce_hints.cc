@@ -4,7 +4,6 @@
 #include <cerrno>
 #include <cstdlib>
 #include <poll.h>
-#include <set>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -157,26 +156,24 @@ void hint_if_packed(std::string_view name, std::string_view first_bytes) {
 
 std::string command_for_file(const ProduceOptions& options, const Args& args,
                              const std::string& file, TextTaker::OptionChanges changes) {
-  for (const std::string_view name :
-       {"topic", "follow", "skip-existing", "exclude", "resend-doubtful", "skip-doubtful"})
+  for (const OptionName name : OptionNames{"topic", "follow", "skip-existing", "exclude",
+                                           "resend-doubtful", "skip-doubtful"})
     changes[name] = std::nullopt;
   const std::string& topic = *options.topic;
   std::string words =
       fmt::format("produce {}{} {}", topic.starts_with('-') ? "--topic=" : "", shell_word(topic),
                   shell_word(file.starts_with('-') ? "./" + file : file));
   std::string rest;  // must end the command
-  std::set<std::string> seen;
   for (const OptionDef& option : find_command("produce")->options) {
     const std::string name = fmt::format(" --{}", option.name);
-    if (!seen.insert(name).second) continue;
     if (const auto change = changes.find(option.name); change != changes.end()) {
       if (change->second)
         words += takes_value(option) ? name + ' ' + shell_word(*change->second) : name;
       continue;
     }
-    if (!args.has(option.name) || (option.name == "exec" && (args.has("pipe") || args.has("run"))))
+    if (!args.has(option) || (option.name == "exec" && (args.has("pipe") || args.has("run"))))
       continue;
-    const std::vector<std::string> values = args.list(option.name);
+    const std::vector<std::string> values = args.list(option);
     if (option.kind == OptionKind::kRest) rest = name;
     if (values.empty()) words += name;
     for (std::string value : values) {
@@ -228,7 +225,8 @@ void hint_after_input(const ProduceOptions& options, const Args& args, const Fra
 }
 
 void say_stored(Level level, const ProduceOptions& options, const Args& args,
-                const Account& account, const std::vector<std::string>& columns) {
+                const Account& account, const std::vector<std::string>& columns,
+                const std::string& last_hint) {
   if (args.has("summary")) return;
   const std::int64_t stored = account.totals().written;
   std::string names;
@@ -243,7 +241,8 @@ void say_stored(Level level, const ProduceOptions& options, const Args& args,
                    options.topic ? fmt::format(" in topic '{}'", *options.topic) : "", names),
        {level == Level::kError && !options.resume
             ? "another run would store them again, so first remove them from the input"
-            : ""}});
+            : "",
+        last_hint}});
 }
 
 void say_counts(Producer& producer, std::int64_t read, bool closing_failed) {

@@ -51,6 +51,7 @@ struct ProduceRun {
   std::set<std::string> started_within = {};  ///< the files of which the user knows that
   std::set<std::string> topics = {};      ///< created, or compared with the options for a new one
   std::vector<std::string> columns = {};  ///< the first distinct names in CSV input
+  std::string last_hint = {};             ///< for say_stored()
 };
 
 class ProduceLoop final : private TextTaker {

@@ -1,7 +1,6 @@
 #include "produce/produce_options.h"
 
 #include <algorithm>
-#include <charconv>
 #include <filesystem>
 #include <limits>
 #include <map>
@@ -19,6 +18,7 @@
 #include "format/text_decoder.h"
 #include "format/utf8.h"
 #include "log/lookup.h"
+#include "reader/consume_args.h"
 #include "reader/group_args.h"
 #include "reading/offset_spec.h"
 #include "store/store.h"
@@ -29,31 +29,6 @@ namespace {
 
 constexpr std::int64_t kInt32Max = std::numeric_limits<std::int32_t>::max();
 constexpr std::int64_t kBatchOptionMax = std::int64_t{64} << 20;
-
-Result<void> read_codec(const std::string& text, ProduceOptions& out) {
-  const std::size_t colon = text.find(':');
-  const auto codec = codec_from_name(text.substr(0, colon));
-  if (!codec)
-    return fail(
-        Errc::kUsage,
-        fmt::format("-z takes none, gzip, snappy, lz4 or zstd, with an optional :LEVEL, not '{}'",
-                    text));
-  out.producer.codec = codec;
-  if (colon == std::string::npos) return {};
-  const CodecLevels levels = codec_levels(*codec);
-  int level = 0;
-  const std::string_view digits = std::string_view(text).substr(colon + 1);
-  const auto [end, problem] = std::from_chars(digits.data(), digits.data() + digits.size(), level);
-  if (problem != std::errc() || end != digits.data() + digits.size() || !levels.allows(level) ||
-      levels.min == levels.max)
-    return fail(Errc::kUsage,
-                levels.min == levels.max
-                    ? fmt::format("{} has no levels", codec_name(*codec))
-                    : fmt::format("levels of {} are {} to {}, not '{}'", codec_name(*codec),
-                                  levels.min, levels.max, digits));
-  out.producer.level = level;
-  return {};
-}
 
 Result<void> read_columns(const Args& args, CsvOptions& out) {
   using Kind = CellType::Kind;
@@ -93,12 +68,8 @@ bool frames_program_only(const Args& args) {
 
 /// --input, --record-start and the options that go with them.
 Result<void> read_shape(const Args& args, FramingOptions& out) {
-  for (const std::string_view name : {"delimiter", "null", "whole", "lines", "json", "format"})
-    if (name != "null" || !frames_program_only(args))
-      TRY(exclusive(args, {"input", "record-start", name}));
-  for (const std::string_view name : {"key-delimiter", "null-marker", "tombstone"})
-    TRY(exclusive(args, {"input", name}));
-  for (const std::string_view name : {"delimiter", "null", "whole"})
+  if (!frames_program_only(args)) TRY(exclusive(args, {"record-start", "null"}));
+  for (const OptionName name : OptionNames{"delimiter", "null", "whole"})
     if (!args.has("pipe") && !frames_program_only(args)) TRY(exclusive(args, {"skip-lines", name}));
   const auto input = args.value("input");
   if (input)
@@ -106,7 +77,7 @@ Result<void> read_shape(const Args& args, FramingOptions& out) {
   out.csv.escaped = input == "tsv-escaped";
   if (input == "tsv" || out.csv.escaped) out.csv.separator = '\t';
   if (out.csv.escaped) out.csv.titles = false;
-  for (const std::string_view name : {"columns", "no-header"})
+  for (const OptionName name : OptionNames{"columns", "no-header"})
     if (args.has(name) && out.mode != FramingOptions::Mode::kCsv)
       return fail(Errc::kUsage, fmt::format("--{} requires --input csv, tsv or tsv-escaped", name));
   TRY(read_columns(args, out.csv));
@@ -133,11 +104,6 @@ Result<void> read_shape(const Args& args, FramingOptions& out) {
 }
 
 Result<void> read_framing(const Args& args, FramingOptions& out) {
-  TRY(exclusive(args, {"delimiter", "null", "whole", "json", "format"}));
-  TRY(exclusive(args, {"lines", "null", "whole", "json", "format"}));
-  TRY(exclusive(args, {"lines", "delimiter"}));
-  for (const std::string_view name : {"whole", "json", "format", "key"})
-    TRY(exclusive(args, {"key-delimiter", name}));
   if (args.has("null") && !frames_program_only(args)) out.delimiter = std::string(1, '\0');
   if (const auto d = args.value("delimiter")) {
     TRY_ASSIGN(out.delimiter, parse_delimiter(*d));
@@ -213,23 +179,18 @@ Result<void> read_sources(const Args& args, ProduceOptions& out) {
                 "standard input cannot supply both the client properties and the records",
                 {"use --command-config <(COMMAND)"});
   out.read_input = out.values.empty() && !out.one_tombstone;
-  for (const std::string_view name : {"input", "record-start", "skip-lines"})
+  for (const OptionName name :
+       OptionNames{"input", "record-start", "skip-lines", "encoding", "pipe"})
     if (!out.read_input && args.has(name))
       return fail(Errc::kUsage,
                   fmt::format("--{} cannot be used with --value, or with -Z and -k", name));
-  if (!out.values.empty()) {
-    if (!out.files.empty()) return fail(Errc::kUsage, "--value cannot be used with input files");
-    for (const std::string_view name :
-         {"delimiter", "null", "whole", "lines", "json", "format", "key-delimiter", "tee"})
-      TRY(exclusive(args, {"value", name}));
-    if (!out.topic) return fail(Errc::kUsage, "no topic");
-  }
-  if (out.one_tombstone && !out.topic) return fail(Errc::kUsage, "no topic");
+  if (!out.values.empty() && !out.files.empty())
+    return fail(Errc::kUsage, "--value cannot be used with input files");
+  if (!out.read_input && !out.topic) return fail(Errc::kUsage, "no topic");
   return {};
 }
 
 Result<void> read_placing(const Args& args, TimestampMs now, ProduceOptions& out) {
-  TRY(exclusive(args, {"partition", "partitioner"}));
   for (const std::string& h : args.list("header")) {
     TRY_ASSIGN(HeaderArgument header, parse_header(h));
     out.headers.push_back(std::move(header));
@@ -249,8 +210,6 @@ Result<void> read_placing(const Args& args, TimestampMs now, ProduceOptions& out
 }
 
 Result<void> read_json_fields(const Args& args, ProduceOptions& out) {
-  TRY(exclusive(args, {"key-from", "key", "key-delimiter"}));
-  TRY(exclusive(args, {"timestamp-from", "timestamp"}));
   if (out.framing.schemas.key && !out.key && !out.framing.key_delimiter && !args.has("key-from") &&
       !args.has("json") && !args.has("format"))
     return fail(Errc::kUsage, "--key-schema requires keys", {"use -K, -k, --key-from, -F or -J"});
@@ -264,7 +223,7 @@ Result<void> read_json_fields(const Args& args, ProduceOptions& out) {
 }
 
 Result<void> read_flow(const Args& args, ProduceOptions& out) {
-  if (const auto z = args.value("compression")) TRY(read_codec(*z, out));
+  TRY(read_compression(args, out.producer.codec, out.producer.level));
   out.producer.acks = args.value("acks");
   if (const auto f = args.value("fsync")) {
     out.producer.fsync = Fsync::kBatch;
@@ -285,13 +244,7 @@ Result<void> read_flow(const Args& args, ProduceOptions& out) {
   if (const auto c = args.value("count")) {
     TRY_ASSIGN(out.count, read_number("count", *c, 0, std::numeric_limits<std::int64_t>::max()));
   }
-  if (const auto r = args.value("rate")) {
-    std::string_view text = *r;
-    if (text.ends_with("/s")) text.remove_suffix(2);
-    TRY_ASSIGN(const std::int64_t n, read_number("rate", text, 1, 1'000'000'000));
-    out.rate = static_cast<double>(n);
-  }
-  TRY(exclusive(args, {"tee", "report"}));
+  TRY_ASSIGN(out.rate, read_rate(args, 1'000'000'000));
   out.tee = args.has("tee");
   out.report = args.has("report");
   if (const auto fmt = args.value("report")) out.report_format = *fmt;
@@ -299,8 +252,6 @@ Result<void> read_flow(const Args& args, ProduceOptions& out) {
 }
 
 Result<void> read_creation(const Args& args, bool validate_config, ProduceOptions& out) {
-  for (const std::string_view name : {"partitions", "config-topic"})
-    TRY(exclusive(args, {"no-create", name}));
   out.producer.create = !args.has("no-create");
   out.producer.expects_new_topic = args.has("partitions") || args.has("config-topic");
   if (const auto p = args.value("partitions")) {
@@ -315,7 +266,6 @@ Result<void> read_creation(const Args& args, bool validate_config, ProduceOption
 Result<void> read_dead_letter(const Args& args, ProduceOptions& out) {
   out.dead_letter = args.value("dead-letter");
   if (!out.dead_letter) return {};
-  TRY(exclusive(args, {"dead-letter", "on-bad"}));
   TRY(check_topic_name(*out.dead_letter));
   if (out.dead_letter == out.topic)
     return fail(Errc::kUsage, "--dead-letter needs another topic than the good records");
@@ -340,7 +290,7 @@ Result<void> read_tracking(const Args& args, ProduceOptions& out) {
                   fmt::format("-f means --follow, and there is no file {}", in_quotes(file)),
                   {"for a format, use -F FMT, or -J for JSON"});
   const bool named = !out.files.empty() && std::ranges::count(out.files, "-") == 0;
-  for (const std::string_view name : {"resume", "follow", "source-header", "source-key"})
+  for (const OptionName name : OptionNames{"resume", "follow", "source-header", "source-key"})
     if (args.has(name) && !named && !(name == "follow" && out.live_pipe))
       return fail(Errc::kUsage, fmt::format("--{} requires named files, not standard input", name),
                   {"name them after the topic: spool produce TOPIC FILE..."});
@@ -348,10 +298,7 @@ Result<void> read_tracking(const Args& args, ProduceOptions& out) {
   if (args.has("follow") && args.has("transaction") && !out.resume)
     return fail(Errc::kUsage,
                 "--follow can be used with --transaction only if --resume makes each file one");
-  for (const std::string_view name : {"tee", "whole"})
-    if (name != "whole" || !args.has("pipe")) TRY(exclusive(args, {"follow", name}));
-  for (const std::string_view name : {"key", "key-delimiter", "key-from"})
-    TRY(exclusive(args, {"source-key", name}));
+  if (!args.has("pipe")) TRY(exclusive(args, {"follow", "whole"}));
   out.source_key = args.has("source-key");
   // A follower looks so often that it would fall between two appends that each open the file.
   constexpr std::int64_t kFollowedSettleMs = 1000;
@@ -360,28 +307,20 @@ Result<void> read_tracking(const Args& args, ProduceOptions& out) {
     TRY_ASSIGN(out.settle_ms, parse_duration_ms(*text));
   }
   out.settle_given = args.has("settle");
-  if (out.settle_ms && !out.tracks_files())
-    return fail(Errc::kUsage, fmt::format("--{} requires --resume or -f",
-                                          args.has("settle") ? "settle" : "complete"));
   out.skip_existing = args.has("skip-existing");
-  if (out.skip_existing && !out.tracks_files())
-    return fail(Errc::kUsage, "--skip-existing requires --resume or -f");
+  for (const OptionName name : OptionNames{"settle", "complete", "skip-existing"})
+    if (args.has(name) && !out.tracks_files())
+      return fail(Errc::kUsage, fmt::format("--{} requires --resume or -f", name));
   if (const auto after = args.value("after")) {
     constexpr std::string_view kMove = "move=";
     if (after != "delete" && (!after->starts_with(kMove) || after == kMove))
       return fail(Errc::kUsage,
                   fmt::format("--after takes delete or move=DIR, not {}", in_quotes(*after)));
-    if (!args.has("settle") || !out.resume)
-      return fail(
-          Errc::kUsage,
-          "--after requires --settle DUR, which says when a file is finished, and --resume");
     out.after = after == "delete" ? "" : after->substr(kMove.size());
   }
   if (!out.resume) return {};
   out.producer.resume->side_target = out.dead_letter.value_or("");
-  for (const std::string_view name : {"tee", "report"})
-    TRY(exclusive(args, {"resume", name}));
-  for (const std::string_view name : {"count", "at-least-once"})
+  for (const OptionName name : OptionNames{"count", "at-least-once"})
     if (out.deliveries && args.has(name))
       return fail(Errc::kUsage, fmt::format("--{} cannot be used with --resume --transaction, "
                                             "which stores each file whole or not at all",
@@ -396,8 +335,6 @@ Result<void> read_tracking(const Args& args, ProduceOptions& out) {
 /// --encoding and --exclude.
 Result<void> read_file_choice(const Args& args, ProduceOptions& out) {
   if (const auto name = args.value("encoding")) {
-    if (!out.read_input)
-      return fail(Errc::kUsage, "--encoding cannot be used with --value, or with -Z and -k");
     TRY(TextDecoder::check_encoding(*name));
     out.encoding = *name;
   }
@@ -425,16 +362,12 @@ Result<void> read_file_choice(const Args& args, ProduceOptions& out) {
 Result<void> read_filter(const Args& args, ProduceOptions& out) {
   if (!args.has("grep") && !args.has("where")) return {};
   ConsumeOptions filter;
-  filter.greps = args.list("grep");
-  filter.where = args.list("where");
+  read_value_filters(args, filter);
   TRY_ASSIGN(out.filter, Printer::make(filter, console()));
   return {};
 }
 
-Result<void> read_piped(const Args& args, ProduceOptions& out) {
-  if (!out.values.empty() || out.one_tombstone)
-    return fail(Errc::kUsage, "--pipe cannot be used with --value, or with -Z and -k");
-  TRY(exclusive(args, {"pipe", "count"}));
+Result<void> read_piped(ProduceOptions& out) {
   out.piped = true;
   out.pipes_records = out.framing.record_start.has_value();
   out.pipes_archives = out.deliveries && out.program.pipes_all();
@@ -458,13 +391,12 @@ void apply_linger(const Args& args, ProduceOptions& out) {
 }
 
 Result<void> read_program(const Args& args, ProduceOptions& out) {
-  TRY(exclusive(args, {"pipe", "rate"}));
   TRY(read_program_options(args, true, out.program));
   if (!out.program.exec) return {};
   if (!out.topic)
     return fail(Errc::kUsage,
                 fmt::format("{} requires a topic on the command line", out.program.flag()));
-  if (out.program.pipe) return read_piped(args, out);
+  if (out.program.pipe) return read_piped(out);
   if (!args.has("whole"))
     out.program_delimiter = args.has("null") ? std::string(1, '\0') : out.framing.delimiter;
   if (out.count && out.resume)
@@ -476,7 +408,7 @@ Result<void> read_program(const Args& args, ProduceOptions& out) {
     return fail(Errc::kUsage, "--stream needs one line for each record",
                 {"with --record-start, add -0, so that a NUL byte ends each record and each "
                  "result, as for sed -z"});
-  for (const std::string_view name : {"whole", "format", "source-key", "source-header"})
+  for (const OptionName name : OptionNames{"whole", "format", "source-key", "source-header"})
     if (out.program.batch > 1 && args.has(name))
       return fail(
           Errc::kUsage,
@@ -524,13 +456,11 @@ Result<ProduceOptions> read_produce_options(const Args& args, TimestampMs now,
   TRY(read_filter(args, out));
   TRY(read_program(args, out));
   apply_linger(args, out);
-  TRY(exclusive(args, {"transaction", "report"}));
   out.producer.transactional = args.has("transaction");
-  // Any other load would store the earlier records again.
-  if ((out.resume || out.producer.transactional) &&
-      out.framing.on_bad == FramingOptions::OnBad::kStop)
-    out.framing.bad_hint =
-        "fix the cause and run the command again, or leave out bad records with --on-bad skip";
+  if (out.read_input && out.framing.on_bad == FramingOptions::OnBad::kStop)
+    out.framing.bad_hint = kBadRecordHint;
+  out.only_plain_options = std::ranges::all_of(
+      declared::kProduce, [&](const OptionDef& o) { return o.plain || !args.has(o); });
   if (!out.command.empty() && !out.read_input)
     return fail(Errc::kUsage, "an input command cannot be used with --value, or with -Z and -k");
   return out;

@@ -21,6 +21,9 @@
 
 namespace spool {
 
+inline constexpr std::string_view kBadRecordHint =
+    "fix the cause and run the command again, or leave out bad records with --on-bad skip";
+
 struct ProduceOptions : FileOptions {
   std::optional<std::string> topic;
   std::optional<std::string> dead_letter;
@@ -45,6 +48,7 @@ struct ProduceOptions : FileOptions {
   std::optional<Printer> filter;     ///< --where and --grep
   std::string program_delimiter;     ///< ends each record for the program
   std::vector<std::string> command;  ///< with a transaction: whose output is the input
+  bool only_plain_options = false;   ///< see OptionTraits::plain
 
   [[nodiscard]] bool tracks_files() const { return resume || follow; }
   /// Whether RecordFields does more than set a timestamp.
@@ -54,10 +58,7 @@ struct ProduceOptions : FileOptions {
   }
   /// Whether each line is a value and nothing else is to be looked at.
   [[nodiscard]] bool plain_lines() const {
-    return framing.mode == FramingOptions::Mode::kDelimiter && framing.delimiter.size() == 1 &&
-           !framing.key_delimiter && !framing.null_marker && !framing.tombstones &&
-           !sets_fields() && !filter && !count && !rate && !framing.record_start &&
-           framing.skip_lines == 0 && !chooses_singly();
+    return only_plain_options && framing.delimiter.size() == 1 && !chooses_singly();
   }
   /// Whether records without a key change their partition each time.
   [[nodiscard]] bool chooses_singly() const {

@@ -146,7 +146,7 @@ int produce_at(const Endpoint& given, const Args& args) {
   if (result == status::kOk ||
       (result == status::kBadInput && endpoint.common.account->totals().written > 0))
     say_stored(result == status::kOk ? Level::kRoutine : Level::kError, *options, args,
-               *endpoint.common.account, run.columns);
+               *endpoint.common.account, run.columns, run.last_hint);
   return result;
 }
 

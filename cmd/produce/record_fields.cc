@@ -39,12 +39,20 @@ Result<TimestampMs> RecordFields::field_timestamp(std::string_view json) {
   return *time;
 }
 
+Error RecordFields::with_columns(Error error, const JsonQuery& query, std::string_view row) const {
+  if (options_.framing.mode != FramingOptions::Mode::kCsv) return error;
+  if (const auto names = JsonQuery::field_names(row);
+      names && std::ranges::count(*names, query.field().value_or("")) == 0)
+    error.hints.push_back(columns_hint(*names));
+  return error;
+}
+
 /// Applies --key-from and --timestamp-from. An error makes the record a bad one.
 Result<void> RecordFields::take_fields(std::string_view json, ProducerRecord& record) {
   const bool keep = options_.framing.on_bad == FramingOptions::OnBad::kKeyless;
   if (options_.key_from) {
     const auto found = options_.key_from->extract(json, field_key_, options_.framing.schemas.key);
-    if (!found && !keep) return fail(found.error());
+    if (!found && !keep) return fail(with_columns(found.error(), *options_.key_from, json));
     record.key = found ? std::optional<std::string_view>(field_key_) : std::nullopt;
     const std::size_t bytes = content_bytes(record.key, record.value, record.headers);
     if (bytes > options_.framing.record_bytes_max)
@@ -54,7 +62,7 @@ Result<void> RecordFields::take_fields(std::string_view json, ProducerRecord& re
   }
   if (options_.timestamp_from) {
     const auto time = field_timestamp(json);
-    if (!time && !keep) return fail(time.error());
+    if (!time && !keep) return fail(with_columns(time.error(), *options_.timestamp_from, json));
     if (!time) ++untimed_;
     record.timestamp = time.value_or(record.timestamp);
   }

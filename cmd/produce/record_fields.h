@@ -31,6 +31,7 @@ class RecordFields {
   void report() const;
 
  private:
+  [[nodiscard]] Error with_columns(Error error, const JsonQuery& query, std::string_view row) const;
   [[nodiscard]] Result<TimestampMs> field_timestamp(std::string_view json);
   [[nodiscard]] Result<void> take_fields(std::string_view json, ProducerRecord& record);
   [[nodiscard]] Result<void> encode(std::string_view topic, ProducerRecord& record);

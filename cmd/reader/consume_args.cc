@@ -42,10 +42,6 @@ OffsetSpec& for_partition(PartitionId partition, ConsumeOptions& out) {
 }
 
 Result<void> read_span(const Args& args, TimestampMs now, ConsumeOptions& out) {
-  TRY(exclusive(args, {"tail", "offset", "from-beginning"}));
-  TRY(exclusive(args, {"offset", "from", "from-beginning"}));
-  if (auto alone = exclusive(args, {"tail", "until"}); !alone)
-    return fail(alone.error().with_hint("--last N prints the last records before --until"));
   if (const auto n = args.value("tail")) {
     const bool from_nth = n->starts_with('+');
     TRY_ASSIGN(const std::int64_t value,
@@ -85,14 +81,6 @@ Result<void> read_span(const Args& args, TimestampMs now, ConsumeOptions& out) {
 }
 
 Result<void> read_order(const Args& args, ConsumeOptions& out) {
-  TRY(exclusive(args, {"last", "tail", "last-per-key"}));
-  for (const std::string_view name : {"group", "offsets-file"}) {
-    TRY(exclusive(args, {"last", name}));
-    TRY(exclusive(args, {"by-time", name}));
-  }
-  for (const std::string_view name : {"pipe", "exec", "run"})
-    if (auto alone = exclusive(args, {"by-time", name}); !alone)
-      return fail(alone.error().with_hint("to keep the order, pipe the output into the program"));
   out.by_time = args.has("by-time");
   if (const auto n = args.value("last")) {
     auto count = read_number("last", *n, 0, kInt64Max);
@@ -106,7 +94,6 @@ Result<void> read_order(const Args& args, ConsumeOptions& out) {
 /// Turns the time bounds into filters. The start stays, because no earlier record is late enough.
 Result<void> read_exact_times(const Args& args, ConsumeOptions& out) {
   if (!args.has("exact-times")) return {};
-  TRY(exclusive(args, {"exact-times", "verbatim"}));
   const auto time_of = [](const std::optional<Bound>& bound) {
     return bound && bound->kind == Bound::Kind::kTime ? std::optional(TimestampMs(bound->value))
                                                       : std::nullopt;
@@ -121,7 +108,7 @@ Result<void> read_exact_times(const Args& args, ConsumeOptions& out) {
   if (args.has("follow"))
     return fail(Errc::kUsage,
                 "--exact-times with --until cannot follow, because a late record may always come");
-  for (const std::string_view name : {"group", "offsets-file", "resume"})
+  for (const OptionName name : OptionNames{"group", "offsets-file", "resume"})
     if (args.has(name))
       return fail(Errc::kUsage, fmt::format("--exact-times with --until reads past later records, "
                                             "so --{} would skip them for good",
@@ -130,29 +117,17 @@ Result<void> read_exact_times(const Args& args, ConsumeOptions& out) {
 }
 
 Result<void> read_shape(const Args& args, ConsumeOptions& out) {
-  TRY(exclusive(args, {"format", "json", "delimiter", "null"}));
-  TRY(exclusive(args, {"format", "json", "key-delimiter"}));
-  TRY(exclusive(args, {"json", "null-marker"}));
   out.format = args.value("format");
   if (out.format) warn_of_header_names(*out.format, console());
   out.json = args.has("json");
   out.embed_json = args.has("embed-json");
-  if (out.embed_json && !out.json) return fail(Errc::kUsage, "--embed-json requires -J");
-  for (const std::string_view name :
-       {"format", "json", "delimiter", "null", "key-delimiter", "null-marker"})
-    TRY(exclusive(args, {"pretty", "csv", name}));
-  for (const std::string_view name : {"pipe", "exec", "to"}) {
-    TRY(exclusive(args, {"pretty", name}));
+  for (const OptionName name : OptionNames{"exec", "to"})
     if (!args.has("pipe")) TRY(exclusive(args, {"csv", name}));
-  }
-  TRY(exclusive(args, {"pretty", "raw"}));
   out.pretty = args.has("pretty");
   out.local_time = ::isatty(STDOUT_FILENO) == 1;
   out.color = wants_color(args.value("color").value_or("auto"), STDOUT_FILENO);
   out.csv = args.value("csv");
   out.formula_guard = !args.has("no-formula-guard");
-  if (!out.formula_guard && !out.csv)
-    return fail(Errc::kUsage, "--no-formula-guard requires --csv");
   if (args.has("null")) out.delimiter = std::string(1, '\0');
   if (const auto d = args.value("delimiter")) {
     TRY_ASSIGN(out.delimiter, parse_delimiter(*d));
@@ -172,23 +147,22 @@ Result<void> read_filters(const Args& args, ConsumeOptions& out) {
       return fail(Errc::kUsage, fmt::format("--header takes NAME=GLOB, not '{}'", h));
     out.headers.push_back({h.substr(0, equals), h.substr(equals + 1)});
   }
-  out.greps = args.list("grep");
-  for (const std::string_view name : {"ignore-case", "invert-match", "fixed-strings"})
-    if (args.has(name) && out.greps.empty())
-      return fail(Errc::kUsage, fmt::format("{} requires --grep", args.typed(name)));
-  out.ignore_case = args.has("ignore-case");
-  out.fixed_strings = args.has("fixed-strings");
-  out.invert_match = args.has("invert-match");
-  for (const std::string_view name : {"tail", "group", "offsets-file", "control"})
-    TRY(exclusive(args, {"last-per-key", name}));
+  read_value_filters(args, out);
   out.last_per_key = args.has("last-per-key");
-  out.where = args.list("where");
   out.read_committed = args.value("isolation-level") != "read_uncommitted";
   out.control = args.has("control");
   return {};
 }
 
 }  // namespace
+
+void read_value_filters(const Args& args, ConsumeOptions& out) {
+  out.greps = args.list("grep");
+  out.ignore_case = args.has("ignore-case");
+  out.fixed_strings = args.has("fixed-strings");
+  out.invert_match = args.has("invert-match");
+  out.where = args.list("where");
+}
 
 Result<ConsumeOptions> read_consume_options(const Args& args, TimestampMs now) {
   ConsumeOptions out;
@@ -197,9 +171,6 @@ Result<ConsumeOptions> read_consume_options(const Args& args, TimestampMs now) {
   out.include = args.value("include");
   if (out.include) TRY(Regex::compile_whole(*out.include, "--include"));
   if (out.topics.empty() && !out.include) return fail(Errc::kUsage, "no topic");
-  if (args.has("stream") && !args.has("exec") && !args.has("pipe") && out.topics.size() > 1)
-    return fail(Errc::kUsage, "--stream requires --exec",
-                {"--stream takes no value; write --stream --exec CMD"});
   std::set<std::string> seen;  // each is read once, as by the members of a group
   std::erase_if(out.topics, [&](const std::string& topic) { return !seen.insert(topic).second; });
   for (const std::string& topic : out.topics) {
@@ -212,13 +183,11 @@ Result<ConsumeOptions> read_consume_options(const Args& args, TimestampMs now) {
                   {"for a pattern, use --include REGEX"});
     TRY(legal);
   }
-  TRY(exclusive(args, {"follow", "exit"}));
   out.follow = args.has("follow");
   out.retry = args.has("retry");
-  for (const std::string_view name : {"retry", "pid"})
-    if (args.has(name) && !out.follow)
-      return fail(Errc::kUsage, fmt::format("--{} requires -f", name),
-                  {out.topics.empty() ? "" : retries_hint(out, out.topics.back())});
+  if (out.retry && !out.follow)
+    return fail(Errc::kUsage, "--retry requires -f",
+                {out.topics.empty() ? "" : retries_hint(out, out.topics.back())});
   if (const auto p = args.value("pid")) {
     TRY_ASSIGN(const std::int64_t pid,
                read_number("pid", *p, 1, std::numeric_limits<std::int32_t>::max()));

@@ -1,6 +1,7 @@
 #include "reader/group_args.h"
 
 #include <algorithm>
+#include <charconv>
 #include <fcntl.h>
 
 #include <fmt/format.h>
@@ -40,13 +41,6 @@ bool names_replay_target(const Args& args) {
 
 Result<void> read_to(const Args& args, GroupOptions& out) {
   out.to = args.value("to");
-  const bool stores = out.to || names_replay_target(args);
-  if (out.keep_metadata && !stores) return fail(Errc::kUsage, "--keep-metadata requires --to");
-  if (args.has("to-value-schema") && stores && !out.exec)
-    return fail(Errc::kUsage, "--to-value-schema encodes the results of a program",
-                {"to encode the records themselves, add -J --pipe cat"});
-  if (args.has("to-value-schema") && !stores)
-    return fail(Errc::kUsage, fmt::format("--to-value-schema requires {} and --to", out.flag()));
   if (!out.to) return {};
   if (const auto bound = parse_bound(*out.to, SystemClock().now())) {
     if (!out.name || !check_topic_name(*out.to)) return fail(time_as_target());
@@ -54,8 +48,6 @@ Result<void> read_to(const Args& args, GroupOptions& out) {
         args.has("from") || args.has("offset") || (bound->kind == Bound::Kind::kTime && !out.exec);
   }
   if (!out.name) return fail(Errc::kUsage, "--to requires -g");
-  for (const std::string_view other : {"offsets-file", "ack-fd", "offsets-from"})
-    TRY(exclusive(args, {"to", other}));
   if (!out.commits_each) TRY(exclusive(args, {"to", "commit"}));
   for (const std::string& name : args.list("to")) {
     TRY(check_topic_name(name));
@@ -74,8 +66,8 @@ Result<void> read_to(const Args& args, GroupOptions& out) {
     console().advice(
         fmt::format("--to '{}' is also an input, so each result is processed again", *out.to));
   if (out.exec) return {};
-  for (const std::string_view name :
-       {"format", "json", "delimiter", "null", "key-delimiter", "null-marker", "control"})
+  for (const OptionName name : OptionNames{"format", "json", "delimiter", "null", "key-delimiter",
+                                           "null-marker", "control"})
     if (args.has(name))
       return fail(Errc::kUsage,
                   fmt::format("--to without --exec copies records unchanged, so {} does not apply",
@@ -92,9 +84,7 @@ Result<void> read_pipe(const Args& args, GroupOptions& out) {
   if (!out.pipe) return {};
   out.exec = args.value("pipe");
   if (args.has("follow")) out.linger_ms = kPipeLingerMs;
-  for (const std::string_view name : {"stream", "tagged", "keep-metadata", "ack-fd"})
-    TRY(exclusive(args, {"pipe", name}));
-  for (const std::string_view name : {"jobs", "dead-letter", "rate", "state", "offsets-from"})
+  for (const OptionName name : OptionNames{"jobs", "dead-letter", "rate", "state", "offsets-from"})
     if (args.has(name) && !out.batched)
       return fail(
           Errc::kUsage,
@@ -111,16 +101,6 @@ Result<void> read_pipe(const Args& args, GroupOptions& out) {
 }
 
 Result<void> read_exec_options(const Args& args, bool produce, GroupOptions& out) {
-  for (const std::string_view name :
-       {"batch", "stream", "jobs", "keep-metadata", "grace", "retries", "retry-delay",
-        "exec-timeout", "tagged", "rate", "joblog", "retry-on", "reject-on", "max-failures",
-        "offsets-from"})
-    if (args.has(name) && !out.exec && !(produce && name == "rate"))
-      return fail(
-          Errc::kUsage,
-          fmt::format(
-              "{} requires --exec{}", args.typed(name),
-              name == "stream" || name == "tagged" || name == "keep-metadata" ? "" : " or --pipe"));
   if (const auto n = args.value("batch")) {
     TRY_ASSIGN(out.batch, read_number("batch", *n, 1, kBatchMax));
   }
@@ -138,24 +118,18 @@ Result<void> read_exec_options(const Args& args, bool produce, GroupOptions& out
   if (const auto grace = args.value("grace")) {
     TRY_ASSIGN(out.grace_ms, read_exec_duration("grace", *grace, 1));
   }
-  if (auto rate = args.value("rate"); rate && !produce) {
-    if (rate->ends_with("/s")) rate->resize(rate->size() - 2);
-    TRY_ASSIGN(out.rate, read_number("rate", *rate, 1, kBatchMax));
+  if (!produce) {
+    TRY_ASSIGN(out.rate, read_rate(args, kBatchMax));
   }
   out.joblog = args.value("joblog");
   out.stream = args.has("stream");
   out.tagged = args.has("tagged");
-  if (out.tagged && !out.stream) return fail(Errc::kUsage, "--tagged requires --stream");
-  if (!produce) TRY(exclusive(args, {"stream", "rate"}));
-  TRY(exclusive(args, {"stream", "offsets-from"}));
   out.offsets_from = args.value("offsets-from");
   if (out.commits_each && (!out.exec || out.stream))
     return fail(Errc::kUsage, "--commit each requires --exec, without --stream");
   if (out.offsets_from && out.jobs > 1 && !out.commits_each)
     return fail(Errc::kUsage, "--offsets-from needs the commands of a partition in order",
                 {"with -j, add --commit each"});
-  TRY(exclusive(args, {"stream", "batch"}));
-  TRY(exclusive(args, {"stream", "tail"}));
   if (out.stream && args.value("delimiter") == "")
     return fail(Errc::kUsage, "--stream needs a delimiter, but -D is empty");
   out.keep_metadata = args.has("keep-metadata");
@@ -166,7 +140,7 @@ Result<void> read_exec_options(const Args& args, bool produce, GroupOptions& out
   return produce ? Result<void>() : read_to(args, out);
 }
 
-Result<std::set<int>> read_statuses(const Args& args, std::string_view name) {
+Result<std::set<int>> read_statuses(const Args& args, OptionName name) {
   std::set<int> out;
   for (const std::string& list : args.list(name))
     for (const std::string_view item :
@@ -184,10 +158,6 @@ Result<void> read_exec_failure_options(const Args& args, GroupOptions& out) {
     if (out.reject_on.contains(status))
       return fail(Errc::kUsage,
                   fmt::format("--retry-on and --reject-on both have status {}", status));
-  for (const std::string_view name : {"reject-on", "max-failures"})
-    if (args.has(name) && !args.has("dead-letter"))
-      return fail(Errc::kUsage, fmt::format("--{} requires --dead-letter", name),
-                  {"without it, the first failed record stops spool"});
   if (const auto n = args.value("max-failures")) {
     TRY_ASSIGN(out.max_failures, read_number("max-failures", *n, 1, kFailuresMax));
   }
@@ -195,8 +165,6 @@ Result<void> read_exec_failure_options(const Args& args, GroupOptions& out) {
     TRY_ASSIGN(out.retries, read_number("retries", *n, 0, kExecRetriesMax));
   }
   if (const auto delay = args.value("retry-delay")) {
-    if (!args.has("retries") && !args.has("retry-on"))
-      return fail(Errc::kUsage, "--retry-delay requires --retries or --retry-on");
     TRY_ASSIGN(out.retry_delay_ms, read_exec_duration("retry-delay", *delay, 0));
   }
   if (const auto limit = args.value("exec-timeout")) {
@@ -209,11 +177,6 @@ Result<void> read_exec_failure_options(const Args& args, GroupOptions& out) {
 Result<void> check_dead_letter(const Args& args, const GroupOptions& out) {
   if (!out.dead_letter) return {};
   const std::string& topic = *out.dead_letter;
-  if ((!out.exec || !out.name) && !names_replay_target(args))
-    return fail(
-        Errc::kUsage,
-        fmt::format("--dead-letter requires -g and {}, or the target of a replay", out.flag()));
-  TRY(exclusive(args, {"dead-letter", "offsets-file"}));
   TRY(check_topic_name(topic));
   if (topic == out.to || out.other_outputs.contains(topic))
     return fail(Errc::kUsage, "--dead-letter and --to need different topics");
@@ -230,8 +193,6 @@ Result<void> check_dead_letter(const Args& args, const GroupOptions& out) {
 Result<void> read_state(const Args& args, GroupOptions& out) {
   out.state = args.value("state");
   if (!out.state) return {};
-  if (!out.exec || !out.to || !args.has("json"))
-    return fail(Errc::kUsage, fmt::format("--state requires -g, {}, --to and -J", out.flag()));
   TRY(check_topic_name(*out.state));
   std::set<std::string> inputs(args.words().begin(), args.words().end());
   for (const std::string& topic : args.list("topic"))
@@ -258,6 +219,42 @@ Result<void> read_state(const Args& args, GroupOptions& out) {
 
 }  // namespace
 
+Result<void> read_compression(const Args& args, std::optional<Codec>& codec,
+                              std::optional<int>& level) {
+  if (!args.has("compression")) return {};
+  const std::string text = *args.value("compression");
+  const std::size_t colon = text.find(':');
+  codec = codec_from_name(text.substr(0, colon));
+  if (!codec)
+    return fail(
+        Errc::kUsage,
+        fmt::format("-z takes none, gzip, snappy, lz4 or zstd, with an optional :LEVEL, not '{}'",
+                    text));
+  if (colon == std::string::npos) return {};
+  const CodecLevels levels = codec_levels(*codec);
+  const std::string_view digits = std::string_view(text).substr(colon + 1);
+  const auto [end, problem] =
+      std::from_chars(digits.data(), digits.data() + digits.size(), level.emplace());
+  if (problem != std::errc() || end != digits.data() + digits.size() || !levels.allows(*level) ||
+      levels.min == levels.max)
+    return fail(Errc::kUsage,
+                levels.min == levels.max
+                    ? fmt::format("{} has no levels", codec_name(*codec))
+                    : fmt::format("levels of {} are {} to {}, not '{}'", codec_name(*codec),
+                                  levels.min, levels.max, digits));
+  return {};
+}
+
+Result<std::optional<double>> read_rate(const Args& args, std::int64_t most) {
+  auto text = args.value("rate");
+  if (!text) return std::nullopt;
+  const int seconds = text->ends_with("/h") ? 3600 : text->ends_with("/m") ? 60 : 1;
+  if (seconds > 1 || text->ends_with("/s")) text->resize(text->size() - 2);
+  const auto n = read_number("rate", *text, 1, most);
+  if (!n) return fail(n.error().with_hint("add /s, /m or /h for the unit, as in 30/m"));
+  return std::optional(static_cast<double>(*n) / seconds);
+}
+
 Result<void> read_program_options(const Args& args, bool produce, GroupOptions& out) {
   out.exec = args.value("exec");
   out.run = args.list("run");
@@ -280,16 +277,11 @@ Result<void> read_group_options(const Args& args, TimestampMs now, GroupOptions&
         {when == "never"
              ? "to run the program without committing, leave out --commit, -g and --offsets-file"
              : "leave out --commit: records are committed once the program has processed them"});
-  for (const std::string_view name : {"reset", "commit", "ack-fd"})
-    if (args.has(name) && !out.commits())
-      return fail(Errc::kUsage, fmt::format("--{} requires -g or --offsets-file", name));
-  if (out.stored && !out.commits())
-    return fail(Errc::kUsage, "-o stored requires -g or --offsets-file");
-  if (out.commits()) TRY(exclusive(args, {"group", "tail"}));
-  if (out.commits()) TRY(exclusive(args, {"offsets-file", "tail"}));
-  TRY(exclusive(args, {"exec", "ack-fd"}));
+  if ((out.stored || args.has("commit")) && !out.commits())
+    return fail(Errc::kUsage, fmt::format("{} requires -g or --offsets-file",
+                                          out.stored ? "-o stored" : "--commit"));
+  TRY(read_compression(args, out.codec, out.level));
   out.commits_each = args.value("commit") == "each";
-  TRY(exclusive(args, {"ack-fd", "commit"}));
   const std::string reset = args.value("reset").value_or("earliest");
   out.reset = reset == "earliest" ? ResetPolicy::kEarliest
               : reset == "error"  ? ResetPolicy::kError

@@ -11,6 +11,11 @@ namespace spool {
 /// The part of that which is about --exec. In `produce`, --rate is not about the program, and
 /// --linger is read only if there is a program.
 [[nodiscard]] Result<void> read_program_options(const Args& args, bool produce, GroupOptions& out);
+/// -z, if it is given.
+[[nodiscard]] Result<void> read_compression(const Args& args, std::optional<Codec>& codec,
+                                            std::optional<int>& level);
+/// --rate, per second. `most` limits the number as it is typed.
+[[nodiscard]] Result<std::optional<double>> read_rate(const Args& args, std::int64_t most);
 /// Sets `out.encoder` if there is a schema. Contacts the registry, so that a missing subject fails
 /// before any command runs.
 [[nodiscard]] Result<void> open_result_encoder(const schema::SerdeOptions& schemas,

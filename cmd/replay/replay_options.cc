@@ -47,8 +47,8 @@ Result<void> check_target(const Args& args, const ReplayOptions& options) {
     if (options.read.follow)
       return fail(Errc::kUsage, "-f forwards to --to-topic, --to-dir or --to-bootstrap-server",
                   {"to print new records use consume -f, and for a format -F FMT"});
-    for (const std::string_view name :
-         {"timestamps", "partitions", "origin-headers", "resume", "verbatim", "groups"})
+    for (const OptionName name :
+         OptionNames{"timestamps", "partitions", "origin-headers", "resume", "verbatim", "groups"})
       if (args.has(name))
         return fail(Errc::kUsage,
                     fmt::format("--{} requires --to-topic, --to-dir or --to-bootstrap-server (or "
@@ -56,8 +56,8 @@ Result<void> check_target(const Args& args, const ReplayOptions& options) {
                                 name));
     return {};
   }
-  for (const std::string_view name :
-       {"format", "json", "delimiter", "null", "key-delimiter", "null-marker", "unbuffered", "raw"})
+  for (const OptionName name : OptionNames{"format", "json", "delimiter", "null", "key-delimiter",
+                                           "null-marker", "unbuffered", "raw"})
     if (args.has(name) && (!args.has("exec") || name == "unbuffered" || name == "raw"))
       return fail(Errc::kUsage,
                   fmt::format("{} formats printed records and cannot be used with a replay target",
@@ -70,28 +70,8 @@ Result<void> check_target(const Args& args, const ReplayOptions& options) {
   return {};
 }
 
-Result<void> check_verbatim(const Args& args) {
-  for (const std::string_view name :
-       {"speed", "timestamps", "partitions", "origin-headers", "count", "key", "header", "grep",
-        "where", "isolation-level", "skip-undecodable", "dead-letter"})
-    if (args.has(name) && !(name == "speed" && args.value(name) == "max"))
-      return fail(
-          Errc::kUsage,
-          fmt::format("--verbatim copies whole batches unchanged and cannot be used with {}",
-                      args.typed(name)));
-  return {};
-}
-
 Result<void> check_program(const Args& args, const ConsumeOptions& read) {
   if (!read.group.exec) return {};
-  if (args.has("verbatim"))
-    return fail(Errc::kUsage,
-                fmt::format("--verbatim copies whole batches unchanged and cannot be used with {}",
-                            read.group.flag()));
-  if (args.has("groups"))
-    return fail(Errc::kUsage,
-                fmt::format("--groups cannot translate offsets, because {} replaces the records",
-                            read.group.flag()));
   if (read.group.pipes_all() && args.value("partitions") == "keep" && !read.json)
     return fail(
         Errc::kUsage,
@@ -107,12 +87,11 @@ Result<void> check_program(const Args& args, const ConsumeOptions& read) {
 
 std::uint32_t filter_of(const Args& args) {
   std::string text;
-  for (const std::string_view name : {"key", "header", "grep", "where"})
-    for (const std::string& value : args.list(name))
-      text += fmt::format("{}={}\n", name, value);
-  for (const std::string_view name : {"ignore-case", "invert-match", "skip-undecodable",
-                                      "key-schema", "value-schema", "isolation-level"})
-    if (args.has(name)) text += fmt::format("{}={}\n", name, args.value(name).value_or(""));
+  for (const OptionDef* const option :
+       options_with_role("replay", kSelectsCopies,
+                         {"key", "header", "grep", "where", "ignore-case", "invert-match",
+                          "skip-undecodable", "key-schema", "value-schema", "isolation-level"}))
+    text += option_text(args, *option);
   return crc32c(as_bytes(text)) | 1U;
 }
 
@@ -142,10 +121,8 @@ Result<ReplayOptions> read_replay_options(const Args& args, TimestampMs now) {
   if (out.read.group.exec)
     out.read.group.bare_command = command_without_program(
         "replay", {}, args,
-        {"topic", "include", "partition", "until", "count", "speed", "fail-empty"});
+        {"topic", "include", "partition", "until", "count", "tail", "last", "speed", "fail-empty"});
   out.to_topic = args.value("to-topic");
-  for (const std::string_view name : {"to-bootstrap-server", "to-profile", "to-command-config"})
-    TRY(exclusive(args, {"to-dir", name}));
   out.to_dir = args.value("to-dir");
   out.to_cluster = names_target_cluster(args);
   if (out.to_topic) TRY(check_topic_name(*out.to_topic));
@@ -162,6 +139,8 @@ Result<ReplayOptions> read_replay_options(const Args& args, TimestampMs now) {
   }
   if (out.read.follow && out.speed && args.has("speed"))
     return fail(Errc::kUsage, "-f forwards at full speed and cannot be used with --speed");
+  if (out.read.follow && out.read.from_nth)
+    return fail(Errc::kUsage, "replay -f cannot start at -n +N", {"use --from OFFSET"});
   if (out.read.follow) out.speed.reset();
   out.timestamps_now = args.value("timestamps") == "now";
   if (const auto partitions = args.value("partitions"))
@@ -175,11 +154,10 @@ Result<ReplayOptions> read_replay_options(const Args& args, TimestampMs now) {
   TRY(check_target(args, out));
   TRY(read_groups(args, out));
   out.filter = filter_of(args);
-  TRY(exclusive(args, {"dead-letter", "groups"}));
   if (out.read.group.dead_letter && out.read.group.dead_letter == out.to_topic)
     return fail(Errc::kUsage, "--dead-letter and --to-topic need different topics");
   if (out.verbatim) {
-    TRY(check_verbatim(args));
+    if (out.speed) TRY(exclusive(args, {"verbatim", "speed"}));
     if (out.to_cluster)
       return fail(Errc::kUsage,
                   "--verbatim cannot copy to a cluster, because brokers assign their own offsets",

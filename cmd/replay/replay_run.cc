@@ -6,12 +6,14 @@
 
 #include <fmt/format.h>
 
+#include "backend/time_merge.h"
 #include "base/shell_words.h"
 #include "commands.h"
 #include "endpoint/endpoint.h"
 #include "io/posix_fs.h"
 #include "reader/read_end.h"
 #include "reading/read_range.h"
+#include "reading/topic_tail.h"
 #include "replay/replay_backlog.h"
 #include "replay/replayer.h"
 #include "store/internal_topics.h"
@@ -63,9 +65,9 @@ std::string target_location(const Args& args) {
     if (value) out += fmt::format("{}{} {}", out.empty() ? "" : " ", flag, shell_word(*value));
   };
   add("-b", args.value("to-bootstrap-server"));
-  add("--profile", args.value(has_own ? "to-profile" : "profile"));
-  add("--command-config",
-      args.value(args.has("to-command-config") ? "to-command-config" : "command-config"));
+  add("--profile", has_own ? args.value("to-profile") : args.value("profile"));
+  add("--command-config", args.has("to-command-config") ? args.value("to-command-config")
+                                                        : args.value("command-config"));
   return out;
 }
 
@@ -121,6 +123,7 @@ class ReplayCommand {
   Result<void> open(Source& source);
   Result<void> discover_readable(Source& source) const;
   Result<std::unique_ptr<Backend>> open_destination(const ReplayEnds& source);
+  Result<void> pin_ranges(const ReplayEnds& ends);
   Result<Replayer::Outcome> attempt();
   Result<std::vector<Backlog>> backlog();
   void show_backlog();
@@ -164,7 +167,8 @@ Result<void> ReplayCommand::prepare(const Args& args) {
     if (follow)
       from_.common.reporter.advice(
           "without --resume, the next run cannot continue where this one stops",
-          {"add --resume FILE"});
+          {options_.read.scans_first() ? "add --resume FILE, and give the start with --from"
+                                       : "add --resume FILE"});
   }
   if (options_.resume) {
     if (options_.read.count && options_.read.group.exec)
@@ -272,6 +276,33 @@ Result<std::unique_ptr<Backend>> ReplayCommand::open_destination(const ReplayEnd
   return destination;
 }
 
+/// Notes what the options select now, so that an outage of the target does not move the range.
+Result<void> ReplayCommand::pin_ranges(const ReplayEnds& ends) {
+  const ConsumeOptions& read = options_.read;
+  if (!read.tail && !read.last && !read.from_nth &&
+      !(read.follow && (read.from || read.until || !read.for_partition.empty())))
+    return {};
+  TRY_ASSIGN(auto readers, selected_ranges(ends, read));
+  TRY_ASSIGN(schema::Serdes serdes, schema::open_serdes(from_.schemas, from_.common.reporter));
+  Account& account = *from_.common.account;
+  RecordDecoder decoder(std::move(serdes), printer_, read.skip_undecodable, account);
+  std::map<std::string, std::vector<PartitionReader*>> topics;
+  for (PartitionReader& r : readers)
+    topics[r.at().topic].push_back(&r);
+  for (const auto& [name, partitions] : topics) {
+    TRY(start_near_end(partitions, read, decoder, account));
+    TimeMerge merge(partitions);
+    for (std::int64_t n = 1; n < read.from_nth && pending_signal() == 0; ++n) {
+      TRY_ASSIGN(PartitionReader* const skipped, merge.next());
+      if (skipped == nullptr) break;
+      skipped->start = skipped->record().offset + 1;
+    }
+  }
+  for (const PartitionReader& r : readers)
+    run_.first_ranges[r.at()] = {r.start, read.follow ? r.until : r.limit()};
+  return {};
+}
+
 Result<Replayer::Outcome> ReplayCommand::attempt() {
   TRY_ASSIGN(schema::Serdes serdes, schema::open_serdes(from_.schemas, from_.common.reporter));
   // The source is checked before anything is created at the destination.
@@ -279,11 +310,7 @@ Result<Replayer::Outcome> ReplayCommand::attempt() {
   TRY(open(source));
   ReplayEnds& ends = source.ends;
   const ConsumeOptions& read = options_.read;
-  if (read.follow && !reached_source_ && (read.from || read.until || !read.for_partition.empty())) {
-    TRY_ASSIGN(const auto readers, selected_ranges(ends, read));
-    for (const PartitionReader& r : readers)
-      run_.first_ranges[r.at()] = {r.start, r.until};
-  }
+  if (!reached_source_) TRY(pin_ranges(ends));
   reached_source_ = true;
   if (!options_.groups.empty() && ends.refused.empty()) {
     TRY_ASSIGN(ends.passed,
@@ -304,6 +331,8 @@ Result<Replayer::Outcome> ReplayCommand::attempt() {
     writing.crc32_hint = "to match librdkafka, pipe consume -J into produce -J --partitioner crc32";
     if (!ends.topics.empty())
       writing.transactional_label = options_.to_topic.value_or(ends.topics.front().name);
+    writing.codec = read.group.codec;
+    writing.level = read.group.level;
     writing.location = target_location_;
     writing.outlasts_outages = read.follow;
     writing.on_created = (to_ ? *to_ : from_).common.on_created;
@@ -393,6 +422,8 @@ int ReplayCommand::run() {
         {"a replay that has --resume FILE from its first run continues where it stopped"});
   printer_.report_failures();
   if (result != status::kOk) return result;
+  if (options_.read.tail && !options_.read.follow)
+    explain_filtered_tail(*options_.read.tail, from_.common);
   if (const std::int64_t n = from_.common.account->totals().written; n > 0 || options_.to_target())
     console().routine(fmt::format("replayed {} record{}", human_count(n), n == 1 ? "" : "s"));
   return read_status(options_.read, from_.common, run_.damages, run_.timed_out, run_.records);

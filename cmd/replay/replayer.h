@@ -88,7 +88,7 @@ struct ReplayRun {
   std::int64_t damages = 0;  ///< that the consumers have skipped
   std::int64_t records = 0;
   std::int64_t bytes = 0;  ///< given to the target
-  /// Under -f, what the options selected when the source was first reached, as for -o end.
+  /// What the options selected when the source was first reached, as for -n, or -f -o end.
   std::map<TopicPartition, LogRange> first_ranges = {};
   std::map<TopicPartition, Offset> counted = {};  ///< for RecordDecoder::select()
   bool begun = false;                             ///< the start positions were used

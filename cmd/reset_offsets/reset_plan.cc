@@ -22,7 +22,7 @@ namespace {
 constexpr std::int64_t kOffsetMax = std::numeric_limits<std::int64_t>::max();
 
 struct ModeOption {
-  std::string_view name;
+  OptionName name;
   Mode mode;
 };
 constexpr auto kModes = std::to_array<ModeOption>({
@@ -86,7 +86,7 @@ Result<void> read_mode_value(const Args& args, TimestampMs now, ResetOptions& ou
   if (const auto spec = args.value("to")) {
     TRY_ASSIGN(out.bound, parse_position(*spec, now));
   }
-  for (const std::string_view option : {"to-datetime", "by-duration", "to"})
+  for (const OptionName option : OptionNames{"to-datetime", "by-duration", "to"})
     if (const auto text = args.value(option)) note_local_zone(*text, now, *out.bound);
   out.source = args.value("from-file").value_or(args.value("to-group").value_or(""));
   return {};
@@ -114,7 +114,7 @@ Result<ResetOptions> read_reset_options(const Args& args, TimestampMs now) {
   TRY(exclusive(args, {"execute", "dry-run"}));
   TRY(exclusive(args, {"execute", "export"}));
   TRY(exclusive(args, {"export", "format"}));
-  std::string_view given;
+  OptionName given;
   for (const auto& [name, mode] : kModes) {
     if (!args.has(name)) continue;
     if (!given.empty()) TRY(exclusive(args, {given, name}));

@@ -34,7 +34,7 @@ Result<int> dispatch_security_command(const CommandDef& command, const Args& arg
       args, std::move(endpoint), action, {args.words().begin() + 1, args.words().end()}};
   // An unset shell variable must not select everything, or the default entity.
   for (const OptionDef& o : command.options)
-    for (const std::string& value : args.list(o.name))
+    for (const std::string& value : args.list(o))
       if (value.empty()) return fail(Errc::kUsage, fmt::format("--{} must not be empty", o.name));
   if (last_word(command) == "users") return serve_users(call);
   if (!call.words.empty())
@@ -67,7 +67,7 @@ Result<void> SecurityCall::confirm_delete(Table table, std::string_view what) co
   return fail(Errc::kCancelled, "nothing was deleted");
 }
 
-std::vector<std::string> SecurityCall::comma_list(std::string_view option) const {
+std::vector<std::string> SecurityCall::comma_list(OptionName option) const {
   std::vector<std::string> out;
   for (const std::string& value : args.list(option))
     for (const std::string_view part : split(value, ','))

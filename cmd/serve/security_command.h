@@ -27,7 +27,7 @@ struct SecurityCall {
   /// Shows the rows and asks, unless --yes was given. Errc::kCancelled if the answer is no.
   [[nodiscard]] Result<void> confirm_delete(Table table, std::string_view what) const;
   /// The values of a repeatable option, each split at commas.
-  [[nodiscard]] std::vector<std::string> comma_list(std::string_view option) const;
+  [[nodiscard]] std::vector<std::string> comma_list(OptionName option) const;
 };
 
 /// Ignores case, '-' and '_': DescribeConfigs, describe-configs and DESCRIBE_CONFIGS are the same.

@@ -136,16 +136,19 @@ Result<AclFilters> read_acl_principals(const SecurityCall& call) {
   for (const std::string& name : call.args.list("principal"))
     out.push_back({.principal = qualified_principal(name)});
   for (const auto permission : {security::Permission::kAllow, security::Permission::kDeny}) {
-    const std::string side = permission == security::Permission::kAllow ? "allow" : "deny";
+    const bool allows = permission == security::Permission::kAllow;
     Names principals;
     Names hosts;
-    for (const std::string& name : call.args.list(side + "-principal"))
+    for (const std::string& name :
+         call.args.list(allows ? OptionName("allow-principal") : OptionName("deny-principal")))
       principals.emplace_back(qualified_principal(name));
-    for (const std::string& host : call.comma_list(side + "-host"))
+    for (const std::string& host :
+         call.comma_list(allows ? OptionName("allow-host") : OptionName("deny-host")))
       hosts.emplace_back(host);
     if (principals.empty() && hosts.empty()) continue;
     if (principals.empty() && call.action == "create")
-      return fail(Errc::kUsage, fmt::format("--{0}-host needs --{0}-principal", side));
+      return fail(Errc::kUsage,
+                  fmt::format("--{0}-host needs --{0}-principal", allows ? "allow" : "deny"));
     if (principals.empty()) principals.emplace_back();
     if (hosts.empty()) hosts.emplace_back();
     for (const auto& principal : principals)

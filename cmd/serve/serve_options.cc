@@ -71,9 +71,9 @@ Result<security::ListenerFlags> read_listener_flags(const Args& args) {
     TRY_ASSIGN(out.advertise, net::parse_address(*text));
     if (out.advertise->local) return fail(Errc::kUsage, "--advertise needs HOST:PORT");
   }
-  for (const auto& [name, to] :
-       {std::pair{"tls-cert", &out.tls_cert}, std::pair{"tls-key", &out.tls_key},
-        std::pair{"tls-client-ca", &out.tls_client_ca}}) {
+  for (const auto& [name, to] : {std::pair{OptionName("tls-cert"), &out.tls_cert},
+                                 std::pair{OptionName("tls-key"), &out.tls_key},
+                                 std::pair{OptionName("tls-client-ca"), &out.tls_client_ca}}) {
     *to = args.value(name);
     if (*to == "") return fail(Errc::kUsage, fmt::format("--{} needs a file name", name));
     if (*to && !out.tls_cert) return fail(Errc::kUsage, fmt::format("--{} needs --tls-cert", name));
@@ -307,8 +307,9 @@ Result<std::optional<broker::ClusterOptions>> read_cluster_options(const Args& a
   const auto join = args.value("join");
   if (peers && join) return fail(Errc::kUsage, "--peers and --join cannot be used together");
   if (!peers && !join) {
-    for (const char* name : {"peer-listen", "peer-cert", "peer-key", "peer-ca", "peer-plaintext",
-                             "new-cluster", "remove-node", "transfer-leader"})
+    for (const OptionName name :
+         OptionNames{"peer-listen", "peer-cert", "peer-key", "peer-ca", "peer-plaintext",
+                     "new-cluster", "remove-node", "transfer-leader"})
       if (args.has(name)) return fail(Errc::kUsage, fmt::format("--{} needs --peers", name));
     return std::optional<broker::ClusterOptions>();
   }
@@ -319,9 +320,9 @@ Result<std::optional<broker::ClusterOptions>> read_cluster_options(const Args& a
   if (join) {
     TRY_ASSIGN(const net::Address address, net::parse_address(*join));
     out.peers.push_back({peer::kAnybody, address, {}});
-    for (const char* name : {"node-id", "peer-listen"})
+    for (const OptionName name : OptionNames{"node-id", "peer-listen"})
       if (!args.has(name)) return fail(Errc::kUsage, fmt::format("--join needs --{}", name));
-    for (const char* name : {"new-cluster", "remove-node", "transfer-leader"})
+    for (const OptionName name : OptionNames{"new-cluster", "remove-node", "transfer-leader"})
       if (args.has(name))
         return fail(Errc::kUsage, fmt::format("--join and --{} cannot be used together", name));
   }
@@ -345,8 +346,8 @@ Result<std::optional<broker::ClusterOptions>> read_cluster_options(const Args& a
 }
 
 Result<void> read_orders(const Args& args, ServeOptions& out) {
-  for (const auto& [name, to] : {std::pair{"remove-node", &out.remove_node},
-                                 std::pair{"transfer-leader", &out.transfer_leader}}) {
+  for (const auto& [name, to] : {std::pair{OptionName("remove-node"), &out.remove_node},
+                                 std::pair{OptionName("transfer-leader"), &out.transfer_leader}}) {
     const auto text = args.value(name);
     if (!text) continue;
     TRY_ASSIGN(*to, parse_number<std::int32_t>(fmt::format("--{}", name), *text, 0, INT32_MAX));
@@ -401,8 +402,8 @@ Result<ServeOptions> read_serve_options(const Args& args, const std::string& dir
   if (args.has("join"))
     out.cluster->peers.push_back({out.broker.node_id, *out.cluster->listen, {}});
   TRY(check_member(out));
-  for (const auto& [name, to] :
-       {std::pair{"metrics", &out.broker.metrics}, std::pair{"health", &out.broker.health}}) {
+  for (const auto& [name, to] : {std::pair{OptionName("metrics"), &out.broker.metrics},
+                                 std::pair{OptionName("health"), &out.broker.health}}) {
     const auto text = args.value(name);
     if (!text) continue;
     TRY_ASSIGN(*to, net::parse_address(*text));

@@ -20,7 +20,7 @@ constexpr std::int64_t kExactQuotaMax = std::int64_t{1} << 53;
 Result<security::QuotaEntity> read_quota_entity(const Args& args) {
   TRY(exclusive(args, {"user", "user-defaults"}));
   TRY(exclusive(args, {"client-id", "client-defaults"}));
-  for (const std::string_view option : {"user", "client-id"})
+  for (const OptionName option : OptionNames{"user", "client-id"})
     if (args.list(option).size() > 1)
       return fail(Errc::kUsage, fmt::format("--{} can be given only once", option));
   security::QuotaEntity entity{args.value("user"), args.value("client-id")};

@@ -152,7 +152,7 @@ std::string draw_histogram(const std::string& topic, const std::vector<Histogram
 Result<int> topics_histogram(TopicsCall& call) {
   if (call.args.has("cluster"))
     return fail(Errc::kUsage, "--histogram cannot be used with --cluster");
-  const auto time = [&](std::string_view option, std::int64_t unset) -> Result<std::int64_t> {
+  const auto time = [&](OptionName option, std::int64_t unset) -> Result<std::int64_t> {
     const auto given = call.args.value(option);
     if (!given) return unset;
     TRY_ASSIGN(const TimestampMs parsed, parse_time(*given, SystemClock().now()));

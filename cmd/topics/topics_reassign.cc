@@ -11,7 +11,7 @@ namespace {
 
 Result<void> check_reassign_options(const TopicsCall& call) {
   const Args& args = call.args;
-  for (const std::string_view goal : {"drain", "replication-factor"})
+  for (const OptionName goal : OptionNames{"drain", "replication-factor"})
     TRY(exclusive(args, {goal, "leaders-only", "from-file", "status", "cancel", "export-current"}));
   TRY(exclusive(args, {"export", "export-current", "format"}));
   TRY(exclusive(args, {"execute", "dry-run", "export-current"}));

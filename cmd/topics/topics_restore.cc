@@ -13,7 +13,7 @@ Result<int> topics_restore(TopicsCall& call) {
     return fail(Errc::kUsage,
                 "restore needs the directory of a backup, or the URL of remote storage");
   if (call.words.front().find("://") != std::string::npos) return topics_restore_store(call);
-  for (const char* option : {"owner", "take-over"})
+  for (const OptionName option : OptionNames{"owner", "take-over"})
     if (call.args.has(option))
       return fail(Errc::kUsage,
                   fmt::format("--{} applies only to the URL of remote storage", option));

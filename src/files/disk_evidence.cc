@@ -32,9 +32,13 @@ Result<std::size_t> read_intact(FileText& text, Buffer& out, std::size_t bytes) 
 
 }  // namespace
 
-FileText::Decoding DiskEvidence::decoding(const std::string& path, bool at_home) const {
+FileText::Decoding DiskEvidence::decoding(const std::string& path, bool at_home,
+                                          const std::optional<std::string>& encoding) const {
   FileText::Decoding out = decoding_;
   out.unpack = out.unpack || (!at_home && !whole_ && unpacked_name(path) != path);
+  if (!encoding) return out;
+  out.text.encoding = *encoding;
+  out.index = nullptr;
   return out;
 }
 
@@ -50,10 +54,11 @@ Result<std::shared_ptr<OpenFile>> DiskEvidence::open(const FoundFile& file) {
   return last_.open;
 }
 
-Result<FileText> DiskEvidence::text_of(const OpenFile& open, const FoundFile& file) const {
+Result<FileText> DiskEvidence::text_of(const OpenFile& open, const FoundFile& file,
+                                       const std::optional<std::string>& encoding) const {
   const bool at_home =
       decoding_.unpack || file.path == file.home || !homes_.with(file.path).empty();
-  return FileText::open(open, decoding(file.path, at_home));
+  return FileText::open(open, decoding(file.path, at_home, encoding));
 }
 
 Result<std::string_view> DiskEvidence::start(const FoundFile& file, std::int64_t bytes) {
@@ -79,6 +84,25 @@ Result<FileEvidence::Comparison> DiskEvidence::compare(const FoundFile& file, Sa
   Buffer more;
   return Comparison{text.read(more, 1).value_or(1) == 0 ? Kind::kEqual : Kind::kLonger,
                     Sample::of(*tail)};
+}
+
+Result<std::optional<FileEvidence::EarlierEncoding>> DiskEvidence::earlier_encoding(
+    const FoundFile& file, const TrackedFile& known) {
+  if (known.stored.bytes == 0) return std::nullopt;
+  for (const std::string& name : earlier_encodings) {
+    TRY_ASSIGN(const auto opened, open(file));
+    TRY_ASSIGN(FileText text, text_of(*opened, file, name));
+    TRY_ASSIGN(const std::string start, text.start(static_cast<std::size_t>(known.head.bytes)));
+    if (!known.head.begins(start)) continue;
+    TRY_ASSIGN(FileText again, text_of(*opened, file, name));
+    Sample all;
+    if (const auto tail = again.skip_to(known.stored.bytes, &all);
+        !tail && tail.error().code != Errc::kInvalid)
+      return fail(tail.error());
+    Buffer more;
+    if (all == known.stored) return EarlierEncoding{name, again.read(more, 1).value_or(1) > 0};
+  }
+  return std::nullopt;
 }
 
 Result<bool> DiskEvidence::has_tail(const FoundFile& file, std::int64_t end, Sample tail) {

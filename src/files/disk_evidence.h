@@ -3,6 +3,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "files/file_identity.h"
@@ -17,14 +18,18 @@ class DiskEvidence final : public FileEvidence {
                const HomeIndex& homes)
       : decoding_(std::move(decoding)), whole_(whole), settle_ms_(settle_ms), homes_(homes) {}
 
-  /// A packed rotation is unpacked even if the framing takes named files as they are.
-  [[nodiscard]] FileText::Decoding decoding(const std::string& path, bool at_home) const;
+  /// A packed rotation is unpacked even if the framing takes named files as they are. An
+  /// `encoding` replaces that of the command.
+  [[nodiscard]] FileText::Decoding decoding(const std::string& path, bool at_home,
+                                            const std::optional<std::string>& encoding) const;
   /// Closes the last file. Until it is first called, checks of all text need no closed file and no
   /// budget, because each run makes them only once.
   void end_look();
 
   Result<std::string_view> start(const FoundFile& file, std::int64_t bytes) override;
   Result<Comparison> compare(const FoundFile& file, Sample text) override;
+  Result<std::optional<EarlierEncoding>> earlier_encoding(const FoundFile& file,
+                                                          const TrackedFile& known) override;
   Result<bool> has_tail(const FoundFile& file, std::int64_t end, Sample tail) override;
   bool affords_check(const FoundFile& file, std::int64_t bytes, Activity activity) override;
   Result<std::optional<Copy>> as_copy(const FoundFile& copy, const FoundFile& original,
@@ -36,6 +41,8 @@ class DiskEvidence final : public FileEvidence {
   }
   /// Before a look that may have to start over: forgets the file that was read last.
   void forget_file() { last_ = {}; }
+
+  std::set<std::string> earlier_encodings;
 
  private:
   struct LastFile {
@@ -51,7 +58,8 @@ class DiskEvidence final : public FileEvidence {
   };
 
   [[nodiscard]] Result<std::shared_ptr<OpenFile>> open(const FoundFile& file);
-  [[nodiscard]] Result<FileText> text_of(const OpenFile& open, const FoundFile& file) const;
+  [[nodiscard]] Result<FileText> text_of(const OpenFile& open, const FoundFile& file,
+                                         const std::optional<std::string>& encoding = {}) const;
 
   const FileText::Decoding decoding_;
   const bool whole_;

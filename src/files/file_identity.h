@@ -45,6 +45,15 @@ class FileEvidence {
   };
   /// Reads all the bytes that `text` stands for.
   [[nodiscard]] virtual Result<Comparison> compare(const FoundFile& file, Sample text) = 0;
+  struct EarlierEncoding {
+    std::string name;
+    bool has_more = false;  ///< text follows what is stored
+  };
+  /// An earlier encoding of the job, in which the file begins with the stored text of `known`.
+  [[nodiscard]] virtual Result<std::optional<EarlierEncoding>> earlier_encoding(
+      const FoundFile& /*file*/, const TrackedFile& /*known*/) {
+    return std::nullopt;
+  }
   /// Whether the bytes before position `end` are those of `tail`.
   [[nodiscard]] virtual Result<bool> has_tail(const FoundFile& file, std::int64_t end,
                                               Sample tail) = 0;

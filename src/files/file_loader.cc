@@ -554,7 +554,8 @@ Result<void> FileLoader::dispose(const std::vector<TrackedFile*>& files) {
       TRY(may_leave(*f));
       continue;
     }
-    const auto done = disposal_->dispose_of(*f, tracker_.decoding(*f));
+    auto done = check_encoding(*f);
+    if (done) done = disposal_->dispose_of(*f, tracker_.decoding(*f));
     if (!done && done.error().code == Errc::kCancelled) return done;
     if (!done && done.error().code != Errc::kDeleted) {
       TRY(set_aside(done.error(), f));
@@ -610,27 +611,30 @@ Result<void> FileLoader::load() {
   }
 }
 
-Result<void> FileLoader::check_settings() {
+Result<void> FileLoader::check_settings(const LoadSettings& settings) {
   for (const TrackedFile& f : tracker_.files()) {
     numbers_->add(f.source);
     if (f.stored.bytes > 0 && !notes_->has_same_framing())
-      return fail(Errc::kConflict,
-                  fmt::format("'{}' belongs to a job with other framing options, such as --input",
-                              *options_.resume),
-                  {"use the same options, or another file to load everything again"});
+      return fail(
+          Errc::kConflict,
+          fmt::format(
+              "'{}' belongs to a job with other framing options: {}", *options_.resume,
+              notes_->changes(settings.framing, "check -D, -0, -w, -J, -F, --input and --pipe")),
+          {"use the same options, or another --resume file to load everything again"});
     if (numbers_->is_ahead(f.source) && !notes_->has_same_records())
-      return fail(Errc::kConflict,
-                  fmt::format("the job with '{}' was interrupted, and had other options for "
-                              "parsing, keys, partitions or dead letters",
-                              f.path),
-                  {"finish it with the same options"});
+      return fail(
+          Errc::kConflict,
+          fmt::format("the job with '{}' was interrupted, and had other options: {}", f.path,
+                      notes_->changes(settings.records,
+                                      "check parsing, filters, keys, partitions and dead letters")),
+          {"finish it with the same options"});
   }
   const auto begun = [](const TrackedFile& f) { return f.stored.bytes > 0; };
   if (std::ranges::any_of(tracker_.files(), begun) && !notes_->has_same_contents())
     reporter_.event(
-        fmt::format("the last run with '{}' had other options for columns, keys, schemas, "
-                    "timestamps or --source-header",
-                    *options_.resume),
+        fmt::format("the last run with '{}' had other options: {}", *options_.resume,
+                    notes_->changes(settings.contents,
+                                    "check columns, keys, schemas, timestamps and headers")),
         {"the new ones apply only to new records"});
   return {};
 }
@@ -639,7 +643,8 @@ Result<void> FileLoader::run(const LoadSettings& settings, RecordNumbers* number
   numbers_ = numbers;
   if (numbers_ == nullptr) return load();
   notes_.emplace(producer_.resume_file()->input().notes, settings, tracker_.times());
-  TRY(check_settings());
+  TRY(check_settings(settings));
+  tracker_.evidence().earlier_encodings = notes_->earlier_encodings();
   // Marks the run as unfinished before its first record.
   unsaved_start_ = true;
   auto loaded = load();

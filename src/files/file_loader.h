@@ -151,6 +151,7 @@ class FileLoader {
   void recall_headers();
   [[nodiscard]] bool refuses_doubts() const { return disposal_ || tracker_.account().strict(); }
   [[nodiscard]] Result<void> raise_doubt(TrackedFile& file, Doubt doubt, Diagnostic what);
+  [[nodiscard]] Result<void> check_encoding(TrackedFile& f);
   [[nodiscard]] Result<void> doubt_encoding(Reading& r);
   [[nodiscard]] std::int64_t lines_above_header() const;
   [[nodiscard]] bool has_routine() const;
@@ -174,7 +175,7 @@ class FileLoader {
   [[nodiscard]] Result<void> dispose(const std::vector<TrackedFile*>& files);
   [[nodiscard]] bool wait(Written& written);
   [[nodiscard]] Result<void> load();
-  [[nodiscard]] Result<void> check_settings();
+  [[nodiscard]] Result<void> check_settings(const LoadSettings& settings);
 
   const FileOptions& options_;
   const bool whole_;

@@ -138,8 +138,10 @@ Result<bool> FileLoader::take(Reading& r, std::size_t bytes, bool eof) {
     auto more = taker_.take(buffer_.text().substr(0, bytes), eof, taken);
     advance(r, taken);
     if (!more || !*more) return more;
-    TRY(taken.passed_refusal && !in_delivery_ ? checkpoint(Producer::Save::kNow)
-                                              : checkpoint_if_due());
+    // The wait for the next record must not keep a transaction open.
+    const bool waits_long = taken.partial && numbers_ != nullptr && options_.rate.value_or(1) < 1;
+    TRY((taken.passed_refusal || waits_long) && !in_delivery_ ? checkpoint(Producer::Save::kNow)
+                                                              : checkpoint_if_due());
     if (!taken.partial) return true;
     bytes -= taken.used;
   }
@@ -328,7 +330,36 @@ Result<TextTaker::Purpose> FileLoader::purpose_of(const TrackedFile& f, const Op
   return Purpose::kArchive;
 }
 
+/// Positions count converted text, so a file can go on in another encoding only if that gives the
+/// same stored text.
+Result<void> FileLoader::check_encoding(TrackedFile& f) {
+  DiskEvidence& evidence = tracker_.evidence();
+  f.encoding.reset();
+  f.fits_encoding = f.fits_encoding || f.stored.bytes == 0;
+  if (f.fits_encoding || f.gone() || evidence.earlier_encodings.empty()) return {};
+  const FoundFile found{.path = f.path, .version = f.version, .home = f.home};
+  TRY_ASSIGN(const auto now, evidence.compare(found, f.stored));
+  f.fits_encoding = now.begins_with_it();
+  if (f.fits_encoding) {
+    f.head = std::min(f.head, f.stored);  // the text after that may read differently now
+    return {};
+  }
+  TRY_ASSIGN(const auto earlier, evidence.earlier_encoding(found, f));
+  if (earlier) f.encoding = earlier->name;
+  if (!earlier || !earlier->has_more) return {};
+  const auto old = earlier->name.empty() ? std::nullopt : f.encoding;
+  return fail(
+      Errc::kConflict,
+      fmt::format("'{}' was begun {}, and the new encoding would change its stored text", f.path,
+                  old ? "with --encoding " + *old : "without --encoding"),
+      {"to finish that file with the old encoding, " + taker_.rerun_hint(f, {{"encoding", old}}),
+       "undo any other edit of the command for that run, and add --complete if the last line has "
+       "no newline",
+       "for a log that still grows, keep the old command until the log is rotated"});
+}
+
 Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
+  TRY(check_encoding(f));
   TRY_ASSIGN(const auto open, open_file(f));
   sync_source(f);
   TRY_ASSIGN(FileText text, FileText::open(*open, tracker_.decoding(f), f.version.size));

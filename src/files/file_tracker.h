@@ -74,8 +74,9 @@ class FileTracker {
   [[nodiscard]] Times times() const { return times_; }
 
   [[nodiscard]] FileText::Decoding decoding(const TrackedFile& file) const {
-    return evidence_.decoding(file.path, file.path == file.home);
+    return evidence_.decoding(file.path, file.path == file.home, file.encoding);
   }
+  [[nodiscard]] DiskEvidence& evidence() { return evidence_; }
   /// Whether a file that has just appeared with this `start` may be about to replace another one,
   /// as with sed -i. A follower then waits a moment.
   [[nodiscard]] bool may_be_draft(const TrackedFile& file, std::string_view start) const;

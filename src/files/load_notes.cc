@@ -17,6 +17,7 @@ constexpr std::string_view kTimesNote = "began ";
 constexpr std::string_view kDoubtNote = "doubt ";
 constexpr std::string_view kDialectNote = "dialect ";
 constexpr std::string_view kFolderField = "folder=";
+constexpr std::string_view kEncodingField = "encoding=";
 constexpr std::size_t kNotesBeforeFiles = 2;
 
 /// The two numbers after the first word.
@@ -62,9 +63,20 @@ std::string framing_note(const std::string& framing) {
 }
 
 std::string job_framing_note(const std::vector<std::string>& saved, const LoadSettings& settings) {
-  const std::string usual = framing_note(settings.usual_framing.value_or(settings.framing));
+  const std::string usual = framing_note(settings.usual_framing);
   return !saved.empty() && saved.front().starts_with(usual) ? usual
-                                                            : framing_note(settings.framing);
+                                                            : framing_note(settings.framing.text);
+}
+
+std::string option_word(std::string_view name, const std::string& text) {
+  return fmt::format(" --{}={:08x}", name, Sample::of(text).crc);
+}
+
+std::string escaped_word(std::string_view text) {
+  std::string out;
+  for (const char c : text)
+    out += fmt::format("\\x{:02x}", static_cast<unsigned char>(c));
+  return out;
 }
 
 }  // namespace
@@ -106,10 +118,7 @@ std::string LoadNotes::doubt_note(std::int32_t source, Doubt why) {
 }
 
 std::string LoadNotes::dialect_note(std::int32_t source, const std::string& dialect) {
-  std::string out = fmt::format("{}{} ", kDialectNote, source);
-  for (const char c : dialect)
-    out += fmt::format("\\x{:02x}", static_cast<unsigned char>(c));
-  return out;
+  return fmt::format("{}{} {}", kDialectNote, source, escaped_word(dialect));
 }
 
 LoadNotes::LoadNotes(std::vector<std::string>& notes, const LoadSettings& settings,
@@ -117,11 +126,44 @@ LoadNotes::LoadNotes(std::vector<std::string>& notes, const LoadSettings& settin
     : notes_(notes),
       framing_(job_framing_note(notes, settings)),
       earlier_framing_(framing_note(settings.earlier_framing)),
-      records_(fmt::format("{}{:08x}", framing_, Sample::of(settings.records).crc)),
+      records_(fmt::format("{}{:08x}", framing_, Sample::of(settings.records.text).crc)),
       stopping_records_(
           fmt::format("{}{:08x}", framing_, Sample::of(settings.stopping_records).crc)),
-      contents_(fmt::format(" {:08x}", Sample::of(settings.contents).crc)),
-      times_(fmt::format("{}{} {}", kTimesNote, times.job_ns, times.run_ns)) {}
+      contents_(fmt::format(" {:08x}", Sample::of(settings.contents.text).crc)),
+      times_(fmt::format("{}{} {}", kTimesNote, times.job_ns, times.run_ns)) {
+  for (const auto* group : {&settings.framing, &settings.records, &settings.contents})
+    for (const auto& [name, text] : group->options)
+      if (const std::string word = option_word(name, text);
+          !text.empty() && given_.find(word) == std::string::npos)
+        given_ += word;
+  if (!notes.empty()) {
+    for (const std::string_view word : split(notes.front(), ' '))
+      if (word.starts_with(kEncodingField))
+        earlier_encodings_.insert(unescape(word.substr(kEncodingField.size())).value_or(""));
+    // An older release did not save it, and the usual change is to add one.
+    if (earlier_encodings_.empty() && !has_same_records()) earlier_encodings_.emplace();
+  }
+  earlier_encodings_.insert(settings.encoding);
+  for (const std::string& encoding : earlier_encodings_)
+    given_ += fmt::format(" {}{}", kEncodingField, escaped_word(encoding));
+  earlier_encodings_.erase(settings.encoding);
+}
+
+std::string LoadNotes::changes(const LoadSettings::Group& group, std::string_view unknown) const {
+  const auto has = [&](std::string_view word) {
+    return notes_.front().find(word) != std::string::npos;
+  };
+  std::string out;
+  for (const auto& [name, text] : group.options) {
+    const bool was_given = has(fmt::format(" --{}=", name));
+    if (text.empty() ? !was_given : has(option_word(name, text))) continue;
+    out += fmt::format("{}--{} was {}", out.empty() ? "" : ", ", name,
+                       text.empty() ? "removed"
+                       : was_given  ? "changed"
+                                    : "added");
+  }
+  return out.empty() || !has(kEncodingField) ? std::string(unknown) : out;
+}
 
 void LoadNotes::set_used_folders(const std::vector<std::uint32_t>& sums) {
   used_folders_.clear();
@@ -140,7 +182,7 @@ bool LoadNotes::update(std::vector<TrackedFile>& files) {
   take_doubts(files);
   bool changed = notes_.size() != files.size() + kNotesBeforeFiles;
   notes_.resize(files.size() + kNotesBeforeFiles);
-  notes_[0] = records_ + used_folders_ + deliveries_ + contents_;
+  notes_[0] = records_ + used_folders_ + deliveries_ + given_ + contents_;
   notes_[1] = times_;
   const auto write = [&](const TrackedFile& f) {
     std::string& note = notes_[static_cast<std::size_t>(&f - files.data()) + kNotesBeforeFiles];

@@ -2,6 +2,7 @@
 /// The notes of produce in a resume file: its options, when the job began, a line for each tracked
 /// file, and then what a program has shown since those lines were written: doubts, and CSV headers.
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -14,13 +15,18 @@ namespace spool {
 
 /// Options in any spelling that is the same for each run.
 struct LoadSettings {
-  std::string framing;   ///< must never change, because positions depend on them
-  std::string records;   ///< must not change after a kill: which records, and their partitions
-  std::string contents;  ///< a change is probably a mistake
+  struct Group {
+    std::string text;                                 ///< decides whether the group has changed
+    std::map<std::string_view, std::string> options;  ///< by name; empty if it is not given
+  };
+  Group framing;   ///< must never change, because positions depend on them
+  Group records;   ///< must not change after a kill: which records, and their partitions
+  Group contents;  ///< a change is probably a mistake
+  std::string encoding;
   /// `records` of a run that stops at a bad record. It has numbered those before that alike.
   std::string stopping_records = {};
   std::string earlier_framing = {};  ///< has the same positions, so the job may change from it
-  std::optional<std::string> usual_framing = {};  ///< likewise, but a job that has it keeps it
+  std::string usual_framing = {};    ///< likewise, but a job that has it keeps it
 };
 
 class LoadNotes {
@@ -51,6 +57,13 @@ class LoadNotes {
     return notes_.front().starts_with(records_) || notes_.front().starts_with(stopping_records_);
   }
   [[nodiscard]] bool has_same_contents() const { return notes_.front().ends_with(contents_); }
+  /// Such as "--pipe was added". Older releases saved no names, and then it is `unknown`.
+  [[nodiscard]] std::string changes(const LoadSettings::Group& group,
+                                    std::string_view unknown) const;
+  /// The job's other encodings so far; "" stands for none.
+  [[nodiscard]] const std::set<std::string>& earlier_encodings() const {
+    return earlier_encodings_;
+  }
 
   /// For --after, which forgets the files. Older releases ignore the part of the note that has
   /// them.
@@ -74,6 +87,8 @@ class LoadNotes {
   const std::string stopping_records_;
   const std::string contents_;
   const std::string times_;
+  std::string given_;  ///< the words about single options
+  std::set<std::string> earlier_encodings_;
   std::string used_folders_;
   std::string deliveries_;
   std::optional<std::set<const TrackedFile*>> touched_;  ///< nullopt for all

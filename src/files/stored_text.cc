@@ -7,11 +7,14 @@ namespace spool {
 Result<bool> holds_text(const FoundFile& found, const TrackedFile& file, bool exactly,
                         FileEvidence& evidence) {
   TRY_ASSIGN(const std::string_view start, evidence.start(found, file.head.bytes));
-  if (!file.head.begins(start)) return false;
-  if (file.stored.bytes == 0 || (file.stored == file.head && !exactly)) return true;
-  TRY_ASSIGN(const auto compared, evidence.compare(found, file.stored));
-  return exactly ? compared.kind == FileEvidence::Comparison::Kind::kEqual
-                 : compared.begins_with_it();
+  if (file.head.begins(start)) {
+    if (file.stored.bytes == 0 || (file.stored == file.head && !exactly)) return true;
+    TRY_ASSIGN(const auto compared, evidence.compare(found, file.stored));
+    if (compared.begins_with_it())
+      return !exactly || compared.kind == FileEvidence::Comparison::Kind::kEqual;
+  }
+  TRY_ASSIGN(const auto earlier, evidence.earlier_encoding(found, file));
+  return earlier && !(exactly && earlier->has_more);
 }
 
 Result<std::optional<TrackedFile::Checked>> check_in_place(const TrackedFile& file,
@@ -30,9 +33,10 @@ Result<std::optional<TrackedFile::Checked>> check_in_place(const TrackedFile& fi
   if (grown && file.stored.bytes > file.head.bytes &&
       !evidence.affords_check(found, file.stored.bytes, Activity::kGrown)) {
     TRY_ASSIGN(const std::string_view start, evidence.start(found, file.head.bytes));
-    if (!file.head.begins(start)) return std::nullopt;
-    TRY_ASSIGN(const bool same, evidence.has_tail(found, file.stored.bytes, file.tail));
-    return same ? std::optional(Checked::kSamples) : std::nullopt;
+    TRY_ASSIGN(const bool same, file.head.begins(start)
+                                    ? evidence.has_tail(found, file.stored.bytes, file.tail)
+                                    : false);
+    if (same) return Checked::kSamples;
   }
   TRY_ASSIGN(const bool same, holds_text(found, file, whole, evidence));
   return same ? std::optional(Checked::kAllText) : std::nullopt;

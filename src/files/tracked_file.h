@@ -95,6 +95,8 @@ struct TrackedFile {
 
   // Not saved.
   std::shared_ptr<OpenFile> open;  ///< with -f, so that it can be finished wherever it is moved
+  std::optional<std::string> encoding;  ///< an earlier one of the job, in which all of it is stored
+  bool fits_encoding = false;  ///< its stored text is known to be the same in the command's
   Scope scope = Scope::kDormant;
   /// A delivery that was refused under a matching name. It is saved as Progress::kAbandoned, which
   /// ends when an argument matches the file.

@@ -242,8 +242,8 @@ Result<void> ExecRunner::start(JobLane& lane, Job& job) {
   ++running_;
   if (options_.rate) {
     // A wait is in whole milliseconds, so so much lateness is made up for.
-    next_start_ns_ =
-        std::max(next_start_ns_, steady_ns() - 2 * kNsPerMs) + 1000 * kNsPerMs / *options_.rate;
+    next_start_ns_ = std::max(next_start_ns_, steady_ns() - 2 * kNsPerMs) +
+                     static_cast<std::int64_t>(1e9 / *options_.rate);
   }
   job.schedule(Stage::kRunning);
   lane.last_begun = std::max(lane.last_begun, job.serial);

@@ -58,6 +58,8 @@ Result<void> GroupTransaction::open() {
   producing.outlasts_outages = options.follow;
   producing.transactional_name = transactional_name_of(group);
   producing.transactional_label = group.name.value_or("");
+  producing.codec = group.codec;
+  producing.level = group.level;
   producing.reporter = context_.reporter();
   producing.crc32_hint = "to match librdkafka, use -b with -X partitioner=crc32";
   PartitionDefault partition_default(context_.reporter(), {});

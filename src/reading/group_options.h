@@ -11,6 +11,7 @@
 #include "backend/group_start.h"
 #include "base/result.h"
 #include "reading/commit_rule.h"
+#include "record/compress.h"
 #include "schema/record_encoder.h"
 
 namespace spool {
@@ -36,7 +37,7 @@ struct GroupOptions {
   bool stream = false;
   bool tagged = false;
   std::optional<std::int64_t> jobs;
-  std::optional<std::int64_t> rate;  ///< starts a second
+  std::optional<double> rate;  ///< starts a second
   std::optional<std::string> joblog;
   /// For hints of produce and replay: the command without its program, and without replay's topics.
   std::string bare_command;
@@ -46,7 +47,9 @@ struct GroupOptions {
   std::optional<std::string> to;        ///< the topic that gets what the commands print, or a copy
   std::set<std::string> other_outputs;  ///< for the results that name them
   bool to_may_be_time = false;          ///< --to was probably meant as --until
-  std::int64_t retries = 0;             ///< attempts after the first
+  std::optional<Codec> codec;           ///< -z, for `to` or the target of a replay
+  std::optional<int> level;
+  std::int64_t retries = 0;  ///< attempts after the first
   std::int64_t retry_delay_ms = 1000;
   std::set<int> retry_on;
   std::set<int> reject_on;

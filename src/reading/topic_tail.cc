@@ -167,9 +167,15 @@ Result<void> start_at_tail(const std::vector<PartitionReader*>& readers, std::in
   return {};
 }
 
-Result<std::int64_t> start_at_last_matches(const std::vector<PartitionReader*>& readers,
-                                           std::int64_t count, RecordDecoder& decoder) {
-  return take_from_ends(readers, count, &decoder);
+Result<void> start_near_end(const std::vector<PartitionReader*>& readers,
+                            const ConsumeOptions& options, RecordDecoder& decoder,
+                            Account& account) {
+  if (options.tail) return start_at_tail(readers, *options.tail);
+  if (!options.last) return {};
+  TRY_ASSIGN(const std::int64_t filtered, take_from_ends(readers, *options.last, &decoder));
+  account.take(filtered);
+  account.filter(filtered);
+  return {};
 }
 
 }  // namespace spool

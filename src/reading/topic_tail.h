@@ -16,9 +16,11 @@ namespace spool {
 [[nodiscard]] Result<void> start_at_tail(const std::vector<PartitionReader*>& readers,
                                          std::int64_t count);
 
-/// Likewise, but only records below `until` that the decoder selects are counted. Returns how many
-/// it has found to be filtered out before the new starts.
-[[nodiscard]] Result<std::int64_t> start_at_last_matches(
-    const std::vector<PartitionReader*>& readers, std::int64_t count, RecordDecoder& decoder);
+/// Applies -n N or --last, if given. For --last, only records below `until` that the decoder
+/// selects are counted, and the account gets those that are found to be filtered out before the new
+/// starts.
+[[nodiscard]] Result<void> start_near_end(const std::vector<PartitionReader*>& readers,
+                                          const ConsumeOptions& options, RecordDecoder& decoder,
+                                          Account& account);
 
 }  // namespace spool

@@ -12,7 +12,7 @@ reporter='cmd/cli/console|src/runtime/report_policy'
 # Between nodes, the word describes an idle connection.
 replication='src/replication/|src/broker/replication/'
 found=$(
-	outside "$reporter|$replication|cmd/cli/option_tables" '"quiet"|^[^"/]*\<quiet_?\>|[.>]quiet\>' \
+	outside "$reporter|$replication|cmd/cli/admin_options" '"quiet"|^[^"/]*\<quiet_?\>|[.>]quiet\>' \
 		'give the message a level instead'
 	outside "$reporter|cmd/cli/confirm" 'isatty\(STDERR_FILENO\)' 'use Level::kRoutine'
 	outside "$reporter" '"(warning|hint): ' 'the reporter adds that prefix'

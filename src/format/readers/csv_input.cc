@@ -480,7 +480,9 @@ class CsvObjectReader final : public RecordReader {
     }
     for (const CsvOptions::Column& column : options_.columns)
       if (!seen.contains(column.name)) {
-        hints = {"for a file without a header, add --no-header"};
+        const std::vector<std::string> names = scanned_names();
+        hints = {columns_hint({names.begin(), names.end()}),
+                 "for a file without a header, add --no-header"};
         return fmt::format("--columns names {}, which the header lacks", in_quotes(column.name));
       }
     separators_ = separators;
@@ -651,6 +653,14 @@ class CsvObjectReader final : public RecordReader {
 std::unique_ptr<RecordReader> read_csv_objects(CsvOptions options, InputMark from,
                                                std::string_view dialect) {
   return std::make_unique<CsvObjectReader>(std::move(options), from, dialect);
+}
+
+std::string columns_hint(const std::vector<std::string_view>& names) {
+  constexpr std::size_t kListedMax = 50;
+  std::string out = "the columns are ";
+  for (std::size_t i = 0; i < names.size() && i <= kListedMax; ++i)
+    out += (i == 0 ? "" : ", ") + (i < kListedMax ? in_quotes(names[i]) : "...");
+  return out;
 }
 
 }  // namespace spool

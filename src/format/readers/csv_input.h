@@ -45,6 +45,9 @@ struct CsvOptions {
 [[nodiscard]] std::unique_ptr<RecordReader> read_csv_objects(CsvOptions options, InputMark from,
                                                              std::string_view dialect);
 
+/// For an error about a missing column.
+[[nodiscard]] std::string columns_hint(const std::vector<std::string_view>& names);
+
 /// The start of a text that has only rows, so that its header is taken from the dialect.
 inline constexpr InputMark kAfterCsvHeader{0, 2};
 

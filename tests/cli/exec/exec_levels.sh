@@ -48,4 +48,4 @@ expect_err_has 'spool: --stream:'
 run spool consume one --run false
 expect_err_has 'spool: --run:'
 run spool consume one --pipe cat --batch 2 --dead-letter failed
-expect_err_has 'requires -g and --pipe'
+expect_err_has 'requires -g'

@@ -61,7 +61,8 @@ printf 'a b\nc\nd e\n' >in
 run spool produce format -F '%k %v\n' <in
 expect_status 5
 expect_err "spool: line 2: no ' ' after the key that begins at byte 1\\nspool: stored 1 record in topic 'format'
-hint: another run would store them again, so first remove them from the input\\n"
+hint: another run would store them again, so first remove them from the input
+hint: fix the cause and run the command again, or leave out bad records with --on-bad skip\\n"
 run spool consume format -K=
 expect_out 'a=b\n'
 run spool produce passed -F '%k %v\n' --on-bad skip <in

@@ -55,8 +55,8 @@ def bad_records():
 def plain_load():
     Path("in").write_text("a:1\nb\nc:3\n")
     stopped = stops("spool produce t in -K:", status=5)
-    stopped.lacks(SKIP)
-    stopped.hint("remove them from the input")
+    stopped.hint(SKIP)
+    assert "remove them from the input" in stopped.hints[0], stopped
     Path("in").write_text("b:2\nc:3\n")
     stopped.rerun()
     assert values("t") == list("123")
