@@ -58,6 +58,7 @@ add_subdirectory(src/registry)            # the schema registry client
 add_subdirectory(src/backend)             # topics on any cluster
 add_subdirectory(src/runtime)             # notices, the account, child processes and stdout
 add_subdirectory(src/format)              # text to records, and records to text
+add_subdirectory(src/jq)                  # the language of --jq and --where
 add_subdirectory(src/schema)              # Avro and Protobuf
 add_subdirectory(src/reading)             # subscriptions, filters and commits
 add_subdirectory(src/files)               # input files: identity, rotation and disposal

@@ -14,8 +14,8 @@
 #include "cli/upkeep_process.h"
 #include "endpoint/complete.h"
 #include "endpoint/endpoint.h"
-#include "pipeline/job_guard.h"
 #include "runtime/child.h"
+#include "runtime/job_guard.h"
 #include "version.h"
 
 namespace spool {

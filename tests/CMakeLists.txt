@@ -249,8 +249,9 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
     spool_library(spool_fuzz_parsers
       SOURCES ../cmd/reset_offsets/offsets_*.cc ../src/mirror/offset_ranges.cc
               ../src/pipeline/shell_pipeline.cc ../src/reading/offset*.cc
+              ../src/reading/format_out.cc
       USES_BACKEND
-      PUBLIC spool_cmd_headers spool_files spool_schema spool_backup spool_quorum
+      PUBLIC spool_cmd_headers spool_files spool_jq spool_schema spool_backup spool_quorum
       PRIVATE simdjson::simdjson)
     target_link_libraries(spool_fuzz_targets PRIVATE spool_fuzz_parsers)
     add_executable(spool_libfuzzer fuzz/libfuzzer.cc)
@@ -277,7 +278,7 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
       endif()
     endforeach()
   endfunction()
-  spool_fuzz_tests(180 avro http manifest resume shell xml)
+  spool_fuzz_tests(180 avro http jq manifest resume shell xml)
   spool_fuzz_tests(60 batch catalogue checkpoint csv_input format frame framing index json
     json_input json_stream offsets peer properties sasl values)
 endif()

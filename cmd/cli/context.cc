@@ -14,12 +14,12 @@
 
 #include "backend/store_rules.h"
 #include "base/clock.h"
-#include "cli/crew.h"
 #include "cli/progress.h"
 #include "cli/upkeep_process.h"
 #include "format/values.h"
 #include "io/posix_fs.h"
 #include "log/lost_offsets.h"
+#include "runtime/crew.h"
 #include "runtime/output.h"
 
 namespace spool {
@@ -100,7 +100,7 @@ Result<Common> read_common(const Args& args) {
   return common;
 }
 
-void begin_account(Account& account, const Args& args) {
+void begin_account(Account& account, const Args& args, bool has_program) {
   const std::function<void(std::string_view)> print_summary = [](std::string_view line) {
     show_status("");
     (void)write_all(STDERR_FILENO, line);
@@ -111,7 +111,7 @@ void begin_account(Account& account, const Args& args) {
   };
   account.begin({.strict = args.has("strict"),
                  .verbose = args.has("verbose"),
-                 .has_program = args.has("exec"),
+                 .has_program = has_program,
                  .print_summary = args.has("summary") ? print_summary : nullptr});
 }
 

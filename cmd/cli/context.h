@@ -32,7 +32,7 @@ namespace spool {
 
 [[nodiscard]] Result<Common> read_common(const Args& args);
 /// Applies --strict, --summary and -v. Call it before any thread is started.
-void begin_account(Account& account, const Args& args);
+void begin_account(Account& account, const Args& args, bool has_program);
 
 /// Real file system and clock, and the command's reporter.
 [[nodiscard]] Store::Options store_options(const Common& common);

@@ -88,6 +88,9 @@ inline constexpr auto kOutput = option_set("output options", {
     {"raw", '\0', kFlag, "", "do not escape control characters on a terminal"}});
 
 inline constexpr auto kPrograms = option_set("program options", {
+    {"jq", '\0', kValue, "PROGRAM",
+     "replace each value by the results of a jq program; see spool-json(7)",
+     {.conflicts = "exec control", .plain = true}},
     {"pipe", '\0', kValue, "CMD", "run all new input through CMD, as a shell's pipe would",
      {.means = "exec=pipe", .conflicts = "stream tagged keep-metadata",
       .resume = kFramesInput | kNumbersRecords, .plain = true}},
@@ -128,11 +131,12 @@ inline constexpr auto kRetries = option_set("retry and timeout options", {
      {.needs = {kAProgram, "dead-letter"},
       .needs_hint = "without --dead-letter, the first failed record stops spool", .plain = true}},
     {"dead-letter", '\0', kValue, "TOPIC",
-     "with -g and --exec: send failed records to TOPIC and continue",
-     {.only = kInConsume, .needs = {"group", kAProgram}, .conflicts = "offsets-file"}},
+     "with -g and a program: send failed records to TOPIC and continue",
+     {.only = kInConsume, .needs = {"group", "exec pipe jq key-from timestamp-from"},
+      .conflicts = "offsets-file"}},
     {"max-failures", '\0', kValue, "N",
      "with --dead-letter: stop when N records in a row have failed",
-     {.needs = {kAProgram, "dead-letter"},
+     {.needs = {"exec pipe jq", "dead-letter"},
       .needs_hint = "without --dead-letter, the first failed record stops spool", .plain = true}},
     {"exec-timeout", '\0', kValue, "DUR", "kill a command that runs longer than DUR",
      {.needs = {kAProgram}, .plain = true}},
@@ -147,9 +151,9 @@ inline constexpr auto kSchemas = option_set("Avro and Protobuf options", {
      {.resume = kShapesRecords | kSelectsCopies}},
     {"key-schema", '\0', kValue, "SCHEMA", "like --value-schema, for keys",
      {.resume = kNumbersRecords | kShapesRecords | kSelectsCopies}},
-    {"to-value-schema", '\0', kValue, "SCHEMA", "encode a command's JSON results with this schema",
-     {.only = kInReaders, .needs = {kAProgram, kATarget},
-      .needs_hint = "to encode the records themselves, use -J --pipe cat as the program"}},
+    {"to-value-schema", '\0', kValue, "SCHEMA", "encode a program's JSON results with this schema",
+     {.only = kInReaders, .needs = {"exec pipe jq", kATarget},
+      .needs_hint = "to encode the records themselves, add --jq ."}},
     {"schema-registry", '\0', kValue, "URL",
      "schema registry (default: the property schema.registry.url)",
      {.needs = {"value-schema key-schema to-value-schema"}}},
@@ -170,8 +174,15 @@ inline constexpr auto kSchemas = option_set("Avro and Protobuf options", {
     {"skip-undecodable", '\0', kFlag, "", "report and skip records that the schema cannot decode",
      {.only = kInReaders, .needs = {"value-schema key-schema"}, .resume = kSelectsCopies}}});
 
+inline constexpr auto kFromValue = option_set("record options", {
+    {"key-from", '\0', kValue, "PATH", "take the key from the JSON value, such as .user.id",
+     {.needs = {kATarget}, .resume = kNumbersRecords | kShapesRecords}},
+    {"timestamp-from", '\0', kValue, "PATH",
+     "take the timestamp from the JSON value: ISO 8601 or an epoch time",
+     {.needs = {kATarget}, .conflicts = "timestamp timestamps", .resume = kShapesRecords}}});
+
 inline constexpr auto kWriting = option_set("delivery options", {
-    {"to", '\0', kList, "TOPIC", "with -g: produce CMD's output, or a copy, to TOPIC exactly once",
+    {"to", '\0', kList, "TOPIC", "with -g: produce the results, or a copy, to TOPIC exactly once",
      {.only = kInConsume, .conflicts = "offsets-file ack-fd offsets-from"}},
     {"transaction", '\0', kFlag, "",
      "store all records or none (with --resume: of each file); -- CMD reads CMD's output",
@@ -232,7 +243,7 @@ inline constexpr auto kInput = option_set("input options", {
     {"record-start", '\0', kValue, "REGEX", "join lines: a record starts at each matching line",
      {.conflicts = "delimiter whole lines json format", .resume = kFramesInput | kNumbersRecords}},
     {"key-delimiter", 'K', kValue, "S", "key and value are separated by the first S",
-     {.conflicts = "whole json format key", .resume = kNumbersRecords | kShapesRecords}},
+     {.conflicts = "whole json format key key-from", .resume = kNumbersRecords | kShapesRecords}},
     {"null-marker", '\0', kValue, "S", "a key or value that equals S is null",
      {.resume = kNumbersRecords}},
     {"format", 'F', kValue, "FMT", "input format, such as '%k{hex} %v\\n'",
@@ -286,17 +297,13 @@ inline constexpr auto kFiles = option_set("file options", {
      {.conflicts = "key key-delimiter key-from", .resume = kNumbersRecords | kShapesRecords}}});
 
 inline constexpr auto kFields = option_set("record options", {
-    {"key", 'k', kValue, "S", "key of every record", {.resume = kNumbersRecords}},
-    {"key-from", '\0', kValue, "PATH", "take the key from the JSON value, such as .user.id",
-     {.conflicts = "key key-delimiter", .resume = kNumbersRecords | kShapesRecords}},
+    {"key", 'k', kValue, "S", "key of every record",
+     {.conflicts = "key-from", .resume = kNumbersRecords}},
     {"header", 'H', kList, "N=V",
      "add a header (N=V or N:V; N alone has a null value); repeatable"},
     {"tombstone", 'Z', kFlag, "", "an empty value becomes null; with -k alone: one tombstone"},
     {"timestamp", '\0', kValue, "TIME", "timestamp of every record (default now)",
      {.hints = "now,today,yesterday", .plain = true}},
-    {"timestamp-from", '\0', kValue, "PATH",
-     "take the timestamp from the JSON value: ISO 8601 or an epoch time",
-     {.conflicts = "timestamp", .resume = kShapesRecords}},
     {"partition", 'p', kValue, "N", "write every record to partition N",
      {.conflicts = "partitioner", .resume = kNumbersRecords, .plain = true}},
     {"partitioner", '\0', kValue, "NAME", "murmur2 (Java's), crc32, xxh3, rr, sticky, random",
@@ -349,7 +356,8 @@ inline constexpr auto kTargets = option_set("target options", {
     {"verbatim", '\0', kFlag, "", "copy batches unchanged, preserving their offsets",
      {.conflicts = "timestamps partitions origin-headers count key header grep where "
                    "isolation-level skip-undecodable dead-letter exec exact-times compression tail "
-                   "last", .conflict_hint = "--verbatim copies whole batches unchanged"}}});
+                   "last jq key-from timestamp-from",
+      .conflict_hint = "--verbatim copies whole batches unchanged"}}});
 
 inline constexpr auto kForwarding = option_set("pacing and forwarding options", {
     {"speed", '\0', kValue, "N", "multiple of the original pace (default 1), or max"},
@@ -358,7 +366,7 @@ inline constexpr auto kForwarding = option_set("pacing and forwarding options", 
      {.conflicts = "tail last",
       .conflict_hint = "to begin a job near the end, use --from with a time, such as 1h"}},
     {"groups", '\0', kList, "G,...", "translate the offsets of these groups to the target",
-     {.conflicts = "exec dead-letter",
+     {.conflicts = "exec jq key-from timestamp-from dead-letter",
       .conflict_hint = "--groups cannot translate offsets if records are replaced or set aside"}},
     {"backlog", '\0', kFlag, "", "only print how many offsets are still to be copied; -J for JSON"},
     {"dead-letter", '\0', kValue, "TOPIC", "set records that the target refuses aside in TOPIC",
@@ -374,13 +382,13 @@ constexpr auto options_of() {
 }
 
 inline constexpr auto kProduce =
-    options_of<kInProduce, kNewTopic, kInput, kTables, kFiles, kFields, kFilters, kPrograms,
-               kRetries, kSchemas, kWriting, kBadRecords, kReporting>();
+    options_of<kInProduce, kNewTopic, kInput, kTables, kFiles, kFields, kFromValue, kFilters,
+               kPrograms, kRetries, kSchemas, kWriting, kBadRecords, kReporting>();
 inline constexpr auto kConsume =
     options_of<kInConsume, kSources, kRanges, kFollowing, kFilters, kOutput, kCommits, kPrograms,
-               kWriting, kRetries, kSchemas, kReporting>();
+               kWriting, kFromValue, kRetries, kSchemas, kReporting>();
 inline constexpr auto kReplay =
-    options_of<kInReplay, kSources, kRanges, kTargets, kForwarding, kWriting, kFilters, kOutput,
-               kPrograms, kRetries, kSchemas, kReporting>();
+    options_of<kInReplay, kSources, kRanges, kTargets, kForwarding, kWriting, kFromValue, kFilters,
+               kOutput, kPrograms, kRetries, kSchemas, kReporting>();
 
 }  // namespace spool::declared

@@ -12,8 +12,6 @@
 #include "backend/time_merge.h"
 #include "cli/progress.h"
 #include "commands.h"
-#include "consume/batch_search.h"
-#include "consume/print_pool.h"
 #include "endpoint/endpoint.h"
 #include "endpoint/offset_reset.h"
 #include "pipeline/command.h"
@@ -21,8 +19,10 @@
 #include "reader/consume_args.h"
 #include "reader/group_args.h"
 #include "reader/read_end.h"
+#include "reading/batch_search.h"
 #include "reading/compacted_meanwhile.h"
 #include "reading/last_per_key.h"
+#include "reading/print_pool.h"
 #include "reading/read_range.h"
 #include "reading/record_decoder.h"
 #include "reading/sink.h"
@@ -547,6 +547,7 @@ int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
     }
   const Result<void> left_group = consumer_.close();
   context_.printer.report_failures();
+  if (group_.jq) group_.jq->report_mistakes(console());
   if (done) {
     std::vector<const Fetcher*> logs;
     for (const ConsumedPartition& p : subscription_.partitions())
@@ -648,7 +649,7 @@ int consume_at(const Endpoint& given, const Args& args) {
   if (!options) return usage_error("consume", options.error());
   if (const auto routed = follow_group_leaders(endpoint, *options, args); !routed)
     return report_failure("consume", routed.error());
-  begin_account(*endpoint.common.account, args);
+  begin_account(*endpoint.common.account, args, options->group.has_program());
   options->read_committed = endpoint.read_committed;
   apply_offset_reset(args, endpoint, options->group);
   if (const auto* const id =
@@ -675,7 +676,9 @@ int consume_at(const Endpoint& given, const Args& args) {
   if (!backend) return report_failure("consume", backend.error());
   std::int64_t damages = 0;
   ConsumerOptions reading = consumer_options(*options, endpoint.common, *printer, damages);
-  reading.record_headers = !printer->value_as_it_stands() || !options->headers.empty();
+  reading.record_headers =
+      !printer->value_as_it_stands() || !options->headers.empty() ||
+      std::ranges::any_of(printer->where(), [](const JsonQuery& q) { return q.uses("$headers"); });
   if (options->group.dead_letter || options->group.to || options->schemas.any())
     reading.record_headers = true;
   if (options->group.exec) reading.rebalance_timeout_ms = kExecRebalanceTimeoutMs;

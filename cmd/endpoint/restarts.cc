@@ -146,7 +146,7 @@ Result<std::optional<ResumeOptions>> read_resume(const Args& args, ResumeKind ki
                                      .resend_doubtful = args.has("resend-doubtful"),
                                      .skip_doubtful = args.has("skip-doubtful"),
                                      .at_least_once = args.has("at-least-once"),
-                                     .has_program = args.has("exec")});
+                                     .has_program = args.has("exec") || args.has("jq")});
 }
 
 }  // namespace spool

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "backend/producer.h"
-#include "format/format_out.h"
+#include "reading/format_out.h"
 #include "schema/serde.h"
 
 namespace spool {

@@ -178,8 +178,10 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed, std::s
   if (skips_) return Flow::kOn;
   TRY(stop_if_failed_here());
   if (count_reached()) return Flow::kStop;
+  ProducerRecord record{parsed.timestamp.value_or(now_), parsed.key, parsed.value, parsed.headers};
   if (options_.filter) {
-    const auto wanted = fields_.selects(parsed.value);
+    const auto wanted = fields_.selects(
+        options_.topic ? *options_.topic : parsed.topic.value_or(""), source_name_, record);
     if (!wanted) return reject(wanted.error());
     if (!*wanted) {
       if (fields_.filtered_in_doubt()) cast_doubt(Doubt::kMistypedFilter);
@@ -193,6 +195,7 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed, std::s
     note_taken(1);
     return Flow::kStop;
   }
+  if (parsed.timestamp.value_or(kNoTimestamp) == kNoTimestamp) record.timestamp = now_;
   if (!options_.topic) {
     if (!parsed.topic)
       return reject(Errc::kInvalid, "the record names no topic", {"give one on the command line"});
@@ -203,8 +206,6 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed, std::s
     TRY(open_topic(*parsed.topic));
   }
   if (!parsed.value_given && !options_.framing.tombstones) return reject(framer_.missing_value());
-  ProducerRecord record{parsed.timestamp.value_or(now_), parsed.key, parsed.value, parsed.headers};
-  if (record.timestamp == kNoTimestamp) record.timestamp = now_;
   Result<PartitionId> partition;
   if (program_ == nullptr) {
     if (const auto done = fields_.apply(topic_->name(), source_name_, record); !done) {
@@ -222,7 +223,7 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed, std::s
     if (!admitted) return Flow::kOn;
   }
   if (parsed.timestamp || framer_.json() != nullptr) fields_.warn_about(parsed);
-  if (framer_.json() != nullptr && program_ == nullptr && framer_.json()->drops_field())
+  if (framer_.json() != nullptr && !options_.program.exec && framer_.json()->drops_field())
     cast_doubt(Doubt::kDroppedField);
   if (program_ != nullptr) return feed_program(parsed, record);
   if (retention_)
@@ -380,7 +381,6 @@ void ProduceLoop::begin_file(const std::string& path, const std::string& name, b
   bad_bytes_ = 0;
   framer_.set_on_bad(skips ? FramingOptions::OnBad::kSkip : input_options_.framing.on_bad);
   framer_.begin_file(path);
-  fields_.begin_file();
   if (!loader_) decoder_ = TextDecoder(decoding(!name.empty()));
   told_of_encoding_ = false;
   source_name_ = name;

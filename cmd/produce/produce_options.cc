@@ -97,7 +97,7 @@ Result<void> read_shape(const Args& args, FramingOptions& out) {
   }
   out.record_start = args.value("record-start");
   out.json_lines = out.mode == FramingOptions::Mode::kDelimiter && out.delimiter == "\n" &&
-                   (!args.has("exec") || args.has("pipe")) &&
+                   (!args.has("exec") || args.has("pipe")) && !args.has("jq") &&
                    (args.has("key-from") || args.has("timestamp-from") || args.has("value-schema"));
   out.reporter = console();
   return {};
@@ -213,13 +213,8 @@ Result<void> read_json_fields(const Args& args, ProduceOptions& out) {
   if (out.framing.schemas.key && !out.key && !out.framing.key_delimiter && !args.has("key-from") &&
       !args.has("json") && !args.has("format"))
     return fail(Errc::kUsage, "--key-schema requires keys", {"use -K, -k, --key-from, -F or -J"});
-  if (const auto path = args.value("key-from")) {
-    TRY_ASSIGN(out.key_from, JsonQuery::path(*path, "--key-from"));
-  }
-  if (const auto path = args.value("timestamp-from")) {
-    TRY_ASSIGN(out.timestamp_from, JsonQuery::path(*path, "--timestamp-from"));
-  }
-  return {};
+  TRY(read_query(args, "key-from", out.key_from));
+  return read_query(args, "timestamp-from", out.timestamp_from);
 }
 
 Result<void> read_flow(const Args& args, ProduceOptions& out) {
@@ -379,7 +374,7 @@ Result<void> read_piped(ProduceOptions& out) {
 
 /// With --resume or a program, --linger is the time between two commits.
 void apply_linger(const Args& args, ProduceOptions& out) {
-  if (out.program.exec) {
+  if (out.program.has_program()) {
     out.commit_linger_ms = out.program.commit_linger_ms;
     if (!out.program.batched) out.producer.linger_ms.reset();
     return;
@@ -392,7 +387,7 @@ void apply_linger(const Args& args, ProduceOptions& out) {
 
 Result<void> read_program(const Args& args, ProduceOptions& out) {
   TRY(read_program_options(args, true, out.program));
-  if (!out.program.exec) return {};
+  if (!out.program.has_program()) return {};
   if (!out.topic)
     return fail(Errc::kUsage,
                 fmt::format("{} requires a topic on the command line", out.program.flag()));
@@ -400,7 +395,9 @@ Result<void> read_program(const Args& args, ProduceOptions& out) {
   if (!args.has("whole"))
     out.program_delimiter = args.has("null") ? std::string(1, '\0') : out.framing.delimiter;
   if (out.count && out.resume)
-    return fail(Errc::kUsage, "-c cannot be used with both --exec and --resume");
+    return fail(Errc::kUsage,
+                fmt::format("-c cannot be used with both {} and --resume", out.program.flag()));
+  if (out.program.jq) return {};
   if (out.program.stream && args.has("whole"))
     return fail(Errc::kUsage, "--stream needs one line for each record",
                 {"with --whole, omit it, so that each record gets a command"});
@@ -417,6 +414,21 @@ Result<void> read_program(const Args& args, ProduceOptions& out) {
   if (out.framing.format.find("%p") != std::string::npos)
     return fail(Errc::kUsage, "a result cannot keep the partition of -F's %p", {"use -J"});
   out.program.keep_metadata = out.program.batch == 1;
+  return {};
+}
+
+/// A record that is not stored yet has no place, and its timestamp may be the clock's.
+Result<void> check_queries(const Args& args, const ProduceOptions& options) {
+  std::vector<JsonQuery> all = options.filter ? options.filter->where() : std::vector<JsonQuery>();
+  for (const auto& query : {options.key_from, options.timestamp_from})
+    if (query) all.push_back(*query);
+  for (const JsonQuery& query : all) {
+    TRY(check_repeatable(args, query));
+    if (options.resume) TRY(query.forbid({"$timestamp"}, "in produce --resume"));
+  }
+  if (options.program.jq) all.push_back(*options.program.jq);
+  for (const JsonQuery& query : all)
+    TRY(query.forbid({"$partition", "$offset"}, "in produce, before the record has one"));
   return {};
 }
 
@@ -455,6 +467,7 @@ Result<ProduceOptions> read_produce_options(const Args& args, TimestampMs now,
   TRY(read_file_choice(args, out));
   TRY(read_filter(args, out));
   TRY(read_program(args, out));
+  TRY(check_queries(args, out));
   apply_linger(args, out);
   out.producer.transactional = args.has("transaction");
   if (out.read_input && out.framing.on_bad == FramingOptions::OnBad::kStop)

@@ -34,6 +34,7 @@ FramingOptions framing_of_results(const ProduceOptions& options) {
   out.tombstones = given.tombstones;
   if (given.on_bad == FramingOptions::OnBad::kKeyless) out.on_bad = given.on_bad;
   out.record_bytes_max = given.record_bytes_max;
+  if (options.program.jq) out.bad_hint = given.bad_hint;
   return out;
 }
 
@@ -119,6 +120,7 @@ ProgramRules ProduceLoop::program_rules() {
   rules.rerun_keeps_offsets =
       options_.names_one_file() && !options_.producer.transactional && !rules.has_on_bad;
   rules.json = options_.framing.mode == FramingOptions::Mode::kJson;
+  rules.reads_table = options_.framing.mode == FramingOptions::Mode::kCsv;
   rules.framing_advice = options_.framing.record_start
                              ? "with -0, a NUL byte ends each record and each result"
                              : "--pipe gives the command the file as it is";
@@ -139,6 +141,7 @@ ProgramRules ProduceLoop::program_rules() {
     for (Offset offset = from; offset < to; offset = offset + 1)
       doubt_input(offset, gap == Gap::kUnread            ? Doubt::kUnreadByProgram
                           : gap == Gap::kVanishedFailure ? Doubt::kVanishedFailure
+                          : gap == Gap::kMistypedFilter  ? Doubt::kMistypedFilter
                           : gap == Gap::kGuessedForm     ? Doubt::kGuessedForm
                                                          : Doubt::kDroppedField);
   };
@@ -148,7 +151,9 @@ ProgramRules ProduceLoop::program_rules() {
   if (options_.sets_fields() || options_.timestamp || filters || counts_results ||
       rules.framing.mode != FramingOptions::Mode::kDelimiter)
     rules.shape = [this, filters](Offset offset, ProducerRecord& record) -> Result<bool> {
-      TRY_ASSIGN(const bool wanted, filters ? fields_.selects(record.value) : true);
+      TRY_ASSIGN(const bool wanted,
+                 filters ? fields_.selects(*options_.topic, file_at(*program_, offset).name, record)
+                         : true);
       if (!wanted && fields_.filtered_in_doubt()) doubt_input(offset, Doubt::kMistypedFilter);
       if (!wanted) return false;
       TRY(fields_.apply(*options_.topic, file_at(*program_, offset).name, record));
@@ -239,15 +244,17 @@ ProduceLoop::Flow ProduceLoop::feed_program(const ProducerRecord& record,
   const InputQueue::Partition& all = program_->input()[0];
   program_headers_.assign(record.headers.begin(), record.headers.end());
   const RecordView stored{all.end, record.timestamp, record.key, record.value, &program_headers_};
-  const bool added = program_->add(
-      {0, all.at, stored, *record.value, options_.program_delimiter, record.key, partition},
-      next_source(framer_.position().first), rejected);
+  const bool added = program_->add({0, all.at, stored, record.value.value_or(""),
+                                    options_.program_delimiter, record.key, partition},
+                                   next_source(framer_.position().first), rejected);
   if (numbers_) numbers_->advance(1);
   return added ? Flow::kOn : Flow::kStop;
 }
 
 ProduceLoop::Flow ProduceLoop::feed_program(const ParsedRecord& parsed, ProducerRecord record) {
-  record.value = text_for_program(options_.framing, framer_, parsed, program_text_);
+  if (options_.program.jq) fields_.apply_given(source_name_, record);
+  if (!options_.program.jq)
+    record.value = text_for_program(options_.framing, framer_, parsed, program_text_);
   if (options_.source_key) record.key = source_name_;  // so that -j keeps a file's order
   const ProducerOptions& routing = options_.producer;
   if (parsed.partition && !routing.partition && !routing.partitioner &&

@@ -65,7 +65,7 @@ int produce_at(const Endpoint& given, const Args& args) {
     return usage_error(
         "produce",
         {Errc::kUsage, 0, "--at-least-once is for clusters: a directory needs no transactions"});
-  begin_account(*endpoint.common.account, args);
+  begin_account(*endpoint.common.account, args, options->program.has_program());
   options->producer.folds_partitions = options->framing.mode == FramingOptions::Mode::kJson;
   options->producer.transactional_label = options->topic.value_or("");
   options->producer.default_partitioner = endpoint.partitioner;
@@ -122,7 +122,7 @@ int produce_at(const Endpoint& given, const Args& args) {
     options->producer.on_created = std::bind_front(on_created, backend->get());
     auto producer = (*backend)->producer(options->producer);
     if (!producer) return not_opened(producer.error());
-    const auto program = options->program.exec
+    const auto program = options->program.has_program()
                              ? ProgramStage::open(**producer, options->program, **backend,
                                                   endpoint.common, run.restarts.result_refusal)
                              : nullptr;

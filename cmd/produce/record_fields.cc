@@ -3,8 +3,6 @@
 #include <fmt/format.h>
 
 #include "cli/console.h"
-#include "format/escapes.h"
-#include "produce/field_time.h"
 
 namespace spool {
 
@@ -21,26 +19,13 @@ void RecordFields::warn_about(const ParsedRecord& parsed) {
                       {"if it is in seconds, multiply it by 1000"});
 }
 
-Result<TimestampMs> RecordFields::field_timestamp(std::string_view json) {
-  std::string& text = field_time_;
-  TRY_ASSIGN(const bool number, options_.timestamp_from->extract(json, text));
-  if (const auto civil = civil_times_.parse(text)) return *civil;
-  const auto time = parse_field_time(text, number, civil_times_);
-  if (!time)
-    return fail(Errc::kInvalid,
-                fmt::format("--timestamp-from: {} is not a time from 1970 on", in_quotes(text)),
-                {"use ISO 8601, or epoch seconds, milliseconds, microseconds or nanoseconds"});
-  if (warned_of_seconds_) return *time;
-  const std::string doubt = field_time_warning(text, *time);
-  warned_of_seconds_ = !doubt.empty();
-  if (warned_of_seconds_)
-    console().warning(fmt::format("{}: {}", framer_.place(), doubt),
-                      {"write a date as 2026-01-31T12:00"});
-  return *time;
+RecordView RecordFields::view_of(const ProducerRecord& record) {
+  headers_.assign(record.headers.begin(), record.headers.end());
+  return {Offset(-1), record.timestamp, record.key, record.value, &headers_};
 }
 
 Error RecordFields::with_columns(Error error, const JsonQuery& query, std::string_view row) const {
-  if (options_.framing.mode != FramingOptions::Mode::kCsv) return error;
+  if (options_.framing.mode != FramingOptions::Mode::kCsv || options_.program.jq) return error;
   if (const auto names = JsonQuery::field_names(row);
       names && std::ranges::count(*names, query.field().value_or("")) == 0)
     error.hints.push_back(columns_hint(*names));
@@ -48,10 +33,14 @@ Error RecordFields::with_columns(Error error, const JsonQuery& query, std::strin
 }
 
 /// Applies --key-from and --timestamp-from. An error makes the record a bad one.
-Result<void> RecordFields::take_fields(std::string_view json, ProducerRecord& record) {
+Result<void> RecordFields::take_fields(std::string_view topic, std::string_view json,
+                                       ProducerRecord& record) {
+  RecordView view = view_of(record);
+  if (view.value) view.value = json;
+  const JsonInput input{json, &view, topic};
   const bool keep = options_.framing.on_bad == FramingOptions::OnBad::kKeyless;
   if (options_.key_from) {
-    const auto found = options_.key_from->extract(json, field_key_, options_.framing.schemas.key);
+    const auto found = options_.key_from->extract(input, field_key_, options_.framing.schemas.key);
     if (!found && !keep) return fail(with_columns(found.error(), *options_.key_from, json));
     record.key = found ? std::optional<std::string_view>(field_key_) : std::nullopt;
     const std::size_t bytes = content_bytes(record.key, record.value, record.headers);
@@ -60,8 +49,9 @@ Result<void> RecordFields::take_fields(std::string_view json, ProducerRecord& re
                   fmt::format("{} bytes with the key, and --max-record-bytes is {}", bytes,
                               options_.framing.record_bytes_max));
   }
-  if (options_.timestamp_from) {
-    const auto time = field_timestamp(json);
+  if (options_.timestamp_from && (record.value || !options_.program.jq)) {
+    const auto time =
+        times_.read(*options_.timestamp_from, input, console(), [this] { return framer_.place(); });
     if (!time && !keep) return fail(with_columns(time.error(), *options_.timestamp_from, json));
     if (!time) ++untimed_;
     record.timestamp = time.value_or(record.timestamp);
@@ -73,7 +63,7 @@ Result<void> RecordFields::take_fields(std::string_view json, ProducerRecord& re
 Result<void> RecordFields::encode(std::string_view topic, ProducerRecord& record) {
   std::string_view json;
   TRY(encoder_.encode_value(topic, record.value, json));
-  TRY(take_fields(json, record));
+  TRY(take_fields(topic, json, record));
   TRY(encoder_.encode_key(topic, record.key));
   encoder_.drop_schema_ids(record.headers);
   const std::size_t bytes = content_bytes(record.key, record.value, record.headers);
@@ -82,34 +72,37 @@ Result<void> RecordFields::encode(std::string_view topic, ProducerRecord& record
                                            bytes, options_.framing.record_bytes_max));
 }
 
-Result<bool> RecordFields::selects(const std::optional<std::string_view>& value) {
+void RecordFields::apply_given(std::string_view file, ProducerRecord& record) const {
+  if (options_.timestamp.value_or(kNoTimestamp) != kNoTimestamp)
+    record.timestamp = *options_.timestamp;
+  if (options_.key) record.key = *options_.key;
+  if (options_.source_key) record.key = file;
+}
+
+Result<bool> RecordFields::selects(std::string_view topic, std::string_view file,
+                                   ProducerRecord record) {
   using Verdict = Printer::Verdict;
   if (!options_.filter) return true;
-  RecordView record;
-  record.value = value;
-  const std::int64_t before = JsonQuery::mixed_comparisons_in_thread();
-  const Verdict verdict = options_.filter->judge_value(record);
-  compared_text_ = JsonQuery::mixed_comparisons_in_thread() > before;
-  if (verdict == Verdict::kWrongType)
-    return fail(Errc::kInvalid, "--where: " + JsonQuery::last_problem());
+  apply_given(file, record);
+  const JsonQuery::Doubts before = JsonQuery::doubts_in_thread();
+  const Verdict verdict = options_.filter->judge_value(view_of(record), topic);
+  in_doubt_ = JsonQuery::doubts_in_thread().suggest_typo(
+      before, options_.framing.mode == FramingOptions::Mode::kCsv);
   // jq passes over a blank line too.
-  if (verdict == Verdict::kNotJson && value && value->find_first_not_of(" \t\r") != value->npos)
-    return fail(Errc::kInvalid, "--where: the value is not JSON");
-  if (!misses_column_ && value && options_.framing.mode == FramingOptions::Mode::kCsv)
-    misses_column_ = options_.filter->misses_field(*value);
+  if (verdict == Verdict::kFailed ||
+      (verdict == Verdict::kNotJson &&
+       record.value->find_first_not_of(" \t\r") != std::string_view::npos))
+    return fail(Errc::kInvalid, JsonQuery::last_problem());
   return verdict == Verdict::kWanted;
 }
 
 Result<void> RecordFields::apply(std::string_view topic, std::string_view file,
                                  ProducerRecord& record) {
-  if (options_.timestamp.value_or(kNoTimestamp) != kNoTimestamp)
-    record.timestamp = *options_.timestamp;
-  if (options_.key) record.key = *options_.key;
-  if (options_.source_key) record.key = file;
+  apply_given(file, record);
   if (options_.framing.schemas.any()) {
     TRY(encode(topic, record));
   } else if (options_.key_from || options_.timestamp_from) {
-    TRY(take_fields(record.value.value_or(""), record));
+    TRY(take_fields(topic, record.value.value_or(""), record));
   }
   if (options_.headers.empty() && !options_.source_header) return {};
   headers_.assign(record.headers.begin(), record.headers.end());
@@ -122,6 +115,7 @@ Result<void> RecordFields::apply(std::string_view topic, std::string_view file,
 
 void RecordFields::report() const {
   if (options_.filter) options_.filter->report_failures();
+  if (options_.program.jq) options_.program.jq->report_mistakes(console());
   if (untimed_ > 0)
     console().event(
         fmt::format("--timestamp-from found no time in {} record{}; used the default timestamp",

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "produce/produce_options.h"
+#include "reading/field_time.h"
 #include "schema/record_encoder.h"
 
 namespace spool {
@@ -17,12 +18,12 @@ class RecordFields {
       : options_(options), framer_(framer), encoder_(encoder) {}
 
   /// Whether --where and --grep let it pass. A value that --where cannot test is a bad record.
-  [[nodiscard]] Result<bool> selects(const std::optional<std::string_view>& value);
+  [[nodiscard]] Result<bool> selects(std::string_view topic, std::string_view file,
+                                     ProducerRecord record);
   /// Whether the last selects() has compared text with a number, or tested a missing column.
-  [[nodiscard]] bool filtered_in_doubt() const {
-    return compared_text_ || misses_column_.value_or(false);
-  }
-  void begin_file() { misses_column_.reset(); }
+  [[nodiscard]] bool filtered_in_doubt() const { return in_doubt_; }
+  /// Sets the key and the timestamp that the command line gives.
+  void apply_given(std::string_view file, ProducerRecord& record) const;
   /// `record` borrows from this until the next call, and from the name of its `file`.
   [[nodiscard]] Result<void> apply(std::string_view topic, std::string_view file,
                                    ProducerRecord& record);
@@ -32,20 +33,19 @@ class RecordFields {
 
  private:
   [[nodiscard]] Error with_columns(Error error, const JsonQuery& query, std::string_view row) const;
-  [[nodiscard]] Result<TimestampMs> field_timestamp(std::string_view json);
-  [[nodiscard]] Result<void> take_fields(std::string_view json, ProducerRecord& record);
+  [[nodiscard]] RecordView view_of(const ProducerRecord& record);
+  [[nodiscard]] Result<void> take_fields(std::string_view topic, std::string_view json,
+                                         ProducerRecord& record);
   [[nodiscard]] Result<void> encode(std::string_view topic, ProducerRecord& record);
 
   const ProduceOptions& options_;
   const Framer& framer_;
   RecordEncoder& encoder_;
-  CivilTimeParser civil_times_;
-  std::string field_time_;
+  FieldTimes times_;
   std::string field_key_;
   std::vector<HeaderView> headers_;
-  std::int64_t untimed_ = 0;           ///< records kept although --timestamp-from failed
-  std::optional<bool> misses_column_;  ///< of this file
-  bool compared_text_ = false;
+  std::int64_t untimed_ = 0;  ///< records kept although --timestamp-from failed
+  bool in_doubt_ = false;
   bool warned_of_seconds_ = false;
 };
 

@@ -124,7 +124,7 @@ Result<void> read_shape(const Args& args, ConsumeOptions& out) {
   for (const OptionName name : OptionNames{"exec", "to"})
     if (!args.has("pipe")) TRY(exclusive(args, {"csv", name}));
   out.pretty = args.has("pretty");
-  out.local_time = ::isatty(STDOUT_FILENO) == 1;
+  out.on_terminal = ::isatty(STDOUT_FILENO) == 1;
   out.color = wants_color(args.value("color").value_or("auto"), STDOUT_FILENO);
   out.csv = args.value("csv");
   out.formula_guard = !args.has("no-formula-guard");
@@ -208,6 +208,7 @@ Result<ConsumeOptions> read_consume_options(const Args& args, TimestampMs now) {
   out.skip_undecodable = args.has("skip-undecodable");
   out.raw = args.has("raw");
   TRY(read_group_options(args, now, out.group));
+  if (!out.group.jq) TRY(read_query(args, "jq", out.jq));
   return out;
 }
 

@@ -62,7 +62,7 @@ Result<void> read_to(const Args& args, GroupOptions& out) {
     return std::ranges::count(args.words(), name) + std::ranges::count(args.list("topic"), name) >
            0;
   };
-  if (out.exec && args.has("follow") && is_input(*out.to))
+  if ((out.exec || out.jq) && args.has("follow") && is_input(*out.to))
     console().advice(
         fmt::format("--to '{}' is also an input, so each result is processed again", *out.to));
   if (out.exec) return {};
@@ -70,10 +70,25 @@ Result<void> read_to(const Args& args, GroupOptions& out) {
                                            "null-marker", "control"})
     if (args.has(name))
       return fail(Errc::kUsage,
-                  fmt::format("--to without --exec copies records unchanged, so {} does not apply",
+                  fmt::format("--to {}, so {} does not apply",
+                              out.has_program() ? "prints nothing"
+                                                : "without --exec copies records unchanged",
                               args.typed(name)));
-  if (is_input(*out.to))
+  if (is_input(*out.to) && !out.jq)
     return fail(Errc::kUsage, fmt::format("--to: topic '{}' would be copied into itself", *out.to));
+  return {};
+}
+
+/// What consume and replay do to records that they store, without a command or after it.
+Result<void> read_queries(const Args& args, GroupOptions& out) {
+  if (args.has("to") || names_replay_target(args)) TRY(read_query(args, "jq", out.jq));
+  if (args.has("jq") && !out.jq && args.has("dead-letter"))
+    return fail(Errc::kUsage, "with --jq, --dead-letter requires --to");
+  TRY(read_query(args, "key-from", out.key_from));
+  TRY(read_query(args, "timestamp-from", out.timestamp_from));
+  for (const auto& query : {out.key_from, out.timestamp_from})
+    if (query && out.exec)
+      TRY(query->forbid({"$topic", "$partition", "$offset"}, "on the output of a command"));
   return {};
 }
 
@@ -107,7 +122,7 @@ Result<void> read_exec_options(const Args& args, bool produce, GroupOptions& out
   if (const auto n = args.value("jobs")) {
     TRY_ASSIGN(out.jobs, read_number("jobs", *n, 1, kJobsMax));
   }
-  if (const auto linger = args.value("linger"); linger && (out.exec || !produce)) {
+  if (const auto linger = args.value("linger"); linger && (out.has_program() || !produce)) {
     if (out.pipe && !args.has("follow"))
       return fail(Errc::kUsage, "with --pipe, --linger is the time between runs, and requires -f");
     TRY_ASSIGN(const std::int64_t ms, read_exec_duration("linger", *linger, 0));
@@ -219,6 +234,22 @@ Result<void> read_state(const Args& args, GroupOptions& out) {
 
 }  // namespace
 
+Result<void> read_query(const Args& args, OptionName option, std::optional<JsonQuery>& out) {
+  if (!args.has(option)) return {};
+  const bool is_program = option == "jq";
+  TRY_ASSIGN(out,
+             JsonQuery::compile(*args.value(option), args.typed(option),
+                                is_program ? JsonQuery::Role::kProgram : JsonQuery::Role::kPath));
+  return is_program ? Result<void>() : check_repeatable(args, *out);
+}
+
+Result<void> check_repeatable(const Args& args, const JsonQuery& query) {
+  if (!args.has("resume")) return {};
+  const auto allowed =
+      query.forbid({"now", "env"}, "with --resume, because a rerun must get the same result");
+  return allowed ? allowed : fail(allowed.error().with_hint("--jq can use it"));
+}
+
 Result<void> read_compression(const Args& args, std::optional<Codec>& codec,
                               std::optional<int>& level) {
   if (!args.has("compression")) return {};
@@ -259,6 +290,7 @@ Result<void> read_program_options(const Args& args, bool produce, GroupOptions& 
   out.exec = args.value("exec");
   out.run = args.list("run");
   TRY(read_pipe(args, out));
+  TRY(produce ? read_query(args, "jq", out.jq) : read_queries(args, out));
   TRY(read_exec_options(args, produce, out));
   return read_exec_failure_options(args, out);
 }

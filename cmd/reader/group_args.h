@@ -11,6 +11,11 @@ namespace spool {
 /// The part of that which is about --exec. In `produce`, --rate is not about the program, and
 /// --linger is read only if there is a program.
 [[nodiscard]] Result<void> read_program_options(const Args& args, bool produce, GroupOptions& out);
+/// Leaves `out` unset if the option is not given.
+[[nodiscard]] Result<void> read_query(const Args& args, OptionName option,
+                                      std::optional<JsonQuery>& out);
+/// With --resume, a rerun must select and key the same records, so a query may not use the clock.
+[[nodiscard]] Result<void> check_repeatable(const Args& args, const JsonQuery& query);
 /// -z, if it is given.
 [[nodiscard]] Result<void> read_compression(const Args& args, std::optional<Codec>& codec,
                                             std::optional<int>& level);

@@ -63,7 +63,7 @@ Result<void> check_target(const Args& args, const ReplayOptions& options) {
                   fmt::format("{} formats printed records and cannot be used with a replay target",
                               args.typed(name)));
   if (options.read.schemas.any() && !args.has("where") && !args.has("grep") && !args.has("key") &&
-      !options.read.skip_undecodable && !args.has("exec"))
+      !options.read.skip_undecodable && !options.read.group.has_program())
     return fail(Errc::kUsage,
                 "a replay target gets the original bytes, so a schema needs --where, --grep, --key "
                 "or --skip-undecodable");
@@ -71,6 +71,9 @@ Result<void> check_target(const Args& args, const ReplayOptions& options) {
 }
 
 Result<void> check_program(const Args& args, const ConsumeOptions& read) {
+  if (read.group.key_from && args.value("partitions") == "keep")
+    return fail(Errc::kUsage,
+                "--partitions keep would spread each key of --key-from over the partitions");
   if (!read.group.exec) return {};
   if (read.group.pipes_all() && args.value("partitions") == "keep" && !read.json)
     return fail(
@@ -118,7 +121,7 @@ Result<void> read_groups(const Args& args, ReplayOptions& out) {
 Result<ReplayOptions> read_replay_options(const Args& args, TimestampMs now) {
   ReplayOptions out;
   TRY_ASSIGN(out.read, read_consume_options(args, now));
-  if (out.read.group.exec)
+  if (out.read.group.has_program())
     out.read.group.bare_command = command_without_program(
         "replay", {}, args,
         {"topic", "include", "partition", "until", "count", "tail", "last", "speed", "fail-empty"});

@@ -11,6 +11,7 @@
 #include "commands.h"
 #include "endpoint/endpoint.h"
 #include "io/posix_fs.h"
+#include "reader/group_args.h"
 #include "reader/read_end.h"
 #include "reading/read_range.h"
 #include "reading/topic_tail.h"
@@ -139,6 +140,8 @@ class ReplayCommand {
 };
 
 Result<void> ReplayCommand::prepare(const Args& args) {
+  for (const JsonQuery& query : printer_.where())
+    TRY(check_repeatable(args, query));
   if (options_.verbatim && from_.cluster) TRY(check_verbatim_from_cluster(options_));
   if (options_.read.group.exec) TRY(prepare_program(options_.read.group, from_.common));
   if (options_.to_cluster && !options_.backlog) {
@@ -171,11 +174,11 @@ Result<void> ReplayCommand::prepare(const Args& args) {
                                        : "add --resume FILE"});
   }
   if (options_.resume) {
-    if (options_.read.count && options_.read.group.exec)
+    if (options_.read.count && options_.read.group.has_program())
       return fail(Errc::kUsage,
                   fmt::format("with {}, -c cannot be used with --resume, -f or --dead-letter",
                               options_.read.group.flag()));
-    options_.resume->has_program = options_.read.group.exec.has_value();
+    options_.resume->has_program = options_.read.group.has_program();
     options_.resume->fs = from_.common.fs;
     options_.resume->accepts_new_topics = options_.read.include.has_value();
   }
@@ -340,7 +343,7 @@ Result<Replayer::Outcome> ReplayCommand::attempt() {
         options_.verbatim ? ProducerOptions::Copy::kBatches : ProducerOptions::Copy::kRecords;
     writing.reporter = run_.restarts.reporter();
     TRY_ASSIGN(target, ends.to->producer(writing));
-    if (read.group.exec) {
+    if (read.group.has_program()) {
       TRY_ASSIGN(program, ProgramStage::open(*target, read.group, *ends.to, from_.common,
                                              run_.restarts.result_refusal));
     }
@@ -421,6 +424,7 @@ int ReplayCommand::run() {
                     copied == 1 ? " was" : "s were"),
         {"a replay that has --resume FILE from its first run continues where it stopped"});
   printer_.report_failures();
+  if (options_.read.group.jq) options_.read.group.jq->report_mistakes(console());
   if (result != status::kOk) return result;
   if (options_.read.tail && !options_.read.follow)
     explain_filtered_tail(*options_.read.tail, from_.common);
@@ -434,7 +438,7 @@ int ReplayCommand::run() {
 int replay_at(const Endpoint& from, const Args& args) {
   auto options = read_replay_options(args, SystemClock().now());
   if (!options) return usage_error("replay", options.error());
-  begin_account(*from.common.account, args);
+  begin_account(*from.common.account, args, options->read.group.has_program());
   // A clone of a cluster ends before an open transaction, which may still be aborted. The offsets
   // of groups may cover results after it, so with them the copy goes on and ends the transaction.
   options->read.read_committed =

@@ -2,6 +2,7 @@
 
 #include <array>
 #include <new>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -21,6 +22,7 @@ const Result<Pcre2>& pcre2() {
     library.find("pcre2_get_error_message_8", p.error_message);
     library.find("pcre2_match_data_create_8", p.match_data_create);
     library.find("pcre2_match_data_free_8", p.match_data_free);
+    library.find("pcre2_get_ovector_pointer_8", p.match_offsets);
     library.find("pcre2_match_8", p.match);
     TRY(library.found_all());
     return p;
@@ -35,26 +37,52 @@ std::string pcre2_problem(int error) {
 }
 
 Result<PerlRegex> PerlRegex::compile(std::string_view pattern, std::string_view modes) {
+  // \C could leave a match in the middle of a character.
+  constexpr std::uint32_t kNeverBackslashC = 0x100000;
+  constexpr std::uint32_t kNameCount = 17, kNameEntrySize = 18, kNameTable = 19;
   if (!pcre2()) return fail(pcre2().error());
   const std::string limited = fmt::format("(*LIMIT_HEAP=16384)(?{}){}", modes, pattern);
   int error = 0;
   std::size_t at = 0;
   void* const code = pcre2()->compile(limited.data(), limited.size(),
-                                      Pcre2::kUtf | Pcre2::kUnicodeClasses, &error, &at, nullptr);
+                                      Pcre2::kUtf | Pcre2::kUnicodeClasses | kNeverBackslashC,
+                                      &error, &at, nullptr);
   if (code == nullptr) return fail(Errc::kUsage, pcre2_problem(error));
   PerlRegex out;
   out.code_ = std::shared_ptr<void>(code, pcre2()->code_free);
+  const auto info = [&](std::uint32_t what, auto value) {
+    pcre2()->pattern_info(code, what, &value);
+    return value;
+  };
+  out.names_.resize(info(Pcre2::kInfoCaptureCount, 0U) + 1);
+  // Each entry is a number in two bytes, and a name.
+  const char* entry = info(kNameTable, "");
+  for (unsigned left = info(kNameCount, 0U); left > 0; --left, entry += info(kNameEntrySize, 0U))
+    out.names_[static_cast<unsigned char>(entry[0]) * 256U + static_cast<unsigned char>(entry[1])] =
+        entry + 2;
   return out;
 }
 
-std::optional<bool> PerlRegex::finds(std::string_view text) const {
+std::optional<bool> PerlRegex::search(std::string_view text, std::size_t from, bool not_empty,
+                                      std::span<std::string_view> groups) const {
   constexpr int kNoMatch = -1;
-  thread_local const std::unique_ptr<void, void (*)(void*)> match(
-      pcre2()->match_data_create(1, nullptr), pcre2()->match_data_free);
+  constexpr std::uint32_t kNotEmpty = 4, kNoUtfCheck = 0x40000000;
+  thread_local std::unique_ptr<void, void (*)(void*)> match(nullptr, pcre2()->match_data_free);
+  thread_local std::size_t room = 0;
+  if (room < groups.size()) {
+    room = groups.size();
+    match.reset(pcre2()->match_data_create(static_cast<std::uint32_t>(room), nullptr));
+  }
   if (!match) throw std::bad_alloc();
-  const int result = pcre2()->match(code_.get(), text.empty() ? "" : text.data(), text.size(), 0, 0,
-                                    match.get(), nullptr);
-  return result >= kNoMatch ? std::optional(result != kNoMatch) : std::nullopt;
+  const int set = pcre2()->match(code_.get(), text.data(), text.size(), from,
+                                 kNoUtfCheck | (not_empty ? kNotEmpty : 0), match.get(), nullptr);
+  if (set < 0) return set == kNoMatch ? std::optional(false) : std::nullopt;
+  const std::size_t* pair = pcre2()->match_offsets(match.get());
+  for (std::size_t i = 0; i < groups.size(); ++i, pair += 2)
+    groups[i] = std::cmp_less(i, set) && pair[0] <= text.size()
+                    ? text.substr(pair[0], pair[1] - pair[0])
+                    : std::string_view();
+  return true;
 }
 
 }  // namespace spool

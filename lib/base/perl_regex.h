@@ -7,8 +7,10 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/result.h"
 
@@ -31,6 +33,7 @@ struct Pcre2 {
   int (*error_message)(int error, char* out, std::size_t size);
   void* (*match_data_create)(std::uint32_t pairs, void* context);
   void (*match_data_free)(void* match);
+  std::size_t* (*match_offsets)(void* match);
   int (*match)(const void* code, const char* subject, std::size_t size, std::size_t start,
                std::uint32_t options, void* match, void* context);
 };
@@ -44,11 +47,17 @@ class PerlRegex {
  public:
   /// `modes` are letters as in (?i). Errc::kUsage for a wrong pattern; Errc::kUnsupported.
   [[nodiscard]] static Result<PerlRegex> compile(std::string_view pattern, std::string_view modes);
-  /// Whether a part of the UTF-8 text matches; nullopt if the search passes its limits.
-  [[nodiscard]] std::optional<bool> finds(std::string_view text) const;
+  /// By number; empty for a group without a name. Group 0 is the whole match.
+  [[nodiscard]] const std::vector<std::string>& group_names() const { return names_; }
+  /// Whether a part of the valid UTF-8 text matches, from the character at `from` on; nullopt if
+  /// the search passes its limits. `groups` gets an entry for each group, with null data if it is
+  /// unset.
+  [[nodiscard]] std::optional<bool> search(std::string_view text, std::size_t from, bool not_empty,
+                                           std::span<std::string_view> groups) const;
 
  private:
   std::shared_ptr<void> code_;
+  std::vector<std::string> names_;
 };
 
 }  // namespace spool

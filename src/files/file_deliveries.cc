@@ -160,7 +160,8 @@ Result<void> FileLoader::judge_delivery(TrackedFile& f) {
         Errc::kInvalid,
         fmt::format("--after: '{}' stays, because {}", f.path, FileDisposal::missing_proof(f)),
         {"check the name of the column; give it a type with --columns, or compare (.field | "
-         "tonumber)"});
+         "tonumber)",
+         R"(to drop what capture() cannot match, put select(test("...")) before it)"});
   }
   const auto header = header_check_.header();
   // It was not the command that dropped the only line.

@@ -3,10 +3,39 @@
 #include <algorithm>
 
 #include "format/json_check.h"
-#include "format/json_functions.h"
 #include "format/values.h"
 
 namespace spool {
+
+bool append_json_number(std::string_view text, std::string& out) {
+  const auto take = [&](std::string_view any) {
+    const bool found = !text.empty() && any.find(text.front()) != std::string_view::npos;
+    text.remove_prefix(found ? 1 : 0);
+    return found;
+  };
+  const auto digits = [&] {
+    const std::string_view all = text.substr(0, text.find_first_not_of("0123456789"));
+    text.remove_prefix(all.size());
+    return all;
+  };
+  constexpr std::string_view kBlanks = " \t\r\n";
+  text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
+  if (text.starts_with('-')) out += '-';
+  take("+-");
+  const std::string_view whole = digits();
+  const std::string_view fraction = take(".") ? digits() : "";
+  if (whole.empty() && fraction.empty()) return false;
+  const std::size_t first = whole.find_first_not_of('0');
+  out += first == std::string_view::npos ? "0" : whole.substr(first);
+  if (!fraction.empty()) out.append(".").append(fraction);
+  if (take("eE")) {
+    out += text.starts_with('-') ? "e-" : "e";
+    take("+-");
+    if (text.empty() || !is_digit(text.front())) return false;
+    out += digits();
+  }
+  return text.find_first_not_of(kBlanks) == std::string_view::npos;
+}
 
 bool append_typed_cell(CellType::Kind kind, std::string_view text, std::string& out) {
   if (kind == CellType::Kind::kBool) {

@@ -18,4 +18,8 @@ struct CellType {
 /// form. A number keeps its digits; only what JSON forbids is changed, as in +1 and 007.
 [[nodiscard]] bool append_typed_cell(CellType::Kind kind, std::string_view text, std::string& out);
 
+/// Appends a text as a JSON number, if it is one. Like jq, it also takes blanks around it, `+1`,
+/// `007`, `1.` and `.5`.
+[[nodiscard]] bool append_json_number(std::string_view text, std::string& out);
+
 }  // namespace spool

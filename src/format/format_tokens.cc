@@ -9,7 +9,6 @@
 #include "base/bytes.h"
 #include "base/encoding.h"
 #include "format/escapes.h"
-#include "format/json_syntax.h"
 
 namespace spool {
 namespace {
@@ -61,11 +60,13 @@ Result<> take_nested(std::string_view format, std::size_t& at, FormatToken& toke
 /// A modifier: `name}`, `name[argument]}` or `.path}`.
 Result<> take_modifier(std::string_view format, std::size_t& at, FormatToken& token) {
   const std::size_t start = at;
-  if (format.substr(at).starts_with('.'))
-    while (at < format.size() && format[at] != '}')
-      at = format[at] == '"' ? json_string_end(format, at) : at + 1;
   while (at < format.size() && is_name_char(format[at]))
     ++at;
+  token.is_query =
+      format.substr(start).starts_with('.') ||
+      (std::string_view("kvs").find(token.verb) != std::string_view::npos &&
+       !format.substr(at).starts_with('}') && format.substr(start, at - start) != "unpack");
+  if (token.is_query) at = start + jq_expression_end(format.substr(start), '}');
   token.text = format.substr(start, at - start);
   if (at < format.size() && format[at] != '}') {
     const char opener = format[at];
@@ -262,6 +263,24 @@ Result<std::vector<FormatToken>> tokenize_format(std::string_view format,
 tl::unexpected<Error> format_error(const FormatToken& token, std::string_view what, Hints hints) {
   return fail(Errc::kUsage, fmt::format("format: {} at position {}", what, token.position),
               std::move(hints));
+}
+
+std::size_t jq_expression_end(std::string_view text, char end) {
+  std::string open;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    const char c = text[at];
+    if (open.ends_with('"')) {
+      if (c == '"') open.pop_back();
+      if (c == '\\' && text.substr(++at).starts_with('(')) open += '(';
+    } else if (c == end && open.empty()) {
+      return at;
+    } else if (c == '"' || c == '(' || c == '[' || c == '{') {
+      open += c;
+    } else if (!open.empty() && (c == ')' || c == ']' || c == '}')) {
+      open.pop_back();
+    }
+  }
+  return text.size();
 }
 
 }  // namespace spool

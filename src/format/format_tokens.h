@@ -57,6 +57,7 @@ struct FormatToken {
   std::string text;           ///< the literal; for a verb its modifier, inner format of %h
   std::string argument;       ///< what stood between the modifier's own brackets
   bool has_modifier = false;  ///< `%v{}` counts as none
+  bool is_query = false;      ///< `text` is a jq expression
   std::size_t position = 0;   ///< of the `%`
 };
 
@@ -70,5 +71,9 @@ inline constexpr std::size_t kNestedFormatOffset = 3;
 /// The error for a token: "format: WHAT at position N".
 [[nodiscard]] tl::unexpected<Error> format_error(const FormatToken& token, std::string_view what,
                                                  Hints hints = {});
+
+/// The position of the first `end` in a jq expression that is outside its strings and brackets, or
+/// else the size.
+[[nodiscard]] std::size_t jq_expression_end(std::string_view text, char end);
 
 }  // namespace spool

@@ -1,5 +1,6 @@
 #include "format/json_check.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 
@@ -201,6 +202,12 @@ std::optional<std::size_t> lone_surrogate_position(std::string_view text) {
     at = end < text.size() ? text.find('\\', end) : std::string_view::npos;
   }
   return std::nullopt;
+}
+
+std::size_t json_string_end(std::string_view text, std::size_t at) {
+  for (++at; at < text.size() && text[at] != '"'; ++at)
+    if (text[at] == '\\') ++at;
+  return std::min(at + 1, text.size());
 }
 
 }  // namespace spool

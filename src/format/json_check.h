@@ -17,4 +17,7 @@ inline constexpr int kJsonDepthMax = 1024;
 /// at escapes only.
 [[nodiscard]] std::optional<std::size_t> lone_surrogate_position(std::string_view text);
 
+/// The position after the quoted string that starts at `text[at]`, or the size if it is not closed.
+[[nodiscard]] std::size_t json_string_end(std::string_view text, std::size_t at);
+
 }  // namespace spool

@@ -2,13 +2,10 @@
 /// What a schema knows about decoded JSON that the text does not show: which strings are numbers
 /// or times, which omitted fields have a value, and the other names of fields.
 
-#include <compare>
 #include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
-
-#include "format/json_value.h"
 
 namespace spool {
 
@@ -30,23 +27,13 @@ class JsonType {
   virtual ~JsonType() = default;
   [[nodiscard]] virtual Meaning meaning() const = 0;
   [[nodiscard]] virtual const JsonType* element() const = 0;
-  /// The member of `object` that a path means by `name`.
-  [[nodiscard]] virtual Child child(std::string_view name, JsonElement object) const = 0;
+  /// The member that a path means by `name`. `type_url` is the object's "@type", if it has one.
+  [[nodiscard]] virtual Child child(std::string_view name, std::string_view type_url) const = 0;
 };
 
 /// Gives the present content of `json` a type, or none, for queries in this thread. The type
 /// belongs to that buffer, not to copies of it, and must be set again when the content changes.
 void set_json_type(const std::string& json, const std::shared_ptr<const JsonType>& type);
-[[nodiscard]] const JsonType* find_json_type(std::string_view json);
-
-struct TypedJson {
-  JsonElement json;
-  const JsonType* type = nullptr;
-  std::string_view literal = {};  ///< the source text, which has the exact digits of a number
-};
-
-/// compare_json(), except that typed strings compare by value with numbers, and with strings of
-/// the same form. NaN is unordered.
-[[nodiscard]] std::partial_ordering compare_typed(const TypedJson& a, const TypedJson& b);
+[[nodiscard]] const std::shared_ptr<const JsonType>& find_json_type(std::string_view json);
 
 }  // namespace spool

@@ -11,11 +11,11 @@
 #include "backend/signals.h"
 #include "base/long_wait.h"
 #include "io/unique_fd.h"
-#include "pipeline/job_guard.h"
 #include "pipeline/process.h"
 #include "pipeline/shell_pipeline.h"
 #include "reading/group_options.h"
 #include "runtime/common.h"
+#include "runtime/job_guard.h"
 
 namespace spool {
 

@@ -77,8 +77,9 @@ Result<void> GroupTransaction::open() {
       return fail(time_as_target().with_hint(
           fmt::format("for a topic named '{}', create it first", *group.to)));
   TRY_ASSIGN(const auto sources, subscription_.topics_with_configs());
-  const Likeness likeness{.partitions = keeps_partition,
-                          .timestamps = keeps_partition || group.stream || group.keep_metadata};
+  const Likeness likeness{
+      .partitions = keeps_partition,
+      .timestamps = keeps_partition || group.stream || group.keep_metadata || group.timestamp_from};
   const auto open_like = [&](const std::string& name, TopicSpec spec) -> Result<TopicProducer*> {
     TRY_ASSIGN(const TopicInfo topic, producer->find_or_create(name, std::move(spec)));
     if (likeness.timestamps) advise_of_mixed_times(context_, sources, topic);

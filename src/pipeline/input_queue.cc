@@ -30,7 +30,7 @@ std::uint64_t InputQueue::checksum_of(const RecordView& record, const InputSourc
 struct InputQueue::Entry {
   enum Kind : std::int32_t {
     kValue,      ///< the program reads its value and the delimiter
-    kFormatted,  ///< a second queued record has the shown key and the text
+    kFormatted,  ///< a second queued record has the shown key, the text, and its place in `types_`
     kLines,      ///< its value is InputLines::text
   };
   Entry(const Partition& partition, std::size_t at)
@@ -100,7 +100,10 @@ void InputQueue::add(const InputRecord& record, const InputSource& source,
   if (!is_value) {
     const std::string joined =
         record.ending.empty() ? "" : std::string(record.text).append(record.ending);
-    append_queued(p.entries, {},
+    if (bytes_ == 0) types_.clear();
+    const auto type = std::ranges::find(types_, record.type) - types_.begin();
+    if (type == std::ssize(types_)) types_.push_back(record.type);
+    append_queued(p.entries, {.offset = type},
                   {r.timestamp, record.shown_key, joined.empty() ? record.text : joined, {}});
   }
   if (rejected != nullptr) p.rejected[r.offset] = *rejected;
@@ -155,6 +158,7 @@ bool InputQueue::deliver_record(Runner& runner, int id, const Entry& entry) {
     record.text = *shown.value;
     record.ending = {};
     record.shown_key = shown.key;
+    record.type = types_[static_cast<std::size_t>(shown.offset.value())];
   }
   account_.take();
   if (const auto rejected = p.rejected.find(stored.offset); rejected != p.rejected.end()) {

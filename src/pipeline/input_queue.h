@@ -141,6 +141,7 @@ class InputQueue final : public ProgramInput {
 
   Account& account_;
   const ProgramRules& rules_;
+  std::vector<std::shared_ptr<const JsonType>> types_;  ///< of the queued records
   std::vector<HeaderView> headers_;
   std::set<std::string> held_logs_;
   std::optional<Offset> separated_end_;  ///< of the records that separate_files() applies to

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "backend/consumer.h"
+#include "format/json_type.h"
 
 namespace spool {
 
@@ -23,6 +24,7 @@ struct InputRecord {
   std::optional<std::string_view> shown_key = stored.key;  ///< after decoding
   /// That the record is from. In a file, only a JSON record can name one.
   std::optional<PartitionId> partition = at.partition;
+  std::shared_ptr<const JsonType> type = {};  ///< without a command: of a decoded `text`
 };
 
 /// A block of records that differ only in their values, and have no keys or headers.

@@ -12,6 +12,7 @@ class ProgramText {
  public:
   ProgramText(const Printer& printer, const ConsumeOptions& options)
       : printer_(printer),
+        has_command_(options.group.exec.has_value()),
         delimiter_(options.delimiter),
         is_value_(printer.value_as_it_stands() && !options.key_delimiter),
         awaits_heading_(options.csv && printer.heading().empty()) {}
@@ -23,7 +24,8 @@ class ProgramText {
     out.shown_key = shown.key;
     if (is_value_) {
       out.text = shown.value.value_or(printer_.null_marker());
-      out.ending = delimiter_;
+      if (has_command_) out.ending = delimiter_;
+      if (!has_command_) out.type = find_json_type(out.text);
       return;
     }
     text_.clear();
@@ -37,6 +39,7 @@ class ProgramText {
 
  private:
   const Printer& printer_;
+  const bool has_command_;
   const std::string delimiter_;
   const bool is_value_;
   bool awaits_heading_;  ///< --csv '*' prints it with the first row, but each run adds its own

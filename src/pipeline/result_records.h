@@ -9,6 +9,7 @@
 #include "format/byte_scan.h"
 #include "pipeline/record_copy.h"
 #include "pipeline/runner.h"
+#include "reading/field_time.h"
 
 namespace spool {
 
@@ -48,6 +49,16 @@ class ResultRecords {
   /// The same for up to `most` lines at the front of `text`, as one block. It may take none.
   [[nodiscard]] Result<LineSpan> add_lines(std::string_view text, std::int64_t most,
                                            const ResultOrigin& origin, Pass pass = Pass::kAdd);
+  /// A result without a command. It borrows from this until the next call.
+  struct Prepared {
+    TopicProducer& topic;
+    PartitionId partition;
+    ProducerRecord record;
+  };
+  /// The input with another value, ready for send(). Key and timestamp are taken from `fields`.
+  [[nodiscard]] Result<Prepared> prepare(const InputRecord& input,
+                                         std::optional<std::string_view> value,
+                                         const JsonInput& fields);
   /// Adds the record unchanged.
   [[nodiscard]] Result<void> copy(const InputRecord& record);
   /// For a record that needs nothing more.
@@ -66,6 +77,7 @@ class ResultRecords {
     std::int64_t results = 0;
     std::size_t bytes = 0;
     std::int64_t skipped = 0;  ///< bad results, which the account has already
+    std::int64_t dropped = 0;  ///< records for which --jq gives no result
   };
   Tally added;
   /// Leaves out a bad result of the record at `offset`. Requires ProgramRules::on_skip.
@@ -96,6 +108,9 @@ class ResultRecords {
   [[nodiscard]] Result<void> update_state(const ParsedRecord& parsed, Framer& framer,
                                           const ResultOrigin& origin, Pass pass);
   [[nodiscard]] Result<void> refuse(Error why, Framer& framer, Offset offset, Pass pass);
+  [[nodiscard]] Result<bool> apply_options(ProducerRecord& record, const TopicProducer& topic,
+                                           const JsonInput* fields);
+  [[nodiscard]] Result<void> take_fields(ProducerRecord& record, const JsonInput* given);
   void warn_about(const ParsedRecord& parsed, const Framer& framer);
   void warn_of_lost_key();
   void warn_of_nulls(const InputRecord& record);
@@ -108,6 +123,9 @@ class ResultRecords {
   std::pair<int, ResultRoute> route_{-1, {}};  ///< the last one that was used
   std::string checked_topic_;                  ///< the last one that a result has named in vain
   std::vector<HeaderView> headers_;
+  std::vector<HeaderView> result_headers_;
+  std::string key_;
+  FieldTimes times_;
   std::bitset<static_cast<std::size_t>(Warning::kCount)> warned_;
 };
 

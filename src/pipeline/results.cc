@@ -104,10 +104,12 @@ Result<void> Results::add_dead_letter(const Failed& failed) {
   const InputPlace place = context_.input.place(failed.at, offset);
   TopicProducer& topic = *output_.dead_letters();
   std::vector<HeaderView> headers;
-  DeadLetter letter(
-      failed.record.view(headers),
-      {.place = place, .failure = failed.failure, .has_program = true, .group = options_.name},
-      topic);
+  DeadLetter letter(failed.record.view(headers),
+                    {.place = place,
+                     .failure = failed.failure,
+                     .has_program = options_.exec.has_value(),
+                     .group = options_.name},
+                    topic);
   letter.record.origin = {failed.id, offset};
   const auto partition = letter.assign(topic);
   if (!partition)
@@ -183,9 +185,10 @@ void Results::committed(std::int64_t took_ms) {
   // What a command prints by itself is not seen, so each of its records counts as a result.
   const bool sees_results = options_.to || options_.stream;
   account.give_back(staged_records_ - count_processed());
-  if (options_.exec)
+  if (options_.has_program())
     account.process(count_processed(), sees_results ? records.added.results : staged_records_);
-  if (!options_.exec) account.write(staged_records_);
+  if (!options_.has_program()) account.write(staged_records_);
+  account.drop(records.added.dropped);
   account.dead_letter(std::ssize(notices_));
   if (account.totals().processed >= kFruitlessRecords ||
       (context_.rules.is_live && !context_.input.has_records()))
@@ -200,8 +203,8 @@ void Results::committed(std::int64_t took_ms) {
 void Results::warn_if_fruitless() {
   const Account::Totals t = context_.account().totals();
   const auto& to = options_.to;
-  if (!to || options_.pipe || t.processed == 0 || t.written > 0 || context_.told_of_failed_stage ||
-      std::exchange(warned_of_nothing_, true))
+  if (!to || !options_.exec || options_.pipe || t.processed == 0 || t.written > 0 ||
+      context_.told_of_failed_stage || std::exchange(warned_of_nothing_, true))
     return;
   context_.reporter().advice(
       fmt::format("the command succeeded on {} record{} and printed nothing for '{}'", t.processed,
@@ -234,7 +237,7 @@ Result<void> Results::try_commit() {
   auto outcome = output_.commit(staged_);
   if (!outcome && trace_refusal(outcome.error()) && output_.abandon(staged_))
     outcome = Commit::kAbandoned;
-  if (!outcome && is_bad_record(outcome.error()) && options_.exec)
+  if (!outcome && is_bad_record(outcome.error()) && options_.has_program())
     std::ranges::copy(refusal_hints(context_.rules), std::back_inserter(outcome.error().hints));
   TRY(outcome);
   if (outcome == Commit::kDone) committed(steady_ms() - began);

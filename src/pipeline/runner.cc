@@ -15,6 +15,7 @@ ProgramRules rules_for_topics(const ConsumeOptions& options) {
   ProgramRules out{.options = options.group, .follows = options.follow, .is_live = options.follow};
   out.json = options.json;
   out.decodes_keys = options.schemas.key;
+  out.decodes_values = options.schemas.value;
   out.raw = options.raw;
   if (options.json) {
     out.framing.mode = FramingOptions::Mode::kJson;
@@ -82,7 +83,8 @@ Result<void> RunnerContext::skip_unread(const std::string& what, const TopicPart
 
 std::unique_ptr<Runner> make_runner(RunnerContext& context) {
   const GroupOptions& options = context.rules.options;
-  if (!options.exec) return make_copy_runner(context);
+  if (!options.has_program()) return make_copy_runner(context);
+  if (!options.exec) return make_jq_runner(context);
   if (options.stream) return make_stream_runner(context);
   return options.pipes_all() ? make_pipe_runner(context) : make_exec_runner(context);
 }

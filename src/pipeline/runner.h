@@ -41,6 +41,8 @@ struct ProgramRules {
   std::optional<std::string> key_delimiter = {};
   bool json = false;
   bool decodes_keys = false;
+  bool decodes_values = false;
+  bool reads_table = false;  ///< each value is a row, so that a missing field is a missing column
   /// With --csv: what precedes the records of each run. Known once one of them is formatted.
   std::function<std::string()> heading = {};
   /// Whether --stream must refuse the record, because its text could not come back as an answer.
@@ -74,7 +76,13 @@ struct ProgramRules {
   std::function<void(Offset)> on_start = {};
   /// A run of --pipe without --batch has succeeded without a result. An error keeps it uncommitted.
   std::function<Result<void>()> on_no_results = {};
-  enum class Gap : std::uint8_t { kUnread, kGuessedForm, kDroppedField, kVanishedFailure };
+  enum class Gap : std::uint8_t {
+    kUnread,
+    kGuessedForm,
+    kDroppedField,
+    kVanishedFailure,
+    kMistypedFilter
+  };
   /// The results of the records [from, to) may not have all that those say.
   std::function<void(Gap, Offset from, Offset to)> on_gap = {};
 };
@@ -169,6 +177,7 @@ class Runner {
 [[nodiscard]] std::unique_ptr<Runner> make_runner(RunnerContext& context);
 [[nodiscard]] std::unique_ptr<Runner> make_copy_runner(RunnerContext& context);
 [[nodiscard]] std::unique_ptr<Runner> make_exec_runner(RunnerContext& context);
+[[nodiscard]] std::unique_ptr<Runner> make_jq_runner(RunnerContext& context);
 [[nodiscard]] std::unique_ptr<Runner> make_pipe_runner(RunnerContext& context);
 [[nodiscard]] std::unique_ptr<Runner> make_stream_runner(RunnerContext& context);
 

@@ -144,7 +144,7 @@ Result<void> RunnerSink::noting_failure(Result<void> done) {
 void RunnerSink::commit_first_starts() {
   const GroupOptions& o = rules_.options;
   // Only for a stage. Scripts rely on a plain program's failure leaving no group behind.
-  if (!o.name || !o.exec || !(o.to || o.dead_letter || o.offsets_from)) return;
+  if (!o.name || !o.has_program() || !(o.to || o.dead_letter || o.offsets_from)) return;
   // After a transaction in doubt, this commit could rewind the group.
   if (output_.state() != ProgramOutput::State::kReady) return;
   for (const ConsumedPartition& p : context_.subscription.partitions())
@@ -153,7 +153,7 @@ void RunnerSink::commit_first_starts() {
 
 bool RunnerSink::deliver_one(ConsumedPartition& p, const RecordView& shown) {
   InputRecord record{p.id, p.at(), p.record()};
-  if (rules_.options.exec) text_.format(p, shown, context_.records + 1, record);
+  if (rules_.options.has_program()) text_.format(p, shown, context_.records + 1, record);
   if (!runner_->take(record)) return false;
   note_delivered(p, shown.offset, 1);
   return true;

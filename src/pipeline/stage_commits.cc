@@ -504,6 +504,7 @@ void StageCommits::uncount_unsaved() {
   const auto first = std::ranges::find_if(counts_, [&](const auto& c) { return c.first >= saved; });
   if (first == counts_.end()) return;
   Account& account = *common_.account;
+  account.drop(first->second.dropped - account.totals().dropped);
   account.process(first->second.processed - account.totals().processed, 0);
   account.dead_letter(first->second.dead_lettered - account.totals().dead_lettered);
   counts_.clear();

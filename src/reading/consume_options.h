@@ -37,8 +37,8 @@ struct ConsumeOptions {
   bool json = false;
   bool embed_json = false;
   bool pretty = false;
-  bool local_time = false;  ///< in --pretty
-  bool color = false;       ///< of standard output
+  bool on_terminal = false;  ///< --pretty then has local times, and decodes escapes
+  bool color = false;        ///< of standard output
   std::optional<std::string> csv;
   bool formula_guard = true;
   std::string delimiter = "\n";
@@ -55,6 +55,7 @@ struct ConsumeOptions {
   std::optional<TimestampMs> before;
   bool last_per_key = false;
   std::vector<std::string> where;
+  std::optional<JsonQuery> jq;  ///< --jq, if its results are printed
   bool read_committed = true;
   bool control = false;
   bool unbuffered = false;

@@ -10,6 +10,7 @@
 
 #include "backend/group_start.h"
 #include "base/result.h"
+#include "jq/json_query.h"
 #include "reading/commit_rule.h"
 #include "record/compress.h"
 #include "schema/record_encoder.h"
@@ -29,6 +30,10 @@ struct GroupOptions {
   std::optional<std::string> state;  ///< a topic
   std::optional<std::string> exec;
   std::vector<std::string> run;  ///< with --run: the command's words; `exec` is then only set
+  std::optional<JsonQuery> jq;   ///< --jq, if its results are stored
+  /// Of consume and replay. produce applies its own with its other options for records.
+  std::optional<JsonQuery> key_from;
+  std::optional<JsonQuery> timestamp_from;
   std::int64_t batch = 1;
   bool pipe = false;                             ///< `exec` is the command of --pipe
   bool batched = false;                          ///< --batch is given
@@ -58,8 +63,11 @@ struct GroupOptions {
   std::optional<std::string> dead_letter;
   std::shared_ptr<RecordEncoder> encoder;  ///< of the results, with --to-value-schema
 
+  /// Whether a Runner makes results of the records, and does not just copy them.
+  [[nodiscard]] bool has_program() const { return exec || jq || key_from || timestamp_from; }
   /// The option that names the program, for messages.
   [[nodiscard]] std::string_view flag() const {
+    if (has_program() && !exec) return jq ? "--jq" : key_from ? "--key-from" : "--timestamp-from";
     return pipe ? "--pipe" : run.empty() ? "--exec" : "--run";
   }
   /// Whether one command gets all that is new.

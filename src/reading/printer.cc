@@ -8,6 +8,8 @@
 #include "base/shell_words.h"
 #include "format/escapes.h"
 #include "format/json_record.h"
+#include "format/json_type.h"
+#include "format/utf8.h"
 
 namespace spool {
 
@@ -22,6 +24,7 @@ std::string_view schema_hint(std::string_view value) {
 Result<Printer> Printer::for_thread(const ConsumeOptions& options) const {
   TRY_ASSIGN(Printer p, make(options, reporter_));
   p.where_ = where_;
+  p.escapes_ = escapes_;
   p.keys_met_ = keys_met_;
   return p;
 }
@@ -40,7 +43,7 @@ Result<Printer> Printer::make(const ConsumeOptions& options, const Reporter& rep
   p.embed_json_ = options.embed_json && !options.schemas.value;
   if (options.pretty) {
     TRY_ASSIGN(p.pretty_, PrettyView::make(options.topics.size() > 1 || options.include,
-                                           options.color, options.local_time));
+                                           options.color, options.on_terminal));
   }
   if (options.csv) {
     TRY_ASSIGN(p.csv_, CsvView::make(*options.csv, options.formula_guard, reporter));
@@ -58,12 +61,20 @@ Result<Printer> Printer::make(const ConsumeOptions& options, const Reporter& rep
     p.greps_.push_back(std::move(regex));
   }
   for (const std::string& text : options.where) {
-    TRY_ASSIGN(JsonQuery query, JsonQuery::expression(text, "--where"));
+    TRY_ASSIGN(JsonQuery query, JsonQuery::compile(text, "--where", JsonQuery::Role::kFilter));
     p.where_.push_back(std::move(query));
   }
   if (!p.invert_match_) p.required_ = Regex::required(p.greps_);
-  p.filters_besides_grep_ = !p.key_globs_.empty() || !p.headers_.empty() || !p.where_.empty() ||
-                            options.not_before || options.before ||
+  if (!std::ranges::all_of(options.greps, is_ascii)) {
+    p.escapes_ = std::make_shared<EscapeWatch>();
+    // So that no search passes over such values.
+    auto literals = p.required_.literals();
+    literals.emplace_back("\\u");
+    if (!p.required_.empty()) p.required_ = {std::move(literals), p.required_.ignores_case()};
+  }
+  p.jq_ = options.jq;
+  p.filters_besides_grep_ = p.jq_ || !p.key_globs_.empty() || !p.headers_.empty() ||
+                            !p.where_.empty() || options.not_before || options.before ||
                             (p.csv_ && p.csv_->learns_columns());
   p.filters_ = p.filters_besides_grep_ || !p.greps_.empty();
   return p;
@@ -95,35 +106,69 @@ bool Printer::wants_headers(const RecordView& record) const {
   return wants_time(record);
 }
 
-Printer::Verdict Printer::judge_value(const RecordView& record) const {
+bool Printer::passes_grep(const RecordView& record) const {
+  const auto matches = [&](const Regex& regex) { return regex.matches(*record.value); };
+  const bool found = record.value && std::ranges::any_of(greps_, matches);
+  if (escapes_ && record.value && !escapes_->matched.load(std::memory_order_relaxed)) {
+    if (found) escapes_->matched = true;
+    if (!escapes_->saw_escape && record.value->find("\\u") != std::string_view::npos)
+      escapes_->saw_escape = true;
+  }
+  return found != invert_match_;
+}
+
+Printer::Verdict Printer::judge_json(const JsonInput& input) const {
+  using Match = JsonQuery::Match;
+  const bool is_tombstone = !input.record->value;
+  const auto verdict_of = [&](Match match) {
+    if (match == Match::kNo || is_tombstone) return Verdict::kFiltered;
+    return match == Match::kNotJson ? Verdict::kNotJson : Verdict::kFailed;
+  };
+  for (const JsonQuery& query : where_)
+    if (const Match match = query.match(input); match != Match::kYes) return verdict_of(match);
+  if (jq_)
+    if (const Match match = jq_->transform(input, results_); match != Match::kYes)
+      return verdict_of(match);
+  if (!csv_ || !csv_->learns_columns()) return Verdict::kWanted;
+  if (is_tombstone) return Verdict::kFiltered;
+  const auto is_object = [](std::string_view json) {
+    return JsonQuery::field_names(json).has_value();
+  };
+  const auto text_of = std::bind_front(&JsonResults::text_of, &results_);
+  return (jq_ ? std::ranges::all_of(results_.entries, is_object, text_of) : is_object(input.json))
+             ? Verdict::kWanted
+             : Verdict::kNoObject;
+}
+
+Printer::Verdict Printer::judge_value(const RecordView& record, std::string_view topic,
+                                      PartitionId partition) const {
   constexpr std::size_t kSampleBytes = std::size_t{64} << 10;
+  if (!record.value && jq_) return Verdict::kFiltered;
   if (!record.value && all_tombstones_) return Verdict::kWanted;
   const std::string_view value = record.value.value_or("");
   if (!sample_ && record.value) sample_.emplace(value.substr(0, kSampleBytes));
-  const auto matches = [&](const Regex& regex) { return regex.matches(value); };
-  if (!greps_.empty() && (record.value && std::ranges::any_of(greps_, matches)) == invert_match_)
-    return Verdict::kFiltered;
-  for (const JsonQuery& query : where_) {
-    if (!record.value) return Verdict::kFiltered;
-    const JsonQuery::Match match = query.match(value);
-    if (match == JsonQuery::Match::kNo) return Verdict::kFiltered;
-    if (match == JsonQuery::Match::kNotJson) return Verdict::kNotJson;
-    if (match == JsonQuery::Match::kWrongType) return Verdict::kWrongType;
-  }
-  if (!csv_ || !csv_->learns_columns()) return Verdict::kWanted;
-  if (!record.value) return Verdict::kFiltered;
-  return JsonQuery::field_names(value) ? Verdict::kWanted : Verdict::kNoObject;
+  if (!greps_.empty() && !passes_grep(record)) return Verdict::kFiltered;
+  return filters_besides_grep_ ? judge_json({value, &record, topic, partition.value()})
+                               : Verdict::kWanted;
 }
 
-bool Printer::misses_field(std::string_view json) const {
-  return std::ranges::any_of(where_, [&](const JsonQuery& q) { return q.misses_field(json); });
+Result<void> Printer::check_fields(const RecordView& record) const {
+  if (!csv_) return {};
+  if (!jq_) return csv_->check_fields(record);
+  for (RecordView result = record; const JsonResults::Entry& entry : results_.entries) {
+    result.value = results_.text_of(entry);
+    TRY(csv_->check_fields(result));
+  }
+  return {};
 }
 
 std::string Printer::explain_no_match() const {
   const std::string sample = sample_.value_or("");
   if (const auto hint = schema_hint(sample); !hint.empty() && !schemas_.value)
     return "; " + std::string(hint);
-  for (const JsonQuery& query : where_)
+  std::vector<JsonQuery> queries = where_;
+  if (jq_) queries.push_back(*jq_);
+  for (const JsonQuery& query : queries)
     if (const std::string path = query.absent_path(sample); !path.empty())
       return "; no record has " + path;
   return {};
@@ -146,11 +191,34 @@ void Printer::report_failures() const {
   }
   for (const JsonQuery& query : where_)
     query.report_mistakes(reporter_);
+  if (jq_) jq_->report_mistakes(reporter_);
+  if (escapes_ && escapes_->saw_escape && !escapes_->matched)
+    reporter_.advice(R"(--grep found nothing, but some values write characters as \u escapes)",
+                     {R"(--where decodes them: --where 'tojson | test("PATTERN")')"});
   if (format_) format_->report_failures(reporter_);
   if (csv_) csv_->report_failures();
 }
 
 void Printer::print(const RecordContext& context, std::string& out) const {
+  if (!jq_) return print_one(context, schemas_, out);
+  RecordView result = *context.record;
+  RecordContext of_result = context;
+  of_result.record = &result;
+  for (const JsonResults::Entry& entry : results_.entries) {
+    result.value = results_.text_of(entry);
+    if (entry.type != nullptr) {
+      // Formats find a type by its buffer.
+      thread_local std::string typed;
+      result.value = typed.assign(*result.value);
+      set_json_type(typed, {find_json_type(*context.record->value), entry.type});
+    }
+    // Nested in -J, a null would look like a tombstone.
+    print_one(of_result, {schemas_.key, schemas_.value && entry.is_json && result.value != "null"},
+              out);
+  }
+}
+
+void Printer::print_one(const RecordContext& context, SchemaParts schemas, std::string& out) const {
   if (pretty_) return pretty_->append(context, out);
   if (csv_) return csv_->append(context, out);
   if (std::string value; embed_json_ && context.record->value && !context.control() &&
@@ -164,7 +232,7 @@ void Printer::print(const RecordContext& context, std::string& out) const {
     return;
   }
   if (json_) {
-    append_json_record(context, out, context.control() ? SchemaParts() : schemas_);
+    append_json_record(context, out, context.control() ? SchemaParts() : schemas);
     out += '\n';
     return;
   }

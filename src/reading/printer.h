@@ -8,13 +8,14 @@
 #include <string>
 #include <vector>
 
+#include "backend/consumer.h"
 #include "base/buffer.h"
-#include "format/format_out.h"
-#include "format/json_query.h"
 #include "format/pattern.h"
 #include "format/record_context.h"
-#include "format/record_views.h"
+#include "jq/json_query.h"
 #include "reading/consume_options.h"
+#include "reading/format_out.h"
+#include "reading/record_views.h"
 
 namespace spool {
 
@@ -39,13 +40,14 @@ class Printer {
     kFiltered,
     // The record is skipped.
     kNotJson,
-    kWrongType,
+    kFailed,  ///< --where or --jq has failed on it
     kNoObject,
     kUndecodable,
   };
-  [[nodiscard]] Verdict judge(const RecordView& record) const {
+  [[nodiscard]] Verdict judge(const RecordView& record, const TopicPartition& at) const {
     if (!filters_) return Verdict::kWanted;
-    return wants_key(record) && wants_headers(record) ? judge_value(record) : Verdict::kFiltered;
+    return wants_key(record) && wants_headers(record) ? judge_value(record, at.topic, at.partition)
+                                                      : Verdict::kFiltered;
   }
   [[nodiscard]] bool filters() const { return filters_; }
   [[nodiscard]] bool wants_key(const RecordView& record) const;
@@ -54,7 +56,9 @@ class Printer {
   }
   /// Includes wants_time(): all that needs no decoding.
   [[nodiscard]] bool wants_headers(const RecordView& record) const;
-  [[nodiscard]] Verdict judge_value(const RecordView& record) const;
+  /// With --jq, keeps the results for print() and check_fields().
+  [[nodiscard]] Verdict judge_value(const RecordView& record, std::string_view topic = {},
+                                    PartitionId partition = {}) const;
   /// Every wanted value contains one of these; may be empty.
   [[nodiscard]] const LiteralSet& required() const { return required_; }
   /// Whether values are printed as they are stored, and --grep is the only filter, if any.
@@ -65,19 +69,18 @@ class Printer {
   [[nodiscard]] std::string heading() const { return csv_ ? csv_->header() : std::string(); }
   void print(const RecordContext& context, std::string& out) const;
   /// As CsvView::check_fields().
-  [[nodiscard]] Result<void> check_fields(const RecordView& record) const {
-    return csv_ ? csv_->check_fields(record) : Result<void>();
-  }
+  [[nodiscard]] Result<void> check_fields(const RecordView& record) const;
   /// Reports how many records a JSON field of the format failed on, and likely mistakes in
   /// the filters.
   void report_failures() const;
-  /// As JsonQuery::misses_field(), for any --where.
-  [[nodiscard]] bool misses_field(std::string_view json) const;
+  [[nodiscard]] const std::vector<JsonQuery>& where() const { return where_; }
   /// Why the filters may have let nothing through, as "; REASON"; or empty.
   [[nodiscard]] std::string explain_no_match() const;
   /// Whether a record is printed as something, its value as it stands, and something; and these
   /// two.
-  [[nodiscard]] bool value_as_it_stands() const { return !json_ && !format_ && !pretty_ && !csv_; }
+  [[nodiscard]] bool value_as_it_stands() const {
+    return !json_ && !format_ && !pretty_ && !csv_ && !jq_;
+  }
   void print_before_value(const RecordContext& context, std::string& out) const;
   void print_after_value(std::string& out) const { out += delimiter_; }
   [[nodiscard]] std::string_view null_marker() const { return null_marker_; }
@@ -106,6 +109,15 @@ class Printer {
   }
 
  private:
+  /// What a --grep with characters beyond ASCII has met.
+  struct EscapeWatch {
+    std::atomic<bool> matched = false;
+    std::atomic<bool> saw_escape = false;
+  };
+  [[nodiscard]] bool passes_grep(const RecordView& record) const;
+  [[nodiscard]] Verdict judge_json(const JsonInput& input) const;
+  void print_one(const RecordContext& context, SchemaParts schemas, std::string& out) const;
+
   Reporter reporter_;
   std::string delimiter_;
   std::optional<std::string> key_delimiter_;
@@ -127,6 +139,9 @@ class Printer {
   std::vector<Regex> greps_;
   LiteralSet required_;
   std::vector<JsonQuery> where_;
+  std::optional<JsonQuery> jq_;
+  mutable JsonResults results_;
+  std::shared_ptr<EscapeWatch> escapes_;
   /// For each of `key_globs_`, whether a key has matched it; then whether any key was tried.
   std::shared_ptr<std::vector<std::atomic<bool>>> keys_met_;
   mutable std::optional<std::string> sample_;  ///< the start of the first value that was judged

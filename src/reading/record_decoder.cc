@@ -47,10 +47,10 @@ Result<void> RecordDecoder::drop(const FetchedRecord& stored, Printer::Verdict v
   };
   switch (verdict) {
     case Verdict::kNotJson:
-      TRY(skip(Account::Cause::kNotJson, "--where: the value is not JSON"));
+      TRY(skip(Account::Cause::kNotJson, JsonQuery::last_problem()));
       break;
-    case Verdict::kWrongType:
-      TRY(skip(Account::Cause::kWrongType, "--where: " + JsonQuery::last_problem()));
+    case Verdict::kFailed:
+      TRY(skip(Account::Cause::kWrongType, JsonQuery::last_problem()));
       break;
     case Verdict::kNoObject:
       TRY(skip(Account::Cause::kNoObject, "--csv '*': the value is not a JSON object"));
@@ -90,7 +90,7 @@ Result<Printer::Verdict> RecordDecoder::decode(const FetchedRecord& stored) {
           decode_in_place(serdes_.value.get(), stored.log.at.topic, record_, record_.value, value_);
       !done)
     return failed("value", done.error());
-  return printer_.judge_value(record_);
+  return printer_.judge_value(record_, stored.log.at.topic, stored.log.at.partition);
 }
 
 }  // namespace spool

@@ -50,7 +50,7 @@ class RecordDecoder {
   [[nodiscard]] Result<Printer::Verdict> judge(const FetchedRecord& stored) {
     if ((serdes_.key || serdes_.value) && !stored.batch.control()) return decode(stored);
     shown_ = &stored.record;
-    return printer_.judge(*shown_);
+    return printer_.judge(*shown_, stored.log.at);
   }
   /// After Verdict::kWanted: the form to print.
   [[nodiscard]] const RecordView& shown() const { return *shown_; }

@@ -23,8 +23,8 @@ constexpr std::int64_t kLongestTallyMs = 300'000;
 
 /// By Account::Cause. There are at least two of a kind.
 constexpr auto kTallyTexts = std::to_array<std::string_view>({
-    "--where skipped {} values that are not JSON",
-    "--where skipped {} values in which a path or a function met the wrong type",
+    "skipped {} values that are not JSON",
+    "skipped {} values on which --where or --jq failed",
     "--csv '*' skipped {} values that are not JSON objects",
     "{} records that the schema cannot decode were skipped",
     "--last-per-key skipped {} records without a key",
@@ -162,8 +162,9 @@ Account::Totals Account::totals() const {
   Totals t;
   const std::int64_t copied = copied_.get();
   t.written = copied + results_.get();
-  t.processed = processed_.get();
-  t.filtered = filtered_.get();
+  t.processed = processed_.get() - dropped_.get();
+  t.filtered = filtered_.get() + dropped_.get();
+  t.dropped = dropped_.get();
   t.skipped = skipped_.get();
   t.dead_lettered = dead_lettered_.get();
   t.lost = lost_.get() + stored_lost_.get();

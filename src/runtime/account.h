@@ -46,6 +46,7 @@ class Account : public std::enable_shared_from_this<Account> {
     std::int64_t lost = 0;
     std::int64_t pending = 0;  ///< taken, and not settled
     std::int64_t files_skipped = 0;
+    std::int64_t dropped = 0;  ///< the part of `filtered` for which --jq has stored no result
   };
 
   struct Options {
@@ -89,6 +90,8 @@ class Account : public std::enable_shared_from_this<Account> {
     processed_.add(records);
     results_.add(results);
   }
+  /// Makes processed records count as filtered.
+  void drop(std::int64_t records) { dropped_.add(records); }
   void filter(std::int64_t records = 1) { filtered_.add(records); }
   void dead_letter(std::int64_t records = 1) { dead_lettered_.add(records); }
 
@@ -139,7 +142,8 @@ class Account : public std::enable_shared_from_this<Account> {
   bool has_read_ = false;
   std::mutex status_mutex_;  ///< held while `print_status_` changes or runs
   std::function<void()> print_status_;
-  Counter taken_, copied_, processed_, results_, filtered_, skipped_, dead_lettered_, lost_, files_;
+  Counter taken_, copied_, processed_, results_, filtered_, skipped_, dead_lettered_, lost_, files_,
+      dropped_;
   std::map<std::string, std::pair<Offset, Offset>> last_losses_;  ///< by partition
   std::mutex mutex_;                                              ///< guards `tallies_`
   std::array<Tally, static_cast<std::size_t>(Cause::kLost) + 1> tallies_;

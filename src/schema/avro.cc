@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "format/json_syntax.h"
+#include "format/json_check.h"
 #include "schema/avro_convert.h"
 
 namespace spool::schema {

@@ -10,6 +10,7 @@
 #include "base/encoding.h"
 #include "base/nearest.h"
 #include "format/avro_logical.h"
+#include "format/json_record.h"
 #include "schema/avro_convert.h"
 
 namespace spool::schema::avro {
@@ -137,8 +138,10 @@ class BinaryEncoder : public Conversion {
       got = json.is_object() ? "an object" : "an array";
     else if (json.is_number())
       got = spelling(json);
+    else if (json.is_string())
+      append_json_bytes(spelling(json), got);
     else
-      append_compact_json(json, got);
+      got = json.is_null() ? "null" : fmt::to_string(json.get_bool().value_unsafe());
     const bool base64 = !in_default() && type.logical == Logical::kNone &&
                         (type.base == Base::kBytes || type.base == Base::kFixed);
     return rejected("{}expected {}{}, got {}",

@@ -9,7 +9,6 @@
 #include "format/avro_logical.h"
 #include "format/json_check.h"
 #include "format/json_record.h"
-#include "format/json_syntax.h"
 #include "schema/avro.h"
 
 namespace spool::schema::avro {
@@ -212,11 +211,11 @@ const JsonType* Type::element() const {
   return array != nullptr ? array->items : nullptr;
 }
 
-JsonType::Child Type::child(std::string_view key, JsonElement object) const {
+JsonType::Child Type::child(std::string_view key, std::string_view type_url) const {
   if (base == Base::kMap) return {key, items};
   const Member* const found = member(key);
   if (base == Base::kUnion && (found == nullptr || !(found->tagged || found->tagged_nonfinite)))
-    if (const Type* const branch = untagged(JsonKind::kObject)) return branch->child(key, object);
+    if (const Type* const branch = untagged(JsonKind::kObject)) return branch->child(key, type_url);
   return {key, found != nullptr ? found->type : nullptr};
 }
 

@@ -17,6 +17,7 @@
 
 #include "base/result.h"
 #include "format/json_type.h"
+#include "format/json_value.h"
 #include "schema/codec.h"
 
 namespace spool::schema::avro {
@@ -105,7 +106,7 @@ struct Type final : JsonType {
 
   [[nodiscard]] Meaning meaning() const override;
   [[nodiscard]] const JsonType* element() const override;
-  [[nodiscard]] Child child(std::string_view key, JsonElement object) const override;
+  [[nodiscard]] Child child(std::string_view key, std::string_view type_url) const override;
 };
 
 /// Owns the types of a schema and its references.

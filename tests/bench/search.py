@@ -61,11 +61,7 @@ class Search(cliffs.Cliffs):
         self.expect_timeouts(10)
         shutil.rmtree(self.path("log10"))
 
-    def where(self, name):
-        """Two cores against one."""
-        cores = sorted(os.sched_getaffinity(0))
-        if len(cores) < 2:
-            raise SystemExit(f"search.py: {name} needs two cores")
+    def where_command(self, name):
         if name == "where-segments":
             consume = self.load("-z", "zstd", "--timestamp-from", ".at", "--config-topic",
                                 f"segment.ms={self.lines_count // 150}")
@@ -76,7 +72,14 @@ class Search(cliffs.Cliffs):
             Path(schema[1]).write_text(json.dumps({
                 "type": "record", "name": "Event", "fields": [{"name": k, "type": v} for k, v in FIELDS.items()]}))
             consume = self.load(*schema) + schema
-        consume += ["--where", ".amount > 998"]
+        return [*consume, "--where", ".amount > 998"]
+
+    def where(self, name):
+        """Two cores against one."""
+        cores = sorted(os.sched_getaffinity(0))
+        if len(cores) < 2:
+            raise SystemExit(f"search.py: {name} needs two cores")
+        consume = self.where_command(name)
         runs = (partial(self.wall_ms, ["taskset", "-c", ",".join(map(str, cores[:n])), *consume]) for n in (2, 1))
         # The floor is 0.55, but two virtual cores have given up to 0.72. Without threads the ratio is 1.
         yield self.row(name, "ms", *self.turns(self.runs, *runs), "ratio", 0.8)

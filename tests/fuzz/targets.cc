@@ -12,7 +12,6 @@
 #include "base/printable.h"
 #include "fault/mem_disk.h"
 #include "format/format_in.h"
-#include "format/format_out.h"
 #include "format/json_record.h"
 #include "format/utf8.h"
 #include "format/values.h"
@@ -26,6 +25,7 @@
 #include "log/index_file.h"
 #include "log/records_flaw.h"
 #include "log/transactions.h"
+#include "reading/format_out.h"
 #include "reading/offset_spec.h"
 #include "record/batch.h"
 #include "replication/peer/frames.h"
@@ -283,6 +283,7 @@ constexpr std::array kTargets = std::to_array<FuzzTarget>({
     {"frame", fuzz_frame, frame_seeds},
     {"framing", fuzz_framing},
     {"http", fuzz_http, http_seeds},
+    {"jq", fuzz_jq, jq_seeds},
     {"index", fuzz_index},
     {"json", fuzz_json},
     {"json_input", fuzz_json_input},

@@ -23,6 +23,7 @@ void fuzz_avro(std::string_view input);
 void fuzz_csv_input(std::string_view input);
 void fuzz_framing(std::string_view input);
 void fuzz_http(std::string_view input);
+void fuzz_jq(std::string_view input);
 void fuzz_json_input(std::string_view input);
 void fuzz_json_stream(std::string_view input);
 void fuzz_manifest(std::string_view input);
@@ -33,6 +34,7 @@ void fuzz_xml(std::string_view input);
 
 [[nodiscard]] FuzzSeeds avro_seeds();
 [[nodiscard]] FuzzSeeds http_seeds();
+[[nodiscard]] FuzzSeeds jq_seeds();
 [[nodiscard]] FuzzSeeds manifest_seeds();
 [[nodiscard]] FuzzSeeds resume_seeds();
 [[nodiscard]] FuzzSeeds shell_seeds();

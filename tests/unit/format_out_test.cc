@@ -1,4 +1,4 @@
-#include "format/format_out.h"
+#include "reading/format_out.h"
 
 #include <cstdlib>
 #include <limits>

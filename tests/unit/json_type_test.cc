@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "format/avro_logical.h"
-#include "format/json_query.h"
+#include "jq/json_query.h"
 #include "schema/avro.h"
 
 namespace spool {
@@ -21,17 +21,17 @@ TEST(JsonTypeTest, OrdersDecimalsExactly) {
 }
 
 TEST(JsonTypeTest, TypeBelongsToTheDecodedBuffer) {
-  const auto query = JsonQuery::expression(". == 0.49", "--where");
+  const auto query = JsonQuery::compile(". == 0.49", "--where", JsonQuery::Role::kFilter);
   auto codec = schema::open_avro(
       {"test", R"({"type":"bytes","logicalType":"decimal","precision":4,"scale":2})"}, {}, {});
   ASSERT_TRUE(query && codec);
   std::string json;
   ASSERT_TRUE((*codec)->decode("\x02\x31", json));
   codec->reset();
-  EXPECT_EQ(query->match(json), JsonQuery::Match::kYes);
-  EXPECT_EQ(query->match(std::string(json)), JsonQuery::Match::kNo);
+  EXPECT_EQ(query->match({json}), JsonQuery::Match::kYes);
+  EXPECT_EQ(query->match({std::string(json)}), JsonQuery::Match::kNo);
   set_json_type(json, nullptr);
-  EXPECT_EQ(query->match(json), JsonQuery::Match::kNo);
+  EXPECT_EQ(query->match({json}), JsonQuery::Match::kNo);
 }
 
 }  // namespace

@@ -6,8 +6,8 @@
 
 #include <gtest/gtest.h>
 
-#include "cli/crew.h"
 #include "log/state_file.h"
+#include "runtime/crew.h"
 #include "support/fault_fs.h"
 #include "support/log_fixture.h"
 

@@ -7,9 +7,9 @@
 
 #include <gtest/gtest.h>
 
-#include "cli/crew.h"
 #include "log/check/verify.h"
 #include "log/records_flaw.h"
+#include "runtime/crew.h"
 #include "support/log_fixture.h"
 
 namespace spool::test {

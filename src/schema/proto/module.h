@@ -11,6 +11,7 @@
 
 #include "base/encoding.h"
 #include "format/json_type.h"
+#include "format/json_value.h"
 #include "schema/protobuf.h"
 
 namespace spool::schema::proto {

@@ -64,11 +64,11 @@ class ValueType final : public JsonType {
     return repeated_ ? cache_.single(*field_) : nullptr;
   }
 
-  [[nodiscard]] Child child(std::string_view name, JsonElement object) const override {
+  [[nodiscard]] Child child(std::string_view name, std::string_view url) const override {
     if (message_ == nullptr) return {name};
     if (repeated_)
       return {name, field_->is_map() ? cache_.single(*message_->map_value()) : nullptr};
-    if (special_ == Type::WELLKNOWNTYPE_ANY) return packed_child(name, object);
+    if (special_ == Type::WELLKNOWNTYPE_ANY) return packed_child(name, url);
     if (special_ != Type::WELLKNOWNTYPE_UNSPECIFIED) return {name};
     auto known = members_.find(name);
     if (known == members_.end()) {
@@ -88,13 +88,12 @@ class ValueType final : public JsonType {
     const JsonType* type;
   };
 
-  [[nodiscard]] Child packed_child(std::string_view name, JsonElement object) const {
-    std::string_view url;
-    if (object["@type"].get(url) != simdjson::SUCCESS) return {name};
+  [[nodiscard]] Child packed_child(std::string_view name, std::string_view url) const {
+    if (url.empty()) return {name};
     const Type* const packed = find_any_type(*cache_.root->file()->pool(), url);
     if (packed == nullptr) return {name};
     const JsonType* const type = cache_.get(packed, nullptr, false);
-    if (well_known(*packed) == Type::WELLKNOWNTYPE_UNSPECIFIED) return type->child(name, object);
+    if (well_known(*packed) == Type::WELLKNOWNTYPE_UNSPECIFIED) return type->child(name, url);
     return {name, name == "value" ? type : nullptr};
   }
 

@@ -46,13 +46,13 @@ expect_eq 9007199254740992 "$(spool consume wide --where '. == 9007199254740992.
 printf 'n\n5\n500\n' | spool produce cells --input csv
 run spool consume cells --where '.n > 100'
 expect_err_has 'strings of digits'
-for bad in '' '.a | keys' 'any(.a)' 'test("(")' '(select(.a))' '.a[]' '.a[1:]' '.a?' '..' '.a.' '.a = 1' '.a-b' '1 < 2 < 3' '(.a' \
-	'.a == "x' '"\(.a)"' '.a andy' '[.a]' "$(printf '%9999s' '' | tr ' ' '(')"; do
+for bad in '' 'test("(")' '.a.' '1 < 2 < 3' '(.a' '.a == "x' '.a andy' 'input' 'map' "\$x" '@nope' \
+	"$(printf '%9999s' '' | tr ' ' '(')"; do
 	run spool consume wide --where "$bad"
 	expect_status 2
 	expect_err_has 'pipe to jq' position
 done
-for bad in 'consume wide -F %v{.a==1}' 'consume wide -F %t{.a}' 'produce x -F %v{.a}' \
+for bad in 'consume wide -F %v{.a=1}' 'consume wide -F %t{.a}' 'produce x -F %v{.a}' \
 	'produce x --key-from id' 'produce x --key-from .a -K:' 'produce x --key-from .a -k a' \
 	'produce x --timestamp-from .a --timestamp now' 'replay wide --to-topic x --verbatim --where .'; do
 	# shellcheck disable=SC2086  # a list of arguments

@@ -224,7 +224,7 @@ def test_interop_exec_and_replay(root):
             t.run("consume", "-g", str(group), "--exec", """sed -u 's/"n"/"m"/'""", "--to", "out", *encode, *how)
         t.run("consume", "-g", "bad", "--exec", "cat", "--to", "out", *encode, status=5, says="cannot encode the value")
         t.run("consume", "-g", "bad", "--exec", "cat", "--to", "none", *encode, status=3, says="none-value")
-        t.run("consume", "-g", "bad", "--to", "out", *encode, status=2, says="--pipe cat")
+        t.run("consume", "-g", "bad", "--to", "out", *encode, status=2, says="--jq .")
         equal(t.read("-g", "bad"), [{"n": 1}, {"n": 2}])
         equal(Topic(root, t.url, "out").raw(), [framed(out_id), framed(out_id, b"\4")] * 4)
 

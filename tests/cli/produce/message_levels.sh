@@ -93,4 +93,4 @@ expect_status 1
 expect_err_has "--value 'hello world'"
 run spool produce t app.log --where '.status == error'
 expect_status 2
-expect_err_has "unknown name 'error'" 'for text, write "error"'
+expect_err_has "'error' is a function" 'for text, write "error"'

@@ -1,4 +1,4 @@
-#include "cli/crew.h"
+#include "runtime/crew.h"
 
 #include <algorithm>
 #include <cstdlib>

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "base/reporter.h"
-#include "format/format_out.h"
-#include "format/json_query.h"
+#include "jq/json_query.h"
+#include "reading/format_out.h"
 
 namespace spool {
 
@@ -15,7 +15,7 @@ namespace spool {
 /// of the record, so the result must not be escaped again.
 class PrettyView {
  public:
-  [[nodiscard]] static Result<PrettyView> make(bool with_topic, bool color, bool local_time);
+  [[nodiscard]] static Result<PrettyView> make(bool with_topic, bool color, bool on_terminal);
   void append(const RecordContext& context, std::string& out) const;
 
  private:
@@ -24,7 +24,7 @@ class PrettyView {
 
   std::optional<OutputFormat> place_;
   bool color_ = false;
-  bool local_time_ = false;
+  bool on_terminal_ = false;
 };
 
 class CsvView {

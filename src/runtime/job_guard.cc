@@ -1,4 +1,4 @@
-#include "pipeline/job_guard.h"
+#include "runtime/job_guard.h"
 
 #include <array>
 #include <cerrno>

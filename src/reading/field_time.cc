@@ -1,12 +1,17 @@
-#include "produce/field_time.h"
+#include "reading/field_time.h"
 
 #include <algorithm>
 #include <cstdlib>
 
 #include <fmt/format.h>
 
-namespace spool {
+#include "format/escapes.h"
 
+namespace spool {
+namespace {
+
+/// ISO 8601, or seconds, milliseconds, microseconds or nanoseconds since 1970; never a relative
+/// time. `number`: the text is a JSON number rather than the contents of a string.
 std::optional<TimestampMs> parse_field_time(std::string text, bool number, CivilTimeParser& civil) {
   if (number && text.find_first_of("eE") != std::string::npos)
     text = fmt::format("{:.6Lf}", std::strtold(text.c_str(), nullptr));
@@ -39,6 +44,7 @@ std::optional<TimestampMs> parse_field_time(std::string text, bool number, Civil
   return time ? std::optional(*time) : std::nullopt;
 }
 
+/// A warning if `text` was read as an epoch time so early that it probably is none; else empty.
 std::string field_time_warning(std::string_view text, TimestampMs time) {
   constexpr std::int64_t kYear1980 = 315'532'800'000;
   if (time.value() >= kYear1980 || text.find_first_not_of("0123456789.eE+") != text.npos ||
@@ -48,6 +54,26 @@ std::string field_time_warning(std::string_view text, TimestampMs time) {
       "--timestamp-from reads {} as an epoch time before 1980, so retention may "
       "delete the record at once",
       text);
+}
+
+}  // namespace
+
+Result<TimestampMs> FieldTimes::read(const JsonQuery& query, const JsonInput& input,
+                                     const Reporter& reporter,
+                                     const std::function<std::string()>& place) {
+  TRY_ASSIGN(const bool number, query.extract(input, text_));
+  if (const auto civil = civil_.parse(text_)) return *civil;
+  const auto time = parse_field_time(text_, number, civil_);
+  if (!time)
+    return fail(Errc::kInvalid,
+                fmt::format("--timestamp-from: {} is not a time from 1970 on", in_quotes(text_)),
+                {"use ISO 8601, or epoch seconds, milliseconds, microseconds or nanoseconds"});
+  if (warned_) return *time;
+  const std::string doubt = field_time_warning(text_, *time);
+  warned_ = !doubt.empty();
+  if (warned_)
+    reporter.warning(fmt::format("{}: {}", place(), doubt), {"write a date as 2026-01-31T12:00"});
+  return *time;
 }
 
 }  // namespace spool

@@ -1,7 +1,8 @@
-#include "format/record_views.h"
+#include "reading/record_views.h"
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <ctime>
 
 #include <fmt/format.h>
@@ -13,6 +14,7 @@
 #include "format/json_check.h"
 #include "format/json_record.h"
 #include "format/utf8.h"
+#include "jq/json_text.h"
 
 namespace spool {
 namespace {
@@ -76,15 +78,32 @@ std::string path_of_field(std::string_view name) {
   return path;
 }
 
-/// The length of the first item of a list, in which commas within quotes do not count.
-std::size_t first_column_length(std::string_view list) {
-  bool quoted = false;
-  std::size_t at = 0;
-  for (; at < list.size() && (quoted || list[at] != ','); ++at) {
-    if (list[at] == '"') quoted = !quoted;
-    if (list[at] == '\\') ++at;
+/// A valid JSON string, with the \u escapes of visible characters beyond ASCII decoded.
+std::string with_readable_escapes(std::string_view token) {
+  constexpr std::size_t kEscapeBytes = 6;
+  const auto unit = [&](std::size_t at) {
+    std::uint32_t out = 0;
+    std::from_chars(token.data() + at + 2, token.data() + at + kEscapeBytes, out, 16);
+    return out;
+  };
+  std::string out;
+  while (!token.empty()) {
+    std::uint32_t code = token.starts_with("\\u") ? unit(0) : 0;
+    const bool is_pair = (code & 0xfc00) == 0xd800;
+    if (is_pair) code = 0x10000 + ((code & 0x3ff) << 10) + (unit(kEscapeBytes) & 0x3ff);
+    // Controls, and the characters that break a line or change its direction.
+    const bool stays = code < 0xa0 || code == 0x61c || (code >= 0x200e && code <= 0x200f) ||
+                       (code >= 0x2028 && code <= 0x202e) || (code >= 0x2066 && code <= 0x2069);
+    const std::size_t size = stays ? (token[0] == '\\' ? 2 : 1) : (is_pair ? 2 : 1) * kEscapeBytes;
+    if (stays) out += token.substr(0, size);
+    if (!stays) jq::append_utf8(code, out);
+    token.remove_prefix(size);
   }
-  return std::min(at, list.size());
+  return out;
+}
+
+Result<JsonQuery> column_query(std::string_view text) {
+  return JsonQuery::compile(text, "--csv", JsonQuery::Role::kPath);
 }
 
 /// Replaces the RFC 3339 time that starts `line`, which is `time` in UTC, by the local time.
@@ -102,10 +121,10 @@ void localize_leading_time(TimestampMs time, std::string& line) {
 
 }  // namespace
 
-Result<PrettyView> PrettyView::make(bool with_topic, bool color, bool local_time) {
+Result<PrettyView> PrettyView::make(bool with_topic, bool color, bool on_terminal) {
   PrettyView view;
   view.color_ = color;
-  view.local_time_ = local_time;
+  view.on_terminal_ = on_terminal;
   TRY_ASSIGN(view.place_, OutputFormat::compile(fmt::format("%d{{iso}}  {}partition %p  offset %o",
                                                             with_topic ? "%t  " : ""),
                                                 ""));
@@ -143,7 +162,8 @@ void PrettyView::append_json(std::string_view json, std::string& out) const {
       out += ": ";
     } else {
       const std::string_view color = token.starts_with('"') ? kStringColor : kScalarColor;
-      paint(next == ":" ? kNameColor : color, token, out);
+      paint(next == ":" ? kNameColor : color, on_terminal_ ? with_readable_escapes(token) : token,
+            out);
     }
   }
 }
@@ -152,7 +172,7 @@ void PrettyView::append(const RecordContext& context, std::string& out) const {
   const RecordView& record = *context.record;
   std::string place;
   place_->append(context, place);
-  if (local_time_) localize_leading_time(record.timestamp, place);
+  if (on_terminal_) localize_leading_time(record.timestamp, place);
   paint(kPlaceColor, place, out);
   if (record.key) paint(kKeyColor, *record.key, out += "  key ");
   for (const HeaderView& header : *record.headers) {
@@ -225,9 +245,9 @@ void CsvView::learn_columns(const RecordContext& context, std::string& out) cons
   learnt_.emplace(names.begin(), names.end());
   auto at = columns_.begin() + static_cast<std::ptrdiff_t>(*star_);
   for (const std::string& name : *learnt_)
-    if (auto query = JsonQuery::path(path_of_field(name), "--csv"))
+    if (auto query = column_query(path_of_field(name)))
       at = columns_.insert(at, {std::move(*query), {}, name}) + 1;
-  if (columns_.empty()) columns_.push_back({*JsonQuery::path(".", "--csv"), {}, "."});
+  if (columns_.empty()) columns_.push_back({*column_query("."), {}, "."});
   out += header();
 }
 
@@ -244,7 +264,7 @@ Result<CsvView> CsvView::make(std::string_view columns, bool formula_guard,
   view.formula_guard_ = formula_guard;
   view.reporter_ = reporter;
   for (bool more = true; more;) {
-    std::string_view name = columns.substr(0, first_column_length(columns));
+    std::string_view name = columns.substr(0, jq_expression_end(columns, ','));
     more = name.size() < columns.size();
     columns.remove_prefix(name.size() + (more ? 1 : 0));
     name.remove_prefix(std::min(name.find_first_not_of(' '), name.size()));
@@ -257,9 +277,9 @@ Result<CsvView> CsvView::make(std::string_view columns, bool formula_guard,
     if (const auto* field = std::ranges::find(kFields, name, &Field::first);
         field != kFields.end()) {
       TRY_ASSIGN(column.field, OutputFormat::compile(field->second, ""));
-    } else if (name.starts_with('.')) {
-      TRY_ASSIGN(column.path, JsonQuery::path(name, "--csv"));
-      name = column.path->field().value_or(name.substr(name.size() > 1 ? 1 : 0));
+    } else if (name.find_first_of(".$|([{\"@") != name.npos) {
+      TRY_ASSIGN(column.path, column_query(name));
+      name = column.path->field().value_or(name.substr(name.size() > 1 && name[0] == '.' ? 1 : 0));
     } else {
       return fail(
           Errc::kUsage, fmt::format("--csv: {} is not a column", in_quotes(name)),
@@ -279,12 +299,8 @@ void CsvView::append(const RecordContext& context, std::string& out) const {
     if (column.field) {
       column.field->append(context, out);
     } else if (const auto& value = context.record->value) {
-      column.path->append(*value, out);
       // Null is an empty cell, unlike the string "null".
-      if (std::string text; std::string_view(out).substr(begin) == "null" &&
-                            (value->find("\"null\"") == std::string_view::npos ||
-                             !column.path->extract(*value, text)))
-        out.resize(begin);
+      column.path->append({*value, context.record, context.topic, context.partition}, out, "");
     }
     finish_cell(begin, out);
     out += ',';

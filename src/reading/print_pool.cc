@@ -1,13 +1,13 @@
-#include "consume/print_pool.h"
+#include "reading/print_pool.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "backend/relay.h"
-#include "cli/crew.h"
-#include "consume/batch_search.h"
 #include "format/parsed_record.h"
+#include "reading/batch_search.h"
 #include "reading/record_output.h"
+#include "runtime/crew.h"
 
 namespace spool {
 namespace {
@@ -214,9 +214,9 @@ class PrintPool::Hand {
     }
     if (verdict != Printer::Verdict::kWanted || !formats_ || crowded()) return false;
     const std::size_t size = formatted_.size();
-    const std::int64_t failures = JsonQuery::failures_in_thread();
+    const std::int64_t failures = JsonQuery::doubts_in_thread().failures;
     printer_.print(record_context(stored, decoder_->shown(), 0), formatted_);
-    if (JsonQuery::failures_in_thread() != failures) {
+    if (JsonQuery::doubts_in_thread().failures != failures) {
       formatted_.resize(size);
       return false;
     }

@@ -29,8 +29,8 @@
 #include "base/reporter.h"
 #include "base/result.h"
 #include "format/format_tokens.h"
-#include "format/json_query.h"
 #include "format/record_context.h"
+#include "jq/json_query.h"
 
 namespace spool {
 
@@ -108,8 +108,10 @@ class OutputFormat {
   [[nodiscard]] static Result<> compile_headers(const FormatToken& token, std::vector<Op>& out);
 
   void append_op(const Op& op, const RecordContext& context, std::string& out) const;
-  void append_text(const Op& op, std::optional<std::string_view> text, std::string& out) const;
-  void append_header(const std::vector<Op>& ops, const HeaderView& header, std::string& out) const;
+  void append_text(const Op& op, const RecordContext& context, std::optional<std::string_view> text,
+                   std::string& out) const;
+  void append_header(const std::vector<Op>& ops, const RecordContext& context,
+                     const HeaderView& header, std::string& out) const;
   void append_header_list(const RecordView& record, std::string& out) const;
 
   std::vector<Op> ops_;

@@ -1,4 +1,4 @@
-#include "format/format_out.h"
+#include "reading/format_out.h"
 
 #include <algorithm>
 #include <array>
@@ -198,12 +198,13 @@ Result<> OutputFormat::compile_text(const FormatToken& token, Kind kind, std::ve
   Op op;
   op.kind = kind;
   const bool unpack = token.text == "unpack";
-  if (token.text.starts_with('.')) {
+  if (token.is_query) {
     if (kind == Kind::kTopic) return format_error(token, "%t takes no JSON path");
     op.encoding = TextFormat::kField;
     TRY_ASSIGN(op.field,
-               JsonQuery::path(token.text, fmt::format("%{}{{{}}}", token.verb, token.text),
-                               kind == Kind::kValue));
+               JsonQuery::compile(
+                   token.text, fmt::format("%{}{{{}}}", token.verb, token.text),
+                   kind == Kind::kValue ? JsonQuery::Role::kPath : JsonQuery::Role::kKeyPath));
   } else if (token.has_modifier) {
     if (token.text == "hex")
       op.encoding = TextFormat::kHex;
@@ -366,8 +367,8 @@ void OutputFormat::append(const RecordContext& context, std::string& out) const 
     append_op(op, context, out);
 }
 
-void OutputFormat::append_text(const Op& op, std::optional<std::string_view> text,
-                               std::string& out) const {
+void OutputFormat::append_text(const Op& op, const RecordContext& context,
+                               std::optional<std::string_view> text, std::string& out) const {
   if (!text) {
     out += null_marker_;
     return;
@@ -385,7 +386,7 @@ void OutputFormat::append_text(const Op& op, std::optional<std::string_view> tex
     case TextFormat::kUnpack:
       return append_unpacked(op.text, *text, out);
     case TextFormat::kField:
-      return op.field->append(*text, out);
+      return op.field->append({*text, context.record, context.topic, context.partition}, out);
   }
 }
 
@@ -397,11 +398,11 @@ void OutputFormat::append_op(const Op& op, const RecordContext& context, std::st
       out += op.text;
       return;
     case Kind::kTopic:
-      return append_text(op, context.topic, out);
+      return append_text(op, context, context.topic, out);
     case Kind::kKey:
-      return append_text(op, record.key, out);
+      return append_text(op, context, record.key, out);
     case Kind::kValue:
-      return append_text(op, record.value, out);
+      return append_text(op, context, record.value, out);
     case Kind::kKeySchemaId:
     case Kind::kValueSchemaId:
       out += schema::schema_id_text(context.stored != nullptr ? *context.stored : record,
@@ -411,7 +412,7 @@ void OutputFormat::append_op(const Op& op, const RecordContext& context, std::st
       return append_header_list(record, out);
     case Kind::kHeaders:
       for (const HeaderView& header : *record.headers)
-        append_header(op.inner, header, out);
+        append_header(op.inner, context, header, out);
       return;
     case Kind::kKeyBytes:
       return number(length_of(record.key));
@@ -460,15 +461,15 @@ void OutputFormat::append_op(const Op& op, const RecordContext& context, std::st
   }
 }
 
-void OutputFormat::append_header(const std::vector<Op>& ops, const HeaderView& header,
-                                 std::string& out) const {
+void OutputFormat::append_header(const std::vector<Op>& ops, const RecordContext& context,
+                                 const HeaderView& header, std::string& out) const {
   for (const Op& op : ops) {
     if (op.kind == Kind::kLiteral)
       out += op.text;
     else if (op.kind == Kind::kKey)
-      append_text(op, header.name, out);
+      append_text(op, context, header.name, out);
     else if (op.kind == Kind::kValue)
-      append_text(op, header.value, out);
+      append_text(op, context, header.value, out);
     else if (op.kind == Kind::kKeyBytes)
       append_number(static_cast<std::int64_t>(header.name.size()), op.number, out);
     else

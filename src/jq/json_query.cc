@@ -1,0 +1,234 @@
+#include "jq/json_query.h"
+
+#include <fmt/format.h>
+
+#include "base/nearest.h"
+#include "base/printable.h"
+#include "format/json_check.h"
+#include "format/parsed_record.h"
+#include "jq/eval.h"
+#include "jq/json_text.h"
+
+namespace spool {
+namespace jq {
+namespace {
+
+using Match = JsonQuery::Match;
+
+struct ThreadState {
+  Run run;
+  Document value;
+  Document key;
+  std::string failed_option;
+  std::string problem;
+};
+
+ThreadState& thread_state() {
+  thread_local ThreadState state;
+  return state;
+}
+
+/// Calls `use` with the Run and a function that evaluates the program. That returns whether it has
+/// found what it wants.
+template <class Use>
+Match run_program(Program& program, const JsonInput& input, const Use& use) {
+  constexpr std::size_t kProblemBytesMax = 1024;
+  ThreadState& state = thread_state();
+  Run& run = state.run;
+  run.begin(program, input, program.role == JsonQuery::Role::kKeyPath ? state.key : state.value);
+  try {
+    const Value unparsed = Value::of(Kind::kUnparsed);
+    const Item whole{program.sees_record ? unparsed : run.parsed(unparsed)};
+    const bool found =
+        use(run, [&](Emit each) { (void)evaluate(run, *program.root, whole, nullptr, each); });
+    if (!run.error) return found ? Match::kYes : Match::kNo;
+    state.problem.clear();
+    append_raw(run, *run.error, Spelling::kNumbers, state.problem);
+    if (state.problem.size() > kProblemBytesMax)
+      state.problem = state.problem.substr(0, kProblemBytesMax) + "...";
+  } catch (const LimitExceeded& limit) {
+    state.problem = fmt::format("the program {}", limit.what);
+  }
+  state.failed_option = program.option;
+  ++run.doubts.failures;
+  ++(run.failed_to_parse() ? program.not_json : program.failed);
+  return run.failed_to_parse() ? Match::kNotJson : Match::kFailed;
+}
+
+/// Gives `print` the only result. Match::kNo if that is null, or if there is none.
+template <class Print>
+Match print_only_result(Program& program, const JsonInput& input, const Print& print) {
+  return run_program(program, input, [&](Run& run, const auto& results) {
+    std::optional<Value> only;
+    results([&](const Item& item) {
+      only = only ? run.raise("there are several results; collect them with [...]")
+                  : run.parsed(item.value);
+      return !run.error;
+    });
+    if (run.error || !only || only->is(Kind::kNull)) return false;
+    print(run, *only);
+    return true;
+  });
+}
+
+}  // namespace
+}  // namespace jq
+
+Result<JsonQuery> JsonQuery::compile(std::string_view text, std::string_view option, Role role) {
+  JsonQuery query;
+  query.program_ = std::make_shared<jq::Program>();
+  query.program_->text = text;
+  query.program_->option = option;
+  query.program_->role = role;
+  TRY(jq::parse(*query.program_));
+  return query;
+}
+
+bool JsonQuery::uses(std::string_view name) const {
+  return std::ranges::any_of(program_->nodes, [&](const jq::Node& node) {
+    return node.builtin != nullptr && node.name == name;
+  });
+}
+
+Result<void> JsonQuery::forbid(std::initializer_list<std::string_view> names,
+                               std::string_view why) const {
+  for (const std::string_view name : names)
+    if (uses(name))
+      return fail(Errc::kUsage, fmt::format("{} cannot use {} {}", program_->option, name, why));
+  return {};
+}
+
+JsonQuery::Match JsonQuery::match(const JsonInput& input) const {
+  return jq::run_program(*program_, input, [](jq::Run& run, const auto& results) {
+    bool passes = false;
+    results([&](const jq::Item& item) {
+      passes = run.parsed(item.value).truthy();
+      return !passes && !run.error;
+    });
+    return passes;
+  });
+}
+
+JsonQuery::Match JsonQuery::transform(const JsonInput& input, JsonResults& out) const {
+  out.text.clear();
+  out.entries.clear();
+  const Match outcome = jq::run_program(*program_, input, [&](jq::Run& run, const auto& results) {
+    // Each result becomes a record, with a copy of the key and the headers.
+    std::size_t overhead = 2 * sizeof(JsonResults::Entry);
+    if (const RecordView* const r = input.record)
+      overhead += content_bytes(r->key, {}, *r->headers);
+    results([&](const jq::Item& item) {
+      // A value that is only passed on need not be JSON.
+      const bool is_text = item.value.is(jq::Kind::kUnparsed) && run.root() == nullptr;
+      const jq::Value value = is_text ? jq::Value::string(input.json) : run.parsed(item.value);
+      const std::size_t begin = out.text.size();
+      jq::append_raw(run, value, jq::Spelling::kAll, out.text);
+      out.entries.push_back({begin, out.text.size() - begin, !value.is(jq::Kind::kString),
+                             value.is_container() ? value.type : nullptr});
+      run.arena.charge(out.entries.back().size + overhead);
+      return true;
+    });
+    return !out.entries.empty();
+  });
+  if (outcome != Match::kYes) out.entries.clear();
+  if (outcome == Match::kYes && !program_->gave_results) program_->gave_results = true;
+  return outcome;
+}
+
+std::string JsonQuery::last_problem() {
+  const jq::ThreadState& state = jq::thread_state();
+  return state.failed_option + ": " + printable(state.problem);
+}
+
+std::string JsonQuery::absent_path(std::string_view sample) const {
+  const auto names = field_names(sample);
+  for (std::size_t i = 0; names && i < program_->paths.size(); ++i) {
+    const auto& [path, met] = program_->paths[i];
+    if (met != jq::WatchedPath::Met::kOnlyNull) continue;
+    const std::string first = path.substr(1, path.find_first_of(".[", 1) - 1);
+    if (i > 0 && std::ranges::count(*names, first) > 0) continue;  // it saw only some records
+    Nearest nearest(first);
+    for (const std::string_view name : *names)
+      if (name.size() < 2 * first.size()) nearest.offer(name);
+    return path + (nearest.name().empty() ? "" : " (did you mean ." + nearest.name() + "?)");
+  }
+  return {};
+}
+
+std::optional<std::vector<std::string_view>> JsonQuery::field_names(std::string_view json) {
+  const jq::Value* const value = jq::thread_state().value.parse(json, find_json_type(json).get());
+  if (value == nullptr || !value->is(jq::Kind::kObject)) return std::nullopt;
+  std::vector<std::string_view> out;
+  for (const jq::Member& member : std::span(value->fields, value->size))
+    out.push_back(member.name.text());
+  return out;
+}
+
+std::optional<std::string_view> JsonQuery::field() const {
+  const jq::Node& root = *program_->root;
+  if (root.op != jq::Op::kFields || root.operands.size() != 1 ||
+      !root.operands[0]->literal.is(jq::Kind::kString))
+    return std::nullopt;
+  return root.operands[0]->literal.text();
+}
+
+void JsonQuery::append(const JsonInput& input, std::string& out, std::string_view null) const {
+  const std::size_t begin = out.size();
+  const Match outcome =
+      jq::print_only_result(*program_, input, [&](jq::Run& run, const jq::Value& value) {
+        jq::append_raw(run, value, jq::Spelling::kInexactNumbers, out);
+      });
+  if (outcome != Match::kYes) out.replace(begin, out.npos, outcome == Match::kNo ? null : "");
+}
+
+Result<bool> JsonQuery::extract(const JsonInput& input, std::string& out, bool as_json) const {
+  bool number = false;
+  out.clear();
+  const Match outcome =
+      jq::print_only_result(*program_, input, [&](jq::Run& run, const jq::Value& value) {
+        number = value.is(jq::Kind::kNumber);
+        (as_json ? jq::append_json : jq::append_raw)(
+            run, value, number ? jq::Spelling::kNumbers : jq::Spelling::kInexactNumbers, out);
+      });
+  if (outcome == Match::kYes) return number;
+  const auto invalid = [&](std::string_view why) {
+    return fail(Errc::kInvalid, fmt::format("{} {}: {}", program_->option, program_->text, why));
+  };
+  if (outcome == Match::kNo) return invalid("the field is missing or null");
+  if (outcome == Match::kFailed) return invalid(printable(jq::thread_state().problem));
+  if (input.json.empty()) return invalid("the value is empty or null, not JSON");
+  const auto at = json_error_position(input.json);
+  return invalid(at ? fmt::format("the value is not JSON (error at byte {})", *at + 1)
+                    : "the JSON value is nested too deeply");
+}
+
+JsonQuery::Doubts JsonQuery::doubts_in_thread() {
+  return jq::thread_state().run.doubts;
+}
+
+void JsonQuery::report_failures(std::string_view outcome, const Reporter& reporter) const {
+  const jq::Program& p = *program_;
+  if (const std::int64_t n = p.not_json; n > 0)
+    reporter.event(fmt::format("{} {} {} {} not JSON", p.option, outcome, n,
+                               n == 1 ? "value that is" : "values that are"));
+  if (const std::int64_t n = p.failed; n > 0)
+    reporter.event(fmt::format("{} {} {} value{} {}", p.option, outcome, n, n == 1 ? "" : "s",
+                               p.root->op == jq::Op::kFields
+                                   ? "in which a path indexes the wrong type"
+                                   : "for which it fails or has several results"));
+}
+
+void JsonQuery::report_mistakes(const Reporter& reporter) const {
+  const jq::Program& p = *program_;
+  if (p.compared_digits && !p.compared_numbers)
+    reporter.warning(
+        fmt::format("{} compared a number with strings of digits, which always count as greater",
+                    p.option),
+        {"use (.field | tonumber) if the field is the string, or else drop the quotes"});
+  if (p.role == Role::kProgram && p.missed_capture && !p.gave_results)
+    reporter.warning(
+        fmt::format("{} gave no results, and met text that its pattern does not match", p.option),
+        {R"(to treat such a record as an error, write capture("...") // error("no match"))"});
+}
+
+}  // namespace spool

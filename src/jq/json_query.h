@@ -1,0 +1,117 @@
+#pragma once
+/// Applies a program of spool-json(7) to JSON text. Text that a codec has decoded keeps the types
+/// of its schema while it stays in the codec's output buffer: see json_type.h.
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/reporter.h"
+#include "base/result.h"
+#include "record/record.h"
+
+namespace spool {
+
+class JsonType;
+namespace jq {
+struct Program;
+}
+
+/// What a query sees. Borrows everything.
+struct JsonInput {
+  std::string_view json;
+  const RecordView* record = nullptr;  ///< for $key and the like
+  std::string_view topic = {};
+  std::int32_t partition = 0;
+  const JsonType* type = nullptr;  ///< of a `json` that was copied out of its codec's buffer
+};
+
+/// The results of --jq for one record.
+struct JsonResults {
+  struct Entry {
+    std::size_t begin = 0;
+    std::size_t size = 0;
+    bool is_json = true;             ///< and not the raw text of a string
+    const JsonType* type = nullptr;  ///< of a decoded container, also after changes to it
+  };
+  [[nodiscard]] std::string_view text_of(const Entry& entry) const {
+    return std::string_view(text).substr(entry.begin, entry.size);
+  }
+
+  std::string text;
+  std::vector<Entry> entries;
+};
+
+/// Thread-safe; copies share their failure counts. Each thread caches the last record value and the
+/// last key or header that it parsed, so all queries on a record share one parse.
+class JsonQuery {
+ public:
+  enum class Role : std::uint8_t {
+    kProgram,  ///< for transform()
+    kFilter,   ///< for match()
+    kPath,     ///< for append() and extract(): no result is null, and several are a failure
+    kKeyPath,  ///< the same, with the cache for keys
+  };
+  /// Errc::kUsage. `option` names the query in messages.
+  [[nodiscard]] static Result<JsonQuery> compile(std::string_view text, std::string_view option,
+                                                 Role role);
+  /// Whether it has that function or variable of the library, such as "now" or "$key".
+  [[nodiscard]] bool uses(std::string_view name) const;
+  /// Errc::kUsage if it uses one of them.
+  [[nodiscard]] Result<void> forbid(std::initializer_list<std::string_view> names,
+                                    std::string_view why) const;
+
+  enum class Match : std::uint8_t { kYes, kNo, kNotJson, kFailed };
+  /// Whether any result is true, or a final select() passes anything.
+  [[nodiscard]] Match match(const JsonInput& input) const;
+  /// Replaces `out`, which has results only with Match::kYes.
+  [[nodiscard]] Match transform(const JsonInput& input, JsonResults& out) const;
+  /// "OPTION: CAUSE" of the calling thread's last failure.
+  [[nodiscard]] static std::string last_problem();
+  /// A path of the expression that has led to null in every value so far, with a similar name from
+  /// `sample` if it has one; or empty.
+  [[nodiscard]] std::string absent_path(std::string_view sample) const;
+  /// Of a record's value, in order; nullopt unless it is an object. Valid until the next query.
+  [[nodiscard]] static std::optional<std::vector<std::string_view>> field_names(
+      std::string_view json);
+  /// For a path of one step, the name of its field.
+  [[nodiscard]] std::optional<std::string_view> field() const;
+  /// Appends the result as `jq -rc` of jq 1.6 prints it, or `null` for null. A failure is counted
+  /// and appends nothing.
+  void append(const JsonInput& input, std::string& out, std::string_view null = "null") const;
+  /// Sets `out` like append(), but keeps a number as written. Returns whether the result is a
+  /// number. Errc::kInvalid if there is no result or it is null. With `as_json`, a string keeps
+  /// its quotes.
+  [[nodiscard]] Result<bool> extract(const JsonInput& input, std::string& out,
+                                     bool as_json = false) const;
+
+  /// Reports the counts of failures, if any. `outcome` is a verb such as "skipped".
+  void report_failures(std::string_view outcome, const Reporter& reporter) const;
+  /// Reports what is probably a mistake in the expression, given the values so far.
+  void report_mistakes(const Reporter& reporter) const;
+
+  /// What all queries in one thread have met.
+  struct Doubts {
+    std::int64_t failures = 0;
+    std::int64_t mixed_comparisons = 0;  ///< of a number with a string, which is always greater
+    std::int64_t missing_fields = 0;     ///< that were read
+    std::int64_t missed_captures = 0;    ///< texts that capture() or match() did not understand
+
+    /// Whether a filter may have rejected a record by mistake since then. A table's rows have all
+    /// its columns.
+    [[nodiscard]] bool suggest_typo(const Doubts& before, bool in_table) const {
+      return mixed_comparisons > before.mixed_comparisons ||
+             missed_captures > before.missed_captures ||
+             (in_table && missing_fields > before.missing_fields);
+    }
+  };
+  [[nodiscard]] static Doubts doubts_in_thread();
+
+ private:
+  std::shared_ptr<jq::Program> program_;
+};
+
+}  // namespace spool

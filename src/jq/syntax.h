@@ -1,0 +1,87 @@
+#pragma once
+/// A parsed program, with all its names resolved.
+
+#include <atomic>
+#include <deque>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "jq/json_query.h"
+#include "jq/value.h"
+
+namespace spool::jq {
+
+struct Builtin;
+
+/// The comments list the operands.
+enum class Op : std::uint8_t {
+  kFields,  ///< literal keys, applied to the input in turn; none for `.`
+  kLiteral,
+  kIndex,    ///< value, key
+  kIterate,  ///< value
+  kPipe,     ///< left, right; likewise down to kAssign
+  kComma,
+  kAnd,
+  kOr,
+  kOtherwise,  ///< `//`
+  kCompare,
+  kArithmetic,
+  kAssign,
+  kArray,    ///< contents
+  kObject,   ///< name, value, name, value...
+  kText,     ///< the parts of a string with interpolation
+  kIf,       ///< condition, then, else
+  kTry,      ///< body, and handler if there is one
+  kBinding,  ///< source; names a variable, or without a source a parameter
+  kAs,       ///< bindings..., body
+  kReduce,   ///< bindings..., start, update
+  kForeach,  ///< bindings..., start, update, extract
+  kVariable,
+  kLabel,  ///< body
+  kBreak,
+  kDefine,   ///< parameters..., body, the expression that follows
+  kCall,     ///< arguments
+  kBuiltin,  ///< arguments
+};
+
+/// What evaluation has found at a path from the whole input, for hints.
+struct WatchedPath {
+  enum class Met : std::uint8_t { kNothing, kOnlyNull, kValue };
+  std::string text;
+  std::atomic<Met> met = Met::kNothing;
+};
+
+struct Node {
+  Op op = Op::kFields;
+  std::vector<Node*> operands = {};
+  std::string_view name = {};  ///< of an operator, or of what it declares
+  Value literal = {};
+  bool optional = false;              ///< kIndex and kIterate with `?`
+  const Node* declaration = nullptr;  ///< kVariable, kBreak and kCall
+  const Builtin* builtin = nullptr;
+  WatchedPath* watched = nullptr;  ///< kFields
+};
+
+/// Threads share it.
+struct Program {
+  std::string text;
+  std::string option;  ///< names it in messages
+  JsonQuery::Role role = JsonQuery::Role::kProgram;
+  const Node* root = nullptr;
+  std::deque<Node> nodes;
+  Arena literals;
+  std::deque<WatchedPath> paths;
+  bool sees_record = false;  ///< it has $key or the like, so the input is parsed on first use
+  mutable std::atomic<bool> compared_numbers = false;
+  mutable std::atomic<bool> compared_digits = false;  ///< a number with a string of digits
+  mutable std::atomic<bool> missed_capture = false;
+  std::atomic<bool> gave_results = false;
+  std::atomic<std::int64_t> not_json = 0;
+  std::atomic<std::int64_t> failed = 0;
+};
+
+/// Fills in a program that has its text, option and role. Errc::kUsage names the position.
+[[nodiscard]] Result<void> parse(Program& program);
+
+}  // namespace spool::jq

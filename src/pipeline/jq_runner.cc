@@ -1,0 +1,166 @@
+/// Stores the results of --jq, or the records themselves with --key-from or --timestamp-from.
+/// Invariant: a record is completed with all of its results, or adds none.
+
+#include "pipeline/failure_hints.h"
+#include "pipeline/results.h"
+#include "pipeline/runner.h"
+#include "reading/printer.h"
+
+namespace spool {
+namespace {
+
+class JqRunner final : public Runner {
+ public:
+  explicit JqRunner(RunnerContext& context)
+      : context_(context), rules_(context.rules), results_(context) {}
+
+  bool take(const InputRecord& record) override {
+    if (const auto refusal = results_.refusal(record))
+      reject(record, *refusal);
+    else if (status_)
+      status_ = process(record);
+    return status_.has_value();
+  }
+  void reject(const InputRecord& record, const Failure& why) override {
+    if (status_) status_ = set_aside(record, why);
+  }
+  bool accepts(int /*id*/) const override {
+    return status_ && results_.accepts() && !results_.full();
+  }
+  bool busy(int id) const override { return results_.has(id); }
+  bool idle() const override {
+    return results_.empty() && !(results_.holds_back() && context_.input.ended());
+  }
+  bool working() const override { return !idle() && !results_.lingers(); }
+  Result<void> settle() override { return results_.settle(); }
+
+  Result<void> poll() override {
+    TRY(status_);
+    if (results_.holds_back() && results_.accepts() && context_.input.stands() &&
+        pending_signal() == 0)
+      TRY(results_.end_failures());
+    return results_.commit_if_due(caught_up());
+  }
+  void prepare_wait(WaitSet& wait) override { results_.prepare_wait(wait, caught_up()); }
+  Result<void> finish(bool /*clean*/) override {
+    const auto finished = results_.finish();
+    if (!finished || !results_.accepts()) context_.failed_record.reset();
+    return status_ ? finished : status_;
+  }
+
+ private:
+  using Prepared = ResultRecords::Prepared;
+
+  bool caught_up() const { return !context_.input.has_records(); }
+  InputPlace place_of(const InputRecord& record) const {
+    return context_.input.place(record.at, record.stored.offset);
+  }
+  /// A tombstone is its own result.
+  bool transforms(const InputRecord& record) const {
+    return rules_.options.jq && record.stored.value;
+  }
+
+  /// Returns the number of results.
+  Result<std::size_t> evaluate(const InputRecord& record) {
+    using Match = JsonQuery::Match;
+    shown_ = record.stored;
+    shown_.key = record.shown_key;
+    if (shown_.value && rules_.decodes_values) shown_.value = record.text;
+    input_ = {shown_.value.value_or(""), &shown_, record.at.topic, record.at.partition.value(),
+              record.type.get()};
+    if (!transforms(record)) return 1;
+    const JsonQuery::Doubts before = JsonQuery::doubts_in_thread();
+    const Match outcome = rules_.options.jq->transform(input_, values_);
+    if (outcome == Match::kNo && rules_.on_gap &&
+        JsonQuery::doubts_in_thread().suggest_typo(before, rules_.reads_table))
+      rules_.on_gap(ProgramRules::Gap::kMistypedFilter, shown_.offset, shown_.offset + 1);
+    if (outcome == Match::kYes || outcome == Match::kNo) return values_.entries.size();
+    if (outcome == Match::kFailed) return fail(Errc::kInvalid, JsonQuery::last_problem());
+    // jq passes over a blank line too.
+    if (input_.json.find_first_not_of(" \t\r") == std::string_view::npos && place_of(record).file)
+      return 0;
+    const std::string_view hint = schema_hint(input_.json);
+    return fail(Errc::kInvalid, JsonQuery::last_problem(),
+                {std::string(hint.empty() ? "$value has the text of any value" : hint)});
+  }
+
+  Result<Prepared> prepare(const InputRecord& record, std::size_t result) {
+    if (!transforms(record)) return results_.records.prepare(record, record.stored.value, input_);
+    shown_.value = input_.json = values_.text_of(values_.entries[result]);
+    input_.type = values_.entries[result].type;
+    return results_.records.prepare(record, shown_.value, input_);
+  }
+
+  /// Goes backwards, and returns the first result, which is usually the only one.
+  Result<Prepared> validate(const InputRecord& record, std::size_t count) {
+    for (;;) {
+      TRY_ASSIGN(const Prepared result, prepare(record, --count));
+      TRY(result.topic.check_timestamp(result.record.timestamp));
+      if (count == 0) return result;
+    }
+  }
+
+  Result<void> send(const Result<Prepared>& result) {
+    const auto sent = result
+                          ? results_.records.send(result->topic, result->partition, result->record)
+                          : fail(result.error());
+    ++results_.records.added.results;
+    return sent ? sent : results_.spoil(sent.error());
+  }
+
+  Result<void> process(const InputRecord& record) {
+    const auto count = evaluate(record);
+    if (!count) return handle_failure(record, count.error());
+    if (*count == 0) {
+      TRY(results_.end_failures());
+      ++results_.records.added.dropped;
+    } else {
+      const auto first = validate(record, *count);
+      if (!first) return handle_failure(record, first.error());
+      TRY(results_.end_failures());
+      for (std::size_t i = 0; i < *count; ++i)
+        TRY(send(i == 0 ? first : prepare(record, i)));
+    }
+    results_.complete(record.id, record.at, record.stored.offset + 1, 1);
+    return {};
+  }
+
+  Result<void> set_aside(const InputRecord& record, const Failure& why) {
+    return results_.set_aside({record.id, record.at, RecordCopy(record.stored, true), why});
+  }
+
+  Result<void> handle_failure(const InputRecord& record, const Error& why) {
+    if (!is_bad_record(why)) return fail(why);
+    if (rules_.options.dead_letter) return set_aside(record, {why.summary()});
+    const InputPlace place = place_of(record);
+    Error error = why.at(place.text());
+    if (rules_.skips_refused) {
+      TRY(results_.records.skip(record.stored.offset, std::move(error)));
+      results_.complete(record.id, record.at, record.stored.offset + 1, 1);
+      return {};
+    }
+    error.context += "; " + place.uncommitted();
+    error.hints.push_back(place.file ? std::string(rules_.framing.bad_hint)
+                                     : "correct the command, and run it again");
+    error.hints.push_back(dead_letter_hint(rules_, record.at));
+    if (!place.file) context_.failed_record = place;
+    return fail(std::move(error));
+  }
+
+  RunnerContext& context_;
+  const ProgramRules& rules_;
+  Results results_;
+  Result<void> status_;
+  // Of the current record, and then of each of its results.
+  RecordView shown_;
+  JsonInput input_;
+  JsonResults values_;
+};
+
+}  // namespace
+
+std::unique_ptr<Runner> make_jq_runner(RunnerContext& context) {
+  return std::make_unique<JqRunner>(context);
+}
+
+}  // namespace spool
