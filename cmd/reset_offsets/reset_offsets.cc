@@ -18,6 +18,7 @@
 #include "commands.h"
 #include "endpoint/affected_stages.h"
 #include "endpoint/endpoint.h"
+#include "format/human_numbers.h"
 #include "io/posix_fs.h"
 #include "reading/start_undo.h"
 #include "reset_offsets/reset_plan.h"
@@ -359,6 +360,26 @@ Result<std::vector<std::string>> groups_to_reset(Admin& admin, const ResetOption
   return std::vector<std::string>(names.begin(), names.end());
 }
 
+/// One time can move some partitions back and others forward. As in the lag, a partition without an
+/// offset counts from its start.
+void report_effect(const std::vector<GroupPlan>& plans, LogEnds& ends) {
+  if (plans.empty() || !console().shows(Level::kRoutine)) return;
+  std::int64_t repeated = 0;
+  std::int64_t skipped = 0;
+  for (const GroupPlan& plan : plans)
+    for (const ResetRow& row : plan.rows) {
+      const auto log = row.skipped ? std::nullopt : ends.of(row.at).value_or(std::nullopt);
+      if (!log) continue;
+      const auto in_log = [&](std::optional<Offset> offset) {
+        return std::max(log->start, std::min(offset.value_or(log->start), row.log_end));
+      };
+      const std::int64_t step = in_log(row.after) - in_log(row.before);
+      (step > 0 ? skipped : repeated) += std::abs(step);
+    }
+  console().routine(fmt::format("offsets to be read again: {}; unread offsets skipped: {}",
+                                human_count(repeated), human_count(skipped)));
+}
+
 int run_resets(Backend& backend, Admin& admin, const ResetOptions& options, TableFormat format) {
   FileOffsets file;
   if (options.mode == ResetOptions::Mode::kFile) {
@@ -407,6 +428,7 @@ int run_resets(Backend& backend, Admin& admin, const ResetOptions& options, Tabl
     for (const GroupPlan& plan : plans)
       if (const auto told = report_later_stages(affected, plan); !told)
         return report_error(told.error());
+  report_effect(plans, ends);
   // Only for people: programs ask for another format, and know what they do.
   if (!options.execute && !options.export_csv && format == TableFormat::kText && !plans.empty())
     console().report({options.dry_run ? Level::kRoutine : Level::kAdvice,
