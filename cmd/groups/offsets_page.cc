@@ -88,6 +88,9 @@ OffsetsPage::Figures OffsetsPage::add_row(const std::string& group, const Offset
                           row.lag ? Cell(*row.lag) : Cell(std::monostate())};
   if (const LiveMember* const m = row.member)
     cells.insert(cells.end(), {member_name(*m), m->record.host, m->record.client_id});
+  // A broker's member ID ends in a UUID. In a directory, it is the client ID with a process ID.
+  if (row.member != nullptr && !row.member->member_id.empty())
+    table_.dispensable.front() = "CONSUMER-ID";
   append_trend(figures, cells);
   table_.rows.push_back(std::move(cells));
   return figures;

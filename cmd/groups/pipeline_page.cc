@@ -8,6 +8,7 @@
 #include <fmt/ranges.h>
 
 #include "backend/commit_note.h"
+#include "backend/deletion/record_counter.h"
 #include "base/human_time.h"
 #include "base/printable.h"
 #include "base/text_file.h"
@@ -27,24 +28,29 @@ struct StageRow {
   KnownCount dead_letters = {};
 };
 
-KnownCount count_dead_letters(Store* store, LogEnds& ends, const std::string& name) {
+KnownCount count_dead_letters(RecordCounter& counter, bool on_cluster, LogEnds& ends,
+                              const std::string& name) {
+  // A cluster has to send what is counted. The other offsets count as one record each.
+  constexpr std::int64_t kFetchedOffsetsMax = 1000;
   const auto topic = ends.topic(name);
   if (!topic) return std::nullopt;
   if (*topic == nullptr) return 0;
   std::int64_t sum = 0;
+  std::int64_t offsets = 0;
   for (const PartitionId p : (*topic)->partitions) {
     const auto log = ends.of({name, p}).value_or(std::nullopt);
     if (!log) return std::nullopt;
     Result<RecordCount> count = RecordCount{log->end - log->start};
-    if (store != nullptr)
-      count = count_records(store->env(), store->place(**topic, p), log->start, log->end);
+    offsets += count->value;
+    if (!on_cluster || offsets <= kFetchedOffsetsMax)
+      count = counter.count(**topic, p, log->start, log->end);
     if (!count) return std::nullopt;
     sum += count->value;
   }
   return sum;
 }
 
-Result<std::vector<StageRow>> stage_rows(Store* store, Admin& admin,
+Result<std::vector<StageRow>> stage_rows(Backend& backend, Admin& admin,
                                          const std::vector<GroupView>& groups,
                                          const std::vector<TopicChoice>& choices) {
   std::vector<StageRow> out;
@@ -62,6 +68,8 @@ Result<std::vector<StageRow>> stage_rows(Store* store, Admin& admin,
   LogEnds ends(admin);
   ends.load(topics);
   LagProbe probe(admin);
+  RecordCounter counter(backend, CountEffort::kBounded);
+  const bool on_cluster = backend.store() == nullptr;
   std::map<std::string, KnownCount> counted;
   std::vector<OffsetRow> partitions;
   const GroupView* last = nullptr;
@@ -73,10 +81,11 @@ Result<std::vector<StageRow>> stage_rows(Store* store, Admin& admin,
     for (const OffsetRow& p : partitions) {
       if (p.at.topic != row.topic) continue;
       if (!p.lag) row.lag.reset();
-      if (row.lag && (store == nullptr || probe.exceeds(ends, {p}, 0))) *row.lag += *p.lag;
+      if (row.lag && (on_cluster || probe.exceeds(ends, {p}, 0))) *row.lag += *p.lag;
     }
     if (const auto& topic = row.note.dead_letter) {
-      if (!counted.contains(*topic)) counted[*topic] = count_dead_letters(store, ends, *topic);
+      if (!counted.contains(*topic))
+        counted[*topic] = count_dead_letters(counter, on_cluster, ends, *topic);
       row.dead_letters = counted.at(*topic);
     }
   }
@@ -239,7 +248,7 @@ class StageTree {
 Result<std::string> pipeline_page(Backend& backend, Admin& admin,
                                   const std::vector<GroupView>& groups,
                                   const std::vector<TopicChoice>& choices, TableFormat format) {
-  TRY_ASSIGN(const auto rows, stage_rows(backend.store(), admin, groups, choices));
+  TRY_ASSIGN(const auto rows, stage_rows(backend, admin, groups, choices));
   if (format != TableFormat::kText) return stage_table(rows, format);
   return StageTree(rows).text(terminal_columns(STDOUT_FILENO).value_or(SIZE_MAX));
 }

@@ -69,7 +69,7 @@ def test_tree_and_rows(root):
     for call in every_way(root):
         found = rows(call)
         assert began <= found["price"].pop("last_commit") <= time.time() * 1000
-        assert found["price"].pop("dead_letters") in (1, 2)
+        assert found["price"].pop("dead_letters") == 1
         equal(found["price"], {"group": "price", "topic": "orders", "targets": ["priced"], "members": 0, "lag": 0,
                                "dead_letter_topic": "price.dlq"})
         equal(list(rows(call, "-t", "priced")), ["total"])
