@@ -283,7 +283,7 @@ constexpr auto kBriefTexts = std::to_array<BriefText>({
     {"produce", "pipe", "store what CMD prints when given the input"},
     {"consume", "tail", "the last N records; --last N: the last N matches"},
     {"consume", "grep", "only records whose value matches the regex"},
-    {"consume", "group", "continue where consumer group G stopped"},
+    {"consume", "group", "resume consumer group G; with --peek, only look"},
     {"consume", "pipe", "pipe all new records through one run of CMD"},
     {"consume", "exec", "run CMD for each record; partitions in parallel"},
     {"consume", "to", "with -g: store the output in TOPIC exactly once"},

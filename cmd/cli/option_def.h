@@ -40,7 +40,8 @@ struct OptionTraits {
   std::string_view needs_hint{};
   std::string_view conflicts{};  ///< it is enough that one of the two options names the other
   std::string_view conflict_hint{};
-  unsigned resume = 0;  ///< ResumeRole
+  bool stands_for_contents = false;  ///< of the file that it names: see Args::contents()
+  unsigned resume = 0;               ///< ResumeRole
   /// produce may still send lines in bulk, past the code that handles single records.
   bool plain = false;
 };

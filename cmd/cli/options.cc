@@ -1,6 +1,8 @@
 #include "cli/options.h"
 
 #include <algorithm>
+#include <cerrno>
+#include <fstream>
 #include <functional>
 #include <utility>
 
@@ -18,6 +20,23 @@ bool is_option(std::string_view word) {
 }
 
 namespace {
+
+Result<std::string> read_contents(const OptionDef& option, const std::string& path) {
+  constexpr std::size_t kMebibytesMax = 4;
+  const std::string place = fmt::format("--{} '{}'", option.name, path);
+  std::ifstream file(path, std::ios::binary);
+  std::string out;
+  for (std::array<char, 4096> block{}; file.read(block.data(), block.size()).gcount() > 0;) {
+    out.append(block.data(), static_cast<std::size_t>(file.gcount()));
+    if (out.size() > kMebibytesMax << 20)
+      return fail(Errc::kUsage,
+                  fmt::format("{} exceeds the limit of {} MiB", place, kMebibytesMax));
+  }
+  if (!file.eof())
+    return fail(Errc::kUsage, system_error(errno, place).summary(),
+                {path == "-" ? "consume and replay can read /dev/stdin" : ""});
+  return out;
+}
 
 bool answers_to(const OptionDef& o, std::string_view long_name) {
   if (o.name == long_name) return true;
@@ -309,6 +328,10 @@ Result<Args> parse_options(const CommandDef& command, const std::vector<std::str
           !hint.empty())
         return fail(Errc::kUsage, fmt::format("{} does not take '{}'", out.typed(*def), value),
                     {hint});
+    for (const std::string& value : given)
+      if (def->stands_for_contents && !out.contents_.contains(value)) {
+        TRY_ASSIGN(out.contents_[value], read_contents(*def, value));
+      }
     note_replaced(*def, given, out.advice_);
     if (def->kind == OptionKind::kOptional && given.back() == "true") given.clear();
     if (def->means == "ARGUMENT" && !out.words_.empty())  // after the action
@@ -359,7 +382,8 @@ std::string option_text(const Args& args, const OptionDef& option) {
     return fmt::format("{}={}\n", option.name, args.value(option).value_or(""));
   std::string out;
   for (const std::string& value : args.list(option))
-    out += fmt::format("{}={}\n", option.name, value);
+    out += fmt::format("{}={}\n", option.name,
+                       option.stands_for_contents ? args.contents(value) : value);
   return out;
 }
 

@@ -68,6 +68,10 @@ class Args {
   [[nodiscard]] std::optional<std::string> value(OptionName name) const;
   /// All values in order.
   [[nodiscard]] std::vector<std::string> list(OptionName name) const;
+  /// Of a file that an option stands for. It was read once, so it may be a pipe.
+  [[nodiscard]] const std::string& contents(const std::string& file) const {
+    return contents_.at(file);
+  }
   [[nodiscard]] const std::vector<std::string>& words() const { return words_; }
   /// How a message names the option: "--pipe" or "-n (--tail)", as it was typed.
   [[nodiscard]] std::string typed(OptionName name) const;
@@ -78,6 +82,7 @@ class Args {
   friend Result<Args> parse_options(const CommandDef& command,
                                     const std::vector<std::string>& args);
   std::map<std::string, std::vector<std::string>, std::less<>> values_;
+  std::map<std::string, std::string> contents_;
   std::vector<std::string> words_;
   std::map<std::string_view, std::string> typed_;
   std::vector<Diagnostic> advice_;

@@ -28,7 +28,7 @@ inline constexpr auto kRanges = option_set("position options", {
     {"tail", 'n', kValue, "N", "only the last N records by timestamp; +N starts at the Nth",
      {.conflicts = "offset from-beginning"}},
     {"last", '\0', kValue, "N", "only the last N records that pass the filters",
-     {.conflicts = "tail last-per-key group offsets-file"}},
+     {.conflicts = "tail last-per-key offsets-file"}},
     {"by-time", '\0', kFlag, "", "merge partitions and topics by timestamp",
      {.only = kInConsume, .conflicts = "exec",
       .conflict_hint = "to keep the order, pipe the output into the program"}},
@@ -53,12 +53,14 @@ inline constexpr auto kFilters = option_set("filter options", {
      {.only = kInReaders, .resume = kSelectsCopies}},
     {"grep", '\0', kList, "RE", "only records whose value matches the extended regex; repeatable",
      {.resume = kNumbersRecords | kSelectsCopies}},
+    {"grep-file", '\0', kList, "FILE", "like --grep, with a pattern on each line; repeatable",
+     {.stands_for_contents = true, .resume = kNumbersRecords | kSelectsCopies}},
     {"ignore-case", 'i', kFlag, "", "--grep ignores case",
-     {.needs = {"grep"}, .resume = kNumbersRecords | kSelectsCopies}},
+     {.needs = {"grep grep-file"}, .resume = kNumbersRecords | kSelectsCopies}},
     {"fixed-strings", '\0', kFlag, "", "--grep takes plain text, not a regex",
-     {.needs = {"grep"}, .resume = kNumbersRecords | kSelectsCopies}},
+     {.needs = {"grep grep-file"}, .resume = kNumbersRecords | kSelectsCopies}},
     {"invert-match", '\0', kFlag, "", "only records whose value matches no --grep",
-     {.needs = {"grep"}, .resume = kNumbersRecords | kSelectsCopies}},
+     {.needs = {"grep grep-file"}, .resume = kNumbersRecords | kSelectsCopies}},
     {"where", '\0', kList, "EXPR",
      "only JSON values that satisfy EXPR, such as '.amount > 100'; see spool-json(7); repeatable",
      {.resume = kNumbersRecords | kSelectsCopies}}});
@@ -324,8 +326,10 @@ inline constexpr auto kFollowing = option_set("follow options", {
     {"exit", 'e', kFlag, "", "exit at the end of the log (the default)"}});
 
 inline constexpr auto kCommits = option_set("consumer group options", {
-    {"group", 'g', kValue, "G", "join consumer group G and resume from its committed offsets",
-     {.conflicts = "tail by-time"}},
+    {"group", 'g', kValue, "G", "join consumer group G and resume from its committed offsets"},
+    {"peek", '\0', kFlag, "", "with -g: read from the group's offsets, but never join or commit",
+     {.needs = {"group"},
+      .conflicts = "commit to dead-letter offsets-file offsets-from ack-fd state"}},
     {"reset", '\0', kValue, "WHERE",
      "where to start without a committed offset: earliest, latest, error, or a time",
      {.hints = "earliest,latest,error", .needs = {"group offsets-file"}}},
@@ -356,7 +360,7 @@ inline constexpr auto kTargets = option_set("target options", {
     {"verbatim", '\0', kFlag, "", "copy batches unchanged, preserving their offsets",
      {.conflicts = "timestamps partitions origin-headers count key header grep where "
                    "isolation-level skip-undecodable dead-letter exec exact-times compression tail "
-                   "last jq key-from timestamp-from",
+                   "grep-file last jq key-from timestamp-from",
       .conflict_hint = "--verbatim copies whole batches unchanged"}}});
 
 inline constexpr auto kForwarding = option_set("pacing and forwarding options", {

@@ -4,11 +4,13 @@
 #include <algorithm>
 #include <csignal>
 #include <map>
+#include <strings.h>
 #include <unistd.h>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "backend/admin.h"
 #include "backend/time_merge.h"
 #include "cli/progress.h"
 #include "commands.h"
@@ -89,6 +91,7 @@ class ConsumeLoop {
   bool readable(const ConsumedPartition& p) const {
     return p.readable() && !context_.counted() && sink_->accepts(p);
   }
+  Result<void> look_at_group(Backend& backend);
   Result<void> first_pass();
   Result<void> merge_backlog(const std::vector<PartitionReader*>& readers);
   void make_way() {
@@ -108,6 +111,7 @@ class ConsumeLoop {
   void wait();
   void show_progress();
   void report_blocked();
+  void explain_long_search();
   std::int64_t await_pipe_reader();
   Result<void> commit_final(Extent extent);
   void explain_early_exit(bool cut_short);
@@ -131,6 +135,8 @@ class ConsumeLoop {
   std::map<std::string, std::int64_t> skips_;  ///< by topic, what -n +N has yet to leave out
   LastPerKey last_per_key_;
   bool unordered_ = false;  ///< it has printed a range of several partitions
+  /// While -f -c --timeout waits for matches: how many it has, and since when.
+  std::optional<std::pair<std::int64_t, std::int64_t>> search_;
   bool stop_ = false;
   bool timed_out_ = false;
   bool stdout_closed_ = false;
@@ -140,6 +146,24 @@ class ConsumeLoop {
   std::int64_t taken_ms_ = 0;
   bool blocked_ = false;
 };
+
+/// For a read that commits nothing, where a mistyped group would look like one that is far behind.
+Result<void> ConsumeLoop::look_at_group(Backend& backend) {
+  const auto& name = group_.peeked ? group_.peeked : group_.name;
+  if (!group_.peeked && (!name || group_.commit != CommitRule::kNever || group_.offsets_file ||
+                         !console().shows(Level::kRoutine)))
+    return {};
+  TRY_ASSIGN(const auto admin, backend.admin());
+  TRY_ASSIGN(const auto record, admin->fetch_offsets(*name));
+  if (!record || record->offsets.empty()) {
+    console().routine(fmt::format("group '{}' does not exist, or has committed nothing", *name),
+                      {"to see the groups, run: " + spool_command("groups list")});
+    return {};
+  }
+  for (const auto& [at, committed] : record->offsets)
+    subscription_.peeked[at] = committed.offset;
+  return {};
+}
 
 /// Finds where each topic starts, and prints what has to be merged by time.
 Result<void> ConsumeLoop::first_pass() {
@@ -301,6 +325,7 @@ Result<void> ConsumeLoop::step() {
   if (subscription_.has_assigned()) TRY(start_assigned());
   TRY(read_round());
   if (stopping()) return {};
+  if (search_) explain_long_search();
   TRY(sink_->poll());
   if (group_.exec) show_progress();
   if (const auto failure = committer_.failure()) return fail(*failure);
@@ -362,6 +387,7 @@ Result<void> ConsumeLoop::run(Backend& backend) {
     pool_.emplace(context_, *sink_, decoder_, [this] { make_way(); });
   if (group_.name && !group_.offsets_file && group_.commit != CommitRule::kNever)
     subscription_.undo.emplace(backend, *group_.name, console());
+  TRY(look_at_group(backend));
   TRY(subscription_.discover());
   if (!subscription_.partitions().empty()) TRY(sink_->settle());
   if (!group_.exec) output_.text() += context_.printer.heading();
@@ -390,6 +416,9 @@ Result<void> ConsumeLoop::run(Backend& backend) {
   // Even with -c 0, so that an offsets file records the start.
   if (!group_.name && (group_.commits() || !stopping())) TRY(start_assigned());
   context_.activity_ms = steady_ms();
+  if (options_.follow && options_.count && context_.common.timeout_ms > 0 &&
+      context_.printer.filters())
+    search_.emplace(context_.records, context_.activity_ms);
   committer_.start();
   while (!stopping())
     TRY(step());
@@ -429,6 +458,18 @@ void ConsumeLoop::show_progress() {
   if (searches && shares_stdout_) flush();
   progress_.update(searches || group_.exec ? 0 : output_.bytes(), context_.account().totals().read,
                    part);
+}
+
+void ConsumeLoop::explain_long_search() {
+  auto& [matches, since_ms] = *search_;
+  if (std::exchange(matches, context_.records) != context_.records || sink_->working())
+    since_ms = steady_ms();
+  const std::int64_t timeout_ms = *context_.common.timeout_ms;
+  if (context_.activity_ms - since_ms < timeout_ms) return;
+  search_.reset();
+  console().advice("still waiting for a match, because every record restarts --timeout",
+                   {fmt::format("for a deadline, use timeout(1): timeout {} spool consume ...",
+                                (timeout_ms + 999) / 1000)});
 }
 
 void ConsumeLoop::report_blocked() {
@@ -616,20 +657,34 @@ void apply_offset_reset(const Args& args, const Endpoint& endpoint, GroupOptions
       endpoint.cluster ? endpoint.cluster->find("auto.offset.reset") : nullptr;
   if (policy == nullptr || *policy == "earliest" || args.has("reset") || args.has("from-beginning"))
     return;
-  if (const auto ms = reset_duration_ms(*policy); ms && group.commits())
+  const bool has_offsets = group.commits() || group.peeked;
+  if (const auto ms = reset_duration_ms(*policy); ms && has_offsets)
     group.reset_time = TimestampMs(std::max<std::int64_t>(SystemClock().now().value() - *ms, 0));
-  if (group.commits())
+  if (has_offsets)
     group.reset = *policy == "error" ? ResetPolicy::kError : ResetPolicy::kLatest;
   else if (!args.has("offset") && !args.has("tail") && !args.has("last"))
     console().advice("ignoring property auto.offset.reset",
                      {"without -g or --offsets-file, -o sets the start"});
 }
 
+/// With Kafka's console consumer, that property is how one looks without committing. In a file, it
+/// is usually meant for an application.
+void warn_of_auto_commit(const Args& args, const GroupOptions& group) {
+  const auto turns_off = [](const std::string& property) {
+    return ::strcasecmp(property.c_str(), "enable.auto.commit=false") == 0;
+  };
+  if (group.name && group.commit != CommitRule::kNever &&
+      std::ranges::any_of(args.list("property"), turns_off))
+    console().warning(
+        fmt::format("committing to group '{}', despite enable.auto.commit=false", *group.name),
+        {"to read without committing, use --peek"});
+}
+
 /// A command that only reads needs nothing but the node's files.
 Result<void> follow_group_leaders(Endpoint& endpoint, const ConsumeOptions& options,
                                   const Args& args) {
   const GroupOptions& group = options.group;
-  if (!group.name) return {};
+  if (!group.name && !group.peeked) return {};
   NodeNeeds needs{.written = group.other_outputs,
                   .read = {options.topics.begin(), options.topics.end()},
                   .reads_any = options.include.has_value(),
@@ -652,6 +707,7 @@ int consume_at(const Endpoint& given, const Args& args) {
   begin_account(*endpoint.common.account, args, options->group.has_program());
   options->read_committed = endpoint.read_committed;
   apply_offset_reset(args, endpoint, options->group);
+  warn_of_auto_commit(args, options->group);
   if (const auto* const id =
           endpoint.cluster ? endpoint.cluster->find("group.instance.id") : nullptr)
     options->group.instance_id = *id;

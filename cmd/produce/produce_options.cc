@@ -4,6 +4,8 @@
 #include <filesystem>
 #include <limits>
 #include <map>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <fmt/format.h>
 
@@ -355,9 +357,18 @@ Result<void> read_file_choice(const Args& args, ProduceOptions& out) {
 }
 
 Result<void> read_filter(const Args& args, ProduceOptions& out) {
-  if (!args.has("grep") && !args.has("where")) return {};
+  if (!args.has("grep") && !args.has("grep-file") && !args.has("where")) return {};
+  // Reading the patterns would have used up the records.
+  for (const std::string& path : args.list("grep-file")) {
+    struct stat patterns{};
+    struct stat input{};
+    if (::stat(path.c_str(), &patterns) == 0 && ::fstat(STDIN_FILENO, &input) == 0 &&
+        patterns.st_dev == input.st_dev && patterns.st_ino == input.st_ino)
+      return fail(Errc::kUsage, "--grep-file cannot read standard input, which is for records",
+                  {"put the patterns into a file"});
+  }
   ConsumeOptions filter;
-  read_value_filters(args, filter);
+  TRY(read_value_filters(args, filter));
   TRY_ASSIGN(out.filter, Printer::make(filter, console()));
   return {};
 }

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "base/shell_words.h"
+#include "base/text_file.h"
 #include "cli/context.h"
 #include "format/format_names.h"
 #include "format/pattern.h"
@@ -81,6 +82,9 @@ Result<void> read_span(const Args& args, TimestampMs now, ConsumeOptions& out) {
 }
 
 Result<void> read_order(const Args& args, ConsumeOptions& out) {
+  for (const OptionName name : OptionNames{"tail", "last", "by-time"})
+    if (auto alone = exclusive(args, {name, "group"}); !alone && !args.has("peek"))
+      return fail(alone.error().with_hint("to look at the group's unread records, add --peek"));
   out.by_time = args.has("by-time");
   if (const auto n = args.value("last")) {
     auto count = read_number("last", *n, 0, kInt64Max);
@@ -109,7 +113,7 @@ Result<void> read_exact_times(const Args& args, ConsumeOptions& out) {
     return fail(Errc::kUsage,
                 "--exact-times with --until cannot follow, because a late record may always come");
   for (const OptionName name : OptionNames{"group", "offsets-file", "resume"})
-    if (args.has(name))
+    if (args.has(name) && !args.has("peek"))
       return fail(Errc::kUsage, fmt::format("--exact-times with --until reads past later records, "
                                             "so --{} would skip them for good",
                                             name));
@@ -147,21 +151,47 @@ Result<void> read_filters(const Args& args, ConsumeOptions& out) {
       return fail(Errc::kUsage, fmt::format("--header takes NAME=GLOB, not '{}'", h));
     out.headers.push_back({h.substr(0, equals), h.substr(equals + 1)});
   }
-  read_value_filters(args, out);
+  TRY(read_value_filters(args, out));
   out.last_per_key = args.has("last-per-key");
   out.read_committed = args.value("isolation-level") != "read_uncommitted";
   out.control = args.has("control");
   return {};
 }
 
+Result<void> read_grep_file(const Args& args, const std::string& path,
+                            std::vector<std::string>& patterns) {
+  std::string_view text = args.contents(path);
+  if (text.find('\0') != std::string_view::npos)
+    return fail(Errc::kUsage, fmt::format("--grep-file '{}' has NUL bytes", path),
+                {"if it is UTF-16, convert it with: iconv -f UTF-16 -t UTF-8"});
+  if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
+  const std::size_t before = patterns.size();
+  for (std::string_view line : split(text, '\n')) {
+    if (line.ends_with('\r')) line.remove_suffix(1);
+    if (!line.empty()) patterns.emplace_back(line);
+  }
+  const bool commits = (args.has("group") || args.has("offsets-file")) && !args.has("peek") &&
+                       args.value("commit") != "never";
+  // A failed export leaves an empty file.
+  if (patterns.size() == before && (commits || args.has("resume")))
+    return fail(Errc::kUsage, fmt::format("--grep-file '{}' has no patterns, and this command "
+                                          "would not read the same records again",
+                                          path));
+  return {};
+}
+
 }  // namespace
 
-void read_value_filters(const Args& args, ConsumeOptions& out) {
+Result<void> read_value_filters(const Args& args, ConsumeOptions& out) {
   out.greps = args.list("grep");
   out.ignore_case = args.has("ignore-case");
   out.fixed_strings = args.has("fixed-strings");
   out.invert_match = args.has("invert-match");
   out.where = args.list("where");
+  if (args.has("grep-file")) out.listed_greps.emplace();
+  for (const std::string& path : args.list("grep-file"))
+    TRY(read_grep_file(args, path, *out.listed_greps));
+  return {};
 }
 
 Result<ConsumeOptions> read_consume_options(const Args& args, TimestampMs now) {

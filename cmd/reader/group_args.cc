@@ -307,11 +307,13 @@ Result<void> read_group_options(const Args& args, TimestampMs now, GroupOptions&
     return fail(
         Errc::kUsage, fmt::format("--commit {} cannot be used with {}", *when, args.typed("exec")),
         {when == "never"
-             ? "to run the program without committing, leave out --commit, -g and --offsets-file"
+             ? "to run the program without committing, leave out --commit, -g and --offsets-file, "
+               "or use -g with --peek"
              : "leave out --commit: records are committed once the program has processed them"});
   if ((out.stored || args.has("commit")) && !out.commits())
     return fail(Errc::kUsage, fmt::format("{} requires -g or --offsets-file",
                                           out.stored ? "-o stored" : "--commit"));
+  if (args.has("peek")) out.peeked.swap(out.name);
   TRY(read_compression(args, out.codec, out.level));
   out.commits_each = args.value("commit") == "each";
   const std::string reset = args.value("reset").value_or("earliest");

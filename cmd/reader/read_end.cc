@@ -27,7 +27,7 @@ void explain_empty(const ConsumeOptions& options, const Common& common, const Pr
     const bool one = first.at.topic == logs.back()->at.topic && !options.partitions;
     console().routine(one ? fmt::format("no records: topic '{}' is empty", first.at.topic)
                           : "no records: all the selected partitions are empty");
-  } else if (options.group.commits() && !options.from && !options.until) {
+  } else if ((options.group.commits() || options.group.peeked) && !options.from && !options.until) {
     console().routine("no new records after the committed offsets");
   } else {
     console().routine(

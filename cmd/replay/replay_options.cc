@@ -62,8 +62,9 @@ Result<void> check_target(const Args& args, const ReplayOptions& options) {
       return fail(Errc::kUsage,
                   fmt::format("{} formats printed records and cannot be used with a replay target",
                               args.typed(name)));
-  if (options.read.schemas.any() && !args.has("where") && !args.has("grep") && !args.has("key") &&
-      !options.read.skip_undecodable && !options.read.group.has_program())
+  if (options.read.schemas.any() && !args.has("where") && !args.has("grep") &&
+      !args.has("grep-file") && !args.has("key") && !options.read.skip_undecodable &&
+      !options.read.group.has_program())
     return fail(Errc::kUsage,
                 "a replay target gets the original bytes, so a schema needs --where, --grep, --key "
                 "or --skip-undecodable");

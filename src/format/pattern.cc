@@ -241,6 +241,13 @@ std::pair<std::vector<std::string>, bool> longest_literals(std::string_view text
   return {literals, whole};
 }
 
+/// Whether a valid expression means the same as one alternative among others.
+bool can_join(std::string_view text) {
+  for (auto at = text.find('\\'); at < text.size() - 1; at = text.find('\\', at + 2))
+    if (text[at + 1] >= '1' && text[at + 1] <= '9') return false;  // groups would be renumbered
+  return !text.empty() && !text.starts_with('{') && is_utf8(text);
+}
+
 }  // namespace
 
 /// `shown`: as the user wrote it.
@@ -293,6 +300,31 @@ Result<Regex> Regex::compile_both(const std::string& text, std::string_view opti
 Result<Regex> Regex::compile(const std::string& text, std::string_view option, bool ignore_case) {
   TRY(check_escapes(text, option));
   return compile_both(with_literal_braces(text), option, text, ignore_case);
+}
+
+Result<std::vector<Regex>> Regex::compile_any(std::span<const std::string> texts,
+                                              std::string_view option, bool ignore_case) {
+  // The time and memory of regcomp() grow with the square of the number of alternatives.
+  constexpr std::size_t kJoinedMax = 1000;
+  std::vector<std::string> joined;
+  std::size_t count = 0;
+  std::vector<Regex> out;
+  for (const std::string& text : texts) {
+    // Two invalid ones could make a valid pair, and an error should quote only the culprit.
+    if (text.find_first_of("*+?()[{\\") != std::string::npos)
+      TRY(compile(text, option, ignore_case));
+    if (!can_join(text)) {
+      TRY_ASSIGN(out.emplace_back(), compile(text, option, ignore_case));
+    } else if (count++ % kJoinedMax == 0) {
+      joined.push_back(text);
+    } else {
+      joined.back().append("|").append(text);
+    }
+  }
+  for (const std::string& text : joined) {
+    TRY_ASSIGN(out.emplace_back(), compile(text, option, ignore_case));
+  }
+  return out;
 }
 
 std::string Regex::quote(std::string_view text) {

@@ -15,6 +15,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/result.h"
 #include "format/byte_scan.h"
@@ -30,6 +31,10 @@ class Regex {
   /// is wrong.
   [[nodiscard]] static Result<Regex> compile(const std::string& text, std::string_view option,
                                              bool ignore_case = false);
+  /// A few expressions that together find what the many `texts` find, and much faster.
+  [[nodiscard]] static Result<std::vector<Regex>> compile_any(std::span<const std::string> texts,
+                                                              std::string_view option,
+                                                              bool ignore_case);
   /// Has to match all of a text.
   [[nodiscard]] static Result<Regex> compile_whole(const std::string& text,
                                                    std::string_view option);

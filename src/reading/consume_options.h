@@ -46,7 +46,8 @@ struct ConsumeOptions {
   std::string null_marker;
   std::vector<std::string> key_globs;  ///< any of them
   std::vector<HeaderFilter> headers;
-  std::vector<std::string> greps;  ///< any of them
+  std::vector<std::string> greps;                        ///< any of them
+  std::optional<std::vector<std::string>> listed_greps;  ///< more of them, from --grep-file
   bool ignore_case = false;
   bool fixed_strings = false;
   bool invert_match = false;

@@ -19,6 +19,8 @@ namespace spool {
 
 struct GroupOptions {
   std::optional<std::string> name;
+  /// The group of --peek. `name` is then unset, so nothing can join it or commit.
+  std::optional<std::string> peeked;
   std::optional<std::string> instance_id;  ///< the property group.instance.id
   std::optional<std::string> offsets_file;
   bool stored = false;  ///< -o stored

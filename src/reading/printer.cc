@@ -25,6 +25,7 @@ Result<Printer> Printer::for_thread(const ConsumeOptions& options) const {
   TRY_ASSIGN(Printer p, make(options, reporter_));
   p.where_ = where_;
   p.escapes_ = escapes_;
+  p.multiline_met_ = multiline_met_;
   p.keys_met_ = keys_met_;
   return p;
 }
@@ -55,29 +56,45 @@ Result<Printer> Printer::make(const ConsumeOptions& options, const Reporter& rep
   p.key_globs_ = options.key_globs;
   p.keys_met_ = std::make_shared<std::vector<std::atomic<bool>>>(p.key_globs_.size() + 1);
   p.headers_ = options.headers;
-  for (const std::string& text : options.greps) {
-    TRY_ASSIGN(Regex regex, Regex::compile(options.fixed_strings ? Regex::quote(text) : text,
-                                           "--grep", options.ignore_case));
-    p.greps_.push_back(std::move(regex));
-  }
+  TRY(p.compile_greps(options));
   for (const std::string& text : options.where) {
     TRY_ASSIGN(JsonQuery query, JsonQuery::compile(text, "--where", JsonQuery::Role::kFilter));
     p.where_.push_back(std::move(query));
-  }
-  if (!p.invert_match_) p.required_ = Regex::required(p.greps_);
-  if (!std::ranges::all_of(options.greps, is_ascii)) {
-    p.escapes_ = std::make_shared<EscapeWatch>();
-    // So that no search passes over such values.
-    auto literals = p.required_.literals();
-    literals.emplace_back("\\u");
-    if (!p.required_.empty()) p.required_ = {std::move(literals), p.required_.ignores_case()};
   }
   p.jq_ = options.jq;
   p.filters_besides_grep_ = p.jq_ || !p.key_globs_.empty() || !p.headers_.empty() ||
                             !p.where_.empty() || options.not_before || options.before ||
                             (p.csv_ && p.csv_->learns_columns());
-  p.filters_ = p.filters_besides_grep_ || !p.greps_.empty();
+  p.filters_ = p.filters_besides_grep_ || p.has_grep_;
   return p;
+}
+
+Result<void> Printer::compile_greps(const ConsumeOptions& options) {
+  has_grep_ = !options.greps.empty() || options.listed_greps;
+  if (!has_grep_) return {};
+  auto given = options.greps;
+  auto listed = options.listed_greps.value_or(std::vector<std::string>());
+  if (options.fixed_strings)
+    for (auto* texts : {&given, &listed})
+      std::ranges::transform(*texts, texts->begin(), Regex::quote);
+  const auto single_lines = std::partition(given.begin(), given.end(), [](const std::string& text) {
+    return text.find('\n') != std::string::npos;
+  });
+  multiline_met_ = std::make_shared<std::vector<std::atomic<bool>>>(
+      static_cast<std::size_t>(single_lines - given.begin()));
+  for (const std::string& text : given) {
+    TRY_ASSIGN(greps_.emplace_back(), Regex::compile(text, "--grep", options.ignore_case));
+  }
+  TRY_ASSIGN(auto joined, Regex::compile_any(listed, "--grep-file: pattern", options.ignore_case));
+  std::ranges::move(joined, std::back_inserter(greps_));
+  if (!invert_match_) required_ = Regex::required(greps_);
+  if (std::ranges::all_of(given, is_ascii) && std::ranges::all_of(listed, is_ascii)) return {};
+  escapes_ = std::make_shared<EscapeWatch>();
+  // So that no search passes over such values.
+  auto literals = required_.literals();
+  literals.emplace_back("\\u");
+  if (!required_.empty()) required_ = {std::move(literals), required_.ignores_case()};
+  return {};
 }
 
 bool Printer::wants_key(const RecordView& record) const {
@@ -109,6 +126,8 @@ bool Printer::wants_headers(const RecordView& record) const {
 bool Printer::passes_grep(const RecordView& record) const {
   const auto matches = [&](const Regex& regex) { return regex.matches(*record.value); };
   const bool found = record.value && std::ranges::any_of(greps_, matches);
+  for (std::size_t i = 0; found && i < multiline_met_->size(); ++i)
+    if (auto& met = (*multiline_met_)[i]; !met && matches(greps_[i])) met = true;
   if (escapes_ && record.value && !escapes_->matched.load(std::memory_order_relaxed)) {
     if (found) escapes_->matched = true;
     if (!escapes_->saw_escape && record.value->find("\\u") != std::string_view::npos)
@@ -147,7 +166,7 @@ Printer::Verdict Printer::judge_value(const RecordView& record, std::string_view
   if (!record.value && all_tombstones_) return Verdict::kWanted;
   const std::string_view value = record.value.value_or("");
   if (!sample_ && record.value) sample_.emplace(value.substr(0, kSampleBytes));
-  if (!greps_.empty() && !passes_grep(record)) return Verdict::kFiltered;
+  if (has_grep_ && !passes_grep(record)) return Verdict::kFiltered;
   return filters_besides_grep_ ? judge_json({value, &record, topic, partition.value()})
                                : Verdict::kWanted;
 }
@@ -192,6 +211,9 @@ void Printer::report_failures() const {
   for (const JsonQuery& query : where_)
     query.report_mistakes(reporter_);
   if (jq_) jq_->report_mistakes(reporter_);
+  if (has_grep_ && sample_ && !std::ranges::all_of(*multiline_met_, std::identity()))
+    reporter_.advice("a --grep pattern with a newline matched no record",
+                     {"for a pattern on each line, use --grep-file FILE"});
   if (escapes_ && escapes_->saw_escape && !escapes_->matched)
     reporter_.advice(R"(--grep found nothing, but some values write characters as \u escapes)",
                      {R"(--where decodes them: --where 'tojson | test("PATTERN")')"});

@@ -114,6 +114,7 @@ class Printer {
     std::atomic<bool> matched = false;
     std::atomic<bool> saw_escape = false;
   };
+  [[nodiscard]] Result<void> compile_greps(const ConsumeOptions& options);
   [[nodiscard]] bool passes_grep(const RecordView& record) const;
   [[nodiscard]] Verdict judge_json(const JsonInput& input) const;
   void print_one(const RecordContext& context, SchemaParts schemas, std::string& out) const;
@@ -136,7 +137,10 @@ class Printer {
   TimestampMs not_after_;
   std::vector<std::string> key_globs_;
   std::vector<HeaderFilter> headers_;
+  bool has_grep_ = false;  ///< also with an empty --grep-file
   std::vector<Regex> greps_;
+  /// For the first of `greps_`, which have a newline: whether each has matched.
+  std::shared_ptr<std::vector<std::atomic<bool>>> multiline_met_;
   LiteralSet required_;
   std::vector<JsonQuery> where_;
   std::optional<JsonQuery> jq_;

@@ -188,7 +188,7 @@ void Subscription::note_unavailable(ConsumedPartition& p) {
 
 Result<void> Subscription::resolve(const std::vector<ConsumedPartition*>& partitions) {
   RangeQuery query;
-  query.offsets = {group_.name ? !options_.follow : group_.commits(), may_defer()};
+  query.offsets = {group_.name ? !options_.follow : group_.commits() || group_.peeked, may_defer()};
   if (finder_.discovered()) query.began = began_;
   for (const bool explicit_start : {true, false}) {
     std::vector<PartitionReader*> some;
@@ -197,12 +197,34 @@ Result<void> Subscription::resolve(const std::vector<ConsumedPartition*>& partit
     query.from_log_start = !explicit_start;
     TRY(resolve_ranges(consumer_, options_, some, query));
   }
+  if (group_.peeked) TRY(start_at_peeked(partitions));
   for (ConsumedPartition* p : partitions) {
     if (p->resolved) continue;
     p->resolved = p->fetcher->available;
     if (starts_from_end(options_, p->at().partition))
       p->start_counted_from = p->fetcher->high_watermark;
     if (draining_) p->end = p->fetcher->last_stable;
+  }
+  return {};
+}
+
+/// Makes the place where a member would begin an explicit start, as if -o had given it.
+Result<void> Subscription::start_at_peeked(std::vector<ConsumedPartition*> partitions) {
+  std::erase_if(partitions, [this](const ConsumedPartition* p) {
+    return p->resolved || !p->fetcher->available || !p->original ||
+           start_is_given(options_, p->at().partition);
+  });
+  PartitionOffsets at_reset_time;
+  if (group_.reset_time && !partitions.empty()) {
+    TRY_ASSIGN(at_reset_time,
+               consumer_.offsets_for_time(fetchers_of(partitions), *group_.reset_time));
+  }
+  for (ConsumedPartition* p : partitions) {
+    const auto found = peeked.find(p->at());
+    p->explicit_start = false;
+    TRY(choose_start(*p, found != peeked.end() ? std::optional(found->second) : std::nullopt,
+                     at_reset_time));
+    p->explicit_start = true;
   }
   return {};
 }
@@ -360,8 +382,9 @@ Result<Start::Reason> Subscription::choose_start(ConsumedPartition& p,
     TRY_ASSIGN(const auto then, consumer_.offsets_for_time({p.fetcher.get()}, began_));
     query.latest = then.at(p.at());
   }
-  query.holder = group_.name ? fmt::format("group '{}'", *group_.name)
-                             : fmt::format("'{}'", group_.offsets_file.value_or(""));
+  const auto& name = group_.name ? group_.name : group_.peeked;
+  query.holder = name ? fmt::format("group '{}'", *name)
+                      : fmt::format("'{}'", group_.offsets_file.value_or(""));
   if (group_.offsets_file) query.witness = file_witnesses_[p.at()];
   TRY_ASSIGN(const Start start, spool::choose_start(consumer_, *p.fetcher, query));
   p.start = start.offset;

@@ -76,6 +76,8 @@ class Subscription {
 
   /// Set if commits move a group, before any partition is started.
   std::optional<StartUndo> undo;
+  /// The offsets of the group of --peek; set before discover().
+  PartitionOffsets peeked;
   /// The topics of --to that this run had to create, until its first partitions start.
   std::vector<std::string> created_outputs;
   /// --offsets-from: positions that win over the committed ones; nullopt to be asked again later.
@@ -160,6 +162,7 @@ class Subscription {
   [[nodiscard]] Result<void> add_partitions(const TopicInfo& topic,
                                             const std::vector<PartitionId>& chosen);
   [[nodiscard]] Result<void> resolve(const std::vector<ConsumedPartition*>& partitions);
+  [[nodiscard]] Result<void> start_at_peeked(std::vector<ConsumedPartition*> partitions);
   [[nodiscard]] Result<void> check_deleted();
   [[nodiscard]] Result<PartitionOffsets> committed(const std::vector<ConsumedPartition*>& wanted,
                                                    bool stable);

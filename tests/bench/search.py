@@ -95,6 +95,16 @@ class Search(cliffs.Cliffs):
             yield from self.memory(f"{name}-{kind}", grep + more)
             self.expect_timeouts()
 
+    def grep_file(self, name):
+        """CPU time of 1,000 patterns, against one alternation."""
+        patterns = ["timeout", *(f"order-{n * 7919}" for n in range(999))]
+        Path(self.path("patterns")).write_text("\n".join(patterns))
+        consume = self.load()
+        commands = [*consume, "--grep-file", self.path("patterns")], [*consume, "--grep", "|".join(patterns)]
+        yield self.row(name, "ms", *self.turns(self.runs, *(partial(self.cpu_ms, c) for c in commands)), "ratio", 1.2)
+        yield from self.memory(name, commands[0])
+        self.expect_timeouts()
+
     def by_time(self, name):
         """CPU time on 1,000 partitions, against a plain read."""
         consume = self.load("--partitions", "1000", "--key-from", ".id", "--timestamp-from", ".at")
@@ -121,7 +131,7 @@ class Search(cliffs.Cliffs):
         self.shell_seconds(f'[ "$(spool consume t | uniq -c | xargs)" = "{keys} new-0123456789abcdef" ]', SPOOL_DIR=log)
 
     CASES = (("last", last), ("where-segments", where), ("where-partitions", where), ("where-avro", where),
-             ("grep", grep), ("by-time", by_time), ("compact", compact))
+             ("grep", grep), ("grep-file", grep_file), ("by-time", by_time), ("compact", compact))
 
 
 if __name__ == "__main__":

@@ -67,8 +67,7 @@ void warn_of_foreign_group(KafkaBackend& backend, const std::string& group) {
       fmt::format("group '{}' is in use by another application (client ID '{}'); joining "
                   "rebalances the group and may take records away from that application",
                   group, id),
-      {"to look without joining, leave out -g, or use --commit never without -f, a program or "
-       "--offsets-file",
+      {"to look without joining, add --peek",
        "to share the application's work without this warning, add -X " +
            shell_word("client.id=" + id)});
 }

@@ -29,6 +29,8 @@ consume t -f -c 1
 consume --include t.*
 consume t --exec true
 consume t --offsets-file offsets
+consume t -g g --peek
+consume t -g new --peek --last 1
 consume t -g g --commit never
 consume t -g g --commit never -o beginning
 consume t -g g --commit never -p 0

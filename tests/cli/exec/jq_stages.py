@@ -6,29 +6,10 @@ import os
 import random
 import shlex
 import subprocess
-from pathlib import Path
 
 import search_path  # noqa: F401
 from harness import SPOOL, Server, equal, eventually, main, on_terminal
-
-
-class Shell:
-    def __init__(self, root, served=False):
-        self.folder = Path(root, str(served))
-        self.folder.mkdir()
-        self.where = ["-b", Server(self.folder / "log").address] if served else ["-d", "log"]
-        self.said = ""
-
-    def __call__(self, line, status=0, text=""):
-        done = subprocess.run([SPOOL, *self.where, *shlex.split(line)], cwd=self.folder, input=text, encoding="utf-8",
-                              capture_output=True, check=False)
-        assert done.returncode == status, (line, done)
-        self.said = done.stderr
-        return done.stdout.splitlines()
-
-    def append(self, name, text):
-        with open(self.folder / name, "a", encoding="utf-8") as file:
-            file.write(text)
+from shell import Shell
 
 
 def jobs(framing=""):

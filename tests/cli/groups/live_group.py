@@ -83,7 +83,7 @@ def test_warning(root):
     start_member(*where, "-Xclient.id=billing app")
     for warning in join(), join(SPOOL_NATIVE_CLIENT="off"), join(SPOOL_NATIVE_CLIENT="minimal"):
         equal(warning.count("group 'g' is in use by another application"), 1)
-        assert "--commit never" in warning and "-X 'client.id=billing app'" in warning, warning
+        assert "--peek" in warning and "-X 'client.id=billing app'" in warning, warning
     equal(join("-X", "client.id=billing app"), "")
 
     forward = proxy.fault
