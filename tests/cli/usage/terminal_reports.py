@@ -41,7 +41,7 @@ def test_tables_keep_names_and_the_owner(root):
         for shown in plan, offsets:
             equal([line for line in shown.splitlines() if line.startswith(("GROUP", "TOPIC"))],
                   [f"GROUP: {group}", *(f"TOPIC: {topic}" for topic in sorted(topics))])
-        assert owner in offsets and "\nALL TOPICS\n" in offsets, offsets
+        assert (" spool " if "-b" in at else owner) in offsets and "\nALL TOPICS\n" in offsets, offsets
         assert "ALL TOPICS" not in screen(root, *describe, "-t", topics[0])
         assert all(name in members for name in (group, owner, min(topics))), members
         equal(piped(*describe).stdout.splitlines()[1].split()[:3], [group, min(topics), "0"])
