@@ -80,8 +80,8 @@ constexpr auto kHelpPages = std::to_array<HelpPage>({
      {"echo hello | spool produce events", "echo 'alice:login' | spool produce events -K :",
       "spool produce errors '*.log' --resume state --pipe 'grep -a ERROR'"}},
     {"consume",
-     "follow tail from grep jq format json group pipe exec to dir bootstrap-server",
-     {"spool consume events -n 10 -f", "spool consume events --from 10m --grep 42 --last 5 -J",
+     "follow tail during grep jq format json group pipe exec to dir bootstrap-server",
+     {"spool consume events -n 10 -f", "spool consume events --during 10m.. --grep 42 --last 5 -J",
       "spool consume events -g billing --jq 'select(. > 7) | {n: .}' --to large"}},
     {"topics",
      "dir bootstrap-server",
@@ -193,9 +193,9 @@ constexpr auto kHelpPages = std::to_array<HelpPage>({
       "spool reset-offsets -g billing --all-topics --to yesterday --execute",
       "spool reset-offsets -g billing --undo --execute"}},
     {"replay",
-     "speed from until to-topic to-dir to-bootstrap-server resume follow pipe verbatim dir "
+     "speed during from to-topic to-dir to-bootstrap-server resume follow pipe verbatim dir "
      "bootstrap-server",
-     {"spool replay events --from 1h --speed 10",
+     {"spool replay events --during 1h.. --speed 10",
       "spool replay events --speed max --to-dir copy --resume copy.state",
       "spool replay events --to-dir backup --verbatim"}},
     {"serve",
@@ -330,7 +330,7 @@ constexpr auto kBriefTexts = std::to_array<BriefText>({
     {"serve", "config", "set a broker config, such as num.partitions=3"},
     {"", "jq", "reshape JSON values; --where EXPR only filters"},
     {"", "from", "start at an offset or a time, such as 1h"},
-    {"", "until", "stop before an offset or a time"},
+    {"", "during", "records of a time: 2h..1h, 14:00.., yesterday"},
     {"", "dir", "log directory (default ~/.local/state/spool)"},
     {"", "bootstrap-server", "Kafka HOST:PORT; SASL, TLS: --command-config"},
 });

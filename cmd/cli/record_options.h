@@ -36,12 +36,20 @@ inline constexpr auto kRanges = option_set("position options", {
     {"offset", 'o', kList, "SPEC",
      "start offset or range, such as 100:200; P=SPEC for one partition",
      {.hints = "start,end", .conflicts = "from from-beginning"}},
+    {"during", '\0', kValue, "RANGE",
+     "only records with timestamps in START..END, such as 2h..1h, or of a day, such as yesterday",
+     {.hints = "today,yesterday",
+      .conflicts = "offset from until from-beginning tail follow group offsets-file verbatim "
+                   "groups",
+      .conflict_hint = "--during searches the stored records, and --last N takes its last ones; "
+                       "for a position, use only --from and --until"}},
     {"from", '\0', kValue, "X", "start at an offset or a time; 1h means an hour ago",
      {.aliases = "since", .hints = "now,today,yesterday", .conflicts = "from-beginning"}},
     {"until", '\0', kValue, "X", "stop before an offset or a time; 1h means an hour ago",
      {.hints = "now,today,yesterday", .conflicts = "tail",
       .conflict_hint = "--last N gives the last records before --until"}},
-    {"exact-times", '\0', kFlag, "", "--from and --until select by each record's own timestamp"},
+    {"exact-times", '\0', kFlag, "",
+     "--during searches to the log's end; --from and --until act like it"},
     {"from-beginning", '\0', kFlag, "", "start at the log start offset (the default)"},
     {"last-per-key", '\0', kFlag, "", "print only the newest record of each key that exists",
      {.only = kInConsume, .conflicts = "tail group offsets-file control"}}});
@@ -181,7 +189,11 @@ inline constexpr auto kFromValue = option_set("record options", {
      {.needs = {kATarget}, .resume = kNumbersRecords | kShapesRecords}},
     {"timestamp-from", '\0', kValue, "PATH",
      "take the timestamp from the JSON value: ISO 8601 or an epoch time",
-     {.needs = {kATarget}, .conflicts = "timestamp timestamps", .resume = kShapesRecords}}});
+     {.needs = {kATarget}, .conflicts = "timestamp timestamps", .resume = kShapesRecords}},
+    {"timestamp-format", '\0', kValue, "FMT",
+     "take the timestamp from each line, or from that field: auto, or such as '%d.%m.%Y %T'",
+     {.only = kInProduce, .hints = "auto", .conflicts = "timestamp",
+      .resume = kNumbersRecords | kShapesRecords}}});
 
 inline constexpr auto kWriting = option_set("delivery options", {
     {"to", '\0', kList, "TOPIC", "with -g: produce the results, or a copy, to TOPIC exactly once",

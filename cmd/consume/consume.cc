@@ -28,6 +28,7 @@
 #include "reading/read_range.h"
 #include "reading/record_decoder.h"
 #include "reading/sink.h"
+#include "reading/time_range.h"
 #include "reading/topic_tail.h"
 #include "runtime/child.h"
 
@@ -40,6 +41,7 @@ constexpr std::int64_t kGroupTurnBytes = std::int64_t{256} << 10;
 constexpr int kDirectoryRetryMs = 250;
 constexpr int kCommitFailurePollMs = 1000;
 constexpr int kProgressPollMs = 200;
+constexpr int kSearchFlushMs = 20;
 /// Until a timed commit is due, a trickle of records is read at most this often. Waking for each
 /// of them would cost more than the commits.
 constexpr int kTrickleMs = 25;
@@ -109,7 +111,9 @@ class ConsumeLoop {
   Result<void> step();
   void flush();
   void wait();
+  void between_turns();
   void show_progress();
+  void check_time_range(Backend& backend, bool complete);
   void report_blocked();
   void explain_long_search();
   std::int64_t await_pipe_reader();
@@ -132,11 +136,12 @@ class ConsumeLoop {
   std::unique_ptr<Sink> sink_;
   std::optional<PrintPool> pool_;
   std::optional<ProcessWatch> process_;        ///< of --pid, until it has ended
-  std::map<std::string, std::int64_t> skips_;  ///< by topic, what -n +N has yet to leave out
+  std::map<std::string, std::int64_t> skips_;  ///< by topic, the matches yet to be left out
   LastPerKey last_per_key_;
   bool unordered_ = false;  ///< it has printed a range of several partitions
   /// While -f -c --timeout waits for matches: how many it has, and since when.
   std::optional<std::pair<std::int64_t, std::int64_t>> search_;
+  std::int64_t flushed_ms_ = steady_ms();  ///< by between_turns()
   bool stop_ = false;
   bool timed_out_ = false;
   bool stdout_closed_ = false;
@@ -173,27 +178,31 @@ Result<void> ConsumeLoop::first_pass() {
     const auto readers = subscription_.readers(topic);
     if (options_.last_per_key)
       TRY(last_per_key_.scan(readers, context_.printer, !options_.schemas.key));
-    TRY(start_near_end(readers, options_, decoder_, context_.account()));
-    if (options_.from_nth > 1) skips_[topic] = *options_.from_nth - 1;
+    TRY_ASSIGN(const std::int64_t surplus,
+               start_near_end(consumer_, readers, options_, decoder_, context_.account()));
+    if (surplus > 0) skips_[topic] = surplus;
     if (!options_.by_time && !options_.last_per_key) TRY(merge_backlog(readers));
     all.insert(all.end(), readers.begin(), readers.end());
   }
-  return options_.by_time ? merge_backlog(all) : Result<void>();
+  if (options_.by_time) TRY(merge_backlog(all));
+  if (!options_.from_nth) skips_.clear();  // retention may have taken some of the surplus
+  return {};
 }
 
 /// Moves each start past what it has read. Commands get their records partition by partition, so
-/// for them it only counts off those of -n +N.
+/// for them it only counts off those that are left out.
 Result<void> ConsumeLoop::merge_backlog(const std::vector<PartitionReader*>& readers) {
   for (PartitionReader* reader : readers)
     reader->end = reader->fetcher->last_stable;
-  TimeMerge merge(readers);
+  TimeMerge merge(readers, matches_of_last(options_, decoder_));
   for (std::int64_t read = 1; !stopping(); ++read) {
     if (group_.exec && !skips_.contains(readers.front()->at().topic)) break;
     TRY_ASSIGN(PartitionReader* const reader, merge.next());
     if (reader == nullptr) break;
     reader->start = reader->record().offset + 1;
-    if (auto& p = static_cast<ConsumedPartition&>(*reader); !skips(p)) deliver(p, false);
-    if (read % 4096 == 0) show_progress();
+    auto& p = static_cast<ConsumedPartition&>(*reader);
+    if (merge.at_match() ? !skips(p) : !skips_.contains(p.at().topic)) deliver(p, false);
+    if (read % 4096 == 0) between_turns();
   }
   for (PartitionReader* reader : readers) {
     if (reader->finished) reader->start = std::max(reader->start, reader->position());
@@ -306,7 +315,7 @@ Result<void> ConsumeLoop::read_round() {
       if (read.error().code != Errc::kDeleted) return read;
       return subscription_.on_deleted(turn.at->at().topic, read.error());
     }
-    show_progress();
+    between_turns();
     if (stopping() || consumer_.rebalance_due()) break;
   }
   return {};
@@ -434,7 +443,27 @@ Result<void> ConsumeLoop::run(Backend& backend) {
         {"run the command again"});
   if (complete && !output_.failed() && !decode_error_)
     missed_keys.warn(backend, consumer_, context_.account());
+  if (!output_.failed() && !decode_error_) check_time_range(backend, complete);
   return {};
+}
+
+void ConsumeLoop::check_time_range(Backend& backend, bool complete) {
+  if (!options_.positional && !options_.during) return;
+  std::vector<PartitionReader*> finished;
+  for (ConsumedPartition& p : subscription_.partitions())
+    if (complete) finished.push_back(&p);
+  progress_.clear();
+  report_unsearched(context_.reporter(), finished);
+  check_positional_range(backend, consumer_, options_, context_.printer, finished);
+}
+
+/// The search for late records may print nothing for a long time, and must not hold up head(1).
+void ConsumeLoop::between_turns() {
+  show_progress();
+  if (!options_.before || group_.exec || steady_ms() - flushed_ms_ < kSearchFlushMs) return;
+  flushed_ms_ = steady_ms();
+  if (stdout_is_closed()) stop_ = stdout_closed_ = true;
+  flush();
 }
 
 void ConsumeLoop::show_progress() {
@@ -677,7 +706,7 @@ void warn_of_auto_commit(const Args& args, const GroupOptions& group) {
       std::ranges::any_of(args.list("property"), turns_off))
     console().warning(
         fmt::format("committing to group '{}', despite enable.auto.commit=false", *group.name),
-        {"to read without committing, use --peek"});
+        {group.to || group.dead_letter ? "" : "to read without committing, use --peek"});
 }
 
 /// A command that only reads needs nothing but the node's files.

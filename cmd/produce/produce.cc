@@ -31,48 +31,6 @@ constexpr TopicProducer::Remedies kProduceRemedies{
     "-K DELIM or -k KEY gives keys",
     "--partitions N sets the count for a new topic; --partitioner repartitions the records"};
 
-/// The options with that role, as they would be `without` some.
-LoadSettings::Group settings_group(const Args& args, ResumeRole role, OptionNames without = {}) {
-  const OptionNames saved_order{
-      "delimiter",     "null",      "whole",       "json",         "format",
-      "input",         "no-header", "separator",   "skip-lines",   "record-start",
-      "key-delimiter", "key",       "key-from",    "key-schema",   "null-marker",
-      "on-bad",        "partition", "partitioner", "value-schema", "timestamp-from",
-      "source-header", "subject",   "schema-id",   "columns",      "source-key",
-      "dead-letter",   "encoding",  "grep",        "where"};
-  LoadSettings::Group out;
-  for (const OptionDef* const o : options_with_role("produce", role, saved_order)) {
-    if (std::count(without.begin(), without.end(), o->name) > 0) continue;
-    // The command may be corrected between runs.
-    const bool is_pipe = o->name == "pipe";
-    const std::string text = is_pipe && args.has(*o) ? "pipe" : option_text(args, *o);
-    // Positions then count lines, whatever the form of the program's text.
-    if (role == kNumbersRecords && args.has("pipe") && !is_pipe && o->name != "skip-lines" &&
-        o->name != "encoding")
-      continue;
-    out.options[o->name] = text;
-    if (!is_pipe) out.text += text;
-  }
-  if (role == kFramesInput && (args.has("pipe") || args.has("record-start"))) out.text.clear();
-  return out;
-}
-
-LoadSettings load_settings(const Args& args) {
-  LoadSettings out{.framing = settings_group(args, kFramesInput),
-                   .records = settings_group(args, kNumbersRecords),
-                   .contents = settings_group(args, kShapesRecords),
-                   .encoding = args.value("encoding").value_or("")};
-  out.stopping_records = settings_group(args, kNumbersRecords, {"on-bad", "dead-letter"}).text;
-  // A stray quote may show only after some rows that a table needs --input tsv-escaped.
-  constexpr std::string_view kEscaped = "-escaped";
-  out.earlier_framing = out.framing.text;
-  if (args.value("input") == "tsv-escaped" && !out.framing.text.empty())
-    out.earlier_framing.erase(out.framing.text.find(kEscaped), kEscaped.size());
-  // A table with unusable column names needs --no-header, and the job's next one may not.
-  out.usual_framing = settings_group(args, kFramesInput, {"no-header"}).text;
-  return out;
-}
-
 }  // namespace
 
 /// Sets the account to what the target has. Dead letters that it lacks stay counted only if the
@@ -175,10 +133,13 @@ void ProduceLoop::tee(std::string_view text) {
 }
 
 Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed, std::string_view text) {
+  // Even a line that is not stored gives its time to the next ones.
+  const auto time = options_.times_input() ? fields_.times.of_line(parsed.value.value_or(""), now_)
+                                           : parsed.timestamp.value_or(now_);
   if (skips_) return Flow::kOn;
   TRY(stop_if_failed_here());
   if (count_reached()) return Flow::kStop;
-  ProducerRecord record{parsed.timestamp.value_or(now_), parsed.key, parsed.value, parsed.headers};
+  ProducerRecord record{time.value_or(now_), parsed.key, parsed.value, parsed.headers};
   if (options_.filter) {
     const auto wanted = fields_.selects(
         options_.topic ? *options_.topic : parsed.topic.value_or(""), source_name_, record);
@@ -191,11 +152,13 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed, std::s
       return Flow::kOn;
     }
   }
+  if (!time) return reject(time.error());
   if (options_.rate && pace() == Flow::kStop) {
     note_taken(1);
     return Flow::kStop;
   }
-  if (parsed.timestamp.value_or(kNoTimestamp) == kNoTimestamp) record.timestamp = now_;
+  if (parsed.timestamp.value_or(kNoTimestamp) == kNoTimestamp && !options_.times_input())
+    record.timestamp = now_;
   if (!options_.topic) {
     if (!parsed.topic)
       return reject(Errc::kInvalid, "the record names no topic", {"give one on the command line"});
@@ -385,6 +348,7 @@ void ProduceLoop::begin_file(const std::string& path, const std::string& name, b
   told_of_encoding_ = false;
   source_name_ = name;
   if (program_ != nullptr) input_file_ = std::make_shared<InputFile>(InputFile{name, {}});
+  if (!loader_ && options_.inherits_times()) begin_log(name, modification_time(path));
   long_line_bytes_ = 0;
   joined_ = {};
 }
@@ -392,14 +356,20 @@ void ProduceLoop::begin_file(const std::string& path, const std::string& name, b
 void ProduceLoop::begin_file(const TrackedFile& file, Purpose purpose) {
   begin_file(file.path, file.name, purpose == Purpose::kSkip);
   purpose_ = purpose;
+  begin_log(file.home, TimestampMs(file.version.modified_ns / 1'000'000));
   if (retention_) producer_.follow_partitions();
   if (retention_) retention_->begin();
   if (program_ == nullptr) return;
-  input_file_->log = file.home;
   input_file_->locate = [id = file.version.id, name = file.name, path = file.path,
                          open = std::weak_ptr(file.open)] {
     return present_name(id, name, path, open.lock().get());
   };
+}
+
+void ProduceLoop::begin_log(const std::string& log, std::optional<TimestampMs> modified) {
+  fields_.times.select(log, modified);
+  input_file_->log = log;
+  input_file_->modified = modified;
 }
 
 std::optional<Error> ProduceLoop::program_failure() {

@@ -151,6 +151,8 @@ class ProduceLoop final : private TextTaker {
   [[nodiscard]] Flow wait_for_input(std::int64_t until_ms, int watch_fd);
   void begin_file(const std::string& path, const std::string& name, bool skips);
   void begin_file(const TrackedFile& file, Purpose purpose) override;
+  void begin_log(const std::string& log, std::optional<TimestampMs> modified);
+  LogTimes& log_times() override { return fields_.times.logs; }
   std::optional<Error> program_failure() override;
   void inspect(const std::string& path, std::string_view start) override;
   Result<bool> take(std::string_view text, bool eof, Taken& taken) override;
@@ -173,6 +175,7 @@ class ProduceLoop final : private TextTaker {
   // In produce_program.cc.
   [[nodiscard]] Result<void> start_program();
   [[nodiscard]] ProgramRules program_rules();
+  [[nodiscard]] Result<bool> shape_result(Offset offset, ProducerRecord& record, bool is_trial);
   void doubt_input(Offset offset, Doubt why);
   void tell_of_start(Offset offset);
   [[nodiscard]] InputSource next_source(std::int64_t line);

@@ -128,8 +128,11 @@ Result<void> read_framing(const Args& args, FramingOptions& out) {
   if (const auto bad = args.value("on-bad")) {
     if (*bad == "skip") out.on_bad = FramingOptions::OnBad::kSkip;
     if (*bad == "keyless") out.on_bad = FramingOptions::OnBad::kKeyless;
-    if (*bad == "keyless" && !out.key_delimiter && !args.has("key-from"))
-      return fail(Errc::kUsage, "--on-bad keyless requires -K or --key-from");
+    if (*bad == "keyless" && !out.key_delimiter && !args.has("key-from") &&
+        !args.has("timestamp-from") && !args.has("timestamp-format"))
+      return fail(
+          Errc::kUsage,
+          "--on-bad keyless requires -K, --key-from, --timestamp-from or --timestamp-format");
   }
   if (const auto n = args.value("max-record-bytes")) {
     TRY_ASSIGN(const std::int64_t bytes, parse_size_bytes(*n));
@@ -207,6 +210,9 @@ Result<void> read_placing(const Args& args, TimestampMs now, ProduceOptions& out
     TRY_ASSIGN(const Bound time, parse_time_bound(*t, now));
     report_time(console(), time);
     out.timestamp = TimestampMs(time.value);
+  }
+  if (const auto format = args.value("timestamp-format")) {
+    TRY_ASSIGN(out.timestamp_format, TimeFormat::compile(*format));
   }
   return {};
 }
@@ -443,7 +449,49 @@ Result<void> check_queries(const Args& args, const ProduceOptions& options) {
   return {};
 }
 
+/// The options with that role, as they would be `without` some.
+LoadSettings::Group settings_group(const Args& args, ResumeRole role, OptionNames without = {}) {
+  const OptionNames saved_order{
+      "delimiter",     "null",      "whole",       "json",         "format",
+      "input",         "no-header", "separator",   "skip-lines",   "record-start",
+      "key-delimiter", "key",       "key-from",    "key-schema",   "null-marker",
+      "on-bad",        "partition", "partitioner", "value-schema", "timestamp-from",
+      "source-header", "subject",   "schema-id",   "columns",      "source-key",
+      "dead-letter",   "encoding",  "grep",        "where"};
+  LoadSettings::Group out;
+  for (const OptionDef* const o : options_with_role("produce", role, saved_order)) {
+    if (std::count(without.begin(), without.end(), o->name) > 0) continue;
+    // The command may be corrected between runs.
+    const bool is_pipe = o->name == "pipe";
+    const std::string text = is_pipe && args.has(*o) ? "pipe" : option_text(args, *o);
+    // Positions then count lines, whatever the form of the program's text.
+    if (role == kNumbersRecords && args.has("pipe") && !is_pipe && o->name != "skip-lines" &&
+        o->name != "encoding")
+      continue;
+    out.options[o->name] = text;
+    if (!is_pipe) out.text += text;
+  }
+  if (role == kFramesInput && (args.has("pipe") || args.has("record-start"))) out.text.clear();
+  return out;
+}
+
 }  // namespace
+
+LoadSettings load_settings(const Args& args) {
+  LoadSettings out{.framing = settings_group(args, kFramesInput),
+                   .records = settings_group(args, kNumbersRecords),
+                   .contents = settings_group(args, kShapesRecords),
+                   .encoding = args.value("encoding").value_or("")};
+  out.stopping_records = settings_group(args, kNumbersRecords, {"on-bad", "dead-letter"}).text;
+  // A stray quote may show only after some rows that a table needs --input tsv-escaped.
+  constexpr std::string_view kEscaped = "-escaped";
+  out.earlier_framing = out.framing.text;
+  if (args.value("input") == "tsv-escaped" && !out.framing.text.empty())
+    out.earlier_framing.erase(out.framing.text.find(kEscaped), kEscaped.size());
+  // A table with unusable column names needs --no-header, and the job's next one may not.
+  out.usual_framing = settings_group(args, kFramesInput, {"no-header"}).text;
+  return out;
+}
 
 Result<TopicConfig> read_topic_config(const std::vector<std::string>& pairs, bool validate) {
   TopicConfig config;
@@ -480,6 +528,10 @@ Result<ProduceOptions> read_produce_options(const Args& args, TimestampMs now,
   TRY(read_program(args, out));
   TRY(check_queries(args, out));
   apply_linger(args, out);
+  // Other results keep the time of their input.
+  out.times_results = out.inherits_times() && out.program.has_program() &&
+                      (out.timestamp_from || out.piped || out.program.batch > 1 ||
+                       (out.program.exec && args.has("json")));
   out.producer.transactional = args.has("transaction");
   if (out.read_input && out.framing.on_bad == FramingOptions::OnBad::kStop)
     out.framing.bad_hint = kBadRecordHint;

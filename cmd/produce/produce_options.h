@@ -11,7 +11,9 @@
 #include "base/ids.h"
 #include "cli/options.h"
 #include "files/file_options.h"
+#include "files/load_notes.h"
 #include "format/framing.h"
+#include "format/time_format.h"
 #include "format/values.h"
 #include "jq/json_query.h"
 #include "reading/group_options.h"
@@ -39,6 +41,7 @@ struct ProduceOptions : FileOptions {
   std::vector<HeaderArgument> headers;
   std::optional<TimestampMs> timestamp;
   std::optional<JsonQuery> timestamp_from;
+  std::optional<TimeFormat> timestamp_format;
   std::optional<std::int64_t> count;
   bool tee = false;
   bool report = false;
@@ -54,7 +57,16 @@ struct ProduceOptions : FileOptions {
   /// Whether RecordFields does more than set a timestamp.
   [[nodiscard]] bool sets_fields() const {
     return key || !headers.empty() || source_key || source_header || key_from || timestamp_from ||
-           framing.schemas.any();
+           timestamp_format || framing.schemas.any();
+  }
+  /// Whether a record without a time may get that of the one before it.
+  [[nodiscard]] bool inherits_times() const {
+    return timestamp_format || (framing.on_bad == FramingOptions::OnBad::kKeyless &&
+                                !framing.key_delimiter && !key_from);
+  }
+  /// Whether the time is taken from the text of the input, before filters and programs.
+  [[nodiscard]] bool times_input() const {
+    return timestamp_format && !timestamp_from && !times_results;
   }
   /// Whether each line is a value and nothing else is to be looked at.
   [[nodiscard]] bool plain_lines() const {
@@ -85,6 +97,9 @@ struct ProduceOptions : FileOptions {
 /// Errc::kUsage. `validate_config` is false where a cluster validates topic configs.
 [[nodiscard]] Result<ProduceOptions> read_produce_options(const Args& args, TimestampMs now,
                                                           bool validate_config = true);
+
+/// What a resume file notes of these options.
+[[nodiscard]] LoadSettings load_settings(const Args& args);
 
 /// "K=V" into a config.
 [[nodiscard]] Result<TopicConfig> read_topic_config(const std::vector<std::string>& pairs,

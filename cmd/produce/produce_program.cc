@@ -106,6 +106,25 @@ void ProduceLoop::tell_of_start(Offset offset) {
   JobAdvice{console(), program_->resume_file()}.give("mid-file", std::move(text), std::move(hints));
 }
 
+/// As ProgramRules::shape.
+Result<bool> ProduceLoop::shape_result(Offset offset, ProducerRecord& record, bool is_trial) {
+  const InputFile& file = file_at(*program_, offset);
+  if (!options_.times_input()) fields_.times.select(file.log, file.modified, is_trial);
+  const auto time = options_.times_results && !options_.timestamp_from
+                        ? fields_.times.of_line(record.value.value_or(""), record.timestamp)
+                        : record.timestamp;
+  record.timestamp = time.value_or(record.timestamp);
+  TRY_ASSIGN(const bool wanted,
+             options_.piped ? fields_.selects(*options_.topic, file.name, record) : true);
+  if (!wanted && fields_.filtered_in_doubt()) doubt_input(offset, Doubt::kMistypedFilter);
+  if (!wanted) return false;
+  TRY(time);
+  TRY(fields_.apply(*options_.topic, file.name, record));
+  if (retention_)
+    doubt_input(offset, retention_->add({1, record.bytes(), record.timestamp, {}}, clock_.now()));
+  return true;
+}
+
 ProgramRules ProduceLoop::program_rules() {
   using Gap = ProgramRules::Gap;
   ProgramRules rules{.options = options_.program,
@@ -150,18 +169,7 @@ ProgramRules ProduceLoop::program_rules() {
                                                  topic_->config().retention_bytes() >= 0);
   if (options_.sets_fields() || options_.timestamp || filters || counts_results ||
       rules.framing.mode != FramingOptions::Mode::kDelimiter)
-    rules.shape = [this, filters](Offset offset, ProducerRecord& record) -> Result<bool> {
-      TRY_ASSIGN(const bool wanted,
-                 filters ? fields_.selects(*options_.topic, file_at(*program_, offset).name, record)
-                         : true);
-      if (!wanted && fields_.filtered_in_doubt()) doubt_input(offset, Doubt::kMistypedFilter);
-      if (!wanted) return false;
-      TRY(fields_.apply(*options_.topic, file_at(*program_, offset).name, record));
-      if (retention_)
-        doubt_input(offset,
-                    retention_->add({1, record.bytes(), record.timestamp, {}}, clock_.now()));
-      return true;
-    };
+    rules.shape = std::bind_front(&ProduceLoop::shape_result, this);
   rules.on_skip = [this](Offset offset, Error why) {
     if (!account_.strict()) doubt_input(offset, Doubt::kSkippedRecord);
     account_.take();

@@ -10,7 +10,7 @@ namespace spool {
 void RecordFields::warn_about(const ParsedRecord& parsed) {
   if (const auto* json = framer_.json(); json != nullptr && !json->warning().empty())
     console().report(json->diagnostic(framer_.place()));
-  if (options_.timestamp_from) return;
+  if (options_.timestamp_from || options_.timestamp_format) return;
   const std::int64_t ms = parsed.timestamp && !options_.timestamp ? parsed.timestamp->value() : 0;
   if (ms >= 1'000'000'000 && ms < 10'000'000'000 && !std::exchange(warned_of_seconds_, true))
     console().warning(fmt::format("{}: timestamp {} is read as milliseconds, a date in 1970, so "
@@ -50,11 +50,9 @@ Result<void> RecordFields::take_fields(std::string_view topic, std::string_view 
                               options_.framing.record_bytes_max));
   }
   if (options_.timestamp_from && (record.value || !options_.program.jq)) {
-    const auto time =
-        times_.read(*options_.timestamp_from, input, console(), [this] { return framer_.place(); });
-    if (!time && !keep) return fail(with_columns(time.error(), *options_.timestamp_from, json));
-    if (!time) ++untimed_;
-    record.timestamp = time.value_or(record.timestamp);
+    const auto time = times.of_field(input, record.timestamp);
+    if (!time) return fail(with_columns(time.error(), *options_.timestamp_from, json));
+    record.timestamp = *time;
   }
   return {};
 }
@@ -116,10 +114,7 @@ Result<void> RecordFields::apply(std::string_view topic, std::string_view file,
 void RecordFields::report() const {
   if (options_.filter) options_.filter->report_failures();
   if (options_.program.jq) options_.program.jq->report_mistakes(console());
-  if (untimed_ > 0)
-    console().event(
-        fmt::format("--timestamp-from found no time in {} record{}; used the default timestamp",
-                    untimed_, untimed_ == 1 ? "" : "s"));
+  times.report();
 }
 
 }  // namespace spool

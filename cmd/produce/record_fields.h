@@ -1,12 +1,11 @@
 #pragma once
 /// What the options of produce do to a record: its key, timestamp and headers, and the encodings.
 
-#include <cstdint>
 #include <string>
 #include <string_view>
 
+#include "produce/event_times.h"
 #include "produce/produce_options.h"
-#include "reading/field_time.h"
 #include "schema/record_encoder.h"
 
 namespace spool {
@@ -15,7 +14,9 @@ namespace spool {
 class RecordFields {
  public:
   RecordFields(const ProduceOptions& options, const Framer& framer, RecordEncoder& encoder)
-      : options_(options), framer_(framer), encoder_(encoder) {}
+      : times(options, framer), options_(options), framer_(framer), encoder_(encoder) {}
+
+  EventTimes times;
 
   /// Whether --where and --grep let it pass. A value that --where cannot test is a bad record.
   [[nodiscard]] Result<bool> selects(std::string_view topic, std::string_view file,
@@ -41,10 +42,8 @@ class RecordFields {
   const ProduceOptions& options_;
   const Framer& framer_;
   RecordEncoder& encoder_;
-  FieldTimes times_;
   std::string field_key_;
   std::vector<HeaderView> headers_;
-  std::int64_t untimed_ = 0;  ///< records kept although --timestamp-from failed
   bool in_doubt_ = false;
   bool warned_of_seconds_ = false;
 };

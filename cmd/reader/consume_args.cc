@@ -95,18 +95,51 @@ Result<void> read_order(const Args& args, ConsumeOptions& out) {
   return {};
 }
 
+std::optional<TimestampMs> time_of(const std::optional<Bound>& bound) {
+  return bound && bound->kind == Bound::Kind::kTime ? std::optional(TimestampMs(bound->value))
+                                                    : std::nullopt;
+}
+
+Result<void> read_during(const Args& args, TimestampMs now, ConsumeOptions& out) {
+  const std::string text = *args.value("during");
+  const auto range = parse_time_range(text, now, console());
+  if (!range) return fail(range.error().at("--during"));
+  constexpr std::int64_t kWeekMs = std::int64_t{7} * 86'400'000;
+  if (args.has("resume") &&
+      parse_time_range(text, TimestampMs(now.value() + kWeekMs), {}) != *range)
+    return fail(
+        Errc::kUsage,
+        fmt::format(
+            "--resume needs the same range in every run, but --during {} moves with the clock",
+            shell_word(text)),
+        {"use --during " + time_range_text(*range)});
+  out.during = *range;
+  out.not_before = range->from;
+  out.from = Bound{Bound::Kind::kTime, range->from.value()};
+  if (range->before != TimeRange().before) out.before = range->before;
+  out.limits_late_search = out.before && !args.has("exact-times") && !args.has("resume");
+  return {};
+}
+
+/// Only for commands that could use --during instead.
+std::optional<TimeRange> positional_range(const Args& args, const ConsumeOptions& options) {
+  if (!args.has("until") || !time_of(options.until) || !options.for_partition.empty())
+    return std::nullopt;
+  for (const OptionName name :
+       OptionNames{"follow", "group", "offsets-file", "resume", "verbatim", "groups"})
+    if (args.has(name)) return std::nullopt;
+  return TimeRange{time_of(options.from).value_or(TimeRange().from), *time_of(options.until)};
+}
+
 /// Turns the time bounds into filters. The start stays, because no earlier record is late enough.
 Result<void> read_exact_times(const Args& args, ConsumeOptions& out) {
   if (!args.has("exact-times")) return {};
-  const auto time_of = [](const std::optional<Bound>& bound) {
-    return bound && bound->kind == Bound::Kind::kTime ? std::optional(TimestampMs(bound->value))
-                                                      : std::nullopt;
-  };
   out.not_before = time_of(out.from);
   out.before = time_of(out.until);
   if ((!out.not_before && !out.before) || !out.for_partition.empty())
-    return fail(Errc::kUsage,
-                "--exact-times requires a time in --from or --until, for all partitions");
+    return fail(
+        Errc::kUsage,
+        "--exact-times requires --during, or a time in --from or --until for all partitions");
   if (!out.before) return {};
   out.until.reset();
   if (args.has("follow"))
@@ -228,7 +261,8 @@ Result<ConsumeOptions> read_consume_options(const Args& args, TimestampMs now) {
   }
   TRY(read_span(args, now, out));
   TRY(read_order(args, out));
-  TRY(read_exact_times(args, out));
+  TRY(args.has("during") ? read_during(args, now, out) : read_exact_times(args, out));
+  out.positional = positional_range(args, out);
   TRY(read_shape(args, out));
   TRY(read_filters(args, out));
   out.unbuffered = args.has("unbuffered");

@@ -1,5 +1,6 @@
 #include "reader/read_end.h"
 
+#include <poll.h>
 #include <unistd.h>
 
 #include <fmt/format.h>
@@ -36,8 +37,11 @@ void explain_empty(const ConsumeOptions& options, const Common& common, const Pr
                  ? fmt::format("{} has offsets {} to {}", first.name(), first.log_start.value(),
                                first.high_watermark.value() - 1)
                  : fmt::format("{} offsets lie outside it", human_count(offsets))),
-        {"to see their times, run: " +
-         spool_command(fmt::format("topics describe {} --histogram", shell_word(first.at.topic)))});
+        {"to see their times, run: " + spool_command(fmt::format("topics describe {} --histogram",
+                                                                 shell_word(first.at.topic))),
+         options.positional ? "if timestamps are out of order, use --during " +
+                                  time_range_text(*options.positional)
+                            : ""});
   }
 }
 
@@ -56,6 +60,11 @@ void suggest_time_order(const ConsumeOptions& options) {
       !options.group.exec && ::isatty(STDOUT_FILENO) == 1)
     console().routine("records are in order only within each partition",
                       {"to merge the partitions by timestamp, add --by-time"});
+}
+
+bool stdout_is_closed() {
+  pollfd out{STDOUT_FILENO, 0, 0};
+  return ::poll(&out, 1, 0) > 0;
 }
 
 std::string way_past_damage(const ConsumeOptions& options, const Common& common) {

@@ -13,6 +13,8 @@
 #include "reading/compacted_meanwhile.h"
 #include "reading/read_range.h"
 #include "reading/record_output.h"
+#include "reading/time_range.h"
+#include "reading/topic_tail.h"
 #include "replay/replayer.h"
 
 namespace spool {
@@ -32,6 +34,7 @@ constexpr std::int64_t kBytesPerCount = 128;
 }  // namespace
 
 Result<void> Replayer::work() {
+  if (file_ != nullptr) TRY(pin_time_range());
   TRY(add_sources());
   left_ = options_.read.count;
   if (file_ != nullptr && !options_.verbatim && program_ == nullptr) track_ranges();
@@ -148,7 +151,11 @@ Result<Replayer::Flow> Replayer::wait_until_due(const RecordView& record) {
 /// After kRecordsPerLook records without a wait.
 Result<Replayer::Flow> Replayer::end_block() {
   const std::int64_t now = Pacer::now_ns();
+  // The search for late records may print nothing for a long time, and must not hold up head(1).
+  const bool searches = options_.read.before && target_ == nullptr;
+  if (searches && open_since_ns_ == 0) open_since_ns_ = now;
   if (open_since_ns_ != 0 && now - open_since_ns_ > kLingerNs) {
+    if (searches && stdout_is_closed()) die_of(SIGPIPE);
     TRY_ASSIGN(const bool good, push_out());
     if (!good) return Flow::kStop;
   }
@@ -335,7 +342,7 @@ Result<void> Replayer::replay() {
     readers.push_back(&s);
   const bool follow = options_.read.follow;
   const bool merged = needs_merge();
-  TimeMerge merge(readers);
+  TimeMerge merge(readers, matches_of_last(options_.read, decoder_));
   MissedKeys missed_keys;
   turn_ = sources_.begin();
   for (ReplaySource& s : sources_) {
@@ -367,6 +374,9 @@ Result<void> Replayer::replay() {
     if (flow == Flow::kStop) return {};
   }
   phase_ = Phase::kDone;
+  if (full()) readers.clear();
+  report_unsearched(consumer_.options.reporter, readers);
+  check_positional_range(*ends_.from, consumer_, options_.read, printer_, readers);
   return {};
 }
 

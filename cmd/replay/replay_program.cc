@@ -27,7 +27,8 @@ Result<void> Replayer::start_program() {
   job.rules.rerun_repeats = !options_.resume;
   job.rules.options.other_outputs.clear();  // a result cannot choose among them
   if (options_.timestamps_now || run_.copied_ids)
-    job.rules.shape = [this](Offset /*offset*/, ProducerRecord& record) -> Result<bool> {
+    job.rules.shape = [this](Offset /*offset*/, ProducerRecord& record,
+                             bool /*is_trial*/) -> Result<bool> {
       if (options_.timestamps_now) record.timestamp = clock_.now();
       if (run_.copied_ids)
         run_.copied_ids->note_written({record.key,

@@ -14,6 +14,7 @@
 #include "reader/group_args.h"
 #include "reader/read_end.h"
 #include "reading/read_range.h"
+#include "reading/time_range.h"
 #include "reading/topic_tail.h"
 #include "replay/replay_backlog.h"
 #include "replay/replayer.h"
@@ -293,12 +294,17 @@ Result<void> ReplayCommand::pin_ranges(const ReplayEnds& ends) {
   for (PartitionReader& r : readers)
     topics[r.at().topic].push_back(&r);
   for (const auto& [name, partitions] : topics) {
-    TRY(start_near_end(partitions, read, decoder, account));
-    TimeMerge merge(partitions);
-    for (std::int64_t n = 1; n < read.from_nth && pending_signal() == 0; ++n) {
+    TRY_ASSIGN(std::int64_t surplus,
+               start_near_end(*ends.consumer, partitions, read, decoder, account));
+    report_unsearched(from_.common.reporter, partitions);
+    for (PartitionReader* r : partitions)
+      r->end = r->fetcher->last_stable;
+    TimeMerge merge(partitions, matches_of_last(read, decoder));
+    while (surplus > 0 && pending_signal() == 0) {
       TRY_ASSIGN(PartitionReader* const skipped, merge.next());
       if (skipped == nullptr) break;
       skipped->start = skipped->record().offset + 1;
+      if (merge.at_match()) --surplus;
     }
   }
   for (const PartitionReader& r : readers)

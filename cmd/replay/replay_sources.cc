@@ -41,6 +41,27 @@ Result<std::list<PartitionReader>> selected_ranges(const ReplayEnds& ends,
   return readers;
 }
 
+/// A job passes the records outside its range for good, so another range would miss some.
+Result<void> Replayer::pin_time_range() {
+  using Kind = SavedFact::Kind;
+  const TimeRange wanted = options_.read.during.value_or(TimeRange());
+  TimeRange saved;
+  for (const SavedFact& fact : file_->state().facts)
+    if (fact.kind == Kind::kDuringFrom || fact.kind == Kind::kDuringBefore)
+      (fact.kind == Kind::kDuringFrom ? saved.from : saved.before) =
+          TimestampMs(static_cast<std::int64_t>(fact.value));
+  if (!file_->input().sources.empty() && saved != wanted)
+    return fail(Errc::kConflict,
+                fmt::format("'{}' belongs to a replay {}", file_->options.path,
+                            saved == TimeRange() ? "without --during"
+                                                 : "with --during " + time_range_text(saved)),
+                {"give each range a --resume file of its own"});
+  if (!options_.read.during || ends_.topics.empty()) return {};
+  file_->remember({Kind::kDuringFrom, static_cast<std::uint64_t>(wanted.from.value())});
+  file_->remember({Kind::kDuringBefore, static_cast<std::uint64_t>(wanted.before.value())});
+  return {};
+}
+
 Result<void> Replayer::add_sources() {
   std::map<TopicPartition, std::optional<Uuid>> noted;
   std::set<std::string> noted_topics;
@@ -79,6 +100,7 @@ Result<void> Replayer::add_sources() {
   TRY(resolve_ranges(consumer_, read, positioned, {}));
   TRY(resolve_ranges(consumer_, read, others, {.from_log_start = true}));
   for (ReplaySource* s : pinned) {
+    s->late.reset();  // that search has set the end of the range
     const LogRange& range = run_.first_ranges.at(s->at());
     TRY_ASSIGN(s->start, retained_from(consumer_, *s->fetcher, range.start, range.end));
     if (s->start > s->fetcher->high_watermark)
@@ -180,9 +202,7 @@ Result<void> Replayer::announce_pace() {
     for (const ReplaySource& s : sources_) {
       if (s.start >= s.limit()) continue;
       PartitionReader& r = readers.emplace_back(consumer_, *s.info, s.at().partition);
-      r.fetcher->log_start = s.fetcher->log_start;
-      r.fetcher->last_stable = s.fetcher->last_stable;
-      r.fetcher->high_watermark = s.fetcher->high_watermark;
+      r.fetcher->copy_offsets(*s.fetcher);
       r.start = at_start ? s.start : std::max(s.start, s.limit() - kLastOffsets);
       r.end = std::min(s.limit(), r.start + kLastOffsets);
       r.expect(Access::kScan);

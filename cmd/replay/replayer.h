@@ -159,6 +159,7 @@ class Replayer {
   };
 
   [[nodiscard]] Result<void> work();
+  [[nodiscard]] Result<void> pin_time_range();
   [[nodiscard]] Result<void> add_sources();
   [[nodiscard]] Result<std::string> change_in(ReplaySource& source,
                                               const InputProgress::Source& saved);

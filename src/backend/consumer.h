@@ -107,6 +107,16 @@ class Fetcher {
   /// From then on, by the steady clock, a follower's fetcher becomes ready even without news.
   std::int64_t recheck_ms = INT64_MAX;
 
+  /// In place of Consumer::load_offsets(), from another fetcher of the partition.
+  void copy_offsets(const Fetcher& other) {
+    log_start = other.log_start;
+    last_stable = other.last_stable;
+    high_watermark = other.high_watermark;
+  }
+  [[nodiscard]] virtual bool on_cluster() const { return false; }
+  /// What lies below has to be downloaded.
+  [[nodiscard]] Offset remote_end() const { return on_cluster() ? kNoLimit : local_start; }
+
   /// A hint that seek() or scan() follows, to read from `from` up to `until`. Where fetching takes
   /// round trips, the partitions that are expected or open share them.
   virtual void expect(Offset /*from*/, Offset /*until*/, Access /*access*/) {}

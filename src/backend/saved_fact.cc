@@ -20,6 +20,8 @@ constexpr auto kFactSpellings = std::to_array<FactSpelling>({
     {SavedFact::Kind::kDeadLettering, "dead-lettering"},
     {SavedFact::Kind::kSeenRestore, "restore:"},
     {SavedFact::Kind::kForgotTarget, "forgot-target"},
+    {SavedFact::Kind::kDuringFrom, "during-from:"},
+    {SavedFact::Kind::kDuringBefore, "during-before:"},
 });
 
 }  // namespace

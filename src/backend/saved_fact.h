@@ -19,6 +19,8 @@ struct SavedFact {
     kDeadLettering,  ///< a dead letter may have been sent beyond the checkpoint
     kSeenRestore,    ///< the job has checked its topic since the restore with the ID `value`
     kForgotTarget,   ///< by --skip-doubtful, and the command has yet to learn of it
+    kDuringFrom,     ///< this and the next: the bounds of --during, in milliseconds
+    kDuringBefore,
   };
   Kind kind;
   std::uint64_t value = 0;

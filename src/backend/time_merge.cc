@@ -27,8 +27,9 @@ std::size_t merge_open_max(std::size_t readers) {
 
 }  // namespace
 
-TimeMerge::TimeMerge(std::vector<PartitionReader*> readers)
+TimeMerge::TimeMerge(std::vector<PartitionReader*> readers, Matches matches)
     : unopened_(std::move(readers)),
+      matches_(std::move(matches)),
       open_max_(merge_open_max(unopened_.size())),
       open_bytes_max_(merge_bytes(unopened_.size())),
       detached_bytes_(open_bytes_max_ / std::max<std::size_t>(unopened_.size(), 1)) {}
@@ -64,7 +65,7 @@ Result<bool> TimeMerge::advance(PartitionReader& reader) {
 Result<void> TimeMerge::advance_first() {
   PartitionReader& reader = *heads_.front().reader;
   TRY_ASSIGN(const bool got, advance(reader));
-  const Head head = got ? Head{reader.time(), &reader} : heads_.back();
+  const Head head = got ? head_of(reader) : heads_.back();
   if (!got) heads_.pop_back();
   std::size_t at = 0;
   for (std::size_t child = 1; child < heads_.size(); child = 2 * at + 1) {
@@ -84,7 +85,7 @@ Result<PartitionReader*> TimeMerge::next() {
     TRY(reader->open(reader->start, Access::kMerged, open_max_));
     TRY_ASSIGN(const bool got, advance(*reader));
     if (!got) continue;
-    heads_.push_back({reader->time(), reader});
+    heads_.push_back(head_of(*reader));
     std::ranges::push_heap(heads_, std::greater<>());
   }
   while (!heads_.empty()) {

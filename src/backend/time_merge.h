@@ -1,6 +1,7 @@
 #pragma once
 /// Several partitions in timestamp order, each of them in offset order.
 
+#include <functional>
 #include <list>
 #include <unordered_map>
 #include <vector>
@@ -13,12 +14,19 @@ namespace spool {
 /// of them open as descriptors and memory allow. The others are detached.
 class TimeMerge {
  public:
-  explicit TimeMerge(std::vector<PartitionReader*> readers);
+  /// If given, only the records that it accepts decide the order. The others come without waiting.
+  using Matches = std::function<bool(const PartitionReader&)>;
+  explicit TimeMerge(std::vector<PartitionReader*> readers, Matches matches = {});
 
   /// The reader that stands at the next record; null at the end.
   [[nodiscard]] Result<PartitionReader*> next();
+  /// Whether that record is a match.
+  [[nodiscard]] bool at_match() const {
+    return !matches_ || heads_.front().record.timestamp != kAtOnce;
+  }
 
  private:
+  static constexpr TimestampMs kAtOnce{INT64_MIN};
   struct Open {
     PartitionReader* reader;
     std::size_t bytes;
@@ -34,11 +42,17 @@ class TimeMerge {
     }
   };
 
+  [[nodiscard]] Head head_of(PartitionReader& reader) const {
+    Head head{reader.time(), &reader};
+    if (matches_ && !matches_(reader)) head.record.timestamp = kAtOnce;
+    return head;
+  }
   [[nodiscard]] Result<bool> advance(PartitionReader& reader);
   [[nodiscard]] Result<void> advance_first();
   void account(PartitionReader& reader);
 
   std::vector<PartitionReader*> unopened_;
+  const Matches matches_;
   const std::size_t open_max_;
   const std::size_t open_bytes_max_;
   const std::size_t detached_bytes_;  ///< for each reader

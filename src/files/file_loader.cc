@@ -64,6 +64,7 @@ FileLoader::FileLoader(const Parts& parts, LoadNotes::Saved saved)
                std::move(saved.files), saved.times),
       watch_(tracker_.finder(), options_.follow),
       delivery_notes_(std::move(saved.deliveries)) {
+  taker_.log_times() = std::move(saved.log_times);
   if (options_.deliveries) recall_headers();
   for (const auto& [version, doubt] : memory_.doubted)
     delivery_notes_.set_review(version, {.refused_for = static_cast<int>(doubt)});
@@ -121,6 +122,7 @@ Result<void> FileLoader::checkpoint(Save save) {
   }
   if (disposal_) notes_->set_used_folders(tracker_.finder().used_folders());
   notes_->set_deliveries(delivery_notes_);
+  notes_->set_log_times(taker_.log_times());
   const std::int64_t began = steady_ms();
   const bool changed = notes_->update(tracker_.files());
   const bool had_work = std::exchange(dirty_, false);
@@ -648,6 +650,8 @@ Result<void> FileLoader::run(const LoadSettings& settings, RecordNumbers* number
   // Marks the run as unfinished before its first record.
   unsaved_start_ = true;
   auto loaded = load();
+  // This waits for the results, so that the last checkpoint has their times.
+  if (options_.times_results && !producer_.failed() && !in_delivery_) (void)checkpoint(Save::kNow);
   notes_->touch_all();
   if (!producer_.failed() && !in_delivery_)
     (void)checkpoint(Save::kLast);  // finish() has its error

@@ -94,8 +94,10 @@ std::optional<LoadNotes::Saved> LoadNotes::parse(const std::vector<std::string>&
       if (apply_late_note(note, out.files) == nullptr && note.starts_with(kResendNote))
         out.misses_files = true;
     } else if (note.starts_with(kSettingsNote)) {
-      for (const std::string_view word : split(note, ' '))
+      for (const std::string_view word : split(note, ' ')) {
         out.deliveries.parse_word(word);
+        out.log_times.parse_word(word);
+      }
       out.used_folders = folders_of_note(note);
     } else {
       auto file = TrackedFile::from_note(note, old_proof);
@@ -182,7 +184,7 @@ bool LoadNotes::update(std::vector<TrackedFile>& files) {
   take_doubts(files);
   bool changed = notes_.size() != files.size() + kNotesBeforeFiles;
   notes_.resize(files.size() + kNotesBeforeFiles);
-  notes_[0] = records_ + used_folders_ + deliveries_ + given_ + contents_;
+  notes_[0] = records_ + used_folders_ + deliveries_ + log_times_ + given_ + contents_;
   notes_[1] = times_;
   const auto write = [&](const TrackedFile& f) {
     std::string& note = notes_[static_cast<std::size_t>(&f - files.data()) + kNotesBeforeFiles];

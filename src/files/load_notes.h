@@ -10,6 +10,7 @@
 
 #include "files/delivery_notes.h"
 #include "files/file_tracker.h"
+#include "files/log_times.h"
 
 namespace spool {
 
@@ -36,6 +37,7 @@ class LoadNotes {
     std::optional<FileTracker::Times> times;  ///< nullopt if no run has saved anything
     std::vector<std::uint32_t> used_folders;  ///< of the FileFinder
     DeliveryNotes deliveries;
+    LogTimes log_times;
     bool misses_files = false;  ///< files that are to be stored again have been forgotten
   };
   /// nullopt if a note is unknown. For `old_proof` see TrackedFile::from_note().
@@ -69,6 +71,7 @@ class LoadNotes {
   /// them.
   void set_used_folders(const std::vector<std::uint32_t>& sums);
   void set_deliveries(const DeliveryNotes& notes) { deliveries_ = notes.words(); }
+  void set_log_times(const LogTimes& times) { log_times_ = times.words(); }
   /// The file's note may be out of date.
   void touch(const TrackedFile& file) {
     if (touched_) touched_->insert(&file);
@@ -91,6 +94,7 @@ class LoadNotes {
   std::set<std::string> earlier_encodings_;
   std::string used_folders_;
   std::string deliveries_;
+  std::string log_times_;
   std::optional<std::set<const TrackedFile*>> touched_;  ///< nullopt for all
 };
 

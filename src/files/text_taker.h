@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "files/log_times.h"
 #include "files/tracked_file.h"
 
 namespace spool {
@@ -43,6 +44,8 @@ class TextTaker {
     kCatchUp,  ///< take() fails with Errc::kCancelled at the first record that is not processed yet
   };
   virtual void begin_file(const TrackedFile& file, Purpose purpose) = 0;
+  /// The loader sets them from the checkpoint, and saves them.
+  [[nodiscard]] virtual LogTimes& log_times() = 0;
   /// Looks for mistakes in the first bytes of a file.
   virtual void inspect(const std::string& path, std::string_view start) = 0;
   /// False to stop. `taken` is valid even after an error.

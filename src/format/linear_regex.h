@@ -26,6 +26,9 @@ class LinearRegex {
   LinearRegex(const LinearRegex&) = delete;
   LinearRegex& operator=(const LinearRegex&) = delete;
 
+  [[nodiscard]] std::shared_ptr<const LinearRegex> clone() const {
+    return std::make_shared<LinearRegex>(expression_, ignore_case_, utf8_);
+  }
   /// Whether a part of the text matches. nullopt where RE2 cannot give the expression the same
   /// meaning, as with a back-reference.
   [[nodiscard]] std::optional<bool> finds(std::string_view text) const;

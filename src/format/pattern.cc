@@ -256,7 +256,7 @@ Result<Regex::Compiled> Regex::compile_now(const std::string& text, std::string_
   auto regex = std::make_unique<regex_t>();
   const int problem = ::regcomp(regex.get(), text.c_str(),
                                 REG_EXTENDED | REG_NOSUB | (ignore_case ? REG_ICASE : 0));
-  if (problem == 0) return Compiled(regex.release());
+  if (problem == 0) return Compiled(regex.release(), Free());
   std::array<char, 256> why{};
   ::regerror(problem, regex.get(), why.data(), why.size());
   return fail(Errc::kUsage, fmt::format("{} '{}': {}", option, shown, why.data()));
@@ -324,6 +324,13 @@ Result<std::vector<Regex>> Regex::compile_any(std::span<const std::string> texts
   for (const std::string& text : joined) {
     TRY_ASSIGN(out.emplace_back(), compile(text, option, ignore_case));
   }
+  return out;
+}
+
+Regex Regex::for_thread() const {
+  Regex out = *this;
+  for (auto* linear : {&out.linear_chars_, &out.linear_bytes_})
+    if (*linear) *linear = (*linear)->clone();
   return out;
 }
 

@@ -40,6 +40,8 @@ class Regex {
                                                    std::string_view option);
   /// The expression that finds just this text.
   [[nodiscard]] static std::string quote(std::string_view text);
+  /// A copy that shares only regcomp's tables, which are large for a long list, and rarely used.
+  [[nodiscard]] Regex for_thread() const;
   [[nodiscard]] bool matches(std::string_view text) const;
   /// A text that matches any of `regexes` contains one of these literals; may be empty.
   [[nodiscard]] static LiteralSet required(std::span<const Regex> regexes);
@@ -51,7 +53,7 @@ class Regex {
       delete regex;
     }
   };
-  using Compiled = std::unique_ptr<regex_t, Free>;
+  using Compiled = std::shared_ptr<regex_t>;
   [[nodiscard]] static Result<Compiled> compile_now(const std::string& text,
                                                     std::string_view option,
                                                     const std::string& shown, bool ignore_case);

@@ -442,19 +442,22 @@ Result<TimestampMs> parse_time(std::string_view text, TimestampMs now) {
 }
 
 std::optional<TimestampMs> CivilTimeParser::parse(std::string_view text) {
-  constexpr std::size_t kDaysMax = 50'000;
   const std::optional<CivilTime> civil = civil_time(text);
   if (!civil) return std::nullopt;
-  std::optional<std::int64_t> ms;
-  if (!civil->zone) {
-    if (offsets_.size() >= kDaysMax) offsets_.clear();
-    const date::sys_days day{civil->day};
-    const std::int64_t number = day.time_since_epoch().count();
-    const auto [known, is_new] = offsets_.try_emplace(number);
-    if (is_new) known->second = steady_offset_ms(day);
-    if (known->second) ms = number * kDayMs + civil->of_day.count() - *known->second;
-  }
-  if (!ms) ms = epoch_ms(*civil);
+  if (!civil->zone)
+    return local(date::sys_days{civil->day}.time_since_epoch().count(), civil->of_day.count());
+  const auto ms = epoch_ms(*civil);
+  return ms && *ms >= 0 ? std::optional(TimestampMs(*ms)) : std::nullopt;
+}
+
+std::optional<TimestampMs> CivilTimeParser::local(std::int64_t day, std::int64_t ms_of_day) {
+  constexpr std::size_t kDaysMax = 50'000;
+  if (offsets_.size() >= kDaysMax) offsets_.clear();
+  const date::sys_days midnight{date::days{day}};
+  const auto [known, is_new] = offsets_.try_emplace(day);
+  if (is_new) known->second = steady_offset_ms(midnight);
+  const auto ms = known->second ? day * kDayMs + ms_of_day - *known->second
+                                : local_ms({midnight, std::chrono::milliseconds{ms_of_day}, {}});
   return ms && *ms >= 0 ? std::optional(TimestampMs(*ms)) : std::nullopt;
 }
 

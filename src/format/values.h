@@ -52,6 +52,8 @@ class CivilTimeParser {
  public:
   /// nullopt for any other text, and before 1970.
   [[nodiscard]] std::optional<TimestampMs> parse(std::string_view text);
+  /// A local time, by its day since 1970. nullopt before 1970.
+  [[nodiscard]] std::optional<TimestampMs> local(std::int64_t day, std::int64_t ms_of_day);
 
  private:
   /// By days since 1970, the milliseconds east of UTC; nullopt around a change of the clocks.

@@ -33,7 +33,7 @@ void advise_of_mixed_times(SinkContext& context, const std::vector<TopicInfo>& s
       fmt::format(
           "{} partitions are written into {} of topic '{}', so its timestamps may be out of order",
           read, target.partitions.size(), target.name),
-      {"to read it with --from or --until, add --exact-times"});
+      {"to read a time range from it, use --during START..END"});
 }
 
 }  // namespace

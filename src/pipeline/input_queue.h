@@ -21,6 +21,7 @@ struct InputFile {
   std::string dialect;                       ///< as ProgramRules::Dialect::text
   std::string log = name;                    ///< the same for a file and its rotations
   std::function<std::string()> locate = {};  ///< for InputPlace::path
+  std::optional<TimestampMs> modified = {};  ///< for times without a year
 };
 
 /// Where a record or a block is from.

@@ -169,12 +169,14 @@ Result<void> ResultRecords::take_fields(ProducerRecord& record, const JsonInput*
 
 /// False if a filter drops the result.
 Result<bool> ResultRecords::apply_options(ProducerRecord& record, const TopicProducer& topic,
-                                          const JsonInput* fields) {
+                                          const JsonInput* fields, Pass pass) {
   const GroupOptions& options = rules_.options;
   if (record.timestamp == kNoTimestamp) record.timestamp = SystemClock().now();
   if (options.key_from || options.timestamp_from) TRY(take_fields(record, fields));
   if (rules_.shape)
-    if (auto wanted = rules_.shape(record.origin.offset, record); wanted != true) return wanted;
+    if (auto wanted = rules_.shape(record.origin.offset, record, pass == Pass::kValidate);
+        wanted != true)
+      return wanted;
   if (std::string_view text; options.encoder) {
     TRY(options.encoder->encode_value(topic.name(), record.value, text));
     options.encoder->drop_schema_ids(record.headers);
@@ -192,7 +194,7 @@ Result<ResultRecords::Prepared> ResultRecords::prepare(const InputRecord& input,
       bytes > framing_.record_bytes_max)
     return fail(Errc::kTooLarge, fmt::format("a result has {} bytes, and {} is {}", bytes,
                                              framing_.limit_name, framing_.record_bytes_max));
-  TRY_ASSIGN(const bool wanted, apply_options(record, *route.topic, &fields));
+  TRY_ASSIGN(const bool wanted, apply_options(record, *route.topic, &fields, Pass::kAdd));
   CHECK(wanted);  // only the output of --pipe is filtered
   const ResultKinship kinship{.named = std::nullopt,
                               .input = input.partition,
@@ -228,7 +230,7 @@ Result<void> ResultRecords::add(const ParsedRecord& parsed, Framer& framer,
     if (!parsed.key_given) record.key = kept->key;
     if (!parsed.headers_given) record.headers = kept->view(headers_).headers;
   }
-  const auto wanted = apply_options(record, topic, nullptr);
+  const auto wanted = apply_options(record, topic, nullptr, pass);
   if (!wanted) return bad(wanted.error());
   if (!*wanted) return {};
   const ResultKinship kinship = options.key_from ? rekeyed(origin.partition)

@@ -109,7 +109,7 @@ class ResultRecords {
                                           const ResultOrigin& origin, Pass pass);
   [[nodiscard]] Result<void> refuse(Error why, Framer& framer, Offset offset, Pass pass);
   [[nodiscard]] Result<bool> apply_options(ProducerRecord& record, const TopicProducer& topic,
-                                           const JsonInput* fields);
+                                           const JsonInput* fields, Pass pass);
   [[nodiscard]] Result<void> take_fields(ProducerRecord& record, const JsonInput* given);
   void warn_about(const ParsedRecord& parsed, const Framer& framer);
   void warn_of_lost_key();

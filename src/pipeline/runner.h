@@ -59,8 +59,9 @@ struct ProgramRules {
   FramingOptions framing = {};
   bool raw = false;             ///< printed ones are not escaped on a terminal
   bool chooses_singly = false;  ///< the partitioner must be asked for each result
-  /// Applies the command's options to a result. False if a filter drops it.
-  std::function<Result<bool>(Offset, ProducerRecord&)> shape = {};
+  /// Applies the command's options to a result. False if a filter drops it. After a trial, the
+  /// result comes again to be stored.
+  std::function<Result<bool>(Offset, ProducerRecord&, bool is_trial)> shape = {};
   /// For FramingOptions::OnBad::kSkip.
   std::function<Result<void>(Offset, Error)> on_skip = {};
   bool skips_refused = false;  ///< that also takes the results which the target would refuse

@@ -51,9 +51,13 @@ struct ConsumeOptions {
   bool ignore_case = false;
   bool fixed_strings = false;
   bool invert_match = false;
-  /// With --exact-times; `until` is then unset.
+  /// With --during and --exact-times; `until` is then unset.
   std::optional<TimestampMs> not_before;
   std::optional<TimestampMs> before;
+  std::optional<TimeRange> during;
+  bool limits_late_search = false;  ///< --during need not download all that follows its range
+  /// The times of --from and --until, if the user is to be told when they give other records.
+  std::optional<TimeRange> positional;
   bool last_per_key = false;
   std::vector<std::string> where;
   std::optional<JsonQuery> jq;  ///< --jq, if its results are printed

@@ -121,7 +121,69 @@ Result<bool> split_range(std::string_view text, const Parse& parse, TimestampMs 
               {"put an @ before the end time too"});
 }
 
+std::string iso_text(TimestampMs time) {
+  const std::time_t seconds = time.value() / 1000;
+  const std::int64_t ms = time.value() % 1000;
+  std::tm tm{};
+  if (::localtime_r(&seconds, &tm) == nullptr) return fmt::format("@{}", time.value());
+  std::array<char, 64> text{};
+  std::string out(text.data(), std::strftime(text.data(), text.size(), "%FT%T%z", &tm));
+  return ms == 0 ? out : out.insert(out.find_last_of("+-"), fmt::format(".{:03}", ms));
+}
+
+Result<TimeRange> whole_day(std::string_view text, TimestampMs now) {
+  // A local day may have 23 or 25 hours.
+  constexpr std::int64_t kIntoNextDayMs = std::int64_t{36} * 3'600'000;
+  const auto from = parse_time(text, now);
+  if (!from || (text != "today" && text != "yesterday" && (text.size() != 10 || text[4] != '-')))
+    return fail(Errc::kUsage, fmt::format("{} is neither a range nor a day", in_quotes(text)),
+                {"write START..END, as in 14:00..15:00 or 2h..1h, or a day, such as yesterday or "
+                 "2026-01-31",
+                 from && text.find('-', text.find(':')) == text.npos
+                     ? fmt::format("from then on is '{}..'", text)
+                     : ""});
+  TRY_ASSIGN(const auto next, parse_time("today", TimestampMs(from->value() + kIntoNextDayMs)));
+  return TimeRange{*from, next};
+}
+
 }  // namespace
+
+Result<TimeRange> parse_time_range(std::string_view text, TimestampMs now,
+                                   const Reporter& reporter) {
+  const std::size_t dots = text.find("..");
+  if (dots == std::string_view::npos || text == "..") return whole_day(text, now);
+  const std::string_view start = text.substr(0, dots);
+  const std::string_view end = text.substr(dots + 2);
+  const auto read = [&](std::string_view side, TimestampMs today, TimestampMs& to) -> Result<void> {
+    if (side.empty()) return {};
+    TRY_ASSIGN(const Bound bound, parse_time_bound(side, today));
+    report_time(reporter, bound);
+    to = TimestampMs(bound.value);
+    return {};
+  };
+  TimeRange out;
+  TRY(read(start, now, out.from));
+  if (const auto after = !start.empty() && end.starts_with('+')
+                             ? window_end(start, {Kind::kTime, out.from.value()}, end, now)
+                             : std::nullopt) {
+    out.before = TimestampMs(after->value);
+  } else {
+    // 'yesterday 14:00..15:00' is one hour.
+    TRY(read(end, colons(start) > 0 && end.find(':') <= 2 ? out.from : now, out.before));
+  }
+  if (out.from < out.before) return out;
+  return fail(
+      Errc::kUsage,
+      fmt::format("{} is empty, because it means {}", in_quotes(text), time_range_text(out)),
+      {"the earlier time comes first, and the end is not included",
+       "an end such as +20m counts from the start, also past midnight"});
+}
+
+std::string time_range_text(const TimeRange& range) {
+  const TimeRange all;
+  return fmt::format("{}..{}", range.from == all.from ? "" : iso_text(range.from),
+                     range.before == all.before ? "" : iso_text(range.before));
+}
 
 Result<OffsetSpec> parse_offset_spec(std::string_view text, TimestampMs now) {
   OffsetSpec out;

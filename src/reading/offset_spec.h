@@ -14,6 +14,7 @@
 #include <string>
 #include <string_view>
 
+#include "backend/late_search.h"
 #include "base/ids.h"
 #include "base/reporter.h"
 #include "base/result.h"
@@ -49,6 +50,13 @@ struct OffsetSpec {
 [[nodiscard]] Result<Bound> parse_bound(std::string_view text, TimestampMs now);
 /// Like parse_time(), and detects likely mistakes.
 [[nodiscard]] Result<Bound> parse_time_bound(std::string_view text, TimestampMs now);
+
+/// What --during takes: `T1..T2` with either side optional, or a whole local day. Reports likely
+/// mistakes.
+[[nodiscard]] Result<TimeRange> parse_time_range(std::string_view text, TimestampMs now,
+                                                 const Reporter& reporter);
+/// In that form, with dates and zones.
+[[nodiscard]] std::string time_range_text(const TimeRange& range);
 
 /// Reports a time's warning. With a `label`, also reports the instant and the local zone.
 void report_time(const Reporter& reporter, const std::optional<Bound>& bound,

@@ -65,6 +65,7 @@ class PrintPool::Hand {
     turn_ = pool_.turn_;
     pool_.turn_.left = run_.room;
     ungiven_ = pool_.taken_from_;
+    newest_ = pool_.newest_before_;
     unopened_ = run_.bytes.bytes();
     batch_ = 0;
     records_.reset();
@@ -82,9 +83,13 @@ class PrintPool::Hand {
     printed_ = filtered_ = 0;
     for (; batch_ < run_.batches.size() && !crowded(); ++batch_) {
       const auto& [header, visible] = run_.batches[batch_];
-      bad_ = !records_ && !open_batch(header, visible);
+      const bool too_old = visible && printer_.is_too_old(header);
+      bad_ = !records_ && !open_batch(header, visible && !too_old);
       if (bad_) return;
-      if (visible) {
+      if (too_old) {
+        filtered_ += header.count;
+        turn_.left -= header.size();
+      } else if (visible) {
         const std::size_t before = deferred_bytes_;
         if (!format_batch(header)) return;
         bad_ = !records_->ok();
@@ -189,6 +194,7 @@ class PrintPool::Hand {
     const Fetcher& log = *turn_.at->fetcher;
     BatchSearch search(required_);
     while (const RecordView* const record = records_->next()) {
+      newest_ = TimestampMs(std::max(newest_.value(), record->timestamp.value()));
       if (!search.may_match(*record, *records_)) {
         ++filtered_;
       } else if (!format_record({log, header, *record})) {
@@ -220,6 +226,7 @@ class PrintPool::Hand {
       formatted_.resize(size);
       return false;
     }
+    printer_.note_time(record.timestamp, newest_);
     ++printed_;
     return true;
   }
@@ -268,6 +275,7 @@ class PrintPool::Hand {
   bool formats_ = false;           ///< not if -c may end within the run
   ReadTurn turn_;                  ///< before the current batch
   std::optional<Offset> ungiven_;  ///< from here on, the run is not printed yet
+  TimestampMs newest_;             ///< as FetchedRecord::newest
   std::size_t batch_ = 0;
   Bytes unopened_;
   Buffer scratch_;
@@ -308,7 +316,7 @@ bool PrintPool::pays_off(const ConsumedPartition& p, std::int64_t record_bytes) 
   const BatchHeader& batch = p.batch();
   pause_bytes_ -= batch.size();
   record_bytes = std::max(record_bytes, batch.size() / batch.count);
-  return pause_bytes_ < 0 && backlog_ > kPooledBytesMin / (record_bytes + 1);
+  return pause_bytes_ < 0 && backlog_ > kPooledBytesMin / (record_bytes + 1) && !p.reads_singly();
 }
 
 /// Leaves `turn_` as it was before the run.
@@ -324,6 +332,7 @@ bool PrintPool::take(BatchRun& run) {
     ConsumedPartition& p = *turn_.at;
     if (!p.readable() || turn_.left <= 0) continue;
     taken_from_ = p.position();
+    newest_before_ = p.newest();
     run.reset(turn_.left);
     read_ = p.next_run(run);
     if (!p.finished) return read_ && !run.batches.empty();

@@ -62,6 +62,7 @@ class PrintPool {
   // For the thread that takes.
   ReadTurn turn_;
   Offset taken_from_;
+  TimestampMs newest_before_;     ///< of the partition's records below that
   std::int64_t records_max_ = 0;  ///< for -c: those printed, if all that were taken match
   Result<void> read_;
   // For the thread that gives.

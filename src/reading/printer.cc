@@ -22,11 +22,17 @@ std::string_view schema_hint(std::string_view value) {
 }
 
 Result<Printer> Printer::for_thread(const ConsumeOptions& options) const {
-  TRY_ASSIGN(Printer p, make(options, reporter_));
+  ConsumeOptions without_list = options;
+  if (without_list.listed_greps) without_list.listed_greps->clear();
+  TRY_ASSIGN(Printer p, make(without_list, reporter_));
+  while (p.greps_.size() < greps_.size())
+    p.greps_.push_back(greps_[p.greps_.size()].for_thread());
+  p.required_ = required_;
   p.where_ = where_;
   p.escapes_ = escapes_;
   p.multiline_met_ = multiline_met_;
   p.keys_met_ = keys_met_;
+  p.stray_ = stray_;
   return p;
 }
 
@@ -51,6 +57,8 @@ Result<Printer> Printer::make(const ConsumeOptions& options, const Reporter& rep
   }
   p.not_before_ = options.not_before.value_or(TimestampMs(INT64_MIN));
   p.not_after_ = TimestampMs(options.before ? options.before->value() - 1 : INT64_MAX);
+  p.range_start_ = options.positional.value_or(TimeRange()).from;
+  if (p.range_start_.value() > 0) p.stray_ = std::make_shared<std::atomic<bool>>();
   p.all_tombstones_ = options.last_per_key;
   p.invert_match_ = options.invert_match;
   p.key_globs_ = options.key_globs;

@@ -54,6 +54,16 @@ class Printer {
   [[nodiscard]] bool wants_time(const RecordView& record) const {
     return record.timestamp >= not_before_ && record.timestamp <= not_after_;
   }
+  [[nodiscard]] bool is_too_old(const BatchHeader& batch) const {
+    return batch.max_timestamp < not_before_ && batch.max_timestamp.value() >= 0;
+  }
+  /// For each record that is selected. `newest` is that of its partition so far.
+  void note_time(TimestampMs time, TimestampMs newest) const {
+    if (stray_ && time < range_start_ && is_late(time, std::max(newest, range_start_)))
+      *stray_ = true;
+  }
+  /// Whether one of them was a late record from before ConsumeOptions::positional.
+  [[nodiscard]] bool selected_stray() const { return stray_ && *stray_; }
   /// Includes wants_time(): all that needs no decoding.
   [[nodiscard]] bool wants_headers(const RecordView& record) const;
   /// With --jq, keeps the results for print() and check_fields().
@@ -63,7 +73,8 @@ class Printer {
   [[nodiscard]] const LiteralSet& required() const { return required_; }
   /// Whether values are printed as they are stored, and --grep is the only filter, if any.
   [[nodiscard]] bool needs_only_values() const {
-    return value_as_it_stands() && !key_delimiter_ && !schemas_.any() && !filters_besides_grep_;
+    return value_as_it_stands() && !key_delimiter_ && !schemas_.any() && !filters_besides_grep_ &&
+           !stray_;
   }
   /// What precedes the first record.
   [[nodiscard]] std::string heading() const { return csv_ ? csv_->header() : std::string(); }
@@ -87,7 +98,7 @@ class Printer {
   /// Whether records are printed as value and a one-byte delimiter, and nothing is filtered.
   [[nodiscard]] bool plain() const {
     return value_as_it_stands() && !filters_ && !key_delimiter_ && delimiter_.size() == 1 &&
-           !schemas_.any();
+           !schemas_.any() && !stray_;
   }
   /// print() for such. Behind the value up to `readable_end` there is memory that may be read.
   [[gnu::always_inline]] void print_plain(const std::optional<std::string_view>& value,
@@ -135,6 +146,8 @@ class Printer {
   std::optional<CsvView> csv_;
   TimestampMs not_before_;
   TimestampMs not_after_;
+  TimestampMs range_start_;
+  std::shared_ptr<std::atomic<bool>> stray_;  ///< null unless timestamps are watched
   std::vector<std::string> key_globs_;
   std::vector<HeaderFilter> headers_;
   bool has_grep_ = false;  ///< also with an empty --grep-file

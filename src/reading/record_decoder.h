@@ -32,6 +32,7 @@ class RecordDecoder {
       return nullptr;
     }
     if (account_.strict()) TRY(require_all_fields(stored));
+    printer_.note_time(stored.record.timestamp, stored.newest);
     account_.take();
     return shown_;
   }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "backend/signals.h"
+#include "reading/time_range.h"
 
 namespace spool {
 namespace {
@@ -21,67 +22,107 @@ constexpr std::int64_t kTailSlackMax = 1000;
 constexpr std::int64_t kSearchStep = 1024;
 /// As if so many were read at once, which keeps a scan from reading ahead beyond its end.
 constexpr std::size_t kSearchPeers = 16;
+/// A broker also sends what follows a block, so longer steps download less twice.
+constexpr std::int64_t kClusterStepGrowth = 4;
 
 /// Goes through a partition from its end backwards, by scanning one block after another.
 class BackwardReader final : public RecordTimes {
  public:
-  /// Without a `decoder`, every record matches.
-  BackwardReader(PartitionReader& reader, std::int64_t kept, RecordDecoder* decoder)
+  /// Without a `decoder`, every record matches. At most `count` matches will be taken.
+  BackwardReader(PartitionReader& reader, std::int64_t count, std::int64_t kept,
+                 RecordDecoder* decoder)
       : reader_(reader),
         log_(*reader.fetcher),
         decoder_(decoder),
+        wanted_(count),
         kept_(decoder != nullptr ? std::min(kept, kSearchStep) : kept),
         kept_max_(kept * kTailGrowthMax),
+        step_(usual_step()),
         from_(reader.start),
         unscanned_end_(std::min(log_.last_stable, reader.until)) {
     reader.start = std::max(from_, unscanned_end_);
   }
 
-  /// Lets the first scans of all partitions share their requests.
-  void expect(std::int64_t wanted) {
-    if (wanted > 0 && unscanned_end_ > first())
-      log_.expect(block_start(first_step(wanted)), unscanned_end_, Access::kScan);
+  [[nodiscard]] Fetcher& log() const { return log_; }
+  /// Whether another block may have a match that is wanted, and there is room for it.
+  [[nodiscard]] bool may_scan() const {
+    return unscanned_end_ > first() && held_matches_ < wanted_ && std::ssize(held_) < kept_ / 4;
   }
-  /// Whether there is a last(). Up to `wanted` more records will be taken.
-  Result<bool> has_record(std::int64_t wanted) {
-    if (!block_.empty()) return true;
-    // Offsets may have gaps, so it may take several steps back.
-    for (std::int64_t step = first_step(wanted); block_.empty() && unscanned_end_ > first();
-         step *= 2) {
-      if (pending_signal() != 0) return fail(Errc::kCancelled, "cancelled");
-      const Offset from = block_start(step);
-      TRY(decoder_ != nullptr ? search(from) : log_.scan(from, unscanned_end_, *this));
-      unscanned_end_ = std::ssize(block_) == kept_ ? block_.front().time.offset : from;
-    }
+  [[nodiscard]] bool must_scan() const { return held_.empty() && may_scan(); }
+  /// Lets the next scans of several partitions share their requests.
+  void expect() { log_.expect(block_start(), unscanned_end_, Access::kScan); }
+  Result<void> scan() {
+    if (pending_signal() != 0) return fail(Errc::kCancelled, "cancelled");
+    const Offset from = block_start();
+    TRY(decoder_ != nullptr ? search(from) : log_.scan(from, unscanned_end_, *this));
+    const bool full = std::ssize(block_) == kept_;
+    // Offsets may have gaps, so it may take several steps back to find a record.
+    const bool grows = block_.empty() || (decoder_ != nullptr && log_.on_cluster() && !full);
+    const std::int64_t taken_step = std::min(unscanned_end_ - from, INT64_MAX / kClusterStepGrowth);
+    unscanned_end_ = full ? block_.front().first : from;
+    held_matches_ += std::ranges::count(block_, Verdict::kWanted, &Run::verdict);
+    for (; !block_.empty(); block_.pop_back())
+      held_.push_front(block_.back());
     kept_ = std::min(2 * kept_, kept_max_);
-    return !block_.empty();
+    step_ = grows ? taken_step * (log_.on_cluster() ? kClusterStepGrowth : 2) : usual_step();
+    return {};
   }
-  [[nodiscard]] const RecordTime& last() const { return block_.back().time; }
-  void take_all() { reader_.start = first(); }
+
+  [[nodiscard]] bool has_last() const {
+    return wanted_ > 0 && !held_.empty() && held_.back().first >= from_;
+  }
+  [[nodiscard]] const RecordTime& last() const { return held_.back().oldest; }
   /// Whether it was a match. A record that is skipped is read again too, for its warning.
   bool take_last() {
-    const auto [time, verdict] = block_.back();
-    block_.pop_back();
-    filtered_ = verdict == Verdict::kFiltered ? filtered_ + 1 : 0;
-    if (filtered_ == 0) reader_.start = time.offset;
-    return verdict == Verdict::kWanted;
+    const Run run = held_.back();
+    held_.pop_back();
+    if (run.verdict == Verdict::kFiltered) {
+      (end_ ? filtered_before_ : filtered_after_) += run.records;
+      return false;
+    }
+    filtered_before_ = 0;
+    reader_.start = run.first;
+    if (!end_) end_ = run.first + 1;
+    if (run.verdict != Verdict::kWanted) return false;
+    --held_matches_;
+    --wanted_;
+    return true;
   }
-  /// The records that were taken, and lie before the reader's start.
-  [[nodiscard]] std::int64_t filtered() const { return filtered_; }
+  void take_all() { reader_.start = first(); }
+  /// Nothing below this offset will be taken.
+  void stop_at(Offset offset) { from_ = std::max(from_, offset); }
+  /// Ends the reader at its last match, unless it `follows`. Returns the records that were taken,
+  /// and lie outside its range.
+  std::int64_t finish(bool follows) {
+    if (end_ && follows) return filtered_before_;
+    if (end_ && filtered_after_ > 0) reader_.until = *end_;
+    return filtered_before_ + filtered_after_;
+  }
 
-  void offer(const RecordTime& record) override {
-    if (std::ssize(block_) == kept_) block_.pop_front();
-    block_.push_back({record, Verdict::kWanted});
-  }
+  void offer(const RecordTime& record) override { add(record, Verdict::kWanted); }
   [[nodiscard]] bool wants(TimestampMs /*timestamp*/) const override { return true; }
 
  private:
   using Verdict = Printer::Verdict;
-  struct Judged {
-    RecordTime time;
+  /// One record, or consecutive ones that are filtered out.
+  struct Run {
+    RecordTime oldest;
+    Offset first;
+    std::int32_t records;
     Verdict verdict;
   };
 
+  void add(const RecordTime& record, Verdict verdict) {
+    if (verdict == Verdict::kFiltered && !block_.empty() && block_.back().verdict == verdict &&
+        block_.back().records < INT32_MAX) {
+      Run& run = block_.back();
+      if (run.oldest > record) run.oldest = record;
+      ++run.records;
+      return;
+    }
+    if (std::ssize(block_) == kept_) block_.pop_front();
+    block_.push_back({record, record.offset, 1, verdict});
+  }
   Result<void> search(Offset from) {
     const Offset end = std::exchange(reader_.end, unscanned_end_);
     TRY(reader_.open(from, Access::kScan, kSearchPeers));
@@ -92,9 +133,8 @@ class BackwardReader final : public RecordTimes {
         return fail(Errc::kCancelled, "cancelled");
       const auto verdict = decoder_->judge(reader_);
       if (!verdict && verdict.error().code != Errc::kInvalid) return fail(verdict.error());
-      offer(reader_.time());
       // An undecodable record may be a match, so it is an error only if it is among the last ones.
-      if (verdict) block_.back().verdict = *verdict;
+      add(reader_.time(), verdict.value_or(Verdict::kWanted));
     }
     reader_.close();
     reader_.rewind(from);
@@ -102,80 +142,142 @@ class BackwardReader final : public RecordTimes {
     return {};
   }
   [[nodiscard]] Offset first() const { return std::max(from_, log_.log_start); }
-  [[nodiscard]] std::int64_t first_step(std::int64_t wanted) const {
+  [[nodiscard]] std::int64_t usual_step() const {
     if (decoder_ != nullptr) return kept_;
-    return std::min(wanted + std::min(wanted, kTailSlackMax), kept_);
+    const std::int64_t missing = std::clamp<std::int64_t>(wanted_ - held_matches_, 1, kept_);
+    return std::min(missing + std::min(wanted_, kTailSlackMax), kept_);
   }
   /// A tiered store is slow and may be down, so it is not read while local records are left.
-  [[nodiscard]] Offset block_start(std::int64_t step) const {
+  [[nodiscard]] Offset block_start() const {
     const Offset floor =
         unscanned_end_ > log_.local_start ? std::max(log_.local_start, first()) : first();
-    return unscanned_end_ - std::min(step, unscanned_end_ - floor);
+    const std::int64_t left = unscanned_end_ - floor;
+    // On a cluster, a short rest is not worth another round.
+    return (log_.on_cluster() ? left / 2 : left) < step_ ? floor : unscanned_end_ - step_;
   }
 
   PartitionReader& reader_;
   Fetcher& log_;
   RecordDecoder* const decoder_;
-  std::int64_t filtered_ = 0;
+  std::int64_t wanted_;
+  std::int64_t held_matches_ = 0;
   std::int64_t kept_;
   const std::int64_t kept_max_;
-  const Offset from_;
+  std::int64_t step_;
+  Offset from_;
   Offset unscanned_end_;
-  std::deque<Judged> block_;
+  std::deque<Run> block_;      ///< of the present scan
+  std::deque<Run> held_;       ///< scanned, and not taken
+  std::optional<Offset> end_;  ///< after the last record that is to be read again
+  std::int64_t filtered_before_ = 0;
+  std::int64_t filtered_after_ = 0;
 };
 
-/// Returns the sum of BackwardReader::filtered().
-Result<std::int64_t> take_from_ends(const std::vector<PartitionReader*>& readers,
-                                    std::int64_t count, RecordDecoder* decoder) {
+/// Moves the starts of a topic's readers back, until they cover its last `count` matches.
+class TailSearch {
+ public:
+  TailSearch(const std::vector<PartitionReader*>& readers, std::int64_t count,
+             RecordDecoder* decoder)
+      : count_(count) {
+    for (PartitionReader* reader : readers)
+      partitions.emplace_back(*reader, count,
+                              std::max(kTailKept / std::ssize(readers), kTailKeptMin), decoder);
+  }
+
+  /// Takes `count` matches, each time from the partition that ends with the greatest timestamp.
+  /// If timestamps are in order, these are the result.
+  Result<void> take_newest() {
+    const auto is_older = [](const BackwardReader* a, const BackwardReader* b) {
+      return b->last() > a->last();
+    };
+    std::priority_queue<BackwardReader*, std::vector<BackwardReader*>, decltype(is_older)> ends;
+    for (BackwardReader& partition : partitions) {
+      TRY_ASSIGN(const bool any, has_record(partition));
+      if (any) ends.push(&partition);
+    }
+    while (!ends.empty()) {
+      BackwardReader* const newest = ends.top();
+      ends.pop();
+      if (const TimestampMs time = newest->last().timestamp; newest->take_last()) {
+        oldest_ = std::min(oldest_, time);
+        if (++taken == count_) break;
+      }
+      TRY_ASSIGN(const bool more, has_record(*newest));
+      if (more) ends.push(newest);
+    }
+    return {};
+  }
+
+  /// Then takes the matches that an old record at the end of their partition has hidden. Those
+  /// before the first record that is newer than the oldest taken one cannot be among the last.
+  Result<void> take_hidden(Consumer& consumer) {
+    std::vector<Fetcher*> logs;
+    for (const BackwardReader& partition : partitions)
+      if (partition.has_last() || partition.may_scan()) logs.push_back(&partition.log());
+    if (logs.empty() || oldest_.value() < 0 || oldest_.value() == INT64_MAX) return {};
+    TRY_ASSIGN(const auto newer, consumer.offsets_for_time(logs, TimestampMs(oldest_.value() + 1)));
+    for (BackwardReader& partition : partitions)
+      if (const auto found = newer.find(partition.log().at); found != newer.end())
+        partition.stop_at(found->second);
+    for (BackwardReader& partition : partitions)
+      for (bool more = true; more;) {
+        TRY_ASSIGN(more, has_record(partition));
+        if (more && partition.take_last()) ++taken;
+      }
+    return {};
+  }
+
   std::deque<BackwardReader> partitions;
-  for (PartitionReader* reader : readers)
-    partitions
-        .emplace_back(*reader, std::max(kTailKept / std::ssize(readers), kTailKeptMin), decoder)
-        .expect(count);
-  if (count == 0) return 0;
-  const auto is_older = [](const BackwardReader* a, const BackwardReader* b) {
-    return b->last() > a->last();
-  };
-  std::priority_queue<BackwardReader*, std::vector<BackwardReader*>, decltype(is_older)> ends;
-  for (BackwardReader& partition : partitions) {
-    TRY_ASSIGN(const bool any, partition.has_record(count));
-    if (any) ends.push(&partition);
-  }
   std::int64_t taken = 0;
-  while (!ends.empty()) {
-    BackwardReader* const newest = ends.top();
-    ends.pop();
-    if (newest->take_last() && ++taken == count) break;
-    TRY_ASSIGN(const bool more, newest->has_record(count - taken));
-    if (more) ends.push(newest);
+
+ private:
+  /// On a cluster the others step back too, because they would soon need round trips of their own.
+  Result<bool> has_record(BackwardReader& partition) {
+    while (partition.must_scan()) {
+      std::vector<BackwardReader*> together{&partition};
+      if (partition.log().on_cluster())
+        for (BackwardReader& other : partitions)
+          if (&other != &partition && other.may_scan()) together.push_back(&other);
+      std::ranges::for_each(together, &BackwardReader::expect);
+      for (BackwardReader* one : together)
+        TRY(one->scan());
+    }
+    return partition.has_last();
   }
-  std::int64_t filtered = 0;
-  for (BackwardReader& partition : partitions) {
-    if (taken < count && decoder == nullptr) partition.take_all();
-    filtered += partition.filtered();
-  }
-  return filtered;
-}
+
+  const std::int64_t count_;
+  TimestampMs oldest_{INT64_MAX};
+};
 
 }  // namespace
 
-Result<void> start_at_tail(const std::vector<PartitionReader*>& readers, std::int64_t count) {
-  std::int64_t offsets = 0;
-  for (const PartitionReader* reader : readers)
-    offsets += std::max<std::int64_t>(reader->fetcher->last_stable - reader->start, 0);
-  if (count < offsets) TRY(take_from_ends(readers, count, nullptr));
-  return {};
+TimeMerge::Matches matches_of_last(const ConsumeOptions& options, RecordDecoder& decoder) {
+  if (!options.last) return {};
+  return [&decoder](const PartitionReader& at) { return decoder.selects(at).value_or(true); };
 }
 
-Result<void> start_near_end(const std::vector<PartitionReader*>& readers,
-                            const ConsumeOptions& options, RecordDecoder& decoder,
-                            Account& account) {
-  if (options.tail) return start_at_tail(readers, *options.tail);
-  if (!options.last) return {};
-  TRY_ASSIGN(const std::int64_t filtered, take_from_ends(readers, *options.last, &decoder));
-  account.take(filtered);
-  account.filter(filtered);
-  return {};
+Result<std::int64_t> start_near_end(Consumer& consumer,
+                                    const std::vector<PartitionReader*>& readers,
+                                    const ConsumeOptions& options, RecordDecoder& decoder,
+                                    Account& account) {
+  const auto count = options.tail ? options.tail : options.last;
+  if (!count) return std::max<std::int64_t>(options.from_nth.value_or(0) - 1, 0);
+  std::int64_t offsets = 0;
+  for (PartitionReader* reader : readers) {
+    TRY(finish_late_search(*reader));
+    offsets += std::max<std::int64_t>(reader->fetcher->last_stable - reader->start, 0);
+  }
+  if (options.tail >= offsets) return 0;
+  TailSearch search(readers, *count, options.last ? &decoder : nullptr);
+  TRY(search.take_newest());
+  TRY(search.take_hidden(consumer));
+  for (BackwardReader& partition : search.partitions) {
+    if (search.taken < options.tail) partition.take_all();
+    const std::int64_t filtered = partition.finish(options.follow);
+    account.take(filtered);
+    account.filter(filtered);
+  }
+  return std::max<std::int64_t>(search.taken - *count, 0);
 }
 
 }  // namespace spool

@@ -1,26 +1,26 @@
 #pragma once
 /// Where the last records of a topic begin, for -n and --last.
 
-#include <cstdint>
 #include <vector>
 
 #include "backend/partition_reader.h"
+#include "backend/time_merge.h"
 #include "reading/record_decoder.h"
 
 namespace spool {
 
-/// Moves the `start` of the closed readers of one topic, so that `count` stable records follow.
-/// They are taken from the ends of the partitions, each time from the one that ends with the
-/// greatest timestamp. So each partition gives its last records, whatever their timestamps. The
-/// memory does not grow with `count`. No `start` moves back, so fewer records may follow.
-[[nodiscard]] Result<void> start_at_tail(const std::vector<PartitionReader*>& readers,
-                                         std::int64_t count);
+/// Applies -n or --last, if given, to the closed readers of one topic. Returns how many matches the
+/// caller has to leave out at the start of their TimeMerge. Except with -n +N, the rest are then
+/// the last N of the merge of each partition's last N matches. For -n every stable record matches.
+/// No range grows, and the memory does not grow with N.
+/// The account gets the records that the search has filtered out, and that are not read again.
+[[nodiscard]] Result<std::int64_t> start_near_end(Consumer& consumer,
+                                                  const std::vector<PartitionReader*>& readers,
+                                                  const ConsumeOptions& options,
+                                                  RecordDecoder& decoder, Account& account);
 
-/// Applies -n N or --last, if given. For --last, only records below `until` that the decoder
-/// selects are counted, and the account gets those that are found to be filtered out before the new
-/// starts.
-[[nodiscard]] Result<void> start_near_end(const std::vector<PartitionReader*>& readers,
-                                          const ConsumeOptions& options, RecordDecoder& decoder,
-                                          Account& account);
+/// The records that decide the order of that merge.
+[[nodiscard]] TimeMerge::Matches matches_of_last(const ConsumeOptions& options,
+                                                 RecordDecoder& decoder);
 
 }  // namespace spool

@@ -10,6 +10,7 @@ import json
 import os
 import shutil
 import sys
+import time
 from functools import partial
 from pathlib import Path
 
@@ -60,6 +61,41 @@ class Search(cliffs.Cliffs):
         yield from self.memory(name, commands[0])
         self.expect_timeouts(10)
         shutil.rmtree(self.path("log10"))
+
+    def redrive(self, name):
+        """The last matches of eight partitions after one old record was sent again, against before."""
+        before = self.load("--partitions", "8", "--key-from", ".id", "--timestamp-from", ".at")
+        spool = [self.spool, "-d", shutil.copytree(before[2], self.path("redriven"))]
+        self.seconds([*spool, "produce", "t", "--value", event(0), "--key-from", ".id", "--timestamp-from", ".at"])
+        commands = [[*c, "--last", "20", "--grep", "timeout"] for c in ([*spool, "consume", "t"], before)]
+        yield self.row(name, "ms", *self.turns(self.pairs, *(partial(self.wall_ms, c) for c in commands)), "ratio", 1.5)
+        yield from self.memory(name, commands[0])
+        self.expect_timeouts(20)
+
+    def during(self, name):
+        """An early second, against --exact-times."""
+        consume, start, end = self.load("--timestamp-from", ".at"), "@1700000001", "@1700000002"
+        commands = [*consume, f"--during={start}..{end}"], [*consume, "--from", start, "--until", end, "--exact-times"]
+        yield self.row(name, "ms", *self.turns(self.pairs, *(partial(self.wall_ms, c) for c in commands)), "ratio", 1.1)
+        yield from self.memory(name, commands[0])
+        if Path(self.path("out")).read_text() != "".join(map(event, range(1000, 2000))):
+            raise SystemExit("search.py: other records lie in the range")
+
+    def auto_times(self, name):
+        """CPU time of --timestamp-format auto, against --timestamp-from on the same lines."""
+        path, log, first = self.path("timed"), self.path("timed-log"), 1_700_000_000
+        with open(path, "w", encoding="ascii") as f:
+            f.writelines(time.strftime(f'{{"host":"10.0.{n % 250}.7","level":"info","at":"%FT%T.250Z","n":{n}}}\n',
+                                       time.gmtime(first + n // 100)) for n in range(self.lines_count))
+
+        def load(*options):
+            shutil.rmtree(log, ignore_errors=True)
+            ms = self.cpu_ms([self.spool, "-q", "-d", log, "produce", "t", path, *options])
+            self.shell_seconds(f'[ "$(spool consume t -c 1 -F %T)" = {first}250 ]', SPOOL_DIR=log)
+            return ms
+
+        runs = partial(load, "--timestamp-format", "auto"), partial(load, "--timestamp-from", ".at")
+        yield self.row(name, "ms", *self.turns(self.runs, *runs), "ratio", 1.2)
 
     def where_command(self, name):
         if name == "where-segments":
@@ -130,7 +166,8 @@ class Search(cliffs.Cliffs):
         yield from self.memory(name, prepared(keys), 160)
         self.shell_seconds(f'[ "$(spool consume t | uniq -c | xargs)" = "{keys} new-0123456789abcdef" ]', SPOOL_DIR=log)
 
-    CASES = (("last", last), ("where-segments", where), ("where-partitions", where), ("where-avro", where),
+    CASES = (("last", last), ("redrive", redrive), ("during", during), ("auto-times", auto_times),
+             ("where-segments", where), ("where-partitions", where), ("where-avro", where),
              ("grep", grep), ("grep-file", grep_file), ("by-time", by_time), ("compact", compact))
 
 

@@ -66,6 +66,7 @@ class KafkaFetcher : public Fetcher {
   KafkaFetcher(KafkaReads& reads, TopicPartition partition)
       : Fetcher(std::move(partition)), shared_(reads) {}
 
+  bool on_cluster() const final { return true; }
   void park() final;
   void close() override;
   Result<Batch> next(Offset end) final;

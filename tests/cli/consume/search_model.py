@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # ctest: threads
-"""--last, --by-time and searches on 1, 2 and 8 threads agree with a plain model, in a directory and with -b.
+"""--last, --by-time, --during and searches on 1, 2 and 8 threads agree with a plain model, locally and with -b.
 
 $SPOOL_SEED chooses the records and the queries."""
 
@@ -75,7 +75,9 @@ def fill(root, rng, topic, count, jitter):
             partition = rng.choice((0, 0, 0, 1, 1, 2, 3))
             state = "ok" if partition == 3 else rng.choices(("ok", "failed", "lost"), (90, 9, 1))[0]
             value = json.dumps({"state": state, "kind": kind, "pad": rng.randbytes(350).hex()})
-            lines.append(json.dumps({"partition": partition, "timestamp": EPOCH + n // 2 + rng.randint(0, jitter),
+            # Out of order, --last may choose either side of a tie between partitions.
+            time = (n // 2 + rng.randint(0, jitter)) * 4 + partition if jitter else n // 2
+            lines.append(json.dumps({"partition": partition, "timestamp": EPOCH + time,
                                      "key": f"k{rng.randrange(count * 3)}",
                                      "value": "x" * 700 if n % 501 == 500 else value}))
         argv = ["produce", topic, "-J", "-z", rng.choice(("none", "zstd", "lz4")), "--batch-bytes",
@@ -112,7 +114,7 @@ def merged(records):
 
 
 def last(records, wanted, count):
-    return [r for r in heapq.merge(*map(reversed, logs(records)), reverse=True) if wanted(r)][:count][::-1]
+    return list(heapq.merge(*(log[-count:] for log in logs(filter(wanted, records)))))[-count:]
 
 
 def between(records, start, end):
@@ -170,6 +172,46 @@ def test_model(root):
     broker = ["-b", Server(root).address]
     check_threads(broker, sorted(a, key=lambda r: r.partition))
     check_order(broker, rng, a, b)
+
+
+def disordered_times(rng, shape, count):
+    """In seconds."""
+    times = list(range(count))
+    if shape == "late":
+        return [rng.randint(0, t) if rng.random() < 0.02 else t for t in times]
+    if shape == "redriven":
+        return times + rng.choices(times, k=rng.choice((2, 40, 5000)))
+    if shape == "backfilled":
+        return times[count // 2:] + times[:count // 2]
+    return times[::-1]
+
+
+def test_disorder(root):
+    rng, topics, count = random.Random(SEED), {}, 12_000
+    for shape in "late", "redriven", "reversed", "backfilled":
+        rows = []
+        for seconds in disordered_times(rng, shape, count):
+            partition, state = rng.choice((0, 0, 1, 2)), rng.choices(("ok", "failed", "lost"), (950, 48, 2))[0]
+            rows.append(json.dumps({"partition": partition, "timestamp": EPOCH + seconds * 1000 + partition,
+                                    "key": f"k{rng.randrange(99)}", "value": {"state": state, "pad": "x" * 500}}))
+        spool(root, "produce", shape, "-J", "--partitions", "4", "--batch-bytes", "30000", "--config-topic",
+              "retention.ms=-1", input="\n".join(rows).encode())
+        topics[shape] = stored(root, shape)
+    for source in ["-d", root], ["-b", Server(root).address]:
+        for topic, records in topics.items():
+            for options, wanted in FILTERS:
+                n = rng.choice((1, 7, 300))
+                start, end = sorted(EPOCH + seconds * 1000 for seconds in rng.sample(range(count), 2))
+                inside = [r for r in records if start <= r.time < end]
+                argv = [topic, *options, *PLACE]
+                same(consume(source, *argv, "--last", n)[0], places(last(records, wanted, n)), source, argv, n)
+                for reader in ["replay", "--speed", "max"], ["consume", "--pipe", "cat"]:
+                    out = subprocess.check_output([SPOOL, *reader, *source, *argv, "--last", str(n)], text=True)
+                    same(sorted(out.splitlines()), sorted(places(last(records, wanted, n))), source, argv, n)
+                argv += ["--during", f"@{start}..@{end}"]
+                same(consume(source, *argv, "--last", n)[0], places(last(inside, wanted, n)), source, argv, n)
+                out, err = consume(source, *argv, cores=rng.choice((1, 8)))
+                same(sorted(out) + err, sorted(places(filter(wanted, inside))), source, argv)
 
 
 def test_tombstones(root):

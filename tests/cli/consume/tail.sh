@@ -53,7 +53,7 @@ for row in 0:30:a 0:10:b 1:20:c 1:40:d 0:35:e; do
 done
 run spool consume mixed -n 3
 expect_ok
-expect_out 'c\ne\nd\n'
+expect_out 'b\ne\nd\n'
 run spool consume mixed -n +3
 expect_ok
 expect_out 'b\ne\nd\n'

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
-"""-n agrees with tail(1) on one partition, and with a backward merge on several, whatever the timestamps."""
+"""-n agrees with tail(1) on one partition, and with a merge of their tails on several, whatever the timestamps."""
 
+import heapq
 import json
 import random
 import subprocess
@@ -11,12 +12,7 @@ from serve import SPOOL, Server, equal, main, spool
 
 
 def model(partitions, count):
-    left = [list(records) for records in partitions]
-    taken = []
-    while len(taken) < count and any(left):
-        newest = max((p for p, records in enumerate(left) if records), key=lambda p: (left[p][-1][0], p))
-        taken.append(left[newest].pop()[1])
-    return sorted(taken)
+    return [value for _, value in heapq.merge(*(records[-count:] for records in partitions))][-count:]
 
 
 def test_random_timestamps_and_gaps(root):
@@ -30,7 +26,7 @@ def test_random_timestamps_and_gaps(root):
             rows = []
             for n in range(rng.choice((1, 30, 4000))):
                 partition = min(rng.randrange(width), rng.randrange(width)) if load % 2 else 0
-                time = 1700000000000 + rng.choice((0, 10**6)) * load + rng.randrange(50)
+                time = 1700000000000 + (rng.choice((0, 10**6)) * load + rng.randrange(50)) * width + partition
                 partitions[partition].append((time, f"{load}.{n}"))
                 rows.append(json.dumps({"partition": partition, "ts": time, "payload": f"{load}.{n}"}) + "\n")
             spool(root, "produce", name, "-J", "--transaction", input="".join(rows).encode())
@@ -39,7 +35,7 @@ def test_random_timestamps_and_gaps(root):
         for name, partitions in topics.items():
             for count in 1, 3, 31, 3999, 4100:
                 got = subprocess.check_output([SPOOL, "consume", name, "-n", str(count), *how], text=True).split()
-                equal((name, count, sorted(got)), (name, count, model(partitions, count)))
+                equal((name, count, got), (name, count, model(partitions, count)))
 
     check("-d", root)
     server = Server(root)

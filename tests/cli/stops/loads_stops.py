@@ -11,7 +11,7 @@ import search_path  # noqa: F401
 from hints import main, run, stops, values
 
 LOAD = "spool produce t in --resume job"
-SKIP = r"--on-bad \w+"
+SKIP = "--on-bad skip"
 REPEATABLE = ("--resume {}.job", "--transaction", "--resume {}.job --transaction")
 
 

@@ -126,7 +126,7 @@ def test_a_stage_into_fewer_partitions_advises_exact_times(root):
                                         ("b", "--to one", False), ("c", "--to three", False),
                                         ("d", "--exec cat --to one", False), ("e", "-p 0 --to one", False)):
             said = piped(*at, "consume", "t", "-g", group, *options.split()).stderr
-            assert ("--exact-times" in said) == advised, (options, said)
+            assert ("--during" in said) == advised, (options, said)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,55 @@
+#pragma once
+/// The timestamps of --timestamp-from and --timestamp-format, and those that records inherit.
+
+#include <map>
+#include <optional>
+#include <string>
+
+#include "files/log_times.h"
+#include "produce/produce_options.h"
+#include "reading/field_time.h"
+
+namespace spool {
+
+/// Borrows everything. The framer names the record in messages.
+class EventTimes {
+ public:
+  EventTimes(const ProduceOptions& options, const Framer& framer)
+      : options_(options), framer_(framer), format_(options.timestamp_format) {}
+
+  LogTimes logs;
+
+  /// Where the next records are from. `modified` is unset for a pipe. `is_trial`: they are only
+  /// checked, and come again.
+  void select(const std::string& log, std::optional<TimestampMs> modified, bool is_trial = false);
+  /// These return `usual` for a record that is kept without any time. An error makes it a bad one.
+  [[nodiscard]] Result<TimestampMs> of_line(std::string_view line, TimestampMs usual);
+  [[nodiscard]] Result<TimestampMs> of_field(const JsonInput& input, TimestampMs usual);
+  /// At the end of the command.
+  void report() const;
+
+ private:
+  [[nodiscard]] Result<std::optional<TimestampMs>> find(std::string_view text);
+  [[nodiscard]] Result<TimestampMs> read_field(const JsonInput& input);
+  [[nodiscard]] TimestampMs remember(TimestampMs time);
+  [[nodiscard]] std::optional<TimestampMs> inherited();
+  [[nodiscard]] Result<TimestampMs> keep_or_fail(Error why, TimestampMs usual);
+
+  const ProduceOptions& options_;
+  const Framer& framer_;
+  std::optional<TimeFormat> format_;
+  FieldTimes fields_;
+  std::string field_text_;
+  std::string log_name_;
+  std::uint32_t log_ = 0;
+  std::optional<TimestampMs> modified_;
+  bool is_trial_ = false;
+  std::optional<TimestampMs> first_of_trial_;
+  std::map<std::uint32_t, std::string> timeless_;  ///< logs that have only borrowed times so far
+  std::int64_t kept_ = 0;                          ///< by --on-bad keyless
+};
+
+/// When a regular file was last written. An empty path stands for standard input.
+[[nodiscard]] std::optional<TimestampMs> modification_time(const std::string& path);
+
+}  // namespace spool

@@ -1,0 +1,35 @@
+#pragma once
+/// Finds the time in a line of text, for --timestamp-format. strptime(3) would not do: it has no
+/// fractions of a second, and accepts 31 February and the year 26.
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "format/values.h"
+
+namespace spool {
+
+/// Not thread-safe.
+class TimeFormat {
+ public:
+  /// A time must begin within so many bytes.
+  static constexpr std::size_t kSearchedBytes = 128;
+
+  /// `auto`, or a format with a date. Errc::kUsage.
+  [[nodiscard]] static Result<TimeFormat> compile(std::string_view format);
+
+  [[nodiscard]] bool is_auto() const { return pattern_.empty(); }
+  /// The first match. A missing year is the latest that is at most two days after `written`.
+  /// Errc::kInvalid if the match is no possible time from 1970 on.
+  [[nodiscard]] Result<std::optional<TimestampMs>> find(std::string_view text, TimestampMs written);
+  /// The first name of a zone, such as PDT, that has followed a time and is not that of $TZ.
+  [[nodiscard]] const std::string& foreign_zone() const { return foreign_zone_; }
+
+ private:
+  std::string foreign_zone_;
+  std::string pattern_;  ///< without %F and %T
+  CivilTimeParser zone_;
+};
+
+}  // namespace spool

@@ -1,0 +1,93 @@
+#!/usr/bin/env python3
+"""--timestamp-format, and the times that records inherit. $SPOOL_SEED chooses times, cuts and rotations."""
+
+import os
+import random
+from datetime import UTC, datetime, timedelta, timezone
+
+import search_path  # noqa: F401
+from harness import equal, main
+from shell import Shell
+
+SEED = int(os.environ.get("SPOOL_SEED", "1"))
+os.environ["TZ"] = "CET-1CEST,M3.5.0,M10.5.0/3"
+
+
+def times(run, topic):
+    return run(f"consume {topic} -F '%d{{iso}}\\n'")
+
+
+def test_spellings_agree_with_strftime(root):
+    run, rng = Shell(root), random.Random(SEED)
+    for n, (written, given) in enumerate((
+            ("%FT%T.%f%z x", "auto"), ("[%Y/%m/%d %T,%f %z]", "auto"), ("10.0.0.1 - [%d/%b/%Y:%T.%f %z]", "auto"),
+            ("%a %b %e %T.%f %Y %z", "auto"), ("%d %B %Y %I:%M:%S.%f %p %z", "auto"),
+            ("id 7 %d.%m.%y %T.%f %z", "%d.%m.%y %T"), ("%m/%d/%Y %I:%M:%S.%f %p%z", "%m/%d/%Y %I:%M:%S %p%z"),
+            ("%F %I:%M:%S.%f %p %z", "%F %H:%M"), ("%Y%m%d%H%M%S.%f%z", "%Y%m%d%H%M%S"))):
+        wanted = [rng.randrange(10**11, 3 * 10**12) for _ in range(300)]
+        moments = (datetime.fromtimestamp(0, timezone(timedelta(minutes=15 * rng.randint(-48, 56))))
+                   + timedelta(milliseconds=ms) for ms in sorted(wanted))
+        run(f"produce t{n} --timestamp-format '{given}' --config-topic segment.ms={10**15}",
+            text="".join(m.strftime(written + "\n") for m in moments))
+        equal((SEED, written, run(f"consume t{n} -F '%T\\n'")), (SEED, written, list(map(str, sorted(wanted)))))
+
+
+def test_years_zones_and_mistakes(root):
+    run, changed = Shell(root), datetime(2026, 1, 1, tzinfo=UTC).timestamp()
+    lines = {"Jan  2 10:00:00 host": "2026-01-02T09:00", "Jan  4 10:00:00 2001:db8::1 up": "2025-01-04T09:00",
+             "Feb 29 10:00:00 host": "2024-02-29T09:00", "Wed Mar  4 10:00:00 CET 2020": "2020-03-04T09:00",
+             "2025-10-26 02:30:00 twice": "2025-10-26T00:30", "2025-03-04 10:00:00 -1234 EUR": "2025-03-04T09:00",
+             "2025-03-04 10:00:00 UTC [7]": "2025-03-04T10:00", "x" * 128 + " 2020-01-01 00:00:00": "2025-03-04T10:00"}
+    run.append("app.log", "\n".join(lines) + "\n")
+    os.utime(run.folder / "app.log", (changed, changed))
+    for n, more in enumerate(("", "--resume state", "--pipe cat")):
+        run(f"produce t{n} app.log --timestamp-format auto {more}")
+        equal(times(run, f"t{n}"), [time + ":00.000Z" for time in lines.values()])
+    for text in "03/04/2026 10:00:00", "2026-02-28 10:00:00\n2026-02-29 10:00:00", " 2026-02-28 10:00:00":
+        run("produce bad --timestamp-format auto", 5, text)
+        assert "keyless" in run.said, run.said
+    for given in "%T", "%F %T.%f", "%F %I:%M", "%F %H:%m", "%F %", "":
+        run(f"produce bad --timestamp-format '{given}'", 2)
+    for zone, warns in ("CEST", False), ("POST", False), ("PDT", True):
+        run("produce zones --timestamp-format auto", text=f"2025-07-04 10:00:00 {zone}")
+        equal("set TZ" in run.said, warns)
+    run.append("other.log", "04.03.2026 10:00:00\n")
+    run("produce mixed app.log other.log --timestamp-format auto")
+    assert "no time in 'other.log'" in run.said, run.said
+
+
+def test_lines_inherit_across_runs_and_rotations(root):
+    """Each line names the time that it must get, however the logs are cut into runs."""
+    rng = random.Random(SEED)
+    for run in Shell(root), Shell(root, served=True):
+        for n, more in enumerate(("", "--grep at", "--stream --exec cat", "--pipe cat", "--exec cat --batch 3")):
+            last, written = {}, []
+            for turn in range(5):
+                for log in f"{n}a.log", f"{n}b.log":
+                    if turn > 0 and rng.random() < 0.3:
+                        os.rename(run.folder / log, run.folder / f"{log}.{turn}")
+                    for _ in range(rng.choice((3, 6))):
+                        line = rng.choice(("  at 2020-01-01 00:00:00", "at"))
+                        if log not in last or rng.random() < 0.3:
+                            last[log] = rng.randrange(1_700_000_000, 1_700_100_000)
+                            line = datetime.fromtimestamp(last[log], UTC).isoformat()
+                        written.append(f"{line} {len(written)} {last[log]}000")
+                        run.append(log, written[-1] + "\n")
+                run(f"produce t{n} {n}a.log {n}b.log --timestamp-format auto --resume {n}.state "
+                    f"--config-topic retention.ms=-1 {more}")
+            want = [f"{line} {line[-13:]}" for line in written if "grep" not in more or "at" in line]
+            equal((SEED, more, sorted(run(f"consume t{n} -F '%v %T\\n'"))), (SEED, more, sorted(want)))
+
+
+def test_fields(root):
+    run, text = Shell(root), '{"at":"2020-03-04T10:00:00Z"}\npanic\n{}\n'
+    run("produce bad --timestamp-from .at --timestamp-format auto", 5, text)
+    for n, (more, inherits) in enumerate((("", True), ("--key-from .at", False), ("--stream --exec cat", True),
+                                          ("--key-from .at --timestamp-format %FT%TZ", True))):
+        run(f"produce t{n} --timestamp-from .at --on-bad keyless {more}", text=text)
+        assert "no time in 2 records" in run.said, run.said
+        equal([time == "2020-03-04T10:00:00.000Z" for time in times(run, f"t{n}")], [True, inherits, inherits])
+
+
+if __name__ == "__main__":
+    main(globals())
