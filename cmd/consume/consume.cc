@@ -469,6 +469,8 @@ void ConsumeLoop::between_turns() {
 void ConsumeLoop::show_progress() {
   if (!progress_.enabled()) return;
   Progress::Part part;
+  const std::int64_t ahead = sink_->finished_ahead();
+  part.done = ahead;
   for (const ConsumedPartition& p : subscription_.partitions()) {
     if (!p.owned()) continue;
     if (p.limit() == kNoLimit) {
@@ -485,8 +487,8 @@ void ConsumeLoop::show_progress() {
   if (searches) part.matched = context_.records;
   // Matches are few, so they must not wait in the buffer, where they would come out mid-line.
   if (searches && shares_stdout_) flush();
-  progress_.update(searches || group_.exec ? 0 : output_.bytes(), context_.account().totals().read,
-                   part);
+  progress_.update(searches || group_.exec ? 0 : output_.bytes(),
+                   context_.account().totals().read + ahead, part);
 }
 
 void ConsumeLoop::explain_long_search() {
@@ -605,6 +607,7 @@ int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
   const bool reader_gone = closed || (unread > 0 && delivery_.reader_gone());
   const Result<void> committed = commit_final(extent);
   committer_.stop();
+  if (subscription_.observer != nullptr) subscription_.observer->finish();
   if (committed) explain_early_exit(reader_gone && delivery_.taken() > 0);
   if (committed && subscription_.undo) subscription_.undo->finish();
   // The last records may have come from a new topic of the same name.

@@ -87,7 +87,7 @@ Result<bool> GroupMover::move(const GroupOffsets& offsets,
       if (!committed) continue;
       const Offset offset = std::min(*committed, copy.done);
       if (offset == group.moved[at].source) continue;
-      std::string metadata = without_witness(record->offsets.at(at).metadata);
+      std::string metadata = without_kept_token(without_witness(record->offsets.at(at).metadata));
       if (metadata == kTranslated || metadata == kCopiedMark) metadata.clear();
       // A plain consume may have advanced a group of Kafka Streams, which cannot decode its note.
       if (is_only_a_time(metadata)) metadata.clear();
@@ -135,7 +135,8 @@ Result<bool> GroupMover::commit(const std::string& name, Group& group, const std
     // A reset keeps the metadata, so in a verbatim copy a mark counts only at the source's offset.
     // The source's own commit time is as good as a mark.
     if (options_.verbatim && present == offset) {
-      const std::string found = without_witness(record->offsets.at(at).metadata);
+      const std::string found =
+          without_kept_token(without_witness(record->offsets.at(at).metadata));
       if (is_mark(found) || (found == metadata && CommitNote::parse(found).time))
         noted[moved_key(name, *copy)] = std::to_string(offset.value());
     }

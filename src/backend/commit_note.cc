@@ -41,6 +41,12 @@ std::string_view metadata_value(std::string_view metadata, std::string_view pref
   return {};
 }
 
+std::string without_kept_token(std::string metadata) {
+  const std::size_t at = metadata.find(fmt::format(" {}", kKeptWord));
+  if (at != std::string::npos) metadata.erase(at, metadata.find(' ', at + 1) - at);
+  return metadata;
+}
+
 CommitNote CommitNote::parse(std::string_view metadata) {
   CommitNote out{.dead_letter = noted_topic(metadata_value(metadata, kDeadLetterWord)),
                  .state = noted_topic(metadata_value(metadata, kStateWord))};
@@ -99,7 +105,7 @@ void ForeignMetadata::observe(const std::string& metadata) {
 }
 
 std::string ForeignMetadata::fit(const std::string& note) const {
-  if (!found_ || !is_only_a_time(note)) return note;
+  if (!found_ || !is_only_a_time(without_kept_token(note))) return note;
   // The application's own metadata describes the old position, so it cannot be kept.
   return std::string(of_streams_ ? kUnknownStreamTime : "");
 }

@@ -13,6 +13,8 @@
 namespace spool {
 
 inline constexpr std::string_view kCrashesWord = "spool.crashes=";
+/// The token of KeptJobs. CommitNote must not have it, or a reset would keep it.
+inline constexpr std::string_view kKeptWord = "spool.kept=";
 /// In a verbatim copy this replaces empty metadata, to mark a copied offset. It is
 /// base64, because Kafka Streams decodes metadata.
 inline constexpr std::string_view kCopiedMark = "c3Bvb2wgcmVwbGF5";
@@ -21,6 +23,8 @@ inline constexpr std::string_view kTranslated = "spool replay";
 
 /// The rest of the first word that has this prefix; empty if there is none.
 [[nodiscard]] std::string_view metadata_value(std::string_view metadata, std::string_view prefix);
+
+[[nodiscard]] std::string without_kept_token(std::string metadata);
 
 struct CommitNote {
   std::set<std::string> targets = {};

@@ -14,6 +14,8 @@ UndoFile pending_undo(UndoFile file) {
   return file;
 }
 
+}  // namespace
+
 Result<void> make_private_dirs(Fs& fs, const std::string& path) {
   const auto there = fs.stat(path);
   if (there) return {};
@@ -22,8 +24,6 @@ Result<void> make_private_dirs(Fs& fs, const std::string& path) {
   if (auto made = fs.make_dir(path, 0700); !made && made.error().code != Errc::kExists) return made;
   return fs.sync_dir(parent_path(path));
 }
-
-}  // namespace
 
 Result<bool> UndoPoint::differs_from_group(const OffsetsBefore& offsets) {
   TRY_ASSIGN(const auto record, admin_.fetch_offsets(group_));

@@ -59,4 +59,7 @@ class UndoPoint {
 [[nodiscard]] std::string unrecorded_undo_warning(const std::string& group,
                                                   const OffsetsBefore& before, const Error& error);
 
+/// Creates the folder of undo points, and its parents, for this user alone.
+[[nodiscard]] Result<void> make_private_dirs(Fs& fs, const std::string& path);
+
 }  // namespace spool

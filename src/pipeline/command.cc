@@ -39,9 +39,9 @@ constexpr int kWidePipeBytes = 1 << 20;
 /// A slow command would wake spool for every page. Wide pipes let spool rest instead.
 constexpr std::size_t kTrickleBytes = std::size_t{32} << 10;
 constexpr int kTrickleRestMs = 4;
-constexpr std::array<std::string_view, 9> kJobVariables{
+constexpr std::array<std::string_view, 10> kJobVariables{
     "SPOOL_LAST_OFFSET", "SPOOL_STATE",     "SPOOL_TOPIC",   "SPOOL_PARTITION", "SPOOL_OFFSET",
-    "SPOOL_KEY",         "SPOOL_TIMESTAMP", "SPOOL_ATTEMPT", kJobVariable};
+    "SPOOL_KEY",         "SPOOL_TIMESTAMP", "SPOOL_ATTEMPT", "SPOOL_TRY",       kJobVariable};
 
 void close_fd(int& fd) {
   if (fd >= 0) ::close(std::exchange(fd, -1));
@@ -77,7 +77,8 @@ bool fits_in_environment(std::string_view key) {
 
 std::vector<std::string> assignments(const JobVariables& job, const std::string& id) {
   std::vector<std::string> out{fmt::format("{}={}", kJobVariable, id),
-                               fmt::format("SPOOL_ATTEMPT={}", job.attempt)};
+                               fmt::format("SPOOL_ATTEMPT={}", job.attempt),
+                               fmt::format("SPOOL_TRY={}", job.tries())};
   if (!job.state.empty()) out.push_back(fmt::format("SPOOL_STATE={}", job.state));
   if (job.at == nullptr) return out;
   out.push_back(fmt::format("SPOOL_LAST_OFFSET={}", job.last_offset.value()));
@@ -90,10 +91,26 @@ std::vector<std::string> assignments(const JobVariables& job, const std::string&
   return out;
 }
 
-std::vector<std::string> command_words(const GroupOptions& options, const std::string& reporting) {
+/// Runs `sh FLAGS command` without showing its errors.
+bool sh_accepts(const std::string& flags, const std::string& command) {
+  const auto pid = spawn({"sh", "-c", R"(exec sh "$0" "$1" 2>/dev/null)", flags, command}, {});
+  int status = 0;
+  return pid && ::waitpid(*pid, &status, 0) == *pid && status == 0;
+}
+
+/// Older versions of dash lack pipefail, and exit at a command that sets it.
+bool needs_bash(const GroupOptions& options) {
+  if (options.pipe) return true;
+  if (!options.run.empty() || !begins_with_pipefail(*options.exec)) return false;
+  static const bool sh_has_pipefail = sh_accepts("-c", "set -o pipefail");
+  return !sh_has_pipefail;
+}
+
+std::vector<std::string> command_words(const GroupOptions& options, const std::string& reporting,
+                                       bool uses_bash) {
   const std::string trap = options.grace_ms ? "trap '' INT; " : "";
   const std::string& command = reporting.empty() ? *options.exec : reporting;
-  if (options.pipe) return {"bash", "--norc", "-c", trap + command};
+  if (uses_bash) return {"bash", "--norc", "-c", trap + command};
   if (options.run.empty()) return {"sh", "-c", trap + command};
   std::vector<std::string> words = options.run;
   if (!trap.empty()) words.insert(words.begin(), {"sh", "-c", trap + "exec \"$@\"", "sh"});
@@ -104,12 +121,10 @@ std::vector<std::string> command_words(const GroupOptions& options, const std::s
 std::string reporting_command(const GroupOptions& options, const ShellPipeline& pipeline) {
   if (pipeline.stages.size() < 2) return {};
   if (options.pipe) return pipeline.reporting(*options.exec, spare_descriptor());
-  if (!options.to || options.stream) return {};
+  if (options.stream || pipeline.pipefail) return {};
   std::string wrapped = pipeline.wrapping(*options.exec, spare_descriptor());
   // If sh splits the command differently, the added brackets do not match.
-  const auto pid = spawn({"sh", "-c", R"(exec sh -n -c "$0" 2>/dev/null)", wrapped}, {});
-  if (int status = 0; !pid || ::waitpid(*pid, &status, 0) != *pid || status != 0) return {};
-  return wrapped;
+  return sh_accepts("-nc", wrapped) ? wrapped : "";
 }
 
 constexpr const char* kStdinHint =
@@ -155,8 +170,9 @@ Result<void> prepare_program(const GroupOptions& options, const Common& common) 
   if (command.find_first_not_of(" \t\n") == std::string::npos)
     return fail(Errc::kUsage, fmt::format("{} needs a command, but it is empty", options.flag()));
   TRY_ASSIGN(const int pid,
-             options.pipe ? spawn({"bash", "--norc", "-O", "extglob", "-n", "-c", command}, {})
-                          : spawn({"sh", "-n", "-c", command}, {}));
+             needs_bash(options)
+                 ? spawn({"bash", "--norc", "-O", "extglob", "-n", "-c", command}, {})
+                 : spawn({"sh", "-n", "-c", command}, {}));
   int status = 0;
   if (::waitpid(pid, &status, 0) == pid && WIFEXITED(status) && WEXITSTATUS(status) != 0)
     return fail(Errc::kUsage,
@@ -192,6 +208,7 @@ CommandLauncher::CommandLauncher(const GroupOptions& options, const Common& comm
                        ? std::move(scratch_dir)
                        : environment("TMPDIR").value_or("/tmp")),
       pipeline_(options.run.empty() ? ShellPipeline::parse(*options.exec) : ShellPipeline()),
+      uses_bash_(needs_bash(options)),
       reporting_(reporting_command(options, pipeline_)) {
   for (char** entry = environ; *entry != nullptr; ++entry) {
     const std::string_view text = *entry;
@@ -296,7 +313,7 @@ Result<void> Command::start(Output output, const JobVariables& variables) {
       how.extra_as = spare_descriptor();
     }
     launcher_.guard_->watch(processes_.id, 0, input_fd_);
-    return spawn(command_words(options, launcher_.reporting_), how);
+    return spawn(command_words(options, launcher_.reporting_, launcher_.uses_bash_), how);
   }();
   close_fd(their_output);
   close_fd(their_errors);
@@ -350,6 +367,16 @@ Result<void> Command::keep_output() {
     if (got == 0) break;
     total += got;
     if (kept_.size() < kKeptBlockBytes) continue;
+    if (line_limit) {
+      const bool ends =
+          line_limit->end && kept_.text().find(*line_limit->end) != std::string_view::npos;
+      line_bytes_ = ends ? 0 : line_bytes_ + kept_.size();
+      // A block more leaves room for the framing of a record.
+      if (line_bytes_ > line_limit->bytes + kKeptBlockBytes) {
+        close_fd(spill_fd_);
+        return fail(Errc::kTooLarge, "an output line is too long");
+      }
+    }
     if (spill_fd_ < 0) {
       if (auto block = launcher_.lend_block()) {
         blocks_.push_back(std::exchange(kept_, std::move(*block)));
@@ -451,8 +478,8 @@ void Command::judge_stages() {
                                     : pipeline.stages.size() == 1 ? std::vector{*status_}
                                                                   : pipeline.statuses_in(text);
   if (!pipeline.is_lone || !launcher_.options_.pipe) {
-    ending_.status = *status_;
-    return pipeline.explain(statuses, unread() > 0, ending_);
+    stage_statuses_ = statuses;
+    return;
   }
   if (statuses.size() != pipeline.stages.size()) {
     // The shell was killed, or has other stages than were found. Nothing can be excused then.
@@ -464,6 +491,16 @@ void Command::judge_stages() {
   preferred.insert({126, 127});  // a missing program makes its neighbours fail too
   pipeline.judge(statuses, unread() > 0, preferred, ending_);
   status_ = ending_.status;
+}
+
+void Command::explain_stages() {
+  const GroupOptions& options = launcher_.options_;
+  const ShellPipeline& pipeline = launcher_.pipeline_;
+  const bool printed = !kept_.empty() || !blocks_.empty() || spilled_bytes_ > 0;
+  // Status 1 is often an answer, as in `diff | wc -l`, unless a result is missing.
+  const bool reports_1 = options.pipe || (options.to && pipeline.is_lone && !printed);
+  pipeline.explain(*stage_statuses_, unread() > 0, reports_1, ending_);
+  if (!options.pipe && terminated_) ending_.ignored_failure.clear();
 }
 
 const std::optional<CommandEnd>& Command::poll() {
@@ -500,9 +537,7 @@ const std::optional<CommandEnd>& Command::poll() {
   launcher_.guard_->forget(processes_.id);
   ending_.status = ending_.timed_out ? status::kTimeout : *status_;
   ending_.interrupted = interrupted_ || ((exited_ms_ || waiting_) && launcher_.shares_signal());
-  // Under --exec, a command with a result has dealt with the failure.
-  const bool printed = !kept_.empty() || !blocks_.empty() || spilled_bytes_ > 0;
-  if (!launcher_.options_.pipe && (printed || terminated_)) ending_.ignored_failure.clear();
+  if (stage_statuses_) explain_stages();
   waiting_.reset();
   return end_ = std::move(ending_);
 }

@@ -43,6 +43,7 @@ class CommandLauncher {
   const Common& common_;
   const std::string scratch_dir_;
   const ShellPipeline pipeline_;  ///< unless --run
+  const bool uses_bash_;
   std::string reporting_;  ///< the command, if it is rewritten to report the statuses of its stages
   std::vector<char*> environment_;  ///< ours, without the variables of a job
   std::optional<JobGuard> guard_;
@@ -92,6 +93,7 @@ class Command final : public Process {
   [[nodiscard]] bool awaits_late_output();
   void terminate();
   void judge_stages();
+  void explain_stages();
   void relay_errors();
 
   CommandLauncher& launcher_;
@@ -103,6 +105,7 @@ class Command final : public Process {
   int output_fd_ = -1;
   int errors_fd_ = -1;
   UniqueFd statuses_;  ///< where the shell reports those of a pipeline's stages
+  std::optional<std::vector<int>> stage_statuses_;  ///< unless they have decided the status
   bool is_wide_ = false;
   mutable std::size_t moved_bytes_ = 0;  ///< through its pipes since the last wait
   std::optional<LongWait> waiting_;
@@ -110,7 +113,8 @@ class Command final : public Process {
   std::vector<Buffer> blocks_;  ///< the beginning of a long output; each is full
   int spill_fd_ = -1;           ///< what follows them
   std::size_t spilled_bytes_ = 0;
-  Buffer kept_;  ///< the rest of it
+  std::size_t line_bytes_ = 0;  ///< of the last full blocks, which have no line end
+  Buffer kept_;                 ///< the rest of it
   Result<void> kept_whole_;
   std::size_t read_bytes_ = 0;
   bool terminated_ = false;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 
 #include <fmt/format.h>
@@ -13,6 +14,7 @@
 #include "pipeline/failure_hints.h"
 #include "pipeline/job_lane.h"
 #include "pipeline/job_log.h"
+#include "pipeline/kept/kept_jobs.h"
 #include "pipeline/own_offsets.h"
 #include "pipeline/program_state.h"
 #include "pipeline/results.h"
@@ -31,6 +33,20 @@ constexpr std::size_t kJobsAheadBytes = std::size_t{32} << 20;
 constexpr std::int64_t kHoldsUpMs = 10'000;
 constexpr std::size_t kNarrowPipeBytes = std::size_t{64} << 10;
 constexpr std::int64_t kNsPerMs = 1'000'000;
+
+/// Set if output beyond it is certain to be refused as a record.
+std::optional<Process::LineLimit> line_limit_of(const FramingOptions& framing) {
+  using Mode = FramingOptions::Mode;
+  // An escape takes up to six bytes, and a line may have an array of small records.
+  const std::size_t json_bytes =
+      std::max(6 * framing.record_bytes_max, FramingOptions().record_bytes_max);
+  if (framing.on_bad == FramingOptions::OnBad::kSkip) return std::nullopt;
+  if (framing.mode == Mode::kJson) return {{json_bytes, '\n'}};
+  if (framing.mode == Mode::kWhole) return {{framing.record_bytes_max, std::nullopt}};
+  if (framing.mode == Mode::kDelimiter)
+    return {{framing.record_bytes_max, framing.delimiter.back()}};
+  return std::nullopt;
+}
 
 class ExecRunner final : public Runner {
  public:
@@ -56,6 +72,12 @@ class ExecRunner final : public Runner {
     return lanes_.empty() && results_.empty() && !(results_.holds_back() && context_.input.ended());
   }
   bool working() const override { return !lanes_.empty() || (!idle() && !results_.lingers()); }
+  std::int64_t finished_ahead() const override {
+    std::int64_t records = results_.staged_records();
+    for (const auto& [id, lane] : lanes_)
+      records += lane.finished_records;
+    return records;
+  }
 
   Result<void> poll() override {
     if (working()) context_.input.note_activity();
@@ -83,6 +105,7 @@ class ExecRunner final : public Runner {
   Job& filling_job(JobLane& lane, const TopicPartition& at);
   void note_added(JobLane& lane, Job& job);
   void find_runnable(int id, JobLane& lane, std::vector<std::pair<Job*, int>>& out);
+  bool reuse(int id, Job& job);
   Result<void> start_jobs();
   Result<void> start(JobLane& lane, Job& job);
   Result<void> collect();
@@ -97,6 +120,8 @@ class ExecRunner final : public Runner {
   bool in_order() const { return !options_.jobs || options_.commits_each || own_offsets_; }
   bool awaits_commit(int id) const;
   Result<void> validate_output(int id, JobLane& lane, Job& job);
+  Result<void> refuse_output(Job& job, Error why);
+  void note_end(int id, JobLane& lane, Job& job);
   Result<void> add_output(int id, Job& job, Pass pass);
 
   RunnerContext& context_;
@@ -106,6 +131,7 @@ class ExecRunner final : public Runner {
   CrashCount crashes_;
   JobLog log_;
   OwnOffsets* const own_offsets_ = context_.own_offsets;
+  KeptJobs* const kept_ = context_.kept;
   ProgramState* const state_ = context_.output.program_state();
   std::map<int, JobLane> lanes_;  ///< by assignment; none is empty
   std::int64_t serial_ = 0;
@@ -131,6 +157,8 @@ bool ExecRunner::take(const InputRecord& record) {
   }
   results_.records.warn_if_split(record, options_.batch > 1);
   JobLane& lane = lanes_[record.id];
+  if (kept_ != nullptr && fills(lane) && kept_->ends_before(lane.jobs.back(), record.stored.offset))
+    lane.jobs.back().close();
   Job& job = filling_job(lane, record.at);
   job.add(record, record.shown_key && results_.records.needs_keys(record.id));
   if (record.shown_key && !in_order()) lane.add_key(*record.shown_key);
@@ -140,7 +168,7 @@ bool ExecRunner::take(const InputRecord& record) {
 
 std::int64_t ExecRunner::lines_wanted(int id) const {
   if (options_.batch == 1 || options_.dead_letter || options_.keep_metadata ||
-      context_.rules.key_delimiter)
+      context_.rules.key_delimiter || (kept_ != nullptr && kept_->expects_records(id)))
     return 0;
   const auto found = lanes_.find(id);
   if (found == lanes_.end() || !fills(found->second)) return options_.batch;
@@ -156,8 +184,7 @@ void ExecRunner::take_lines(const InputLines& lines) {
 
 void ExecRunner::note_added(JobLane& lane, Job& job) {
   lane.recount(job);
-  if (options_.pipe && job.fills_memory() && job.count() < options_.batch &&
-      !std::exchange(told_short_batch_, true))
+  if (job.fills_memory() && job.count() < options_.batch && !std::exchange(told_short_batch_, true))
     context_.reporter().advice(
         fmt::format("--batch {}: a run ends after {} record{}, to bound its memory", options_.batch,
                     job.count(), job.count() == 1 ? "" : "s"));
@@ -216,7 +243,8 @@ void ExecRunner::find_runnable(int id, JobLane& lane, std::vector<std::pair<Job*
   if (revoked && now > *lane.revoked_ms + kRevokedJobMs) return;
   for (const auto& [serial, job] : lane.open) {
     // While finishing after a failure, only the jobs before it are still needed.
-    if (serial >= lane.failed || (revoked && serial > lane.last_begun)) break;
+    if (serial >= lane.failed || serial > lane.streak_end || (revoked && serial > lane.last_begun))
+      break;
     bool ready = job->stage == Stage::kWaiting && job->due_ms <= now;
     if (job->stage == Stage::kNew)
       ready = job->full() || ended || job != &lane.jobs.back() ||
@@ -229,6 +257,7 @@ void ExecRunner::find_runnable(int id, JobLane& lane, std::vector<std::pair<Job*
 Result<void> ExecRunner::start(JobLane& lane, Job& job) {
   const bool captured = options_.to || options_.pipe || options_.jobs > 1;
   job.command = launcher_.make();
+  if (options_.to) job.command->line_limit = line_limit_of(context_.rules.framing);
   const bool whole = options_.commits_each || own_offsets_;
   if (context_.rules.heading) job.headed = context_.rules.heading().append(job.input());
   const std::string_view text = job.text();
@@ -253,6 +282,21 @@ Result<void> ExecRunner::start(JobLane& lane, Job& job) {
   return {};
 }
 
+/// Finishes a new job with the output that an earlier run has kept, if there is any.
+bool ExecRunner::reuse(int id, Job& job) {
+  if (job.stage != Stage::kNew || std::exchange(job.looked_up, job.count()) == job.count())
+    return false;
+  job.command = kept_->reuse(job);
+  if (job.command && options_.to && !add_output(id, job, Pass::kValidate)) {
+    kept_->discard(job.at);
+    job.command.reset();
+  }
+  if (!job.command) return false;
+  job.schedule(Stage::kDone);
+  lanes_.at(id).recount(job, job.command->shed());
+  return true;
+}
+
 Result<void> ExecRunner::start_jobs() {
   if (pending_signal() != 0) return {};
   std::vector<std::pair<Job*, int>> runnable;
@@ -263,6 +307,14 @@ Result<void> ExecRunner::start_jobs() {
     if (entered) find_runnable(id, lane, runnable);
   }
   std::ranges::sort(runnable, {}, [](const auto& one) { return one.first->serial; });
+  if (kept_ != nullptr) {
+    std::set<int> ids;
+    for (const auto& [job, id] : runnable)
+      ids.insert(id);
+    TRY_ASSIGN(const bool entered, kept_->enter(ids));
+    if (!entered) return {};
+    std::erase_if(runnable, [this](const auto& one) { return reuse(one.second, *one.first); });
+  }
   const bool cautious = crashes_.cautious();
   if (cautious && running_ == 0) TRY(results_.commit());
   for (const auto& [job, id] : runnable) {
@@ -364,6 +416,13 @@ Result<void> ExecRunner::poll_command(int id, JobLane& lane, Job& job) {
   job.schedule(Stage::kDone);
   if (!context_.input.find(id)) return {};  // its next owner runs it again
   if (auto kept = command.kept_whole(); !kept) {
+    if (const FramingOptions& framing = context_.rules.framing;
+        kept.error().code == Errc::kTooLarge)
+      return refuse_output(
+          job,
+          {Errc::kTooLarge, 0,
+           fmt::format("{}: the command's output has a record of more than {} bytes, which is {}",
+                       options_.flag(), framing.record_bytes_max, framing.limit_name)});
     job.stage = Stage::kFailed;
     return kept;
   }
@@ -392,15 +451,28 @@ Result<void> ExecRunner::validate_output(int id, JobLane& lane, Job& job) {
   const bool waits = context_.rules.dialect && &job != &lane.jobs.front();
   job.stage = waits ? Stage::kUnparsed : Stage::kDone;
   if (waits) return {};
-  auto valid = add_output(id, job, Pass::kValidate);
-  if (valid) return {};
-  if (options_.dead_letter && is_bad_record(valid.error()))
-    return on_failure(job, Outcome::kRejected, *job.command->poll(), valid.error().message());
+  const auto valid = add_output(id, job, Pass::kValidate);
+  return valid ? valid : refuse_output(job, valid.error());
+}
+
+Result<void> ExecRunner::refuse_output(Job& job, Error why) {
+  if (options_.dead_letter && is_bad_record(why))
+    return on_failure(job, Outcome::kRejected, *job.command->poll(), why.message());
   job.stage = Stage::kFailed;
-  valid.error().context += "; " + context_.uncommitted(job.at, job.first());
-  if (!is_bad_record(valid.error())) return valid;
+  why.context += "; " + context_.uncommitted(job.at, job.first());
+  if (!is_bad_record(why)) return fail(why);
   job.fails_alone = job.count() == 1;
-  return fail(valid.error().with_hint(dead_letter_hint(context_.rules, job.at)));
+  return fail(why.with_hint(dead_letter_hint(context_.rules, job.at)));
+}
+
+/// After poll_command(), and before the job log shows that the command has ended.
+void ExecRunner::note_end(int id, JobLane& lane, Job& job) {
+  if ((job.stage != Stage::kDone && job.stage != Stage::kSignalled) || !context_.input.find(id))
+    return;
+  if (job.failure && options_.max_failures) lane.note_failure(job, *options_.max_failures);
+  if (kept_ == nullptr) return;
+  if (job.failure || job.command->poll()->has_failed_stage) return kept_->leave_out(job);
+  kept_->keep(job, *job.command);
 }
 
 Result<void> ExecRunner::add_output(int id, Job& job, Pass pass) {
@@ -445,8 +517,10 @@ Result<void> ExecRunner::complete_front(int id, JobLane& lane) {
     if (job.failure_unexplained && job.is_last()) warn_of_vanished_failure(job);
     if (!options_.to) TRY(print_kept_output(*job.command, context_.rules.raw));
     if (options_.to)
-      if (const auto added = add_output(id, job, Pass::kAdd); !added)
+      if (const auto added = add_output(id, job, Pass::kAdd); !added) {
+        if (kept_ != nullptr && is_bad_record(added.error())) kept_->discard(job.at);
         return results_.spoil(added.error());
+      }
     results_.complete(id, job.at, job.next(), job.count());
   }
   job.advance();
@@ -501,8 +575,9 @@ void ExecRunner::warn_of_repeated_jobs() const {
   if (in_order() || !resumes) return;
   std::int64_t finished = 0;
   for (const auto& [id, lane] : lanes_)
-    finished += std::ranges::count_if(lane.jobs, [](const Job& job) {
-      return job.command && (job.stage == Stage::kDone || job.stage == Stage::kUnparsed);
+    finished += std::ranges::count_if(lane.jobs, [this](const Job& job) {
+      return job.command && (job.stage == Stage::kDone || job.stage == Stage::kUnparsed) &&
+             (kept_ == nullptr || !kept_->has(job));
     });
   if (finished > 0)
     context_.reporter().warning(
@@ -519,7 +594,10 @@ Result<void> ExecRunner::collect() {
   for (auto& [id, lane] : lanes_) {
     for (auto next = lane.open.begin(); next != lane.open.end();) {
       Job& job = *next++->second;
-      if (job.running()) note(poll_command(id, lane, job));
+      if (job.running()) {
+        note(poll_command(id, lane, job));
+        note_end(id, lane, job);
+      }
       if (job.stage == Stage::kWaiting) context_.retries.check(job.attempts(), steady_ms());
       if (job.stage == Stage::kUnparsed) note(validate_output(id, lane, job));
       if (job.stage == Stage::kSignalled && job.due_ms <= steady_ms() && pending_signal() == 0)
@@ -561,6 +639,7 @@ void ExecRunner::prepare_wait(WaitSet& wait) {
     if (front.stage == Stage::kDone && !front.doubtful && results_.accepts()) wait.at_most(0);
     for (const auto& [serial, job] : lane.open) {
       if (job->running()) job->command->prepare_wait(wait, true, false);
+      if (job->stage == Stage::kDone && job->is_last()) wait.at_most(0);  // it frees its keys
       const std::int64_t due = job->due_ms + (job->stage == Stage::kNew ? options_.linger_ms : 0);
       if (due > now) wait.at_most(due - now);
     }

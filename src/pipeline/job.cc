@@ -92,6 +92,7 @@ std::string_view ExecJob::input() const {
 JobVariables ExecJob::variables() const {
   const Entry& first = entries_[begin_];
   JobVariables out{attempts_.failures + 1, &at, first.offset, first.timestamp};
+  out.waits = attempts_.waits;
   out.last_offset = next() - 1;
   if (count() == 1) out.key = first.key;
   return out;

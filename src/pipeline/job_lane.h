@@ -2,6 +2,7 @@
 /// The jobs of one partition, in offset order, and which of them their keys allow to run. No call
 /// costs more for the jobs that are finished, or that wait for a key.
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -41,6 +42,7 @@ struct LaneJob : ExecJob {
   std::int64_t due_ms = steady_ms();  ///< while it runs: when it started
   std::unique_ptr<Process> command;   ///< of the latest run
   std::size_t written = 0;
+  std::int64_t looked_up = 0;      ///< the records that it had when no kept output was found
   std::string headed;              ///< while it runs with a ProgramRules::heading: that and input()
   bool fails_alone = false;        ///< it has stopped the consumer at a single bad record
   bool doubtful = false;           ///< it has failed, but its own store may have its records
@@ -49,7 +51,8 @@ struct LaneJob : ExecJob {
 
   // The lane's.
   std::size_t counted_bytes = 0;
-  std::int64_t blockers = 0;  ///< keys that an earlier job still has
+  std::int64_t counted_records = 0;  ///< in JobLane::finished_records
+  std::int64_t blockers = 0;         ///< keys that an earlier job still has
   std::vector<LaneJob*> followers;
 };
 
@@ -59,8 +62,10 @@ class JobLane {
   /// By serial: those that no key holds up, and that are not finished.
   std::map<std::int64_t, LaneJob*> open;
   std::size_t bytes = 0;
-  std::int64_t last_begun = 0;      ///< a serial
-  std::int64_t failed = INT64_MAX;  ///< the serial of the first job that has failed for good
+  std::int64_t finished_records = 0;
+  std::int64_t last_begun = 0;          ///< a serial
+  std::int64_t failed = INT64_MAX;      ///< the serial of the first job that has failed for good
+  std::int64_t streak_end = INT64_MAX;  ///< the serial of the job at which --max-failures will stop
   std::optional<std::int64_t> revoked_ms;
   std::int64_t front_ms = steady_ms();  ///< since when the first job has held up the commit
   bool told_of_front = false;
@@ -87,6 +92,8 @@ class JobLane {
   /// The job will not run again, so its keys are free.
   void finish(LaneJob& job) {
     if (open.erase(job.serial) == 0) return;
+    job.counted_records = job.remaining();
+    finished_records += job.counted_records;
     for (const std::size_t key : job.keys())
       if (const auto last = last_by_key_.find(key);
           last != last_by_key_.end() && last->second == &job)
@@ -94,9 +101,21 @@ class JobLane {
     for (LaneJob* follower : std::exchange(job.followers, {}))
       if (--follower->blockers == 0) open.emplace(follower->serial, follower);
   }
+  /// The job is to be set aside. Only neighbours in the input make a streak, because scattered bad
+  /// records often fail sooner than the good ones between them succeed.
+  void note_failure(const LaneJob& job, std::int64_t streak) {
+    const auto has_failed = [](const LaneJob& j) { return j.failure && j.is_last(); };
+    const auto at = std::ranges::lower_bound(jobs, job.serial, {}, &LaneJob::serial);
+    const auto first =
+        std::find_if_not(std::make_reverse_iterator(at), jobs.rend(), has_failed).base();
+    if (std::find_if_not(at, jobs.end(), has_failed) - first >= streak)
+      streak_end = std::min(streak_end, first[streak - 1].serial);
+  }
   void drop_front() {
     finish(jobs.front());
     bytes -= jobs.front().counted_bytes;
+    finished_records -= jobs.front().counted_records;
+    if (jobs.front().serial == streak_end) streak_end = INT64_MAX;
     jobs.pop_front();
     front_ms = steady_ms();
     told_of_front = false;

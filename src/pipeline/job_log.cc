@@ -62,9 +62,10 @@ void JobLog::add(const JobVariables& at, std::int64_t records, int status, std::
                  at.at->partition.value(), at.offset.value());
   if (at.key) append_json_bytes(*at.key, lines_);
   fmt::format_to(out,
-                 R"({},"records":{},"attempt":{},"status":{},"duration_ms":{}}})"
+                 R"({},"records":{},"attempt":{},"status":{},"duration_ms":{},"try":{}}})"
                  "\n",
-                 at.key ? "" : "null", records, at.attempt, status, steady_ms() - since_ms);
+                 at.key ? "" : "null", records, at.attempt, status, steady_ms() - since_ms,
+                 at.tries());
 }
 
 Result<void> JobLog::flush() {

@@ -106,7 +106,10 @@ class PipeRunner final : public Runner {
   }
   [[nodiscard]] std::string uncommitted() const;
   [[nodiscard]] JobVariables first_record() const {
-    return {run_->attempts.failures + 1, &run_->first().at, run_->first().first};
+    return {.attempt = run_->attempts.failures + 1,
+            .at = &run_->first().at,
+            .offset = run_->first().first,
+            .waits = run_->attempts.waits};
   }
   void add_records(int id, const TopicPartition& at, Offset first, std::int64_t count);
   void add_text(std::string_view text);
@@ -222,7 +225,7 @@ Result<void> PipeRunner::start() {
   TRY(run.command->start(options_.to   ? Kind::kPipe
                          : may_retry() ? Kind::kKept
                                        : Kind::kOurs,
-                         {.attempt = run.attempts.failures + 1}));
+                         {.attempt = run.attempts.failures + 1, .waits = run.attempts.waits}));
   run.command->widen_pipes();
   run.due_ms = steady_ms();
   output_.clear();

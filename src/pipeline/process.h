@@ -20,6 +20,9 @@ struct JobVariables {
   std::optional<std::string_view> key = {};
   Offset last_offset = {};
   std::string_view state = {};  ///< a path
+  std::int64_t waits = 0;       ///< earlier tries that --retry-on has not counted as attempts
+
+  [[nodiscard]] std::int64_t tries() const { return attempt + waits; }
 };
 
 /// How a run ended.
@@ -32,6 +35,7 @@ struct CommandEnd {
   std::string stage = {};            ///< names the stage that `status` is from
   Hints hints = {};                  ///< for the error
   std::string ignored_failure = {};  ///< of a stage whose status the shell does not pass on
+  bool has_failed_stage = false;     ///< such a stage, even if it is not reported
 };
 
 /// Never blocks, except that destroying a running one kills it and waits for that.
@@ -39,6 +43,13 @@ class Process {
  public:
   enum class Output : std::uint8_t { kOurs, kKept, kPipe };
   virtual ~Process() = default;
+
+  struct LineLimit {
+    std::size_t bytes = 0;
+    std::optional<char> end;  ///< without one, all output is one line
+  };
+  /// Soon after kept output has a longer line, kept_whole() fails with Errc::kTooLarge.
+  std::optional<LineLimit> line_limit;
 
   /// Before start(): makes its input a file, which a kill of spool cannot cut short as it can a
   /// pipe.

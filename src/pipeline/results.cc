@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "pipeline/dead_letter.h"
+#include "pipeline/kept/kept_jobs.h"
 
 namespace spool {
 namespace {
@@ -235,6 +236,9 @@ Result<void> Results::try_commit() {
   output_.note_records(count_processed() + std::ssize(notices_));
   const std::int64_t began = steady_ms();
   auto outcome = output_.commit(staged_);
+  if (!outcome && is_bad_record(outcome.error()) && context_.kept != nullptr)
+    for (const auto& [id, at] : staged_names_)
+      context_.kept->discard(at);
   if (!outcome && trace_refusal(outcome.error()) && output_.abandon(staged_))
     outcome = Commit::kAbandoned;
   if (!outcome && is_bad_record(outcome.error()) && options_.has_program())

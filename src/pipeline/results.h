@@ -69,6 +69,7 @@ class Results {
   void complete(int id, const TopicPartition& at, Offset next, std::int64_t count);
   [[nodiscard]] bool has(int id) const { return staged_.contains(id); }
   [[nodiscard]] bool empty() const { return staged_.empty(); }
+  [[nodiscard]] std::int64_t staged_records() const { return staged_records_; }
 
   /// Records are being processed, or their results wait.
   void note_work() {

@@ -50,17 +50,18 @@ std::int64_t RunnerContext::plan_retry(Attempts& attempts, Outcome outcome,
 void RunnerContext::report_ignored_failure(const CommandEnd& end, const TopicPartition& at,
                                            Offset first) {
   if (end.ignored_failure.empty() || end.interrupted) return;
-  if (!rules.options.pipe && std::exchange(told_of_failed_stage, true)) return;
+  // The warning for a command that has failed anyway must not use up that for a hidden failure.
+  bool& told = end.status == 0 ? told_of_failed_stage : told_of_stage_before_failure;
+  if (!rules.options.pipe && std::exchange(told, true)) return;
   const std::string text =
       fmt::format("{}: {}: {}", rules.options.flag(), place(at, first), end.ignored_failure);
   if (end.status != 0) return reporter().warning(text);
   if (!rules.options.pipe)
-    return reporter().warning(text +
-                                  " and the command printed nothing, but it counts as successful; "
-                                  "further cases are not reported",
-                              end.hints.empty() ? Hints{"to fail when any stage does, write the "
-                                                        "command as bash -o pipefail -c 'PIPELINE'"}
-                                                : end.hints);
+    return reporter().warning(
+        text + ", but the command counts as successful; further cases are not reported",
+        end.hints.empty()
+            ? Hints{"to fail when any stage does, begin the command with 'set -o pipefail;'"}
+            : end.hints);
   reporter().warning(text + ", but the run counts as successful",
                      end.hints.empty() ? Hints{kPipefailHint} : end.hints);
   if (rules.on_gap) rules.on_gap(ProgramRules::Gap::kVanishedFailure, first, first + 1);

@@ -23,6 +23,7 @@
 
 namespace spool {
 
+class KeptJobs;
 class OwnOffsets;
 
 /// What a command's options say about the program, its text and its results.
@@ -102,6 +103,7 @@ struct RunnerContext {
   Output* printed = nullptr;
   const Delivery* delivery = nullptr;
   OwnOffsets* own_offsets = nullptr;  ///< with --offsets-from
+  KeptJobs* kept = nullptr;           ///< with consume -g -j
   JobAdvice late_advice{common.reporter};
   /// After Runner::finish(): a record that has failed alone, if all before it are processed.
   std::optional<InputPlace> failed_record = {};
@@ -109,6 +111,7 @@ struct RunnerContext {
   RetryWatch retries{common.reporter};
   std::function<void()> on_retry = {};  ///< may be empty
   bool told_of_failed_stage = false;    ///< in a pipeline of --exec
+  bool told_of_stage_before_failure = false;
 
   /// Reports that the run that began at `place` is repeated, and returns the delay before that.
   [[nodiscard]] std::int64_t plan_retry(Attempts& attempts, Outcome outcome,
@@ -167,6 +170,8 @@ class Runner {
   [[nodiscard]] virtual bool working() const { return !idle(); }
   /// As Sink::only_awaits_commit().
   [[nodiscard]] virtual bool only_awaits_commit() const { return false; }
+  /// As Sink::finished_ahead().
+  [[nodiscard]] virtual std::int64_t finished_ahead() const { return 0; }
 
   [[nodiscard]] virtual Result<void> poll() = 0;
   virtual void prepare_wait(WaitSet& wait) = 0;

@@ -5,6 +5,7 @@
 #include "format/human_numbers.h"
 #include "pipeline/failure_hints.h"
 #include "pipeline/group_transaction.h"
+#include "pipeline/kept/kept_jobs.h"
 #include "pipeline/own_offsets.h"
 #include "pipeline/program_text.h"
 #include "pipeline/runner.h"
@@ -76,6 +77,7 @@ class RunnerSink final : public Sink {
   bool idle() const override { return runner_->idle(); }
   bool working() const override { return runner_->working(); }
   bool only_awaits_commit() const override { return runner_->only_awaits_commit(); }
+  std::int64_t finished_ahead() const override { return runner_->finished_ahead(); }
   Result<void> settle() override { return runner_->settle(); }
   Result<void> poll() override { return noting_failure(runner_->poll()); }
   void prepare_wait(WaitSet& wait) override { runner_->prepare_wait(wait); }
@@ -105,6 +107,7 @@ class RunnerSink final : public Sink {
   SubscribedInput input_;
   GroupTransaction output_;
   std::optional<OwnOffsets> own_offsets_;
+  std::unique_ptr<KeptJobs> kept_;
   RunnerContext wiring_;
   std::unique_ptr<Runner> runner_;
   ProgramText text_;
@@ -117,6 +120,7 @@ RunnerSink::RunnerSink(SinkContext& context, Backend& backend)
       rules_(rules_for_topics(context.options)),
       input_(context),
       output_(context, backend),
+      kept_(KeptJobs::open(context, output_, backend)),
       wiring_{rules_, context.common, input_, output_, backend.scratch_dir()},
       text_(context.printer, context.options) {
   if (context.options.csv) rules_.heading = [this] { return context_.printer.heading(); };
@@ -129,6 +133,7 @@ RunnerSink::RunnerSink(SinkContext& context, Backend& backend)
         &own_offsets_.emplace(rules_.options, context.common, wiring_.scratch_dir);
     context.subscription.own_offsets = std::bind_front(&OwnOffsets::ask, wiring_.own_offsets);
   }
+  wiring_.kept = kept_.get();
   wiring_.on_retry = [this] { commit_first_starts(); };
   runner_ = make_runner(wiring_);
 }

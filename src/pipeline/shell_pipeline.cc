@@ -408,17 +408,19 @@ std::vector<int> ShellPipeline::statuses_in(std::string_view report) const {
 }
 
 std::string ShellPipeline::wrapping(std::string command, int fd) const {
-  if (!is_lone || stages.size() < 2) return {};
+  if (stages.size() < 2) return {};
   for (std::size_t i = stages.size() - 1; i-- > 0;) {
     const std::string& text = stages[i].text;
     // In dash, &> ends a command. In bash, `time` applies to the whole pipeline.
     if (text.find("&>") != std::string::npos || text.starts_with("time ")) return {};
-    // The subshell confines `exit` and `exec`, and `||` after it would disable `set -e` in it.
+    // Setting the trap would change the status of the command before the pipeline.
+    if (!is_lone && (text.find("$?") != text.npos || text.find("${?") != text.npos)) continue;
+    // The subshell confines `exit`, `exec` and traps. A trap still reports under `set -e`.
     // dash can name no descriptor above 9, and the lower ones are the user's.
     command.replace(stages[i].at, text.size(),
-                    fmt::format("{{ ( {} ); set -- $?; [ $1 = 0 ] || echo {} $1 2>/dev/null "
-                                ">>/proc/self/fd/{}; exit $1; }}",
-                                text, i, fd));
+                    fmt::format("{{ trap 'set -- $?; [ $1 = 0 ] || echo {} $1 2>/dev/null "
+                                ">>/proc/self/fd/{} || :' EXIT; ( {} ); }}",
+                                i, fd, text));
   }
   return command;
 }
@@ -432,7 +434,8 @@ std::vector<int> ShellPipeline::wrapped_statuses_in(std::string_view report, int
   return out;
 }
 
-void ShellPipeline::explain(std::span<const int> statuses, bool left_input, CommandEnd& end) const {
+void ShellPipeline::explain(std::span<const int> statuses, bool left_input, bool reports_1,
+                            CommandEnd& end) const {
   // Under `set -e`, a failure ends the shell before its report.
   const std::vector<int> assumed(stages.size(), end.status);
   const StageEnds ends{stages, statuses.empty() ? std::span(assumed) : statuses, left_input};
@@ -441,11 +444,27 @@ void ShellPipeline::explain(std::span<const int> statuses, bool left_input, Comm
     if (end.status != 0 && (pipefail || i + 1 == stages.size())) {
       ends.offer_status_1(i, end.hints);
     } else if (!statuses.empty() && ends.failed(i) && end.ignored_failure.empty()) {
+      end.has_failed_stage = true;
+      if (statuses[i] == 1 && !reports_1) continue;
       end.ignored_failure = fmt::format("{} exited with status {}", ends.name(i), statuses[i]);
       if (end.status != 0) return;  // that may be why a later grep has found nothing
       ends.offer_status_1(i, end.hints);
     }
   }
+}
+
+bool begins_with_pipefail(std::string_view command) {
+  ShellLexer lexer(command);
+  ShellCommands commands;
+  for (bool at_start = true; const auto token = lexer.next();) {
+    const bool separates = is_one_of(token->text, {";", "\n", "&&"});
+    if (!separates &&
+        (at_start ? token->text != "set" : token->kind != ShellLexer::Token::Kind::kWord))
+      break;
+    at_start = separates;
+    commands.take(*token);
+  }
+  return commands.pipefail;
 }
 
 std::string expanded_shell_argument(std::string_view command) {

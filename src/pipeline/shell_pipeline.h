@@ -45,17 +45,22 @@ struct ShellPipeline {
   /// Of what it has written. Not one for each stage unless the pipeline ran.
   [[nodiscard]] std::vector<int> statuses_in(std::string_view report) const;
   /// The command for sh, in which each stage before the last writes a failure to that descriptor.
-  /// Empty unless it is a lone pipeline of several stages, whose meaning that leaves alone.
+  /// Empty unless it ends in a pipeline of several stages, whose meaning that leaves alone.
   [[nodiscard]] std::string wrapping(std::string command, int fd) const;
   /// One for each stage, from what they have written and the status of the shell.
   [[nodiscard]] std::vector<int> wrapped_statuses_in(std::string_view report, int last) const;
   /// Where the shell's status counts, which `end` has: adds what the stages show beyond that.
-  void explain(std::span<const int> statuses, bool left_input, CommandEnd& end) const;
+  /// `reports_1`: status 1 of a stage is worth a warning too.
+  void explain(std::span<const int> statuses, bool left_input, bool reports_1,
+               CommandEnd& end) const;
   /// Sets the status, the stage and the advice of `end`. Requires one status for each stage. Among
   /// several failures, one of `preferred` counts, or else the first.
   void judge(std::span<const int> statuses, bool left_input, const std::set<int>& preferred,
              CommandEnd& end) const;
 };
+
+/// Whether one of the `set` commands at its start turns pipefail on.
+[[nodiscard]] bool begins_with_pipefail(std::string_view command);
 
 /// The first of the shell's own arguments that the command expands, such as "$1" or "$@"; empty if
 /// there is none. Those of a function, and those that `set` has assigned, do not count.

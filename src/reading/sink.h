@@ -62,6 +62,8 @@ class Sink {
   /// Whether all work is done and waits for a timed commit, so that no result would be seen sooner
   /// if the next record were read at once.
   [[nodiscard]] virtual bool only_awaits_commit() const { return false; }
+  /// The records of jobs that have ended, and that do not count as processed yet.
+  [[nodiscard]] virtual std::int64_t finished_ahead() const { return 0; }
   /// Resolves a commit whose outcome is unknown, before committed offsets are read.
   [[nodiscard]] virtual Result<void> settle() { return {}; }
 

@@ -592,6 +592,12 @@ Result<void> Subscription::try_start_assigned() {
     TRY_ASSIGN(const Start::Reason reason, choose_start(*p, offset, at_reset_time));
     starts.emplace_back(p, reason);
   }
+  if (observer != nullptr && !starts.empty()) {
+    std::vector<ConsumedPartition*> started;
+    for (const auto& [p, reason] : starts)
+      started.push_back(p);
+    TRY(observer->assigned(started));
+  }
   if (undo) TRY(record_undo(starts, offsets));
   if (group_.rule() != CommitRule::kNever) report_move(starts, offsets);
   report_uncommitted(starts, offsets);
@@ -729,6 +735,7 @@ Result<void> Subscription::commit(const std::vector<LaneCommit>& commits, Produc
   CommitNote note{group_.other_outputs, group_.dead_letter, group_.state, SystemClock().now()};
   if (group_.to) note.targets.insert(*group_.to);
   target.metadata = note.text(metadata);
+  if (observer != nullptr) target.metadata += " " + observer->word();
   {
     const std::lock_guard guard(mutex_);
     for (const LaneCommit& c : commits)
@@ -749,6 +756,7 @@ Result<void> Subscription::commit(const std::vector<LaneCommit>& commits, Produc
     auto done = consumer_.commit(offsets, target);
     if (done) in_outage_ = false;
     if (done && undo) undo->committed(offsets);
+    if (done && observer != nullptr) observer->committed(offsets);
     if (!done && transaction == nullptr && outlasts(done.error()))
       return fail(Errc::kRebalancing, done.error().context);
     if (done || done.error().code != Errc::kDeleted || transaction != nullptr) return done;

@@ -68,6 +68,20 @@ struct ConsumedPartition : PartitionReader {
   std::int64_t stuck_at_ms = INT64_MAX;  ///< when the wait for a leader becomes a warning
 };
 
+/// Keeps something beside a group's offsets, which counts only while their metadata has its word.
+class CommitObserver {
+ public:
+  virtual ~CommitObserver() = default;
+  [[nodiscard]] virtual std::string word() const = 0;
+  /// Their starts are chosen, and this assignment has committed nothing yet.
+  [[nodiscard]] virtual Result<void> assigned(
+      const std::vector<ConsumedPartition*>& partitions) = 0;
+  /// For the thread of Subscription::commit().
+  virtual void committed(const PartitionOffsets& offsets) = 0;
+  /// After the last commit.
+  virtual void finish() = 0;
+};
+
 /// For one thread, except for commit().
 class Subscription {
  public:
@@ -76,6 +90,7 @@ class Subscription {
 
   /// Set if commits move a group, before any partition is started.
   std::optional<StartUndo> undo;
+  CommitObserver* observer = nullptr;  ///< set before any partition is started
   /// The offsets of the group of --peek; set before discover().
   PartitionOffsets peeked;
   /// The topics of --to that this run had to create, until its first partitions start.

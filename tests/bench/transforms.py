@@ -81,7 +81,22 @@ class Transforms(search.Search):
         yield self.beside_baseline(f"{name}-where-orders", ["consume", "orders", "--where", ".eur > 998"], self.runs)
         yield self.beside_baseline(f"{name}-one-line", self.topic_of(["a\n"])[0][1:], 4 * self.pairs)
 
-    CASES = (("jq-filter", jq), ("jq-object", jq), ("jq-assign", jq), ("jq-text", jq), ("baseline", baseline))
+    def jobs(self, name):
+        """Wall time of 2,000 jobs under -j 8, whose results are kept."""
+        if "BENCH_BASELINE" not in os.environ:
+            return
+
+        def wall_ms(program):
+            spool = [program, "-d", self.path("scratch")]
+            shutil.rmtree(spool[2], ignore_errors=True)
+            self.shell_seconds("seq 2000 | spool produce t", SPOOL_DIR=spool[2])
+            return self.wall_ms([*spool, "consume", "t", "-g", "g", "-j", "8", "--exec", "true"])
+
+        runs = partial(wall_ms, self.spool), partial(wall_ms, os.environ["BENCH_BASELINE"])
+        yield self.row(name, "ms", *self.turns(self.runs, *runs), "ratio", 1.1)
+
+    CASES = (("jq-filter", jq), ("jq-object", jq), ("jq-assign", jq), ("jq-text", jq), ("baseline", baseline),
+             ("jobs", jobs))
 
 
 if __name__ == "__main__":

@@ -31,7 +31,7 @@ void check_stages(const std::string& command, const ShellPipeline& pipeline) {
   CommandEnd ended;
   pipeline.judge(pipeline.wrapped_statuses_in(command, 2), false, {}, ended);
   CHECK(ended.status != 0);
-  pipeline.explain(pipeline.statuses_in(command), true, ended);
+  pipeline.explain(pipeline.statuses_in(command), true, true, ended);
 }
 
 /// Any text is one word once it is quoted, and expands nothing.

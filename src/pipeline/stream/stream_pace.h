@@ -1,11 +1,12 @@
 #pragma once
 /// How many records --stream sends before it waits for all their answers.
 ///
-/// A command that answers at once gets growing rounds, sized to take a fraction of a second. A slow
-/// one and one that buffers its output both leave a round unanswered. They differ when one more
-/// record is sent: only the second reads it while it still owes earlier answers. A command that
-/// lags by a line, or has dropped one, answers at once each time and still owes one. These two are
-/// fed without pauses, for forty times as long as the test took.
+/// A command that answers at once gets growing rounds, sized to take a fraction of a second, or
+/// long enough to be worth the pause before a commit. A slow one and one that buffers its output
+/// both leave a round unanswered. They differ when one more record is sent: only the second reads
+/// it while it still owes earlier answers. A command that lags by a line, or has dropped one,
+/// answers at once each time and still owes one. These two are fed without pauses, for forty times
+/// as long as the test took.
 
 #include <algorithm>
 #include <cstdint>
@@ -37,8 +38,13 @@ class StreamPace {
     if (sent == round_begin_) return;
     const std::int64_t took = now - round_begin_ms_;
     record_ms_ = took * least_ / (sent - round_begin_);
-    if (full && took < kRoundMs / 4) round_ = std::min(4 * round_, kRoundMax);
-    if (took > kRoundMs) round_ = std::max(least_, (sent - round_begin_) * kRoundMs / took / 2);
+    const std::int64_t most_ms = std::max(kRoundMs, kPausesPerRound * quiet_ms());
+    if (full && took < most_ms / 4) {
+      round_ = std::min(4 * round_, kRoundMax);
+    } else if (full && took < most_ms / 2 && most_ms > kRoundMs) {
+      round_ = std::min(2 * round_, kRoundMax);
+    }
+    if (took > most_ms) round_ = std::max(least_, (sent - round_begin_) * most_ms / took / 2);
     round_begin_ = sent;
     testing_ = false;
     unpaused_until_ = 0;
@@ -70,6 +76,7 @@ class StreamPace {
 
  private:
   static constexpr std::int64_t kRoundMs = 200;
+  static constexpr std::int64_t kPausesPerRound = 8;
   static constexpr std::int64_t kRoundMax = 1 << 20;
   static constexpr std::int64_t kFastRound = 4096;
   static constexpr std::int64_t kUnpausedFactor = 40;

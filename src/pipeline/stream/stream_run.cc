@@ -66,7 +66,9 @@ Result<void> StreamRun::pump(Worker& worker, bool reads) {
     worker.ended = (worker.input.empty() && !idle_) || failure_;
     if (worker.ended) return {};
     auto command = options_.make_process();
-    TRY(command->start(Process::Output::kPipe, {.attempt = options_.attempt, .state = state_}));
+    JobVariables variables = options_.variables;
+    variables.state = state_;
+    TRY(command->start(Process::Output::kPipe, variables));
     if (input_bytes_max_ == kInputBytesWide) command->widen_pipes();
     worker.command = std::move(command);
   }
@@ -246,7 +248,10 @@ bool StreamRun::reads_ahead() {
     const std::string_view waiting = worker.output.text().substr(worker.used);
     const std::int64_t printed = worker.answered + std::ranges::count(waiting, delimiter_.back());
     const std::int64_t before = std::exchange(worker.sent_before, worker.sent);
-    if (printed < before && worker.sent > before && worker.has_read_all()) ahead = true;
+    // One that starts late reads the earlier record and the new one at once.
+    const bool had_read_all = std::exchange(worker.had_read_all, worker.has_read_all());
+    if (printed < before && worker.sent > before && had_read_all && worker.had_read_all)
+      ahead = true;
   }
   return ahead;
 }

@@ -47,7 +47,7 @@ class StreamRun {
     std::string delimiter;
     bool tagged = false;
     bool keeps_values = false;
-    std::int64_t attempt = 1;
+    JobVariables variables;
     /// Takes answers to a block from the front of the text. If it takes none, OnAnswer gets one.
     std::function<Result<LineSpan>(const Sent&, std::string_view text)> on_lines;
     /// With tags: whether further answers must wait for a commit.
@@ -77,6 +77,8 @@ class StreamRun {
   [[nodiscard]] std::int64_t answers() const { return answers_; }
   /// The oldest record that has no answer.
   [[nodiscard]] const Sent& oldest() const { return sent_[answered_]; }
+  /// It and all later ones.
+  [[nodiscard]] std::span<const Sent> owed() const { return std::span(sent_).subspan(answered_); }
 
   /// Starts the commands that have input, and moves data. Passes the answers to `on_answer`, unless
   /// that is null.
@@ -120,6 +122,7 @@ class StreamRun {
     std::int64_t sent = 0;
     std::int64_t answered = 0;
     std::int64_t sent_before = 0;  ///< at the last reads_ahead()
+    bool had_read_all = false;     ///< likewise
     bool well_fed = false;
     bool input_closed = false;
     bool stopped = false;

@@ -15,6 +15,8 @@ constexpr std::int64_t kFastAnswers = 100'000;
 /// A command without input is watched for so long, and twice the time that its first line took.
 constexpr std::int64_t kProbeMs = 500;
 constexpr std::int64_t kProbeEndMs = 10'000;
+/// Each costs a start of the command, although the failure may not be that of any record.
+constexpr std::size_t kSuspectLanesMax = 8;
 
 }  // namespace
 
@@ -43,9 +45,14 @@ bool StreamRunner::has_input() const {
   return context_.input.has_records([this](int id) { return may_send(id); });
 }
 
-std::int64_t StreamRunner::attempt() const {
-  const auto retry = retries_.find(only_lane_.value_or(-1));
-  return retry == retries_.end() ? 1 : retry->second.attempts.failures + 1;
+JobVariables StreamRunner::variables(const TopicPartition* at, const RecordCopy* record) const {
+  JobVariables out;
+  if (record != nullptr) out = {.at = at, .offset = record->offset, .key = record->key};
+  if (const auto retry = retries_.find(only_lane_.value_or(-1)); retry != retries_.end()) {
+    out.attempt += retry->second.attempts.failures;
+    out.waits = retry->second.attempts.waits;
+  }
+  return out;
 }
 
 void StreamRunner::begin_run() {
@@ -54,7 +61,7 @@ void StreamRunner::begin_run() {
       StreamRun::Options{std::bind_front(&CommandLauncher::make, &launcher_),
                          static_cast<std::size_t>(trials_.trial() ? 1 : options_.jobs.value_or(1)),
                          answers_.delimiter, options_.tagged, options_.dead_letter && options_.to,
-                         attempt(), std::bind_front(&StreamRunner::take_answers, this),
+                         variables(), std::bind_front(&StreamRunner::take_answers, this),
                          [this] { return answered_ > 0 && results_.fills_link(); }});
   phase_ = options_.dead_letter ? Phase::kAdmitting : Phase::kRunning;
   steering_.begin_run(run_ms_ = steady_ms());
@@ -154,14 +161,14 @@ Result<LineSpan> StreamRunner::take_answers(const StreamRun::Sent& sent, std::st
 
 Result<void> StreamRunner::take_answer(const StreamRun::Sent& sent, std::string_view answer) {
   Lane& lane = lane_of(sent.lane);
-  if (log_.logs())
-    log_.add({attempt(), &lane.at, sent.record.offset, {}, sent.record.key}, 1, 0, sent.sent_ms);
+  if (log_.logs()) log_.add(variables(&lane.at, &sent.record), 1, 0, sent.sent_ms);
   auto taken = answers_.take(sent, answer);
   if (taken) {
     lane.next = sent.record.offset + 1;
     ++lane.done;
   } else if (options_.dead_letter && options_.to && is_bad_record(taken.error())) {
-    const Failure failure{"--stream: the output line: " + taken.error().message(), {}, attempt()};
+    const Failure failure{
+        "--stream: the output line: " + taken.error().message(), {}, variables().attempt};
     // The program remembers an update that will not be stored, so it must start again.
     restart_ = options_.state && results_.refuse(lane.at, sent.record.offset, failure.text);
     if (restart_) return taken;
@@ -269,6 +276,23 @@ Result<void> StreamRunner::commit_ahead() {
   return {};
 }
 
+/// Trials count records, but partitions return in another order after each rewind. So they search
+/// one partition at a time, beginning with that of the first unanswered record.
+void StreamRunner::begin_search() {
+  suspects_.clear();
+  const auto add = [&](int id) {
+    if (suspects_.size() < kSuspectLanesMax &&
+        std::ranges::count(suspects_, id, &Suspect::lane) == 0)
+      suspects_.push_back({id, lanes_.at(id).taken});
+  };
+  for (const StreamRun::Sent& sent : run_->owed())
+    add(sent.lane);
+  for (const auto& [id, lane] : lanes_)
+    add(id);
+  if (lanes_.size() == 1) return trials_.failed(sent_, answered_);
+  trials_.suspect(suspects_.front().records);
+}
+
 Result<void> StreamRunner::on_failure(const CommandEnd& end) {
   const Outcome outcome = outcome_of(end, options_, context_.stopping() || finishing_);
   const bool alone = sent_ == 1;
@@ -277,8 +301,7 @@ Result<void> StreamRunner::on_failure(const CommandEnd& end) {
       known != retries_.end() && known->second.offset == retry.offset)
     retry = known->second;
   if (alone && answered_ == 0)
-    log_.add({attempt(), &lanes_.at(first_->lane).at, retry.offset, {}, first_->record.key}, 1,
-             end.status, first_->ms);
+    log_.add(variables(&lanes_.at(first_->lane).at, &first_->record), 1, end.status, first_->ms);
   const Attempts::Action action = retry.attempts.count(outcome, options_);
   const std::string why = describe_failure(end, options_, alone ? retry.attempts.failures : 0,
                                            context_.stdout_closed());
@@ -293,7 +316,7 @@ Result<void> StreamRunner::on_failure(const CommandEnd& end) {
   }
   if (!alone) {
     if (!trials_.searching()) context_.reporter().event(why + "; starting it again");
-    if (sent_ > 0) trials_.failed(sent_, answered_);
+    if (sent_ > 0) begin_search();
     start_over();
     return {};
   }
@@ -307,6 +330,7 @@ Result<void> StreamRunner::on_failure(const CommandEnd& end) {
   retry.due_ms = steady_ms() + delay_ms;
   retries_.insert_or_assign(first_->lane, std::move(retry));
   trials_.stop_searching();
+  suspects_.clear();
   start_over();
   return {};
 }
@@ -327,8 +351,8 @@ Result<void> StreamRunner::on_end() {
              (answered_ < sent_ || !run_->has_read_all() || run_->failure())) {
     begin_probe();  // a greeting would make up for the first record that it left
   } else if (answered_ == sent_) {
+    has_ended_once_ = trials_.verified() || run_->failure();
     trials_.passed(sent_ + sent_before_);
-    has_ended_once_ = true;
     drop_run();
     done = commit();
   } else {
@@ -340,6 +364,7 @@ Result<void> StreamRunner::on_end() {
           fmt::format("the command printed {} {}line{} fewer than it was given records", missing,
                       options_.tagged ? "tagged " : "", missing == 1 ? "" : "s")));
     if (left) trials_.retired(answered_, run_->answers());
+    if (left) suspects_.clear();
     start_over();
   }
   only_lane_.reset();
@@ -413,7 +438,8 @@ Result<void> StreamRunner::steer(bool delivered) {
         "stream-holds",
         "--stream: the command holds back or omits output lines, so it is restarted for each "
         "commit",
-        {"to keep it running, make it flush each line, as jq --unbuffered does"});
+        {"to keep it running, make it flush each line, as jq --unbuffered does",
+         "if it reads further records while it works on one, use --tagged"});
   if (step == Step::kClose) run_->close_input();
   if (step == Step::kTimeOut) run_->stop(true);
   if (step == Step::kProbe) {
@@ -508,6 +534,11 @@ void StreamRunner::choose_lane() {
     return p && p->has_records;
   };
   std::erase_if(retries_, [&](const auto& retry) { return !has_records(retry.first); });
+  while (!suspects_.empty() && !(trials_.searching() && has_records(suspects_.front().lane))) {
+    suspects_.erase(suspects_.begin());
+    if (trials_.searching()) trials_.stop_searching();
+    if (!suspects_.empty()) trials_.suspect(suspects_.front().records);
+  }
   if (only_lane_ && !(has_records(*only_lane_) && crashes_.suspects(*only_lane_)))
     only_lane_.reset();
   const auto next =
@@ -585,8 +616,8 @@ Result<void> StreamRunner::poll() {
     log_.ended(0);
   } else {
     const StreamRun::Sent& oldest = run_->oldest();
-    log_.running(0, {attempt(), &lanes_.at(oldest.lane).at, oldest.record.offset},
-                 sent_ - answered_, oldest.sent_ms);
+    log_.running(0, variables(&lanes_.at(oldest.lane).at, &oldest.record), sent_ - answered_,
+                 oldest.sent_ms);
   }
   reopen();
   return done;

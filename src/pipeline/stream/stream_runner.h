@@ -86,6 +86,11 @@ class StreamRunner final : public Runner {
     std::int64_t due_ms = 0;
     std::optional<Failure> condemned = {};  ///< it is set aside when it comes again
   };
+  /// A partition's part of a window on which the command has failed.
+  struct Suspect {
+    int lane = 0;
+    std::int64_t records = 0;
+  };
   struct First {
     int lane = 0;
     RecordCopy record;
@@ -93,7 +98,9 @@ class StreamRunner final : public Runner {
   };
 
   bool may_send(int id) const {
-    return only_lane_ ? *only_lane_ == id : retries_.empty() || !retries_.contains(id);
+    if (only_lane_) return *only_lane_ == id;
+    return (suspects_.empty() || suspects_.front().lane == id) &&
+           (retries_.empty() || !retries_.contains(id));
   }
   /// Whether the transaction is full once the records that were sent, and so much more input, are
   /// answered. Tagged answers can wait for the next transaction instead.
@@ -106,7 +113,9 @@ class StreamRunner final : public Runner {
   }
   bool has_input() const;
   bool reads() const { return context_.printed == nullptr || !context_.printed->congested(); }
-  std::int64_t attempt() const;
+  /// Of the present run, and of this record if one is given.
+  JobVariables variables(const TopicPartition* at = nullptr,
+                         const RecordCopy* record = nullptr) const;
   Lane& lane_of(int id) {
     return last_lane_.first == id ? *last_lane_.second
                                   : *(last_lane_ = {id, &lanes_.at(id)}).second;
@@ -125,6 +134,7 @@ class StreamRunner final : public Runner {
   Result<void> commit(bool may_overlap = false);
   Result<void> commit_ahead();
   void start_over();
+  void begin_search();
   void choose_lane();
   Result<void> admit();
   Result<void> pump();
@@ -169,11 +179,12 @@ class StreamRunner final : public Runner {
   bool settled_ = false;
 
   std::map<int, Retry> retries_;   ///< by assignment
+  std::vector<Suspect> suspects_;  ///< the trials search the first
   std::optional<int> only_lane_;   ///< while a record is retried, or after a crash
   std::int64_t probed_lines_ = 0;  ///< that the command had printed for its input; 0 before a probe
   bool restart_ = false;
   bool told_restarts_ = false;
-  bool has_ended_once_ = false;  ///< a command has answered all its records, and has exited
+  bool has_ended_once_ = false;  ///< a command has exited, and not for the check of its count
   bool told_forgetting_ = false;
   bool finishing_ = false;
   Result<void> refusal_;

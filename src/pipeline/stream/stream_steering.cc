@@ -60,7 +60,8 @@ void StreamSteering::warn_of_silence(const Sight& s, std::int64_t now) {
         "--stream: the command has read records and has printed nothing for them",
         {"if it buffers its output, use jq --unbuffered, sed -u, awk's "
          "fflush(), python3 -u or stdbuf -oL",
-         "if it drops records, print an empty line for them or use --pipe"});
+         "if it drops records, print an empty line for them or use --pipe",
+         "if it reads further records while it works on one, use --tagged"});
 }
 
 bool StreamSteering::must_close(const Sight& s, std::int64_t now) const {

@@ -45,6 +45,11 @@ class StreamTrials {
     trial_ = is_prefix_ ? answered : answered == 0 && !searching() ? 1 : sent / 2;
     suspects_ = sent;
   }
+  /// The failure may be among so many of the next records, or elsewhere.
+  void suspect(std::int64_t records) {
+    trial_ = suspects_ = records;
+    is_prefix_ = false;
+  }
   /// It has read its input to the end and succeeded, but owes answers. It has dropped records, or
   /// retired; with its input left open, only the second exits again. False if that was tried.
   [[nodiscard]] bool fell_short(std::int64_t sent) {

@@ -12,9 +12,9 @@ says_once() {
 # A stream that is started again names --pipe, which has the whole total.
 sum='s=0; while read -r n; do s=$((s + n)); echo $s; done'
 seq 100 | spool produce numbers
-run spool consume numbers --stream --exec "$sum"
-[ "$(tail -n 1 out)" = 5050 ] || expect_err_has 'started again' # after two seconds
 run spool consume numbers -f -c 100 --stream --exec "$sum"
+expect_ok # the early check of the line count is silent
+run spool consume numbers -f -c 100 --stream --exec "head -n 40"
 says_once 'use --pipe'
 expect_eq 5050 "$(spool consume numbers --pipe "$sum" | tail -n 1)"
 run spool consume numbers -g grep --to sevens --stream --exec 'grep 7'

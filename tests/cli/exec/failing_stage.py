@@ -91,7 +91,7 @@ def state_key_in_two_partitions():
 
 def finished_jobs_run_again():
     run("seq 6 | spool produce in")
-    job = "spool consume in -g g -q -j 3 --retry-on 75 --retry-delay 1h --joblog ended --exec"
+    job = "spool consume in --offsets-file position -q -j 3 --retry-on 75 --retry-delay 1h --joblog ended --exec"
     with running(f"{job} 'grep -qv 2 || exit 75'"):
         eventually("each job has run", lambda: len(lines("ended")) == 6)
     equal(["4 finished jobs will run again" in line for line in lines("err")], [True])

@@ -143,7 +143,7 @@ def test_what_stdout_refuses_is_not_written(root):
 
 def test_doubtful_results_get_a_warning(root):
     spool(root, "produce", "t", input=b"1\n2\n")
-    for group, command, warning in (("a", "false | cat", "printed nothing"), ("b", r"printf '{\n}\n'", "indented JSON"),
+    for group, command, warning in (("a", "false | cat", "as successful"), ("b", r"printf '{\n}\n'", "indented JSON"),
                                     ("c", "cat", None)):
         _, said, _ = counted(["-d", root], "consume", "t", "-g", group, "--exec", command, "--to", "out")
         equal([warning in line for line in said], [True] if warning else [])

@@ -48,7 +48,7 @@ OTHER_INPUT = {
 NOT_REPEATABLE = {
     "sh tests/quickstart.sh": "builds spool",
     "mktemp -d": "prepares the shell",
-    "cat >post.sh": "is a service",
+    "cat >call.sh": "needs an API",
     "--resume logs.state": "is a service",
     "systemctl enable": "installs services",
     "psql -c": "needs PostgreSQL; the same job is run with SQLite",

@@ -1,0 +1,82 @@
+#pragma once
+/// Keeps the results of the jobs that `consume -g -j` has finished, until they are committed, so
+/// that a later run need not repeat those that follow an unfinished one.
+///
+/// The committed offset remains the only truth. Each process adds a random token to its commits,
+/// and names its files by that. A reset or any other client's commit drops the token, and so the
+/// files.
+
+#include <map>
+#include <memory>
+#include <mutex>
+#include <set>
+#include <unordered_map>
+
+#include "backend/backend.h"
+#include "pipeline/job.h"
+#include "pipeline/kept/kept_file.h"
+#include "reading/sink.h"
+
+namespace spool {
+
+/// For the runner's thread, except for committed().
+class KeptJobs final : private CommitObserver {
+ public:
+  /// Null if the options keep no jobs, or there is no folder for them. Must outlive the last
+  /// commit.
+  [[nodiscard]] static std::unique_ptr<KeptJobs> open(SinkContext& context, ProgramOutput& output,
+                                                      Backend& backend);
+
+  /// Commits the token for these assignments, before their first jobs. False: not now.
+  [[nodiscard]] Result<bool> enter(const std::set<int>& ids);
+  /// Whether records that are still to be delivered may belong to a job of an earlier run.
+  [[nodiscard]] bool expects_records(int id);
+  /// Whether the record at `offset` must not join this job, so that batches end where they did.
+  [[nodiscard]] bool ends_before(const ExecJob& job, Offset offset);
+
+  // These are about the current range of a job, whose assignment is owned and entered.
+  /// A finished process with the kept output, or null.
+  [[nodiscard]] std::unique_ptr<Process> reuse(const ExecJob& job);
+  /// Keeps the output of a command that has succeeded, if that is safe.
+  void keep(ExecJob& job, Process& command);
+  /// It will run again unless it is committed, so the later jobs of its keys must run again too.
+  void leave_out(ExecJob& job);
+  [[nodiscard]] bool has(const ExecJob& job);
+
+  /// For a partition with a result that cannot be stored.
+  void discard(const TopicPartition& at);
+
+ private:
+  struct Partition {
+    enum class State : std::uint8_t {
+      kAssigned,  ///< then one of the others
+      kKeeping,
+      kRefused,  ///< the group's offset does not have the token
+    };
+    KeptFile file;
+    State state = State::kAssigned;
+    std::string earlier_path = {};  ///< of the old token, which counts until the first commit
+    /// By the hash of a key: the end of its last job that was left out.
+    std::unordered_map<std::size_t, Offset> unkept = {};
+  };
+
+  KeptJobs(SinkContext& context, ProgramOutput& output, Fs& fs, std::string folder);
+  [[nodiscard]] std::string word() const override;
+  [[nodiscard]] Result<void> assigned(const std::vector<ConsumedPartition*>& partitions) override;
+  void committed(const PartitionOffsets& offsets) override;
+  void finish() override;
+  [[nodiscard]] Result<std::size_t> inherit(const ConsumedPartition& partition,
+                                            const std::vector<std::string>& names);
+
+  SinkContext& context_;
+  ProgramOutput& output_;
+  Fs& fs_;
+  const std::string folder_;
+  const std::string token_;
+  const std::uint64_t recipe_;
+  Buffer text_;
+  std::mutex mutex_;  ///< guards what committed() uses of the next, which is all but each `state`
+  std::map<TopicPartition, Partition> partitions_;
+};
+
+}  // namespace spool
