@@ -113,7 +113,8 @@ inline constexpr auto kPrograms = option_set("program options", {
     {"linger", '\0', kValue, "DUR", "wait DUR between commits or runs of --pipe, or for a --batch",
      {.only = kInReaders}},
     {"stream", '\0', kFlag, "", "with --exec: start CMD once; it prints one line for each record",
-     {.needs = {"exec"}, .needs_hint = "--stream takes no value; write --stream --exec CMD",
+     {.needs = {"exec cursor-from"},
+      .needs_hint = "--stream takes no value; write --stream --exec CMD",
       .conflicts = "offsets-from batch tail", .plain = true}},
     {"tagged", '\0', kFlag, "",
      "with --stream: number the records, so output lines may come in any order",
@@ -310,6 +311,20 @@ inline constexpr auto kFiles = option_set("file options", {
     {"source-key", '\0', kFlag, "", "key each record by its file's name",
      {.conflicts = "key key-delimiter key-from", .resume = kNumbersRecords | kShapesRecords}}});
 
+inline constexpr auto kCursors = option_set("cursor options", {
+    {"cursor-from", '\0', kValue, "PATH",
+     "with --resume: load the output of -- CMD, which gets the last value of PATH in $SPOOL_CURSOR",
+     {.needs = {"resume"},
+      .conflicts = "exec jq count at-least-once rate value delimiter null whole record-start "
+                   "key-delimiter format json exclude skip-existing settle complete after "
+                   "source-header source-key",
+      .conflict_hint = "--cursor-from reads the JSON lines or the --input of a command, which can "
+                       "also reshape and limit them"}},
+    {"paged", '\0', kFlag, "", "run CMD again until the cursor stands still",
+     {.needs = {"cursor-from"}}},
+    {"set-cursor", '\0', kValue, "VALUE", "set the cursor in the file of --resume, and exit",
+     {.needs = {"resume"}, .conflicts = "paged stream follow exec jq value at-least-once"}}});
+
 inline constexpr auto kFields = option_set("record options", {
     {"key", 'k', kValue, "S", "key of every record",
      {.conflicts = "key-from", .resume = kNumbersRecords}},
@@ -398,8 +413,8 @@ constexpr auto options_of() {
 }
 
 inline constexpr auto kProduce =
-    options_of<kInProduce, kNewTopic, kInput, kTables, kFiles, kFields, kFromValue, kFilters,
-               kPrograms, kRetries, kSchemas, kWriting, kBadRecords, kReporting>();
+    options_of<kInProduce, kNewTopic, kInput, kTables, kFiles, kCursors, kFields, kFromValue,
+               kFilters, kPrograms, kRetries, kSchemas, kWriting, kBadRecords, kReporting>();
 inline constexpr auto kConsume =
     options_of<kInConsume, kSources, kRanges, kFollowing, kFilters, kOutput, kCommits, kPrograms,
                kWriting, kFromValue, kRetries, kSchemas, kReporting>();

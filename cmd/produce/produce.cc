@@ -137,6 +137,10 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed, std::s
   const auto time = options_.times_input() ? fields_.times.of_line(parsed.value.value_or(""), now_)
                                            : parsed.timestamp.value_or(now_);
   if (skips_) return Flow::kOn;
+  if (run_.cursor) {
+    TRY_ASSIGN(const bool passes, passes_cursor(parsed));
+    if (!passes) return Flow::kOn;
+  }
   TRY(stop_if_failed_here());
   if (count_reached()) return Flow::kStop;
   ProducerRecord record{time.value_or(now_), parsed.key, parsed.value, parsed.headers};
@@ -152,6 +156,7 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed, std::s
       return Flow::kOn;
     }
   }
+  if (run_.cursor) run_.cursor->current().note_selected();
   if (!time) return reject(time.error());
   if (options_.rate && pace() == Flow::kStop) {
     note_taken(1);
@@ -269,7 +274,8 @@ bool ProduceLoop::feed() {
     if (framer_.at_record() || step.got == Framer::Got::kEnd) {
       accounted = bad_bytes_;
       settles = true;
-      TRY_ASSIGN(flow, set_aside());
+      TRY_ASSIGN(flow, run_.cursor && step.got != Framer::Got::kRecord ? set_aside_unless_known()
+                                                                       : set_aside());
     }
   } else if (step.got == Framer::Got::kSkipped && step.skipped != SkippedText::kUnexplained) {
     accounted = text.size();
@@ -436,6 +442,7 @@ Result<void> ProduceLoop::send_given() {
 }
 
 Result<void> ProduceLoop::pump() {
+  if (options_.cursor) return load_from_cursor();
   if (!options_.read_input) return send_given();
   last_input_ms_ = steady_ms();
   if (count_reached()) return {};
@@ -617,7 +624,8 @@ void ProduceLoop::finish(const Result<void>& pumped) {
         fmt::format("the records up to the last checkpoint in '{}' are stored", *options_.resume),
         {"run the same command again to store the rest"});
   }
-  if (account_.totals().skipped > 0 && taken_ + taken_earlier_ == 0 && options_.resume)
+  if (account_.totals().skipped > 0 && taken_ + taken_earlier_ == 0 && options_.resume &&
+      !options_.cursor)
     console().warning("every new record was bad, and a rerun will not read them again");
   if (const std::int64_t n = account_.totals().dead_lettered; n > 1)
     console().event(fmt::format("{} records dead-lettered to '{}'", n, *options_.dead_letter));
@@ -727,7 +735,8 @@ int ProduceLoop::run() {
       taken_earlier_ = std::max<std::int64_t>(
           file->state().done.target.count - *run_.stored_before - letters, 0);
     }
-    return options_.command.empty() ? Result<void>() : command_.start(options_.command);
+    return options_.command.empty() || options_.cursor ? Result<void>()
+                                                       : command_.start(options_.command);
   };
   if (check(start())) {
     if (run_.failure) program_->leave_unfinished();
@@ -737,7 +746,7 @@ int ProduceLoop::run() {
     if (run_.failure) pumped = fail(*run_.failure);
     if (const auto dropped = loader_ ? loader_->dropped_delivery() : std::nullopt) {
       start_over(*dropped);
-    } else if (options_.producer.transactional && !options_.deliveries) {
+    } else if (options_.producer.transactional && !options_.resume) {
       finish_transaction(pumped);
     } else {
       finish(pumped);

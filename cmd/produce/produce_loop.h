@@ -52,6 +52,7 @@ struct ProduceRun {
   std::set<std::string> topics = {};      ///< created, or compared with the options for a new one
   std::vector<std::string> columns = {};  ///< the first distinct names in CSV input
   std::string last_hint = {};             ///< for say_stored()
+  std::optional<CursorCommand> cursor = {};
 };
 
 class ProduceLoop final : private TextTaker {
@@ -195,6 +196,12 @@ class ProduceLoop final : private TextTaker {
   void forget_delivery(std::int32_t source);
   void start_over(std::int32_t dropped_source);
   std::string rerun_hint(const TrackedFile& file, OptionChanges changes) override;
+
+  // In produce_cursor.cc.
+  [[nodiscard]] Result<bool> passes_cursor(const ParsedRecord& parsed);
+  [[nodiscard]] Result<Flow> set_aside_unless_known();
+  [[nodiscard]] Result<void> take_output(Buffer& text, std::size_t old, bool eof);
+  [[nodiscard]] Result<void> load_from_cursor();
 
   // In produce_piped.cc.
   [[nodiscard]] bool pipes_open_input() const;

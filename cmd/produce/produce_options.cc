@@ -78,7 +78,6 @@ Result<void> read_shape(const Args& args, FramingOptions& out) {
     out.mode = input == "json" ? FramingOptions::Mode::kJsonValues : FramingOptions::Mode::kCsv;
   out.csv.escaped = input == "tsv-escaped";
   if (input == "tsv" || out.csv.escaped) out.csv.separator = '\t';
-  if (out.csv.escaped) out.csv.titles = false;
   for (const OptionName name : OptionNames{"columns", "no-header"})
     if (args.has(name) && out.mode != FramingOptions::Mode::kCsv)
       return fail(Errc::kUsage, fmt::format("--{} requires --input csv, tsv or tsv-escaped", name));
@@ -100,7 +99,8 @@ Result<void> read_shape(const Args& args, FramingOptions& out) {
   out.record_start = args.value("record-start");
   out.json_lines = out.mode == FramingOptions::Mode::kDelimiter && out.delimiter == "\n" &&
                    (!args.has("exec") || args.has("pipe")) && !args.has("jq") &&
-                   (args.has("key-from") || args.has("timestamp-from") || args.has("value-schema"));
+                   (args.has("key-from") || args.has("timestamp-from") ||
+                    args.has("value-schema") || args.has("cursor-from"));
   out.reporter = console();
   return {};
 }
@@ -145,6 +145,10 @@ Result<void> read_framing(const Args& args, FramingOptions& out) {
   return {};
 }
 
+bool has_cursor(const Args& args) {
+  return args.has("cursor-from") || args.has("set-cursor");
+}
+
 /// Topic and files, and what stands in for input.
 Result<void> read_sources(const Args& args, ProduceOptions& out) {
   out.topic = args.value("topic");
@@ -163,7 +167,7 @@ Result<void> read_sources(const Args& args, ProduceOptions& out) {
           {"name the topic first: spool produce TOPIC " + shell_word(*out.topic)});
   }
   if (!out.topic && !may_lack) return fail(Errc::kUsage, "no topic");
-  if (args.has("transaction")) {
+  if (args.has("transaction") || has_cursor(args)) {
     // `-- TOPIC` is no command.
     const std::size_t count = std::min(args.list("--").size(), words.size());
     out.command.assign(words.end() - static_cast<std::ptrdiff_t>(count), words.end());
@@ -294,10 +298,11 @@ Result<void> read_tracking(const Args& args, ProduceOptions& out) {
                   {"for a format, use -F FMT, or -J for JSON"});
   const bool named = !out.files.empty() && std::ranges::count(out.files, "-") == 0;
   for (const OptionName name : OptionNames{"resume", "follow", "source-header", "source-key"})
-    if (args.has(name) && !named && !(name == "follow" && out.live_pipe))
+    if (args.has(name) && !named && !has_cursor(args) && !(name == "follow" && out.live_pipe))
       return fail(Errc::kUsage, fmt::format("--{} requires named files, not standard input", name),
-                  {"name them after the topic: spool produce TOPIC FILE..."});
-  out.deliveries = out.resume && args.has("transaction");
+                  {"name them after the topic: spool produce TOPIC FILE...",
+                   name == "resume" ? "to resume a command, use --cursor-from PATH -- CMD" : ""});
+  out.deliveries = out.resume && args.has("transaction") && !has_cursor(args);
   if (args.has("follow") && args.has("transaction") && !out.resume)
     return fail(Errc::kUsage,
                 "--follow can be used with --transaction only if --resume makes each file one");
@@ -434,6 +439,36 @@ Result<void> read_program(const Args& args, ProduceOptions& out) {
   return {};
 }
 
+Result<void> read_cursor(const Args& args, ProduceOptions& out) {
+  if (!has_cursor(args)) return {};
+  CursorOptions& cursor = out.cursor.emplace();
+  cursor.new_value = args.value("set-cursor");
+  if (cursor.new_value && (!out.command.empty() || !out.files.empty()))
+    return fail(Errc::kUsage, "--set-cursor takes no command or file, so that no job repeats it");
+  if (!cursor.new_value && out.command.empty())
+    return fail(Errc::kUsage, "--cursor-from requires a command, not files or standard input",
+                {"end the command line with: -- CMD ARGS..."});
+  if (!out.topic) return fail(Errc::kUsage, "no topic");
+  TRY(exclusive(args, {"stream", "transaction"}));
+  if (args.has("linger") && !out.follow && !out.program.stream)
+    return fail(Errc::kUsage, "with --cursor-from, --linger requires -f or --stream");
+  out.read_input = out.read_input && !cursor.new_value;
+  cursor.path = args.value("cursor-from").value_or("");
+  TRY(read_query(args, "cursor-from", cursor.query));
+  if (cursor.query)
+    TRY(cursor.query->forbid(
+        {"$key", "$headers", "$timestamp", "$topic", "$partition", "$offset", "now"},
+        "for a cursor, which is read from the value"));
+  cursor.program.exec.emplace();
+  cursor.program.run = out.command;
+  cursor.program.stream = std::exchange(out.program.stream, false);
+  cursor.has_cells = out.framing.mode == FramingOptions::Mode::kCsv;
+  cursor.paged = args.has("paged");
+  cursor.follow = out.follow;
+  cursor.linger_ms = std::exchange(out.producer.linger_ms, std::nullopt);
+  return {};
+}
+
 /// A record that is not stored yet has no place, and its timestamp may be the clock's.
 Result<void> check_queries(const Args& args, const ProduceOptions& options) {
   std::vector<JsonQuery> all = options.filter ? options.filter->where() : std::vector<JsonQuery>();
@@ -526,13 +561,14 @@ Result<ProduceOptions> read_produce_options(const Args& args, TimestampMs now,
   TRY(read_file_choice(args, out));
   TRY(read_filter(args, out));
   TRY(read_program(args, out));
+  TRY(read_cursor(args, out));
   TRY(check_queries(args, out));
   apply_linger(args, out);
   // Other results keep the time of their input.
   out.times_results = out.inherits_times() && out.program.has_program() &&
                       (out.timestamp_from || out.piped || out.program.batch > 1 ||
                        (out.program.exec && args.has("json")));
-  out.producer.transactional = args.has("transaction");
+  out.producer.transactional = args.has("transaction") || out.cursor;
   if (out.read_input && out.framing.on_bad == FramingOptions::OnBad::kStop)
     out.framing.bad_hint = kBadRecordHint;
   out.only_plain_options = std::ranges::all_of(

@@ -16,6 +16,7 @@
 #include "format/time_format.h"
 #include "format/values.h"
 #include "jq/json_query.h"
+#include "pipeline/cursor/cursor_command.h"
 #include "reading/group_options.h"
 #include "reading/printer.h"
 #include "store/partitioner.h"
@@ -51,7 +52,8 @@ struct ProduceOptions : FileOptions {
   std::optional<Printer> filter;     ///< --where and --grep
   std::string program_delimiter;     ///< ends each record for the program
   std::vector<std::string> command;  ///< with a transaction: whose output is the input
-  bool only_plain_options = false;   ///< see OptionTraits::plain
+  std::optional<CursorOptions> cursor;
+  bool only_plain_options = false;  ///< see OptionTraits::plain
 
   [[nodiscard]] bool tracks_files() const { return resume || follow; }
   /// Whether RecordFields does more than set a timestamp.

@@ -113,6 +113,7 @@ bool ProduceLoop::is_counted() {
 
 Result<void> ProduceLoop::on_skip(Error why) {
   if (skips_) return {};
+  if (run_.cursor) run_.cursor->current().note_bad();
   if (dead_letters_ != nullptr) {
     bad_ = std::move(why);
     return {};

@@ -48,7 +48,7 @@ int produce_at(const Endpoint& given, const Args& args) {
   const auto note_unloaded = [&] {
     const bool is_told = unsaved.has_value();
     // Its other errors repeat the failure that has led here.
-    if (options->resume)
+    if (options->resume && !options->cursor)
       (void)SeenFiles::note_failure(*options, *options->producer.resume, unsaved);
     if (unsaved && !is_told)
       console().warning(
@@ -105,8 +105,9 @@ int produce_at(const Endpoint& given, const Args& args) {
   if (options->resume) {
     run.restarts.attach(endpoint);
     options->producer.resume->fs = endpoint.common.fs;
-    options->producer.resume->before_going_back =
-        std::bind_front(note_input_to_reload, std::cref(*options));
+    if (!options->cursor)
+      options->producer.resume->before_going_back =
+          std::bind_front(note_input_to_reload, std::cref(*options));
   }
   options->producer.reporter = run.restarts.reporter();
   options->producer.outlasts_outages = options->follow || options->live_pipe;
@@ -142,6 +143,7 @@ int produce_at(const Endpoint& given, const Args& args) {
       !run.program_failed)
     note_unloaded();
   if (result == status::kOk && pending_signal() != 0) die_of(pending_signal());
+  if (args.has("set-cursor")) return result;
   // A bad record ends the load, and those before it stay.
   if (result == status::kOk ||
       (result == status::kBadInput && endpoint.common.account->totals().written > 0))

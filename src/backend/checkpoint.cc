@@ -279,6 +279,15 @@ bool TargetProgress::unfinished() const {
   return std::ranges::any_of(targets, [](const auto& t) { return t.second.partitions != 0; });
 }
 
+void append_note_text(std::string_view text, std::string& note) {
+  for (const char c : text)
+    if (c > ' ' && c <= '~' && c != '\\') {
+      note += c;
+    } else {
+      note += fmt::format("\\x{:02x}", static_cast<unsigned char>(c));
+    }
+}
+
 std::string_view job_of(ResumeKind kind) {
   return kind == ResumeKind::kReplay ? "replay" : "produce job";
 }

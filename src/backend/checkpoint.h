@@ -34,6 +34,10 @@ struct Witness {
 
 /// A note of produce. The number of a file follows, which is to be read again from its start.
 inline constexpr std::string_view kResendNote = "resend ";
+/// The first word in the notes of a job with --cursor-from.
+inline constexpr std::string_view kCursorNote = "cursor";
+/// Appends any text as part of one word of a note, with escapes that unescape() reads.
+void append_note_text(std::string_view text, std::string& note);
 
 /// The command's half of a checkpoint.
 struct InputProgress {

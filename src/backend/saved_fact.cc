@@ -22,6 +22,8 @@ constexpr auto kFactSpellings = std::to_array<FactSpelling>({
     {SavedFact::Kind::kForgotTarget, "forgot-target"},
     {SavedFact::Kind::kDuringFrom, "during-from:"},
     {SavedFact::Kind::kDuringBefore, "during-before:"},
+    {SavedFact::Kind::kCursorTies, "ties"},
+    {SavedFact::Kind::kToldOfTies, "told-of-ties"},
 });
 
 }  // namespace

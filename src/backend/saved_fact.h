@@ -21,6 +21,8 @@ struct SavedFact {
     kForgotTarget,   ///< by --skip-doubtful, and the command has yet to learn of it
     kDuringFrom,     ///< this and the next: the bounds of --during, in milliseconds
     kDuringBefore,
+    kCursorTies,  ///< records have shared a value of --cursor-from
+    kToldOfTies,  ///< and the user was warned that the command may skip such records
   };
   Kind kind;
   std::uint64_t value = 0;

@@ -178,6 +178,16 @@ Result<bool> DiskEvidence::is_being_written(const FoundFile& file) {
   return opened->writers() == OpenFile::Writers::kSome || opened->version() != file.version;
 }
 
+Result<bool> DiskEvidence::may_be_written(const FoundFile& file) {
+  constexpr std::int64_t kPackingMs = 60'000;
+  TRY_ASSIGN(const auto opened, open(file));
+  const std::int64_t idle_ms = SystemClock().now().value() - file.version.modified_ns / 1'000'000;
+  // A delivery that repeats a file must be reported, however soon it is seen.
+  if (!settle_ms_ && idle_ms < kPackingMs && opened->writers() == OpenFile::Writers::kUnknown)
+    return true;
+  return is_being_written(file);
+}
+
 Result<bool> DiskEvidence::is_settling(const FoundFile& file, const TrackedFile* known) {
   if (!settle_ms_) return false;
   TRY_ASSIGN(const auto opened, open(file));

@@ -35,6 +35,7 @@ class DiskEvidence final : public FileEvidence {
   Result<std::optional<Copy>> as_copy(const FoundFile& copy, const FoundFile& original,
                                       std::int64_t unchanged) override;
   Result<bool> is_being_written(const FoundFile& file) override;
+  Result<bool> may_be_written(const FoundFile& file) override;
   Result<bool> is_settling(const FoundFile& file, const TrackedFile* known) override;
   bool exists_elsewhere(const TrackedFile& file) override {
     return file.open && !file.open->present_path().empty();

@@ -7,7 +7,8 @@
 /// 2. A tracked file that has lost its identity continues in a file that has all of that text, and
 ///    whose name says that it is the same: in this order, a packed, unpacked or rotated copy, a
 ///    newcomer under the old name, or an editor's backup. After a move of the job, a restored copy
-///    counts as having the old name.
+///    counts as having the old name. A log that has a successor may also continue in a named file
+///    with its stem.
 /// 3. A packed, unpacked or rotated copy of a file that still exists is passed over, since it takes
 ///    a while to make.
 /// 4. Any other file is new, if an argument names it or it is a rotation since the job began.
@@ -75,6 +76,10 @@ class FileEvidence {
 
   /// Whether a process is seen to write it.
   [[nodiscard]] virtual Result<bool> is_being_written(const FoundFile& file) = 0;
+  /// Also if its writers cannot be seen, and it has just changed.
+  [[nodiscard]] virtual Result<bool> may_be_written(const FoundFile& file) {
+    return is_being_written(file);
+  }
   /// Whether --settle has yet to find it finished. `known` is its entry, if it has one.
   [[nodiscard]] virtual Result<bool> is_settling(const FoundFile& file,
                                                  const TrackedFile* known) = 0;
@@ -85,6 +90,7 @@ class FileEvidence {
 struct IdentityRules {
   bool whole = false;  ///< each file is one record, so a grown file is a new one
   bool deliveries = false;
+  bool finished = whole || deliveries;  ///< the files are written once, and so are no logs
   bool first_look = false;  ///< of this process, which has looked for the dormant files too
   /// When the job began; nullopt in its very first look, which leaves old rotations alone.
   std::optional<std::int64_t> since_ns = {};

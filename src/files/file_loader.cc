@@ -76,6 +76,9 @@ Result<std::unique_ptr<FileLoader>> FileLoader::open(const Parts& parts) {
   auto saved = resume != nullptr ? LoadNotes::parse(resume->input().notes,
                                                     had_sound_proof(parts.options, *resume))
                                  : LoadNotes::Saved();
+  if (!saved && resume->input().notes.front().starts_with(kCursorNote))
+    return fail(Errc::kConflict,
+                fmt::format("'{}' belongs to a job with --cursor-from", *parts.options.resume));
   if (!saved)
     return fail(Errc::kConflict, fmt::format("'{}' was written by a newer spool, or is damaged",
                                              *parts.options.resume));
@@ -602,6 +605,7 @@ Result<void> FileLoader::load() {
     if (next != Next::kOn) {
       if (!taker_.pause(steady_ms() + 1, -1)) return {};
     } else if (options_.follow) {
+      memory_.counted_run = false;  // all waiting files are loaded, as at the end of a run
       if (!wait(written)) return {};
     } else if (!needs_last_pass_ || std::exchange(last_pass_, true) ||
                !taker_.pause(steady_ms() + kRecordIdleMs, -1)) {

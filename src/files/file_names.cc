@@ -291,6 +291,10 @@ std::string_view stem_of(std::string_view base) {
   return base.substr(0, dot > name ? dot : base.size());
 }
 
+bool has_stem_of(std::string_view path, std::string_view log) {
+  return base_name(path) != base_name(log) && base_name(path).starts_with(base_name(stem_of(log)));
+}
+
 bool is_in_log_directory(const std::string& path) {
   constexpr std::size_t kOffsetDigits = 20;
   const auto is_log_directory = [](const std::string& folder) {

@@ -76,6 +76,8 @@ using RotationDate = std::array<std::int64_t, 6>;
 [[nodiscard]] std::string_view backup_base(std::string_view path);
 /// What is_named_like() requires a path to begin with.
 [[nodiscard]] std::string_view stem_of(std::string_view base);
+/// Whether its name, in any folder, is another one that begins with the stem of `log`.
+[[nodiscard]] bool has_stem_of(std::string_view path, std::string_view log);
 
 /// Whether it is one of the files that spool or Kafka keeps in a log directory.
 [[nodiscard]] bool is_in_log_directory(const std::string& path);

@@ -91,7 +91,10 @@ FileTracker::FileTracker(Options options, std::vector<TrackedFile> files,
       finder_(options_.finder),
       files_(std::move(files)),
       evidence_(options_.decoding, options_.whole, options_.settle_ms, homes_),
-      rules_{.whole = options_.whole, .deliveries = options_.deliveries, .first_look = true} {
+      rules_{.whole = options_.whole,
+             .deliveries = options_.deliveries,
+             .finished = options_.whole || options_.deliveries || options_.settle_ms,
+             .first_look = true} {
   const std::int64_t now_ns = (SystemClock().now().value() - kFileTimeLagMs) * 1'000'000;
   times_ = {earlier ? earlier->job_ns : now_ns, now_ns};
   if (earlier) rules_.since_ns = earlier->job_ns;
@@ -500,8 +503,11 @@ void FileTracker::apply(TrackedFile& f, const TrackedVerdict& verdict, const Fil
   const bool rotation =
       options_.finder.follow ? is_named_like(at.path, f.home) : is_rotation_of(at.path, f.home);
   const std::string* const log = snapshot.log_of(at.path);
-  const bool renamed = at.path == at.home && !rotation && (log == nullptr || *log != f.home) &&
-                       snapshot.at(f.home) == nullptr;
+  // Logback compresses a log from such a name in its archive folder.
+  const bool archiving =
+      !rules_.finished && at.path.ends_with(".tmp") && has_stem_of(at.path, f.home);
+  const bool renamed = at.path == at.home && !rotation && !archiving &&
+                       (log == nullptr || *log != f.home) && snapshot.at(f.home) == nullptr;
   if (const FoundFile* const home = renamed ? &at : verdict.restored_home) {
     f.name = home->name;
     f.origin = absolute_name(home->name);

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/checkpoint.h"
 #include "backend/resume_file.h"
 #include "base/check.h"
 #include "format/escapes.h"
@@ -48,13 +49,7 @@ struct NoteWriter {
   void operator()(const std::string& text) {
     const bool same = std::exchange(last, text) == text;
     out += same ? " =" : " '";
-    if (same) return;
-    for (const char c : text)
-      if (c > ' ' && c <= '~' && c != '\\') {
-        out += c;
-      } else {
-        out += fmt::format("\\x{:02x}", static_cast<unsigned char>(c));
-      }
+    if (!same) append_note_text(text, out);
   }
   template <class Number>
   void operator()(const Number& n) {

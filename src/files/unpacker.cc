@@ -73,7 +73,8 @@ std::string_view packing_of(std::string_view start) {
                                                  {"\x50\x2a\x4d\x18", "zstd"},  // as pzstd begins
                                                  {"\xfd\x37zXZ", "xz"},
                                                  {"\x04\x22\x4d\x18", "lz4"},
-                                                 {"PK\x03\x04", "zip"}});
+                                                 {"PK\x03\x04", "zip"},
+                                                 {"PAR1\x15", "Parquet"}});
   for (const auto& [magic, name] : kMagics)
     if (start.starts_with(magic)) return name;
   // The fourth byte is the level.

@@ -164,6 +164,22 @@ std::optional<std::vector<std::string_view>> JsonQuery::field_names(std::string_
   return out;
 }
 
+bool JsonQuery::finds_field(std::string_view json) const {
+  const jq::Node& root = *program_->root;
+  if (root.op != jq::Op::kFields) return true;
+  const jq::Value* value = jq::thread_state().value.parse(json, nullptr);
+  for (const jq::Node* key : root.operands) {
+    if (value == nullptr || !value->is(jq::Kind::kObject) || !key->literal.is(jq::Kind::kString))
+      break;
+    const auto members = value->members();
+    const auto found = std::ranges::find(members, key->literal.text(),
+                                         [](const jq::Member& m) { return m.name.text(); });
+    if (found == members.end()) return false;
+    value = &found->value;
+  }
+  return true;
+}
+
 std::optional<std::string_view> JsonQuery::field() const {
   const jq::Node& root = *program_->root;
   if (root.op != jq::Op::kFields || root.operands.size() != 1 ||
@@ -182,6 +198,14 @@ void JsonQuery::append(const JsonInput& input, std::string& out, std::string_vie
 }
 
 Result<bool> JsonQuery::extract(const JsonInput& input, std::string& out, bool as_json) const {
+  TRY_ASSIGN(const auto number, extract_optional(input, out, as_json));
+  if (number) return *number;
+  return fail(Errc::kInvalid,
+              fmt::format("{} {}: the field is missing or null", program_->option, program_->text));
+}
+
+Result<std::optional<bool>> JsonQuery::extract_optional(const JsonInput& input, std::string& out,
+                                                        bool as_json) const {
   bool number = false;
   out.clear();
   const Match outcome =
@@ -194,7 +218,7 @@ Result<bool> JsonQuery::extract(const JsonInput& input, std::string& out, bool a
   const auto invalid = [&](std::string_view why) {
     return fail(Errc::kInvalid, fmt::format("{} {}: {}", program_->option, program_->text, why));
   };
-  if (outcome == Match::kNo) return invalid("the field is missing or null");
+  if (outcome == Match::kNo) return std::nullopt;
   if (outcome == Match::kFailed) return invalid(printable(jq::thread_state().problem));
   if (input.json.empty()) return invalid("the value is empty or null, not JSON");
   const auto at = json_error_position(input.json);

@@ -87,6 +87,12 @@ class JsonQuery {
   /// its quotes.
   [[nodiscard]] Result<bool> extract(const JsonInput& input, std::string& out,
                                      bool as_json = false) const;
+  /// The same, but nullopt if there is no result or it is null.
+  [[nodiscard]] Result<std::optional<bool>> extract_optional(const JsonInput& input,
+                                                             std::string& out,
+                                                             bool as_json = false) const;
+  /// False if it is a plain path that the JSON text lacks. A field that is null is there.
+  [[nodiscard]] bool finds_field(std::string_view json) const;
 
   /// Reports the counts of failures, if any. `outcome` is a verb such as "skipped".
   void report_failures(std::string_view outcome, const Reporter& reporter) const;

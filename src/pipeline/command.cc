@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include <utility>
@@ -39,6 +40,7 @@ constexpr int kWidePipeBytes = 1 << 20;
 /// A slow command would wake spool for every page. Wide pipes let spool rest instead.
 constexpr std::size_t kTrickleBytes = std::size_t{32} << 10;
 constexpr int kTrickleRestMs = 4;
+constexpr std::string_view kCursorAssignment = "SPOOL_CURSOR=";
 constexpr std::array<std::string_view, 10> kJobVariables{
     "SPOOL_LAST_OFFSET", "SPOOL_STATE",     "SPOOL_TOPIC",   "SPOOL_PARTITION", "SPOOL_OFFSET",
     "SPOOL_KEY",         "SPOOL_TIMESTAMP", "SPOOL_ATTEMPT", "SPOOL_TRY",       kJobVariable};
@@ -80,6 +82,7 @@ std::vector<std::string> assignments(const JobVariables& job, const std::string&
                                fmt::format("SPOOL_ATTEMPT={}", job.attempt),
                                fmt::format("SPOOL_TRY={}", job.tries())};
   if (!job.state.empty()) out.push_back(fmt::format("SPOOL_STATE={}", job.state));
+  if (job.cursor) out.push_back(fmt::format("{}{}", kCursorAssignment, *job.cursor));
   if (job.at == nullptr) return out;
   out.push_back(fmt::format("SPOOL_LAST_OFFSET={}", job.last_offset.value()));
   out.push_back("SPOOL_TOPIC=" + job.at->topic);
@@ -269,8 +272,11 @@ Command::~Command() {
 
 Result<void> Command::give_whole(std::string_view input) {
   unread_fd_ = ::memfd_create("spool-input", MFD_CLOEXEC);
-  if (unread_fd_ >= 0 && write_all(unread_fd_, input) && ::lseek(unread_fd_, 0, SEEK_SET) == 0)
+  if (unread_fd_ >= 0 && write_all(unread_fd_, input) && ::lseek(unread_fd_, 0, SEEK_SET) == 0) {
+    const std::array<timespec, 2> never_read{{{0, 0}, {0, UTIME_OMIT}}};
+    shows_access_ = ::futimens(unread_fd_, never_read.data()) == 0;
     return {};
+  }
   return fail(system_error(errno, "cannot buffer the command's input"));
 }
 
@@ -293,6 +299,8 @@ Result<void> Command::start(Output output, const JobVariables& variables) {
   processes_.id = fmt::format("{}.{}", this_run, ++launcher_.started_);
   std::vector<std::string> own = assignments(variables, processes_.id);
   std::vector<char*> environment = launcher_.environment_;
+  if (variables.cursor)
+    std::erase_if(environment, [](std::string_view v) { return v.starts_with(kCursorAssignment); });
   for (std::string& assignment : own)
     environment.push_back(assignment.data());
   environment.push_back(nullptr);
@@ -301,7 +309,7 @@ Result<void> Command::start(Output output, const JobVariables& variables) {
   int their_output = -1;
   int their_errors = -1;
   const auto pid = [&]() -> Result<int> {
-    if (unread_fd_ < 0) TRY(open_pipe(input_fd_, unread_fd_, true));
+    if (unread_fd_ < 0 && !variables.cursor) TRY(open_pipe(input_fd_, unread_fd_, true));
     if (output != Output::kOurs) TRY(open_pipe(output_fd_, their_output, false));
     if (options.dead_letter) TRY(open_pipe(errors_fd_, their_errors, false));
     SpawnOptions how{{unread_fd_, their_output, their_errors},
@@ -337,6 +345,10 @@ void Command::close_input() {
 }
 
 std::size_t Command::unread() const {
+  // A program that opens /dev/stdin gets a position of its own, so only the access time shows it.
+  if (struct stat input{}; shows_access_ && ::lseek(unread_fd_, 0, SEEK_CUR) == 0 &&
+                           ::fstat(unread_fd_, &input) == 0 && input.st_atime != 0)
+    return 0;
   int bytes = 0;
   ::ioctl(unread_fd_, FIONREAD, &bytes);
   return static_cast<std::size_t>(bytes);

@@ -106,6 +106,7 @@ class Command final : public Process {
   int errors_fd_ = -1;
   UniqueFd statuses_;  ///< where the shell reports those of a pipeline's stages
   std::optional<std::vector<int>> stage_statuses_;  ///< unless they have decided the status
+  bool shows_access_ = false;  ///< its input is a file, whose access time was zeroed
   bool is_wide_ = false;
   mutable std::size_t moved_bytes_ = 0;  ///< through its pipes since the last wait
   std::optional<LongWait> waiting_;

@@ -19,6 +19,7 @@
 #include "pipeline/program_state.h"
 #include "pipeline/results.h"
 #include "pipeline/runner.h"
+#include "runtime/status.h"
 
 namespace spool {
 namespace {
@@ -412,7 +413,10 @@ Result<void> ExecRunner::poll_command(int id, JobLane& lane, Job& job) {
   --running_;
   crashes_.survived(id, job.count());
   log_.ended(job.serial);
-  log_.add(job.variables(), job.count(), end->status, job.due_ms);
+  // An interrupted job runs again, so the log must not show it as a success.
+  const int logged =
+      end->interrupted && end->status == 0 ? status::kSignal + pending_signal() : end->status;
+  log_.add(job.variables(), job.count(), logged, job.due_ms);
   job.schedule(Stage::kDone);
   if (!context_.input.find(id)) return {};  // its next owner runs it again
   if (auto kept = command.kept_whole(); !kept) {

@@ -21,6 +21,8 @@ struct JobVariables {
   Offset last_offset = {};
   std::string_view state = {};  ///< a path
   std::int64_t waits = 0;       ///< earlier tries that --retry-on has not counted as attempts
+  /// For the command of --cursor-from, which reads spool's own standard input.
+  std::optional<std::string_view> cursor = {};
 
   [[nodiscard]] std::int64_t tries() const { return attempt + waits; }
 };

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/source_restores.h"
 #include "format/human_numbers.h"
 #include "pipeline/failure_hints.h"
 #include "pipeline/group_transaction.h"
@@ -132,6 +133,10 @@ RunnerSink::RunnerSink(SinkContext& context, Backend& backend)
     wiring_.own_offsets =
         &own_offsets_.emplace(rules_.options, context.common, wiring_.scratch_dir);
     context.subscription.own_offsets = std::bind_front(&OwnOffsets::ask, wiring_.own_offsets);
+    context.subscription.restores = [&backend](const TopicInfo& topic) -> Result<Restores> {
+      TRY_ASSIGN(RestoresByTopic all, restores_of(backend, {topic}));
+      return std::move(all[topic.name]);
+    };
   }
   wiring_.kept = kept_.get();
   wiring_.on_retry = [this] { commit_first_starts(); };

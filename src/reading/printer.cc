@@ -54,6 +54,7 @@ Result<Printer> Printer::make(const ConsumeOptions& options, const Reporter& rep
   }
   if (options.csv) {
     TRY_ASSIGN(p.csv_, CsvView::make(*options.csv, options.formula_guard, reporter));
+    if (options.group.pipe) p.csv_->report_guard();
   }
   p.not_before_ = options.not_before.value_or(TimestampMs(INT64_MIN));
   p.not_after_ = TimestampMs(options.before ? options.before->value() - 1 : INT64_MAX);

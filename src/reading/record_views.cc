@@ -197,9 +197,15 @@ void CsvView::finish_cell(std::size_t begin, std::string& out) const {
   if (is_plain_csv_cell(text)) return;
   std::string cell = csv_field(std::string(text));
   // A cell was guarded if it has gained an apostrophe.
-  if ((!formula_guard_ || is_negative_amount(text)) &&
-      std::ranges::count(cell, '\'') > std::ranges::count(text, '\''))
+  const bool guarded = std::ranges::count(cell, '\'') > std::ranges::count(text, '\'');
+  if (guarded && (!formula_guard_ || is_negative_amount(text))) {
     cell.erase(cell.find('\''), 1);
+  } else if (guarded && std::exchange(reports_guard_, false)) {
+    reporter_.event(fmt::format("--csv puts an apostrophe before cells such as {}, so that a "
+                                "spreadsheet does not run them",
+                                in_quotes(text)),
+                    {"to give the command the cells unchanged, add --no-formula-guard"});
+  }
   out.replace(begin, text.size(), cell);
 }
 

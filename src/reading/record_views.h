@@ -32,6 +32,8 @@ class CsvView {
   /// Errc::kUsage.
   [[nodiscard]] static Result<CsvView> make(std::string_view columns, bool formula_guard,
                                             const Reporter& reporter);
+  /// Makes it say when the guard first changes a cell, which a program would take for data.
+  void report_guard() { reports_guard_ = true; }
   /// With `*`, the first record decides the columns, and append() prints the header before it.
   [[nodiscard]] bool learns_columns() const { return star_.has_value(); }
   [[nodiscard]] std::string header() const;
@@ -55,6 +57,7 @@ class CsvView {
   mutable std::optional<std::vector<std::string>> learnt_;
   mutable bool warned_ = false;
   bool formula_guard_ = true;
+  mutable bool reports_guard_ = false;
   Reporter reporter_;
 };
 

@@ -524,6 +524,19 @@ Result<void> Subscription::report_own_offset(ConsumedPartition& p, const Partiti
         fmt::format("--offsets-from skips to offset {} of {}, which the group has never "
                     "read; if the topic was recreated, that position is of the old one",
                     theirs.value(), p.name()));
+  TRY_ASSIGN(Restores restored,
+             theirs > ours ? restores(finder_.topics().at(p.at().topic)) : Restores());
+  for (RestoredEnds& restore : restored) {
+    const Offset end = restore.ends[p.at().partition];
+    if (ours > end || theirs <= end) continue;
+    const std::string why = fmt::format(
+        "--offsets-from skips to offset {0} of {1}, which was restored up to {2}; if that position "
+        "is from before the restore, change it to {2}",
+        theirs.value(), p.name(), end.value());
+    auto accepted = consumer_.options.lose(p.name(), end, theirs, why);
+    if (!accepted) accepted.error().context = why;  // nothing was deleted
+    return accepted;
+  }
   if (theirs > ours)
     reporter().event(fmt::format("--offsets-from moves {} from the group's offset {} to {}",
                                  p.name(), ours.value(), theirs.value()),

@@ -17,6 +17,7 @@
 #include "reading/offsets_file.h"
 #include "reading/start_undo.h"
 #include "reading/topic_finder.h"
+#include "store/restores.h"
 
 namespace spool {
 
@@ -97,6 +98,8 @@ class Subscription {
   std::vector<std::string> created_outputs;
   /// --offsets-from: positions that win over the committed ones; nullopt to be asked again later.
   std::function<Result<std::optional<PartitionOffsets>>()> own_offsets;
+  /// With that: the restores of a topic, which the program's store knows nothing of.
+  std::function<Result<Restores>(const TopicInfo&)> restores;
   /// For --state: is asked before partitions start that have no committed offset.
   std::function<Result<void>(const std::vector<TopicPartition>&)> check_without_offsets;
   /// For --state: is told of a topic that the options start before its committed offsets.

@@ -97,6 +97,28 @@ class Search(cliffs.Cliffs):
         runs = partial(load, "--timestamp-format", "auto"), partial(load, "--timestamp-from", ".at")
         yield self.row(name, "ms", *self.turns(self.runs, *runs), "ratio", 1.2)
 
+    def cursor(self, name):
+        """CPU time of a million rows with a cursor, without the command's, against a transaction from a file."""
+        path, job, count = self.path("rows"), self.path("job"), self.lines_count // 2
+        Path(path).write_text("".join(map(event, range(count))))
+
+        def fresh(*options):
+            shutil.rmtree(job, ignore_errors=True)
+            os.mkdir(job)
+            return [self.spool, "-d", f"{job}/log", "produce", "t", "--resume", f"{job}/state", "--key-from", ".id",
+                    *options]
+
+        def with_cursor():
+            total = self.cpu_ms(fresh(*options))
+            return total - 1e3 * sum(float(t[2:-1]) for t in Path(job, "times").read_text().split())
+
+        options = "--cursor-from", ".id", "--", "sh", "-c", 'cat "$0" && times >"$1/times"', path, job
+        runs = with_cursor, lambda: self.cpu_ms(fresh("--transaction", path))
+        yield self.row(name, "ms", *self.turns(self.runs, *runs), "ratio", 1.5)
+        yield from self.memory(name, fresh(*options))
+        self.seconds([self.spool, "-d", f"{job}/log", "consume", "t"], stdout=self.path("out"))
+        self.same(self.path("out"), path)
+
     def where_command(self, name):
         if name == "where-segments":
             consume = self.load("-z", "zstd", "--timestamp-from", ".at", "--config-topic",
@@ -166,7 +188,7 @@ class Search(cliffs.Cliffs):
         yield from self.memory(name, prepared(keys), 160)
         self.shell_seconds(f'[ "$(spool consume t | uniq -c | xargs)" = "{keys} new-0123456789abcdef" ]', SPOOL_DIR=log)
 
-    CASES = (("last", last), ("redrive", redrive), ("during", during), ("auto-times", auto_times),
+    CASES = (("last", last), ("redrive", redrive), ("during", during), ("auto-times", auto_times), ("cursor", cursor),
              ("where-segments", where), ("where-partitions", where), ("where-avro", where),
              ("grep", grep), ("grep-file", grep_file), ("by-time", by_time), ("compact", compact))
 

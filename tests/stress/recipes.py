@@ -9,14 +9,12 @@ $SPOOL is the program. PostgreSQL listens only on a socket in the test's folder.
 
 import collections
 import contextlib
-import glob
 import gzip
 import json
 import os
 import pathlib
 import random
 import re
-import shutil
 import signal
 import sqlite3
 import subprocess
@@ -24,11 +22,15 @@ import sys
 import tempfile
 import time
 
+sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../support"))
+from postgres import TOOLS, postgres
+
 SPOOL = os.environ["SPOOL"]
 KILLS = int(sys.argv[1]) if sys.argv[1:] else 8
 WHERE = ["-b", sys.argv[2], "-X", "session.timeout.ms=6000"] if sys.argv[2:] else ["-d", "d"]
 RETRIES = ["--retries", "50", "--retry-delay", "10ms"]
-MANUAL = (pathlib.Path(__file__).parents[2] / "man/spool-pipelines.7.md").read_text().replace("\n> ", "\n")
+MANUAL = "".join((pathlib.Path(__file__).parents[2] / f"man/spool-{page}.7.md").read_text().replace("\n> ", "\n")
+                 for page in ("pipelines", "connectors"))
 
 
 def output(*argv, text=None):
@@ -120,57 +122,38 @@ def count():
     assert pairs(output(SPOOL, *WHERE, "consume", "counts", "-J").splitlines()) == wanted
 
 
-def batches(name, script, positions=None):
-    program = [sys.executable if script.endswith(".py") else "sh", script]
-    return torment(name, "--batch", "70", "--commit", "each", *["--offsets-from", positions] * bool(positions),
+def batches(name, *program):
+    return torment(name, "--batch", "70", "--commit", "each", "--offsets-from", " ".join(program) + " positions",
                    "--run", *program)
 
 
 def sqlite():
-    sent = batches("lite", "load.py", f"{sys.executable} load.py positions")
+    sent = batches("lite", sys.executable, "to-sqlite.py", "records")
     with contextlib.closing(sqlite3.connect("shop.db")) as db:
-        assert pairs(line for line, in db.execute("select line from records")) == sent
+        assert pairs(line for line, in db.execute("select record from records")) == sent
 
 
 def files():
-    sent = batches("files", "archive.sh")
-    texts = (gzip.decompress(path.read_bytes()) for path in pathlib.Path().glob("files-*.gz"))
+    sent = batches("files", "sh", "archive.sh")
+    texts = (gzip.decompress(path.read_bytes()) for path in pathlib.Path("archive").rglob("*.gz"))
     assert pairs(b"".join(texts).splitlines()) == sent
 
 
 def postgresql():
-    tools = max(glob.glob("/usr/lib/postgresql/*/bin"), default=None)
-    if tools is None:
+    if TOOLS is None:
         assert not os.environ.get("CI"), "PostgreSQL is not installed"
         print("skipped: PostgreSQL is not installed")
         return
-    home = os.path.abspath("pg")
-    os.mkdir(home, 0o700)
-    user = "nobody" if os.getuid() == 0 else None  # it refuses to run as root
-    if user:
-        os.chmod(".", 0o711)
-        shutil.chown(home, user)
-    quietly = {"user": user, "cwd": home, "stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
-    subprocess.run([f"{tools}/initdb", "-N", "-U", "spool", "-A", "trust", "data"], check=True, **quietly)
-    os.environ.update(PGHOST=home, PGUSER="spool", PGDATABASE="postgres", PGPORT="5432",
-                      PATH=f"{tools}:{os.environ['PATH']}")
-    with subprocess.Popen([f"{tools}/postgres", "-F", "-D", "data", "-h", "", "-k", home], **quietly) as server:
-        try:
-            while subprocess.call(["pg_isready", "-q"]) != 0:
-                assert server.poll() is None
-                time.sleep(0.05)
-            output("sh", "-c", re.search(r"^\$ (psql .*?)^\$", MANUAL, re.M | re.S)[1])
-            sent = batches("pg", "load.sh", re.search(r'--offsets-from "(psql.*?)"', MANUAL)[1])
-            assert pairs(output("psql", "-XAtc", "table records").splitlines()) == sent
-        finally:
-            server.send_signal(signal.SIGINT)
+    with postgres():
+        sent = batches("pg", "sh", "to-postgres.sh", "records")
+        assert pairs(output("psql", "-XAtc", "table records").splitlines()) == sent
 
 
 def main():
     random.seed(int(os.environ.get("SPOOL_SEED", "1")))
     with tempfile.TemporaryDirectory(prefix="spool-test.") as root:
         os.chdir(root)
-        for name, text in re.findall(r"^\$ cat >(\S+) <<'EOF'\n(.*?)^EOF", MANUAL, re.M | re.S):
+        for name, text in re.findall(r"^(?:\$ )?cat >(\S+) <<'EOF'\n(.*?)^EOF", MANUAL, re.M | re.S):
             pathlib.Path(name).write_text(text)
         for recipe in whole_job, count, sqlite, files, postgresql:
             recipe()

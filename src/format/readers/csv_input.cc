@@ -309,7 +309,8 @@ class CsvObjectReader final : public RecordReader {
     if (!look_ahead(buffer, eof, at, first)) return {};
     Candidate header = first;
     Candidate next;
-    while (options_.titles && header.lone_cell && header.line - line <= kCsvTitleLinesMax) {
+    while (options_.titles && !options_.escaped && header.lone_cell &&
+           header.line - line <= kCsvTitleLinesMax) {
       if (!look_ahead(buffer, eof, at, next)) return {};
       const bool one_column = header.start == first.start && first.separators.empty() &&
                               next.separators.empty() && !first.text.starts_with("# ");
@@ -374,7 +375,10 @@ class CsvObjectReader final : public RecordReader {
     } else if (options_.titles && has_number() && !expected) {
       warn_of_header(
           fmt::format("using {} as the header, although it looks like data", in_quotes(header_)),
-          fmt::format("--skip-lines {} confirms that", line - 1));
+          fmt::format("--skip-lines {} confirms that it is the header", line - 1));
+      if (guess)
+        guess->hints.insert(guess->hints.begin(),
+                            "a table without a header needs --no-header --columns NAME,NAME,...");
     } else if (blank != scanner_.cells().end()) {
       guess = Diagnostic{Level::kAdvice,
                          fmt::format("the column name {} keeps its blanks, and so do all values",
@@ -511,7 +515,7 @@ class CsvObjectReader final : public RecordReader {
 
   /// A title with as many cells as the header shows only by the empty row below it.
   void check_first_row() {
-    if (header_line_ == 0 || !options_.titles || has_number()) return;
+    if (header_line_ == 0 || !options_.titles || options_.escaped || has_number()) return;
     if (line > header_line_ + count_csv_lines(header_) + 1)
       warn_of_header("storing this row as data, although it may be the header",
                      fmt::format("if it is the header and {} is a title, use "

@@ -46,7 +46,7 @@ def earlier_stage_fails():
         equal(run(f"spool groups export {group}").out, "in,0,3\n")
     equal(run("spool consume in -g printing --exec 'false | cat'").err, "")
     done = run("spool consume in -g hinted --to out --exec 'false | cat'")
-    command = done.option("bash .*").replace("PIPELINE", "false | cat")
+    command = done.option("set -o pipefail;") + "false | cat"
     stops(f"spool consume in -g checked --to out --exec {quote(command)}", status=1)
 
 

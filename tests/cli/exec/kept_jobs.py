@@ -3,7 +3,7 @@
 """consume -g -j keeps finished jobs. $SPOOL_SEED chooses the jobs, the stops and what happens between runs.
 
 Invariants: each record has one outcome, in order; a finished job does not run again while its file counts; no result
-from before a reset or an edit is used after it; and the last effect on a key is that of its last good record."""
+from before a reset or an edit is used after it; and the last runs of the records of a key are in their order."""
 
 import json
 import os
@@ -37,6 +37,14 @@ GATED_JOB = """n=$(paste -sd,); read stop lines <stop
 echo $n >>effects
 echo $n$(cat suffix)
 """
+VERSION_1 = """spool kept 1
+96aabf605e4e4c5c
+92fcaae7 0 0 0 0
+9c273c1f 2 3 5188034625704318664 5
+3old
+e64d94cc 1 2 4009169509908180999 5
+2old
+"""
 
 
 def shell(root, served=False):
@@ -53,11 +61,11 @@ def kept_files(run):
 
 
 def check_model(run, rng, dead_letters):
-    keys = [f"k{rng.randrange(40)}" for _ in range(260)]
+    keys = [f"k{rng.randrange(15)}" for _ in range(260)]
     run("produce t -K:", text="".join(f"{key}:{n}\n" for n, key in enumerate(keys)))
     run.append("job.sh", MODEL_JOB)
     # With -p, a broker does not wait for the session of a killed member.
-    line = "consume t -p 0 -g g -j 6 --to out --joblog joblog --grace 0s" + " --dead-letter dead" * dead_letters
+    line = "consume t -p 0 -g g -j 6 --to out --joblog joblog --grace 100ms" + " --dead-letter dead" * dead_letters
     line += " -X group.instance.id=one" * (run.where[0] == "-b")
     events = ["none"] * 5 + ["reset", "import", "offset", "command", "format", "power cut", "other host"]
     rng.shuffle(events)
@@ -80,7 +88,7 @@ def check_model(run, rng, dead_letters):
         last = -1 if event == "end" else 18 * (turn + 1)
         plan = {"SLOW": min(set(range(position + rng.randrange(3), 999)) - finished), "LAST": last, "EPOCH": epoch,
                 "SIGNAL": rng.choice(("TERM", "INT", "KILL" if turn > 9 or not dead_letters else "HUP", "0")),
-                "FAILING": " ".join(map(str, rng.sample(range(260), 20 * dead_letters)))}
+                "FAILING": " ".join(map(str, rng.sample(range(260), 50 * dead_letters)))}
         (run.folder / "joblog").write_text("")
         effects = len(lines_of(run, "effects"))
         more = f"{shape} --exec 'exec sh job.sh $PPID{edits}'" + f" -o {position}" * (event == "offset")
@@ -102,8 +110,8 @@ def check_model(run, rng, dead_letters):
     good = [n for n, _ in out]
     equal(good, sorted(good))
     equal(sorted(good + list(map(int, run("consume dead") if dead_letters else []))), list(range(len(keys))))
-    effects = [n for n in map(int, lines_of(run, "effects")) if n in good]
-    equal({keys[n]: n for n in effects}, {keys[n]: n for n in good})
+    last_effect = {int(n): place for place, n in enumerate(lines_of(run, "effects"))}
+    equal(sorted(good, key=lambda n: (keys[n], last_effect[n])), sorted(good, key=lambda n: keys[n]))
     assert reused > 0 and not kept_files(run), (reused, kept_files(run))
 
 
@@ -131,7 +139,7 @@ def test_batches_end_where_they_did(root):
     run = shell(root)
     run("produce t", text="1\n2\n3\n4\n5\n")
     gated(run, "--batch 2", "1 2")
-    assert "run again" not in run.said, run.said
+    assert "will run again" not in run.said, run.said
     equal([path.stat().st_mode & 0o777 for path in kept_files(run)], [0o600])
     run("produce t", text="6\n7\n")
     equal(gated(run, "--batch 2"), (["1,2", "3,4", "5", "6,7"], ["1,2", "6,7"]))

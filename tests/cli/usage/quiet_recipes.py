@@ -51,10 +51,8 @@ NOT_REPEATABLE = {
     "cat >call.sh": "needs an API",
     "--resume logs.state": "is a service",
     "systemctl enable": "installs services",
-    "psql -c": "needs PostgreSQL; the same job is run with SQLite",
     "restore.log": "follows an accident",
     "restic -r": "only archives the backup",
-    "duckdb -c": "is an interactive query",
 }
 ONLY_ONCE = {
     "spool produce days day ": "its file is then compressed",

@@ -1,0 +1,172 @@
+#!/usr/bin/env python3
+"""The recipes of spool-connectors(7), with small pages: twice in a row, through kills, and sinks after a reset.
+
+Those for DuckDB and the journal run only where duckdb and systemd-journal-remote are on the PATH."""
+
+import gzip
+import json
+import os
+import shutil
+import subprocess
+import threading
+from http.server import BaseHTTPRequestHandler, HTTPServer
+from pathlib import Path
+from urllib.parse import parse_qs, urlparse
+
+import search_path  # noqa: F401
+from harness import PATIENCE, SPOOL, equal, main
+from postgres import postgres
+
+PAGE = (Path(__file__).resolve().parents[3] / "man/spool-connectors.7.md").read_text()
+AWKWARD = "007 O'Neil \"é\" \\ $x&y=%"
+# Runs its arguments, and then kills spool from the call with the number $KILL on.
+KILLER = """spool=$1; shift; "$@" || exit
+echo >>calls; [ "$(wc -l <calls)" -lt "$KILL" ] || kill -KILL $spool"""
+
+
+def output(*argv, text=""):
+    return subprocess.run(argv, input=text, text=True, check=True, stdout=subprocess.PIPE).stdout.splitlines()
+
+
+def enter(root):
+    os.chdir(root)
+    os.environ.update(SPOOL_DIR=f"{root}/log", PATH=f"{root}:{Path(SPOOL).parent}:{os.environ['PATH']}", no_proxy="*")
+    Path("killer.sh").write_text(KILLER)
+
+
+def recipe(heading):
+    return PAGE.split(f"### {heading}\n")[1].split("```")[1].removeprefix("sh").replace("10000", "7")
+
+
+def run(script, kill=0):
+    Path("calls").write_text("")
+    if kill:
+        script = script.replace("--exec '", "--exec 'sh killer.sh $PPID ")
+        script = script.replace(" -- ", """ -- sh -c 'exec sh killer.sh $PPID "$@"' sh """)
+    done = subprocess.run(["sh", "-ec", script], env=os.environ | {"KILL": str(kill)}, capture_output=True, text=True,
+                          timeout=PATIENCE, check=False)
+    assert done.returncode in ((-9, 137) if kill else (0,)), done
+    return done.stderr
+
+
+def check(script, add, stored, kills=(1, 2)):
+    """`add` gets new numbers, and `stored` returns all that have arrived."""
+    for turn, kill in enumerate((0, *kills)):
+        add(range(30 * turn, 30 * turn + 30))
+        if kill:
+            run(script, kill)
+        assert "warning" not in run(script)
+        equal(run(script), "")
+        equal(sorted(stored()), list(range(30 * turn + 30)))
+
+
+def topic(name, path):
+    return lambda: map(int, output("spool", "consume", name, "--jq", path))
+
+
+def check_sink(heading, records):
+    def add(numbers):
+        output("spool", "produce", "orders", "--key-from", ".n", "--partitions", "3",
+               text="".join(json.dumps({"n": n, "note": AWKWARD}) + "\n" for n in numbers))
+
+    def stored(table="sales"):
+        values = [json.loads(line)["value"] for line in records(table) if line]
+        values = list(map(json.loads, values)) if "--embed-json" not in script else values
+        equal({value["note"] for value in values}, {AWKWARD})
+        return sorted(value["n"] for value in values)
+
+    script = recipe(heading)
+    check(script, add, stored)
+    output("spool", "reset-offsets", "-g", script.split(" -g ")[1].split()[0], "-t", "orders", "--to", "0", "--execute")
+    for table in "sales", "second":
+        run(script.replace("sales", table))
+        equal(stored(table), list(range(90)))
+
+
+def test_from_postgres(root):
+    def add(numbers):
+        sql("".join(f"insert into orders values ({n}, '2020-01-01'::date + {n // 20});" for n in numbers))
+
+    def sql(text):
+        output("psql", "-Xq", "-v", "ON_ERROR_STOP=1", text=text)
+
+    enter(root)
+    with postgres():
+        sql("create table orders (id int, updated_at timestamptz)")
+        check(recipe("Load a PostgreSQL table"), add, topic("orders", ".id"))
+        sql("select pg_create" + PAGE.split("`select pg_create")[1].split("`")[0])
+        check(recipe("Capture changes from PostgreSQL"), add, topic("changes", '.change | capture(":(?<n>[0-9]+) ").n'))
+
+
+def test_from_sqlite(root):
+    enter(root)
+    for kind, shown in ("integer", "{}"), ("text", "'{:03}'"), ("text", "'''é {:03}'"):
+        output("sh", "-c", f"rm -rf log events.state app.db; sqlite3 app.db 'create table events (id {kind}, n)'")
+
+        def add(numbers, shown=shown):
+            output("sqlite3", "app.db", "insert into events values " + ",".join(f"({shown.format(n)}, {n})"
+                                                                                for n in numbers))
+
+        check(recipe("Load an SQLite table"), add, topic("events", ".n"))
+
+
+def test_from_api(root):
+    items = []
+
+    class Api(BaseHTTPRequestHandler):
+        def do_GET(self):
+            start = int(parse_qs(urlparse(self.path).query).get("page", ["0"])[0].removeprefix(AWKWARD))
+            self.send_response_only(200)
+            self.end_headers()
+            page = [{"id": n, "views": os.urandom(4).hex()} for n in items[start:start + 7]]
+            following = f"{AWKWARD}{start + 7}" if items[start + 7:] else None
+            self.wfile.write(json.dumps({"items": page, "next": following}).encode())
+
+    enter(root)
+    api = HTTPServer(("127.0.0.1", 0), Api)
+    threading.Thread(target=api.serve_forever, daemon=True).start()
+    os.environ["API"] = f"http://127.0.0.1:{api.server_port}/"
+    check(recipe("Load a paged HTTP API"), items.extend, topic("items", ".id"))
+
+
+def test_from_journal(root):
+    def add(numbers):
+        output("systemd-journal-remote", "-o", f"{root}/test.journal", "-", text="".join(
+            f"__REALTIME_TIMESTAMP={1_700_000_000_000_000 + n}\n__MONOTONIC_TIMESTAMP={n + 1}\n_BOOT_ID={'1' * 32}\n"
+            f"MESSAGE={n}\n\n" for n in numbers))
+
+    if not shutil.which("systemd-journal-remote"):
+        print("skipped: systemd-journal-remote is not on the PATH")
+        return
+    enter(root)
+    script = recipe("Load the systemd journal").replace("journalctl", "journalctl --file test.journal")
+    check(script, add, topic("journal", ".MESSAGE"), kills=(1, 1))
+
+
+def test_to_postgres(root):
+    enter(root)
+    with postgres():
+        check_sink("Write to PostgreSQL", lambda table: output("psql", "-XAtc", f"table {table}"))
+
+
+def test_to_sqlite(root):
+    enter(root)
+    check_sink("Write to SQLite", lambda table: output("sqlite3", "shop.db", f"select * from {table}"))
+
+
+def test_to_duckdb(root):
+    if not shutil.which("duckdb"):
+        print("skipped: duckdb is not on the PATH")
+        return
+    enter(root)
+    check_sink("Write to DuckDB", lambda table: output("duckdb", "-list", "-noheader", "shop.duckdb", f"from {table}"))
+
+
+def test_to_files(root):
+    enter(root)
+    check_sink("Archive a topic in files",
+               lambda _: [line for path in Path("archive").rglob("*.gz") for line in gzip.open(path)])
+
+
+if __name__ == "__main__":
+    main(globals())

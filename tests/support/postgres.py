@@ -1,0 +1,35 @@
+"""A PostgreSQL server of the system's package, which listens only on a socket in the test's folder."""
+
+import contextlib
+import glob
+import os
+import shutil
+import signal
+import subprocess
+import time
+
+TOOLS = max(glob.glob("/usr/lib/postgresql/*/bin"), default=None)
+
+
+@contextlib.contextmanager
+def postgres():
+    """In the present folder. Sets the environment for psql."""
+    home = os.path.abspath("pg")
+    os.mkdir(home, 0o700)
+    user = "nobody" if os.getuid() == 0 else None  # it refuses to run as root
+    if user:
+        os.chmod(".", 0o711)
+        shutil.chown(home, user)
+    quietly = {"user": user, "cwd": home, "stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
+    subprocess.run([f"{TOOLS}/initdb", "-N", "-U", "spool", "-A", "trust", "data"], check=True, **quietly)
+    os.environ.update(PGHOST=home, PGUSER="spool", PGDATABASE="postgres", PGPORT="5432",
+                      PATH=f"{TOOLS}:{os.environ['PATH']}")
+    argv = [f"{TOOLS}/postgres", "-F", "-D", "data", "-h", "", "-k", home, "-c", "wal_level=logical"]
+    with subprocess.Popen(argv, **quietly) as server:
+        try:
+            while subprocess.call(["pg_isready", "-q"]) != 0:
+                assert server.poll() is None
+                time.sleep(0.05)
+            yield
+        finally:
+            server.send_signal(signal.SIGINT)
