@@ -14,6 +14,13 @@ bool is_archived(const std::string& path, const TrackedFile& log) {
   return unpacked_name(path) != path || (path != log.home && is_rotation_anywhere(path, log.home));
 }
 
+/// The next rotation takes over such a name, and is no sign that this one was archived.
+bool began_as_rotation(const TrackedFile& file, const FileSnapshot& snapshot) {
+  return !rotation_bases(file.home).empty() || snapshot.log_of(file.home) != nullptr ||
+         std::ranges::any_of(rotation_homes(file.home),
+                             [&](const std::string& log) { return snapshot.at(log) != nullptr; });
+}
+
 }  // namespace
 
 /// Continues each vanished log that has a successor in the oldest named file with its stem and
@@ -24,7 +31,8 @@ Result<void> IdentityDecision::continue_archived_logs() {
   for (const LostFile& lost : lost_)
     if (const TrackedFile& f = *lost.file;
         verdict_of(f).kind == Kind::kLost && verdict_of(f).loss == Loss::kVanished && f.wanted() &&
-        f.stored.bytes > 0 && snapshot_.at(f.home) != nullptr && !is_archived(f.path, f))
+        f.stored.bytes > 0 && snapshot_.at(f.home) != nullptr && !is_archived(f.path, f) &&
+        !began_as_rotation(f, snapshot_))
       logs.push_back(&f);
   std::ranges::stable_sort(logs, std::greater(), [](const TrackedFile* f) {
     return std::pair(!f->gone(), f->stored.bytes);
@@ -49,7 +57,7 @@ Result<void> IdentityDecision::continue_archived_logs() {
 Result<void> IdentityDecision::leave_archiving() {
   for (const TrackedFile& f : files_) {
     const FoundFile* const at = verdict_of(f).at;
-    if (rules_.finished || unknown_.empty() || at == nullptr || at->path == f.home ||
+    if (rules_.finished || unknown_.empty() || at == nullptr || !has_stem_of(at->path, f.home) ||
         f.stored.bytes == 0 || is_archived(at->path, f))
       continue;
     for (const FoundFile*& found : unknown_) {
