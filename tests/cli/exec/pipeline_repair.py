@@ -18,7 +18,7 @@ from harness import PATIENCE, SPOOL, Server, equal, eventually, main
 MANUAL = Path(__file__).resolve().parents[3] / "man"
 FROM_START, FROM_BACKUP = re.findall(r"```sh\n(set -e\n.*?)```", (MANUAL / "spool-troubleshooting.7.md").read_text(),
                                      re.S)
-LOAD = re.search(r"cat >load.py <<'EOF'\n(.*?)> EOF", (MANUAL / "spool-pipelines.7.md").read_text(), re.S)[1]
+LOAD = re.search(r"cat >to-sqlite.py <<'EOF'\n(.*?)EOF", (MANUAL / "spool-connectors.7.md").read_text(), re.S)[1]
 TOTAL = """
 import json, os, sys
 sums = {s["key"]: int(s["value"]) for s in map(json.loads, open(os.environ["SPOOL_STATE"]))}
@@ -31,7 +31,7 @@ spool consume raw -g clean --grep '^[0-9]' --to orders
 spool consume orders -g price -K: --pipe "sed s/$/$ZEROS/" --to priced
 spool consume priced -g total -J --stream --exec '"$PYTHON" total.py' --to totals --state totals.state
 spool consume totals -g load -K: --batch 1000 --commit each \\
-  --offsets-from '"$PYTHON" load.py positions' --exec '"$PYTHON" load.py'
+  --offsets-from '"$PYTHON" load.py records positions' --exec '"$PYTHON" load.py records'
 """
 
 
@@ -43,7 +43,7 @@ class Shop:
         self.env = {name: value for name, value in os.environ.items() if name != "SPOOL_DIR"} | place | {
             "PATH": f"{Path(SPOOL).parent}:{os.environ['PATH']}", "PYTHON": sys.executable, "XDG_STATE_HOME": root}
         (self.root / "total.py").write_text(TOTAL)
-        (self.root / "load.py").write_text(re.sub(r"(?m)^> ", "", LOAD))
+        (self.root / "load.py").write_text(LOAD)
         self.sh("spool topics create raw orders priced totals --partitions 2 -c retention.ms=30d")
 
     def sh(self, script, stdin="", fails=False):
@@ -74,7 +74,7 @@ class Shop:
             sums[user] += eur * 100
             rows.append((f"{user}:{sums[user]}\n",))
         with contextlib.closing(sqlite3.connect(self.root / "shop.db")) as db:
-            equal(sorted(db.execute("select line from records")), sorted(rows))
+            equal(sorted(db.execute("select record from records")), sorted(rows))
 
     def refuses(self, recipe, why="lost records"):
         look = "spool consume priced totals totals.state; spool groups export price; ls"

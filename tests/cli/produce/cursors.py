@@ -97,7 +97,7 @@ def test_oversized_row_ends_a_page(root):
         rows = [{"c": n}, {"c": n + 1, "pad": "x" * size}, {"c": n + 2}]
         for page in rows[:2], rows[1:2], rows[1:]:
             feed(run, json.dumps(page).replace("}, ", "},\n") + "\n", job=f"{job} --dead-letter dead")
-    equal((run("consume t --jq .c"), run("consume dead -F '%o\\n'")), (list("1346"), ["0", "1"]))
+    equal((run("consume t --jq .c"), len(run("consume dead -J"))), (list("1346"), 2))
     feed(run, rows[1:2], job=f"{job} --on-bad skip")
     assert "the cursor stays at '6'" in run.said, run.said
 
