@@ -58,7 +58,7 @@ std::uint64_t recipe_of(const ConsumeOptions& o) {
   for (const HeaderFilter& header : o.headers)
     others.push_back(header.name + "=" + header.glob);
   for (const auto& texts : {{*group.exec}, group.run, o.key_globs, o.greps, o.where, others})
-    out = hash_of(fmt::to_string(fmt::join(texts, std::string_view("", 1))), out);
+    out = hash_of(fmt::to_string(fmt::join(texts, std::string(1, '\0'))), out);
   return out;
 }
 
