@@ -133,8 +133,8 @@ void compact_what_was_kept() {
     await(a);
     const std::string dir = parent_path(a.due_file);
     if (const auto why = upkeep_failure(log_dir_fs(), dir))
-      a.reporter.event(fmt::format("{}-{}: compaction or offload failed: {}", partition.topic,
-                                   partition.partition, *why));
+      a.reporter.warning(fmt::format("{}-{}: compaction or offload failed: {}", partition.topic,
+                                     partition.partition, *why));
   }
 }
 

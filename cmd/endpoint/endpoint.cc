@@ -10,6 +10,7 @@
 #include "backend/directory/directory_backend.h"
 #include "backend/directory/node_view.h"
 #include "backend/kafka/kafka_backend.h"
+#include "backend/kafka/replicated_job.h"
 #include "backend/resume_file.h"
 #include "backend/transactional_id.h"
 #include "base/shell_words.h"
@@ -274,6 +275,7 @@ Result<remote::Settings> settings_for_node(const NodeView& node, const NodeNeeds
     anonymous.servers += (anonymous.servers.empty() ? "" : ",") + net::format_address(broker);
   const auto admitted = check_anonymous_access(node, needs);
   if (admitted) return anonymous;
+  if (admitted.error().code == Errc::kConflict) return fail(admitted.error());
   Endpoint probe{common};
   probe.reporter = Reporter();
   TRY_ASSIGN(probe.cluster, configured_login(anonymous.servers));
@@ -298,6 +300,19 @@ bool has_committed_on_cluster(const ResumeOptions* job) {
 
 Result<void> Endpoint::follow_leaders(const NodeNeeds& needs) {
   if (cluster || common.fs != nullptr) return {};
+  const auto use = [this](remote::Settings settings) -> Result<void> {
+    common.reporter.detail(
+        fmt::format("using the cluster of '{}' at {}", common.dir, settings.servers));
+    cluster = std::move(settings);
+    through_node = true;
+    return {};
+  };
+  if (const auto others = view_stopped_node(posix_fs(), common.dir, needs)) {
+    auto settings = settings_for_node(*others, needs, common);
+    if (settings) return use(std::move(*settings));
+    common.reporter.advice(fmt::format("cannot use the other nodes in place of '{}': {}",
+                                       common.dir, settings.error().summary()));
+  }
   const auto node = view_node(posix_fs(), common.dir, needs);
   if (!node) return {};
   const bool alone = !node->shared || (needs.prefers_directory && node->obstacle.empty());
@@ -311,11 +326,7 @@ Result<void> Endpoint::follow_leaders(const NodeNeeds& needs) {
                 {settings.error().message(),
                  fmt::format("put a login into '{}', or use -b with --command-config",
                              default_settings_file().value_or("$SPOOL_CONFIG"))});
-  common.reporter.detail(
-      fmt::format("using the cluster of '{}' at {}", common.dir, settings->servers));
-  cluster = std::move(*settings);
-  through_node = true;
-  return {};
+  return use(std::move(*settings));
 }
 
 Result<std::unique_ptr<Backend>> Endpoint::open(Intent mode) const {
@@ -333,7 +344,8 @@ Result<std::unique_ptr<Backend>> Endpoint::open(Intent mode) const {
     auto backend = std::make_unique<KafkaBackend>(std::move(client), native,
                                                   environment("TMPDIR").value_or("/tmp"),
                                                   cluster_undo_dir(), common.timeout_ms);
-    backend->stands_for_directory = through_node;
+    if (through_node)
+      backend->node = std::make_shared<LocalNode>(LocalNode{common.dir, store_options(common)});
     backend->may_create_targets = may_create_targets;
     return backend;
   }

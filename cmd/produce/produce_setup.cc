@@ -15,7 +15,7 @@ namespace {
 NodeNeeds node_needs_of(const ProduceOptions& options) {
   NodeNeeds out{.writes_any = !options.topic,
                 .transactions = options.producer.transactional,
-                .prefers_directory = options.producer.fsync == Fsync::kRecord};
+                .prefers_directory = options.producer.fsync == Fsync::kRecord && !options.resume};
   for (const auto& topic : {options.topic, options.dead_letter})
     if (topic) out.written.insert(*topic);
   if (options.producer.partition && !options.dead_letter)

@@ -71,6 +71,8 @@ struct TopicsCall {
 /// "NAME=VALUE,NAME=VALUE" of what is set, or "not known".
 [[nodiscard]] std::string config_text(const TopicInfo& topic);
 [[nodiscard]] int report_topics_error(const Error& error);
+/// On the directory of a node among several: warns of topics and checkpoints with one copy.
+void report_single_copies(const TopicsCall& call);
 /// "1,2,3".
 [[nodiscard]] std::string numbers(const std::vector<std::int32_t>& all);
 

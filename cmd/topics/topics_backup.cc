@@ -21,6 +21,10 @@ Result<int> topics_backup(TopicsCall& call) {
   std::string dir = call.words.front();
   if (dir.find("://") != std::string::npos)
     return fail(Errc::kUsage, fmt::format("backup takes a directory, not the URL '{}'", dir));
+  if (const std::string_view first = std::string_view(dir).substr(0, dir.find('/'));
+      first.ends_with(':'))
+    console().warning(fmt::format("'{}' is a folder on this machine, not on another host", dir),
+                      {"spool-backup(7) shows how to keep a copy on a second machine"});
   while (dir.size() > 1 && dir.ends_with('/'))
     dir.pop_back();
   const Store::Options options = store_options(call.common);

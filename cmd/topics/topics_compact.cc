@@ -192,7 +192,9 @@ int topics_compact(const TopicsCall& call) {
                ? print_out(format_table(empty_compaction_plan(call), call.format))
                : status::kOk;
   const Store::Options options = store_options(call.common);
-  const auto store = call.args.has("dry-run")
+  const bool is_brokers_job = call.args.has("if-due") && !call.args.has("dry-run") &&
+                              client::is_served(options.fs, call.common.dir).value_or(false);
+  const auto store = call.args.has("dry-run") || is_brokers_job
                          ? Store::open(options, call.common.dir)
                          : Store::open_for_writing(options, call.common.dir, false);
   if (!store) return report_open_error(store.error(), call.common.dir);
@@ -200,7 +202,8 @@ int topics_compact(const TopicsCall& call) {
   DirectoryAdmin admin(**store);
   const auto topics = choose_each(admin, call, missing);
   if (!topics) return report_topics_error(topics.error());
-  const int done = Compactor(call, **store).run(*topics);
+  if (is_brokers_job) console().routine("nothing to do: the broker compacts what is due");
+  const int done = is_brokers_job ? status::kOk : Compactor(call, **store).run(*topics);
   if (pending_signal() != 0) die_of(pending_signal());
   if (missing == status::kOk) return done;
   return call.words.size() == 1 && topics->empty() ? missing : status::kFailure;

@@ -84,6 +84,7 @@ Result<int> topics_reassign(TopicsCall& call) {
   } else if (!exports && !args.has("status") && !args.has("dry-run")) {
     console().advice("nothing was changed", {"add --execute to apply this plan"});
   }
+  if (args.has("execute") || count == 0) report_single_copies(call);
   return status::kOk;
 }
 

@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "backend/directory/directory_admin.h"
+#include "backup/opened_backup.h"
 #include "base/shell_words.h"
 #include "cli/console.h"
 #include "cli/progress.h"
@@ -322,6 +323,14 @@ int topics_verify(const TopicsCall& call) {
   }
   const int printed = print_findings(outcomes, call.format);
   if (printed != status::kOk) return printed;
+  if (damaged == 0 && result == status::kOk)
+    if (const auto whole =
+            backup::check_if_backup(store_options(call.common), call.common.dir, *topics);
+        !whole)
+      result = report_error(
+          whole.error()
+              .at("the backup is incomplete")
+              .with_hint("copy it again while no backup runs; spool-backup(7) has a safe recipe"));
   const std::string counts =
       fmt::format("{} partitions, {} batches, {} records, {} read", outcomes.size() - 1,
                   checks.batches(), checks.records(), human_bytes(checks.bytes()));

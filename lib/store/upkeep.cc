@@ -131,8 +131,8 @@ std::optional<std::string> upkeep_failure(Fs& fs, const std::string& dir) {
 
 void report_upkeep_failure(const LogEnv& env, const PartitionPlace& place) {
   if (const auto why = upkeep_failure(env.fs, place.dir))
-    env.reporter.event(fmt::format("{}: the last {} failed: {}", place.name(),
-                                   place.config.tier.enabled ? "offload" : "compaction", *why));
+    env.reporter.warning(fmt::format("{}: the last {} failed: {}", place.name(),
+                                     place.config.tier.enabled ? "offload" : "compaction", *why));
 }
 
 }  // namespace spool

@@ -18,6 +18,13 @@ std::string absolute_resume_path(const ResumeOptions& options) {
   return problem ? options.path : path.lexically_normal().string();
 }
 
+JobFile job_file_of(const ResumeOptions& options, const ResumeState& state) {
+  JobFile file{absolute_resume_path(options)};
+  for (const auto& [name, target] : (state.pending ? *state.pending : state.done).target.targets)
+    file.targets[name] = target.id;
+  return file;
+}
+
 JobMirror::JobMirror(const LogEnv& env, ResumeFile& file)
     : env_(env),
       resume_(file),
@@ -26,13 +33,6 @@ JobMirror::JobMirror(const LogEnv& env, ResumeFile& file)
       // A job that is newer than a restored backup needs one of these options to go on.
       may_have_predecessors_(file.state().done.target.targets.empty() ||
                              file.options.resend_doubtful || file.options.skip_doubtful) {}
-
-std::string JobMirror::header_for(const ResumeState& state) const {
-  JobFile file{resume_path_};
-  for (const auto& [name, target] : (state.pending ? *state.pending : state.done).target.targets)
-    file.targets[name] = target.id;
-  return file.header();
-}
 
 void JobMirror::remove_predecessors(const ResumeState& state) {
   const auto& targets = state.done.target.targets;
@@ -49,7 +49,7 @@ void JobMirror::remove_predecessors(const ResumeState& state) {
 
 void JobMirror::replace(const ResumeState& state, std::string_view text) {
   const std::string path = name_.path(env_);
-  header_ = header_for(state);
+  header_ = job_file_of(resume_.options, state).header();
   name_is_synced_ = false;
   bytes_ = std::ssize(header_) + std::ssize(text);
   const auto replaced = [&]() -> Result<void> {
@@ -67,7 +67,8 @@ void JobMirror::replace(const ResumeState& state, std::string_view text) {
 bool JobMirror::can_append(const ResumeState& state) {
   if (!file_) return true;
   const auto held = file_->stat();
-  return held && held->named && held->size == bytes_ && header_for(state) == header_;
+  return held && held->named && held->size == bytes_ &&
+         job_file_of(resume_.options, state).header() == header_;
 }
 
 void JobMirror::append(std::string_view update) {

@@ -15,6 +15,8 @@ namespace spool {
 
 /// How a mirror names its resume file.
 [[nodiscard]] std::string absolute_resume_path(const ResumeOptions& options);
+/// Without its checkpoint.
+[[nodiscard]] JobFile job_file_of(const ResumeOptions& options, const ResumeState& state);
 
 /// One thread may mirror checkpoints while another mirrors results. Borrows everything.
 class JobMirror {
@@ -37,7 +39,6 @@ class JobMirror {
   void remove_results();
 
  private:
-  [[nodiscard]] std::string header_for(const ResumeState& state) const;
   void give_up(const std::string& path, const Error& why);
 
   const LogEnv& env_;

@@ -187,10 +187,11 @@ Result<void> TopicProducer::check(const ProducerRecord& record, std::string_view
     return fail(missing_key(info_.name, key_hint));
   if (fits(record)) return {};
   const auto limit = info_.config.max_message_bytes().value_or(0);
-  return fail(Errc::kTooLarge,
-              fmt::format("{} bytes{} exceed the topic's max.message.bytes={}", record.bytes(),
-                          std::cmp_greater(record.bytes(), limit) ? "" : " plus the batch overhead",
-                          limit));
+  return fail(
+      Errc::kTooLarge,
+      fmt::format("{} bytes{} exceed the topic's max.message.bytes={}", record.bytes(),
+                  std::cmp_greater(record.bytes(), limit) ? "" : " plus the batch overhead", limit),
+      {"raise max.message.bytes with 'spool topics alter', or the brokers' message.max.bytes"});
 }
 
 Result<void> TopicProducer::check_timestamp(TimestampMs timestamp) {

@@ -24,7 +24,7 @@ namespace spool {
 namespace {
 
 constexpr SavedFact kDeadLetteringFact{SavedFact::Kind::kDeadLettering};
-constexpr std::uint32_t kResumeMode = 0644;
+constexpr std::uint32_t kResumeMode = 0664;
 /// Updates are appended until they are larger than this, and than the state that they follow.
 constexpr std::int64_t kUpdatesBytes = std::int64_t{256} << 10;
 
@@ -107,11 +107,16 @@ Result<std::optional<ResumeState>> ResumeFile::read(Fs& fs, const std::string& p
 /// The lock is on the file itself, and save() takes that of its successor before the rename.
 Result<void> ResumeFile::lock() {
   TRY(check_replaceable(options.path));
-  return await_resume_lock(options, reporter_, [this]() -> Result<bool> {
+  const auto open_or_create = [this](const std::string& path) {
+    auto file = fs_.open(path, OpenMode::kCreate, kResumeMode);
+    if (file) (*file)->give_to_owner_of(parent_path(path));
+    return file;
+  };
+  return await_resume_lock(options, reporter_, [&]() -> Result<bool> {
     created_ = !fs_.stat(real_path_);
     // Tells the empty file of a run that is killed now from one that has lost its contents.
-    if (created_) (void)fs_.open(real_path_ + kTempSuffix, OpenMode::kCreate, kResumeMode);
-    TRY_ASSIGN(auto file, fs_.open(real_path_, OpenMode::kCreate, kResumeMode));
+    if (created_) (void)open_or_create(real_path_ + kTempSuffix);
+    TRY_ASSIGN(auto file, open_or_create(real_path_));
     TRY_ASSIGN(const bool is_free, file->try_lock(LockKind::kExclusive, 0, 0));
     if (!is_free) return false;
     TRY_ASSIGN(const FileStat held, file->stat());
@@ -295,6 +300,11 @@ void ResumeFile::mirror_in(const LogEnv& env) {
   if (loaded_) mirror_->share_results(fs_, results_path());
 }
 
+void ResumeFile::replicate_to(std::unique_ptr<CheckpointReplica> replica) {
+  replica_ = std::move(replica);
+  base_.reset();
+}
+
 std::string ResumeFile::formatted(const ResumeState& saved, const ResumeDigest* base) {
   const std::lock_guard guard(advice_mutex_);
   return format_resume_state(saved, base, advised_, facts_);
@@ -311,7 +321,7 @@ void ResumeFile::set_producer(std::int64_t id, std::int16_t epoch) {
 Result<void> ResumeFile::write(const ResumeState& saved) {
   if (drops_program_ && !saved.done.input.program) TRY(drop_results());
   if (base_ && (saved.pending || saved.done.target.unfinished()) &&
-      (!mirror_ || mirror_->can_append(saved))) {
+      (!mirror_ || mirror_->can_append(saved)) && (!replica_ || replica_->can_append(saved))) {
     const std::string update = formatted(saved, &*base_);
     const auto held = locked_->stat();
     const auto named = fs_.stat(real_path_);
@@ -320,6 +330,7 @@ Result<void> ResumeFile::write(const ResumeState& saved) {
       auto appended = locked_->write_at(as_bytes(update), bytes_);
       if (appended) appended = locked_->sync();
       bytes_ += std::ssize(update);
+      if (appended && replica_) appended = replica_->append(update);
       if (!appended) base_.reset();
       if (appended && mirror_) mirror_->append(update);
       return appended;
@@ -348,6 +359,7 @@ Result<void> ResumeFile::write(const ResumeState& saved) {
                 fmt::format("cannot replace '{}', because the file is a mount point", options.path),
                 {"mount the folder that has it instead"});
   if (done) done = fs_.sync_dir(parent_path(real_path_));
+  if (done && replica_) done = replica_->replace(saved, text);
   if (done) base_.emplace(saved.done.input);
   if (done && mirror_) mirror_->replace(saved, text);
   return done;

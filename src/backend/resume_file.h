@@ -72,6 +72,15 @@ struct StoredRun {
   std::int64_t records = 0;
 };
 
+/// A copy of a resume file on other machines. Each change is durable on return.
+class CheckpointReplica {
+ public:
+  virtual ~CheckpointReplica() = default;
+  [[nodiscard]] virtual Result<void> replace(const ResumeState& state, std::string_view text) = 0;
+  [[nodiscard]] virtual bool can_append(const ResumeState& state) = 0;
+  [[nodiscard]] virtual Result<void> append(std::string_view update) = 0;
+};
+
 /// For one thread, but for the result of save_later().
 class ResumeFile {
  public:
@@ -184,7 +193,7 @@ class ResumeFile {
   void settle(bool committed);
   /// Saves an earlier checkpoint as done, and drops a pending one. The file must be opened again.
   [[nodiscard]] Result<void> rewind(ResumePoint earlier);
-  /// Saves the state of a backup in place of everything. The file must be opened again.
+  /// Saves the state of a copy in place of everything. The file must be opened again.
   [[nodiscard]] Result<void> adopt(ResumeState restored);
   void set_producer(std::int64_t id, std::int16_t epoch);
   void set_commits(std::optional<std::int64_t> commits) { state_.commits = commits; }
@@ -195,6 +204,8 @@ class ResumeFile {
   void mirror_in(const LogEnv& env);
   /// Null before that.
   [[nodiscard]] JobMirror* mirror() const { return mirror_.get(); }
+  /// From the next save on.
+  void replicate_to(std::unique_ptr<CheckpointReplica> replica);
   [[nodiscard]] Fs& fs() const { return fs_; }
   [[nodiscard]] std::string results_path() const { return real_path_ + kResultsSuffix; }
 
@@ -223,6 +234,7 @@ class ResumeFile {
   std::unique_ptr<File> locked_;       ///< the file that the path names
   std::optional<ResumeDigest> base_;   ///< what it begins with, if this process wrote that
   std::unique_ptr<JobMirror> mirror_;
+  std::unique_ptr<CheckpointReplica> replica_;
   std::int64_t base_bytes_ = 0;
   std::int64_t bytes_ = 0;
   std::uint32_t mode_ = 0;

@@ -24,6 +24,7 @@ constexpr auto kFactSpellings = std::to_array<FactSpelling>({
     {SavedFact::Kind::kDuringBefore, "during-before:"},
     {SavedFact::Kind::kCursorTies, "ties"},
     {SavedFact::Kind::kToldOfTies, "told-of-ties"},
+    {SavedFact::Kind::kRanOnNode, "node:"},
 });
 
 }  // namespace

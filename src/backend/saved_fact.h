@@ -23,6 +23,7 @@ struct SavedFact {
     kDuringBefore,
     kCursorTies,  ///< records have shared a value of --cursor-from
     kToldOfTies,  ///< and the user was warned that the command may skip such records
+    kRanOnNode,   ///< the job has replicated its checkpoints from the node with the ID `value`
   };
   Kind kind;
   std::uint64_t value = 0;

@@ -11,6 +11,7 @@
 #include "backup/expiring_records.h"
 #include "backup/jobs.h"
 #include "backup/kept_topics.h"
+#include "backup/node_snapshot.h"
 #include "backup/omissions.h"
 #include "backup/owners.h"
 #include "backup/restored_directory.h"
@@ -22,6 +23,7 @@
 #include "log/cluster_member.h"
 #include "log/deletion/remove_segments.h"
 #include "log/lookup.h"
+#include "store/job_records.h"
 #include "store/log_dir.h"
 #include "store/restores.h"
 #include "store/staged_update.h"
@@ -37,7 +39,8 @@ constexpr const char* kSecurityFile = "spool.security";
 
 Result<void> check_source(const LogEnv& source, const std::string& dir) {
   TRY(check_log_dir(source.fs, source.root));
-  if (is_cluster_node(source) || has_metadata_log(source.fs, source.root))
+  if (is_cluster_node(source)) TRY(check_node_runs(source));
+  if (has_metadata_log(source.fs, source.root))
     return fail(Errc::kConflict,
                 fmt::format("'{}' belongs to a cluster node, and may have only some partitions",
                             source.root),
@@ -190,6 +193,7 @@ std::string BackupUpdate::evident_loss(const TopicInfo& saved) const {
 }
 
 void BackupUpdate::note_loss(const TopicInfo& saved, const std::string& loss, std::string remedy) {
+  if (saved.name == kJobsTopic) return;  // the backup has its checkpoints as files
   // A backup has no open transactions, so its transaction log has nothing to lose.
   if (saved.name == kafka::kTransactionTopic || !lost_topics_.emplace(saved.name, saved).second)
     return;
@@ -428,7 +432,8 @@ Result<Report> BackupUpdate::run(const Store::Options& options) {
   TRY_ASSIGN(previous_, read_manifest(backup_.env()));
   TRY(check_untouched(backup_.env(), previous_));
   next_.taken = source_.env().clock.now();
-  TRY_ASSIGN(snapshot_, take_snapshot(source_));
+  TRY_ASSIGN(snapshot_,
+             is_cluster_node(source_.env()) ? take_node_snapshot(source_) : take_snapshot(source_));
   TRY(check_owner());
   TRY(check_security(snapshot_, source_.root()));
   keep_intact_files();

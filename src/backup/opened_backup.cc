@@ -63,6 +63,20 @@ std::optional<std::string> OpenedBackup::changed_entry() const {
   return std::nullopt;
 }
 
+bool OpenedBackup::was_used() const {
+  for (const auto& [name, text] : snapshot.files)
+    if (!manifest.files.contains(name) || manifest.files.at(name) != crc32c(as_bytes(text)))
+      return true;
+  return std::ranges::any_of(snapshot.partitions, [&](const auto& entry) {
+    const auto& [name, found] = entry;
+    const auto saved = manifest.partitions.find(name);
+    if (saved == manifest.partitions.end() || found.end <= saved->second.end) return false;
+    const auto& [base, last] = *found.segments.rbegin();
+    return !saved->second.segments.contains(base) ||
+           last.bytes > saved->second.segments.at(base).bytes;
+  });
+}
+
 Result<void> OpenedBackup::check_complete(const TopicInfo& topic) const {
   const auto bad = [](const std::string& path, const char* what) {
     return fail(Errc::kCorrupt, fmt::format("'{}' is {}", path, what));
@@ -104,6 +118,20 @@ Result<void> OpenedBackup::check_file(const std::string& name) const {
 Offset OpenedBackup::source_end(const PartitionPlace& place) const {
   const auto saved = manifest.partitions.find(place.name());
   return saved == manifest.partitions.end() ? Offset(0) : saved->second.end;
+}
+
+Result<void> check_if_backup(const Store::Options& options, const std::string& dir,
+                             const std::vector<TopicInfo>& topics) {
+  if (!options.fs.stat(join_path(dir, kManifestFile))) return {};
+  const auto backup = OpenedBackup::open(options, dir);
+  if (!backup && backup.error().code == Errc::kCorrupt) return fail(backup.error());
+  if (!backup || backup->was_used()) return {};
+  for (const auto& [name, crc] : backup->manifest.files)
+    if (!is_job_file(name) && !backup->snapshot.files.contains(name)) TRY(backup->check_file(name));
+  for (const TopicInfo& listed : topics)
+    if (const auto topic = backup->store->find_topic(listed.name))
+      TRY(backup->check_complete(*topic));
+  return {};
 }
 
 }  // namespace spool::backup

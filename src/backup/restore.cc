@@ -24,6 +24,7 @@
 #include "security/state_file.h"
 #include "store/import_topics.h"
 #include "store/internal_topics.h"
+#include "store/job_records.h"
 #include "store/restores.h"
 #include "store/staged_update.h"
 #include "store/tier_file.h"
@@ -154,6 +155,7 @@ Result<void> Restore::choose_topics() {
     if (const auto found = from_.find_topic(name); !found)
       report_.problems.push_back(found.error());
   for (const TopicInfo& listed : backup_.snapshot.topics) {
+    if (listed.name == kJobsTopic && !is_named(kJobsTopic)) continue;  // its jobs get offers
     TRY_ASSIGN(const TopicInfo topic, from_.find_topic(listed.name));  // with the ID of any topic
     const bool asked = request_.topics.empty() || is_named(topic.name);
     // An older transaction log would reuse the producer epochs of the target's topics.

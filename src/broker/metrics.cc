@@ -11,6 +11,7 @@
 #include "broker/group/group_lag.h"
 #include "broker/listeners.h"
 #include "broker/replication/cluster_node.h"
+#include "broker/replication/replica_status.h"
 #include "broker/security/security_service.h"
 #include "broker/tier/tier_service.h"
 #include "log/deletion/tiered_retention.h"
@@ -34,6 +35,7 @@ Result<PartitionView> view_open(const LogEnv& env, const PartitionPlace& place,
 struct Replicas {
   std::int64_t lacking = 0;
   std::int64_t offline = 0;
+  std::int64_t single = 0;
   bool controller = true;
 };
 Replicas look_at_replicas(const Broker& broker) {
@@ -49,6 +51,7 @@ Replicas look_at_replicas(const Broker& broker) {
       if (p.leader == cluster::kNobody || !serving) ++out.offline;
       if (p.leader == node->me() && (p.isr.size() < p.replicas.size() || !serving)) ++out.lacking;
     }
+  out.single = count_single_replicas(*image);
   if (!serving) out.offline = std::max<std::int64_t>(out.offline, 1);
   return out;
 }
@@ -282,6 +285,8 @@ void MetricsReader::write_server(MetricsText& out) const {
   const Replicas replicas = look_at_replicas(broker_);
   gauge("kafka_server_replicamanager_underreplicatedpartitions",
         "Partitions that this broker leads and that lack a replica in sync.", replicas.lacking);
+  gauge("spool_single_replica_partitions",
+        "Partitions with one replica, in a cluster of several nodes.", replicas.single);
   gauge("kafka_controller_kafkacontroller_offlinepartitionscount", "Partitions without a leader.",
         replicas.offline);
   gauge("kafka_controller_kafkacontroller_activecontrollercount", "Whether this is the controller.",

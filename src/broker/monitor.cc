@@ -6,6 +6,7 @@
 
 #include "broker/broker.h"
 #include "broker/replication/cluster_node.h"
+#include "broker/replication/replica_status.h"
 #include "io/disk_watch.h"
 
 namespace spool::broker {
@@ -23,24 +24,9 @@ constexpr std::int64_t kScrapeDiskWaitMs = 2000;
 
 /// For a broker that is ready. Looks only at the cluster metadata.
 net::HttpAnswer answer_in_sync(const ClusterNode* node) {
-  if (node == nullptr) return {200, {}, "in sync\n"};
-  const auto image = node->image();
-  std::int64_t count = 0;
-  std::string first;
-  for (const auto& [name, topic] : image->topics())
-    for (std::int32_t p = 0; p < std::ssize(topic->partitions); ++p) {
-      const cluster::PartitionState& state = *image->partition(topic->id, p);
-      if (!cluster::contains(state.replicas, node->me())) continue;
-      if (cluster::contains(state.isr, node->me()) &&
-          cluster::replica_health(*image, {topic->id, p}, node->me()) != cluster::Health::kDamaged)
-        continue;
-      if (count++ == 0) first = fmt::format("{}-{}", name, p);
-    }
-  if (count == 0) return {200, {}, "in sync\n"};
-  return {503,
-          {},
-          fmt::format("node {} is out of sync or damaged in {}{}\n", node->me(), first,
-                      count > 1 ? fmt::format(" and {} more", count - 1) : "")};
+  const std::string why = node == nullptr ? "" : why_out_of_sync(*node->image(), node->me());
+  if (why.empty()) return {200, {}, "in sync\n"};
+  return {503, {}, why + '\n'};
 }
 
 }  // namespace

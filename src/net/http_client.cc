@@ -290,7 +290,7 @@ class CurlTransfer {
   HttpResponse response_;
   bool sink_done_ = false;
   curl_off_t transferred_ = -1;
-  std::chrono::steady_clock::time_point last_progress_;
+  std::chrono::steady_clock::time_point last_progress_ = std::chrono::steady_clock::now();
 };
 
 }  // namespace

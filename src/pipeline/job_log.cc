@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "format/json_record.h"
+#include "io/posix_fs.h"
 #include "runtime/write_all.h"
 
 namespace spool {
@@ -26,7 +27,10 @@ JobLog::~JobLog() {
 Result<void> JobLog::open(const std::optional<std::string>& path) {
   if (!path || fd_ >= 0) return {};
   path_ = *path;
-  fd_ = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
+  constexpr std::uint32_t kLogMode = 0664;
+  // Root gives a new one to the folder's owner.
+  if (!posix_fs().stat(path_)) (void)log_dir_fs().open(path_, OpenMode::kCreate, kLogMode);
+  fd_ = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, kLogMode);
   if (fd_ >= 0) return {};
   return fail(Error{Errc::kIo, errno, fmt::format("--joblog: cannot open '{}'", path_)});
 }

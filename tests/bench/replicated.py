@@ -12,6 +12,7 @@ is an earlier spool instead. With --scrub, this one scrubs its logs all the time
 """
 
 import argparse
+import itertools
 import json
 import os
 import shutil
@@ -20,6 +21,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from functools import partial
 
 import run
 from broker import cpu_seconds, resident_mb
@@ -30,8 +32,8 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 class Side:
     """One of the clusters, with what each turn took."""
 
-    def __init__(self, servers, pids):
-        self.servers, self.pids = servers, pids
+    def __init__(self, servers, pids, directory=None):
+        self.servers, self.pids, self.directory = servers, pids, directory
         self.seconds, self.cpu, self.memory = [], [], []
 
     def produce(self, bench, spool, topic):
@@ -56,7 +58,21 @@ def start_cluster(bench, program, name, *options):
     replicas.eventually("topic t", lambda: replicas.partitions(cluster.servers[1], "t", True))
     cluster.all_in_sync()
     servers = list(cluster.servers.values())
-    return Side(",".join(f"127.0.0.1:{s.port}" for s in servers), [s.process.pid for s in servers])
+    return Side(",".join(f"127.0.0.1:{s.port}" for s in servers), [s.process.pid for s in servers],
+                cluster.directory(1))
+
+
+def resumed_load(bench, spool, side):
+    """A job on a node's directory also replicates its checkpoints."""
+    lines = bench.path("million.log")
+    bench.shell_seconds('head -n 1000000 "$I" >"$O"', I=bench.lines(), O=lines)
+    jobs = itertools.count()
+
+    def load(*where):
+        return bench.wall_ms([spool, "produce", "t", lines, "--resume", bench.path(f"{next(jobs)}.state"), *where])
+
+    runs = partial(load, "-d", side.directory), partial(load, "-b", side.servers)
+    return bench.row("replicated-resume", "ms", *bench.turns(bench.runs, *runs), "ratio", 1.2)
 
 
 def cases(bench, spool, other, before, scrub, turns):
@@ -77,6 +93,7 @@ def cases(bench, spool, other, before, scrub, turns):
             theirs = statistics.median(getattr(other, name)[1:]) * scale if other else 0
             yield bench.row(f"replicated-{name}", unit, mine, theirs, "ratio" if other else "most",
                             limit if other else 1e6)
+        yield resumed_load(bench, spool, ours)
     finally:
         for process in serve.Server.running:
             if process.poll() is None:

@@ -53,6 +53,7 @@ const FileKind* find_file_kind(FileKind::Scope scope, std::string_view name) {
 
       // Cluster nodes.
       {"spool.node", kDirectory, kReported, kUnsafe, kOptional},
+      {"spool.brokers", kDirectory, kSkipped, kSafe},
       {"spool.stamp", kDirectory, kReported, kUnsafe, kOptional},
       {"spool.watermarks", kDirectory, kReported, kUnsafe, kOptional},
       {"spool.quorum", kDirectory, kReported, kUnsafe, kOptional},

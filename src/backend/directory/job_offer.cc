@@ -33,6 +33,11 @@ std::string backup_time_text(TimestampMs time) {
   return {text.data(), std::strftime(text.data(), text.size(), "%FT%TZ", &utc)};
 }
 
+bool is_namesake(const JobFile& saved, const ResumeFile& file, const std::string& target) {
+  return saved.resume_path == absolute_resume_path(file.options) &&
+         (target.empty() || file.options.accepts_new_topics || saved.targets.contains(target));
+}
+
 Result<std::vector<JobFileName>> find_offers_by_path(const LogEnv& env, const ResumeFile& file,
                                                      const std::string& target) {
   std::vector<JobFileName> out;
@@ -46,9 +51,7 @@ Result<std::vector<JobFileName>> find_offers_by_path(const LogEnv& env, const Re
     if (!offer)
       return fail(offer.error().with_hint(
           "it may be the restored checkpoint of this job; delete it to start from the beginning"));
-    if (offer->resume_path == absolute_resume_path(file.options) &&
-        (target.empty() || file.options.accepts_new_topics || offer->targets.contains(target)))
-      out.push_back(name);
+    if (is_namesake(*offer, file, target)) out.push_back(name);
   }
   return out;
 }
@@ -62,6 +65,24 @@ Result<std::vector<JobFileName>> find_offers(const LogEnv& env, const ResumeFile
   const auto found = env.fs.stat(own.path(env));
   if (!found && found.error().code != Errc::kNotFound) return fail(found.error());
   return found ? std::vector{own} : std::vector<JobFileName>();
+}
+
+/// A plain copy of a backup has the job's checkpoint under the name of a mirror.
+Result<void> offer_copied_checkpoints(const LogEnv& env, const ResumeFile& file,
+                                      const std::string& target) {
+  if (!env.fs.stat(join_path(env.root, "spool.backup"))) return {};
+  for (const JobFileName& name : list_job_files(env).value_or(std::vector<JobFileName>())) {
+    const std::string path = name.path(env);
+    const std::string offer = JobFileName{name.job, true}.path(env);
+    if (env.fs.stat(offer) || (file.loaded() && name.job != directory_job(file.state()))) continue;
+    const auto copy = JobFile::read(env.fs, path);
+    if (!copy || !copy->taken || (!file.loaded() && !is_namesake(*copy, file, target))) continue;
+    if (env.fs.stat(path + kResultsSuffix))
+      TRY(env.fs.rename(path + kResultsSuffix, offer + kResultsSuffix));
+    TRY(env.fs.rename(path, offer));
+    TRY(env.fs.sync_dir(env.root));
+  }
+  return {};
 }
 
 Result<JobOffer> read_offer(const LogEnv& env, const JobFileName& name, ResumeKind kind) {
@@ -238,6 +259,7 @@ Result<std::optional<JobOffer>> choose_offer(Store& store, ResumeFile& file,
 Result<SettledOffers> settle_offers(Store& store, ResumeFile& file, const std::string& target) {
   const LogEnv& env = store.env();
   SettledOffers out;
+  TRY(offer_copied_checkpoints(env, file, target));
   TRY_ASSIGN(out.spent, find_offers(env, file, target));
   // After a lost disk, the job may have started over in a topic that the restore has replaced.
   const auto is_replaced = [&](const auto& saved) {

@@ -4,8 +4,10 @@
 
 #include <fmt/format.h>
 
+#include "backend/directory/brokers_file.h"
 #include "backend/directory/local_server.h"
 #include "backend/directory/server_options.h"
+#include "client/cluster_status.h"
 #include "group/offset_records.h"
 #include "kafka/messages/metadata.h"
 #include "kafka/txn_record.h"
@@ -29,6 +31,7 @@ void view_topic(const TopicMetadata& topic, std::int32_t node, const NodeNeeds& 
   const bool written = needs.written.contains(name) || (needs.writes_any && is_users);
   const bool read = needs.read.contains(name);
   for (const auto& p : topic.partitions) {
+    if (p.replica_nodes.size() == 1) out.single_copies.insert(name);
     if ((written && needs.partition.value_or(p.partition_index) == p.partition_index) ||
         (read && needs.reads_leaders)) {
       out.shared = out.shared || p.replica_nodes != std::vector{node};
@@ -58,6 +61,27 @@ void view_coordinator(const kafka::MetadataResponse& cluster, std::string_view l
   }
 }
 
+bool may_create_target(const kafka::MetadataResponse& cluster, const NodeNeeds& needs) {
+  return needs.writes_any || std::ranges::any_of(needs.written, [&](const std::string& name) {
+           return std::ranges::none_of(cluster.topics,
+                                       [&](const TopicMetadata& t) { return t.name == name; });
+         });
+}
+
+Result<std::unique_ptr<client::Connection>> connect_anonymously(const NodeView& node) {
+  // The broker would log a failed login.
+  if (node.protocol != "PLAINTEXT")
+    return fail(Errc::kDenied, fmt::format("its listener uses {}", node.protocol));
+  client::Connection::Options options = server_options();
+  options.timeout_ms = kAnonymousProbeMs;
+  if (!node.stopped) return client::Connection::open(node.brokers.front(), options);
+  for (const net::Address& address : node.brokers)
+    if (auto broker = client::Connection::open(address, options);
+        broker && client::require_quorum(**broker))
+      return broker;
+  return fail(Errc::kConflict, "no other node has a quorum");
+}
+
 }  // namespace
 
 std::optional<NodeView> view_node(Fs& fs, const std::string& root, const NodeNeeds& needs) {
@@ -81,13 +105,44 @@ std::optional<NodeView> view_node(Fs& fs, const std::string& root, const NodeNee
   if (needs.groups) view_coordinator(*cluster, kOffsetsTopic, "group", node, out);
   for (const TopicMetadata& topic : cluster->topics)
     view_topic(topic, node, needs, out);
+  if (const auto known = BrokersFile::read(fs, root)) {
+    out.protocol = known->nodes.at(known->self).protocol;
+    if (needs.resume != nullptr && known->replicas > 1 && may_create_target(*cluster, needs))
+      out.shared = true;
+  }
+  return out;
+}
+
+bool node_has_quorum(Fs& fs, const std::string& root) {
+  const auto server = client::connect_local(fs, root, server_options());
+  return server && *server && client::require_quorum(**server);
+}
+
+std::optional<NodeView> view_stopped_node(Fs& fs, const std::string& root, const NodeNeeds& needs) {
+  if (!needs.groups && !needs.writes_any && needs.written.empty()) return std::nullopt;
+  // An older release leaves the list behind when it makes the directory standalone.
+  if (!quorum::read_promise(fs, root).value_or(std::nullopt)) return std::nullopt;
+  const auto known = BrokersFile::read(fs, root);
+  if (!known || known->nodes.size() == 1) return std::nullopt;
+  // The permissions of a running node's socket decide who may use the directory.
+  const auto server = client::connect_local(fs, root, server_options());
+  if (server ? *server && client::require_quorum(**server)
+             : server.error().code != Errc::kUnreachable)
+    return std::nullopt;
+  NodeView out;
+  out.cluster_id = known->cluster_id;
+  out.stopped = known->self;
+  for (const bool fenced : {false, true})
+    for (const auto& [id, node] : known->nodes) {
+      if (id == known->self || node.fenced != fenced) continue;
+      if (out.brokers.empty()) out.protocol = node.protocol;
+      if (node.protocol == out.protocol) out.brokers.push_back(node.address);
+    }
   return out;
 }
 
 Result<void> check_anonymous_access(const NodeView& node, const NodeNeeds& needs) {
-  client::Connection::Options options = server_options();
-  options.timeout_ms = kAnonymousProbeMs;
-  TRY_ASSIGN(const auto broker, client::Connection::open(node.brokers.front(), options));
+  TRY_ASSIGN(const auto broker, connect_anonymously(node));
   std::map<std::string_view, std::int32_t> operations;
   for (const std::string& topic : needs.read)
     operations[topic] |= kReadOperationBit;
@@ -99,11 +154,19 @@ Result<void> check_anonymous_access(const NodeView& node, const NodeNeeds& needs
   request.include_topic_authorized_operations = true;
   for (const auto& [topic, bits] : operations)
     request.topics->push_back({{}, topic});
+  if (node.stopped && needs.groups) request.topics->push_back({{}, kOffsetsTopic});
+  if (node.stopped && (needs.transactions || needs.resume != nullptr))
+    request.topics->push_back({{}, kafka::kTransactionTopic});
   TRY_ASSIGN(const auto reply, broker->call<kafka::MetadataResponse>(request));
   if (reply.cluster_id != node.cluster_id)
     return fail(Errc::kUnreachable, "its advertised address leads to another cluster");
   for (const TopicMetadata& topic : reply.topics) {
     const std::string_view name = topic.name.value_or("");
+    for (const auto& p : topic.partitions)
+      if (node.stopped && p.replica_nodes == std::vector{*node.stopped})
+        return fail(Errc::kConflict,
+                    fmt::format("no other node has {}-{}", name, p.partition_index));
+    if (!operations.contains(name)) continue;
     const std::int32_t granted = topic.topic_authorized_operations;
     if (topic.error_code == kafka::ErrorCode::kTopicAuthorizationFailed ||
         (topic.error_code == kafka::ErrorCode::kNone && granted != kafka::kOperationsUnknown &&

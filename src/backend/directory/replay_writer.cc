@@ -17,7 +17,6 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "io/posix_fs.h"
-#include "log/cluster_member.h"
 #include "record/builder.h"
 #include "store/upkeep.h"
 
@@ -168,7 +167,7 @@ Result<std::unique_ptr<Producer>> ReplayWriter::open(Store& store, const Produce
     TRY_ASSIGN(out->resume_, ResumeFile::open(*resume, false, options.reporter));
     const std::int64_t job = directory_job(out->resume_->state());
     TRY(take("resume " + std::to_string(job), out->job_lock_));  // a copy of the file has it too
-    if (resume->is_users && !is_cluster_node(store.env())) {
+    if (resume->is_users) {
       TRY_ASSIGN(const SettledOffers offers,
                  settle_offers(store, *out->resume_, options.transactional_label));
       if (offers.adopted) {

@@ -23,6 +23,7 @@ namespace spool {
 
 class KafkaReads;
 class Sender;
+struct LocalNode;
 
 struct Capabilities {
   /// Why the native client cannot connect; empty if it can.
@@ -43,9 +44,9 @@ class KafkaBackend final : public Backend {
 
   Result<std::unique_ptr<Admin>> admin() override;
 
-  /// The command named the directory of a node. New topics then keep their records, as they would
-  /// there, and --fsync is met by acks=all, for which spool's brokers sync.
-  bool stands_for_directory = false;
+  /// Set if the command named the directory of a node. New topics then keep their records, as they
+  /// would there, and --fsync is met by acks=all, for which spool's brokers sync.
+  std::shared_ptr<const LocalNode> node;
   bool may_create_targets = true;
   std::optional<bool> auto_creates;  ///< auto.create.topics.enable, once a new target has asked
   bool fetcher_reconnected = false;  ///< until restores_after_reconnect() takes it

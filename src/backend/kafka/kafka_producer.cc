@@ -275,8 +275,7 @@ Result<TopicInfo> KafkaProducer::find_topic(const std::string& name) {
 
 Result<TopicInfo> KafkaProducer::create_topic(const std::string& name, const TopicSpec& spec) {
   TopicSpec wanted = spec;
-  if (backend_.stands_for_directory &&
-      (!spec.config.is_set("retention.ms") || options_.commits_offsets))
+  if (backend_.node && (!spec.config.is_set("retention.ms") || options_.commits_offsets))
     TRY(wanted.config.set("retention.ms", "-1"));
   const auto made = create_target_topic(backend_, options_, name, wanted);
   // Also if another client has created it first, brokers may not know it yet.
@@ -505,7 +504,7 @@ Result<void> KafkaProducer::close() {
 }
 
 Result<std::unique_ptr<Producer>> KafkaBackend::producer(const ProducerOptions& options) {
-  if (options.fsync && !stands_for_directory)
+  if (options.fsync && !node)
     return fail(Errc::kUsage,
                 "--fsync is for directories, not for a cluster: the brokers decide when to sync",
                 {"use --acks"});

@@ -18,6 +18,7 @@
 
 #include "backend/kafka/kafka_producer.h"
 #include "backend/kafka/moved_job.h"
+#include "backend/kafka/replicated_job.h"
 #include "backend/kafka/resume_checks.h"
 #include "backend/transactional_id.h"
 #include "base/check.h"
@@ -79,6 +80,8 @@ class ResumingProducer final : public KafkaProducer {
   std::optional<TargetLog> log_;
   std::optional<TargetLog> tail_log_;  ///< has its own session, because it reads during sending
   std::optional<ResumeChecks> checks_;
+  std::optional<BrokersFile> cluster_;  ///< if the checkpoints are replicated
+  Takeover takeover_;
   Phase phase_ = Phase::kChecking;
   kafka::TxnProducer producer_;  ///< as far as it is known
   TimestampMs opened_;           ///< the last transaction; by a clock that runs during a suspend
@@ -95,6 +98,15 @@ Result<void> ResumingProducer::open() {
   options.transactional_label = options_.transactional_label;
   options.transactional_prefix = transactional_prefix();
   TRY_ASSIGN(resume_, ResumeFile::open(options, true, options_.reporter));
+  if (const auto& node = backend_.node; node && options.is_users)
+    cluster_ = BrokersFile::read(node->options.fs, node->root);
+  if (cluster_ && !resume_->loaded()) {
+    TRY_ASSIGN(takeover_, take_over_job(backend_, *cluster_, *resume_));
+  }
+  if (takeover_.adopted) {
+    resume_.reset();
+    TRY_ASSIGN(resume_, ResumeFile::open(options, true, options_.reporter));
+  }
   const bool moves = !resume_->is_for_cluster();
   if (options.at_least_once && resume_->state().pending && !moves)
     return fail(Errc::kConflict, fmt::format("'{}' has an unfinished transaction", options.path),
@@ -335,6 +347,7 @@ Result<void> ResumingProducer::save_checkpoint(const InputProgress& input, Save 
       taken.error().cause = Cause::kNoTransactions;
     }
     TRY(taken);
+    if (cluster_) replicate_job(backend_, options_, *cluster_, *resume_, takeover_.replaced);
   }
   if (options_.transactional) TRY(send_and_drop_held());
   if (phase_ == Phase::kOpen) return commit(input, save);

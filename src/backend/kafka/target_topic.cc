@@ -53,7 +53,7 @@ Result<void> create_target_topic(KafkaBackend& backend, const ProducerOptions& o
   TRY_ASSIGN(remote::Client* const client, backend.client());
   const auto& configs = spec.config.values();
   auto made = remote::Admin(*client).create_topic({name, spec.partitions, -1, configs}, false);
-  if (made && !backend.stands_for_directory) report_new_topic(backend, options, name, spec);
+  if (made && !backend.node) report_new_topic(backend, options, name, spec);
   if (made || !refuses_topic(made.error())) return made;
   // A config of the user's that the cluster rejects is a usage error, as it is for a directory.
   if (made.error().code == Errc::kInvalid && !configs.empty() &&

@@ -12,6 +12,7 @@
 #include "broker/config/security_configs.h"
 #include "broker/handlers/handlers.h"
 #include "broker/listeners.h"
+#include "broker/replication/replica_status.h"
 #include "broker/security/access.h"
 #include "broker/tier/tier_service.h"
 
@@ -139,6 +140,24 @@ void alter_topic(const Context& context, Resource& r, bool validate_only) {
            : code == Errc::kConflict ? ErrorCode::kPolicyViolation
                                      : kafka::error_code_of(done.error()),
            done.error().message());
+}
+
+void answer_replicas(const Context& context) {
+  kafka::DescribeConfigsResponse out;
+  auto& row = out.results.emplace_back();
+  row.resource_type = kafka::kReplicasResource;
+  const auto replicas = describe_synced_replicas(context.broker);
+  if (!replicas) {
+    const std::string why = replicas.error().message();
+    row.error_code = ErrorCode::kReplicaNotAvailable;
+    row.error_message = why;
+    return context.reply(out);
+  }
+  for (const auto& [name, value] : *replicas) {
+    row.configs.emplace_back().name = name;
+    row.configs.back().value = value;
+  }
+  context.reply(out);
 }
 
 void alter_group(Broker& broker, Resource& r, bool validate_only) {
@@ -438,6 +457,10 @@ void handle(const Context& context, const kafka::IncrementalAlterConfigsRequest&
 }
 
 void handle(const Context& context, const kafka::DescribeConfigsRequest& request) {
+  if (request.resources.size() == 1 &&
+      request.resources[0].resource_type == kafka::kReplicasResource &&
+      context.broker.cluster() != nullptr && context.broker.is_local(*context.connection))
+    return context.broker.metadata().run([context] { answer_replicas(context); });
   kafka::DescribeConfigsResponse out;
   Description description(context, request);
   for (const auto& r : request.resources) {

@@ -492,6 +492,8 @@ void ClusterNode::watch_cluster() {
     control_->loop().after(kWatchMs, [this] {
       roles_.run([this] {
         compare_defaults();
+        report_single_replicas();
+        if (up_to_date()) write_brokers_file(*image());  // after a failure
         if (serving()) served_ms_ = steady_ms();
         if (steady_ms() - served_ms_ > kNotServingMs) broker_.log(broker_.why_not_ready());
         watch_cluster();

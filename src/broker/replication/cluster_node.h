@@ -149,6 +149,8 @@ class ClusterNode : private quorum::StateMachine {
   void apply_security(const cluster::Image& image);
   void apply_replica_records(const cluster::Image& image);
   void compare_defaults();
+  void report_single_replicas();
+  void write_brokers_file(const cluster::Image& image);
   void watch_cluster();
   void act_soon();
   void act();
@@ -244,6 +246,8 @@ class ClusterNode : private quorum::StateMachine {
   /// What the controller was told of logs that nobody leads: partition, leader epoch, our life.
   std::set<std::tuple<Uuid, std::int32_t, std::int32_t, std::int64_t>> told_logs_;
   bool tells_again_ = false;
+  bool told_single_replicas_ = false;
+  std::string brokers_text_;         ///< as it was written last
   std::string defaults_difference_;  ///< at the last comparison
   std::int64_t next_start_votes_ms_ = 0;
   std::int64_t served_ms_ = steady_ms();  ///< when serving() was true last

@@ -59,6 +59,7 @@ void ClusterNode::act() {
   const bool current = me != nullptr && life_ >= 0 && me->life == life_;
   if (current) apply_security(*now);
   if (current) apply_broker_configs(*now);
+  if (current) write_brokers_file(*now);
   const bool all = current && mirror(*now);
   const bool stuck = !failures_.empty();
   if (current) {

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/directory/brokers_file.h"
 #include "broker/replication/directory_stamp.h"
 #include "broker/tier/replicated_tier.h"
 #include "log/appender.h"
@@ -83,6 +84,7 @@ Result<void> leave_cluster(Store& store, const Reporter& reporter) {
       reporter.warning("cannot tell which partitions this node lacks: " + read.error().message());
     }
   }
+  TRY(unlink_if_there(env.fs, join_path(env.root, kBrokersFile)));
   for (const char* name : {"spool.quorum-log", "spool.quorum-snapshot", "spool.quorum"}) {
     const std::string path = join_path(env.root, name);
     const auto moved = env.fs.rename(path, path + ".lost");

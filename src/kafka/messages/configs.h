@@ -13,6 +13,9 @@ inline constexpr std::int8_t kClientMetricsResource = 16;
 inline constexpr std::int8_t kGroupResource = 32;
 /// Not Kafka's, and accepted only on `spool.sock`; see tier/broker_request.h.
 inline constexpr std::int8_t kTierResource = 127;
+/// Likewise, for a backup. A node that is in sync for all partitions describes each as a config
+/// with the value "HIGH-WATERMARK TOPIC-ID PARTITION-EPOCH".
+inline constexpr std::int8_t kReplicasResource = 126;
 
 struct DescribeConfigsRequest {
   static constexpr wire::Api kApi = api_of(ApiKey::kDescribeConfigs);

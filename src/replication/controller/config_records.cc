@@ -17,18 +17,6 @@ constexpr const char* kSessionName = "#session.ms";
 constexpr const char* kListenersName = "#listeners";
 constexpr std::string_view kListenersFormat = "1:";
 
-std::vector<Endpoint> endpoints_of(const Image& image, const Node& node) {
-  const auto record = image.configs().find({node.id, kListenersName});
-  if (record != image.configs().end() && record->second.starts_with(kListenersFormat)) {
-    auto all = unpack<std::vector<Endpoint>>(record->second.substr(kListenersFormat.size()));
-    const auto registered = [&](const Endpoint& e) {
-      return e.host == node.host && e.port == node.port;
-    };
-    if (all && std::ranges::any_of(*all, registered)) return *std::move(all);
-  }
-  return {Endpoint{"PLAINTEXT", "PLAINTEXT", node.host, node.port}};
-}
-
 }  // namespace
 
 Change::Config metadata_version_record(NodeId node, std::int64_t broker_epoch) {
@@ -66,6 +54,18 @@ std::optional<std::int64_t> advertised_session_ms(const Image& image, NodeId nod
 
 Change::Config listeners_record(NodeId node, const std::vector<Endpoint>& endpoints) {
   return {node, kListenersName, std::string(kListenersFormat) + pack(endpoints)};
+}
+
+std::vector<Endpoint> endpoints_of(const Image& image, const Node& node) {
+  const auto record = image.configs().find({node.id, kListenersName});
+  if (record != image.configs().end() && record->second.starts_with(kListenersFormat)) {
+    auto all = unpack<std::vector<Endpoint>>(record->second.substr(kListenersFormat.size()));
+    const auto registered = [&](const Endpoint& e) {
+      return e.host == node.host && e.port == node.port;
+    };
+    if (all && std::ranges::any_of(*all, registered)) return *std::move(all);
+  }
+  return {Endpoint{"PLAINTEXT", "PLAINTEXT", node.host, node.port}};
 }
 
 std::optional<Endpoint> find_endpoint(const Image& image, const Node& node,

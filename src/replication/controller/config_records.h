@@ -59,6 +59,8 @@ struct Endpoint {
 };
 
 [[nodiscard]] Change::Config listeners_record(NodeId node, const std::vector<Endpoint>& endpoints);
+/// One of them has the registered address.
+[[nodiscard]] std::vector<Endpoint> endpoints_of(const Image& image, const Node& node);
 /// Where a client of `listener` reaches `node`: at the listener with that name and protocol, else
 /// at the first one with that protocol. A record counts only if it has the node's registered
 /// address; without one, that address is the node's only listener, and PLAINTEXT.

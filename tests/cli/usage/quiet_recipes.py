@@ -52,6 +52,7 @@ NOT_REPEATABLE = {
     "--resume logs.state": "is a service",
     "systemctl enable": "installs services",
     "restore.log": "follows an accident",
+    "spare:standby": "needs a second machine",
     "restic -r": "only archives the backup",
 }
 ONLY_ONCE = {

@@ -1,0 +1,129 @@
+#include "backup/node_snapshot.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "backend/directory/local_server.h"
+#include "backend/directory/server_options.h"
+#include "base/clock.h"
+#include "base/text_file.h"
+#include "io/write_pause.h"
+#include "kafka/messages/configs.h"
+#include "log/batch_reader.h"
+#include "store/job_records.h"
+
+namespace spool::backup {
+namespace {
+
+constexpr int kNodeAttempts = 5;
+constexpr int kNodeRetryMs = 500;
+constexpr std::int64_t kWatermarksMs = 10'000;
+constexpr int kWatermarksPollMs = 20;
+
+/// Both by partition name.
+struct SyncedReplicas {
+  std::map<std::string, std::string> epochs;
+  std::map<std::string, std::int64_t> watermarks;
+};
+
+Error refusal_of_node(const LogEnv& env, std::string_view why) {
+  return Error{Errc::kConflict, 0,
+               fmt::format("cannot back up the cluster node '{}': {}", env.root, why)}
+      .with_hint("back up a running node that is in sync for every partition")
+      .with_hint("or use 'spool replay --verbatim --groups'; see spool-backup(7)");
+}
+
+Result<SyncedReplicas> ask_replicas(const LogEnv& env) {
+  TRY_ASSIGN(const auto node, client::connect_local(env.fs, env.root, server_options()));
+  if (!node) return fail(Errc::kConflict, "it has stopped");
+  kafka::DescribeConfigsRequest request;
+  request.resources.emplace_back().resource_type = kafka::kReplicasResource;
+  TRY_ASSIGN(const auto reply, node->call<kafka::DescribeConfigsResponse>(request));
+  if (reply.results.empty() || reply.results[0].error_code == kafka::ErrorCode::kInvalidRequest)
+    return fail(Errc::kConflict, "it runs an older release of spool");
+  if (reply.results[0].error_code != kafka::ErrorCode::kNone)
+    return fail(Errc::kConflict, std::string(reply.results[0].error_message.value_or("")));
+  SyncedReplicas out;
+  for (const auto& row : reply.results[0].configs) {
+    std::string_view value = row.value.value_or("");
+    (void)number(take_field(value), out.watermarks[std::string(row.name)]);
+    out.epochs[std::string(row.name)] = value;
+  }
+  return out;
+}
+
+Result<Snapshot> try_node_snapshot(Store& source) {
+  TRY_ASSIGN(const SyncedReplicas before, ask_replicas(source.env()));
+  TRY_ASSIGN(Snapshot snapshot, take_snapshot(source));
+  for (const std::int64_t deadline = steady_ms() + kWatermarksMs;;) {
+    TRY_ASSIGN(SyncedReplicas now, ask_replicas(source.env()));
+    if (now.epochs != before.epochs)
+      return fail(Errc::kConflict, "its topics, leaders or in-sync replicas keep changing");
+    const auto ahead = std::ranges::find_if(snapshot.partitions, [&](const auto& partition) {
+      return partition.second.end.value() > now.watermarks[partition.first];
+    });
+    if (ahead == snapshot.partitions.end()) return snapshot;
+    if (steady_ms() > deadline)
+      return fail(Errc::kConflict,
+                  fmt::format("the last records of {} are not replicated", ahead->first));
+    (void)wait_for({}, kWatermarksPollMs);
+    TRY(source.env().go_on());
+  }
+}
+
+Result<void> add_replicated_jobs(Fs& fs, Snapshot& snapshot) {
+  constexpr std::size_t kReadBytes = std::size_t{256} << 10;
+  const auto log = snapshot.partitions.find(fmt::format("{}-0", kJobsTopic));
+  if (log == snapshot.partitions.end()) return {};
+  JobRecords records;
+  for (const auto& [base, segment] : log->second.segments) {
+    TRY_ASSIGN(auto file, segment.open(fs));
+    for (BatchReader reader(std::move(file), 0, kReadBytes); reader.position() < segment.bytes;) {
+      TRY_ASSIGN(const BatchReader::Item item, reader.next());
+      if (item != BatchReader::Item::kBatch)
+        return fail(Errc::kCorrupt, fmt::format("'{}' is damaged", segment.path));
+      TRY(records.add(reader.view()));
+    }
+  }
+  TRY_ASSIGN(const auto jobs, records.jobs());
+  for (const auto& [id, job] : jobs) {
+    // A local mirror is the newer one, since a run that saves in the topic removes it.
+    const auto [entry, is_new] = snapshot.jobs.try_emplace(id);
+    if (!is_new) continue;
+    entry->second.path = kJobsTopic;
+    entry->second.text = job.file.header() + job.file.checkpoint;
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<void> check_node_runs(const LogEnv& env) {
+  TRY_ASSIGN(const bool runs, client::is_served(env.fs, env.root));
+  if (runs) return {};
+  return fail(refusal_of_node(env, "it is stopped, and may have only some records"));
+}
+
+Result<Snapshot> take_node_snapshot(Store& source) {
+  auto snapshot = try_node_snapshot(source);
+  for (int attempt = 1; !snapshot; ++attempt) {
+    const Errc code = snapshot.error().code;
+    if (code != Errc::kConflict && code != Errc::kUnreachable) return snapshot;
+    if (attempt == kNodeAttempts)
+      return fail(refusal_of_node(source.env(), snapshot.error().summary()));
+    (void)wait_for({}, kNodeRetryMs);
+    TRY(source.env().go_on());
+    snapshot = try_node_snapshot(source);
+  }
+  TRY(add_replicated_jobs(source.env().fs, *snapshot));
+  // A backup restores to a standalone directory, which has no use for these.
+  std::erase_if(snapshot->omitted, [](const auto& file) {
+    return std::ranges::any_of(
+        std::array{"spool.node", "spool.stamp", "spool.watermarks", "spool.quorum"},
+        [&](const char* name) { return file.first.starts_with(name); });
+  });
+  return snapshot;
+}
+
+}  // namespace spool::backup
