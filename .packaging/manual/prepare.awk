@@ -12,6 +12,32 @@ function without_links(text,    done, label, mark) {
 	return done text
 }
 
+# The heading that an anchor names, in a page beside this one.
+function heading_of(page, anchor,    path, text, slug, found) {
+	path = FILENAME
+	sub(/[^\/]*$/, page, path)
+	while (found == "" && (getline text <path) > 0) {
+		if (!sub(/^##+ /, "", text)) continue
+		slug = tolower(text)
+		gsub(/[^a-z0-9_ -]/, "", slug)
+		gsub(/ /, "-", slug)
+		if (slug == anchor) found = text
+	}
+	close(path)
+	return found
+}
+
+# A man page has no links, so an entry of the index names its page and section.
+function index_entry(text,    at, target, heading, page) {
+	at = index(text, "](")
+	split(substr(text, at + 2), target, /[#)]/)
+	heading = heading_of(target[1], target[2])
+	split(target[1], page, /\./)
+	text = substr(text, 1, at - 1)
+	sub(/^ *- \[/, "- ", text)
+	return text "\\\n  **" page[1] "**(" page[2] ")" (heading == "" ? "" : ", " heading) "\n"
+}
+
 NR == 1 {
 	title = "# " name "(" section "): "
 	if (index($0, title) != 1) {
@@ -25,4 +51,6 @@ NR == 1 {
 fenced { print; next }
 /^## / { print toupper(substr($0, 2)); next }
 /^###/ { print substr($0, 2); next }
+name == "spool-questions" && /^ *- \[/ { print index_entry($0); next }
+name == "spool-questions" && /^- / { print "##" substr($0, 2) "\n"; next }
 { print without_links($0) }

@@ -21,6 +21,8 @@ trap 'rm -rf "$dir"' EXIT
 		sed -nE -e "/.{81}/s|^ *|$source: over 80 columns in the man page: |p" \
 			-e '/`|\*[[:alnum:]][[:alnum:] -]*\*|\]\(|\.md[>#]|<#|\|---/'"s|^ *|$source: Markdown in the man page: |p" "$dir/text"
 	done
+	grep -q 'spool.*(1), Exit status' "$dir/spool-questions.7" ||
+		echo 'man/spool-questions.7.md: the man page does not say where the answers are'
 } >"$dir/found"
 cat "$dir/found"
 [ ! -s "$dir/found" ]

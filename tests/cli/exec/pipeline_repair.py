@@ -94,6 +94,17 @@ def test_from_the_start_on_a_cluster(root):
     test_from_the_start(root, served=True)
 
 
+def test_backups_continue_after_each_repair(root):
+    shop = Shop(root)
+    for number in 1, 2:
+        shop.day(bug=True)
+        shop.sh("spool topics backup nightly")
+        shop.repair(FROM_START)
+        shop.sh("spool topics backup nightly; test $? = 4")
+        shop.sh(f"spool topics backup nightly -y && mv before-repair repair-{number}")
+        equal(shop.sh("spool consume totals -d nightly | sort"), shop.sh("spool consume totals | sort"))
+
+
 def test_from_a_backup(root):
     shop = Shop(root)
     shop.day(users=1)  # one partition stays empty
@@ -101,6 +112,7 @@ def test_from_a_backup(root):
     shop.day(bug=True)
     shop.refuses(FROM_START)
     shop.repair(FROM_BACKUP)
+    shop.sh("spool topics backup nightly")
 
 
 def test_the_source_has_lost_records_since_the_backup(root):

@@ -40,7 +40,7 @@ NEW_INPUT = {
 OTHER_INPUT = {
     "cat >total.sh": """echo 'ana:{"count":1,"price":2}' | spool produce orders -K:""",
     "spool consume large -g": """echo 'bob:{"n":200}' | spool produce large -K:""",
-    "-g requeue": "echo 4 | spool produce jobs.dlq",
+    "-g redrive": "echo 4 | spool produce jobs.dlq",
     "days.state": "echo 1$RUN | gzip >>day.gz",
     "--to-dir copy ": "echo $RUN | spool produce events -b 127.0.0.1:9092",
     "mkdir drop": r"printf 'id,eur\n1%s,5\n' $RUN >drop/$RUN.csv",
