@@ -64,6 +64,14 @@ expect_status 0
 run spool consume a --offsets-file theirs/new
 expect_status 0
 expect_eq '65532:65531 0:0' "$(stat -c %u:%g theirs/old theirs/new | xargs)" owners
+# A job that root tries first is theirs.
+seq 3 >theirs/in.log
+for user in spool owner; do
+	run "$user" produce job theirs/in.log --resume theirs/state
+	expect_ok
+	run "$user" consume job --exec true --joblog theirs/jobs
+	expect_ok
+done
 # A directory that root makes in a folder of theirs is theirs.
 run spool topics create a -d theirs/log
 expect_ok

@@ -59,7 +59,7 @@ keys 1 60000 | spool produce bad -K: --batch-bytes 4096
 told() { [ -e "$SPOOL_DIR/bad-0/spool.upkeep" ]; }
 eventually 30 told
 run sh -c "seq 1 20000 | awk '{ print \$1 \":\" \$1 \"----------------------------------------------\" }' |
-	spool produce bad -K: --batch-bytes 4096"
+	spool -q produce bad -K: --batch-bytes 4096"
 expect_status 0
 expect_err_has 'bad-0: the last compaction failed:' "$(basename "$first")"
 run spool topics verify bad

@@ -1,0 +1,205 @@
+#!/usr/bin/env python3
+# ctest: threads long
+"""Jobs, backups and scripts on the directories of a cluster's nodes.
+
+$SPOOL_SEED chooses the moments of the kills."""
+
+import contextlib
+import os
+import random
+import re
+import shlex
+import shutil
+import subprocess
+import time
+from pathlib import Path
+
+import search_path  # noqa: F401
+from nodes import PATIENT, nodes, run_tests
+from replicas import NODES, eventually
+from serve import SPOOL, Server, equal
+
+MANUAL = (Path(__file__).resolve().parents[3] / "man/spool-cluster.7.md").read_text()
+GROWTH = MANUAL.split("### Going from one replica to three")[1].split("###")[0]
+LOAD = "produce raw in.log --resume load.state"
+STAGE = "consume raw -g stage --to clean"
+
+
+class Machines:
+    """All share the working directory, so that a job has the same paths on each."""
+
+    def __init__(self, cluster):
+        self.cluster, self.lines = cluster, []
+
+    def __call__(self, node, line, **more):
+        return self.cluster.spool(node, *shlex.split(line), **more)
+
+    def write(self, count):
+        new = [str(len(self.lines) + n) for n in range(count)]
+        with open("in.log", "a", encoding="ascii") as log:
+            log.write("".join(line + "\n" for line in new))
+        self.lines += new
+
+    def work(self, node):
+        self.write(10)
+        return self(node, LOAD).stderr + self(node, STAGE).stderr
+
+    def stored(self, topic="raw"):
+        return self.cluster.remote("consume", topic).stdout.split()
+
+    def await_state(self, node, state):
+        files = [Path(self.cluster.directory(n), "spool.brokers") for n in self.cluster.servers]
+        eventually(f"node {node} to be {state}", lambda: all(
+            file.exists() and re.search(rf"^node {node} \S+ {state} ", file.read_text(), re.M) for file in files))
+
+    def lose(self, node):
+        self.cluster.kill(node)
+        shutil.rmtree(self.cluster.directory(node))
+        self.await_state(node, "fenced")
+
+    def start(self, *which):
+        for node in which:
+            self.cluster.start(node)
+        for node in which:
+            self.await_state(node, "live")
+        eventually("the nodes to be in sync", lambda: all(
+            self.cluster.get(self.cluster.health[n], "/in-sync")[0] == 200 for n in self.cluster.servers))
+
+
+@contextlib.contextmanager
+def machines(*options, start=True):
+    with nodes(*PATIENT, *options, start=start) as cluster, contextlib.chdir(cluster.root):
+        yield Machines(cluster)
+
+
+def test_from_one_directory_to_the_loss_of_its_machine():
+    with machines(*re.search("`(-c .*?)`", GROWTH)[1].split(), start=False) as on:
+        cluster = on.cluster
+        on.work(1)
+        on(1, "topics backup nightly")
+        on.start(*NODES)
+        said = on(1, "topics describe --cluster").stderr
+        assert "'__consumer_offsets'" in said and "reassign -r 3" in said, said
+        equal(cluster.metric(1, "spool_single_replica_partitions"), 4)
+        cluster.wait_log("4 partitions have only one replica")
+        assert "has no replica" in on(2, "topics backup nightly", status=4).stderr
+        assert "load.state" in on(1, re.search("spool -d /var/lib/spool (.*)", GROWTH)[1]).stderr
+        equal(on.work(1), "")
+        equal(on(1, "topics describe --cluster").stderr, "")
+        equal(on(1, "topics compact raw --if-due").stderr, "")
+        equal(on(1, "topics backup nightly").stderr, "")
+
+        cluster.stop(1)
+        on.work(1)
+        on(1, "topics backup nightly", status=4)
+        shutil.copytree(cluster.directory(1), cluster.directory("copy"))
+        on("copy", "produce raw --value stray", status=4)
+        on.start(1)
+        equal(on(1, "topics backup nightly").stderr, "")
+
+        on.lose(1)
+        os.rename("load.state", "old.state")
+        assert "checkpoint of node 1" in on.work(2)
+        equal((on.stored(), on.stored("clean")), (on.lines, on.lines))
+        os.rename("old.state", "load.state")
+        assert "older than the target" in on(3, LOAD, status=4).stderr
+        on(3, "topics backup nightly")
+
+        os.remove("load.state")
+        on("restored", "topics restore nightly")
+        on.work("restored")
+        equal(on("restored", "consume clean").stdout.split(), on.lines)
+        assert "__spool_jobs" not in on("restored", "topics list --internal").stdout
+        on("restored", "topics backup nightly")
+
+
+def test_a_node_that_is_catching_up_refuses_a_backup():
+    with machines() as on:
+        cluster = on.cluster
+        cluster.fill("t", [1, 2])
+        cluster.remote("produce", "t", "-z", "none", stdin=("x" * 1000 + "\n") * 30000)
+        on(1, "topics backup nightly")
+        before = Path("nightly/spool.backup").read_bytes()
+        Server.running.append(subprocess.Popen(
+            [SPOOL, "-d", cluster.directory(1), *shlex.split("topics reassign -r 3 --throttle 10K --execute")],
+            stdout=subprocess.DEVNULL))
+        eventually("a replica on node 3", lambda: cluster.get(cluster.health[3], "/in-sync")[0] == 503)
+        assert "out of sync" in on(3, "topics backup nightly", status=4).stderr
+        equal(Path("nightly/spool.backup").read_bytes(), before)
+
+
+def test_an_idle_cluster_is_backed_up_after_a_restart():
+    with machines() as on:
+        on.work(1)
+        for node in NODES:
+            on.cluster.kill(node)
+        on(1, LOAD, status=4)
+        on.start(*NODES)
+        for node in NODES:
+            on(node, f"topics backup backup{node}")
+            equal(on.cluster.run("consume", "clean", "-d", f"backup{node}").stdout.split(), on.lines)
+
+
+def test_jobs_with_the_same_path():
+    with machines() as on:
+        def without_file(node, options="", status=0):
+            Path("load.state").unlink(missing_ok=True)
+            return on(node, f"{LOAD} {options}", status=status).stderr
+
+        on.write(1)
+        equal([without_file(1), without_file(1), len(on.stored())], ["", "", 2])
+        on.cluster.stop(1)
+        on.await_state(1, "fenced")
+        assert "checkpoint of node 1" in without_file(2)
+        assert "cannot tell" in without_file(1, status=4)
+        on.start(1)
+        assert "copy its resume file back" in without_file(1, status=4)
+        equal(len(on.stored()), 2)
+        assert "starting a separate one" in without_file(3)
+        without_file(1, "--resend-doubtful")
+        equal(len(on.stored()), 4)
+        for node in 1, 2:
+            on.lose(node)
+            on.start(node)
+        assert "2 lost nodes" in without_file(1, status=4)
+
+
+def test_a_cursor_is_taken_over_with_a_warning():
+    job = """produce raw --resume state --cursor-from . -- sh -c 'tail -n +$((${SPOOL_CURSOR:--1} + 2)) in.log'"""
+    with machines() as on:
+        on.write(5)
+        on(1, job)
+        on.lose(1)
+        os.remove("state")
+        on.write(5)
+        assert "at the cursor '4'" in on(2, job).stderr
+        equal(on.stored(), on.lines)
+
+
+def test_machines_are_lost_at_any_moment():
+    """The topic always has a checkpoint from which the job ends exact."""
+    chance = random.Random(int(os.environ.get("SPOOL_SEED", "1")))
+    with machines() as on:
+        node = 1
+        on(node, "topics create raw")
+        for _ in range(4):
+            on.write(1)
+            job = subprocess.Popen([SPOOL, "-q", "-d", on.cluster.directory(node), *LOAD.split(), "-f"])
+            Server.running.append(job)
+            eventually("the job", lambda: len(on.stored()) >= len(on.lines))
+            for _ in range(chance.randrange(200)):
+                on.write(20)
+                time.sleep(0.005)  # paces the input
+            equal(job.poll(), None)
+            job.kill()
+            job.wait()
+            on.lose(node)
+            os.remove("load.state")
+            on.start(node)
+            node = chance.choice(NODES)
+        on(node, LOAD)
+        equal(on.stored(), on.lines)
+
+
+if __name__ == "__main__":
+    run_tests(globals())
