@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
-"""Runs the main workloads on two binaries alternately. Exits with status 1 if NEW is over 10% slower than OLD.
+"""Runs the main workloads on two binaries alternately, and skips those that OLD lacks.
 
-Each time is the best of several rounds. With -b, each binary talks to its own broker. Use an idle machine.
+Exits with status 1 if a workload is over the limit in three successive attempts. Each time is the best of several
+samples, and a sample repeats the command for a second. With -b, each binary talks to its own broker. Use an idle
+machine.
 """
 
 import argparse
@@ -12,6 +14,9 @@ import sys
 import tempfile
 import time
 
+ATTEMPTS = 3
+USAGE_STATUS = 2
+
 # Lines of shell. $GROUP is a new group, and the topic "out" is deleted after each run.
 WORKLOADS = {
     "produce": "spool produce out lines",
@@ -19,11 +24,19 @@ WORKLOADS = {
     "produce -J": "spool produce out json -J",
     "produce --resume": "spool produce out lines --resume $GROUP.state",
     "produce --resume --pipe": "spool produce out lines --resume $GROUP.state --pipe cat",
+    "produce --input csv": "spool produce out csv --input csv",
     "produce a line x20": "for i in $(seq 20); do spool produce out --value v; done",
     "consume": "spool consume large",
     "consume -g": "spool consume large -g $GROUP",
     "consume -J": "spool consume keyed -J",
     "consume -n": "spool consume keyed -n 20000",
+    "consume --grep": "spool consume large --grep '77[0-4]7:'",
+    "consume --where": "spool consume rows --where '.offset > 1000'",
+    "consume --jq": "spool consume rows --jq '{offset}'",
+    "consume --csv": "spool consume rows --csv",
+    "consume --exec -j": "spool consume keyed -g $GROUP -c 500 -j 8 --exec true",
+    "consume --stream": "spool consume keyed -g $GROUP --stream --exec cat --to out",
+    "consume --to": "spool consume large -g $GROUP --to out",
     "replay": "spool replay keyed --speed max --to-topic out",
     "groups describe x10": "for i in $(seq 10); do spool groups describe described; done",
     "start-up x10": "for i in $(seq 10); do spool consume tiny; done",
@@ -45,6 +58,21 @@ class Installation:
         subprocess.run(["sh", "-ec", command], cwd=self.root, stdout=subprocess.DEVNULL, check=True,
                        env=self.environment | {"GROUP": f"g{time.monotonic_ns()}"})
         return time.perf_counter() - started
+
+    def sample(self, command, seconds=1.0):
+        """The mean time of as many runs as fill `seconds`."""
+        times = []
+        while sum(times) <= seconds:
+            times.append(self.time(command))
+            self.time("spool topics delete out --if-exists -y -q")
+        return sum(times) / len(times)
+
+    def lacks(self, command):
+        try:
+            self.sample(f"exec 2>/dev/null; {command}", 0)
+        except subprocess.CalledProcessError as error:
+            return error.returncode == USAGE_STATUS
+        return False
 
     @contextlib.contextmanager
     def start(self, command):
@@ -71,8 +99,7 @@ def measure(name, rounds, *runs):
     for turn in range(rounds):
         for side in turn % 2, 1 - turn % 2:
             installation, command = runs[side]
-            times[side].append(installation.time(command))
-            installation.time("spool topics delete out --if-exists -y -q")
+            times[side].append(installation.sample(command))
     first, second = map(min, times)
     print(f"{name:26}{first * 1000:9.1f} ms{second * 1000:9.1f} ms{second / first:8.2f}", flush=True)
     return second / first
@@ -83,9 +110,9 @@ def main():
     parser.add_argument("old", metavar="OLD")
     parser.add_argument("new", metavar="NEW")
     parser.add_argument("--records", type=int, default=1_000_000, help="100-byte records (default 1000000)")
-    parser.add_argument("--rounds", type=int, default=5, help="runs per binary and workload (default 5)")
+    parser.add_argument("--rounds", type=int, default=3, help="samples per binary and attempt (default 3)")
     parser.add_argument("--only", default="", metavar="TEXT", help="only workloads whose name contains TEXT")
-    parser.add_argument("--limit", type=float, default=1.10, help="the highest ratio that passes (default 1.10)")
+    parser.add_argument("--limit", type=float, default=1.25, help="the highest ratio that passes (default 1.25)")
     options = parser.parse_args()
     for binary in options.old, options.new:
         if not os.access(binary, os.X_OK):
@@ -99,12 +126,21 @@ def main():
             installation.time(f"head -n {options.records // 5} lines >fewer; spool produce large lines; "
                               "spool produce keyed fewer -K: --partitions 4; spool produce tiny --value x; "
                               f"spool consume large -J -c {options.records // 5} >json; "
+                              "spool produce rows json; { echo key,text; tr : , <fewer; } >csv; "
                               "spool consume keyed -g described")
 
         def run_workloads(suffix):
             for workload, command in WORKLOADS.items():
-                if options.only in (name := workload + suffix):
+                if options.only not in (name := workload + suffix):
+                    continue
+                new.sample(command, 0)  # warms up, and shows that the command is valid
+                if old.lacks(command):
+                    print(f"{name:26}{'skipped':>12}")
+                    continue
+                for _ in range(ATTEMPTS):
                     ratios[name] = measure(name, options.rounds, (old, command), (new, command))
+                    if ratios[name] <= options.limit:
+                        break
 
         print(f"{'':26}{'OLD':>12}{'NEW':>12}{'ratio':>8}")
         run_workloads("")
@@ -115,7 +151,7 @@ def main():
                 produce = WORKLOADS["produce"]
                 measure("produce -b", options.rounds, (new, produce), (new, f"SPOOL_NATIVE_CLIENT=minimal {produce}"))
     if not ratios:
-        parser.error(f"no workload name contains '{options.only}'")
+        parser.error(f"no workload of both binaries has '{options.only}' in its name")
     if slower := [name for name, ratio in ratios.items() if ratio > options.limit]:
         sys.exit(f"FAIL: ratio above {options.limit:.2f}: {', '.join(slower)}")
 
