@@ -9,7 +9,7 @@
 #include "endpoint/affected_stages.h"
 #include "format/escapes.h"
 #include "reading/offset_spec.h"
-#include "store/internal_topics.h"
+#include "store/trimmable.h"
 #include "topics/plan_sources.h"
 #include "topics/topics_actions.h"
 #include "topics/topics_partitions.h"
@@ -112,14 +112,8 @@ class Trimmer {
 
  private:
   Result<void> plan(TopicInfo& topic) {
-    TRY(check_not_state(topic.name));
     TRY(admin_.load_config(topic));
-    if (topic.config_known && topic.config.compacts() && !topic.config.deletes())
-      return fail(
-          Errc::kConflict,
-          fmt::format(
-              "cannot trim compacted topic '{}': its cleanup.policy does not include 'delete'",
-              topic.name));
+    TRY(check_trimmable(topic));
     TRY_ASSIGN(auto targets, find_bound(call_, topic, bound_));
     if (bound_.kind == Bound::Kind::kFromEnd && bound_.value > 0)
       targets = keep_last_records(topic, targets);

@@ -23,12 +23,24 @@ spool_bytes bytes_of(const std::optional<std::string_view>& text) {
   return {text->empty() ? "" : text->data(), text->size()};
 }
 
+Error not_read(const TopicInfo& topic, std::int32_t partition) {
+  return {Errc::kNotFound, 0,
+          fmt::format("the reader of '{}' has no partition {}", topic.name, partition)};
+}
+
 }  // namespace
 
 Result<void> check_has_partition(const TopicInfo& topic, std::int32_t partition) {
   if (std::ranges::binary_search(topic.partitions, PartitionId(partition))) return {};
   return fail(Errc::kNotFound,
               fmt::format("topic '{}' has no partition {}", topic.name, partition));
+}
+
+Result<void> check_reached(const TopicPartition& at, Offset offset, Offset end) {
+  if (offset >= Offset(0) && offset <= end) return {};
+  return fail(Errc::kNotFound,
+              fmt::format("{}-{}: offset {} is outside the log, which ends at {}", at.topic,
+                          at.partition.value(), offset.value(), end.value()));
 }
 
 Result<void> Reader::open(const std::string& topic, std::int32_t partition,
@@ -88,9 +100,7 @@ Result<void> Reader::move(std::int32_t partition, const Locate& locate) {
     TRY_ASSIGN(const Offset offset, locate(*p.fetcher));
     targets.emplace_back(&p, offset);
   }
-  if (targets.empty())
-    return fail(Errc::kNotFound,
-                fmt::format("the reader of '{}' has no partition {}", topic_.name, partition));
+  if (targets.empty()) return fail(not_read(topic_, partition));
   leave_batch();
   for (const auto& [p, offset] : targets) {
     p->close();
@@ -302,32 +312,58 @@ Result<void> Reader::check_group() const {
   return fail(Errc::kUsage, "the reader was opened without group=NAME");
 }
 
-Result<bool> Reader::commit(Producer* transaction) {
+Result<bool> Reader::retry_in_rebalance(const std::function<Result<bool>()>& attempt) {
   TRY(check_group());
   for (const std::int64_t deadline = steady_ms() + kServerSilenceMs;;) {
     TRY(follow_group());
     if (wake_ && (unstarted_ || revoking_)) wake_->wake();
-    if (transaction != nullptr && lost_records_) return false;
-    TRY(start_partitions());
-    PartitionOffsets offsets;
-    for (const auto& [id, p] : partitions_)
-      if (p.owned && p.position() != p.committed) offsets[p.at()] = p.position();
-    Result<void> done;
-    if (!offsets.empty())
-      done = consumer_->commit(offsets, {transaction});
-    else if (transaction != nullptr)
-      done = transaction->commit_transaction();
-    if (done) {
-      for (auto& [id, p] : partitions_) {
-        if (offsets.contains(p.at())) p.committed = offsets.at(p.at());
-        p.uncommitted = false;
-      }
-      return !std::exchange(lost_records_, false);
-    }
-    if (done.error().code != Errc::kRebalancing || steady_ms() > deadline)
-      return fail(done.error());
+    auto done = attempt();
+    if (done || done.error().code != Errc::kRebalancing || steady_ms() > deadline) return done;
     (void)::poll(nullptr, 0, kCommitRetryMs);
   }
+}
+
+Result<bool> Reader::commit_positions(Producer* transaction) {
+  const bool seek_waits = std::ranges::any_of(
+      partitions_, [](const auto& p) { return p.second.sought && !p.second.owned; });
+  // Another member may keep such a partition for ever, which must not abort every transaction.
+  if (transaction != nullptr && (lost_records_ || (seek_waits && !consumer_->fully_assigned())))
+    return false;
+  TRY(start_partitions());
+  PartitionOffsets offsets;
+  for (const auto& [id, p] : partitions_)
+    if (p.owned && p.position() != p.committed) offsets[p.at()] = p.position();
+  if (!offsets.empty()) {
+    TRY(consumer_->commit(offsets, {transaction}));
+  } else if (transaction != nullptr) {
+    TRY(transaction->commit_transaction());
+  }
+  for (auto& [id, p] : partitions_) {
+    if (offsets.contains(p.at())) p.committed = offsets.at(p.at());
+    p.uncommitted = false;
+  }
+  return !std::exchange(lost_records_, false) && (!seek_waits || transaction != nullptr);
+}
+
+Result<bool> Reader::commit(Producer* transaction) {
+  return retry_in_rebalance([&] { return commit_positions(transaction); });
+}
+
+Result<bool> Reader::commit_offset(std::int32_t partition, Offset offset) {
+  return retry_in_rebalance([&]() -> Result<bool> {
+    if (!partitions_.contains(PartitionId(partition))) return fail(not_read(topic_, partition));
+    Partition& p = partitions_.at(PartitionId(partition));
+    if (!p.owned) return false;
+    TRY(start_partitions());
+    if (offset < Offset(0) || offset > p.position()) {
+      TRY(consumer_->load_offsets({p.fetcher.get()}, {.last_stable = true}));
+      TRY(check_reached(p.at(), offset, p.fetcher->high_watermark));
+    }
+    TRY(consumer_->commit({{p.at(), offset}}, {}));
+    p.committed = offset;
+    p.uncommitted = offset < p.position();
+    return true;
+  });
 }
 
 void Reader::rewind() {

@@ -17,6 +17,8 @@ namespace spool::api {
 
 /// Errc::kNotFound.
 [[nodiscard]] Result<void> check_has_partition(const TopicInfo& topic, std::int32_t partition);
+/// Errc::kNotFound for an offset that is negative or beyond `end`.
+[[nodiscard]] Result<void> check_reached(const TopicPartition& at, Offset offset, Offset end);
 
 /// spool.h documents the calls.
 class Reader {
@@ -32,8 +34,11 @@ class Reader {
   [[nodiscard]] const spool_record& record() const { return record_; }
   [[nodiscard]] Result<int> fd();
 
-  /// False if a rebalance took uncommitted records. A transaction is then not committed.
+  /// False if a rebalance took uncommitted records, or a seek waits for its partition. A
+  /// transaction is then not committed.
   [[nodiscard]] Result<bool> commit(Producer* transaction);
+  /// False if the reader does not own the partition.
+  [[nodiscard]] Result<bool> commit_offset(std::int32_t partition, Offset offset);
   /// Returns to the group's offsets.
   void rewind();
   [[nodiscard]] Result<void> close() { return consumer_->close(); }
@@ -59,6 +64,8 @@ class Reader {
   [[nodiscard]] Result<void> find_new_partitions();
   [[nodiscard]] Result<void> move(std::int32_t partition, const Locate& locate);
   [[nodiscard]] Result<void> follow_group();
+  [[nodiscard]] Result<bool> retry_in_rebalance(const std::function<Result<bool>()>& attempt);
+  [[nodiscard]] Result<bool> commit_positions(Producer* transaction);
   [[nodiscard]] bool release_revoked();
   void release(Partition& partition);
   [[nodiscard]] Result<void> start_partitions();

@@ -14,6 +14,8 @@
 #include "api/writer.h"
 #include "backend/admin.h"
 #include "io/unforked.h"
+#include "store/config_units.h"
+#include "store/trimmable.h"
 
 namespace spool::api {
 
@@ -224,7 +226,7 @@ int spool_topic_create(spool_dir* dir, const char* topic, int32_t partitions,
     for (const auto& [name, value] : split_settings(configs)) {
       if (!value)
         return fail(Errc::kUsage, fmt::format("config '{0}' needs a value: {0}=VALUE", name));
-      TRY(config.set(name, *value));
+      TRY(config.set(name, without_units(name, *value).value_or(*value)));
     }
     TRY(config.validate());
     TRY(check_topic_name(topic));
@@ -243,7 +245,7 @@ int spool_topic_alter(spool_dir* dir, const char* topic, int32_t partitions,
         change.partitions = partitions;
       for (const auto& [name, value] : split_settings(configs)) {
         if (value)
-          change.set.emplace_back(name, *value);
+          change.set.emplace_back(name, without_units(name, *value).value_or(*value));
         else
           change.erase.push_back(name);
       }
@@ -257,6 +259,23 @@ int spool_topic_delete(spool_dir* dir, const char* topic) {
   return guarded(__func__, {dir, topic}, [&] {
     return with_topic(dir, true, topic, [](Admin& admin, const TopicInfo& info) {
       return admin.delete_topic(info, false);
+    });
+  });
+}
+
+int spool_topic_trim(spool_dir* dir, const char* topic, int32_t partition, int64_t offset) {
+  return guarded(__func__, {dir, topic}, [&] {
+    return with_topic(dir, true, topic, [&](Admin& admin, const TopicInfo& info) -> Result<void> {
+      TRY(check_has_partition(info, partition));
+      TRY(check_trimmable(info));
+      const PartitionId id(partition);
+      TRY_ASSIGN(auto ranges, admin.log_ranges(info, {id}));
+      TRY_ASSIGN(const LogRange range, ranges.at(id));
+      TRY(check_reached({info.name, id}, Offset(offset), range.end));
+      TRY_ASSIGN(auto done, admin.delete_records(info, {{id, Offset(offset)}},
+                                                 TrimBelowStart::kNothing, false));
+      TRY(done.at(id));
+      return {};
     });
   });
 }
@@ -387,6 +406,11 @@ int spool_reader_fd(spool_reader* reader) {
 
 int spool_commit(spool_reader* reader) {
   return guarded(__func__, {reader}, [&] { return reader->commit(nullptr); });
+}
+
+int spool_commit_offset(spool_reader* reader, int32_t partition, int64_t offset) {
+  return guarded(__func__, {reader},
+                 [&] { return reader->commit_offset(partition, Offset(offset)); });
 }
 
 int spool_group_offset(spool_dir* dir, const char* group, const char* topic, int32_t partition,

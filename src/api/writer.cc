@@ -8,6 +8,7 @@
 #include "api/settings.h"
 #include "backend/record_limit.h"
 #include "base/signals_blocked.h"
+#include "base/units.h"
 #include "store/upkeep.h"
 
 namespace spool::api {
@@ -31,6 +32,7 @@ Result<void> Writer::open(const char* const* settings) {
              Settings::parse(settings, {{"compression", {"none", "gzip", "snappy", "lz4", "zstd"}},
                                         {"create", {"true", "false"}},
                                         {"fsync", {"batch", "never"}},
+                                        {"linger"},
                                         {"transactional", {"true", "false"}}}));
   ProducerOptions options;
   if (const auto name = given["compression"]) options.codec = codec_from_name(*name);
@@ -42,7 +44,35 @@ Result<void> Writer::open(const char* const* settings) {
   TRY_ASSIGN(backend_, directory_->backend(true));
   const SignalsBlocked for_its_threads;
   TRY_ASSIGN(producer_, backend_->producer(options));
+  if (const auto delay = given["linger"]) TRY(start_lingering(*delay));
   return {};
+}
+
+Result<void> Writer::start_lingering(const std::string& delay) {
+  if (transactional_)
+    return fail(Errc::kUsage, "setting 'linger' conflicts with transactional=true");
+  const auto ms = units::duration_ms(delay);
+  if (!ms || *ms > units::kDayMs)
+    return fail(
+        Errc::kUsage,
+        fmt::format("setting 'linger' must be a duration up to 1d, such as 5ms, not '{}'", delay));
+  linger_.emplace(std::chrono::milliseconds(*ms), [this] {
+    try {
+      return !status_ || producer_->flush();
+    } catch (const std::exception&) {
+      thrown_ = std::current_exception();
+      return true;
+    }
+  });
+  return {};
+}
+
+std::unique_lock<std::mutex> Writer::enter() {
+  if (!linger_) return {};
+  auto held = linger_->hold();
+  if (thrown_) std::rethrow_exception(thrown_);
+  if (status_ && producer_->failed()) status_ = producer_->finish();
+  return held;
 }
 
 /// Wakes flush() at the end of each run of reports.
@@ -83,6 +113,7 @@ Result<void> Writer::convert(const spool_record& record, ProducerRecord& out) {
 }
 
 Result<void> Writer::append(const char* topic, std::int32_t partition, const spool_record& record) {
+  const auto held = enter();
   if (!status_) return status_;
   ProducerRecord converted;
   TRY(convert(record, converted));
@@ -105,6 +136,7 @@ Result<void> Writer::append(const char* topic, std::int32_t partition, const spo
   }
   if (!topic_->send(*chosen, converted)) return fail_for_good();
   ++appended_;
+  if (linger_) linger_->note_record();
   return {};
 }
 
@@ -115,6 +147,7 @@ Result<void> Writer::fail_for_good() {
 Result<void> Writer::flush() {
   if (transactional_)
     return fail(Errc::kUsage, "a transactional writer stores records with spool_txn_commit()");
+  const auto held = enter();
   if (!status_) return status_;
   producer_->expire_configs();
   for (;;) {
@@ -130,6 +163,7 @@ Result<void> Writer::flush() {
 
 Result<Writer::Stored> Writer::last_stored() {
   if (transactional_) return fail(Errc::kUsage, "a transactional writer reports no offsets");
+  const auto held = enter();
   if (!status_) return fail(status_.error());
   const Stored last = stored();
   if (appended_ > 0 && last.count == appended_) return last;
@@ -171,9 +205,11 @@ Result<void> Writer::abort(Reader* reader) {
 }
 
 Result<void> Writer::close() {
+  linger_.reset();
   const auto aborted = transactional_ ? producer_->abort_transaction() : Result<void>();
   const auto finished = producer_->finish();
   if (const auto closed = producer_->close(); !closed) directory_->notify(closed.error().message());
+  if (thrown_) std::rethrow_exception(thrown_);
   return finished ? aborted : finished;
 }
 

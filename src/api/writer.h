@@ -1,12 +1,14 @@
 #pragma once
 /// A Producer with blocking flushes and commits.
 
+#include <exception>
 #include <memory>
 #include <mutex>
 #include <string>
 #include <vector>
 
 #include "api/directory.h"
+#include "api/linger.h"
 #include "api/reader.h"
 #include "api/spool/spool.h"
 #include "backend/producer.h"
@@ -37,6 +39,9 @@ class Writer {
  private:
   [[nodiscard]] Result<void> convert(const spool_record& record, ProducerRecord& out);
   [[nodiscard]] Result<void> check_transaction(const Reader* reader) const;
+  [[nodiscard]] Result<void> start_lingering(const std::string& delay);
+  /// Keeps the background flush away for one call, and takes note if it has failed.
+  [[nodiscard]] std::unique_lock<std::mutex> enter();
   [[nodiscard]] Result<void> fail_for_good();
   [[nodiscard]] bool on_stored(const StoredRecord* record);
   [[nodiscard]] Stored stored();
@@ -48,13 +53,16 @@ class Writer {
   std::vector<HeaderView> headers_;
   std::int64_t appended_ = 0;
   Result<void> status_;
+  std::exception_ptr thrown_;  ///< by the background flush
 
   alignas(64) Stored reporting_;  ///< the producer's thread writes it for each record
   std::mutex mutex_;
   Stored stored_;  ///< guarded by mutex_
 
   std::unique_ptr<Backend> backend_;
-  std::unique_ptr<Producer> producer_;  ///< last, because its threads use the members above
+  // These are last, because their threads use the members above.
+  std::unique_ptr<Producer> producer_;
+  std::optional<Linger> linger_;
 };
 
 }  // namespace spool::api

@@ -11,185 +11,23 @@
 #include <date/date.h>
 #include <fmt/format.h>
 
+#include "base/units.h"
 #include "format/escapes.h"
 
 namespace spool {
 namespace {
 
-constexpr std::int64_t kSecondMs = 1000;
-constexpr std::int64_t kMinuteMs = 60 * kSecondMs;
-constexpr std::int64_t kHourMs = 60 * kMinuteMs;
-constexpr std::int64_t kDayMs = 24 * kHourMs;
-constexpr std::int64_t kWeekMs = 7 * kDayMs;
+using units::all_digits;
+using units::duration_ms;
+using units::kDayMs;
+using units::kHourMs;
+using units::kSecondMs;
+using units::scaled;
+using units::TextScanner;
+using units::to_int64;
 
-constexpr std::size_t kFractionDigitsMax = 9;
 constexpr std::size_t kSecondsDigitsMax = 10;
 constexpr std::size_t kMillisDigits = 13;
-
-bool all_digits(std::string_view text) {
-  return !text.empty() && std::all_of(text.begin(), text.end(), is_digit);
-}
-
-/// Walks over a text; every `take_` either takes what it names or leaves the place as it was.
-class TextScanner {
- public:
-  explicit TextScanner(std::string_view text) : rest_(text) {}
-  [[nodiscard]] bool done() const { return rest_.empty(); }
-  [[nodiscard]] char peek() const { return rest_.empty() ? '\0' : rest_.front(); }
-  [[nodiscard]] std::string_view rest() const { return rest_; }
-
-  bool take(char c) {
-    if (peek() != c || rest_.empty()) return false;
-    rest_.remove_prefix(1);
-    return true;
-  }
-  bool take(std::string_view s) {
-    if (!rest_.starts_with(s)) return false;
-    rest_.remove_prefix(s.size());
-    return true;
-  }
-  /// All the digits that are here, as many as there are.
-  std::string_view take_digits() {
-    std::size_t n = 0;
-    while (n < rest_.size() && is_digit(rest_[n]))
-      ++n;
-    const std::string_view digits = rest_.substr(0, n);
-    rest_.remove_prefix(n);
-    return digits;
-  }
-  /// Exactly `count` digits, or -1.
-  int take_number(std::size_t count) {
-    if (rest_.size() < count || !all_digits(rest_.substr(0, count))) return -1;
-    int n = 0;
-    for (const char c : rest_.substr(0, count))
-      n = n * 10 + (c - '0');
-    rest_.remove_prefix(count);
-    return n;
-  }
-
- private:
-  std::string_view rest_;
-};
-
-/// A number of digits only; nullopt when it is empty, anything else, or past int64.
-std::optional<std::int64_t> to_int64(std::string_view digits) {
-  if (!all_digits(digits)) return std::nullopt;
-  std::int64_t n = 0;
-  for (const char c : digits)
-    if (__builtin_mul_overflow(n, 10, &n) || __builtin_add_overflow(n, c - '0', &n))
-      return std::nullopt;
-  return n;
-}
-
-/// `whole.fraction` times `unit_ms`, cut off below a millisecond; nullopt past int64.
-std::optional<std::int64_t> scaled(std::string_view whole, std::string_view fraction,
-                                   std::int64_t unit_ms) {
-  const std::optional<std::int64_t> n = to_int64(whole);
-  std::int64_t ms = 0;
-  if (!n || __builtin_mul_overflow(*n, unit_ms, &ms)) return std::nullopt;
-  // The longest unit times nine digits is 6e8 * 1e9: it fits.
-  std::int64_t part = unit_ms;
-  std::int64_t scale = 1;
-  std::int64_t numerator = 0;
-  for (const char c : fraction.substr(0, kFractionDigitsMax)) {
-    numerator = numerator * 10 + (c - '0');
-    scale *= 10;
-  }
-  part = part * numerator / scale;
-  if (__builtin_add_overflow(ms, part, &ms)) return std::nullopt;
-  return ms;
-}
-
-struct Unit {
-  std::string_view name;
-  std::int64_t ms;
-};
-
-/// Takes `NUMBER UNIT` pairs from long to short units until the text ends or `stop` is next.
-/// Returns the sum, or nullopt; at least one pair must be there.
-template <std::size_t N>
-std::optional<std::int64_t> take_units(TextScanner& in, const std::array<Unit, N>& units,
-                                       char stop) {
-  std::int64_t sum = 0;
-  std::size_t next_unit = 0;
-  do {
-    const std::string_view whole = in.take_digits();
-    std::string_view fraction;
-    if (in.take('.')) {
-      fraction = in.take_digits();
-      if (fraction.empty()) return std::nullopt;
-    }
-    // The first match in order: `ms` stands in front of `m`, which is a prefix of it.
-    std::size_t found = N;
-    for (std::size_t i = 0; i < N && found == N; ++i)
-      if (in.take(units[i].name)) found = i;
-    if (found == N) return std::nullopt;
-    const bool descends = next_unit == 0 || units[found].ms < units[next_unit - 1].ms;
-    const std::optional<std::int64_t> ms = scaled(whole, fraction, units[found].ms);
-    if (!descends || !ms || __builtin_add_overflow(sum, *ms, &sum)) return std::nullopt;
-    next_unit = found + 1;
-  } while (!in.done() && in.peek() != stop);
-  return sum;
-}
-
-/// The part behind `P`: weeks and days, then `T` and hours, minutes, seconds.
-std::optional<std::int64_t> iso_duration(std::string_view upper) {
-  static constexpr std::array<Unit, 2> kDates{{{"W", kWeekMs}, {"D", kDayMs}}};
-  static constexpr std::array<Unit, 3> kTimes{{{"H", kHourMs}, {"M", kMinuteMs}, {"S", kSecondMs}}};
-  TextScanner in(upper);
-  if (in.done()) return std::nullopt;
-  std::int64_t sum = 0;
-  if (in.peek() != 'T') {
-    const std::optional<std::int64_t> dates = take_units(in, kDates, 'T');
-    if (!dates) return std::nullopt;
-    sum = *dates;
-  }
-  if (in.done()) return sum;
-  if (!in.take('T')) return std::nullopt;
-  const std::optional<std::int64_t> times = take_units(in, kTimes, '\0');
-  if (!times || !in.done() || __builtin_add_overflow(sum, *times, &sum)) return std::nullopt;
-  return sum;
-}
-
-/// Rewrites `1 hour 30 minutes` as `1h30m`. Returns any other text unchanged.
-std::string abbreviate_units(std::string_view text) {
-  static constexpr auto kWords = std::to_array<std::string_view>(
-      {"millisecond", "second", "sec", "minute", "min", "hour", "hr", "day", "week"});
-  std::string out;
-  for (TextScanner in(text); !in.done();) {
-    if (!out.empty()) in.take(' ');
-    const std::string_view count = in.take("an ") || in.take("a ") ? "1" : in.take_digits();
-    out += count;
-    if (in.take('.')) out.append(".").append(in.take_digits());
-    in.take(' ');
-    const auto word =
-        std::ranges::find_if(kWords, [&](auto w) { return in.rest().starts_with(w); });
-    if (count.empty() || word == kWords.end()) return std::string(text);
-    in.take(*word);
-    in.take('s');
-    out += *word == "millisecond" ? "ms" : word->substr(0, 1);
-  }
-  return out;
-}
-
-std::optional<std::int64_t> duration_ms(std::string_view text) {
-  static constexpr std::array<Unit, 6> kUnits{{{"ms", 1},
-                                               {"w", kWeekMs},
-                                               {"d", kDayMs},
-                                               {"h", kHourMs},
-                                               {"m", kMinuteMs},
-                                               {"s", kSecondMs}}};
-  if (text == "0") return 0;
-  if (text.starts_with('P') || text.starts_with('p')) {
-    std::string upper(text.substr(1));
-    for (char& c : upper)
-      if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
-    return iso_duration(upper);
-  }
-  const std::string abbreviated = abbreviate_units(text);
-  TextScanner in(abbreviated);
-  return take_units(in, kUnits, '\0');
-}
 
 struct CivilTime {
   date::year_month_day day;
@@ -402,30 +240,10 @@ Result<std::int64_t> parse_duration_ms(std::string_view text) {
 }
 
 Result<std::int64_t> parse_size_bytes(std::string_view text) {
-  const std::size_t end = std::min(text.find_first_not_of("+-0123456789"), text.size());
-  std::string_view digits = text.substr(0, end);
-  std::string suffix(text.substr(end));
-  for (char& c : suffix)
-    c = static_cast<char>(c | 0x20);
-  std::int64_t unit = 1;
-  if (!suffix.empty() && suffix != "b") {
-    const std::size_t power = std::string_view("kmgt").find(suffix.front());
-    const std::string rest = suffix.substr(1);
-    if (power == std::string_view::npos ||
-        (!rest.empty() && rest != "b" && rest != "ib" && rest != "i")) {
-      digits = {};
-    } else {
-      for (std::size_t i = 0; i <= power; ++i)
-        unit *= rest == "b" ? 1000 : 1024;
-    }
-  }
-  const std::optional<std::int64_t> n = to_int64(digits);
-  std::int64_t bytes = 0;
-  if (!n || __builtin_mul_overflow(*n, unit, &bytes))
-    return fail(
-        Errc::kUsage, fmt::format("{} is not a size", in_quotes(text)),
-        {"use a whole number such as 4096, 64k or 1GiB (powers of 1024), or 1GB (powers of 1000)"});
-  return bytes;
+  if (const auto bytes = units::size_bytes(text)) return *bytes;
+  return fail(
+      Errc::kUsage, fmt::format("{} is not a size", in_quotes(text)),
+      {"use a whole number such as 4096, 64k or 1GiB (powers of 1024), or 1GB (powers of 1000)"});
 }
 
 Result<TimestampMs> parse_time(std::string_view text, TimestampMs now) {

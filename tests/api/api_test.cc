@@ -133,6 +133,60 @@ class ApiThreads : public testing::TestWithParam<bool> {
 INSTANTIATE_TEST_SUITE_P(Library, ApiThreads, testing::Bool(),
                          [](const auto& test) { return test.param ? "served" : "plain"; });
 
+TEST_P(ApiThreads, LingerStoresWithoutAFlush) {
+  spool_writer* refused = nullptr;
+  FAILS(spool_writer_open(dir_, List{"linger=5"}, &refused), SPOOL_MISUSE, "5ms");
+  FAILS(spool_writer_open(dir_, List{"linger=5ms", "transactional=true"}, &refused), SPOOL_MISUSE,
+        "conflicts");
+  const Writer to = writer({"linger=1ms"});
+  OK(spool_topic_create(dir_, "t", 1, nullptr));
+  const Reader from = reader("t");
+  for (const std::size_t count : {1U, 50'000U, 1U}) {
+    for (std::size_t i = 0; i < count; ++i)
+      OK(append(to, "t", "a"));
+    EXPECT_EQ(take(from, count).size(), count);
+  }
+}
+
+TEST_P(ApiThreads, AFailureInTheBackgroundReachesTheNextCall) {
+  Writer to = writer({"linger=0"});
+  OK(append(to, "t", "a"));
+  OK(spool_flush(to.get()));
+  OK(spool_topic_delete(dir_, "t"));
+  until([&] { return append(to, "t", "b") < 0; });
+  EXPECT_EQ(spool_writer_close(to.release()), SPOOL_NOT_FOUND);
+}
+
+TEST_P(ApiThreads, CommitsASeekOrAChosenOffset) {
+  produce("t", {"a", "b", "c", "d"});
+  const Reader from = reader("t", {"group=g"});
+  OK(spool_seek(from.get(), 0, 1));
+  until([&] { return spool_commit(from.get()) != SPOOL_AGAIN; });
+  EXPECT_EQ(committed("t"), 1);
+  EXPECT_EQ(take(from, 2), (Texts{"b", "c"}));
+  OK(spool_commit_offset(from.get(), 0, 2));
+  FAILS(spool_commit_offset(from.get(), 0, 5), SPOOL_NOT_FOUND, "ends at 4");
+  FAILS(spool_commit_offset(from.get(), 1, 0), SPOOL_NOT_FOUND, "no partition 1");
+  EXPECT_EQ(committed("t"), 2);
+  EXPECT_EQ(take(from), Texts{"d"});
+}
+
+TEST_P(ApiThreads, TrimsAndTakesUnits) {
+  OK(spool_topic_create(dir_, "t", 1, List{"retention.ms=7d"}));
+  produce("t", {"a", "b", "c"});
+  for (const int outside : {-1, 4})
+    EXPECT_EQ(spool_topic_trim(dir_, "t", 0, outside), SPOOL_NOT_FOUND);
+  OK(spool_topic_trim(dir_, "t", 0, 2));
+  OK(spool_topic_trim(dir_, "t", 0, 1));
+  EXPECT_EQ(take(reader("t")), Texts{"c"});
+  OK(spool_topic_alter(dir_, "t", 0, List{"segment.bytes=2M", "cleanup.policy=compact"}));
+  FAILS(spool_topic_trim(dir_, "t", 0, 3), SPOOL_CONFLICT, "compacted");
+  char* value = nullptr;
+  OK(spool_topic_config(dir_, "t", "segment.bytes", &value));
+  EXPECT_STREQ(value, "2097152");
+  spool_free(value);
+}
+
 TEST_P(ApiThreads, ManagesTopics) {
   OK(spool_topic_create(dir_, "b", 2, List{"retention.bytes=5000"}));
   OK(spool_topic_create(dir_, "a", 1, nullptr));

@@ -57,8 +57,10 @@ readelf -d "$lib/libspool.so" | grep -q 'SONAME.*\[libspool\.so\.0\]' || fail 't
 ! nm -D --undefined-only "$lib/libspool.so" | grep -E ' (raft_.*|fork|posix_spawn|execv.*|exit)(@|$)' ||
 	fail 'the library uses libraft or starts or ends processes'
 
-# shellcheck disable=SC2046  # lists of flags
-cc -std=c99 -Wall -Wextra -Wpedantic -Werror jobs.c -o jobs $(pkg-config --cflags --libs spool)
+for example in jobs service; do
+	# shellcheck disable=SC2046  # lists of flags
+	cc -std=c99 -Wall -Wextra -Wpedantic -Werror $example.c -o $example $(pkg-config --cflags --libs spool)
+done
 cmake_app 'find_package(spool 0.1 REQUIRED)' "-DCMAKE_PREFIX_PATH=$out/prefix"
 export LD_LIBRARY_PATH="$lib"
 
@@ -71,3 +73,14 @@ prints 2 python3 take.py
 prints '3 4 c' app/build/jobs c
 prints '' spool consume jobs -g workers
 prints 'a b 1 2 3 4 c' spool consume jobs
+
+spool topics create 'done'
+for round in 1 2 3; do
+	./service &
+	seq "${round}0000" "${round}9999" | spool produce jobs
+	spool consume 'done' -f -c $((round * round * 3334 + 1)) --timeout 60s >/dev/null || true
+	kill -9 $!
+	wait $! || true
+done
+spool consume jobs >sent
+spool consume 'done' | cmp - sent || fail 'the service'

@@ -108,8 +108,8 @@ int spool_on_notice(spool_dir* dir, void (*notice)(void* context, const char* me
 
 /* --- Topics --- */
 
-/* Creates a topic. `configs` is a list of settings with the topic configs of spool-topics(1).
- * SPOOL_CONFLICT if it exists. */
+/* Creates a topic. `configs` is a list of settings with the topic configs of spool-topics(1),
+ * which may have units, as in "retention.ms=7d". SPOOL_CONFLICT if it exists. */
 int spool_topic_create(spool_dir* dir, const char* topic, int32_t partitions,
                        const char* const* configs);
 
@@ -120,6 +120,11 @@ int spool_topic_alter(spool_dir* dir, const char* topic, int32_t partitions,
 
 /* Deletes a topic with its records and the offsets that groups committed for it. */
 int spool_topic_delete(spool_dir* dir, const char* topic);
+
+/* Deletes a partition's records before `offset`, whether or not groups have read them.
+ * SPOOL_NOT_FOUND if that is negative or beyond the end, and SPOOL_CONFLICT if the topic's
+ * cleanup.policy lacks "delete". */
+int spool_topic_trim(spool_dir* dir, const char* topic, int32_t partition, int64_t offset);
 
 /* Sets *topics to the sorted names, followed by NULL, without internal topics. One spool_free()
  * frees the array and the names. */
@@ -143,6 +148,9 @@ int spool_topic_offsets(spool_dir* dir, const char* topic, int32_t partition, in
  *   create=true|false          true, the default, creates a missing topic with one partition
  *   fsync=batch|never          with never, flushes and commits do not wait for the disk, and their
  *                              records survive a crash of the program but not of the machine
+ *   linger=DURATION            such as 5ms: stores records that long after they were appended, in
+ *                              the background; the next call returns a failure to do so; off by
+ *                              default, and not for a transactional writer
  *   transactional=false|true   with true, records are stored only by spool_txn_commit()
  */
 int spool_writer_open(spool_dir* dir, const char* const* settings, spool_writer** writer);
@@ -173,7 +181,8 @@ int spool_last_offset(spool_writer* writer, int32_t* partition, int64_t* offset)
  * include the offsets of one reader only.
  *
  * Unless the result is SPOOL_OK or SPOOL_MISUSE, it then acts as spool_txn_abort(). SPOOL_AGAIN
- * means that a rebalance took records from the reader and nothing was stored: continue reading.
+ * means that a rebalance took records from the reader or delays its seek, and nothing was stored:
+ * continue reading. A seek in another member's partition is not part of the transaction.
  * After an error nothing was stored either, unless spool_errmsg() says that the broker did not
  * confirm the commit. A reader then continues at the right place in both cases. */
 int spool_txn_commit(spool_writer* writer, spool_reader* reader);
@@ -233,8 +242,14 @@ int spool_reader_fd(spool_reader* reader);
  * SPOOL_OK or SPOOL_END. Closing does not commit.
  *
  * SPOOL_AGAIN: a rebalance took some partitions first, and their new owner gets the uncommitted
- * records again; the others are committed. */
+ * records again; or a seek waits for a partition that the reader does not own yet. The others are
+ * committed. */
 int spool_commit(spool_reader* reader);
+
+/* Commits `offset`, that of the first unprocessed record, in one partition, and does not move the
+ * reader. SPOOL_AGAIN if the reader does not own the partition, and SPOOL_NOT_FOUND if the offset
+ * is negative or beyond the end. */
+int spool_commit_offset(spool_reader* reader, int32_t partition, int64_t offset);
 
 /* Sets *offset to a group's committed offset. SPOOL_NOT_FOUND if it has none. */
 int spool_group_offset(spool_dir* dir, const char* group, const char* topic, int32_t partition,
