@@ -8,6 +8,7 @@
 #include <fmt/ranges.h>
 
 #include "backend/directory/directory_backend.h"
+#include "backend/directory/job_offer.h"
 #include "backend/directory/node_view.h"
 #include "backend/kafka/kafka_backend.h"
 #include "backend/kafka/replicated_job.h"
@@ -289,6 +290,12 @@ Result<remote::Settings> settings_for_node(const NodeView& node, const NodeNeeds
   return *probe.cluster;
 }
 
+LocalNode local_node(const Common& common) {
+  const Store::Options options = store_options(common);
+  return {common.dir, options, std::bind_front(node_has_quorum, std::ref(options.fs), common.dir),
+          std::bind_front(spend_offers, options, common.dir)};
+}
+
 /// Such a job stays with its coordinator, which can tell an outdated resume file.
 bool has_committed_on_cluster(const ResumeOptions* job) {
   if (job == nullptr) return false;
@@ -344,8 +351,7 @@ Result<std::unique_ptr<Backend>> Endpoint::open(Intent mode) const {
     auto backend = std::make_unique<KafkaBackend>(std::move(client), native,
                                                   environment("TMPDIR").value_or("/tmp"),
                                                   cluster_undo_dir(), common.timeout_ms);
-    if (through_node)
-      backend->node = std::make_shared<LocalNode>(LocalNode{common.dir, store_options(common)});
+    if (through_node) backend->node = std::make_shared<LocalNode>(local_node(common));
     backend->may_create_targets = may_create_targets;
     return backend;
   }

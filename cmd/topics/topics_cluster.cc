@@ -2,12 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "backend/directory/brokers_file.h"
-#include "backend/directory/node_view.h"
-#include "backup/topic_list.h"
-#include "base/shell_words.h"
+#include "backup/single_copies.h"
 #include "cli/console.h"
-#include "store/job_files.h"
 #include "topics/topics_actions.h"
 
 namespace spool {
@@ -27,26 +23,8 @@ std::pair<std::string, std::string> cluster_kind(const ClusterDescription& clust
 }  // namespace
 
 void report_single_copies(const TopicsCall& call) {
-  const Store::Options options = store_options(call.common);
-  const std::string& root = call.common.dir;
-  const auto cluster = call.endpoint.cluster ? std::nullopt : BrokersFile::read(options.fs, root);
-  if (!cluster || cluster->nodes.size() == 1) return;
-  const auto node = view_node(options.fs, root, {});
-  const auto store = Store::open(options, root);
-  if (!node || !store) return;
-  if (const auto& topics = node->single_copies; !topics.empty())
-    console().warning(
-        "there is only one copy of " + backup::topic_list({topics.begin(), topics.end()}),
-        {"to add replicas, run: " +
-         spool_command(fmt::format("topics reassign -r {} --execute",
-                                   std::min<std::size_t>(cluster->nodes.size(), 3)))});
-  const LogEnv& env = (*store)->env();
-  for (const JobFileName& name : list_job_files(env).value_or(std::vector<JobFileName>()))
-    if (const auto job = JobFile::read(env.fs, name.path(env));
-        job && env.fs.stat(job->resume_path))
-      console().warning(
-          fmt::format("the checkpoint of '{}' is only on this machine", job->resume_path),
-          {"when its topics have replicas, run it once, or restart it if it follows its input"});
+  if (!call.endpoint.cluster)
+    backup::report_single_copies(store_options(call.common), call.common.dir, console());
 }
 
 Result<int> topics_describe_cluster(TopicsCall& call) {

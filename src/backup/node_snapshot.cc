@@ -5,11 +5,10 @@
 #include <fmt/format.h>
 
 #include "backend/directory/local_server.h"
-#include "backend/directory/server_options.h"
+#include "backend/directory/node_view.h"
+#include "backend/signals.h"
 #include "base/clock.h"
-#include "base/text_file.h"
 #include "io/write_pause.h"
-#include "kafka/messages/configs.h"
 #include "log/batch_reader.h"
 #include "store/job_records.h"
 
@@ -21,36 +20,11 @@ constexpr int kNodeRetryMs = 500;
 constexpr std::int64_t kWatermarksMs = 10'000;
 constexpr int kWatermarksPollMs = 20;
 
-/// Both by partition name.
-struct SyncedReplicas {
-  std::map<std::string, std::string> epochs;
-  std::map<std::string, std::int64_t> watermarks;
-};
-
 Error refusal_of_node(const LogEnv& env, std::string_view why) {
   return Error{Errc::kConflict, 0,
                fmt::format("cannot back up the cluster node '{}': {}", env.root, why)}
       .with_hint("back up a running node that is in sync for every partition")
       .with_hint("or use 'spool replay --verbatim --groups'; see spool-backup(7)");
-}
-
-Result<SyncedReplicas> ask_replicas(const LogEnv& env) {
-  TRY_ASSIGN(const auto node, client::connect_local(env.fs, env.root, server_options()));
-  if (!node) return fail(Errc::kConflict, "it has stopped");
-  kafka::DescribeConfigsRequest request;
-  request.resources.emplace_back().resource_type = kafka::kReplicasResource;
-  TRY_ASSIGN(const auto reply, node->call<kafka::DescribeConfigsResponse>(request));
-  if (reply.results.empty() || reply.results[0].error_code == kafka::ErrorCode::kInvalidRequest)
-    return fail(Errc::kConflict, "it runs an older release of spool");
-  if (reply.results[0].error_code != kafka::ErrorCode::kNone)
-    return fail(Errc::kConflict, std::string(reply.results[0].error_message.value_or("")));
-  SyncedReplicas out;
-  for (const auto& row : reply.results[0].configs) {
-    std::string_view value = row.value.value_or("");
-    (void)number(take_field(value), out.watermarks[std::string(row.name)]);
-    out.epochs[std::string(row.name)] = value;
-  }
-  return out;
 }
 
 Result<Snapshot> try_node_snapshot(Store& source) {

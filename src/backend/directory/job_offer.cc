@@ -303,6 +303,16 @@ Result<void> remove_offers(const LogEnv& env, const SettledOffers& offers) {
   return {};
 }
 
+Result<bool> spend_offers(const Store::Options& options, const std::string& root,
+                          ResumeFile& file) {
+  const auto store = Store::open(options, root);
+  if (!store) return false;  // this user may have only the socket
+  TRY_ASSIGN(const SettledOffers offers,
+             settle_offers(**store, file, file.options.transactional_label));
+  TRY(remove_offers((*store)->env(), offers));
+  return offers.adopted;
+}
+
 Result<void> check_no_offer(const LogEnv& env, const ResumeFile& file, const std::string& target) {
   if (file.mirror() == nullptr) return {};
   TRY_ASSIGN(const auto names, find_offers(env, file, target));

@@ -26,6 +26,9 @@ struct SettledOffers {
                                                   const std::string& target);
 /// Step 4.
 [[nodiscard]] Result<void> remove_offers(const LogEnv& env, const SettledOffers& offers);
+/// Both, for a job that writes through the cluster of a node. True if one was adopted.
+[[nodiscard]] Result<bool> spend_offers(const Store::Options& options, const std::string& root,
+                                        ResumeFile& file);
 /// For a running job. Errc::kProducerLost if a restore has left an offer since its start.
 [[nodiscard]] Result<void> check_no_offer(const LogEnv& env, const ResumeFile& file,
                                           const std::string& target);

@@ -4,14 +4,16 @@
 
 #include <fmt/format.h>
 
-#include "backend/directory/brokers_file.h"
 #include "backend/directory/local_server.h"
 #include "backend/directory/server_options.h"
+#include "base/text_file.h"
 #include "client/cluster_status.h"
 #include "group/offset_records.h"
+#include "kafka/messages/configs.h"
 #include "kafka/messages/metadata.h"
 #include "kafka/txn_record.h"
 #include "replication/quorum/vote_file.h"
+#include "store/brokers_file.h"
 #include "store/internal_topics.h"
 
 namespace spool {
@@ -136,8 +138,27 @@ std::optional<NodeView> view_stopped_node(Fs& fs, const std::string& root, const
     for (const auto& [id, node] : known->nodes) {
       if (id == known->self || node.fenced != fenced) continue;
       if (out.brokers.empty()) out.protocol = node.protocol;
-      if (node.protocol == out.protocol) out.brokers.push_back(node.address);
+      if (node.protocol == out.protocol) out.brokers.push_back({node.host, node.port});
     }
+  return out;
+}
+
+Result<SyncedReplicas> ask_replicas(const LogEnv& env) {
+  TRY_ASSIGN(const auto node, client::connect_local(env.fs, env.root, server_options()));
+  if (!node) return fail(Errc::kConflict, "it has stopped");
+  kafka::DescribeConfigsRequest request;
+  request.resources.emplace_back().resource_type = kafka::kReplicasResource;
+  TRY_ASSIGN(const auto reply, node->call<kafka::DescribeConfigsResponse>(request));
+  if (reply.results.empty() || reply.results[0].error_code == kafka::ErrorCode::kInvalidRequest)
+    return fail(Errc::kConflict, "it runs an older release of spool");
+  if (reply.results[0].error_code != kafka::ErrorCode::kNone)
+    return fail(Errc::kConflict, std::string(reply.results[0].error_message.value_or("")));
+  SyncedReplicas out;
+  for (const auto& row : reply.results[0].configs) {
+    std::string_view value = row.value.value_or("");
+    (void)number(take_field(value), out.watermarks[std::string(row.name)]);
+    out.epochs[std::string(row.name)] = value;
+  }
   return out;
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 /// How much of a command's work the running cluster node of a directory can do by itself.
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -8,6 +9,7 @@
 
 #include "backend/node_needs.h"
 #include "io/fs.h"
+#include "log/place.h"
 #include "net/listener.h"
 
 namespace spool {
@@ -36,6 +38,14 @@ struct NodeView {
                                                         const NodeNeeds& needs);
 /// Whether what the node knows of the others is current.
 [[nodiscard]] bool node_has_quorum(Fs& fs, const std::string& root);
+
+/// Both by partition name.
+struct SyncedReplicas {
+  std::map<std::string, std::string> epochs;
+  std::map<std::string, std::int64_t> watermarks;
+};
+/// Errc::kConflict unless the node is in sync for every partition of its cluster.
+[[nodiscard]] Result<SyncedReplicas> ask_replicas(const LogEnv& env);
 
 /// Whether a client without TLS or a login reaches the cluster, and has the rights for `needs`.
 /// Errc::kConflict if that takes a partition which only the stopped node has.

@@ -4,12 +4,11 @@
 
 #include <fmt/format.h>
 
-#include "backend/directory/node_view.h"
 #include "backend/job_mirror.h"
 #include "backend/kafka/target_log.h"
 #include "backend/transactional_id.h"
+#include "base/encoding.h"
 #include "base/text_file.h"
-#include "format/escapes.h"
 
 namespace spool {
 namespace {
@@ -64,6 +63,17 @@ Result<ResumeState> state_of(const ReplicatedJob& job, const ResumeFile& file) {
   return parse_resume_state(job.file.checkpoint, kJobsTopic, file.options.kind);
 }
 
+/// Undoes append_note_text().
+std::string unescaped_note(std::string_view word) {
+  std::string out(take_field(word, '\\'));
+  while (!word.empty()) {
+    const std::string_view piece = take_field(word, '\\');  // "xHH" and plain text
+    if (std::string byte; piece.size() >= 3 && decode_hex(piece.substr(1, 2), byte))
+      out.append(byte).append(piece.substr(3));
+  }
+  return out;
+}
+
 Result<Takeover> adopt_job(const ReplicatedJob& job, ResumeFile& file) {
   TRY_ASSIGN(ResumeState state, state_of(job, file));
   const std::string text =
@@ -75,7 +85,7 @@ Result<Takeover> adopt_job(const ReplicatedJob& job, ResumeFile& file) {
   if (take_field(note) == kCursorNote) {
     (void)take_field(note);  // the path
     file.reporter().warning(
-        fmt::format("{}, at the cursor {}'", text, unescape(take_field(note)).value_or("'")),
+        fmt::format("{}, at the cursor {}'", text, unescaped_note(take_field(note))),
         {"if this machine reads another source, run once with --set-cursor ''"});
   } else {
     file.reporter().event(text);
@@ -187,7 +197,7 @@ Result<Takeover> take_over_job(KafkaBackend& backend, const BrokersFile& known, 
   if (!jobs || jobs->empty()) return {};
   // The read may have waited for the very failover that decides this.
   Fs& fs = backend.node->options.fs;
-  const bool is_current = node_has_quorum(fs, backend.node->root);
+  const bool is_current = backend.node->has_quorum();
   const BrokersFile cluster = BrokersFile::read(fs, backend.node->root).value_or(known);
   Takeover own;
   std::vector<const ReplicatedJob*> lost;

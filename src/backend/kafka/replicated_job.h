@@ -5,9 +5,9 @@
 /// it acts on it. So the topic has what a kill could have left in the file, and a machine that
 /// returns with an old file does not overwrite it.
 
-#include "backend/directory/brokers_file.h"
 #include "backend/kafka/kafka_backend.h"
 #include "backend/producer.h"
+#include "store/brokers_file.h"
 #include "store/job_records.h"
 
 namespace spool {
@@ -16,6 +16,9 @@ namespace spool {
 struct LocalNode {
   std::string root;
   Store::Options options;
+  std::function<bool()> has_quorum;
+  /// For a cluster that has grown from a restore. True if the file must be opened again.
+  std::function<Result<bool>(ResumeFile&)> adopt_offer;
 };
 
 struct Takeover {

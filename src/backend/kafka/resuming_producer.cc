@@ -98,9 +98,11 @@ Result<void> ResumingProducer::open() {
   options.transactional_label = options_.transactional_label;
   options.transactional_prefix = transactional_prefix();
   TRY_ASSIGN(resume_, ResumeFile::open(options, true, options_.reporter));
-  if (const auto& node = backend_.node; node && options.is_users)
+  if (const auto& node = backend_.node; node && options.is_users) {
     cluster_ = BrokersFile::read(node->options.fs, node->root);
-  if (cluster_ && !resume_->loaded()) {
+    TRY_ASSIGN(takeover_.adopted, node->adopt_offer(*resume_));
+  }
+  if (cluster_ && !takeover_.adopted && !resume_->loaded()) {
     TRY_ASSIGN(takeover_, take_over_job(backend_, *cluster_, *resume_));
   }
   if (takeover_.adopted) {

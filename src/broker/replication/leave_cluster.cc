@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "backend/directory/brokers_file.h"
 #include "broker/replication/directory_stamp.h"
 #include "broker/tier/replicated_tier.h"
 #include "log/appender.h"
@@ -12,6 +11,7 @@
 #include "log/lookup.h"
 #include "replication/quorum/quorum.h"
 #include "replication/quorum/vote_file.h"
+#include "store/brokers_file.h"
 
 namespace spool::broker {
 

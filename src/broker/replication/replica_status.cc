@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
-#include "backend/directory/brokers_file.h"
 #include "broker/broker.h"
 #include "broker/replication/cluster_node.h"
 #include "io/atomic_file.h"
+#include "store/brokers_file.h"
 
 namespace spool::broker {
 
@@ -82,9 +82,7 @@ void ClusterNode::write_brokers_file(const cluster::Image& image) {
   for (const auto& [id, node] : image.nodes())
     for (const cluster::Endpoint& at : cluster::endpoints_of(image, node))
       if (at.host == node.host && at.port == node.port)
-        file.nodes[id] = {{at.host, static_cast<std::uint16_t>(at.port)},
-                          at.protocol,
-                          node.directory,
+        file.nodes[id] = {at.host, static_cast<std::uint16_t>(at.port), at.protocol, node.directory,
                           node.fenced};
   std::string text = file.text(env.root);
   if (text == brokers_text_) return;

@@ -140,6 +140,24 @@ def test_an_idle_cluster_is_backed_up_after_a_restart():
             equal(on.cluster.run("consume", "clean", "-d", f"backup{node}").stdout.split(), on.lines)
 
 
+def test_a_lost_cluster_grows_again_from_its_backup():
+    for keeps_file in False, True:
+        with machines() as on:
+            on.work(1)
+            on(2, "topics backup nightly")
+            on.work(1)
+            for node in NODES:
+                on.cluster.kill(node)
+                shutil.rmtree(on.cluster.directory(node))
+            if not keeps_file:
+                os.remove("load.state")
+            on(1, "topics restore nightly")
+            on.start(*NODES)
+            assert "load.state" in on(1, "topics reassign -r 3 --execute").stderr
+            assert "went back to the checkpoint" in on.work(1)
+            equal(on.stored("clean"), on.lines)
+
+
 def test_jobs_with_the_same_path():
     with machines() as on:
         def without_file(node, options="", status=0):

@@ -8,7 +8,6 @@
 
 #include "base/uuid.h"
 #include "io/fs.h"
-#include "net/listener.h"
 
 namespace spool {
 
@@ -16,7 +15,8 @@ inline constexpr const char* kBrokersFile = "spool.brokers";
 
 struct BrokersFile {
   struct Node {
-    net::Address address;
+    std::string host;
+    std::uint16_t port = 0;
     std::string protocol;
     Uuid directory;
     bool fenced = false;

@@ -1,4 +1,4 @@
-#include "backend/directory/brokers_file.h"
+#include "store/brokers_file.h"
 
 #include <filesystem>
 
@@ -30,8 +30,8 @@ bool parse_brokers_line(std::string_view line, BrokersFile& out) {
   node.directory = directory.value_or(Uuid());
   node.fenced = take_field(line) == "fenced";
   node.protocol = take_field(line);
-  node.address.host = take_field(line);
-  return directory && number(line, node.address.port);
+  node.host = take_field(line);
+  return directory && number(line, node.port);
 }
 
 }  // namespace
@@ -41,8 +41,7 @@ std::string BrokersFile::text(const std::string& root) const {
                                 real_path_line(root), cluster_id, self, replicas);
   for (const auto& [id, node] : nodes)
     out += fmt::format("node {} {} {} {} {} {}\n", id, node.directory.text(),
-                       node.fenced ? "fenced" : "live", node.protocol, node.address.host,
-                       node.address.port);
+                       node.fenced ? "fenced" : "live", node.protocol, node.host, node.port);
   return with_checksum(std::move(out));
 }
 
