@@ -103,6 +103,15 @@ Result<Takeover> start_only_if_told(ResumeFile& file, const std::string& doubt,
   return fail(answer.error());
 }
 
+/// The cluster takes some seconds to notice that a machine has failed.
+bool node_answers(const KafkaBackend& backend, std::int32_t node) {
+  constexpr std::int64_t kAnswerMs = 5000;
+  const auto session = remote::Session::create(backend.best_effort_options(kAnswerMs), kAnswerMs);
+  if (!session || !(*session)->ask_metadata({kJobsTopic})) return false;
+  const auto broker = (*session)->broker(node);
+  return broker && (*broker)->call<kafka::MetadataResponse>(kafka::MetadataRequest());
+}
+
 class TopicReplica final : public CheckpointReplica {
  public:
   TopicReplica(KafkaBackend& backend, const ProducerOptions& job, const BrokersFile& cluster,
@@ -227,6 +236,11 @@ Result<Takeover> take_over_job(KafkaBackend& backend, const BrokersFile& known, 
       return start_only_if_told(
           file, fmt::format("node {} has taken the job over from this one", job.node),
           "stop the job there, and copy its resume file back");
+  for (const auto& [id, job] : *jobs)
+    if (!node_answers(backend, job.node))
+      return start_only_if_told(
+          file, fmt::format("node {} has a job with that path, but does not answer", job.node),
+          "run the command again when the cluster shows that node as down");
   file.reporter().warning(
       fmt::format("node {} also has a job with '{}' and this target; starting a separate one",
                   other, absolute_resume_path(file.options)),

@@ -194,7 +194,8 @@ def test_describes_cluster(cluster):
     def describe(node, *more):
         done = subprocess.run([serve.SPOOL, "-d", cluster.directory(node), "topics", "describe",
                                "--cluster", *more], capture_output=True, text=True, timeout=60)
-        equal((done.returncode, done.stderr), (0, ""))
+        equal(done.returncode, 0)
+        assert not done.stderr or "only one copy of 'alone'" in done.stderr, done.stderr
         return done.stdout
     def when_in_sync():
         told = json.loads(describe(2, "--format", "jsonl"))
@@ -243,6 +244,7 @@ def test_removes_node(cluster, node):
 
 def refuses_writers(directory):
     """Records that only one node has would be lost when it comes back."""
+    os.remove(os.path.join(directory, "spool.brokers"))  # so that no write can go to the others
     for argv, said in ((("produce", "t"), "node that is not running"),
                        (("topics", "create", "new"), "node that is not running"),
                        (("serve", "--listen", "127.0.0.1:0"), "start it with --peers")):

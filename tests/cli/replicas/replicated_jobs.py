@@ -10,6 +10,7 @@ import random
 import re
 import shlex
 import shutil
+import signal
 import subprocess
 import time
 from pathlib import Path
@@ -180,6 +181,20 @@ def test_jobs_with_the_same_path():
             on.lose(node)
             on.start(node)
         assert "2 lost nodes" in without_file(1, status=4)
+
+
+def test_a_silent_node_is_not_taken_for_a_running_one():
+    with machines() as on:
+        on.write(1)
+        on(3, LOAD)
+        os.remove("load.state")
+        on.cluster.lead("__spool_jobs", 1)
+        frozen = on.cluster.servers[3].process
+        frozen.send_signal(signal.SIGSTOP)
+        try:
+            assert "does not answer" in on(1, LOAD, status=4).stderr
+        finally:
+            frozen.send_signal(signal.SIGCONT)
 
 
 def test_a_cursor_is_taken_over_with_a_warning():
