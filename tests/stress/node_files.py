@@ -43,7 +43,7 @@ KINDS = {
     ".lock", "cleaner-offset-checkpoint", "log-start-offset-checkpoint", "meta.properties",
     "replication-offset-checkpoint", "spool.locks", "spool.node", "spool.offsets", "spool.quorum", "spool.quorum-log",
     "spool.quorum-snapshot", "spool.reserve", "spool.server", "spool.stamp", "spool.tier", "spool.topics",
-    "spool.watermarks", "spool.bad-spool.topics-N", "spool.configs", "spool.secured", "spool.security",
+    "spool.watermarks", "spool.bad-spool.topics-N", "spool.configs", "spool.secured", "spool.security", "spool.brokers",
     "N.index", "N.log", "N.snapshot", "N.timeindex", "N.txnindex", "leader-epoch-checkpoint", "partition.metadata",
     "spool.aborted", "spool.cut-N", "spool.remote", "spool.remote-synced", "spool.segments", "spool.stable",
     "spool.state", "spool.synced", "spool.times",
