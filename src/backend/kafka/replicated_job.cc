@@ -32,8 +32,8 @@ void report_single_copy(ResumeFile& file, const Error& why) {
 Result<ReplicatedJobs> read_namesakes(KafkaBackend& backend, const ResumeOptions& options) {
   if (!backend.capabilities().native())
     return fail(Errc::kDenied, backend.capabilities().no_native);
-  TRY_ASSIGN(const auto session,
-             remote::Session::open(backend.options(), backend.options().write_patience_ms));
+  const auto patience_ms = backend.idle_timeout_ms().value_or(backend.options().write_patience_ms);
+  TRY_ASSIGN(const auto session, remote::Session::open(backend.options(), patience_ms));
   const auto topic = session->find_topic(kJobsTopic);
   if (!topic && topic.error().code == Errc::kNotFound) return {};
   TRY(topic);

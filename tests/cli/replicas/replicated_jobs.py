@@ -183,18 +183,29 @@ def test_jobs_with_the_same_path():
         assert "2 lost nodes" in without_file(1, status=4)
 
 
-def test_a_silent_node_is_not_taken_for_a_running_one():
+def run_beside_a_frozen_namesake(leader, line, status):
+    """Node 3 has the job and is frozen, but never fenced. `leader` leads the checkpoints."""
     with machines() as on:
         on.write(1)
         on(3, LOAD)
         os.remove("load.state")
-        on.cluster.lead("__spool_jobs", 1)
+        on.cluster.lead("__spool_jobs", leader)
+        # A new leader tells its end only after every replica in the ISR has fetched from it.
+        on.cluster.run("-b", on.cluster.address(leader), "consume", "__spool_jobs")
         frozen = on.cluster.servers[3].process
         frozen.send_signal(signal.SIGSTOP)
         try:
-            assert "does not answer" in on(1, LOAD, status=4).stderr
+            return on(1, line, status=status).stderr
         finally:
             frozen.send_signal(signal.SIGCONT)
+
+
+def test_a_silent_node_is_not_taken_for_a_running_one():
+    assert "does not answer" in run_beside_a_frozen_namesake(1, LOAD, 4)
+
+
+def test_the_search_for_a_checkpoint_ends_at_the_timeout():
+    run_beside_a_frozen_namesake(3, f"{LOAD} --timeout 2s", 7)
 
 
 def test_a_cursor_is_taken_over_with_a_warning():
