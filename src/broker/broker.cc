@@ -311,6 +311,7 @@ void Broker::adopt(Reactor& reactor, int fd, const std::string& peer, std::size_
     dispatch(*this, *session, c, frame, slot);
   };
   handlers.is_pipelined = is_pipelined;
+  handlers.needs_client = needs_client;
   handlers.on_close = [this, &reactor, session](const std::shared_ptr<net::Connection>& c) {
     session->end();
     if (!c->nonsense().empty()) log_closed(*c, c->nonsense());

@@ -62,6 +62,8 @@ struct Context {
 /// The requests of a connection take effect in order: each is dispatched once all earlier ones are
 /// answered. Only a Produce request may start earlier, when the one before it has been appended.
 [[nodiscard]] bool is_pipelined(std::int16_t api_key);
+/// A JoinGroup of a client that has gone would only stall another rebalance.
+[[nodiscard]] bool needs_client(std::int16_t api_key);
 /// Reads the request in `frame` and answers it, now or later.
 void dispatch(Broker& broker, Session& session, const std::shared_ptr<net::Connection>& connection,
               MutableBytes frame, std::uint64_t slot);

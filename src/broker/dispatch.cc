@@ -137,6 +137,10 @@ bool is_pipelined(std::int16_t api_key) {
   return api_key == static_cast<std::int16_t>(ApiKey::kProduce);
 }
 
+bool needs_client(std::int16_t api_key) {
+  return api_key == static_cast<std::int16_t>(ApiKey::kJoinGroup);
+}
+
 void dispatch(Broker& broker, Session& session, const std::shared_ptr<net::Connection>& connection,
               MutableBytes frame, std::uint64_t slot) {
   if (session.intercept(frame, slot)) return;

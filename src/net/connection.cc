@@ -151,7 +151,23 @@ void Connection::on_events(int events) {
   if ((events & kWritable) != 0) blocked_ = false;
   if ((events & kHungUp) != 0 && (events & kReadable) == 0 && finishing_) return fail();
   if ((events & (kReadable | kHungUp)) != 0 && !read_some()) return fail();
+  if (ended_ && handlers_.needs_client != nullptr) drop_orphaned_frames();
   pump();
+}
+
+/// Also frees the rest of the input buffer, because a reply can take minutes.
+void Connection::drop_orphaned_frames() {
+  Buffer kept;
+  Bytes rest(in_.data(), in_used_);
+  while (rest.size() >= kLengthBytes + sizeof(std::int16_t)) {
+    const std::size_t size = kLengthBytes + load_be<std::uint32_t>(rest.data());
+    if (size > rest.size()) break;
+    if (!handlers_.needs_client(load_be<std::int16_t>(rest.data() + kLengthBytes)))
+      kept.append(rest.first(size));
+    rest = rest.subspan(size);
+  }
+  in_ = std::move(kept);
+  in_used_ = in_.size();
 }
 
 /// False when it speaks nonsense.

@@ -6,7 +6,7 @@
 /// the only exception. A reply leaves when all before it have left. Nothing is read while a frame
 /// waits for its turn, too many slots are open, or too much waits to be sent: a client that does
 /// not read is not read from. When the other side has gone, what it sent before is still worked
-/// off.
+/// off, except for the frames that Handlers::needs_client names.
 
 #include <cstdint>
 #include <deque>
@@ -43,6 +43,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
     std::function<void(const std::shared_ptr<Connection>&)> on_close;
     /// Whether allow_pipelining() applies to a frame whose first two bytes are `type`.
     bool (*is_pipelined)(std::int16_t type) = nullptr;
+    /// Whether such a frame is dropped if it still waits for its turn when the client has gone.
+    bool (*needs_client)(std::int16_t type) = nullptr;
   };
 
   /// Takes `fd`, a connected socket that does not block. With `tls`, the client must use TLS.
@@ -103,6 +105,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   [[nodiscard]] bool may_take_more() const;
   [[nodiscard]] bool frame_waits(std::size_t at = 0) const;
   void resume_later();
+  void drop_orphaned_frames();
   [[nodiscard]] bool take_frames();
   [[nodiscard]] std::size_t left_of_frame() const;
   void wake_for_much();

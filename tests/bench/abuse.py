@@ -229,8 +229,7 @@ CASES = {  # what the server is told, and most MB of memory that it may have
     "deaf": ((), 64),
     "frame": ((), 64),
     "bomb": ((), 320),  # what one batch may give, and the rest
-    # A connection keeps the requests after an unanswered JoinGroup, here in 165 KB. A run makes up to 4,800.
-    "join": ((), 800),
+    "join": ((), 64),
     "disk": ((), 64),
 }
 

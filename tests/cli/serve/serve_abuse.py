@@ -16,6 +16,8 @@ import tempfile
 import time
 import zlib
 
+import search_path  # noqa: F401
+from harness import eventually
 from serve import Client, Server, SLOW, SPOOL, batch, crc32c, equal, string, varint
 
 SANITIZED = bool(os.environ.get("SPOOL_SANITIZE"))
@@ -229,6 +231,20 @@ def test_decompression_bomb(root):
         equal(w.client.produced("others", w.client.receive(correlation)), (0, w.next))
         w.next += 1
     w.well(40)
+
+
+def test_waiting_joins_of_a_client_that_has_gone(root):
+    """They are dropped, but a record among them is stored."""
+    w = Watched(root)
+    join = (string("left") + struct.pack(">ii", 60000, 3000) + string("") + string("consumer") +
+            struct.pack(">i", 1) + string("range") + struct.pack(">i", 0))
+    Client(w.server).ask(11, 1, join)  # each further join waits 3 seconds for the member before it
+    gone = Client(w.server)
+    for _ in range(500):
+        gone.send(11, 1, join)
+    gone.send(0, 3, gone.produce_body("others", batch([b"last words"]), -1))
+    gone.socket.close()
+    eventually("the record", lambda: b"last words" in w.client.fetch("others", w.next)[2])
 
 
 def test_join_storm(root):
