@@ -66,8 +66,8 @@ Result<void> check_target(const Args& args, const ReplayOptions& options) {
       !args.has("grep-file") && !args.has("key") && !options.read.skip_undecodable &&
       !options.read.group.has_program())
     return fail(Errc::kUsage,
-                "a replay target gets the original bytes, so a schema needs --where, --grep, --key "
-                "or --skip-undecodable");
+                "a replay target gets the original bytes, so a schema needs --where, --grep, "
+                "--key, --key-from, --jq, a program or --skip-undecodable");
   return {};
 }
 

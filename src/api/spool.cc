@@ -178,6 +178,14 @@ char** copy_names(const std::vector<TopicInfo>& topics) {
   return names;
 }
 
+Result<std::string> config_value(std::string_view name, std::string_view value) {
+  if (auto plain = without_units(name, value)) return std::move(*plain);
+  return fail(validate_topic_config(name, value).error().code,
+              fmt::format("topic config '{}': '{}' is not a {}", name, value,
+                          name.ends_with(".ms") ? "duration, such as 500ms or 7d"
+                                                : "size, such as 64K or 1G"));
+}
+
 }  // namespace
 
 // With C linkage these are the global functions that the header declares.
@@ -226,7 +234,8 @@ int spool_topic_create(spool_dir* dir, const char* topic, int32_t partitions,
     for (const auto& [name, value] : split_settings(configs)) {
       if (!value)
         return fail(Errc::kUsage, fmt::format("config '{0}' needs a value: {0}=VALUE", name));
-      TRY(config.set(name, without_units(name, *value).value_or(*value)));
+      TRY_ASSIGN(const std::string plain, config_value(name, *value));
+      TRY(config.set(name, plain));
     }
     TRY(config.validate());
     TRY(check_topic_name(topic));
@@ -244,10 +253,12 @@ int spool_topic_alter(spool_dir* dir, const char* topic, int32_t partitions,
       if (partitions != 0 && partitions != std::ssize(info.partitions))
         change.partitions = partitions;
       for (const auto& [name, value] : split_settings(configs)) {
-        if (value)
-          change.set.emplace_back(name, without_units(name, *value).value_or(*value));
-        else
+        if (value) {
+          TRY_ASSIGN(const std::string plain, config_value(name, *value));
+          change.set.emplace_back(name, plain);
+        } else {
           change.erase.push_back(name);
+        }
       }
       TRY(admin.alter_topic(info, change, false));
       return {};

@@ -55,7 +55,9 @@ Result<void> Writer::start_lingering(const std::string& delay) {
   if (!ms || *ms > units::kDayMs)
     return fail(
         Errc::kUsage,
-        fmt::format("setting 'linger' must be a duration up to 1d, such as 5ms, not '{}'", delay));
+        fmt::format(
+            "setting 'linger' must be whole milliseconds up to 1d, such as 5ms or 2s, not '{}'",
+            delay));
   linger_.emplace(std::chrono::milliseconds(*ms), [this] {
     try {
       return !status_ || producer_->flush();
@@ -71,7 +73,7 @@ std::unique_lock<std::mutex> Writer::enter() {
   if (!linger_) return {};
   auto held = linger_->hold();
   if (thrown_) std::rethrow_exception(thrown_);
-  if (status_ && producer_->failed()) status_ = producer_->finish();
+  if (status_ && producer_->failed()) (void)fail_for_good();
   return held;
 }
 
@@ -141,7 +143,10 @@ Result<void> Writer::append(const char* topic, std::int32_t partition, const spo
 }
 
 Result<void> Writer::fail_for_good() {
-  return status_ = producer_->finish();
+  status_ = producer_->finish();
+  if (!status_)
+    status_ = fail(status_.error().at("cannot store appended records, so open a new writer"));
+  return status_;
 }
 
 Result<void> Writer::flush() {

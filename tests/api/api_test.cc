@@ -154,6 +154,7 @@ TEST_P(ApiThreads, AFailureInTheBackgroundReachesTheNextCall) {
   OK(spool_flush(to.get()));
   OK(spool_topic_delete(dir_, "t"));
   until([&] { return append(to, "t", "b") < 0; });
+  FAILS(spool_flush(to.get()), SPOOL_NOT_FOUND, "open a new writer");
   EXPECT_EQ(spool_writer_close(to.release()), SPOOL_NOT_FOUND);
 }
 
@@ -173,6 +174,8 @@ TEST_P(ApiThreads, CommitsASeekOrAChosenOffset) {
 
 TEST_P(ApiThreads, TrimsAndTakesUnits) {
   OK(spool_topic_create(dir_, "t", 1, List{"retention.ms=7d"}));
+  EXPECT_LT(spool_topic_alter(dir_, "t", 0, List{"retention.bytes=7d"}), 0);
+  EXPECT_THAT(spool_errmsg(), testing::HasSubstr("is not a size"));
   produce("t", {"a", "b", "c"});
   for (const int outside : {-1, 4})
     EXPECT_EQ(spool_topic_trim(dir_, "t", 0, outside), SPOOL_NOT_FOUND);

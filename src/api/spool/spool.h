@@ -123,7 +123,7 @@ int spool_topic_delete(spool_dir* dir, const char* topic);
 
 /* Deletes a partition's records before `offset`, whether or not groups have read them.
  * SPOOL_NOT_FOUND if that is negative or beyond the end, and SPOOL_CONFLICT if the topic's
- * cleanup.policy lacks "delete". */
+ * cleanup.policy lacks "delete". An open reader may still return records that it has read ahead. */
 int spool_topic_trim(spool_dir* dir, const char* topic, int32_t partition, int64_t offset);
 
 /* Sets *topics to the sorted names, followed by NULL, without internal topics. One spool_free()
@@ -149,8 +149,8 @@ int spool_topic_offsets(spool_dir* dir, const char* topic, int32_t partition, in
  *   fsync=batch|never          with never, flushes and commits do not wait for the disk, and their
  *                              records survive a crash of the program but not of the machine
  *   linger=DURATION            such as 5ms: stores records that long after they were appended, in
- *                              the background; the next call returns a failure to do so; off by
- *                              default, and not for a transactional writer
+ *                              the background; the next call returns a failure to do so; off if
+ *                              not given, and not for a transactional writer
  *   transactional=false|true   with true, records are stored only by spool_txn_commit()
  */
 int spool_writer_open(spool_dir* dir, const char* const* settings, spool_writer** writer);
@@ -165,7 +165,7 @@ int spool_writer_open(spool_dir* dir, const char* const* settings, spool_writer*
  *
  * A rejected record or a missing topic leaves the writer usable. After a failure to store, this and
  * all later calls on the writer fail, and a leading part of each partition's unflushed records may
- * be stored. */
+ * be stored. Both can be SPOOL_NOT_FOUND; spool_flush() fails only after the second. */
 int spool_append(spool_writer* writer, const char* topic, int32_t partition,
                  const spool_record* record);
 
@@ -198,7 +198,8 @@ int spool_writer_close(spool_writer* writer);
 /* --- Reading --- */
 
 /* Opens a reader for one partition of a topic, or for SPOOL_ALL_PARTITIONS, which includes those
- * added later. Close *reader with spool_reader_close(). Its settings are:
+ * added later. While `spool serve` runs, a reader of one partition cannot use a group whose members
+ * read all: that is SPOOL_CONFLICT. Close *reader with spool_reader_close(). Its settings are:
  *
  *   group=NAME                 starts at the group's committed offsets; members that read all
  *                              partitions share them; needs a writable spool_dir
