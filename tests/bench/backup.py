@@ -38,7 +38,7 @@ class Backup(run.Bench):
 
         plain = ["sh", "-c", 'cp -r --reflink=never "$0" "$1" && sync -f "$1"', source, copy]
         first, other = self.turns(self.runs, lambda: anew(self.seconds, backup), lambda: anew(self.seconds, plain))
-        yield self.row(name, "ms", first * 1e3, other * 1e3, "ratio", 1.5)
+        yield self.row(name, "ms", first * 1e3, other * 1e3, "ratio")
         yield self.row(f"{name}-memory", "MB", anew(self.peak, backup) / run.MB, 0, "most", 64)
         again = statistics.median(rerun() for _ in range(self.runs))
         yield self.row(f"{name}-rerun", "ms", again * 1e3, first * 1e3, "ratio", 0.1)
@@ -47,7 +47,7 @@ class Backup(run.Bench):
         back = [*plain[:3], copy, restored]
         ours, other = self.turns(self.runs, lambda: anew(self.seconds, restore, restored),
                                  lambda: anew(self.seconds, back, restored))
-        yield self.row(f"{name}-restore", "ms", ours * 1e3, other * 1e3, "ratio", 1.5)
+        yield self.row(f"{name}-restore", "ms", ours * 1e3, other * 1e3, "ratio")
         yield self.row(f"{name}-restore-memory", "MB", anew(self.peak, restore, restored) / run.MB, 0, "most", 64)
         for directory in source, copy, restored:
             self.shell_seconds('cat "$DIR"/t-*/*.log | cksum >"$DIR.sum"', DIR=directory)

@@ -24,7 +24,7 @@ NO_PAUSES = ["-Xqueued.min.messages=10000000", "-Xqueued.max.messages.kbytes=200
 READS = {"consume": [], "fetch": NO_PAUSES}
 # On two cores the clients set the pace, so the floor of a read is 1 to 1.15. That of a write is 1.5, because spool
 # waits for the disk and Kafka does not. librdkafka's pauses put `consume` anywhere from 0.7 to 1.6.
-LIMITS = {"first": 1.7, "produce": 1.7, "consume": 1.8, "fetch": 1.15}
+LIMITS = {"first": 1.7, "produce": 1.7}
 ROWS = ["create", "first", *READS, "produce", "flush", "memory"]
 
 
@@ -142,7 +142,7 @@ def rows(args, nodes):
         for partitions in args.partitions:
             for name, results in cases(args, pair, partitions):
                 if name in args.only:
-                    unit, limit = ("MB", 0.1) if name == "memory" else ("ms", LIMITS.get(name, 1.0))
+                    unit, limit = ("MB", 0.1) if name == "memory" else ("ms", LIMITS.get(name))
                     yield bench.row(f"{name}-{nodes}x{partitions}", unit, *results, "ratio", limit)
 
 

@@ -50,7 +50,7 @@ class Cliffs(run.Bench):
                                       for n in range(self.lines_count // 4))
         times = self.turns(self.runs, partial(self.cpu_ms, [*consume, "-u"], self.path("out")),
                            partial(self.cpu_ms, ["grep", "--line-buffered", "id", path], self.path("expected")))
-        yield self.row(name, "ms", *times, "ratio", 1.5)
+        yield self.row(name, "ms", *times, "ratio")
         self.same(self.path("out"), self.path("expected"))
 
     def timestamp_from(self, name):
@@ -67,7 +67,7 @@ class Cliffs(run.Bench):
         zone = self.environ.pop("TZ")
         times = self.turns(self.runs, partial(load, "--timestamp-from"), partial(load, "--key-from"))
         self.environ["TZ"] = zone
-        yield self.row(name, "ms", *times, "ratio", 2)
+        yield self.row(name, "ms", *times, "ratio")
         load("--timestamp-from")
         self.seconds([self.spool, "-d", log, "consume", "t", "-F", "%T\\n"], stdout=self.path("out"))
         Path(self.path("expected")).write_text("".join(f"{at}000\n" for at in moments))

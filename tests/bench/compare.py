@@ -25,6 +25,11 @@ WORKLOADS = {
     "produce --resume": "spool produce out lines --resume $GROUP.state",
     "produce --resume --pipe": "spool produce out lines --resume $GROUP.state --pipe cat",
     "produce --input csv": "spool produce out csv --input csv",
+    "produce --input json": "spool produce out json --input json",
+    "produce --transaction": "spool produce out lines --transaction",
+    "produce --timestamp-from": "spool produce out json --timestamp-from .timestamp",
+    "produce -z zstd": "spool produce out lines -z zstd",
+    "produce --batch --exec": "spool produce out fewer --resume $GROUP.state --batch 10000 --exec cat",
     "produce a line x20": "for i in $(seq 20); do spool produce out --value v; done",
     "consume": "spool consume large",
     "consume -g": "spool consume large -g $GROUP",
@@ -32,15 +37,30 @@ WORKLOADS = {
     "consume -n": "spool consume keyed -n 20000",
     "consume --grep": "spool consume large --grep '77[0-4]7:'",
     "consume --where": "spool consume rows --where '.offset > 1000'",
+    "consume --grep -i": "spool consume large -i --grep '77a|78b'",
+    "consume -f -u": "spool consume keyed -f -u -c $(wc -l <fewer)",
+    "consume --by-time": "spool consume keyed --by-time",
+    "consume --last-per-key": "spool consume keyed --last-per-key",
+    "consume Avro": "spool consume avro --value-schema row.avsc",
     "consume --jq": "spool consume rows --jq '{offset}'",
     "consume --csv": "spool consume rows --csv .offset,.value",
     "consume --exec -j": "spool consume keyed -g $GROUP -c 500 -j 8 --exec true",
     "consume --stream": "spool consume keyed -g $GROUP --stream --exec cat --to out -q",
+    "consume --tagged": "spool consume keyed -g $GROUP --stream --tagged --exec cat --to out -q",
+    "consume --pipe": "spool consume large -g $GROUP --pipe cat --to out",
     "consume --to": "spool consume large -g $GROUP --to out",
     "replay": "spool replay keyed --speed max --to-topic out",
+    "replay --resume": "spool replay large --speed max --to-topic out --resume $GROUP.state",
     "groups describe x10": "for i in $(seq 10); do spool groups describe described; done",
     "start-up x10": "for i in $(seq 10); do spool consume tiny; done",
 }
+# These run first, while both directories hold the same.
+LOCAL_WORKLOADS = {
+    "topics verify": "spool topics verify large",
+    "topics backup, restore": "spool topics backup b -q; spool topics restore b -d r -q; rm -r b r",
+    "serve: start and stop": "spool serve -q -d $HOME/idle --listen 127.0.0.1:0 --stdin-eof-exits </dev/null",
+}
+SCHEMA = '{"type":"record","name":"Row","fields":[{"name":"key","type":"string"},{"name":"text","type":"string"}]}'
 
 
 class Installation:
@@ -101,7 +121,7 @@ def measure(name, rounds, *runs):
             installation, command = runs[side]
             times[side].append(installation.sample(command))
     first, second = map(min, times)
-    print(f"{name:26}{first * 1000:9.1f} ms{second * 1000:9.1f} ms{second / first:8.2f}", flush=True)
+    print(f"{name:28}{first * 1000:9.1f} ms{second * 1000:9.1f} ms{second / first:8.2f}", flush=True)
     return second / first
 
 
@@ -127,27 +147,28 @@ def main():
                               "spool produce keyed fewer -K: --partitions 4; spool produce tiny --value x; "
                               f"spool consume large -J -c {options.records // 5} >json; "
                               "spool produce rows json; { echo key,text; tr : , <fewer; } >csv; "
+                              f"echo '{SCHEMA}' >row.avsc; spool produce avro csv --input csv --value-schema row.avsc; "
                               "spool consume keyed -g described")
 
-        def run_workloads(suffix):
-            for workload, command in WORKLOADS.items():
+        def run_workloads(workloads, suffix):
+            for workload, command in workloads.items():
                 if options.only not in (name := workload + suffix):
                     continue
                 new.sample(command, 0)  # warms up, and shows that the command is valid
                 if old.lacks(command):
-                    print(f"{name:26}{'skipped':>12}")
+                    print(f"{name:28}{'skipped':>12}")
                     continue
                 for _ in range(ATTEMPTS):
                     ratios[name] = measure(name, options.rounds, (old, command), (new, command))
                     if ratios[name] <= options.limit:
                         break
 
-        print(f"{'':26}{'OLD':>12}{'NEW':>12}{'ratio':>8}")
-        run_workloads("")
+        print(f"{'':28}{'OLD':>12}{'NEW':>12}{'ratio':>8}")
+        run_workloads(LOCAL_WORKLOADS | WORKLOADS, "")
         with old.serve(), new.serve():
-            run_workloads(" -b")
+            run_workloads(WORKLOADS, " -b")
             if options.only in "produce -b":
-                print(f"\n{'NEW only, no limit':26}{'native':>12}{'librdkafka':>12}{'ratio':>8}")
+                print(f"\n{'NEW only, no limit':28}{'native':>12}{'librdkafka':>12}{'ratio':>8}")
                 produce = WORKLOADS["produce"]
                 measure("produce -b", options.rounds, (new, produce), (new, f"SPOOL_NATIVE_CLIENT=minimal {produce}"))
     if not ratios:

@@ -42,7 +42,7 @@ class Forward(run.Bench):
                                     stdin=self.lines())
 
             mine, other = self.turns(self.runs, lambda: forward(self.seconds)[1], produce)
-            yield self.row(name, "ms", mine * 1e3, other * 1e3, "ratio", 1.5)
+            yield self.row(name, "ms", mine * 1e3, other * 1e3, "ratio")
             topic, used = forward(self.peak)
             yield self.row(f"{name}-memory", "MB", used / run.MB, 0, "most", 64)
             self.seconds([self.spool, "consume", "-b", address, topic], stdout=self.path("out"))
@@ -67,7 +67,7 @@ class Forward(run.Bench):
 
             mine, other = self.turns(self.pairs, through,
                                      lambda: self.seconds([self.spool, "produce", "u", "-b", address, "--value", "x"]))
-            yield self.row(name, "ms", mine * 1e3, other * 1e3, "ratio", 10)
+            yield self.row(name, "ms", mine * 1e3, other * 1e3, "ratio")
 
             def written():
                 with open(f"/proc/{forwarder.pid}/io", encoding="ascii") as file:

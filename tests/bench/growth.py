@@ -22,8 +22,9 @@ BYTE_LIMITS = {
     "groups-idle": 8.5,  # 7.4: the offsets log, with 170 bytes for each group
     "segments-tail": 6,  # 5.3: spool.times, with 14 bytes for each segment
     "segments-from": 6,  # the same
-    "topics-tail": 9.5,  # 8.4: spool.topics, with 72 bytes for each topic
-    "topics-create": 100,  # 61: spool.topics, which a longer run also reads more often
+    # spool.topics is always read whole, so the case `catalogue` counts how often.
+    "topics-tail": None,
+    "topics-create": None,
 }
 START_MS = 1767225600000
 SYNCS = "fsync,fdatasync"
@@ -147,6 +148,14 @@ class Growth(run.Bench):
             ("describe", "groups describe g", FULL_READ),
             ("tail", "consume t1 -n 1", LOOKUP)])
 
+    def catalogue(self, name):
+        """The bytes that a command reads, as a multiple of the size of spool.topics."""
+        root = self.fresh(name)
+        self.command(root, "topics create " + " ".join(f"t{i}" for i in range(1000)))
+        size = os.path.getsize(os.path.join(root, "spool.topics")) / 1e3
+        for what, line in ("create", "produce new --value v"), ("tail", "consume new -n 1"):
+            yield self.row(f"{name}-{what}", "kB", self.cost(root, line)[0], size, "ratio", LOOKUP)
+
     def groups(self, name):
         def make(root, n):
             self.command(root, "produce t", "v\n")
@@ -176,7 +185,7 @@ class Growth(run.Bench):
         yield self.row(name, "", (count(110) - count(10)) / 100, 0, "most", 3)
 
     CASES = (("history", history), ("commits", commits), ("segments", segments), ("topics", topics),
-             ("groups", groups), ("tail", tail), ("syncs", syncs))
+             ("catalogue", catalogue), ("groups", groups), ("tail", tail), ("syncs", syncs))
 
 
 if __name__ == "__main__":

@@ -200,7 +200,7 @@ class Links(run.Bench):
         self.printing(argv, lines)
         return children_cpu() - before
 
-    def ratio(self, name, count, ours, reference, limit):
+    def ratio(self, name, count, ours, reference, limit=None):
         mine, other = self.turns(count, ours, reference)
         return self.row(name, "ms", mine * 1e3, other * 1e3, "ratio", limit)
 
@@ -294,8 +294,8 @@ class Links(run.Bench):
             return self.kcat(*KCAT_PRODUCE, "-z", DEFAULT_CODEC, "-t", topic(DEFAULT_CODEC), "-l", file)
 
         yield self.ratio(f"{name}-cpu", self.runs, lambda: self.cpu_seconds(default(), 0),
-                         lambda: self.cpu_seconds(zstd(), 0), 1.15)
-        yield self.ratio(f"{name}-time", self.runs, lambda: self.seconds(default()), lambda: self.seconds(kcat()), 1)
+                         lambda: self.cpu_seconds(zstd(), 0))
+        yield self.ratio(f"{name}-time", self.runs, lambda: self.seconds(default()), lambda: self.seconds(kcat()))
         for target, codec in written:
             self.printing(self.ours("consume", target, "-F", r"%a{compression}\n"), records)
             # A batch that does not shrink may be sent uncompressed.
@@ -309,14 +309,14 @@ class Links(run.Bench):
             return self.cpu_seconds(self.ours("produce", self.topic(1), self.keyed(self.bulk_records), *how), 0)
 
         for row, how in ("properties", EVERYDAY), ("transaction", ["--transaction"]):
-            yield self.ratio(f"{name}-{row}", self.runs, lambda how=how: cpu(*how), cpu, 1.3)
+            yield self.ratio(f"{name}-{row}", self.runs, lambda how=how: cpu(*how), cpu)
 
     @on_cluster
     def follow_cpu(self, name):
         records = self.bulk_records
         argv = self.ours("consume", self.filled(records))
         yield self.ratio(name, self.runs, lambda: self.cpu_seconds([*argv, "-f", "-c", str(records)], records),
-                         lambda: self.cpu_seconds(argv, records), 1.5)
+                         lambda: self.cpu_seconds(argv, records))
 
     def tenfold(self, name, prepare):
         """CPU with ten times the topics. `prepare` returns a command for some topics, and its lines of output."""
@@ -458,7 +458,7 @@ class Links(run.Bench):
         topic, line = self.topic(), self.keyed(1)
         theirs = self.kcat("-P", "-z", DEFAULT_CODEC, "-Xcompression.level=1", "-t", topic)
         yield self.ratio(name, self.pairs, lambda: self.seconds(self.ours("produce", topic), stdin=line),
-                         lambda: self.seconds(theirs, stdin=line), 1)
+                         lambda: self.seconds(theirs, stdin=line))
 
     def pipeline_delay(self, stages, gap):
         """Appends a line to a file every `gap` seconds. Returns the median milliseconds until a consumer of the

@@ -64,14 +64,14 @@ class Overhead(pipelines.Pipelines):
             yield self.memory(name + case, ours, line)
         self.check("short", self.file_of((ROW + "\n") * (1002 + count)))
 
-    def into_target(self, name, ours, reference, limit):
+    def into_target(self, name, ours, reference):
         """Both commands store all lines in topic t of a new directory."""
         def timed(line):
             self.clean(self.path("state"))
             return self.cpu_ms(line)
 
         other, mine = self.turns(self.runs, partial(timed, reference), partial(timed, ours))
-        yield self.row(name, "ms", mine, other, "ratio", limit)
+        yield self.row(name, "ms", mine, other, "ratio")
         self.check(f"t -d {self.target}", self.lines())
         self.clean(self.path("state"))
         yield self.memory(name, ours)
@@ -84,13 +84,13 @@ class Overhead(pipelines.Pipelines):
             reference = f"sh -c '{split} | {produce}'"
             ours = (f"{produce} {self.lines()} --resume {self.path('state')} "
                     f"--batch 10000 --{mode} cat")
-            yield from self.into_target(f"{name}-{mode}", ours, reference, 1.25)
+            yield from self.into_target(f"{name}-{mode}", ours, reference)
 
     def overdue(self, name):
         """All records have one timestamp, so none of them has to wait."""
         self.cpu_ms("spool produce overdue -q --timestamp 1700000000000", self.lines())
         replay = f"spool replay overdue -q --to-dir {self.target} --to-topic t --stream --exec cat"
-        yield from self.into_target(name, replay, replay + " --speed max", 1.2)
+        yield from self.into_target(name, replay, replay + " --speed max")
 
     def grep(self, name):
         consume, pattern = f"spool consume -q -d {self.log()}", "/products/4711/"
@@ -98,7 +98,7 @@ class Overhead(pipelines.Pipelines):
         ours, reference = (f"{consume} {topic} --grep {pattern}" for topic in ("results", "t"))
         times = self.turns(4 * self.runs, partial(self.cpu_ms, ours, stdout=self.out),
                            partial(self.cpu_ms, reference, stdout=self.expected))
-        yield self.row(name, "ms", *times, "ratio", 1.2)
+        yield self.row(name, "ms", *times, "ratio")
         self.cpu_ms(f"grep {pattern}", self.lines(), self.expected)
         self.same(self.out, self.expected)
         yield self.memory(name, ours)

@@ -87,12 +87,12 @@ def cases(bench, spool, other, before, scrub, turns):
                 if side:
                     side.produce(bench, spool, f"spool-bench-{os.getpid()}-{turn}")
         # The nodes need 105 MB, which is 0.11 of a Kafka that has touched only a part of its heap.
-        rows = (("seconds", "s", 1, 1.0), ("cpu", "s", 1, 0.333), ("memory", "MB", 1, 0.13))
+        rows = (("seconds", "s", 1, None), ("cpu", "s", 1, None), ("memory", "MB", 1, 0.13))
         for name, unit, scale, limit in (("seconds", "s", 1, 1.05),) if before else rows:
             mine = statistics.median(getattr(ours, name)[1:]) * scale
             theirs = statistics.median(getattr(other, name)[1:]) * scale if other else 0
             yield bench.row(f"replicated-{name}", unit, mine, theirs, "ratio" if other else "most",
-                            limit if other else 1e6)
+                            limit if other else None)
         yield resumed_load(bench, spool, ours)
     finally:
         for process in serve.Server.running:

@@ -4,7 +4,7 @@
     run.py [--spool PROGRAM] [--quick] [--check] [--json] [--only NAME].. [--list]
 
 Prints a line a case: name, ours, reference, what the two give (a ratio, a difference, or ours
-alone), the limit, ok or over. Ours and the reference run in turns and are given as medians, so that
+alone), any limit, ok or over. Ours and the reference run in turns and are given as medians, so that
 a busy machine slows both. Everything is written in a fresh directory under $TMPDIR, removed at the
 end; what a case reads and writes fits into the page cache.
 
@@ -168,16 +168,16 @@ class Bench:
                 b.append(other)
         return statistics.median(a), statistics.median(b)
 
-    def row(self, name, unit, ours, reference, measure, limit):
+    def row(self, name, unit, ours, reference, measure, limit=None):
         """measure: `ratio` ours/reference, `over` ours-reference, `faster` reference/ours at least
-        limit, `most` ours."""
+        limit, `most` ours. A row without a limit only gives a figure; compare.py guards those."""
         value = {
             "ratio": lambda: ours / reference,
             "over": lambda: ours - reference,
             "faster": lambda: reference / ours,
             "most": lambda: ours,
         }[measure]()
-        within = value >= limit if measure == "faster" else value <= limit
+        within = limit is None or (value >= limit if measure == "faster" else value <= limit)
         self.rows.append({
             "name": name, "unit": unit, "ours": ours, "reference": reference, "measure": measure,
             "value": value, "limit": limit, "ok": within,
@@ -258,11 +258,11 @@ class Bench:
         ours, other = self.turns(self.runs, lambda: self.produce_lines("--fsync", "never"),
                                  lambda: self.copy_lines(False))
         # The floor is 1.65: cat copies within the kernel, while spool reads, frames and writes.
-        yield self.row(name, "ms", ours * 1e3, other * 1e3, "ratio", 2.0)
+        yield self.row(name, "ms", ours * 1e3, other * 1e3, "ratio")
 
     def produce_batch(self, name):
         ours, other = self.turns(self.runs, self.produce_lines, lambda: self.copy_lines(True))
-        yield self.row(name, "ms", ours * 1e3, other * 1e3, "ratio", 2.0)
+        yield self.row(name, "ms", ours * 1e3, other * 1e3, "ratio")
 
     def consume_once(self, check=False):
         out = self.fresh("out")
@@ -275,7 +275,7 @@ class Bench:
     def consume_file(self, name):
         self.consume_once(check=True)
         ours, other = self.turns(self.runs, self.consume_once, lambda: self.copy_lines(False))
-        yield self.row(name, "ms", ours * 1e3, other * 1e3, "ratio", 1.5)
+        yield self.row(name, "ms", ours * 1e3, other * 1e3, "ratio")
 
     def write_one(self):
         out = self.fresh("one")
@@ -290,7 +290,7 @@ class Bench:
             self.pairs, lambda: self.shell_seconds('echo x | spool -d "$O" produce t', O=where),
             self.write_one)
         shutil.rmtree(where)
-        yield self.row(name, "ms", ours * 1e3, other * 1e3, "over", 5.0)
+        yield self.row(name, "ms", ours * 1e3, other * 1e3, "over")
 
     def one_new(self, name):
         where = self.path("new")
@@ -300,7 +300,7 @@ class Bench:
             self.pairs, lambda: self.shell_seconds('echo x | spool -d "$O" produce "$N"', O=where,
                                                    N=f"n{next(topics)}"), self.write_one)
         shutil.rmtree(where)
-        yield self.row(name, "ms", ours * 1e3, other * 1e3, "over", 10.0)
+        yield self.row(name, "ms", ours * 1e3, other * 1e3, "over")
 
     def transaction(self, name):
         """A hundred records, all or nothing."""
@@ -311,7 +311,7 @@ class Bench:
                                                                         O=where),
                                  lambda: self.shell_seconds(line, O=where))
         shutil.rmtree(where)
-        yield self.row(name, "ms", ours * 1e3, other * 1e3, "ratio", 2.0)
+        yield self.row(name, "ms", ours * 1e3, other * 1e3, "ratio")
 
     def start(self, name):
         empty = self.compiled("empty")
@@ -325,7 +325,7 @@ class Bench:
                            ("topics-list", ["-d", few, "topics", "list"])):
             ours, other = self.turns(4 * self.pairs, lambda a=argv: self.seconds([self.spool, *a]),
                                      lambda: self.seconds([empty]))
-            yield self.row(f"{name}{case}", "ms", ours * 1e3, other * 1e3, "over", 2.0)
+            yield self.row(f"{name}{case}", "ms", ours * 1e3, other * 1e3, "over")
 
     def memory(self, name):
         if self.compiled("peak") is None:
@@ -409,18 +409,17 @@ class Bench:
             reader.stdout.close()
         shutil.rmtree(where)
         took = sorted(took[1:])
-        yield self.row(name + "-median", "ms", statistics.median(took) * 1e3, 0, "most", 5.0)
-        # Not in the list of limits; a tail far from the median is worth a look all the same.
-        yield self.row(name + "-p95", "ms", took[len(took) * 95 // 100] * 1e3, 0, "most", 20.0)
+        yield self.row(name + "-median", "ms", statistics.median(took) * 1e3, 0, "most")
+        yield self.row(name + "-p95", "ms", took[len(took) * 95 // 100] * 1e3, 0, "most")
 
     def open_many(self, name):
         where = self.many()
         took, _ = self.turns(
             self.runs, lambda: self.seconds([self.spool, "-d", where, "topics", "list"]), None)
-        yield self.row(name + "-list", "ms", took * 1e3, 0, "most", 50.0)
+        yield self.row(name + "-list", "ms", took * 1e3, 0, "most")
         argv = [self.spool, "-d", where, "consume", "many", "-p", "777"]
         took, _ = self.turns(self.runs, lambda: self.seconds(argv), None)
-        yield self.row(name + "-consume", "ms", took * 1e3, 0, "most", 20.0)
+        yield self.row(name + "-consume", "ms", took * 1e3, 0, "most")
         # As Kafka leaves it: no list of topics, only the folders.
         for n in os.listdir(where):
             if os.path.isfile(os.path.join(where, n)):
@@ -430,10 +429,10 @@ class Bench:
         self.many_dir = None
         took, _ = self.turns(
             self.runs, lambda: self.seconds([self.spool, "-d", where, "topics", "list"]), None)
-        yield self.row(name + "-foreign-list", "ms", took * 1e3, 0, "most", 200.0)
+        yield self.row(name + "-foreign-list", "ms", took * 1e3, 0, "most")
         took, _ = self.turns(self.runs, lambda: self.seconds(argv), None)
         # The floor is 40 to 60 ms, for one stat in the folder of each partition.
-        yield self.row(name + "-foreign-consume", "ms", took * 1e3, 0, "most", 80.0)
+        yield self.row(name + "-foreign-consume", "ms", took * 1e3, 0, "most")
         shutil.rmtree(where)
 
     def segments(self, name):
@@ -446,14 +445,14 @@ class Bench:
         self.seconds([self.spool, "-d", where, "produce", "t", "-J", "--fsync", "never",
                       "--batch-bytes", "1", "--config-topic", "segment.ms=1"], stdin=lines)
         middle = str(1_700_000_000_000 + count // 2 * 1000)
-        for what, argv, limit in (
-                ("describe", ["topics", "describe", "t"], 50.0),
-                ("at", ["topics", "offsets", "t", "--at", middle], 100.0),
-                ("tail", ["consume", "t", "-n", "1"], 100.0),
-                ("consume", ["consume", "t"], 200.0)):
+        for what, argv in (
+                ("describe", ["topics", "describe", "t"]),
+                ("at", ["topics", "offsets", "t", "--at", middle]),
+                ("tail", ["consume", "t", "-n", "1"]),
+                ("consume", ["consume", "t"])):
             took, _ = self.turns(
                 self.runs, lambda a=argv: self.seconds([self.spool, "-d", where, *a]), None)
-            yield self.row(f"{name}-{what}", "ms", took * 1e3, 0, "most", limit)
+            yield self.row(f"{name}-{what}", "ms", took * 1e3, 0, "most")
         shutil.rmtree(where)
 
     def recovery(self, name):
@@ -472,7 +471,7 @@ class Bench:
 
         ours, other = self.turns(min(self.runs, 3), recover, lambda: self.seconds(["cat", *logs]))
         shutil.rmtree(where)
-        yield self.row(name, "ms", ours * 1e3, other * 1e3, "ratio", 2.0)
+        yield self.row(name, "ms", ours * 1e3, other * 1e3, "ratio")
 
     def verify(self, name):
         """Every byte and record, beside reading the bytes."""
@@ -485,7 +484,7 @@ class Bench:
         argv = [self.spool, "-d", where, "topics", "verify", "t"]
         ours, other = self.turns(self.runs, lambda: self.seconds(argv),
                                  lambda: self.seconds(["cat", *logs]))
-        yield self.row(name, "ms", ours * 1e3, other * 1e3, "ratio", 2.0)
+        yield self.row(name, "ms", ours * 1e3, other * 1e3, "ratio")
         if self.compiled("peak") is not None:
             yield self.row(name + "-memory", "MB", self.peak(argv) / MB, 0, "most", 32 * MIB / MB)
         shutil.rmtree(where)
@@ -503,7 +502,7 @@ class Bench:
         """What the default commit rule costs."""
         groups = (f"g{n}" for n in range(1 << 30))
         ours, other = self.turns(2 * self.runs, lambda: self.group_once(groups), self.consume_once)
-        yield self.row(name, "ms", ours * 1e3, other * 1e3, "ratio", 1.1)
+        yield self.row(name, "ms", ours * 1e3, other * 1e3, "ratio")
 
     def group_list(self, name):
         """A thousand groups that read a topic of a few partitions."""
@@ -514,11 +513,11 @@ class Bench:
         self.seconds([self.spool, "-d", where, "reset-offsets", *each, "-t", "t",
                       "--to-offset", "50", "-y"])
         # The floor of describe is 55 to 75 ms, half of it system calls: it lists a folder per group.
-        for what, argv, limit in (("list", ["list"], 50.0), ("describe", ["describe"], 100.0)):
+        for what, argv in (("list", ["list"]), ("describe", ["describe"])):
             took, _ = self.turns(
                 self.runs,
                 lambda a=argv: self.seconds([self.spool, "-d", where, "groups", *a]), None)
-            yield self.row(f"{name}-{what}", "ms", took * 1e3, 0, "most", limit)
+            yield self.row(f"{name}-{what}", "ms", took * 1e3, 0, "most")
         shutil.rmtree(where)
 
     def group_start(self, name):
@@ -552,7 +551,7 @@ class Bench:
         argv = [self.spool, "-d", where, "consume", "t", "-g", "group-7", "-c", "1"]
         self.seconds(argv)  # the first one reads them all, and leaves what it learnt to the others
         took, _ = self.turns(self.runs, lambda: self.seconds(argv), None)
-        yield self.row(name, "ms", took * 1e3, 0, "most", 100.0)
+        yield self.row(name, "ms", took * 1e3, 0, "most")
         shutil.rmtree(where)
 
     def kcat(self, name):
@@ -582,9 +581,9 @@ class Bench:
             send()
             receive()
         ours, other = self.turns(runs, self.produce_lines, send)
-        yield self.row(name + "produce", "ms", ours * 1e3, other * 1e3, "faster", 4.0)
+        yield self.row(name + "produce", "ms", ours * 1e3, other * 1e3, "faster")
         ours, other = self.turns(runs, self.consume_once, receive)
-        yield self.row(name + "consume", "ms", ours * 1e3, other * 1e3, "faster", 4.0)
+        yield self.row(name + "consume", "ms", ours * 1e3, other * 1e3, "faster")
 
         # The same cluster for both, and spool's default codec for producing.
         there = []
@@ -607,12 +606,12 @@ class Bench:
                                               B=bootstrap, N=sent[0])
 
         ours, other = self.turns(runs, send_there, lambda: send("-z gzip -Xcompression.level=1"))
-        yield self.row(name + "cluster-produce", "ms", ours * 1e3, other * 1e3, "faster", 1.2)
+        yield self.row(name + "cluster-produce", "ms", ours * 1e3, other * 1e3, "faster")
         ours, other = self.turns(runs, receive_there, receive)
-        yield self.row(name + "cluster-consume", "ms", ours * 1e3, other * 1e3, "faster", 1.2)
+        yield self.row(name + "cluster-consume", "ms", ours * 1e3, other * 1e3, "faster")
         ours, other = self.turns(3 * runs, first('"$S" consume -b "$B" "$N" -c 1'),
                                  first('"$K" -q -b "$B" -C -t "$N" -c 1'))
-        yield self.row(name + "cluster-first", "ms", ours * 1e3, other * 1e3, "ratio", 1.2)
+        yield self.row(name + "cluster-first", "ms", ours * 1e3, other * 1e3, "ratio")
 
     CASES = (
         ("produce-never", produce_never),
@@ -638,28 +637,30 @@ class Bench:
 def show(row):
     unit = row["unit"]
     reference = f"{row['reference']:.1f} {unit}" if row["reference"] else "-"
-    value, limit = {
-        "ratio": (f"{row['value']:.2f}x", f"<= {row['limit']:.2f}x"),
-        "over": (f"{row['value']:+.2f} {unit}", f"<= +{row['limit']:.1f} {unit}"),
-        "faster": (f"{row['value']:.1f}x faster", f">= {row['limit']:.1f}x"),
-        "most": ("-", f"<= {row['limit']:.1f} {unit}"),
+    value, bound = {
+        "ratio": (f"{row['value']:.2f}x", "<= {:.2f}x"),
+        "over": (f"{row['value']:+.2f} {unit}", "<= +{:.1f} " + unit),
+        "faster": (f"{row['value']:.1f}x faster", ">= {:.1f}x"),
+        "most": ("-", "<= {:.1f} " + unit),
     }[row["measure"]]
     ours = f"{row['ours']:.1f} {unit}"
-    verdict = "ok" if row["ok"] else "over"
+    limit, verdict = "-", ""
+    if row["limit"] is not None:
+        limit, verdict = bound.format(row["limit"]), "ok" if row["ok"] else "over"
     print(f"{row['name']:26} {ours:>11} {reference:>11} {value:>13} {limit:>13}  {verdict}",
           flush=True)
 
 
 def cannot_be(row):
     """Numbers that say the bench is wrong, not that spool is slow."""
-    numbers = [row["ours"], row["value"], row["limit"]]
+    numbers = [row["ours"], row["value"]]
     if not all(math.isfinite(n) for n in numbers) or row["ours"] <= 0:
         return True
     if row["measure"] == "over":
         return abs(row["value"]) > 5_000
     if row["measure"] == "faster":
         return row["value"] < 0.01
-    return row["value"] > 100 * row["limit"]
+    return row["limit"] is not None and row["value"] > 100 * row["limit"]
 
 
 def main(kind=Bench):

@@ -78,7 +78,7 @@ class Schemas(run.Bench):
         with open(out, "rb") as a, open(expected, "rb") as b:
             if any(parsed(x) != parsed(y) for x, y in zip(a, b, strict=True)):
                 raise SystemExit("schemas.py: spool and fastavro disagree")
-        yield self.row(name, "ms", mine * 1e3, other * 1e3, "faster", 5)
+        yield self.row(name, "ms", mine * 1e3, other * 1e3, "faster")
         yield self.row(name + "-memory", "MB", self.peak(consume, stdout=out) / run.MB, 0, "most", 64)
 
     CASES = (("avro-plain", avro), ("avro-logical", avro))

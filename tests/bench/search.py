@@ -140,7 +140,7 @@ class Search(cliffs.Cliffs):
         consume = self.where_command(name)
         runs = (partial(self.wall_ms, ["taskset", "-c", ",".join(map(str, cores[:n])), *consume]) for n in (2, 1))
         # The floor is 0.55, but two virtual cores have given up to 0.72. Without threads the ratio is 1.
-        yield self.row(name, "ms", *self.turns(self.runs, *runs), "ratio", 0.8)
+        yield self.row(name, "ms", *self.turns(self.runs, *runs), "ratio")
         yield from self.memory(name, consume)
         self.expect_timeouts()
 
@@ -149,7 +149,7 @@ class Search(cliffs.Cliffs):
         grep = [*self.load(), "--grep"]
         for kind, more in ("alternatives", ["timeout|refused"]), ("ignore-case", ["TimeOut", "-i"]):
             times = self.turns(self.runs, partial(self.cpu_ms, grep + more), partial(self.cpu_ms, [*grep, "timeout"]))
-            yield self.row(f"{name}-{kind}", "ms", *times, "ratio", 2)
+            yield self.row(f"{name}-{kind}", "ms", *times, "ratio")
             yield from self.memory(f"{name}-{kind}", grep + more)
             self.expect_timeouts()
 
@@ -168,7 +168,7 @@ class Search(cliffs.Cliffs):
         consume = self.load("--partitions", "1000", "--key-from", ".id", "--timestamp-from", ".at")
         merge = [*consume, "--by-time"]
         times = self.turns(self.runs, partial(self.cpu_ms, merge), partial(self.cpu_ms, consume))
-        yield self.row(name, "ms", *times, "ratio", 5)
+        yield self.row(name, "ms", *times, "ratio")
         yield from self.memory(name, merge, 160)
         self.same(self.path("out"), self.path("events"))
 

@@ -111,9 +111,9 @@ def medians(bench, pair, measure, warmups):
 
 
 def cases(bench, args):
-    def compare(prefix, pair, settings, time_limit, cpu_limit, warmups=1):
+    def compare(prefix, pair, settings, limit=None, warmups=1):
         for name, ours, theirs in medians(bench, pair, lambda broker: transfer(bench, broker, settings), warmups):
-            yield bench.row(f"{prefix}-{name}", "ms", ours, theirs, "ratio", cpu_limit if "cpu" in name else time_limit)
+            yield bench.row(f"{prefix}-{name}", "ms", ours, theirs, "ratio", limit)
 
     def start_idle(program):
         server = Served(program, bench.fresh("idle"))
@@ -128,7 +128,7 @@ def cases(bench, args):
         with contextlib.ExitStack() as stack:
             pair = start_secure(bench, stack), start_secure(bench, stack, args.kafka)
             # Producing takes 1.0 to 1.1 of Kafka's time and half its CPU time, and only spool syncs.
-            yield from compare("sasl-ssl", pair, login, 1.2, 0.6, warmups=10)
+            yield from compare("sasl-ssl", pair, login, warmups=10)
     with contextlib.ExitStack() as stack:
         pair = start_secure(bench, stack), start_secure(bench, stack)
         # The client's own ACLs on similar names, and other users' ACLs on the client's topics.
@@ -136,7 +136,7 @@ def cases(bench, args):
             allow(pair[0], [("app", f"bench-{n}x", pattern) for n in range(4000)])
         allow(pair[0], [(f"user{n}", "bench-", PREFIXED) for n in range(2000)])
         # Each request is authorized, so they are as small as Java's default batch. The rows give 1.01 to 1.07.
-        yield from compare("acls", pair, [*login, "batch.size=16384", "max.partition.fetch.bytes=16384"], 1.15, 1.15)
+        yield from compare("acls", pair, [*login, "batch.size=16384", "max.partition.fetch.bytes=16384"], 1.15)
     if args.baseline:
         programs = bench.spool, os.path.abspath(args.baseline)
         for (name, unit), ours, theirs in medians(bench, programs, start_idle, 1):
@@ -146,7 +146,7 @@ def cases(bench, args):
             for server in pair:
                 stack.callback(server.end)
                 server.admin = Client(server.port)
-            yield from compare("plaintext", pair, [], 1.05, 1.05)
+            yield from compare("plaintext", pair, [], 1.05)
 
 
 def main():

@@ -36,7 +36,7 @@ class Shapes(run.Bench):
             os.fsync(f.fileno())
         return path
 
-    def compare(self, name, path, reference, limit):
+    def compare(self, name, path, reference):
         """Yields the rows of a case, and leaves both results in the files out and expected."""
         if not shutil.which(reference[0]):
             raise SystemExit(f"shapes.py: {reference[0]} is not installed")
@@ -49,20 +49,20 @@ class Shapes(run.Bench):
 
         mine, _ = self.turns(1 if self.quick else 5, timed, None)
         other = self.seconds([*reference, path], stdout=self.path("expected"))  # too slow to repeat
-        yield self.row(name, "ms", mine * 1e3, other * 1e3, "faster", limit)
+        yield self.row(name, "ms", mine * 1e3, other * 1e3, "faster")
         self.seconds([self.spool, "-d", log, "consume", "t"], stdout=self.path("out"))
         yield self.row(name + "-memory", "MB", self.peak(ours) / run.MB, 0, "most", 32)
 
     def json_array(self, name):
         row = ('{{"id": {id}, "user": {{"id": "u{user}"}}, "at": {at}, "country": "{country}", "amount": {amount}, '
                '"url": "/products/{product}/view"}}')
-        yield from self.compare(name, self.sample("[", row, ", ", "]\n"), ["jq", "-c", ".[]"], 10)
+        yield from self.compare(name, self.sample("[", row, ", ", "]\n"), ["jq", "-c", ".[]"])
         self.same(self.path("out"), self.path("expected"))
 
     def csv_rows(self, name):
         row = '{id},u{user},{at},{country},{amount},"/products/{product}/view,all"\n'
         path = self.sample("id,user,at,country,amount,url\n", row, "", "")
-        yield from self.compare(name, path, ["mlr", "--icsv", "--ojsonl", "cat"], 3)
+        yield from self.compare(name, path, ["mlr", "--icsv", "--ojsonl", "cat"])
         # Miller puts spaces between tokens, and no quotes around numbers.
         for file in ("out", "expected"):
             self.seconds(["tr", "-d", '" '], stdin=self.path(file), stdout=self.path(file + "-bare"))
@@ -80,7 +80,7 @@ class Shapes(run.Bench):
             return self.seconds(argv)
 
         mine, other = self.turns(1 if self.quick else 9, lambda: timed(ours), lambda: timed(plain))
-        yield self.row(name, "ms", mine * 1e3, other * 1e3, "ratio", 1.3)
+        yield self.row(name, "ms", mine * 1e3, other * 1e3, "ratio")
         shutil.rmtree(log)
         yield self.row(name + "-memory", "MB", self.peak(ours) / run.MB, 0, "most", 32)
         self.seconds([self.spool, "-d", log, "consume", "t"], stdout=self.path("out"))

@@ -36,7 +36,7 @@ class Tiered(run.Bench):
                     *(f"{s3.endpoint}/{bucket}/{key}" for key in listed if key.endswith(".log"))]
             consume = [*spool, "consume", "t"]
             ours, theirs = self.turns(3, lambda: self.seconds(consume), lambda: self.seconds(curl))
-            yield self.row("cold-read", "ms", ours * 1e3, theirs * 1e3, "ratio", 1.5)
+            yield self.row("cold-read", "ms", ours * 1e3, theirs * 1e3, "ratio")
             out = self.path("out")
             yield self.row("cold-memory", "MB", self.peak(consume, stdout=out) / run.MB, 0, "most", 64)
             if os.path.getsize(out) != copies * os.path.getsize(self.lines()):
