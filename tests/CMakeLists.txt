@@ -20,6 +20,12 @@ if(SPOOL_SANITIZE)
   target_link_libraries(spool PRIVATE spool_c11_threads)
 endif()
 
+set(SPOOL_ARCHIVE "" CACHE PATH "An unpacked archive, whose program the scripts test")
+set(tested_program $<TARGET_FILE:spool>)
+if(SPOOL_ARCHIVE)
+  set(tested_program ${SPOOL_ARCHIVE}/bin/spool)
+endif()
+
 # ctest starts the tests with the highest COST first, so that no long one runs alone at the end.
 # Status 77 skips a test.
 function(spool_test name)
@@ -32,9 +38,9 @@ function(spool_test name)
   # timeout sends SIGTERM, so that the test cleans up; ctest would only kill it.
   add_test(NAME ${name} COMMAND ${runner} timeout --verbose --kill-after=5 ${arg_TIMEOUT} ${arg_COMMAND})
   # XDG_STATE_HOME keeps the undo points of commands with -b out of the user's home.
-  set(environment SPOOL=$<TARGET_FILE:spool> SPOOL_GOLDEN_DIR=${SPOOL_GOLDEN_DIR}
+  set(environment SPOOL=${tested_program} SPOOL_GOLDEN_DIR=${SPOOL_GOLDEN_DIR}
     XDG_STATE_HOME=${CMAKE_BINARY_DIR}/state SPOOL_SANITIZE=${SPOOL_SANITIZE} PYTHONHASHSEED=1
-    ${arg_ENVIRONMENT})
+    SPOOL_ARCHIVE=${SPOOL_ARCHIVE} ${arg_ENVIRONMENT})
   math(EXPR killed "${arg_TIMEOUT} + 10")
   set_tests_properties(${name} PROPERTIES LABELS "${arg_LABELS}" COST ${arg_COST} TIMEOUT ${killed}
     SKIP_RETURN_CODE 77 ENVIRONMENT "${environment}")

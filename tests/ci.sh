@@ -12,6 +12,7 @@
 #   kafka         tests/kafka, against Apache Kafka from Maven, MIT's KDC and franz-go's kfake,
 #                 and with KafkaJS and kafka-python
 #   kafka-sample  of those, the ones labelled `sample`
+#   archive       the command-line tests, on the program that .packaging/archive.sh has built
 # Stops at a failed build, but not at a failed test. The summary is also in build/summary.txt.
 set -eu
 cd "$(dirname "$0")/.."
@@ -19,14 +20,14 @@ cd "$(dirname "$0")/.."
 groups=tests
 for step; do
 	case $step in
-	release | seeds | tsan) ;;
+	release | seeds | tsan | archive) ;;
 	lint) groups="$groups lint" ;;
 	asan | asan-sample | fuzz | coverage) groups="$groups sanitizers" ;;
 	kafka) groups="$groups kafka kerberos node" ;;
 	kafka-sample) groups="$groups kafka" ;;
 	*)
 		echo "ci.sh: unknown step '$step'; use release, seeds, lint, asan, asan-sample, tsan, fuzz," \
-			"coverage, kafka or kafka-sample" >&2
+			"coverage, kafka, kafka-sample or archive" >&2
 		exit 2
 		;;
 	esac
@@ -77,6 +78,18 @@ run_coverage() {
 	run coverage all $((cores * 4)) -LE kafka -E '^sanitizers\.'
 	python3 tests/sanitizers/coverage.py build/coverage >"$work/folders"
 }
+run_archive() {
+	top=$work/unpacked
+	mkdir "$top"
+	chmod 755 "$work" "$top" # some tests run the program as another user
+	tar -xf build/dist/spool-*-linux-"$(uname -m)".tar.gz -C "$top" --strip-components=1
+	# The tests expect these two beside the program, as in a build folder.
+	ln -s ../lib/libspool.so "$top/bin"
+	cc tests/api/consume.c -I "$top/include" -L "$top/lib" -lspool -Wl,-rpath,"$top/lib" \
+		-o "$top/bin/spool_library_consume"
+	cmake --preset shipped -DSPOOL_ARCHIVE="$top"
+	run shipped golden $((cores * 4)) -L '^cli$'
+}
 # run_kafka [CTEST-OPTION...]
 run_kafka() {
 	phase "$step download" sh tests/kafka/launcher/fetch
@@ -102,6 +115,7 @@ for step; do
 	asan-sample) run asan all $((cores * 3)) -L 'unit|fault|fuzz|sim|sample' -LE kafka ;;
 	fuzz) run fuzz spool_libfuzzer "$cores" -L libfuzzer ;;
 	coverage) run_coverage ;;
+	archive) run_archive ;;
 	kafka)
 		build_kfake
 		export SPOOL_STOCK_CLIENTS="$PWD/build/stock-clients"

@@ -17,13 +17,30 @@ jobs:
       image: debian:trixie
       # Tests mount file systems, create namespaces, and wait for orphaned processes to be reaped.
       options: --privileged --init
+    env:
+      CCACHE_MAXSIZE: 1G
+      CACHES: |
+        ~/.cache/ccache
+        ~/.cache/spool-lint
     steps:
-      - name: Install git, whose list of files the linters use
+      # The cache's version depends on whether zstd is installed, and .ci/run installs it.
+      - name: Install zstd, and git, whose list of files the linters use
         run: |
           apt-get update
-          apt-get install -y --no-install-recommends ca-certificates git
+          apt-get install -y --no-install-recommends ca-certificates git zstd
           git config --system safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - uses: actions/cache/restore@v4
+        id: cache
+        with:
+          path: ${{ env.CACHES }}
+          key: compiler-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: compiler-
       - run: .ci/run
+      - uses: actions/cache/save@v4
+        if: ${{ !cancelled() }} # the fix for a failed test needs the same objects
+        with:
+          path: ${{ env.CACHES }}
+          key: ${{ steps.cache.outputs.cache-primary-key }}

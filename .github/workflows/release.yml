@@ -3,6 +3,10 @@ name: Release
 on:
   push:
     tags: ['v*']
+  workflow_dispatch: # a rehearsal, which publishes nothing
+
+env:
+  TAG: ${{ github.event_name == 'push' && github.ref_name || '--rehearse' }}
 
 permissions:
   contents: read
@@ -12,7 +16,7 @@ jobs:
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v5
-      - run: sh .packaging/release.sh --check "$GITHUB_REF_NAME"
+      - run: sh .packaging/release.sh --check "$TAG"
 
   test:
     needs: tag
@@ -36,12 +40,12 @@ jobs:
         with:
           micromamba-binary-path: ${{ runner.temp }}/bin/micromamba
           init-shell: none
-      - name: Build in Debian, whose libraries the package depends on
+      - name: Build and test in Debian, whose libraries the package depends on
         run: |
-          docker run --rm --volume "$PWD:/spool" --workdir /spool \
+          docker run --rm --privileged --init --volume "$PWD:/spool" --workdir /spool \
             --volume "$RUNNER_TEMP/bin/micromamba:/usr/local/bin/micromamba:ro" \
-            buildpack-deps:trixie-curl sh .packaging/release.sh "$GITHUB_REF_NAME"
-      - run: sh .packaging/publish.sh image "$GITHUB_REF_NAME"
+            buildpack-deps:trixie-curl sh .packaging/release.sh "$TAG"
+      - run: sh .packaging/publish.sh image "$TAG"
         env:
           GH_TOKEN: ${{ github.token }}
       - uses: actions/upload-artifact@v5
@@ -65,6 +69,6 @@ jobs:
           pattern: dist-*
           merge-multiple: true
           path: build/dist
-      - run: sh .packaging/publish.sh release "$GITHUB_REF_NAME"
+      - run: sh .packaging/publish.sh release "$TAG"
         env:
           GH_TOKEN: ${{ github.token }}

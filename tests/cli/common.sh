@@ -262,3 +262,10 @@ noise() {
 lines() {
 	[ "$(wc -l <"$1")" -eq "$2" ]
 }
+
+# Makes $T/bin/program, which other users can run. The archive's program needs its ../lib.
+share_program() {
+	cp "$SPOOL" "$T/bin/program"
+	chmod 755 "$T" "$T/bin/program"
+	[ -z "${SPOOL_ARCHIVE:-}" ] || ln -s "$SPOOL_ARCHIVE/lib" "$T/lib"
+}

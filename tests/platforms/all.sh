@@ -18,6 +18,7 @@ done
 cp "$(command -v micromamba)" "$dir/trixie/usr/local/bin"
 sh "$root" trixie "$dir/trixie" sh -euc '
 	sh .packaging/archive.sh
+	sh tests/ci.sh archive
 	python3 tests/platforms/archive.py'
 sh "$root" trixie "$dir/container" mkdir -p build
 cp -rT "$dir/trixie/spool/build/dist" "$dir/container/spool/build/dist"

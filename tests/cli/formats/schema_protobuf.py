@@ -4,6 +4,7 @@
 
 import itertools
 import json
+import os
 import math
 import random
 import shutil
@@ -189,7 +190,8 @@ def test_well_known_types(root):
     }
     round_trip(root, "m.proto:M", kind, [{name: value} for name in samples for value in samples[name]])
     largest = ['{"f":3.4028235e+38}']
-    equal(decode(root, "m.proto:M", encode(root, "m.proto:M", largest), program=shutil.copy(SPOOL, root)), largest)
+    moved = SPOOL if os.environ.get("SPOOL_ARCHIVE") else shutil.copy(SPOOL, root)  # that one needs its ../lib
+    equal(decode(root, "m.proto:M", encode(root, "m.proto:M", largest), program=moved), largest)
     equal(encode(root, "m.proto:M", ['{"e":"B","userName":"a","id":1}']), [b"\x08\x01\x12\x01a\x40\x01"])
 
 

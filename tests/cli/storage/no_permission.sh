@@ -2,8 +2,7 @@
 # A directory that may only be read is read; one that may not be read is named.
 . "$(dirname "$0")/../common.sh"
 
-cp "$SPOOL" "$T/bin/program"
-chmod 755 "$T" "$T/bin/program"
+share_program
 other() {
 	if [ "$(id -u)" -eq 0 ]; then
 		setpriv --reuid=65534 --regid=65534 --clear-groups "$T/bin/program" "$@"

@@ -227,7 +227,8 @@ def test_other_users(root):
     says(LOAD, "belongs to another user", 4)
     sh("chown 0 log/spool.job-*", LOAD)
     exact(200)
-    shutil.copy(SPOOL, "spool")
+    share = os.symlink if os.environ.get("SPOOL_ARCHIVE") else shutil.copy  # the archive's program needs its ../lib
+    share(SPOOL, "spool")
     sh("chmod 755 ..; chown -R 65534 .; chmod 555 log; echo 201 >>in")
     says(f"{NOBODY}./{LOAD}", "will lack the checkpoint")
     equal(sh("echo 202 >>in", f"{NOBODY}./{LOAD}"), "")

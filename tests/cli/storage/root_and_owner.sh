@@ -5,8 +5,7 @@
 
 need_root 'becomes another user'
 need setpriv
-cp "$SPOOL" "$T/bin/program"
-chmod 755 "$T" "$T/bin/program"
+share_program
 owner() {
 	setpriv --reuid=65534 --regid=65533 --clear-groups "$T/bin/program" "$@"
 }

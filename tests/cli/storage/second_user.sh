@@ -5,8 +5,7 @@
 
 need_root 'becomes two users'
 need setpriv
-cp "$SPOOL" "$T/bin/program"
-chmod 755 "$T" "$T/bin/program"
+share_program
 as() {
 	user=$1
 	shift

@@ -50,6 +50,16 @@ def test_round_trip(root, s3, proxy):
     restored.fails(6, "is missing", "consume", "t")
 
 
+def test_a_name_whose_first_address_refuses(root, s3, proxy):
+    """libcurl tries ::1 for localhost, where nothing listens."""
+    bucket = Bucket(root, s3, proxy)
+    bucket.log.add_segments(0, 2)
+    named = bucket.env | {"AWS_ENDPOINT_URL": proxy.endpoint.replace("127.0.0.1", "localhost")}
+    restored = Directory(root / "restored", named)
+    restored.run("topics", "restore", bucket.url)
+    assert restored.run("consume", "t") == lines(0, 200)
+
+
 def test_paged_listings(root, s3, proxy):
     bucket = Bucket(root, s3, proxy)
     proxy.fault = Request.small_pages

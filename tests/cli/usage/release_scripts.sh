@@ -7,7 +7,7 @@
 source=$(dirname "$script")/../../..
 version=$(spool --version | cut -d ' ' -f 2)
 arch=$(uname -m)
-mkdir .packaging
+mkdir .packaging tests
 cp "$source/CMakeLists.txt" .
 for name in changelog release publish; do
 	cp "$source/.packaging/$name.sh" .packaging
@@ -21,6 +21,7 @@ mock() {
 }
 mock .packaging/setup.sh :
 mock .packaging/archive.sh "mkdir -p build/dist; echo a >build/dist/spool-$version-linux-$arch.tar.gz"
+mock tests/ci.sh '[ ! -e broken ]'
 mock bin/cmake 'mkdir -p build/package'
 mock bin/cpack "echo b >spool_${version}_any.deb"
 mock bin/docker 'case $1 in login) cat >token ;; logs) echo BROKERS= ;; exec) cat record ;; esac'
@@ -89,6 +90,22 @@ for tag in v0.0.2 "$version" "v$version-rc1" ''; do
 done
 sh .packaging/release.sh --check "v$version"
 [ ! -e calls ] || fail "a check ran $(cat calls)"
+
+touch broken
+run sh .packaging/release.sh "v$version"
+expect_status 1
+expect_eq 'ci.sh archive' "$(tail -n 1 calls)" 'the last step for an archive that fails its tests'
+rm broken
+
+# A rehearsal needs no tag and no date, and publishes nothing.
+changelog "$version - unreleased"
+echo one >record
+sh .packaging/release.sh --rehearse
+sh .packaging/publish.sh image --rehearse
+sh .packaging/publish.sh release --rehearse
+grep -q 'docker exec .* consume' calls
+! grep -E '^gh|^docker (login|push|buildx)' calls || fail 'a rehearsal has published'
+changelog "$version - 2026-01-03"
 
 # Files of an earlier version are not released.
 mkdir -p build/dist build/package

@@ -15,13 +15,16 @@ expect_ok
 cp out all
 sed -E '1!s/ [0-9]+(\.[0-9]+)*$//' all >names
 expect_file names "$first\nlibrdkafka\nOpenSSL\nlibcurl\nlibavro unused\nlibprotobuf\nPCRE2\nlibraft\n"
-for library in librdkafka:rdkafka OpenSSL:libssl libcurl:libcurl libprotobuf:protobuf libraft:raft; do
-	want="${library%:*} $(pkg-config --modversion "${library#*:}")"
-	grep -qxF "$want" all || fail "no line '$want' in: $(cat all)"
-done
 for words in -Vv 'consume --verbose --version'; do
 	# shellcheck disable=SC2086  # several words
 	spool $words | cmp - all
+done
+
+# The rest is about the host's libraries, which the archive does not use.
+[ -z "${SPOOL_ARCHIVE:-}" ] || exit 0
+for library in librdkafka:rdkafka OpenSSL:libssl libcurl:libcurl libprotobuf:protobuf libraft:raft; do
+	want="${library%:*} $(pkg-config --modversion "${library#*:}")"
+	grep -qxF "$want" all || fail "no line '$want' in: $(cat all)"
 done
 
 # An empty file hides the library of its name.
