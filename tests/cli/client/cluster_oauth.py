@@ -37,6 +37,7 @@ EXIT_PROBE = r"""
 #include <stdio.h>
 __attribute__((destructor)) static void probe(void) {
   void *library = dlopen("libcrypto.so.3", RTLD_NOW | RTLD_NOLOAD);
+  if (!library) library = dlopen("libspool-crypto.so.3", RTLD_NOW | RTLD_NOLOAD); /* the archive's */
   int (*init)(uint64_t, void *) = library ? dlsym(library, "OPENSSL_init_crypto") : NULL;
   if (init) puts(init(0, NULL) ? "OpenSSL works" : "OpenSSL has shut down");
 }

@@ -2,6 +2,7 @@
 # Kerberos files as far as they get without a KDC. tests/kafka/kerberos.sh makes real logins.
 . "$(dirname "$0")/../common.sh"
 need_librdkafka
+[ -z "${SPOOL_ARCHIVE:-}" ] || skip "SASL_PATH cannot hide the archive's Kerberos plugin"
 serve_cluster "$D"
 printf '%s\n' '[libdefaults]' dns_lookup_kdc=false dns_lookup_realm=false dns_uri_lookup=false \
 	dns_canonicalize_hostname=false rdns=false >krb5.conf
