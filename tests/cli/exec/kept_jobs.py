@@ -27,6 +27,7 @@ REPOSITORY = Path(__file__).resolve().parents[3]
 MODEL_JOB = """read n rest
 [ $n != $SLOW ] || sleep 0.7
 [ $n != $LAST ] || { kill -$SIGNAL $1; exit 127; }
+[ $n -lt $((LAST + 18)) ] || exit 127 # however slow this LAST is, the next run's must not be kept
 case " $FAILING " in *" $n "*) exit 1 ;; esac
 echo $n >>effects
 echo $n $EPOCH
@@ -85,7 +86,7 @@ def check_model(run, rng, dead_letters):
                 os.truncate(path, rng.randrange(path.stat().st_size))
             if event == "other host":
                 path.unlink()
-        last = -1 if event == "end" else 18 * (turn + 1)
+        last = len(keys) if event == "end" else 18 * (turn + 1)
         plan = {"SLOW": min(set(range(position + rng.randrange(3), 999)) - finished), "LAST": last, "EPOCH": epoch,
                 "SIGNAL": rng.choice(("TERM", "INT", "KILL" if turn > 9 or not dead_letters else "HUP", "0")),
                 "FAILING": " ".join(map(str, rng.sample(range(260), 50 * dead_letters)))}
