@@ -25,19 +25,24 @@ constexpr std::size_t kSearchPeers = 16;
 /// A broker also sends what follows a block, so longer steps download less twice.
 constexpr std::int64_t kClusterStepGrowth = 4;
 
+std::int64_t first_kept(std::int64_t partitions) {
+  return std::max(kTailKept / partitions, kTailKeptMin);
+}
+
 /// Goes through a partition from its end backwards, by scanning one block after another.
 class BackwardReader final : public RecordTimes {
  public:
   /// Without a `decoder`, every record matches. At most `count` matches will be taken.
-  BackwardReader(PartitionReader& reader, std::int64_t count, std::int64_t kept,
+  BackwardReader(PartitionReader& reader, std::int64_t count, std::int64_t partitions,
                  RecordDecoder* decoder)
       : reader_(reader),
         log_(*reader.fetcher),
         decoder_(decoder),
         wanted_(count),
-        kept_(decoder != nullptr ? std::min(kept, kSearchStep) : kept),
-        kept_max_(kept * kTailGrowthMax),
-        step_(usual_step()),
+        kept_(decoder != nullptr ? std::min(first_kept(partitions), kSearchStep)
+                                 : first_kept(partitions)),
+        kept_max_(first_kept(partitions) * kTailGrowthMax),
+        step_(first_step(count / partitions)),
         from_(reader.start),
         unscanned_end_(std::min(log_.last_stable, reader.until)) {
     reader.start = std::max(from_, unscanned_end_);
@@ -147,6 +152,11 @@ class BackwardReader final : public RecordTimes {
     const std::int64_t missing = std::clamp<std::int64_t>(wanted_ - held_matches_, 1, kept_);
     return std::min(missing + std::min(wanted_, kTailSlackMax), kept_);
   }
+  /// A long tail is usually spread evenly, so the first scan takes little more than its `share`.
+  /// A short one is scanned whole in each partition, which costs less than another round trip.
+  [[nodiscard]] std::int64_t first_step(std::int64_t share) const {
+    return std::min(usual_step(), std::min(share, kept_) + 2 * kTailSlackMax);
+  }
   /// A tiered store is slow and may be down, so it is not read while local records are left.
   [[nodiscard]] Offset block_start() const {
     const Offset floor =
@@ -180,8 +190,7 @@ class TailSearch {
              RecordDecoder* decoder)
       : count_(count) {
     for (PartitionReader* reader : readers)
-      partitions.emplace_back(*reader, count,
-                              std::max(kTailKept / std::ssize(readers), kTailKeptMin), decoder);
+      partitions.emplace_back(*reader, count, std::ssize(readers), decoder);
   }
 
   /// Takes `count` matches, each time from the partition that ends with the greatest timestamp.
