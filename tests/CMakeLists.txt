@@ -268,8 +268,9 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
     target_link_libraries(spool_fuzz_targets PRIVATE spool_cmd)
   endif()
 
-  # spool_fuzz_tests(SECONDS TARGET...): libFuzzer runs each for so long.
-  function(spool_fuzz_tests seconds)
+  # spool_fuzz_tests(SECONDS HANG TARGET...): libFuzzer runs each for SECONDS, and fails if one
+  # input takes HANG seconds.
+  function(spool_fuzz_tests seconds hang)
     foreach(name IN LISTS ARGN)
       file(GLOB kept CONFIGURE_DEPENDS fuzz/corpus/${name})
       spool_test(fuzz.${name} LABELS fuzz COST 5 TIMEOUT 120
@@ -279,13 +280,15 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
         set(corpus ${CMAKE_BINARY_DIR}/corpus/${name})
         spool_test(libfuzzer.${name} LABELS libfuzzer COST ${seconds} TIMEOUT 600
           COMMAND $<TARGET_FILE:spool_libfuzzer> --target=${name} --seeds=${corpus}
-            -max_total_time=${seconds} -timeout=20 -malloc_limit_mb=256 -rss_limit_mb=2048
+            -max_total_time=${seconds} -timeout=${hang} -malloc_limit_mb=256 -rss_limit_mb=2048
             -len_control=20 -artifact_prefix=${corpus}- ${corpus} ${kept})
       endif()
     endforeach()
   endfunction()
-  spool_fuzz_tests(180 avro http jq manifest resume shell xml)
-  spool_fuzz_tests(60 batch catalogue checkpoint csv_input format frame framing index json
+  # Instrumented, a program takes 20 seconds to reach its limit of steps, and may run three times.
+  spool_fuzz_tests(180 120 jq)
+  spool_fuzz_tests(180 20 avro http manifest resume shell xml)
+  spool_fuzz_tests(60 20 batch catalogue checkpoint csv_input format frame framing index json
     json_input json_stream offsets peer properties sasl values)
 endif()
 
