@@ -60,23 +60,28 @@ constexpr std::int32_t kExecRebalanceTimeoutMs = 86'400'000;
 class ConsumeLoop {
  public:
   ConsumeLoop(Consumer& consumer, const ConsumeOptions& options, const Common& common,
-              const Printer& printer, schema::Serdes serdes, const Args& args)
+              const RecordFilter& filter, const Printer& printer, schema::Serdes serdes,
+              const Args& args)
       : consumer_(consumer),
         options_(options),
         group_(options.group),
-        decoder_(std::move(serdes), printer, options.skip_undecodable, *common.account),
+        decoder_(std::move(serdes), filter, group_.bad_records, *common.account),
         output_(::isatty(STDOUT_FILENO) == 1 && !options.raw && !options.pretty),
         delivery_(output_),
         shares_stdout_(!group_.to && !stdout_is_file()),
-        progress_(args, !options.follow && (!shares_stdout_ || group_.exec || printer.filters()),
+        progress_(args, !options.follow && (!shares_stdout_ || group_.exec || filter.filters()),
                   shares_stdout_ && group_.exec),
         committer_(
             group_.rule(), delivery_,
             [this](const auto& commits) { return subscription_.commit(commits); },
             group_.commit_linger_ms),
         subscription_(consumer, options, committer_),
-        context_{options, common, printer, output_, delivery_, committer_, subscription_},
+        context_{options, common, filter, printer, output_, delivery_, committer_, subscription_},
         last_per_key_(*common.account) {
+    if (options.csv)
+      decoder_.strict_check = [&](const RecordView& record) {
+        return printer.check_fields(record, filter.results());
+      };
     if (options.pid) process_.emplace(*options.pid);
   }
   ~ConsumeLoop() { committer_.stop(); }
@@ -177,7 +182,7 @@ Result<void> ConsumeLoop::first_pass() {
     if (stopping()) return {};
     const auto readers = subscription_.readers(topic);
     if (options_.last_per_key)
-      TRY(last_per_key_.scan(readers, context_.printer, !options_.schemas.key));
+      TRY(last_per_key_.scan(readers, context_.filter, !options_.schemas.key));
     TRY_ASSIGN(const std::int64_t surplus,
                start_near_end(consumer_, readers, options_, decoder_, context_.account()));
     if (surplus > 0) skips_[topic] = surplus;
@@ -226,13 +231,14 @@ bool ConsumeLoop::skips(ConsumedPartition& p) {
 }
 
 void ConsumeLoop::deliver(ConsumedPartition& p, bool bulk, bool may_match) {
-  if (const auto record = decoder_.select(p, p.counted, may_match); !record) {
-    const auto why = group_.dead_letter ? decoder_.take_undecodable() : std::nullopt;
-    if (!why) decode_error_ = record.error();
-    if (!why || !sink_->reject(p, *why)) stop_ = true;
-  } else if (*record != nullptr) {
+  if (const auto selected = decoder_.select(p, p.counted, may_match); !selected) {
+    decode_error_ = selected.error();
+    stop_ = true;
+  } else if (selected->record != nullptr) {
     make_way();
-    if (!sink_->deliver(p, **record, bulk)) stop_ = true;
+    if (!sink_->deliver(p, *selected->record, bulk)) stop_ = true;
+  } else if (selected->dead_letter != nullptr) {
+    if (!sink_->reject(p, *selected->dead_letter)) stop_ = true;
   } else if (group_.commits_printed()) {
     committer_.mark_skipped(p.id, p.record().offset + 1);
   }
@@ -246,7 +252,7 @@ Result<bool> ConsumeLoop::read_records(ReadTurn& turn) {
   bool active = false;
   bool pooled = false;
   const std::int64_t turn_end = p.bytes() + turn.left;
-  const LiteralSet& required = context_.printer.required();
+  const LiteralSet& required = context_.filter.required();
   // Filters see the first record by themselves, as a sample for explain_empty().
   const bool searches = bulk && !required.empty() && !options_.schemas.any();
   BatchSearch search(required);
@@ -392,7 +398,7 @@ Result<void> ConsumeLoop::run(Backend& backend) {
     committer_.on_tick = [this] { report_blocked(); };
   }
   // The threads would only add a copy to the plain output of a cluster's records.
-  if (sink_->takes_text() && (backend.store() != nullptr || !context_.printer.plain()))
+  if (sink_->takes_text() && (backend.store() != nullptr || !context_.plain()))
     pool_.emplace(context_, *sink_, decoder_, [this] { make_way(); });
   if (group_.name && !group_.offsets_file && group_.commit != CommitRule::kNever)
     subscription_.undo.emplace(backend, *group_.name, console());
@@ -426,7 +432,7 @@ Result<void> ConsumeLoop::run(Backend& backend) {
   if (!group_.name && (group_.commits() || !stopping())) TRY(start_assigned());
   context_.activity_ms = steady_ms();
   if (options_.follow && options_.count && context_.common.timeout_ms > 0 &&
-      context_.printer.filters())
+      context_.filter.filters())
     search_.emplace(context_.records, context_.activity_ms);
   committer_.start();
   while (!stopping())
@@ -454,7 +460,7 @@ void ConsumeLoop::check_time_range(Backend& backend, bool complete) {
     if (complete) finished.push_back(&p);
   progress_.clear();
   report_unsearched(context_.reporter(), finished);
-  check_positional_range(backend, consumer_, options_, context_.printer, finished);
+  check_positional_range(backend, consumer_, options_, context_.filter, finished);
 }
 
 /// The search for late records may print nothing for a long time, and must not hold up head(1).
@@ -481,8 +487,8 @@ void ConsumeLoop::show_progress() {
     part.done +=
         std::max(p.in_flight() && group_.exec ? p.processed : p.position(), p.start) - p.start;
   }
-  const bool searches = context_.printer.filters() && !group_.exec;
-  if (options_.count && !context_.printer.filters())
+  const bool searches = context_.filter.filters() && !group_.exec;
+  if (options_.count && !context_.filter.filters())
     part.total = std::min(part.total, *options_.count);
   if (searches) part.matched = context_.records;
   // Matches are few, so they must not wait in the buffer, where they would come out mid-line.
@@ -619,6 +625,7 @@ int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
       done = fail(error);
     }
   const Result<void> left_group = consumer_.close();
+  context_.filter.report_mistakes(console());
   context_.printer.report_failures();
   if (group_.jq) group_.jq->report_mistakes(console());
   if (done) {
@@ -628,7 +635,7 @@ int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
     if (options_.tail && group_.exec && !options_.follow)
       explain_filtered_tail(*options_.tail, context_.common);
     if (unordered_) suggest_time_order(options_);
-    explain_empty(options_, context_.common, context_.printer, logs);
+    explain_empty(options_, context_.common, context_.filter, logs);
   }
 
   const int signal = pending_signal();
@@ -745,6 +752,8 @@ int consume_at(const Endpoint& given, const Args& args) {
     options->group.instance_id = *id;
   const auto printer = Printer::make(*options, console());
   if (!printer) return usage_error("consume", printer.error());
+  const auto filter = RecordFilter::make(*options, printer->needs_objects());
+  if (!filter) return usage_error("consume", filter.error());
   auto serdes = schema::open_serdes(endpoint.schemas, console());
   if (!serdes) return report_failure("consume", serdes.error());
 
@@ -766,13 +775,14 @@ int consume_at(const Endpoint& given, const Args& args) {
   ConsumerOptions reading = consumer_options(*options, endpoint.common, *printer, damages);
   reading.record_headers =
       !printer->value_as_it_stands() || !options->headers.empty() ||
-      std::ranges::any_of(printer->where(), [](const JsonQuery& q) { return q.uses("$headers"); });
+      std::ranges::any_of(filter->where(), [](const JsonQuery& q) { return q.uses("$headers"); });
   if (options->group.dead_letter || options->group.to || options->schemas.any())
     reading.record_headers = true;
   if (options->group.exec) reading.rebalance_timeout_ms = kExecRebalanceTimeoutMs;
   const auto consumer = (*backend)->consumer(reading);
   if (!consumer) return report_failure("consume", consumer.error());
-  ConsumeLoop loop(**consumer, *options, endpoint.common, *printer, std::move(*serdes), args);
+  ConsumeLoop loop(**consumer, *options, endpoint.common, *filter, *printer, std::move(*serdes),
+                   args);
   return loop.finish(loop.run(**backend), damages);
 }
 

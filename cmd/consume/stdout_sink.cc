@@ -25,8 +25,7 @@ class StdoutSink final : public Sink {
         committer_(context.committer),
         marks_(context.options.group.rule() != CommitRule::kNever),
         mark_each_(marks_ && context.delivery.is_pipe()),
-        plain_(context.printer.plain() && !context.options.group.ack_fd &&
-               !context.options.unbuffered) {
+        plain_(context.plain() && !context.options.group.ack_fd && !context.options.unbuffered) {
     if (context.options.group.ack_fd) acks_.emplace(*context.options.group.ack_fd);
     if (context.options.unbuffered) output_.write_directly();
     // Acknowledgements and rebalances must be handled while the reader is behind.
@@ -38,7 +37,8 @@ class StdoutSink final : public Sink {
 
   bool deliver(ConsumedPartition& p, const RecordView& record, bool bulk) override {
     if (record.value && record.value->size() > kLargeValue) committer_.publish();
-    if (!print_record(record_context(p, record, ++context_.records), context_.printer, output_))
+    if (!print_record(record_context(p, record, ++context_.records), context_.filter.results(),
+                      context_.printer, output_))
       return false;
     context_.account().write();
     mark(p, record.offset + 1);

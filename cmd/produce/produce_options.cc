@@ -378,9 +378,9 @@ Result<void> read_filter(const Args& args, ProduceOptions& out) {
       return fail(Errc::kUsage, "--grep-file cannot read standard input, which is for records",
                   {"put the patterns into a file"});
   }
-  ConsumeOptions filter;
+  FilterOptions filter;
   TRY(read_value_filters(args, filter));
-  TRY_ASSIGN(out.filter, Printer::make(filter, console()));
+  TRY_ASSIGN(out.filter, RecordFilter::make(filter));
   return {};
 }
 

@@ -18,7 +18,7 @@
 #include "jq/json_query.h"
 #include "pipeline/cursor/cursor_command.h"
 #include "reading/group_options.h"
-#include "reading/printer.h"
+#include "reading/record_filter.h"
 #include "store/partitioner.h"
 #include "store/topic_config.h"
 
@@ -48,10 +48,10 @@ struct ProduceOptions : FileOptions {
   bool report = false;
   std::string report_format = "%p %o";
   ProducerOptions producer;
-  GroupOptions program;              ///< --exec and its options
-  std::optional<Printer> filter;     ///< --where and --grep
-  std::string program_delimiter;     ///< ends each record for the program
-  std::vector<std::string> command;  ///< with a transaction: whose output is the input
+  GroupOptions program;                ///< --exec and its options
+  std::optional<RecordFilter> filter;  ///< --where and --grep
+  std::string program_delimiter;       ///< ends each record for the program
+  std::vector<std::string> command;    ///< with a transaction: whose output is the input
   std::optional<CursorOptions> cursor;
   bool only_plain_options = false;  ///< see OptionTraits::plain
 

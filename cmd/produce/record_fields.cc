@@ -79,19 +79,18 @@ void RecordFields::apply_given(std::string_view file, ProducerRecord& record) co
 
 Result<bool> RecordFields::selects(std::string_view topic, std::string_view file,
                                    ProducerRecord record) {
-  using Verdict = Printer::Verdict;
   if (!options_.filter) return true;
   apply_given(file, record);
   const JsonQuery::Doubts before = JsonQuery::doubts_in_thread();
-  const Verdict verdict = options_.filter->judge_value(view_of(record), topic);
+  const auto wanted = options_.filter->test_value(view_of(record), topic);
   in_doubt_ = JsonQuery::doubts_in_thread().suggest_typo(
       before, options_.framing.mode == FramingOptions::Mode::kCsv);
+  if (wanted) return *wanted;
   // jq passes over a blank line too.
-  if (verdict == Verdict::kFailed ||
-      (verdict == Verdict::kNotJson &&
-       record.value->find_first_not_of(" \t\r") != std::string_view::npos))
-    return fail(Errc::kInvalid, JsonQuery::last_problem());
-  return verdict == Verdict::kWanted;
+  if (wanted.error().tally == Account::Cause::kNotJson &&
+      record.value->find_first_not_of(" \t\r") == std::string_view::npos)
+    return false;
+  return fail(wanted.error().why);
 }
 
 Result<void> RecordFields::apply(std::string_view topic, std::string_view file,
@@ -112,7 +111,7 @@ Result<void> RecordFields::apply(std::string_view topic, std::string_view file,
 }
 
 void RecordFields::report() const {
-  if (options_.filter) options_.filter->report_failures();
+  if (options_.filter) options_.filter->report_mistakes(console());
   if (options_.program.jq) options_.program.jq->report_mistakes(console());
   times.report();
 }

@@ -215,7 +215,7 @@ Result<void> read_grep_file(const Args& args, const std::string& path,
 
 }  // namespace
 
-Result<void> read_value_filters(const Args& args, ConsumeOptions& out) {
+Result<void> read_value_filters(const Args& args, FilterOptions& out) {
   out.greps = args.list("grep");
   out.ignore_case = args.has("ignore-case");
   out.fixed_strings = args.has("fixed-strings");

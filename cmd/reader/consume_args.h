@@ -9,6 +9,6 @@ namespace spool {
 /// Errc::kUsage.
 [[nodiscard]] Result<ConsumeOptions> read_consume_options(const Args& args, TimestampMs now);
 /// The part of them that produce has too.
-[[nodiscard]] Result<void> read_value_filters(const Args& args, ConsumeOptions& out);
+[[nodiscard]] Result<void> read_value_filters(const Args& args, FilterOptions& out);
 
 }  // namespace spool

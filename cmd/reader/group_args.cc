@@ -289,6 +289,11 @@ Result<std::optional<double>> read_rate(const Args& args, std::int64_t most) {
 Result<void> read_program_options(const Args& args, bool produce, GroupOptions& out) {
   out.exec = args.value("exec");
   out.run = args.list("run");
+  out.bad_records = {.reads_text = produce,
+                     .dead_letter = args.has("dead-letter"),
+                     .on_bad_skip = args.value("on-bad") == "skip",
+                     .skip_undecodable = args.has("skip-undecodable"),
+                     .strict = args.has("strict")};
   TRY(read_pipe(args, out));
   TRY(produce ? read_query(args, "jq", out.jq) : read_queries(args, out));
   TRY(read_exec_options(args, produce, out));

@@ -10,15 +10,15 @@
 
 namespace spool {
 
-void explain_empty(const ConsumeOptions& options, const Common& common, const Printer& printer,
+void explain_empty(const ConsumeOptions& options, const Common& common, const RecordFilter& filter,
                    const std::vector<const Fetcher*>& logs) {
   const Account::Totals t = common.account->totals();
   if (!console().shows(Level::kRoutine) || t.read > t.filtered + t.skipped || t.pending > 0 ||
       options.count == 0 || options.tail == 0 || options.last == 0)
     return;
   if (t.read > 0)
-    return console().routine(
-        fmt::format("{} read, 0 matched{}", human_count(t.read), printer.explain_no_match()));
+    return console().routine(fmt::format("{} read, 0 matched{}", human_count(t.read),
+                                         filter.explain_no_match(options.schemas.value)));
   if (options.follow || logs.empty()) return;
   std::int64_t offsets = 0;
   for (const Fetcher* log : logs)

@@ -6,13 +6,13 @@
 #include "backend/consumer.h"
 #include "cli/context.h"
 #include "reading/consume_options.h"
-#include "reading/printer.h"
+#include "reading/record_filter.h"
 #include "runtime/output.h"
 
 namespace spool {
 
 /// Says why no record of these partitions was delivered, if that is so.
-void explain_empty(const ConsumeOptions& options, const Common& common, const Printer& printer,
+void explain_empty(const ConsumeOptions& options, const Common& common, const RecordFilter& filter,
                    const std::vector<const Fetcher*>& logs);
 /// After the records of -n: says so if filters have left out some of them.
 void explain_filtered_tail(std::int64_t tail, const Common& common);

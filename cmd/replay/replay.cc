@@ -200,7 +200,8 @@ Result<Replayer::Flow> Replayer::wait(std::int64_t due) {
 /// False when the output takes nothing any more.
 Result<bool> Replayer::emit(ReplaySource& source, const RecordView& record, PartitionId partition) {
   if (target_ == nullptr) {
-    if (!print_record(record_context(source, record, run_.records), printer_, output_))
+    if (!print_record(record_context(source, record, run_.records), filter_.results(), printer_,
+                      output_))
       return false;
     account().write();
     return options_.read.unbuffered ? output_.flush() : output_.flush_if_full();
@@ -257,11 +258,10 @@ Result<Replayer::Flow> Replayer::handle(ReplaySource& source) {
   CHECK(phase_ == Phase::kCopying);
   PartitionId partition = source.at().partition;
   if (source.rule != nullptr) partition = source.rule->choose(partition, record.offset, record.key);
-  auto chosen = decoder_.select(source, *source.counted);
-  const auto undecodable =
-      !chosen && program_ != nullptr && dead_letters_ ? decoder_.take_undecodable() : std::nullopt;
-  if (undecodable) chosen = &record;
-  TRY_ASSIGN(const RecordView* const selected, std::move(chosen));
+  TRY_ASSIGN(const auto chosen, decoder_.select(source, *source.counted));
+  const BadRecord* const bad = chosen.dead_letter;
+  if (bad != nullptr && program_ == nullptr) return fail(bad->why);
+  const RecordView* const selected = bad != nullptr ? &record : chosen.record;
   const auto is_stored = [&] {
     return source.target->stored_ahead(source.number, partition) >= record.offset;
   };
@@ -280,7 +280,7 @@ Result<Replayer::Flow> Replayer::handle(ReplaySource& source) {
     ++run_.records;
     if (left_) --*left_;
     if (program_ != nullptr && !run_.restarts.refusals.contains({source.number, record.offset})) {
-      TRY(feed_program(source, *selected, undecodable));
+      TRY(feed_program(source, *selected, bad));
     } else {
       TRY_ASSIGN(const bool good, emit(source, target_ == nullptr ? *selected : record, partition));
       if (!good) return Flow::kStop;
@@ -376,7 +376,7 @@ Result<void> Replayer::replay() {
   phase_ = Phase::kDone;
   if (full()) readers.clear();
   report_unsearched(consumer_.options.reporter, readers);
-  check_positional_range(*ends_.from, consumer_, options_.read, printer_, readers);
+  check_positional_range(*ends_.from, consumer_, options_.read, filter_, readers);
   return {};
 }
 
@@ -410,7 +410,7 @@ Replayer::Outcome Replayer::run() {
     for (const ReplaySource& s : sources_)
       if (!s.resumed) logs.push_back(s.fetcher.get());
     if (done && phase_ == Phase::kDone && !options_.verbatim)
-      explain_empty(options_.read, common_, printer_, logs);
+      explain_empty(options_.read, common_, filter_, logs);
   };
   if (target_ == nullptr) {
     const bool written = output_.finish();

@@ -47,7 +47,7 @@ Result<void> Replayer::poll_program() {
 
 /// `shown` is the source's current record after decoding.
 Result<void> Replayer::feed_program(ReplaySource& source, const RecordView& shown,
-                                    const std::optional<Error>& undecodable) {
+                                    const BadRecord* bad) {
   RecordView stored = source.record();
   RecordView decoded = shown;
   if (options_.origin_headers)
@@ -57,8 +57,8 @@ Result<void> Replayer::feed_program(ReplaySource& source, const RecordView& show
                                {stored.key, stored.value, *stored.headers});
   InputRecord record{source.input, source.at(), stored};
   std::optional<Failure> rejected;
-  if (undecodable) rejected = Failure{undecodable->message()};
-  if (!undecodable) program_text_.format(source, decoded, run_.records, record);
+  if (bad != nullptr) rejected = Failure{bad->why.message()};
+  if (bad == nullptr) program_text_.format(source, decoded, run_.records, record);
   source.first_unsaved = std::min(source.first_unsaved, stored.offset);
   run_.bytes += std::ssize(record.text);
   account().give_back(1);  // it is counted when the runner takes it

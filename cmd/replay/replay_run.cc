@@ -101,9 +101,11 @@ class TemporaryState {
 
 class ReplayCommand {
  public:
-  ReplayCommand(const Args& args, Endpoint from, ReplayOptions& options, const Printer& printer)
+  ReplayCommand(const Args& args, Endpoint from, ReplayOptions& options, const RecordFilter& filter,
+                const Printer& printer)
       : from_(std::move(from)),
         options_(options),
+        filter_(filter),
         printer_(printer),
         run_{Progress(args, options.to_target() || stdout_is_file()),
              Restarts(from_.common, options.read.follow, "forwarding")} {}
@@ -133,6 +135,7 @@ class ReplayCommand {
   Endpoint from_;
   std::optional<Endpoint> to_;  ///< unless the target is with the source
   ReplayOptions& options_;
+  const RecordFilter& filter_;
   const Printer& printer_;
   ReplayRun run_;
   TemporaryState temporary_;
@@ -141,7 +144,7 @@ class ReplayCommand {
 };
 
 Result<void> ReplayCommand::prepare(const Args& args) {
-  for (const JsonQuery& query : printer_.where())
+  for (const JsonQuery& query : filter_.where())
     TRY(check_repeatable(args, query));
   if (options_.verbatim && from_.cluster) TRY(check_verbatim_from_cluster(options_));
   if (options_.read.group.exec) TRY(prepare_program(options_.read.group, from_.common));
@@ -289,7 +292,7 @@ Result<void> ReplayCommand::pin_ranges(const ReplayEnds& ends) {
   TRY_ASSIGN(auto readers, selected_ranges(ends, read));
   TRY_ASSIGN(schema::Serdes serdes, schema::open_serdes(from_.schemas, from_.common.reporter));
   Account& account = *from_.common.account;
-  RecordDecoder decoder(std::move(serdes), printer_, read.skip_undecodable, account);
+  RecordDecoder decoder(std::move(serdes), filter_, read.group.bad_records, account);
   std::map<std::string, std::vector<PartitionReader*>> topics;
   for (PartitionReader& r : readers)
     topics[r.at().topic].push_back(&r);
@@ -360,7 +363,7 @@ Result<Replayer::Outcome> ReplayCommand::attempt() {
   }
   Replayer::Outcome outcome;
   {
-    Replayer replayer(ends, run_, options_, from_.common, printer_, std::move(serdes));
+    Replayer replayer(ends, run_, options_, from_.common, filter_, printer_, std::move(serdes));
     replayer.result_schemas = from_.result_schemas;
     outcome = replayer.run();
   }
@@ -429,6 +432,7 @@ int ReplayCommand::run() {
         fmt::format("{} record{} stored before that, which a rerun would repeat", copied,
                     copied == 1 ? " was" : "s were"),
         {"a replay that has --resume FILE from its first run continues where it stopped"});
+  filter_.report_mistakes(from_.common.reporter);
   printer_.report_failures();
   if (options_.read.group.jq) options_.read.group.jq->report_mistakes(console());
   if (result != status::kOk) return result;
@@ -451,7 +455,9 @@ int replay_at(const Endpoint& from, const Args& args) {
       options->verbatim ? from.cluster && options->groups.empty() : from.read_committed;
   const auto printer = Printer::make(options->read, from.common.reporter);
   if (!printer) return usage_error("replay", printer.error());
-  ReplayCommand command(args, from, *options, *printer);
+  const auto filter = RecordFilter::make(options->read);
+  if (!filter) return usage_error("replay", filter.error());
+  ReplayCommand command(args, from, *options, *filter, *printer);
   if (const auto ready = command.prepare(args); !ready)
     return report_failure("replay", ready.error());
   install_signals();

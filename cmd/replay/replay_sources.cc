@@ -224,7 +224,7 @@ Result<void> Replayer::announce_pace() {
         {level,
          fmt::format("replaying at the records' own pace{}, which takes {} {}",
                      *options_.speed == 1 ? "" : fmt::format(" times {}", *options_.speed),
-                     left_ || printer_.filters() ? "up to" : "about",
+                     left_ || filter_.filters() ? "up to" : "about",
                      human_seconds(static_cast<std::int64_t>(std::min(seconds, 1e15)))),
          {"--speed max does not wait"}});
   return {};

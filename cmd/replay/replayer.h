@@ -125,7 +125,7 @@ class VerbatimCopy;
 class Replayer {
  public:
   Replayer(ReplayEnds& ends, ReplayRun& run, const ReplayOptions& options, const Common& common,
-           const Printer& printer, schema::Serdes serdes)
+           const RecordFilter& filter, const Printer& printer, schema::Serdes serdes)
       : consumer_(*ends.consumer),
         target_(ends.target),
         program_(ends.program),
@@ -135,8 +135,9 @@ class Replayer {
         run_(run),
         options_(options),
         common_(common),
+        filter_(filter),
         printer_(printer),
-        decoder_(std::move(serdes), printer, options.read.skip_undecodable, *common.account),
+        decoder_(std::move(serdes), filter, options.read.group.bad_records, *common.account),
         output_(::isatty(STDOUT_FILENO) == 1 && !options.read.raw),
         pacer_(options.speed) {
     if (options.read.unbuffered) output_.write_directly();
@@ -175,7 +176,7 @@ class Replayer {
   [[nodiscard]] Result<void> start_program();
   [[nodiscard]] Result<void> poll_program();
   [[nodiscard]] Result<void> feed_program(ReplaySource& source, const RecordView& shown,
-                                          const std::optional<Error>& undecodable);
+                                          const BadRecord* bad);
   void track_ranges();
   void note_ranges();
   void warn_of_changed_offsets();
@@ -237,6 +238,7 @@ class Replayer {
   ReplayRun& run_;
   const ReplayOptions& options_;
   const Common& common_;
+  const RecordFilter& filter_;
   const Printer& printer_;
   RecordDecoder decoder_;
   ProgramText program_text_{printer_, options_.read};

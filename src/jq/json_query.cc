@@ -19,8 +19,6 @@ struct ThreadState {
   Run run;
   Document value;
   Document key;
-  std::string failed_option;
-  std::string problem;
 };
 
 ThreadState& thread_state() {
@@ -36,26 +34,25 @@ Match run_program(Program& program, const JsonInput& input, const Use& use) {
   ThreadState& state = thread_state();
   Run& run = state.run;
   run.begin(program, input, program.role == JsonQuery::Role::kKeyPath ? state.key : state.value);
+  std::string problem;
   try {
     const Value unparsed = Value::of(Kind::kUnparsed);
     const Item whole{program.sees_record ? unparsed : run.parsed(unparsed)};
     const bool found =
         use(run, [&](Emit each) { (void)evaluate(run, *program.root, whole, nullptr, each); });
-    if (!run.error) return found ? Match::kYes : Match::kNo;
-    state.problem.clear();
-    append_raw(run, *run.error, Spelling::kNumbers, state.problem);
-    if (state.problem.size() > kProblemBytesMax)
-      state.problem = state.problem.substr(0, kProblemBytesMax) + "...";
+    if (!run.error) return found;
+    append_raw(run, *run.error, Spelling::kNumbers, problem);
+    if (problem.size() > kProblemBytesMax) problem = problem.substr(0, kProblemBytesMax) + "...";
   } catch (const LimitExceeded& limit) {
-    state.problem = fmt::format("the program {}", limit.what);
+    problem = fmt::format("the program {}", limit.what);
   }
-  state.failed_option = program.option;
   ++run.doubts.failures;
   ++(run.failed_to_parse() ? program.not_json : program.failed);
-  return run.failed_to_parse() ? Match::kNotJson : Match::kFailed;
+  return tl::unexpected(
+      JsonQuery::Failure{run.failed_to_parse(), program.option, printable(problem)});
 }
 
-/// Gives `print` the only result. Match::kNo if that is null, or if there is none.
+/// Gives `print` the only result. False if that is null, or if there is none.
 template <class Print>
 Match print_only_result(Program& program, const JsonInput& input, const Print& print) {
   return run_program(program, input, [&](Run& run, const auto& results) {
@@ -112,7 +109,7 @@ JsonQuery::Match JsonQuery::match(const JsonInput& input) const {
 JsonQuery::Match JsonQuery::transform(const JsonInput& input, JsonResults& out) const {
   out.text.clear();
   out.entries.clear();
-  const Match outcome = jq::run_program(*program_, input, [&](jq::Run& run, const auto& results) {
+  Match outcome = jq::run_program(*program_, input, [&](jq::Run& run, const auto& results) {
     // Each result becomes a record, with a copy of the key and the headers.
     std::size_t overhead = 2 * sizeof(JsonResults::Entry);
     if (const RecordView* const r = input.record)
@@ -130,14 +127,9 @@ JsonQuery::Match JsonQuery::transform(const JsonInput& input, JsonResults& out) 
     });
     return !out.entries.empty();
   });
-  if (outcome != Match::kYes) out.entries.clear();
-  if (outcome == Match::kYes && !program_->gave_results) program_->gave_results = true;
+  if (outcome != true) out.entries.clear();
+  if (outcome == true && !program_->gave_results) program_->gave_results = true;
   return outcome;
-}
-
-std::string JsonQuery::last_problem() {
-  const jq::ThreadState& state = jq::thread_state();
-  return state.failed_option + ": " + printable(state.problem);
 }
 
 std::string JsonQuery::absent_path(std::string_view sample) const {
@@ -194,7 +186,7 @@ void JsonQuery::append(const JsonInput& input, std::string& out, std::string_vie
       jq::print_only_result(*program_, input, [&](jq::Run& run, const jq::Value& value) {
         jq::append_raw(run, value, jq::Spelling::kInexactNumbers, out);
       });
-  if (outcome != Match::kYes) out.replace(begin, out.npos, outcome == Match::kNo ? null : "");
+  if (outcome != true) out.replace(begin, out.npos, outcome == false ? null : "");
 }
 
 Result<bool> JsonQuery::extract(const JsonInput& input, std::string& out, bool as_json) const {
@@ -214,12 +206,12 @@ Result<std::optional<bool>> JsonQuery::extract_optional(const JsonInput& input, 
         (as_json ? jq::append_json : jq::append_raw)(
             run, value, number ? jq::Spelling::kNumbers : jq::Spelling::kInexactNumbers, out);
       });
-  if (outcome == Match::kYes) return number;
+  if (outcome == true) return number;
   const auto invalid = [&](std::string_view why) {
     return fail(Errc::kInvalid, fmt::format("{} {}: {}", program_->option, program_->text, why));
   };
-  if (outcome == Match::kNo) return std::nullopt;
-  if (outcome == Match::kFailed) return invalid(printable(jq::thread_state().problem));
+  if (outcome == false) return std::nullopt;
+  if (!outcome.error().is_not_json) return invalid(outcome.error().cause);
   if (input.json.empty()) return invalid("the value is empty or null, not JSON");
   const auto at = json_error_position(input.json);
   return invalid(at ? fmt::format("the value is not JSON (error at byte {})", *at + 1)

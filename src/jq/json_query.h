@@ -64,13 +64,18 @@ class JsonQuery {
   [[nodiscard]] Result<void> forbid(std::initializer_list<std::string_view> names,
                                     std::string_view why) const;
 
-  enum class Match : std::uint8_t { kYes, kNo, kNotJson, kFailed };
+  struct Failure {
+    bool is_not_json = false;  ///< the input is at fault, and not the expression
+    std::string option;
+    std::string cause;
+
+    [[nodiscard]] Error error() const { return {Errc::kInvalid, 0, option + ": " + cause}; }
+  };
+  using Match = tl::expected<bool, Failure>;
   /// Whether any result is true, or a final select() passes anything.
   [[nodiscard]] Match match(const JsonInput& input) const;
-  /// Replaces `out`, which has results only with Match::kYes.
+  /// Replaces `out`, and returns whether that has results. After a failure it has none.
   [[nodiscard]] Match transform(const JsonInput& input, JsonResults& out) const;
-  /// "OPTION: CAUSE" of the calling thread's last failure.
-  [[nodiscard]] static std::string last_problem();
   /// A path of the expression that has led to null in every value so far, with a similar name from
   /// `sample` if it has one; or empty.
   [[nodiscard]] std::string absent_path(std::string_view sample) const;

@@ -4,7 +4,7 @@
 #include "pipeline/failure_hints.h"
 #include "pipeline/results.h"
 #include "pipeline/runner.h"
-#include "reading/printer.h"
+#include "reading/record_filter.h"
 
 namespace spool {
 namespace {
@@ -62,7 +62,6 @@ class JqRunner final : public Runner {
 
   /// Returns the number of results.
   Result<std::size_t> evaluate(const InputRecord& record) {
-    using Match = JsonQuery::Match;
     shown_ = record.stored;
     shown_.key = record.shown_key;
     if (shown_.value && rules_.decodes_values) shown_.value = record.text;
@@ -70,18 +69,18 @@ class JqRunner final : public Runner {
               record.type.get()};
     if (!transforms(record)) return 1;
     const JsonQuery::Doubts before = JsonQuery::doubts_in_thread();
-    const Match outcome = rules_.options.jq->transform(input_, values_);
-    if (outcome == Match::kNo && rules_.on_gap &&
+    const auto outcome = rules_.options.jq->transform(input_, values_);
+    if (outcome == false && rules_.on_gap &&
         JsonQuery::doubts_in_thread().suggest_typo(before, rules_.reads_table))
       rules_.on_gap(ProgramRules::Gap::kMistypedFilter, shown_.offset, shown_.offset + 1);
-    if (outcome == Match::kYes || outcome == Match::kNo) return values_.entries.size();
-    if (outcome == Match::kFailed) return fail(Errc::kInvalid, JsonQuery::last_problem());
+    if (outcome) return values_.entries.size();
+    if (!outcome.error().is_not_json) return fail(outcome.error().error());
     // jq passes over a blank line too.
     if (input_.json.find_first_not_of(" \t\r") == std::string_view::npos && place_of(record).file)
       return 0;
     const std::string_view hint = schema_hint(input_.json);
-    return fail(Errc::kInvalid, JsonQuery::last_problem(),
-                {std::string(hint.empty() ? "$value has the text of any value" : hint)});
+    return fail(outcome.error().error().with_hint(
+        std::string(hint.empty() ? "$value has the text of any value" : hint)));
   }
 
   Result<Prepared> prepare(const InputRecord& record, std::size_t result) {

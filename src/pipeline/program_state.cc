@@ -173,11 +173,11 @@ std::vector<int> ProgramState::assignment() const {
 Result<void> ProgramState::each_current(
     PartitionReader& reader, const std::function<Result<void>(const RecordView&)>& call) {
   Account unused(context_.reporter());
-  TRY_ASSIGN(const Printer printer, Printer::make({}, context_.reporter()));
+  TRY_ASSIGN(const RecordFilter all, RecordFilter::make({}));
   LastPerKey last(unused);
   reader.start = reader.fetcher->log_start;
   reader.end = reader.fetcher->last_stable;
-  TRY(last.scan({&reader}, printer, false));
+  TRY(last.scan({&reader}, all, false));
   TRY(reader.open(reader.start, Access::kScan, 1));
   for (Offset counted;;) {
     TRY_ASSIGN(const bool got, reader.next());

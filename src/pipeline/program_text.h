@@ -29,7 +29,7 @@ class ProgramText {
       return;
     }
     text_.clear();
-    printer_.print(record_context(reader, shown, number), text_);
+    printer_.print(record_context(reader, shown, number), nullptr, text_);
     out.text = text_;
     if (awaits_heading_ && !text_.empty()) {
       out.text.remove_prefix(printer_.heading().size());

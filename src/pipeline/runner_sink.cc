@@ -68,8 +68,8 @@ class RunnerSink final : public Sink {
   RunnerSink(SinkContext& context, Backend& backend);
 
   bool deliver(ConsumedPartition& p, const RecordView& record, bool bulk) override;
-  bool reject(ConsumedPartition& p, const Error& why) override {
-    runner_->reject({p.id, p.at(), p.record()}, {why.message()});
+  bool reject(ConsumedPartition& p, const BadRecord& bad) override {
+    runner_->reject({p.id, p.at(), p.record()}, {bad.why.message()});
     note_delivered(p, p.record().offset, 1);
     return true;
   }
@@ -198,7 +198,7 @@ bool RunnerSink::deliver(ConsumedPartition& p, const RecordView& record, bool bu
   wiring_.latest_input = {.is_topic = true,
                           .transactional = p.batch().transactional(),
                           .partitioned = context_.subscription.partitions().size() > 1};
-  if (bulk && !record.key && context_.printer.plain())
+  if (bulk && !record.key && context_.plain())
     if (const std::int64_t wanted = runner_->lines_wanted(p.id); wanted > 1 && is_line(record))
       return deliver_lines(p, wanted);
   return deliver_one(p, record);

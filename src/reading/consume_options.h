@@ -8,17 +8,13 @@
 
 #include "base/ids.h"
 #include "format/schema_parts.h"
+#include "reading/filter_options.h"
 #include "reading/group_options.h"
 #include "reading/offset_spec.h"
 
 namespace spool {
 
-struct HeaderFilter {
-  std::string name;
-  std::string glob;
-};
-
-struct ConsumeOptions {
+struct ConsumeOptions : FilterOptions {
   std::vector<std::string> topics;
   std::optional<std::string> include;  ///< a valid pattern for further topics
   bool follow = false;
@@ -44,23 +40,8 @@ struct ConsumeOptions {
   std::string delimiter = "\n";
   std::optional<std::string> key_delimiter;
   std::string null_marker;
-  std::vector<std::string> key_globs;  ///< any of them
-  std::vector<HeaderFilter> headers;
-  std::vector<std::string> greps;                        ///< any of them
-  std::optional<std::vector<std::string>> listed_greps;  ///< more of them, from --grep-file
-  bool ignore_case = false;
-  bool fixed_strings = false;
-  bool invert_match = false;
-  /// With --during and --exact-times; `until` is then unset.
-  std::optional<TimestampMs> not_before;
-  std::optional<TimestampMs> before;
   std::optional<TimeRange> during;
   bool limits_late_search = false;  ///< --during need not download all that follows its range
-  /// The times of --from and --until, if the user is to be told when they give other records.
-  std::optional<TimeRange> positional;
-  bool last_per_key = false;
-  std::vector<std::string> where;
-  std::optional<JsonQuery> jq;  ///< --jq, if its results are printed
   bool read_committed = true;
   bool control = false;
   bool unbuffered = false;

@@ -13,6 +13,7 @@
 #include "jq/json_query.h"
 #include "reading/commit_rule.h"
 #include "record/compress.h"
+#include "runtime/bad_record_policy.h"
 #include "schema/record_encoder.h"
 
 namespace spool {
@@ -63,6 +64,7 @@ struct GroupOptions {
   std::optional<std::int64_t> max_failures;
   std::optional<std::int64_t> exec_timeout_ms;
   std::optional<std::string> dead_letter;
+  BadRecordPolicy bad_records;
   std::shared_ptr<RecordEncoder> encoder;  ///< of the results, with --to-value-schema
 
   /// Whether a Runner makes results of the records, and does not just copy them.

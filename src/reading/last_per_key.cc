@@ -68,8 +68,8 @@ Result<void> LastPerKey::skip_keyless(const PartitionReader& reader) {
                                     reader.name(), reader.record().offset.value())});
 }
 
-Result<void> LastPerKey::scan(const std::vector<PartitionReader*>& readers, const Printer& printer,
-                              bool raw_keys) {
+Result<void> LastPerKey::scan(const std::vector<PartitionReader*>& readers,
+                              const RecordFilter& filter, bool raw_keys) {
   KeyTable table;
   std::int64_t passed_over = 0;
   for (PartitionReader* reader : readers)
@@ -89,7 +89,7 @@ Result<void> LastPerKey::scan(const std::vector<PartitionReader*>& readers, cons
         continue;
       }
       ++passed_over;
-      if (!printer.wants_time(record) || (raw_keys && !printer.wants_key(record))) continue;
+      if (!filter.wants_time(record) || (raw_keys && !filter.wants_key(record))) continue;
       KeyEntry& entry = table.at(*record.key);
       if (entry.reader < 0 || entry.reader == number || record.timestamp >= entry.timestamp)
         entry = {entry.hash, record.offset, record.timestamp, number, !record.value};

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "backend/partition_reader.h"
-#include "reading/printer.h"
+#include "reading/record_filter.h"
 #include "runtime/account.h"
 
 namespace spool {
@@ -19,9 +19,9 @@ class LastPerKey {
 
   /// Reads the range of each partition of one topic, and moves its start to the first record to
   /// print. A key that is in several partitions counts where its timestamp is newest.
-  /// `raw_keys`: the printer's key filter applies to keys as they are stored.
+  /// `raw_keys`: --key applies to keys as they are stored.
   [[nodiscard]] Result<void> scan(const std::vector<PartitionReader*>& readers,
-                                  const Printer& printer, bool raw_keys);
+                                  const RecordFilter& filter, bool raw_keys);
   /// Whether the reader's record is the current one of its key, or a change after the scan.
   /// `scanned` is false for a partition that was created, or created again, since.
   /// `counted` is as for RecordDecoder::select().

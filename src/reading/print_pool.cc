@@ -39,19 +39,24 @@ void ReadTurn::pass(std::size_t partitions) {
 /// A run of batches, and what a thread has made of them.
 class PrintPool::Hand {
  public:
-  Hand(PrintPool& pool, Printer printer, std::size_t memory)
-      : pool_(pool), printer_(std::move(printer)), memory_(memory) {
+  Hand(PrintPool& pool, RecordFilter filter, Printer printer, std::size_t memory)
+      : pool_(pool),
+        filter_(std::move(filter)),
+        printer_(std::move(printer)),
+        is_plain_(pool.context_.plain()),
+        memory_(memory) {
     const ConsumeOptions& o = pool.context_.options;
-    values_only_ =
-        printer_.needs_only_values() && o.delimiter.size() + o.null_marker.size() <= kRecordFraming;
-    if (!o.schemas.any()) required_ = printer_.required();
-    if (!printer_.plain()) formatted_.reserve(memory);
+    values_only_ = filter_.needs_only_values() && printer_.needs_only_values() &&
+                   o.delimiter.size() + o.null_marker.size() <= kRecordFraming;
+    if (!o.schemas.any()) required_ = filter_.required();
+    if (!is_plain_) formatted_.reserve(memory);
   }
 
   /// Copies the schemas that are known by now. False if they are for one thread only.
   [[nodiscard]] bool prepare() {
     auto serdes = pool_.decoder_.snapshot();
-    if (serdes) decoder_.emplace(std::move(*serdes), printer_, true, pool_.context_.account());
+    if (serdes)
+      decoder_.emplace(std::move(*serdes), filter_, BadRecordPolicy(), pool_.context_.account());
     return serdes.has_value();
   }
 
@@ -83,7 +88,7 @@ class PrintPool::Hand {
     printed_ = filtered_ = 0;
     for (; batch_ < run_.batches.size() && !crowded(); ++batch_) {
       const auto& [header, visible] = run_.batches[batch_];
-      const bool too_old = visible && printer_.is_too_old(header);
+      const bool too_old = visible && filter_.is_too_old(header);
       bad_ = !records_ && !open_batch(header, visible && !too_old);
       if (bad_) return;
       if (too_old) {
@@ -136,9 +141,7 @@ class PrintPool::Hand {
     std::vector<HeaderView> headers;
   };
 
-  [[nodiscard]] std::string_view text() const {
-    return printer_.plain() ? plain_.text() : formatted_;
-  }
+  [[nodiscard]] std::string_view text() const { return is_plain_ ? plain_.text() : formatted_; }
   [[nodiscard]] bool crowded() const { return text().size() + deferred_bytes_ > memory_ / 2; }
 
   Part& end_part(Offset next) {
@@ -167,15 +170,13 @@ class PrintPool::Hand {
     RecordIterator& records = *records_;
     const std::int64_t count = records.left();
     std::int64_t printed = 0;
-    if (printer_.plain()) {
+    if (is_plain_) {
       for (std::optional<std::string_view> value; records.next_value(value); ++printed)
         printer_.print_plain(value, records.block_end(), plain_);
     } else {
       BatchSearch search(required_);
       for (RecordView bare; records.next_value(bare.value);) {
-        if (!search.may_match(bare, records) ||
-            printer_.judge_value(bare) != Printer::Verdict::kWanted)
-          continue;
+        if (!search.may_match(bare, records) || filter_.test_value(bare) != true) continue;
         formatted_ += bare.value.value_or(printer_.null_marker());
         printer_.print_after_value(formatted_);
         ++printed;
@@ -187,7 +188,7 @@ class PrintPool::Hand {
 
   /// False if it has paused before the end of the batch.
   [[nodiscard, gnu::flatten]] bool format_batch(const BatchHeader& header) {
-    if ((values_only_ && formats_) || printer_.plain()) {
+    if ((values_only_ && formats_) || is_plain_) {
       format_values();
       return true;
     }
@@ -214,19 +215,19 @@ class PrintPool::Hand {
     const RecordView& record = stored.record;
     if (content_bytes(record.key, record.value, *record.headers) > kPooledRecordMax) return false;
     const auto verdict = decoder_->judge(stored);
-    if (verdict == Printer::Verdict::kFiltered) {
+    if (verdict == RecordDecoder::Verdict::kFiltered) {
       ++filtered_;
       return true;
     }
-    if (verdict != Printer::Verdict::kWanted || !formats_ || crowded()) return false;
+    if (verdict != RecordDecoder::Verdict::kWanted || !formats_ || crowded()) return false;
     const std::size_t size = formatted_.size();
     const std::int64_t failures = JsonQuery::doubts_in_thread().failures;
-    printer_.print(record_context(stored, decoder_->shown(), 0), formatted_);
+    printer_.print(record_context(stored, decoder_->shown(), 0), filter_.results(), formatted_);
     if (JsonQuery::doubts_in_thread().failures != failures) {
       formatted_.resize(size);
       return false;
     }
-    printer_.note_time(record.timestamp, newest_);
+    filter_.note_time(record.timestamp, newest_);
     ++printed_;
     return true;
   }
@@ -252,9 +253,10 @@ class PrintPool::Hand {
     const FetchedRecord stored(*turn_.at->fetcher, *part.batch, part.record);
     const auto shown = pool_.decoder_.select(stored, turn_.at->counted);
     if (!shown) pool_.printed_ = fail(shown.error());
-    if (!shown || *shown == nullptr) return shown.has_value();
+    if (!shown || shown->record == nullptr) return shown.has_value();
     std::string line;
-    context.printer.print(record_context(stored, **shown, context.records + 1), line);
+    context.printer.print(record_context(stored, *shown->record, context.records + 1),
+                          context.filter.results(), line);
     return write(line, 1, part.next) && !context.counted();
   }
 
@@ -264,7 +266,9 @@ class PrintPool::Hand {
   }
 
   PrintPool& pool_;
+  const RecordFilter filter_;
   const Printer printer_;  ///< its failure counts are not reported
+  const bool is_plain_;
   const std::size_t memory_;
   bool values_only_ = false;
   LiteralSet required_;
@@ -305,7 +309,7 @@ PrintPool::~PrintPool() = default;
 void PrintPool::begin_round() {
   round_ends_ms_ = steady_ms() + kSliceMs;
   backlog_ = 0;
-  if ((!formats_ || context_.options.count) && !context_.printer.filters()) return;
+  if ((!formats_ || context_.options.count) && !context_.filter.filters()) return;
   for (const ConsumedPartition& p : context_.subscription.partitions())
     if (p.has_records())
       backlog_ += std::clamp<std::int64_t>(
@@ -342,11 +346,13 @@ bool PrintPool::take(BatchRun& run) {
 Result<void> PrintPool::run(ReadTurn& turn) {
   const std::size_t threads = time_is_simulated() ? 1 : Crew::default_size();
   // Little of a filter's output has to cross from one core's cache to another's.
-  const std::size_t spares = threads > 1 && context_.printer.filters() ? 2 : 0;
+  const std::size_t spares = threads > 1 && context_.filter.filters() ? 2 : 0;
   while (hands_.size() < threads + spares) {
-    TRY_ASSIGN(Printer printer, context_.printer.for_thread(context_.options));
-    hands_.push_back(std::make_unique<Hand>(
-        *this, std::move(printer), kPoolMemory / std::max<std::size_t>(threads + spares, 3)));
+    TRY_ASSIGN(RecordFilter filter, context_.filter.for_thread(context_.options));
+    TRY_ASSIGN(Printer printer, Printer::make(context_.options, context_.reporter()));
+    hands_.push_back(
+        std::make_unique<Hand>(*this, std::move(filter), std::move(printer),
+                               kPoolMemory / std::max<std::size_t>(threads + spares, 3)));
   }
   if (!std::ranges::all_of(hands_, &Hand::prepare)) return {};
   turn_ = turn;

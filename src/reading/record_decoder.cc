@@ -23,8 +23,8 @@ std::optional<schema::Serdes> RecordDecoder::snapshot() const {
   return out;
 }
 
-Result<void> RecordDecoder::require_all_fields(const FetchedRecord& stored) const {
-  auto complete = printer_.check_fields(*shown_);
+Result<void> RecordDecoder::check_strictly(const FetchedRecord& stored) const {
+  auto complete = strict_check(*shown_);
   if (!complete)
     complete.error().context =
         fmt::format("{} offset {}: {}; stopping here (--strict)", stored.log.name(),
@@ -32,65 +32,62 @@ Result<void> RecordDecoder::require_all_fields(const FetchedRecord& stored) cons
   return complete;
 }
 
-Result<void> RecordDecoder::drop(const FetchedRecord& stored, Printer::Verdict verdict,
-                                 Offset& counted) {
-  using Verdict = Printer::Verdict;
-  const Offset offset = stored.record.offset;
-  if (offset < counted) return {};
-  account_.take();
-  const auto skip = [&](Account::Cause cause, std::string_view why) {
-    return account_.skip(
-        cause,
-        {.code = Errc::kInvalid,
-         .context = fmt::format("{} offset {}: {}", stored.log.name(), offset.value(), why),
-         .hints = {std::string(serdes_.value ? "" : schema_hint(shown_->value.value_or("")))}});
-  };
-  switch (verdict) {
-    case Verdict::kNotJson:
-      TRY(skip(Account::Cause::kNotJson, JsonQuery::last_problem()));
-      break;
-    case Verdict::kFailed:
-      TRY(skip(Account::Cause::kWrongType, JsonQuery::last_problem()));
-      break;
-    case Verdict::kNoObject:
-      TRY(skip(Account::Cause::kNoObject, "--csv '*': the value is not a JSON object"));
-      break;
-    case Verdict::kUndecodable:
-      TRY(account_.skip(Account::Cause::kUndecodable, undecodable_));
-      break;
-    default:
-      account_.filter();
-  }
-  counted = offset + 1;
-  return {};
+Result<bool> RecordDecoder::selects(const FetchedRecord& stored) {
+  TRY_ASSIGN(const Verdict verdict, judge(stored));
+  if (verdict == Verdict::kUnknown) return fail(explained(stored));
+  return verdict == Verdict::kWanted;
 }
 
-Result<Printer::Verdict> RecordDecoder::decode(const FetchedRecord& stored) {
-  using Verdict = Printer::Verdict;
+/// The error of the bad record, with its place and a hint.
+Error RecordDecoder::explained(const FetchedRecord& stored) const {
+  if (bad_.fault == RecordFault::kUndecodable)
+    return bad_.why.with_hint(std::string(policy_.skip_hint(bad_.fault)));
+  return bad_.why.at(fmt::format("{} offset {}", stored.log.name(), stored.record.offset.value()))
+      .with_hint(std::string(serdes_.value ? "" : schema_hint(shown_->value.value_or(""))));
+}
+
+Result<RecordDecoder::Selection> RecordDecoder::leave_out(const FetchedRecord& stored,
+                                                          Verdict verdict, Offset& counted) {
+  const bool is_bad = verdict != Verdict::kFiltered;
+  if (is_bad && policy_.stops(bad_.fault)) return fail(explained(stored));
+  if (is_bad && policy_.sets_aside(bad_.fault)) {
+    account_.take();
+    return Selection{.dead_letter = &bad_};
+  }
+  if (stored.record.offset < counted) return Selection();
+  account_.take();
+  if (is_bad) {
+    TRY(account_.skip(bad_.tally, explained(stored)));
+  } else {
+    account_.filter();
+  }
+  counted = stored.record.offset + 1;
+  return Selection();
+}
+
+Result<RecordDecoder::Verdict> RecordDecoder::decode(const FetchedRecord& stored) {
   const auto failed = [&](std::string_view part, Error error) -> Result<Verdict> {
     error.context = fmt::format("topic '{}', partition {}, offset {}: cannot decode the {}: {}",
                                 stored.log.at.topic, stored.log.at.partition.value(),
                                 record_.offset.value(), part, error.context);
     if (error.code != Errc::kInvalid) return fail(std::move(error));
-    undecodable_ = error;
-    stopped_at_undecodable_ = !skip_;
-    if (!skip_) return fail(error.with_hint("--skip-undecodable skips such records"));
-    return Verdict::kUndecodable;
+    bad_ = {RecordFault::kUndecodable, std::move(error), Account::Cause::kUndecodable};
+    return policy_.skips(bad_.fault) ? Verdict::kBad : Verdict::kUnknown;
   };
   shown_ = &record_;
   // Filtering first lets a header or key pick one record type from a topic that has several.
   record_ = stored.record;
-  if (!printer_.wants_headers(record_)) return Verdict::kFiltered;
+  if (!filter_.wants_headers(record_)) return Verdict::kFiltered;
   if (const auto done =
           decode_in_place(serdes_.key.get(), stored.log.at.topic, record_, record_.key, key_);
       !done)
     return failed("key", done.error());
-  if (!printer_.wants_key(record_)) return Verdict::kFiltered;
+  if (!filter_.wants_key(record_)) return Verdict::kFiltered;
   if (const auto done =
           decode_in_place(serdes_.value.get(), stored.log.at.topic, record_, record_.value, value_);
       !done)
     return failed("value", done.error());
-  return printer_.judge_value(record_, stored.log.at.topic, stored.log.at.partition);
+  return verdict_of(filter_.test_value(record_, stored.log.at.topic, stored.log.at.partition));
 }
 
 }  // namespace spool

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "backend/partition_reader.h"
-#include "reading/printer.h"
+#include "reading/record_filter.h"
 #include "runtime/account.h"
 #include "schema/serde.h"
 
@@ -15,43 +15,44 @@ namespace spool {
 /// Not thread-safe.
 class RecordDecoder {
  public:
-  RecordDecoder(schema::Serdes serdes, const Printer& printer, bool skip_undecodable,
+  RecordDecoder(schema::Serdes serdes, const RecordFilter& filter, BadRecordPolicy policy,
                 Account& account)
-      : serdes_(std::move(serdes)), printer_(printer), skip_(skip_undecodable), account_(account) {}
+      : serdes_(std::move(serdes)), filter_(filter), policy_(policy), account_(account) {}
 
-  /// The record in the form to print, valid until the next call; the caller must
-  /// settle it. Null if it is filtered out or skipped, which is counted once: `counted` is the
-  /// partition's offset after the last such record. An error names the record.
+  /// If set, it sees each selected record under --strict, and its error stops the command.
+  std::function<Result<void>(const RecordView&)> strict_check;
+
+  /// Valid until the next call. If either is set, the caller must settle the record.
+  struct Selection {
+    const RecordView* record = nullptr;  ///< in the form to print
+    const BadRecord* dead_letter = nullptr;
+  };
+  /// A record that is filtered out or skipped is counted once: `counted` is the partition's offset
+  /// after the last such record. An error names the record.
   /// `may_match` is false if the caller knows that --grep rejects it.
-  [[nodiscard]] Result<const RecordView*> select(const FetchedRecord& stored, Offset& counted,
-                                                 bool may_match = true) {
-    TRY_ASSIGN(const Printer::Verdict verdict,
-               may_match ? judge(stored) : Printer::Verdict::kFiltered);
-    if (verdict != Printer::Verdict::kWanted) {
-      TRY(drop(stored, verdict, counted));
-      return nullptr;
-    }
-    if (account_.strict()) TRY(require_all_fields(stored));
-    printer_.note_time(stored.record.timestamp, stored.newest);
+  [[nodiscard]] Result<Selection> select(const FetchedRecord& stored, Offset& counted,
+                                         bool may_match = true) {
+    TRY_ASSIGN(const Verdict verdict, may_match ? judge(stored) : Verdict::kFiltered);
+    if (verdict != Verdict::kWanted) return leave_out(stored, verdict, counted);
+    if (account_.strict() && strict_check) TRY(check_strictly(stored));
+    filter_.note_time(stored.record.timestamp, stored.newest);
     account_.take();
-    return shown_;
+    return Selection{shown_};
   }
-  /// After select() has failed: why, if its record could not be decoded. The record is then taken.
-  [[nodiscard]] std::optional<Error> take_undecodable() {
-    if (!std::exchange(stopped_at_undecodable_, false)) return std::nullopt;
-    account_.take();
-    return undecodable_;
-  }
-  /// Whether select() would return the record. Counts nothing.
-  [[nodiscard]] Result<bool> selects(const FetchedRecord& stored) {
-    TRY_ASSIGN(const Printer::Verdict verdict, judge(stored));
-    return verdict == Printer::Verdict::kWanted;
-  }
-  /// What select() would do with the record. Counts nothing.
-  [[nodiscard]] Result<Printer::Verdict> judge(const FetchedRecord& stored) {
+  /// Whether the record counts as a match. Counts nothing.
+  [[nodiscard]] Result<bool> selects(const FetchedRecord& stored);
+
+  enum class Verdict : std::uint8_t {
+    kWanted,
+    kFiltered,
+    kBad,      ///< and no match
+    kUnknown,  ///< it cannot be decoded and is not skipped, so it may be a match
+  };
+  /// What select() would find. Counts nothing.
+  [[nodiscard]] Result<Verdict> judge(const FetchedRecord& stored) {
     if ((serdes_.key || serdes_.value) && !stored.batch.control()) return decode(stored);
     shown_ = &stored.record;
-    return printer_.judge(*shown_, stored.log.at);
+    return verdict_of(filter_.test(*shown_, stored.log.at));
   }
   /// After Verdict::kWanted: the form to print.
   [[nodiscard]] const RecordView& shown() const { return *shown_; }
@@ -59,21 +60,26 @@ class RecordDecoder {
   [[nodiscard]] std::optional<schema::Serdes> snapshot() const;
 
  private:
-  [[nodiscard]] Result<void> require_all_fields(const FetchedRecord& stored) const;
-  [[nodiscard]] Result<Printer::Verdict> decode(const FetchedRecord& stored);
-  [[nodiscard]] Result<void> drop(const FetchedRecord& stored, Printer::Verdict verdict,
-                                  Offset& counted);
+  [[nodiscard]] Verdict verdict_of(RecordFilter::Outcome outcome) {
+    if (outcome) return *outcome ? Verdict::kWanted : Verdict::kFiltered;
+    bad_ = std::move(outcome.error());
+    return Verdict::kBad;
+  }
+  [[nodiscard]] Result<void> check_strictly(const FetchedRecord& stored) const;
+  [[nodiscard]] Result<Verdict> decode(const FetchedRecord& stored);
+  [[nodiscard]] Result<Selection> leave_out(const FetchedRecord& stored, Verdict verdict,
+                                            Offset& counted);
+  [[nodiscard]] Error explained(const FetchedRecord& stored) const;
 
   schema::Serdes serdes_;
-  const Printer& printer_;
-  const bool skip_;
-  bool stopped_at_undecodable_ = false;
+  const RecordFilter& filter_;
+  const BadRecordPolicy policy_;
   Account& account_;
   const RecordView* shown_ = nullptr;
   RecordView record_;
   std::string key_;
   std::string value_;
-  Error undecodable_;
+  BadRecord bad_ = {};  ///< after Verdict::kBad and kUnknown
 };
 
 /// Points `data` at its JSON form in `json`, unless `serde` or `data` is null or decoding fails.

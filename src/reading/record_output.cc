@@ -21,7 +21,8 @@ RecordContext record_context(const FetchedRecord& stored, const RecordView& reco
   return context;
 }
 
-bool print_record(const RecordContext& context, const Printer& printer, Output& output) {
+bool print_record(const RecordContext& context, const JsonResults* results, const Printer& printer,
+                  Output& output) {
   const RecordView& record = *context.record;
   if (record.value && record.value->size() > kLargeValue && printer.value_as_it_stands() &&
       !output.escapes()) {
@@ -29,7 +30,7 @@ bool print_record(const RecordContext& context, const Printer& printer, Output& 
     if (!output.write_through(*record.value)) return false;
     printer.print_after_value(output.text());
   } else {
-    printer.print(context, output.text());
+    printer.print(context, results, output.text());
   }
   return true;
 }

@@ -20,8 +20,8 @@ inline constexpr std::size_t kLargeValue = std::size_t{1} << 20;
 [[nodiscard]] RecordContext record_context(const FetchedRecord& stored, const RecordView& record,
                                            std::int64_t number);
 /// False when writing has failed.
-[[nodiscard]] bool print_record(const RecordContext& context, const Printer& printer,
-                                Output& output);
+[[nodiscard]] bool print_record(const RecordContext& context, const JsonResults* results,
+                                const Printer& printer, Output& output);
 
 /// The values of the records, for a printer that prints nothing else. `before_large` is called
 /// before the output gets one that it takes at once, `after_each` behind each: false ends it. False

@@ -6,6 +6,7 @@
 #include "backend/producer.h"
 #include "backend/signals.h"
 #include "reading/printer.h"
+#include "reading/record_filter.h"
 #include "reading/subscription.h"
 #include "runtime/common.h"
 #include "runtime/output.h"
@@ -16,6 +17,7 @@ namespace spool {
 struct SinkContext {
   const ConsumeOptions& options;
   const Common& common;
+  const RecordFilter& filter;
   const Printer& printer;
   Output& output;
   const Delivery& delivery;
@@ -27,6 +29,8 @@ struct SinkContext {
   /// The loop takes each record that it delivers; the sink settles it or gives it back.
   [[nodiscard]] Account& account() const { return *common.account; }
   [[nodiscard]] const Reporter& reporter() const { return common.reporter; }
+  /// Whether each record is selected, and printed as its value and a one-byte delimiter.
+  [[nodiscard]] bool plain() const { return printer.plain() && filter.is_idle(); }
   [[nodiscard]] bool counted() const { return options.count && records >= *options.count; }
 };
 
@@ -40,8 +44,8 @@ class Sink {
   /// `record` is the form to print, which differs from the partition's if there is a schema.
   [[nodiscard]] virtual bool deliver(ConsumedPartition& partition, const RecordView& record,
                                      bool bulk) = 0;
-  /// With --dead-letter: takes the current record, which cannot be decoded. False as deliver().
-  [[nodiscard]] virtual bool reject(ConsumedPartition& /*partition*/, const Error& /*why*/) {
+  /// With --dead-letter: takes the current record, which is a bad one. False as deliver().
+  [[nodiscard]] virtual bool reject(ConsumedPartition& /*partition*/, const BadRecord& /*bad*/) {
     return false;
   }
   [[nodiscard]] virtual bool takes_text() const { return false; }

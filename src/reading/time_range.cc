@@ -119,11 +119,12 @@ void report_unsearched(const Reporter& reporter, const std::vector<PartitionRead
 }
 
 void check_positional_range(Backend& backend, Consumer& consumer, const ConsumeOptions& options,
-                            const Printer& printer, const std::vector<PartitionReader*>& readers) {
+                            const RecordFilter& filter,
+                            const std::vector<PartitionReader*>& readers) {
   const Reporter& reporter = consumer.options.reporter;
   if (!options.positional || !reporter.shows(Level::kEvent) || pending_signal() != 0) return;
   const std::string missed = find_missed(backend, options, readers).value_or("");
-  if (missed.empty() && !printer.selected_stray()) return;
+  if (missed.empty() && !filter.selected_stray()) return;
   reporter.event(missed.empty()
                      ? "timestamps are out of order, so the result has records from before --from"
                      : "timestamps are out of order, so --until has left out records of that time, "

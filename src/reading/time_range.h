@@ -7,7 +7,7 @@
 #include "backend/backend.h"
 #include "backend/partition_reader.h"
 #include "reading/consume_options.h"
-#include "reading/printer.h"
+#include "reading/record_filter.h"
 
 namespace spool {
 
@@ -22,6 +22,7 @@ void report_unsearched(const Reporter& reporter, const std::vector<PartitionRead
 /// For ConsumeOptions::positional, after reading: says so if a record outside the range was
 /// selected, or if one in the range lies shortly beyond the end of one of these readers.
 void check_positional_range(Backend& backend, Consumer& consumer, const ConsumeOptions& options,
-                            const Printer& printer, const std::vector<PartitionReader*>& readers);
+                            const RecordFilter& filter,
+                            const std::vector<PartitionReader*>& readers);
 
 }  // namespace spool

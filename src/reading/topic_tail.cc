@@ -108,7 +108,7 @@ class BackwardReader final : public RecordTimes {
   [[nodiscard]] bool wants(TimestampMs /*timestamp*/) const override { return true; }
 
  private:
-  using Verdict = Printer::Verdict;
+  using Verdict = RecordDecoder::Verdict;
   /// One record, or consecutive ones that are filtered out.
   struct Run {
     RecordTime oldest;
@@ -136,10 +136,9 @@ class BackwardReader final : public RecordTimes {
       if (!got) break;
       if (reader_.between_batches() && pending_signal() != 0)
         return fail(Errc::kCancelled, "cancelled");
-      const auto verdict = decoder_->judge(reader_);
-      if (!verdict && verdict.error().code != Errc::kInvalid) return fail(verdict.error());
+      TRY_ASSIGN(const Verdict verdict, decoder_->judge(reader_));
       // An undecodable record may be a match, so it is an error only if it is among the last ones.
-      add(reader_.time(), verdict.value_or(Verdict::kWanted));
+      add(reader_.time(), verdict == Verdict::kUnknown ? Verdict::kWanted : verdict);
     }
     reader_.close();
     reader_.rewind(from);

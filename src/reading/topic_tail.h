@@ -5,6 +5,7 @@
 
 #include "backend/partition_reader.h"
 #include "backend/time_merge.h"
+#include "reading/consume_options.h"
 #include "reading/record_decoder.h"
 
 namespace spool {

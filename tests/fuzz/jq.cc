@@ -18,12 +18,12 @@ void fuzz_jq(std::string_view input) {
   static const JsonQuery identity = *JsonQuery::compile(".", "--jq", Role::kProgram);
   static JsonDocument simdjson;
   JsonResults before;
-  const bool is_json = identity.transform(in, before) == JsonQuery::Match::kYes;
+  const bool is_json = identity.transform(in, before) == true;
   CHECK(value.size() > 1000 || is_json == (simdjson.parse(value) != nullptr));
 
   JsonResults results;
   if (const auto query = JsonQuery::compile(program, "--jq", Role::kProgram)) {
-    const bool has_results = query->transform(in, results) == JsonQuery::Match::kYes;
+    const bool has_results = query->transform(in, results) == true;
     CHECK(has_results == !results.entries.empty());
     results.entries.resize(std::min<std::size_t>(results.entries.size(), 100));
     for (const JsonResults::Entry& entry : results.entries)

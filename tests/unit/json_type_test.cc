@@ -28,10 +28,10 @@ TEST(JsonTypeTest, TypeBelongsToTheDecodedBuffer) {
   std::string json;
   ASSERT_TRUE((*codec)->decode("\x02\x31", json));
   codec->reset();
-  EXPECT_EQ(query->match({json}), JsonQuery::Match::kYes);
-  EXPECT_EQ(query->match({std::string(json)}), JsonQuery::Match::kNo);
+  EXPECT_EQ(query->match({json}), true);
+  EXPECT_EQ(query->match({std::string(json)}), false);
   set_json_type(json, nullptr);
-  EXPECT_EQ(query->match({json}), JsonQuery::Match::kNo);
+  EXPECT_EQ(query->match({json}), false);
 }
 
 }  // namespace

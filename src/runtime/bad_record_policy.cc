@@ -1,0 +1,34 @@
+#include "runtime/bad_record_policy.h"
+
+namespace spool {
+
+BadRecordPolicy::Action BadRecordPolicy::action(RecordFault fault) const {
+  const Action unless_skipped = dead_letter ? Action::kDeadLetter : Action::kStop;
+  switch (fault) {
+    case RecordFault::kUndecodable:
+      return skip_undecodable ? Action::kSkip : unless_skipped;
+    case RecordFault::kUnprintable:
+      return Action::kSkip;
+    case RecordFault::kCommand:
+      return unless_skipped;
+    case RecordFault::kUntestable:
+      // A search goes on through a topic of mixed values, which keeps the record.
+      if (!reads_text) return Action::kSkip;
+      break;
+    case RecordFault::kMalformed:
+    case RecordFault::kTransform:
+    case RecordFault::kRefused:
+      break;
+  }
+  return on_bad_skip ? Action::kSkip : unless_skipped;
+}
+
+std::string_view BadRecordPolicy::skip_hint(RecordFault fault) const {
+  if (!stops(fault) || fault == RecordFault::kCommand) return {};
+  if (fault == RecordFault::kUndecodable) return "--skip-undecodable skips such records";
+  if (!reads_text) return {};
+  if (fault == RecordFault::kRefused) return "--on-bad skip leaves such results out";
+  return "fix the cause and run the command again, or leave out bad records with --on-bad skip";
+}
+
+}  // namespace spool
