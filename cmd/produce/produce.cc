@@ -132,10 +132,25 @@ void ProduceLoop::tee(std::string_view text) {
   tee_lost_ = text.size();
 }
 
+/// Points out likely mistakes in a record that is stored nevertheless.
+void ProduceLoop::warn_about(const ParsedRecord& parsed) {
+  if (const auto* json = framer_.json(); json != nullptr && !json->warning().empty())
+    console().report(json->diagnostic(framer_.place()));
+  if (options_.shape.timestamp_from || options_.shape.timestamp_format) return;
+  const std::int64_t ms =
+      parsed.timestamp && !options_.shape.timestamp ? parsed.timestamp->value() : 0;
+  if (ms >= 1'000'000'000 && ms < 10'000'000'000 && !std::exchange(warned_of_seconds_, true))
+    console().warning(fmt::format("{}: timestamp {} is read as milliseconds, a date in 1970, so "
+                                  "retention may delete the record",
+                                  framer_.place(), ms),
+                      {"if it is in seconds, multiply it by 1000"});
+}
+
 Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed, std::string_view text) {
   // Even a line that is not stored gives its time to the next ones.
-  const auto time = options_.times_input() ? fields_.times.of_line(parsed.value.value_or(""), now_)
-                                           : parsed.timestamp.value_or(now_);
+  const auto time = options_.times_input()
+                        ? shaper_->times().of_line(parsed.value.value_or(""), now_)
+                        : parsed.timestamp.value_or(now_);
   if (skips_) return Flow::kOn;
   if (run_.cursor) {
     TRY_ASSIGN(const bool passes, passes_cursor(parsed));
@@ -144,12 +159,14 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed, std::s
   TRY(stop_if_failed_here());
   if (count_reached()) return Flow::kStop;
   ProducerRecord record{time.value_or(now_), parsed.key, parsed.value, parsed.headers};
-  if (options_.filter) {
-    const auto wanted = fields_.selects(
-        options_.topic ? *options_.topic : parsed.topic.value_or(""), source_name_, record);
-    if (!wanted) return reject(wanted.error());
-    if (!*wanted) {
-      if (fields_.filtered_in_doubt()) cast_doubt(Doubt::kMistypedFilter);
+  if (filter_) {
+    ProducerRecord tested = record;
+    shaper_->apply_given(tested, source_name_);
+    const auto verdict =
+        filter_->test(tested, options_.topic ? *options_.topic : parsed.topic.value_or(""));
+    if (!verdict) return reject(verdict.error());
+    if (verdict != InputFilter::Verdict::kWanted) {
+      if (verdict == InputFilter::Verdict::kFilteredInDoubt) cast_doubt(Doubt::kMistypedFilter);
       ++filtered_;
       account_.take();
       account_.filter();
@@ -170,13 +187,13 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed, std::s
     auto legal = check_topic_name(*parsed.topic);
     if (legal) legal = check_not_state(*parsed.topic);
     if (!legal) return reject(Errc::kInvalid, legal.error().context, legal.error().hints);
-    TRY(encoder_.prepare(*parsed.topic));
+    TRY(encoder_->prepare(*parsed.topic));
     TRY(open_topic(*parsed.topic));
   }
   if (!parsed.value_given && !options_.framing.tombstones) return reject(framer_.missing_value());
   Result<PartitionId> partition;
   if (program_ == nullptr) {
-    if (const auto done = fields_.apply(topic_->name(), source_name_, record); !done) {
+    if (const auto done = shaper_->apply(record, {topic_->name(), source_name_}); !done) {
       if (status_of(done.error()) != status::kBadInput) return fail(done.error());
       return reject(done.error());
     }
@@ -190,7 +207,7 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed, std::s
     TRY_ASSIGN(const bool admitted, admit(record, *partition, text, kProduceRemedies.key));
     if (!admitted) return Flow::kOn;
   }
-  if (parsed.timestamp || framer_.json() != nullptr) fields_.warn_about(parsed);
+  if (parsed.timestamp || framer_.json() != nullptr) warn_about(parsed);
   if (framer_.json() != nullptr && !options_.program.exec && framer_.json()->drops_field())
     cast_doubt(Doubt::kDroppedField);
   if (program_ != nullptr) return feed_program(parsed, record);
@@ -205,7 +222,7 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed, std::s
 
 std::optional<LineSpan> ProduceLoop::send_plain_lines(std::string_view text) {
   const auto send_by = [&](auto& sender, auto... origin) {
-    return sender.send_delimited(options_.timestamp, text, options_.framing.delimiter.front(),
+    return sender.send_delimited(options_.shape.timestamp, text, options_.framing.delimiter.front(),
                                  line_bytes_max(), origin...);
   };
   const auto sent =
@@ -227,7 +244,7 @@ ProduceLoop::Flow ProduceLoop::take_plain_lines(std::string_view text, Taken& ta
     taken.used += sent->bytes;
     taken.accounted += sent->bytes;
     taken.settle(framer_);
-    if (const TimestampMs given = options_.timestamp.value_or(kNoTimestamp);
+    if (const TimestampMs given = options_.shape.timestamp.value_or(kNoTimestamp);
         retention_ && program_ == nullptr)
       cast_doubt(retention_->add(
           {sent->count, sent->bytes, given == kNoTimestamp ? now_ : given, {}}, now_));
@@ -246,7 +263,8 @@ bool ProduceLoop::feed() {
     return false;
   }
   if (input_.left_of_file() < kFeedBytesMin) return false;
-  const FeedRules rules{options_.framing.delimiter.front(), line_bytes_max(), options_.timestamp};
+  const FeedRules rules{options_.framing.delimiter.front(), line_bytes_max(),
+                        options_.shape.timestamp};
   const std::int64_t records = feed_run(input_, *topic_, rules, buffer_);
   note_taken(records);
   framer_.count_lines(records);
@@ -354,7 +372,7 @@ void ProduceLoop::begin_file(const std::string& path, const std::string& name, b
   told_of_encoding_ = false;
   source_name_ = name;
   if (program_ != nullptr) input_file_ = std::make_shared<InputFile>(InputFile{name, {}});
-  if (!loader_ && options_.inherits_times()) begin_log(name, modification_time(path));
+  if (!loader_ && options_.shape.inherits_times) begin_log(name, modification_time(path));
   long_line_bytes_ = 0;
   joined_ = {};
 }
@@ -373,7 +391,7 @@ void ProduceLoop::begin_file(const TrackedFile& file, Purpose purpose) {
 }
 
 void ProduceLoop::begin_log(const std::string& log, std::optional<TimestampMs> modified) {
-  fields_.times.select(log, modified);
+  shaper_->times().select(log, modified);
   input_file_->log = log;
   input_file_->modified = modified;
 }
@@ -581,11 +599,13 @@ bool ProduceLoop::check(const Result<void>& done) {
     if (error.subject.empty()) return false;
   }
   // The warning that a rerun would repeat the stored records must come before that advice.
+  const std::string_view skip_hint =
+      options_.program.bad_records.skip_hint(RecordFault::kMalformed);
   const auto has_records = [](const auto& topic) { return topic.second->acknowledged() > 0; };
   if (!options_.resume && !options_.producer.transactional && !args_.has("summary") &&
       std::ranges::any_of(producer_.topics(), has_records) &&
-      std::erase(error.hints, kBadRecordHint) > 0)
-    run_.last_hint = kBadRecordHint;
+      std::erase(error.hints, skip_hint) > 0)
+    run_.last_hint = skip_hint;
   if (std::exchange(last_error_, error.message()) != error.message()) status_ = report_error(error);
   return false;
 }
@@ -705,10 +725,10 @@ int ProduceLoop::run() {
   const auto start = [&]() -> Result<void> {
     observe_tables(framer_.csv());
     if (options_.topic) {
-      TRY(encoder_.prepare(*options_.topic));
+      TRY(encoder_->prepare(*options_.topic));
       if (program_ == nullptr)
         framer_.csv().type_of =
-            std::bind_front(&RecordEncoder::cell_type, &encoder_, *options_.topic);
+            std::bind_front(&RecordEncoder::cell_type, encoder_, *options_.topic);
       TRY(open_topic(*options_.topic));
     }
     if (options_.dead_letter) {
@@ -757,7 +777,9 @@ int ProduceLoop::run() {
     if (loader_) loader_->remember_handles();
     return status_;
   }
-  fields_.report();
+  if (options_.filter) options_.filter->report_mistakes(console());
+  if (options_.program.jq) options_.program.jq->report_mistakes(console());
+  shaper_->times().report();
   if (run_.failed_file && (status_ == status::kOk || status_ == status::kBadInput))
     return report_error({*run_.failed_file, 0, "not every file could be loaded"});
   if (status_ != status::kOk && !interrupted_) return status_;

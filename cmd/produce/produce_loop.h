@@ -17,8 +17,8 @@
 #include "format/text_decoder.h"
 #include "pipeline/program_stage.h"
 #include "produce/delivery_reporter.h"
+#include "produce/input_filter.h"
 #include "produce/produce_options.h"
-#include "produce/record_fields.h"
 #include "produce/retention_tally.h"
 #include "runtime/child.h"
 #include "schema/record_encoder.h"
@@ -76,8 +76,14 @@ class ProduceLoop final : private TextTaker {
         input_bytes_(options.command.empty() ? input_.total_bytes() : 0),
         progress_(args, options.command.empty() && !options.follow && input_.reads_file()),
         framer_(std::move(framer)),
-        encoder_(std::move(serdes), options.framing.mode == FramingOptions::Mode::kJson),
+        encoder_(std::make_shared<RecordEncoder>(
+            std::move(serdes), options.framing.mode == FramingOptions::Mode::kJson)),
+        shaper_(std::make_shared<RecordShaper>(
+            options.shape, options.framing.schemas.any() ? encoder_ : nullptr, common.reporter)),
         skipped_earlier_(run.skipped) {
+    if (options.filter)
+      filter_.emplace(*options.filter, options.framing.mode == FramingOptions::Mode::kCsv);
+    shaper_->times().place = std::bind_front(&Framer::place, &framer_);
     framer_.on_skip = std::bind_front(&ProduceLoop::on_skip, this);
   }
 
@@ -153,7 +159,7 @@ class ProduceLoop final : private TextTaker {
   void begin_file(const std::string& path, const std::string& name, bool skips);
   void begin_file(const TrackedFile& file, Purpose purpose) override;
   void begin_log(const std::string& log, std::optional<TimestampMs> modified);
-  LogTimes& log_times() override { return fields_.times.logs; }
+  LogTimes& log_times() override { return shaper_->times().logs; }
   std::optional<Error> program_failure() override;
   void inspect(const std::string& path, std::string_view start) override;
   Result<bool> take(std::string_view text, bool eof, Taken& taken) override;
@@ -176,7 +182,7 @@ class ProduceLoop final : private TextTaker {
   // In produce_program.cc.
   [[nodiscard]] Result<void> start_program();
   [[nodiscard]] ProgramRules program_rules();
-  [[nodiscard]] Result<bool> shape_result(Offset offset, ProducerRecord& record, bool is_trial);
+  [[nodiscard]] Result<bool> select_result(Offset offset, ProducerRecord& record, bool is_trial);
   void doubt_input(Offset offset, Doubt why);
   void tell_of_start(Offset offset);
   [[nodiscard]] InputSource next_source(std::int64_t line);
@@ -226,6 +232,7 @@ class ProduceLoop final : private TextTaker {
   [[nodiscard]] std::int64_t count_rest();
   void say_lost_output();
   bool check(const Result<void>& done);
+  void warn_about(const ParsedRecord& parsed);
   void warn_of_encoding();
   void end_decoding();
   void finish(const Result<void>& pumped);
@@ -250,8 +257,10 @@ class ProduceLoop final : private TextTaker {
   Framer framer_;
   std::unique_ptr<FileLoader> loader_;    ///< with --resume or -f, instead of input_
   std::optional<RecordNumbers> numbers_;  ///< with --resume
-  RecordEncoder encoder_;
-  RecordFields fields_{options_, framer_, encoder_};
+  const std::shared_ptr<RecordEncoder> encoder_;
+  const std::shared_ptr<RecordShaper> shaper_;
+  std::optional<InputFilter> filter_;
+  bool warned_of_seconds_ = false;
   decltype(ProduceRun::skipped) skipped_earlier_;
   TextDecoder decoder_;
   bool told_of_encoding_ = false;  ///< of the present input

@@ -177,9 +177,10 @@ Result<void> read_sources(const Args& args, ProduceOptions& out) {
                                             out.command.front(), words.front()));
   }
   out.files = std::move(words);
-  out.key = args.value("key");
+  out.shape.key = args.value("key");
   out.values = args.list("value");
-  out.one_tombstone = out.framing.tombstones && out.key && out.values.empty() && out.files.empty();
+  out.one_tombstone =
+      out.framing.tombstones && out.shape.key && out.values.empty() && out.files.empty();
   const auto config =
       args.has("command-config") ? args.value("command-config") : environment("SPOOL_CONFIG");
   if ((config == "/dev/stdin" || config == "/dev/fd/0") && out.values.empty() &&
@@ -202,7 +203,7 @@ Result<void> read_sources(const Args& args, ProduceOptions& out) {
 Result<void> read_placing(const Args& args, TimestampMs now, ProduceOptions& out) {
   for (const std::string& h : args.list("header")) {
     TRY_ASSIGN(HeaderArgument header, parse_header(h));
-    out.headers.push_back(std::move(header));
+    out.shape.headers.push_back(std::move(header));
   }
   if (const auto p = args.value("partition")) {
     TRY_ASSIGN(const std::int64_t n, read_number("partition", *p, 0, kInt32Max));
@@ -213,20 +214,16 @@ Result<void> read_placing(const Args& args, TimestampMs now, ProduceOptions& out
   if (const auto t = args.value("timestamp")) {
     TRY_ASSIGN(const Bound time, parse_time_bound(*t, now));
     report_time(console(), time);
-    out.timestamp = TimestampMs(time.value);
-  }
-  if (const auto format = args.value("timestamp-format")) {
-    TRY_ASSIGN(out.timestamp_format, TimeFormat::compile(*format));
+    out.shape.timestamp = TimestampMs(time.value);
   }
   return {};
 }
 
 Result<void> read_json_fields(const Args& args, ProduceOptions& out) {
-  if (out.framing.schemas.key && !out.key && !out.framing.key_delimiter && !args.has("key-from") &&
-      !args.has("json") && !args.has("format"))
+  if (out.framing.schemas.key && !out.shape.key && !out.framing.key_delimiter &&
+      !args.has("key-from") && !args.has("json") && !args.has("format"))
     return fail(Errc::kUsage, "--key-schema requires keys", {"use -K, -k, --key-from, -F or -J"});
-  TRY(read_query(args, "key-from", out.key_from));
-  return read_query(args, "timestamp-from", out.timestamp_from);
+  return read_shape_options(args, out.shape);
 }
 
 Result<void> read_flow(const Args& args, ProduceOptions& out) {
@@ -287,7 +284,7 @@ Result<void> read_tracking(const Args& args, ProduceOptions& out) {
       args.has("follow") && out.files.empty() && (out.framing.record_start || args.has("pipe"));
   out.follow = args.has("follow") && !out.live_pipe;
   if (args.has("source-header"))
-    out.source_header = args.value("source-header").value_or("spool.source");
+    out.shape.source_header = args.value("source-header").value_or("spool.source");
   // In rpk, -f gives the format.
   for (const std::string& file : out.files)
     if (std::error_code ignored; out.follow &&
@@ -307,7 +304,7 @@ Result<void> read_tracking(const Args& args, ProduceOptions& out) {
     return fail(Errc::kUsage,
                 "--follow can be used with --transaction only if --resume makes each file one");
   if (!args.has("pipe")) TRY(exclusive(args, {"follow", "whole"}));
-  out.source_key = args.has("source-key");
+  out.shape.source_key = args.has("source-key");
   // A follower looks so often that it would fall between two appends that each open the file.
   constexpr std::int64_t kFollowedSettleMs = 1000;
   if (args.has("complete") || out.deliveries) out.settle_ms = out.follow ? kFollowedSettleMs : 0;
@@ -472,7 +469,7 @@ Result<void> read_cursor(const Args& args, ProduceOptions& out) {
 /// A record that is not stored yet has no place, and its timestamp may be the clock's.
 Result<void> check_queries(const Args& args, const ProduceOptions& options) {
   std::vector<JsonQuery> all = options.filter ? options.filter->where() : std::vector<JsonQuery>();
-  for (const auto& query : {options.key_from, options.timestamp_from})
+  for (const auto& query : {options.shape.key_from, options.shape.timestamp_from})
     if (query) all.push_back(*query);
   for (const JsonQuery& query : all) {
     TRY(check_repeatable(args, query));
@@ -482,6 +479,22 @@ Result<void> check_queries(const Args& args, const ProduceOptions& options) {
   for (const JsonQuery& query : all)
     TRY(query.forbid({"$partition", "$offset"}, "in produce, before the record has one"));
   return {};
+}
+
+/// What the other options mean for the RecordShaper.
+void derive_shape(const Args& args, ProduceOptions& out) {
+  ShapeOptions& shape = out.shape;
+  shape.inherits_times = shape.timestamp_format ||
+                         (shape.keeps_incomplete && !out.framing.key_delimiter && !shape.key_from);
+  // Other results keep the time of their input.
+  out.times_results = shape.inherits_times && out.program.has_program() &&
+                      (shape.timestamp_from || out.piped || out.program.batch > 1 ||
+                       (out.program.exec && args.has("json")));
+  if (out.times_results) shape.timed_program = out.program.flag();
+  shape.tombstones_need_time = !out.program.jq;
+  shape.record_bytes_max = out.framing.record_bytes_max;
+  shape.offers_keyless = out.framing.on_bad == FramingOptions::OnBad::kStop;
+  shape.reads_table = out.framing.mode == FramingOptions::Mode::kCsv && !out.program.jq;
 }
 
 /// The options with that role, as they would be `without` some.
@@ -564,13 +577,10 @@ Result<ProduceOptions> read_produce_options(const Args& args, TimestampMs now,
   TRY(read_cursor(args, out));
   TRY(check_queries(args, out));
   apply_linger(args, out);
-  // Other results keep the time of their input.
-  out.times_results = out.inherits_times() && out.program.has_program() &&
-                      (out.timestamp_from || out.piped || out.program.batch > 1 ||
-                       (out.program.exec && args.has("json")));
+  derive_shape(args, out);
   out.producer.transactional = args.has("transaction") || out.cursor;
   if (out.read_input && out.framing.on_bad == FramingOptions::OnBad::kStop)
-    out.framing.bad_hint = kBadRecordHint;
+    out.framing.bad_hint = out.program.bad_records.skip_hint(RecordFault::kMalformed);
   out.only_plain_options = std::ranges::all_of(
       declared::kProduce, [&](const OptionDef& o) { return o.plain || !args.has(o); });
   if (!out.command.empty() && !out.read_input)

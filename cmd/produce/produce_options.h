@@ -13,7 +13,6 @@
 #include "files/file_options.h"
 #include "files/load_notes.h"
 #include "format/framing.h"
-#include "format/time_format.h"
 #include "format/values.h"
 #include "jq/json_query.h"
 #include "pipeline/cursor/cursor_command.h"
@@ -24,25 +23,15 @@
 
 namespace spool {
 
-inline constexpr std::string_view kBadRecordHint =
-    "fix the cause and run the command again, or leave out bad records with --on-bad skip";
-
 struct ProduceOptions : FileOptions {
   std::optional<std::string> topic;
   std::optional<std::string> dead_letter;
-  bool source_key = false;
+  ShapeOptions shape;
   bool live_pipe =
       false;  ///< -f on standard input: a pause ends a record of --record-start, or a run
-  std::optional<std::string> source_header;  ///< the name of the header
-  std::optional<std::string> key;
-  std::optional<JsonQuery> key_from;
   std::vector<std::string> values;  ///< records that are given by --value
   bool read_input = true;
   bool one_tombstone = false;
-  std::vector<HeaderArgument> headers;
-  std::optional<TimestampMs> timestamp;
-  std::optional<JsonQuery> timestamp_from;
-  std::optional<TimeFormat> timestamp_format;
   std::optional<std::int64_t> count;
   bool tee = false;
   bool report = false;
@@ -56,19 +45,9 @@ struct ProduceOptions : FileOptions {
   bool only_plain_options = false;  ///< see OptionTraits::plain
 
   [[nodiscard]] bool tracks_files() const { return resume || follow; }
-  /// Whether RecordFields does more than set a timestamp.
-  [[nodiscard]] bool sets_fields() const {
-    return key || !headers.empty() || source_key || source_header || key_from || timestamp_from ||
-           timestamp_format || framing.schemas.any();
-  }
-  /// Whether a record without a time may get that of the one before it.
-  [[nodiscard]] bool inherits_times() const {
-    return timestamp_format || (framing.on_bad == FramingOptions::OnBad::kKeyless &&
-                                !framing.key_delimiter && !key_from);
-  }
   /// Whether the time is taken from the text of the input, before filters and programs.
   [[nodiscard]] bool times_input() const {
-    return timestamp_format && !timestamp_from && !times_results;
+    return shape.timestamp_format && !shape.timestamp_from && !times_results;
   }
   /// Whether each line is a value and nothing else is to be looked at.
   [[nodiscard]] bool plain_lines() const {

@@ -42,8 +42,8 @@ std::optional<LineSpan> ProduceLoop::feed_joined(std::string_view text, bool eof
   program_text_ = text.substr(0, text.size() - (text.ends_with('\n') ? 1 : 0));
   program_headers_.clear();
   const InputQueue::Partition& all = program_->input()[0];
-  const RecordView stored{all.end, options_.timestamp.value_or(now_), std::nullopt, program_text_,
-                          &program_headers_};
+  const RecordView stored{all.end, options_.shape.timestamp.value_or(now_), std::nullopt,
+                          program_text_, &program_headers_};
   if (!program_->add({0, all.at, stored, text, {}, std::nullopt, std::nullopt}, source))
     return std::nullopt;
   if (numbers_) numbers_->advance(lines.count);

@@ -106,22 +106,22 @@ void ProduceLoop::tell_of_start(Offset offset) {
   JobAdvice{console(), program_->resume_file()}.give("mid-file", std::move(text), std::move(hints));
 }
 
-/// As ProgramRules::shape.
-Result<bool> ProduceLoop::shape_result(Offset offset, ProducerRecord& record, bool is_trial) {
+/// As ProgramRules::select.
+Result<bool> ProduceLoop::select_result(Offset offset, ProducerRecord& record, bool is_trial) {
   const InputFile& file = file_at(*program_, offset);
-  if (!options_.times_input()) fields_.times.select(file.log, file.modified, is_trial);
-  const auto time = options_.times_results && !options_.timestamp_from
-                        ? fields_.times.of_line(record.value.value_or(""), record.timestamp)
+  if (!options_.times_input()) shaper_->times().select(file.log, file.modified, is_trial);
+  const auto time = options_.times_results && !options_.shape.timestamp_from
+                        ? shaper_->times().of_line(record.value.value_or(""), record.timestamp)
                         : record.timestamp;
   record.timestamp = time.value_or(record.timestamp);
-  TRY_ASSIGN(const bool wanted,
-             options_.piped ? fields_.selects(*options_.topic, file.name, record) : true);
-  if (!wanted && fields_.filtered_in_doubt()) doubt_input(offset, Doubt::kMistypedFilter);
-  if (!wanted) return false;
+  if (options_.piped && filter_) {
+    shaper_->apply_given(record, file.name);
+    TRY_ASSIGN(const auto verdict, filter_->test(record, *options_.topic));
+    if (verdict == InputFilter::Verdict::kFilteredInDoubt)
+      doubt_input(offset, Doubt::kMistypedFilter);
+    if (verdict != InputFilter::Verdict::kWanted) return false;
+  }
   TRY(time);
-  TRY(fields_.apply(*options_.topic, file.name, record));
-  if (retention_)
-    doubt_input(offset, retention_->add({1, record.bytes(), record.timestamp, {}}, clock_.now()));
   return true;
 }
 
@@ -150,8 +150,7 @@ ProgramRules ProduceLoop::program_rules() {
         "it is, and applies --input and other framing to its output";
   rules.framing = framing_of_results(options_);
   observe_tables(rules.framing.csv);
-  rules.framing.csv.type_of =
-      std::bind_front(&RecordEncoder::cell_type, &encoder_, *options_.topic);
+  rules.framing.csv.type_of = std::bind_front(&RecordEncoder::cell_type, encoder_, *options_.topic);
   // The output of a batch is parsed twice.
   if (options_.piped) rules.framing.reporter = run_.restarts.reporter();
   if (options_.piped && loader_) rules.framing.csv.check = loader_->header_check();
@@ -167,9 +166,19 @@ ProgramRules ProduceLoop::program_rules() {
   const bool filters = options_.piped && options_.filter;
   const bool counts_results = options_.after && (options_.filter || options_.follow ||
                                                  topic_->config().retention_bytes() >= 0);
-  if (options_.sets_fields() || options_.timestamp || filters || counts_results ||
-      rules.framing.mode != FramingOptions::Mode::kDelimiter)
-    rules.shape = std::bind_front(&ProduceLoop::shape_result, this);
+  rules.shaper = shaper_;
+  if (options_.shape.source_key || options_.shape.source_header)
+    rules.file_name = [this](Offset offset) -> std::string_view {
+      return file_at(*program_, offset).name;
+    };
+  if (filters || options_.shape.timestamp_format || options_.shape.timestamp_from)
+    rules.select = std::bind_front(&ProduceLoop::select_result, this);
+  if (options_.resume && (!shaper_->is_identity() || filters || counts_results ||
+                          rules.framing.mode != FramingOptions::Mode::kDelimiter))
+    rules.on_shaped = [this](const ProducerRecord& record) {
+      doubt_input(record.origin.offset,
+                  retention_->add({1, record.bytes(), record.timestamp, {}}, clock_.now()));
+    };
   rules.on_skip = [this](Offset offset, Error why) {
     if (!account_.strict()) doubt_input(offset, Doubt::kSkippedRecord);
     account_.take();
@@ -260,10 +269,10 @@ ProduceLoop::Flow ProduceLoop::feed_program(const ProducerRecord& record,
 }
 
 ProduceLoop::Flow ProduceLoop::feed_program(const ParsedRecord& parsed, ProducerRecord record) {
-  if (options_.program.jq) fields_.apply_given(source_name_, record);
+  if (options_.program.jq) shaper_->apply_given(record, source_name_);
   if (!options_.program.jq)
     record.value = text_for_program(options_.framing, framer_, parsed, program_text_);
-  if (options_.source_key) record.key = source_name_;  // so that -j keeps a file's order
+  if (options_.shape.source_key) record.key = source_name_;  // so that -j keeps a file's order
   const ProducerOptions& routing = options_.producer;
   if (parsed.partition && !routing.partition && !routing.partitioner &&
       std::cmp_greater_equal(parsed.partition->value(), topic_->partition_count()) &&
@@ -278,7 +287,7 @@ ProduceLoop::Flow ProduceLoop::feed_program(const ParsedRecord& parsed, Producer
 }
 
 std::optional<LineSpan> ProduceLoop::feed_lines(std::string_view text, std::size_t line_max) {
-  const auto lines = program_->add_lines(text, line_max, options_.timestamp.value_or(now_),
+  const auto lines = program_->add_lines(text, line_max, options_.shape.timestamp.value_or(now_),
                                          next_source(framer_.position().first + 1));
   if (lines && numbers_) numbers_->advance(lines->count);
   return lines;

@@ -84,9 +84,8 @@ Result<void> read_queries(const Args& args, GroupOptions& out) {
   if (args.has("to") || names_replay_target(args)) TRY(read_query(args, "jq", out.jq));
   if (args.has("jq") && !out.jq && args.has("dead-letter"))
     return fail(Errc::kUsage, "with --jq, --dead-letter requires --to");
-  TRY(read_query(args, "key-from", out.key_from));
-  TRY(read_query(args, "timestamp-from", out.timestamp_from));
-  for (const auto& query : {out.key_from, out.timestamp_from})
+  TRY(read_shape_options(args, out.shape));
+  for (const auto& query : {out.shape.key_from, out.shape.timestamp_from})
     if (query && out.exec)
       TRY(query->forbid({"$topic", "$partition", "$offset"}, "on the output of a command"));
   return {};
@@ -241,6 +240,17 @@ Result<void> read_query(const Args& args, OptionName option, std::optional<JsonQ
              JsonQuery::compile(*args.value(option), args.typed(option),
                                 is_program ? JsonQuery::Role::kProgram : JsonQuery::Role::kPath));
   return is_program ? Result<void>() : check_repeatable(args, *out);
+}
+
+Result<void> read_shape_options(const Args& args, ShapeOptions& out) {
+  if (const auto format = args.value("timestamp-format")) {
+    TRY_ASSIGN(out.timestamp_format, TimeFormat::compile(*format));
+  }
+  out.timestamps_now = args.value("timestamps") == "now";
+  out.keeps_incomplete = args.value("on-bad") == "keyless";
+  out.has_command = args.has("exec");
+  TRY(read_query(args, "key-from", out.key_from));
+  return read_query(args, "timestamp-from", out.timestamp_from);
 }
 
 Result<void> check_repeatable(const Args& args, const JsonQuery& query) {

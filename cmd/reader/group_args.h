@@ -14,6 +14,8 @@ namespace spool {
 /// Leaves `out` unset if the option is not given.
 [[nodiscard]] Result<void> read_query(const Args& args, OptionName option,
                                       std::optional<JsonQuery>& out);
+/// All but the constants that only produce takes, such as -k.
+[[nodiscard]] Result<void> read_shape_options(const Args& args, ShapeOptions& out);
 /// With --resume, a rerun must select and key the same records, so a query may not use the clock.
 [[nodiscard]] Result<void> check_repeatable(const Args& args, const JsonQuery& query);
 /// -z, if it is given.

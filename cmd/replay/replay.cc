@@ -214,12 +214,13 @@ Result<bool> Replayer::emit(ReplaySource& source, const RecordView& record, Part
     if (const auto refusal = refusals.find({source.number, record.offset});
         refusal != refusals.end())
       return refuse(refusal->second);
-  const ProducerRecord out{
-      options_.timestamps_now ? clock_.now() : record.timestamp,
+  ProducerRecord out{
+      record.timestamp,
       record.key,
       record.value,
       options_.origin_headers ? origin_headers_.with(source, record) : *record.headers,
       {source.number, record.offset, source.batch().codec()}};
+  if (!shaper_.is_identity()) TRY(shaper_.apply(out, {source.target->name()}));
   // The topic's configs may have become stricter since an interrupted run stored it.
   const auto is_stored = [&] {
     return source.target->earlier_fate(partition, out) == EarlierFate::kStored;
@@ -303,7 +304,7 @@ Result<Replayer::Flow> Replayer::handle(ReplaySource& source) {
 bool Replayer::needs_merge() const {
   // A command reads what replay would print, and each target topic has a run of its own.
   if (options_.read.group.pipes_all()) return rules_.size() == 1;
-  return target_ == nullptr || pacer_.paces() || left_ || options_.timestamps_now ||
+  return target_ == nullptr || pacer_.paces() || left_ || options_.timestamps_now() ||
          rules_.size() < ends_.topics.size() ||
          std::ranges::any_of(rules_, [](const auto& rule) { return !rule.second.keep; });
 }

@@ -72,7 +72,7 @@ Result<void> check_target(const Args& args, const ReplayOptions& options) {
 }
 
 Result<void> check_program(const Args& args, const ConsumeOptions& read) {
-  if (read.group.key_from && args.value("partitions") == "keep")
+  if (read.group.shape.key_from && args.value("partitions") == "keep")
     return fail(Errc::kUsage,
                 "--partitions keep would spread each key of --key-from over the partitions");
   if (!read.group.exec) return {};
@@ -146,7 +146,6 @@ Result<ReplayOptions> read_replay_options(const Args& args, TimestampMs now) {
   if (out.read.follow && out.read.from_nth)
     return fail(Errc::kUsage, "replay -f cannot start at -n +N", {"use --from OFFSET"});
   if (out.read.follow) out.speed.reset();
-  out.timestamps_now = args.value("timestamps") == "now";
   if (const auto partitions = args.value("partitions"))
     out.partitions =
         *partitions == "keep" ? ReplayOptions::Partitions::kKeep : ReplayOptions::Partitions::kHash;

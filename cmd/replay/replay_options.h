@@ -19,7 +19,6 @@ struct ReplayOptions {
   bool to_cluster = false;
   std::optional<double> speed = 1.0;  ///< unset: as fast as it goes
   bool speed_given = false;
-  bool timestamps_now = false;
   enum class Partitions : std::uint8_t {
     kAuto,  ///< keep where the counts match, else hash
     kKeep,
@@ -33,6 +32,7 @@ struct ReplayOptions {
   std::uint32_t filter = 0;  ///< the same for the same options that select records; never 0
   bool backlog = false;
 
+  [[nodiscard]] bool timestamps_now() const { return read.group.shape.timestamps_now; }
   [[nodiscard]] bool to_target() const { return to_topic || to_dir || to_cluster; }
 };
 

@@ -23,18 +23,13 @@ Result<void> Replayer::start_program() {
     options.group.other_outputs.insert(*(options.group.to = s.target->name()));
   }
   TRY(open_result_encoder(result_schemas, options.json, options.group));
-  job.rules = rules_for_topics(options);
+  job.rules = rules_for_topics(options, common_.reporter);
   job.rules.rerun_repeats = !options_.resume;
   job.rules.options.other_outputs.clear();  // a result cannot choose among them
-  if (options_.timestamps_now || run_.copied_ids)
-    job.rules.shape = [this](Offset /*offset*/, ProducerRecord& record,
-                             bool /*is_trial*/) -> Result<bool> {
-      if (options_.timestamps_now) record.timestamp = clock_.now();
-      if (run_.copied_ids)
-        run_.copied_ids->note_written({record.key,
-                                       result_schemas.value_schema ? std::nullopt : record.value,
-                                       record.headers});
-      return true;
+  if (run_.copied_ids)
+    job.rules.on_shaped = [this](const ProducerRecord& record) {
+      run_.copied_ids->note_written(
+          {record.key, result_schemas.value_schema ? std::nullopt : record.value, record.headers});
     };
   return program_->start(std::move(job));
 }

@@ -267,18 +267,13 @@ Result<TopicInfo> Replayer::find_or_create(const std::string& name) {
   std::vector<TopicInfo> sources;
   for (const TopicInfo& topic : ends_.topics)
     if (target_name(topic.name) == name) sources.push_back(topic);
-  TRY_ASSIGN(TopicSpec spec, topic_like(sources, {.contents = true,
-                                                  .partitions = true,
-                                                  .timestamps = !options_.timestamps_now,
-                                                  .batches = options_.verbatim}));
-  // Several results may now share a key, and compaction would keep only the last.
-  if (const GroupOptions& group = options_.read.group; group.jq || group.key_from) {
-    spec.config.erase("cleanup.policy");
-    if (!std::ranges::all_of(sources, &TopicConfig::deletes, &TopicInfo::config)) {
-      TRY(spec.config.set("retention.ms", "-1"));
-      spec.config.erase("retention.bytes");
-    }
-  }
+  const GroupOptions& group = options_.read.group;
+  TRY_ASSIGN(const TopicSpec spec,
+             topic_like(sources, {.contents = true,
+                                  .partitions = true,
+                                  .timestamps = !options_.timestamps_now(),
+                                  .batches = options_.verbatim,
+                                  .shares_keys = group.jq || group.shape.key_from}));
   TRY_ASSIGN(TopicInfo topic, target_->find_or_create(name, spec));
   return grow(std::move(topic), spec.partitions);
 }

@@ -242,7 +242,7 @@ class Replayer {
   const Printer& printer_;
   RecordDecoder decoder_;
   ProgramText program_text_{printer_, options_.read};
-  SystemClock clock_;
+  RecordShaper shaper_{options_.read.group.shape, nullptr, common_.reporter};  ///< of plain copies
   Output output_;
   Pacer pacer_;
   CommitPolicy policy_ =

@@ -31,7 +31,14 @@ Result<TopicSpec> topic_like(std::span<const TopicInfo> sources, Likeness likene
           std::max(retention_ms.value_or(0), unlimited ? INT64_MAX : config.retention_ms());
   }
   if (bytes_max > 0) TRY(out.config.set("max.message.bytes", std::to_string(bytes_max)));
-  if (retention_ms && (likeness.timestamps || likeness.contents))
+  if (likeness.shares_keys) {
+    out.config.erase("cleanup.policy");
+    if (!std::ranges::all_of(sources, &TopicConfig::deletes, &TopicInfo::config)) {
+      retention_ms = INT64_MAX;
+      out.config.erase("retention.bytes");
+    }
+  }
+  if (retention_ms && !likeness.default_keeps_all && (likeness.timestamps || likeness.contents))
     TRY(out.config.set("retention.ms",
                        *retention_ms == INT64_MAX ? "-1" : std::to_string(*retention_ms)));
   return out;

@@ -21,6 +21,9 @@ struct Likeness {
   bool partitions = false;  ///< they may keep their partition
   bool timestamps = false;  ///< they keep their timestamps, and must not expire on arrival
   bool batches = false;     ///< they are copied with their batches, timestamp type included
+  /// Several of them may now share a key, and compaction would keep only the last.
+  bool shares_keys = false;
+  bool default_keeps_all = false;  ///< as in a directory, so that they need no retention.ms
 };
 
 /// Whether a creation has failed for the topic's configs, a policy or an ACL.

@@ -10,7 +10,7 @@
 
 #include "files/delivery_notes.h"
 #include "files/file_tracker.h"
-#include "files/log_times.h"
+#include "runtime/log_times.h"
 
 namespace spool {
 

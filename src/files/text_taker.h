@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
-#include "files/log_times.h"
 #include "files/tracked_file.h"
+#include "runtime/log_times.h"
 
 namespace spool {
 

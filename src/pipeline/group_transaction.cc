@@ -77,9 +77,10 @@ Result<void> GroupTransaction::open() {
       return fail(time_as_target().with_hint(
           fmt::format("for a topic named '{}', create it first", *group.to)));
   TRY_ASSIGN(const auto sources, subscription_.topics_with_configs());
-  const Likeness likeness{
-      .partitions = keeps_partition,
-      .timestamps = keeps_partition || group.stream || group.keep_metadata || group.timestamp_from};
+  const Likeness likeness{.partitions = keeps_partition,
+                          .timestamps = keeps_partition || group.stream || group.keep_metadata ||
+                                        group.shape.timestamp_from,
+                          .default_keeps_all = backend_.store() != nullptr};
   const auto open_like = [&](const std::string& name, TopicSpec spec) -> Result<TopicProducer*> {
     TRY_ASSIGN(const TopicInfo topic, producer->find_or_create(name, std::move(spec)));
     if (likeness.timestamps) advise_of_mixed_times(context_, sources, topic);
@@ -92,7 +93,6 @@ Result<void> GroupTransaction::open() {
   }
   if (group.to) {
     TRY_ASSIGN(TopicSpec spec, topic_like(sources, likeness));
-    if (backend_.store() != nullptr) spec.config.erase("retention.ms");  // it keeps all by default
     TRY_ASSIGN(topic_, open_like(*group.to, spec));
     for (const std::string& name : group.other_outputs) {
       TRY_ASSIGN(other_outputs_[name], open_like(name, spec));

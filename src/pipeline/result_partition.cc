@@ -26,9 +26,9 @@ std::optional<PartitionId> result_partition(const ResultRoute& route, const Resu
       exists ? *result.input : route.topic->partition_like(*result.input);
   if (route.copies == Copies::kPinned) return like_input;
   if (result.named && result.named != result.input) return result.named;
-  const bool stays = result.has_key
-                         ? result.same_key && exists && route.copies == Copies::kKeepPartition
-                         : result.same_key || result.named || !route.spreads;
+  const bool stays = result.has_key ? result.same_key && !result.new_key && exists &&
+                                          route.copies == Copies::kKeepPartition
+                                    : result.same_key || result.named || !route.spreads;
   return stays ? std::optional(like_input) : std::nullopt;
 }
 

@@ -32,6 +32,9 @@ struct ResultKinship {
   std::optional<PartitionId> input;  ///< unless that is unknown
   bool has_key = false;
   bool same_key = false;  ///< as its input; for a result without one, only if it keeps metadata
+  /// By --key-from. Even a key that has not changed is then hashed, or it could part from the
+  /// others that now have it.
+  bool new_key = false;
 };
 
 /// nullopt leaves the choice to the topic's partitioner.

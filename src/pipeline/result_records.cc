@@ -26,11 +26,6 @@ ResultKinship kinship_of(const std::optional<std::string_view>& key,
       .named = named, .input = origin.partition, .has_key = key.has_value(), .same_key = is_kept};
 }
 
-/// Even a key that has not changed is hashed, or it could part from the others that now have it.
-ResultKinship rekeyed(std::optional<PartitionId> input) {
-  return {.named = std::nullopt, .input = input, .has_key = true};
-}
-
 }  // namespace
 
 Hints refusal_hints(const ProgramRules& rules) {
@@ -45,8 +40,8 @@ Result<void> ResultRecords::open() {
   if (!rules_.options.to) return {};
   framing_ = rules_.framing;
   is_plain_ = framing_.mode == FramingOptions::Mode::kDelimiter && !framing_.key_delimiter &&
-              !framing_.null_marker && !framing_.record_start && !rules_.options.encoder &&
-              !rules_.shape && !rules_.options.key_from && !rules_.options.timestamp_from;
+              !framing_.null_marker && !framing_.record_start && !rules_.select &&
+              rules_.shaper->is_identity() && !rules_.on_shaped;
   TRY(framer());
   return {};
 }
@@ -141,47 +136,23 @@ Result<void> ResultRecords::refuse(Error why, Framer& framer, Offset offset, Pas
   return framer.bad(why.code, why.context, std::move(why.hints));
 }
 
-/// --key-from and --timestamp-from, on the record itself unless their input is given.
-Result<void> ResultRecords::take_fields(ProducerRecord& record, const JsonInput* given) {
-  const GroupOptions& options = rules_.options;
-  if (given == nullptr) {
-    result_headers_.assign(record.headers.begin(), record.headers.end());
-    const RecordView own{record.origin.offset, record.timestamp, record.key, record.value,
-                         &result_headers_};
-    const JsonInput input{record.value.value_or(""), &own};
-    return take_fields(record, &input);
-  }
-  if (options.key_from) {
-    const auto found = options.key_from->extract(*given, key_);
-    if (!found && !record.value)
-      return fail(Errc::kInvalid, "--key-from: a tombstone has no value to take its key from",
-                  {options.exec ? "" : "to leave tombstones out, add --where '$value != null'"});
-    TRY(found);
-    record.key = key_;
-  }
-  if (options.timestamp_from && record.value) {
-    const auto place = [&] { return fmt::format("offset {}", record.origin.offset.value()); };
-    TRY_ASSIGN(record.timestamp,
-               times_.read(*options.timestamp_from, *given, context_.reporter(), place));
-  }
-  return {};
-}
-
-/// False if a filter drops the result.
-Result<bool> ResultRecords::apply_options(ProducerRecord& record, const TopicProducer& topic,
-                                          const JsonInput* fields, Pass pass) {
-  const GroupOptions& options = rules_.options;
+/// nullopt if a filter drops the result.
+Result<std::optional<RecordShaper::Shaped>> ResultRecords::shape(ProducerRecord& record,
+                                                                 const TopicProducer& topic,
+                                                                 const JsonInput* fields,
+                                                                 Pass pass) {
+  const Offset offset = record.origin.offset;
   if (record.timestamp == kNoTimestamp) record.timestamp = SystemClock().now();
-  if (options.key_from || options.timestamp_from) TRY(take_fields(record, fields));
-  if (rules_.shape)
-    if (auto wanted = rules_.shape(record.origin.offset, record, pass == Pass::kValidate);
-        wanted != true)
-      return wanted;
-  if (std::string_view text; options.encoder) {
-    TRY(options.encoder->encode_value(topic.name(), record.value, text));
-    options.encoder->drop_schema_ids(record.headers);
+  if (rules_.select) {
+    TRY_ASSIGN(const bool wanted, rules_.select(offset, record, pass == Pass::kValidate));
+    if (!wanted) return std::nullopt;
   }
-  return true;
+  const std::string_view file = rules_.file_name ? rules_.file_name(offset) : "";
+  TRY_ASSIGN(RecordShaper::Shaped shaped,
+             rules_.shaper->apply(record, {topic.name(), file, fields}));
+  if (rules_.on_shaped) rules_.on_shaped(record);
+  shaped.new_key = shaped.new_key && rules_.options.shape.key_from;
+  return std::optional(shaped);
 }
 
 Result<ResultRecords::Prepared> ResultRecords::prepare(const InputRecord& input,
@@ -194,12 +165,13 @@ Result<ResultRecords::Prepared> ResultRecords::prepare(const InputRecord& input,
       bytes > framing_.record_bytes_max)
     return fail(Errc::kTooLarge, fmt::format("a result has {} bytes, and {} is {}", bytes,
                                              framing_.limit_name, framing_.record_bytes_max));
-  TRY_ASSIGN(const bool wanted, apply_options(record, *route.topic, &fields, Pass::kAdd));
-  CHECK(wanted);  // only the output of --pipe is filtered
+  TRY_ASSIGN(const auto shaped, shape(record, *route.topic, &fields, Pass::kAdd));
+  CHECK(shaped);  // only the output of --pipe is filtered
   const ResultKinship kinship{.named = std::nullopt,
                               .input = input.partition,
                               .has_key = record.key.has_value(),
-                              .same_key = !rules_.options.key_from && record.key == r.key};
+                              .same_key = record.key == r.key,
+                              .new_key = shaped->new_key};
   TRY_ASSIGN(const PartitionId partition,
              route.topic->assign(record, result_partition(route, kinship), {}));
   return Prepared{*route.topic, partition, record};
@@ -230,11 +202,13 @@ Result<void> ResultRecords::add(const ParsedRecord& parsed, Framer& framer,
     if (!parsed.key_given) record.key = kept->key;
     if (!parsed.headers_given) record.headers = kept->view(headers_).headers;
   }
-  const auto wanted = apply_options(record, topic, nullptr, pass);
-  if (!wanted) return bad(wanted.error());
-  if (!*wanted) return {};
-  const ResultKinship kinship = options.key_from ? rekeyed(origin.partition)
-                                                 : kinship_of(record.key, parsed.partition, origin);
+  const auto shaped = shape(record, topic, nullptr, pass);
+  if (!shaped) return bad(shaped.error());
+  if (!*shaped) return {};
+  ResultKinship kinship = kinship_of(record.key, parsed.partition, origin);
+  kinship.new_key = (*shaped)->new_key;
+  // A command cannot choose the partition for a key that it has not seen.
+  if (options.shape.key_from) kinship.named.reset();
   const auto partition = topic.assign(record, result_partition(route, kinship), {});
   if (!partition) return refuse(partition.error(), framer, origin.offset, pass);
   // Time passes between the two passes of a job, and the second must not fail.

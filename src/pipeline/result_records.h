@@ -9,7 +9,6 @@
 #include "format/byte_scan.h"
 #include "pipeline/record_copy.h"
 #include "pipeline/runner.h"
-#include "reading/field_time.h"
 
 namespace spool {
 
@@ -108,9 +107,10 @@ class ResultRecords {
   [[nodiscard]] Result<void> update_state(const ParsedRecord& parsed, Framer& framer,
                                           const ResultOrigin& origin, Pass pass);
   [[nodiscard]] Result<void> refuse(Error why, Framer& framer, Offset offset, Pass pass);
-  [[nodiscard]] Result<bool> apply_options(ProducerRecord& record, const TopicProducer& topic,
-                                           const JsonInput* fields, Pass pass);
-  [[nodiscard]] Result<void> take_fields(ProducerRecord& record, const JsonInput* given);
+  [[nodiscard]] Result<std::optional<RecordShaper::Shaped>> shape(ProducerRecord& record,
+                                                                  const TopicProducer& topic,
+                                                                  const JsonInput* fields,
+                                                                  Pass pass);
   void warn_about(const ParsedRecord& parsed, const Framer& framer);
   void warn_of_lost_key();
   void warn_of_nulls(const InputRecord& record);
@@ -123,9 +123,6 @@ class ResultRecords {
   std::pair<int, ResultRoute> route_{-1, {}};  ///< the last one that was used
   std::string checked_topic_;                  ///< the last one that a result has named in vain
   std::vector<HeaderView> headers_;
-  std::vector<HeaderView> result_headers_;
-  std::string key_;
-  FieldTimes times_;
   std::bitset<static_cast<std::size_t>(Warning::kCount)> warned_;
 };
 

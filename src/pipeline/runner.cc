@@ -11,8 +11,9 @@
 
 namespace spool {
 
-ProgramRules rules_for_topics(const ConsumeOptions& options) {
+ProgramRules rules_for_topics(const ConsumeOptions& options, const Reporter& reporter) {
   ProgramRules out{.options = options.group, .follows = options.follow, .is_live = options.follow};
+  out.shaper = std::make_shared<RecordShaper>(options.group.shape, options.group.encoder, reporter);
   out.json = options.json;
   out.decodes_keys = options.schemas.key;
   out.decodes_values = options.schemas.value;

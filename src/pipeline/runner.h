@@ -15,6 +15,7 @@
 #include "pipeline/outcome.h"
 #include "pipeline/program_input.h"
 #include "pipeline/program_output.h"
+#include "pipeline/records/record_shaper.h"
 #include "reading/commit_rule.h"
 #include "reading/consume_options.h"
 #include "runtime/commit_policy.h"
@@ -60,9 +61,12 @@ struct ProgramRules {
   FramingOptions framing = {};
   bool raw = false;             ///< printed ones are not escaped on a terminal
   bool chooses_singly = false;  ///< the partitioner must be asked for each result
-  /// Applies the command's options to a result. False if a filter drops it. After a trial, the
+  /// Sees a result before the shaper, and returns false if a filter drops it. After a trial, the
   /// result comes again to be stored.
-  std::function<Result<bool>(Offset, ProducerRecord&, bool is_trial)> shape = {};
+  std::function<Result<bool>(Offset, ProducerRecord&, bool is_trial)> select = {};
+  std::shared_ptr<RecordShaper> shaper = {};
+  std::function<std::string_view(Offset)> file_name = {};  ///< if the shaper needs it
+  std::function<void(const ProducerRecord&)> on_shaped = {};
   /// For FramingOptions::OnBad::kSkip.
   std::function<Result<void>(Offset, Error)> on_skip = {};
   bool skips_refused = false;  ///< that also takes the results which the target would refuse
@@ -90,7 +94,8 @@ struct ProgramRules {
 };
 
 /// For a program that reads the records of a topic.
-[[nodiscard]] ProgramRules rules_for_topics(const ConsumeOptions& options);
+[[nodiscard]] ProgramRules rules_for_topics(const ConsumeOptions& options,
+                                            const Reporter& reporter);
 
 /// Borrows everything.
 struct RunnerContext {

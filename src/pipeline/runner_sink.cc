@@ -118,7 +118,7 @@ class RunnerSink final : public Sink {
 
 RunnerSink::RunnerSink(SinkContext& context, Backend& backend)
     : context_(context),
-      rules_(rules_for_topics(context.options)),
+      rules_(rules_for_topics(context.options, context.reporter())),
       input_(context),
       output_(context, backend),
       kept_(KeptJobs::open(context, output_, backend)),

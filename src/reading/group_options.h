@@ -12,6 +12,7 @@
 #include "base/result.h"
 #include "jq/json_query.h"
 #include "reading/commit_rule.h"
+#include "reading/shape_options.h"
 #include "record/compress.h"
 #include "runtime/bad_record_policy.h"
 #include "schema/record_encoder.h"
@@ -34,9 +35,8 @@ struct GroupOptions {
   std::optional<std::string> exec;
   std::vector<std::string> run;  ///< with --run: the command's words; `exec` is then only set
   std::optional<JsonQuery> jq;   ///< --jq, if its results are stored
-  /// Of consume and replay. produce applies its own with its other options for records.
-  std::optional<JsonQuery> key_from;
-  std::optional<JsonQuery> timestamp_from;
+  /// Of consume and replay. produce needs no Runner for them, so it has its own.
+  ShapeOptions shape;
   std::int64_t batch = 1;
   bool pipe = false;                             ///< `exec` is the command of --pipe
   bool batched = false;                          ///< --batch is given
@@ -68,10 +68,11 @@ struct GroupOptions {
   std::shared_ptr<RecordEncoder> encoder;  ///< of the results, with --to-value-schema
 
   /// Whether a Runner makes results of the records, and does not just copy them.
-  [[nodiscard]] bool has_program() const { return exec || jq || key_from || timestamp_from; }
+  [[nodiscard]] bool has_program() const { return exec || jq || shape.reads_value(); }
   /// The option that names the program, for messages.
   [[nodiscard]] std::string_view flag() const {
-    if (has_program() && !exec) return jq ? "--jq" : key_from ? "--key-from" : "--timestamp-from";
+    if (has_program() && !exec)
+      return jq ? "--jq" : shape.key_from ? "--key-from" : "--timestamp-from";
     return pipe ? "--pipe" : run.empty() ? "--exec" : "--run";
   }
   /// Whether one command gets all that is new.

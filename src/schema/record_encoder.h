@@ -27,6 +27,7 @@ class RecordEncoder {
   [[nodiscard]] CellType cell_type(std::string_view topic, std::string_view field) const {
     return serdes_.value ? serdes_.value->cell_type(topic, field) : CellType{};
   }
+  [[nodiscard]] bool encodes_keys() const { return serdes_.key != nullptr; }
   [[nodiscard]] Result<void> encode_key(std::string_view topic, Data& key);
   /// Sets `json` to the text that was encoded.
   [[nodiscard]] Result<void> encode_value(std::string_view topic, Data& value,

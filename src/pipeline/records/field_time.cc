@@ -1,4 +1,4 @@
-#include "reading/field_time.h"
+#include "pipeline/records/field_time.h"
 
 #include <algorithm>
 #include <cstdlib>

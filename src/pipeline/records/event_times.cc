@@ -1,4 +1,4 @@
-#include "produce/event_times.h"
+#include "pipeline/records/event_times.h"
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -6,7 +6,6 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
-#include "cli/console.h"
 #include "format/escapes.h"
 
 namespace spool {
@@ -35,7 +34,7 @@ Result<std::optional<TimestampMs>> EventTimes::find(std::string_view text) {
   const bool was_told = !format_->foreign_zone().empty();
   auto found = format_->find(text, modified_ ? *modified_ : SystemClock().now());
   if (!was_told && !format_->foreign_zone().empty())
-    console().warning(fmt::format("--timestamp-format reads times in {} as local times, although "
+    reporter_.warning(fmt::format("--timestamp-format reads times in {} as local times, although "
                                   "that is not the local zone",
                                   format_->foreign_zone()),
                       {"set TZ to the zone of the log, as in TZ=America/New_York"});
@@ -45,7 +44,7 @@ Result<std::optional<TimestampMs>> EventTimes::find(std::string_view text) {
 TimestampMs EventTimes::remember(TimestampMs time) {
   if (is_trial_) {
     first_of_trial_ = first_of_trial_.value_or(time);
-  } else if (options_.inherits_times()) {
+  } else if (options_.inherits_times) {
     logs.set(log_, time);
     if (!timeless_.empty()) timeless_.erase(log_);
   }
@@ -53,19 +52,18 @@ TimestampMs EventTimes::remember(TimestampMs time) {
 }
 
 std::optional<TimestampMs> EventTimes::inherited() {
-  if (!options_.inherits_times()) return std::nullopt;
+  if (!options_.inherits_times) return std::nullopt;
   if (const auto own = logs.of(log_)) return own;
   return logs.latest() ? logs.latest() : first_of_trial_;
 }
 
 Result<TimestampMs> EventTimes::keep_or_fail(Error why, TimestampMs usual) {
-  using OnBad = FramingOptions::OnBad;
-  if (options_.times_results)
+  if (!options_.timed_program.empty())
     why.hints.push_back(fmt::format("the time is read from the result of {}, not from its input",
-                                    options_.program.flag()));
-  if (options_.framing.on_bad == OnBad::kStop)
+                                    options_.timed_program));
+  if (options_.offers_keyless)
     why.hints.emplace_back("to keep records without a time, add --on-bad keyless");
-  if (options_.framing.on_bad != OnBad::kKeyless) return fail(std::move(why));
+  if (!options_.keeps_incomplete) return fail(std::move(why));
   if (!is_trial_) ++kept_;
   return inherited().value_or(usual);
 }
@@ -101,7 +99,9 @@ Result<TimestampMs> EventTimes::read_field(const JsonInput& input) {
                   fmt::format("--timestamp-from: {} does not match --timestamp-format",
                               in_quotes(field_text_)));
   }
-  auto time = fields_.read(query, input, console(), [this] { return framer_.place(); });
+  auto time = fields_.read(query, input, reporter_, [&] {
+    return place ? place() : fmt::format("offset {}", input.record->offset.value());
+  });
   if (!time && query.extract(input, field_text_))
     time.error().hints.push_back(
         format_ ? std::string("or ") + kFormatHint
@@ -116,12 +116,12 @@ Result<TimestampMs> EventTimes::of_field(const JsonInput& input, TimestampMs usu
 
 void EventTimes::report() const {
   if (kept_ > 0)
-    console().event(
+    reporter_.event(
         fmt::format("--timestamp-{} found no time in {} record{}; used {}the current time",
                     options_.timestamp_from ? "from" : "format", kept_, kept_ == 1 ? "" : "s",
-                    options_.inherits_times() ? "the previous record's, or else " : ""));
+                    options_.inherits_times ? "the previous record's, or else " : ""));
   if (!timeless_.empty())
-    console().event(
+    reporter_.event(
         fmt::format(
             "--timestamp-format found no time in '{}'{}; used the latest time of the other logs",
             timeless_.begin()->second,

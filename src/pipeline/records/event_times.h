@@ -5,18 +5,21 @@
 #include <optional>
 #include <string>
 
-#include "files/log_times.h"
-#include "produce/produce_options.h"
-#include "reading/field_time.h"
+#include "pipeline/records/field_time.h"
+#include "reading/shape_options.h"
+#include "runtime/log_times.h"
 
 namespace spool {
 
-/// Borrows everything. The framer names the record in messages.
+/// Not thread-safe.
 class EventTimes {
  public:
-  EventTimes(const ProduceOptions& options, const Framer& framer)
-      : options_(options), framer_(framer), format_(options.timestamp_format) {}
+  /// Borrows `options`.
+  EventTimes(const ShapeOptions& options, Reporter reporter)
+      : options_(options), reporter_(std::move(reporter)), format_(options.timestamp_format) {}
 
+  /// Names the present record in a warning. If it is empty, the offset does.
+  std::function<std::string()> place;
   LogTimes logs;
 
   /// Where the next records are from. `modified` is unset for a pipe. `is_trial`: they are only
@@ -35,8 +38,8 @@ class EventTimes {
   [[nodiscard]] std::optional<TimestampMs> inherited();
   [[nodiscard]] Result<TimestampMs> keep_or_fail(Error why, TimestampMs usual);
 
-  const ProduceOptions& options_;
-  const Framer& framer_;
+  const ShapeOptions& options_;
+  const Reporter reporter_;
   std::optional<TimeFormat> format_;
   FieldTimes fields_;
   std::string field_text_;

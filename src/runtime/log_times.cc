@@ -1,4 +1,4 @@
-#include "files/log_times.h"
+#include "runtime/log_times.h"
 
 #include <algorithm>
 
