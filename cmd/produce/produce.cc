@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/long_wait.h"
 #include "endpoint/endpoint.h"
+#include "pipeline/dead_letter.h"
 #include "produce/bad_records.h"
 #include "produce/feed_run.h"
 #include "produce/produce_hints.h"
@@ -583,7 +584,7 @@ bool ProduceLoop::check(const Result<void>& done) {
   }
   if (const auto record = downstream_.refused(); record && !error.subject.empty()) {
     error.context = fmt::format("record {}: {}", record->offset.value() + 1, error.context);
-    if (options_.dead_letter || options_.framing.on_bad == FramingOptions::OnBad::kSkip)
+    if (!options_.program.bad_records.stops(RecordFault::kRefused))
       error.hints.emplace_back("going on after a broker's refusal needs --resume");
   }
   if (options_.piped && (!options_.resume || options_.deliveries) && taken_ > 0 &&
@@ -647,8 +648,7 @@ void ProduceLoop::finish(const Result<void>& pumped) {
   if (account_.totals().skipped > 0 && taken_ + taken_earlier_ == 0 && options_.resume &&
       !options_.cursor)
     console().warning("every new record was bad, and a rerun will not read them again");
-  if (const std::int64_t n = account_.totals().dead_lettered; n > 1)
-    console().event(fmt::format("{} records dead-lettered to '{}'", n, *options_.dead_letter));
+  report_dead_letters(common_, options_.dead_letter);
   const bool good = status_ == status::kOk && !interrupted_;
   if (good) hint_after_input(options_, args_, framer_, taken_);
   if (pending_signal() != 0) say_lost_output();
@@ -690,6 +690,7 @@ void ProduceLoop::finish_transaction(const Result<void>& pumped) {
     console().error(fmt::format("none of {} record{} is stored", taken_, taken_ == 1 ? "" : "s"));
   }
   if (!committed) account_.set_written(0);
+  if (committed) report_dead_letters(common_, options_.dead_letter);
   if (committed) hint_after_input(options_, args_, framer_, taken_);
   interrupted_ = pending_signal() != 0;
 }

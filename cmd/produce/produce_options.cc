@@ -126,7 +126,6 @@ Result<void> read_framing(const Args& args, FramingOptions& out) {
   out.schemas = {args.has("key-schema"), args.has("value-schema")};
   out.tombstones = args.has("tombstone");
   if (const auto bad = args.value("on-bad")) {
-    if (*bad == "skip") out.on_bad = FramingOptions::OnBad::kSkip;
     if (*bad == "keyless") out.on_bad = FramingOptions::OnBad::kKeyless;
     if (*bad == "keyless" && !out.key_delimiter && !args.has("key-from") &&
         !args.has("timestamp-from") && !args.has("timestamp-format"))
@@ -273,7 +272,6 @@ Result<void> read_dead_letter(const Args& args, ProduceOptions& out) {
   TRY(check_topic_name(*out.dead_letter));
   if (out.dead_letter == out.topic)
     return fail(Errc::kUsage, "--dead-letter needs another topic than the good records");
-  out.framing.on_bad = FramingOptions::OnBad::kSkip;
   return {};
 }
 
@@ -406,6 +404,8 @@ void apply_linger(const Args& args, ProduceOptions& out) {
 
 Result<void> read_program(const Args& args, ProduceOptions& out) {
   TRY(read_program_options(args, true, out.program));
+  if (!out.program.bad_records.stops(RecordFault::kMalformed))
+    out.framing.on_bad = FramingOptions::OnBad::kSkip;
   if (!out.program.has_program()) return {};
   if (!out.topic)
     return fail(Errc::kUsage,

@@ -184,8 +184,6 @@ ProgramRules ProduceLoop::program_rules() {
     account_.take();
     return account_.skip(Account::Cause::kBadInput, std::move(why));
   };
-  rules.skips_refused =
-      options_.framing.on_bad == FramingOptions::OnBad::kSkip && !options_.dead_letter;
   if (!options_.piped) return rules;
 
   rules.on_start = std::bind_front(&ProduceLoop::tell_of_start, this);
@@ -241,7 +239,7 @@ Result<void> ProduceLoop::start_program() {
                                     std::nullopt,
                                     {topic_, ResultRoute::Copies::kKeepPartition}};
   ProgramStage::Job job{program_rules(), {all}, dead_letters_};
-  if (job.rules.skips_refused)
+  if (options_.program.bad_records.skips(RecordFault::kRefused))
     job.skip_note = [file = program_->resume_file()](std::int32_t source) {
       return LoadNotes::doubt_note(file->source(source).at.partition.value(),
                                    Doubt::kSkippedRecord);

@@ -114,7 +114,7 @@ bool ProduceLoop::is_counted() {
 Result<void> ProduceLoop::on_skip(Error why) {
   if (skips_) return {};
   if (run_.cursor) run_.cursor->current().note_bad();
-  if (dead_letters_ != nullptr) {
+  if (options_.program.bad_records.sets_aside(RecordFault::kMalformed)) {
     bad_ = std::move(why);
     return {};
   }
@@ -157,27 +157,31 @@ Result<ProduceLoop::Flow> ProduceLoop::set_aside() {
   if (failure.truncated || (bad.value.empty() && framer_.transcodes()))
     cast_doubt(Doubt::kPartialDeadLetter);
   if (program_ != nullptr) return feed_program(original, std::nullopt, &failure);
-  DeadLetter letter(original, {{.file = source_name_, .line = framer_.position().first}, failure},
-                    *dead_letters_);
   const PartitionId partition = dead_letters_->info().partitions.front();
-  const bool stored =
-      numbers_ && dead_letters_->stored_ahead(numbers_->upcoming().first, partition) >=
-                      numbers_->upcoming().second;
-  if (!stored && !is_counted()) {
+  bool is_new = false;
+  bool sent = false;
+  // A rerun looks for the letter, so the partitioner has no say.
+  const auto send = [&](PartitionId /*chosen*/, ProducerRecord& letter) {
+    const bool stored =
+        numbers_ && dead_letters_->stored_ahead(numbers_->upcoming().first, partition) >=
+                        numbers_->upcoming().second;
+    is_new = !stored && !is_counted();
+    if (is_new && numbers_) run_.unsaved_letters.push_back(numbers_->upcoming());
+    // Each record number stands for one choice of the partitioner.
+    if (numbers_ && !std::exchange(chose_partition_, false))
+      (void)topic_->partition_for(std::nullopt);
+    sent = numbers_ ? numbers_->send(*dead_letters_, partition, letter)
+                    : dead_letters_->send(partition, letter);
+    return Result<void>();
+  };
+  DeadLetters letters(account_);
+  TRY(letters.add(*dead_letters_, original,
+                  {{.file = source_name_, .line = framer_.position().first}, failure}, why, send));
+  if (is_new) {
     account_.take();
-    account_.dead_letter();
-    if (numbers_) run_.unsaved_letters.push_back(numbers_->upcoming());
+    letters.committed();
     forget_saved_letters();
-    if (account_.totals().dead_lettered == 1)
-      console().event(fmt::format("{}; sending it, and further bad records, to '{}'", why.summary(),
-                                  dead_letters_->name()),
-                      why.hints);
   }
-  // Each record number stands for one choice of the partitioner.
-  if (numbers_ && !std::exchange(chose_partition_, false))
-    (void)topic_->partition_for(std::nullopt);
-  const bool sent = numbers_ ? numbers_->send(*dead_letters_, partition, letter.record)
-                             : dead_letters_->send(partition, letter.record);
   return sent ? Flow::kOn : Flow::kStop;
 }
 

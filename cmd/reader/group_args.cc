@@ -82,8 +82,6 @@ Result<void> read_to(const Args& args, GroupOptions& out) {
 /// What consume and replay do to records that they store, without a command or after it.
 Result<void> read_queries(const Args& args, GroupOptions& out) {
   if (args.has("to") || names_replay_target(args)) TRY(read_query(args, "jq", out.jq));
-  if (args.has("jq") && !out.jq && args.has("dead-letter"))
-    return fail(Errc::kUsage, "with --jq, --dead-letter requires --to");
   TRY(read_shape_options(args, out.shape));
   for (const auto& query : {out.shape.key_from, out.shape.timestamp_from})
     if (query && out.exec)

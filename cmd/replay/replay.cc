@@ -432,10 +432,6 @@ Replayer::Outcome Replayer::run() {
   if (done && options_.read.group.pipe && (phase_ == Phase::kDone || options_.read.follow))
     program_->end_run(false);
   const auto stored = store_rest();
-  if (const std::int64_t n = account().totals().dead_lettered; n > 0 && program_ != nullptr)
-    run_.restarts.reporter().event(fmt::format("{} record{} dead-lettered to '{}'", n,
-                                               n == 1 ? "" : "s",
-                                               *options_.read.group.dead_letter));
   if (!stored && run_.restarts.absorb_refusal(*downstream_, stored.error())) return out;
   if (!done && phase_ == Phase::kOpening && program_ != nullptr &&
       run_.restarts.absorb_refusal(*program_, done.error()))

@@ -32,32 +32,28 @@ Result<void> Replayer::open_dead_letters() {
 /// Without --dead-letter, returns the error. A kill between the dead letter and the checkpoint
 /// repeats the dead letter.
 Result<void> Replayer::set_aside(ReplaySource& source, const RecordView& record, Error why) {
-  if (!dead_letters_) {
+  if (options_.read.group.bad_records.stops(RecordFault::kRefused)) {
     why.hints.emplace_back(kRefusalAdvice);
     return fail(at_offset(source, record.offset, std::move(why)));
   }
   CHECK(file_ != nullptr);
   TRY(checkpoint(Producer::Save::kNow));  // it may find an earlier record refused
   TopicProducer& topic = *dead_letters_->topics().begin()->second;
-  const DeadLetter letter({record.timestamp, record.key, record.value, *record.headers},
-                          {{source.at(), record.offset}, {why.message()}}, topic);
-  const auto partition = letter.assign(topic);
-  if (!partition) return fail(at_offset(source, record.offset, partition.error()));
-  TRY(file_->begin_dead_letters());
-  const auto written = [&]() -> Result<void> {
-    const bool sent = topic.send(*partition, letter.record);
-    TRY(dead_letters_->checkpoint({}, Producer::Save::kNow));
+  const auto store = [&](PartitionId partition, const ProducerRecord& letter) -> Result<void> {
+    TRY(file_->begin_dead_letters());
+    const bool sent = topic.send(partition, letter);
+    if (const auto saved = dead_letters_->checkpoint({}, Producer::Save::kNow); !saved)
+      return fail(
+          saved.error().at(fmt::format("--dead-letter: cannot write to '{}'", topic.name())));
     return sent ? Result<void>() : fail(Errc::kCancelled, "cancelled");
-  }();
-  if (!written) {
-    Error error = written.error();
-    error.context =
-        fmt::format("--dead-letter: cannot write to '{}': {}", topic.name(), error.context);
-    return fail(at_offset(source, record.offset, std::move(error)));
-  }
-  consumer_.options.reporter.event(fmt::format(
-      "{}; sent to '{}'", at_offset(source, record.offset, why).summary(), topic.name()));
-  account().dead_letter();
+  };
+  DeadLetters letters(account());
+  const auto stored =
+      letters.add(topic, {record.timestamp, record.key, record.value, *record.headers},
+                  {{source.at(), record.offset}, {why.message()}},
+                  at_offset(source, record.offset, why), store);
+  if (!stored) return fail(at_offset(source, record.offset, stored.error()));
+  letters.committed();
   run_.restarts.refusals.erase({source.number, record.offset});
   file_->end_dead_letters();
   source.done = record.offset + 1;

@@ -11,6 +11,7 @@
 #include "commands.h"
 #include "endpoint/endpoint.h"
 #include "io/posix_fs.h"
+#include "pipeline/dead_letter.h"
 #include "reader/group_args.h"
 #include "reader/read_end.h"
 #include "reading/read_range.h"
@@ -421,6 +422,7 @@ int ReplayCommand::run() {
   (void)run_.restarts.run(once, [this] { show_backlog(); });
   temporary_.remove();
   run_.progress.clear();
+  report_dead_letters(from_.common, options_.read.group.dead_letter);
   int result = outcome.status;
   for (const Error& error : outcome.errors)
     if (pending_signal() == 0 || error.code != Errc::kCancelled)

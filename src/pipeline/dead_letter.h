@@ -1,6 +1,7 @@
 #pragma once
 /// The record that stands for a failed one in the topic of --dead-letter, in every command.
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -9,6 +10,7 @@
 #include "backend/producer.h"
 #include "pipeline/outcome.h"
 #include "pipeline/program_input.h"
+#include "runtime/common.h"
 
 namespace spool {
 
@@ -19,9 +21,12 @@ namespace spool {
                                                             const std::string& name,
                                                             TopicSpec spec);
 
-/// Borrows from the original record.
-class DeadLetter {
+/// Makes, counts and reports dead letters. Their owner sends and commits them, by its own protocol.
+class DeadLetters {
  public:
+  explicit DeadLetters(Account& account) : account_(account) {}
+
+  /// What the headers say.
   struct Facts {
     InputPlace place;
     Failure failure;
@@ -30,19 +35,25 @@ class DeadLetter {
     /// In place of `place`: the record is a result, which this topic has refused.
     std::optional<std::string> target = {};
   };
-  DeadLetter(const ProducerRecord& original, const Facts& facts, const TopicProducer& topic);
-  DeadLetter(const DeadLetter&) = delete;
-  DeadLetter& operator=(const DeadLetter&) = delete;
-  ~DeadLetter() = default;
+  using Send = std::function<Result<void>(PartitionId, ProducerRecord&)>;
+  /// Fails if the topic cannot take the letter. `cause` is for the user, and names the record.
+  [[nodiscard]] Result<void> add(TopicProducer& topic, const ProducerRecord& original,
+                                 const Facts& facts, const Error& cause, const Send& send);
 
-  /// As TopicProducer::assign().
-  [[nodiscard]] Result<PartitionId> assign(TopicProducer& topic) const;
-
-  ProducerRecord record;
+  /// The letters that were added since the last of the next three calls.
+  [[nodiscard]] std::int64_t pending() const { return std::ssize(pending_); }
+  /// Counts and reports them.
+  void committed();
+  /// Only reports them, for an owner that counts them later.
+  void announce();
+  void discard() { pending_.clear(); }
 
  private:
-  std::vector<std::pair<std::string_view, std::string>> added_;
-  std::vector<HeaderView> headers_;
+  Account& account_;
+  std::vector<Diagnostic> pending_;
 };
+
+/// At the end of a command: says how many dead letters it has stored, if any.
+void report_dead_letters(const Common& common, const std::optional<std::string>& topic);
 
 }  // namespace spool

@@ -460,7 +460,7 @@ Result<void> ExecRunner::validate_output(int id, JobLane& lane, Job& job) {
 }
 
 Result<void> ExecRunner::refuse_output(Job& job, Error why) {
-  if (options_.dead_letter && is_bad_record(why))
+  if (options_.bad_records.sets_aside(RecordFault::kRefused) && is_bad_record(why))
     return on_failure(job, Outcome::kRejected, *job.command->poll(), why.message());
   job.stage = Stage::kFailed;
   why.context += "; " + context_.uncommitted(job.at, job.first());

@@ -7,8 +7,6 @@
 
 #include <algorithm>
 
-#include <fmt/format.h>
-
 #include "pipeline/dead_letter.h"
 #include "pipeline/stage_commits.h"
 
@@ -80,22 +78,26 @@ Result<void> StageCommits::pass_refused(const TopicProducer& topic, const Produc
                                         const Error& why, QueuedHead head, HeldResults& letters) {
   const Error error = why.at("a held result");
   Account& account = *common_.account;
+  const bool skips = targets_.bad_records.skips(RecordFault::kRefused);
   // A letter that joins the sealed results is counted with them.
-  if (targets_.dead_letters == nullptr || targets_.aside != nullptr) {
+  if (skips || targets_.aside != nullptr) {
     account.take();
     held_records_ = std::max<std::int64_t>(held_records_ - 1, 0);
   }
-  if (targets_.dead_letters == nullptr) return account.skip(Account::Cause::kBadInput, error);
+  if (skips) return account.skip(Account::Cause::kBadInput, error);
   TopicProducer& dead = *targets_.dead_letters;
-  const DeadLetter letter(record, {.place = {}, .failure = {why.summary()}, .target = topic.name()},
-                          dead);
-  TRY_ASSIGN(const PartitionId partition, letter.assign(dead));
-  if (targets_.aside != nullptr) account.dead_letter();
-  common_.reporter.event(fmt::format("{}; sent to '{}'", error.summary(), dead.name()));
-  head.partition = partition.value();
-  if (targets_.aside == nullptr) return letters.add(head, letter.record);
-  TRY(begin_aside());
-  return dead.send(partition, letter.record) ? Result<void>() : targets_.aside->finish();
+  DeadLetters writer(account);
+  const auto send_letter = [&](PartitionId partition,
+                               const ProducerRecord& letter) -> Result<void> {
+    head.partition = partition.value();
+    if (targets_.aside == nullptr) return letters.add(head, letter);
+    TRY(begin_aside());
+    return dead.send(partition, letter) ? Result<void>() : targets_.aside->finish();
+  };
+  TRY(writer.add(dead, record, {.place = {}, .failure = {why.summary()}, .target = topic.name()},
+                 error, send_letter));
+  targets_.aside != nullptr ? writer.committed() : writer.announce();
+  return {};
 }
 
 /// Saves that the files of the sealed results are not stored whole, so that --after keeps them.
@@ -137,7 +139,7 @@ Result<void> StageCommits::remove_refused(std::vector<TopicProducer*>& to) {
                      }));
     TRY(letters.each(keep));
     if (targets_.aside != nullptr) TRY(targets_.aside->checkpoint({}, Producer::Save::kNow));
-    if (targets_.dead_letters == nullptr) TRY(note_skipped());
+    if (targets_.bad_records.skips(RecordFault::kRefused)) TRY(note_skipped());
     TRY(copy.seal(seal_note(to, parts_->sealed)));
     return held_.replace_by(copy);
   }();

@@ -1,4 +1,4 @@
-/// Stores the results of --jq, or the records themselves with --key-from or --timestamp-from.
+/// Stores the results of --jq, or without it the records themselves.
 /// Invariant: a record is completed with all of its results, or adds none.
 
 #include "pipeline/failure_hints.h"
@@ -130,10 +130,11 @@ class JqRunner final : public Runner {
 
   Result<void> handle_failure(const InputRecord& record, const Error& why) {
     if (!is_bad_record(why)) return fail(why);
-    if (rules_.options.dead_letter) return set_aside(record, {why.summary()});
+    const BadRecordPolicy& policy = rules_.options.bad_records;
+    if (policy.sets_aside(RecordFault::kTransform)) return set_aside(record, {why.summary()});
     const InputPlace place = place_of(record);
     Error error = why.at(place.text());
-    if (rules_.skips_refused) {
+    if (policy.skips(RecordFault::kTransform)) {
       TRY(results_.records.skip(record.stored.offset, std::move(error)));
       results_.complete(record.id, record.at, record.stored.offset + 1, 1);
       return {};

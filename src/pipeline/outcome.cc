@@ -43,7 +43,7 @@ Attempts::Action Attempts::count(Outcome outcome, const GroupOptions& options) {
   ++failures;
   if (outcome == Outcome::kInterrupted || outcome == Outcome::kBrokenWorker) return Action::kStop;
   if (outcome == Outcome::kBadRecord && failures <= options.retries) return Action::kRetry;
-  return options.dead_letter ? Action::kSetAside : Action::kStop;
+  return options.bad_records.sets_aside(RecordFault::kCommand) ? Action::kSetAside : Action::kStop;
 }
 
 std::int64_t Attempts::delay_ms(Outcome outcome, const GroupOptions& options) const {

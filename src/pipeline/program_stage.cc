@@ -37,8 +37,12 @@ Result<void> ProgramStage::start(Job job) {
   // No topic has matched yet, and another attempt follows once one has.
   if (job.partitions.empty()) return {};
   rules_ = std::move(job.rules);
-  StageCommits::Targets targets{
-      {}, job.dead_letters, job.aside, std::move(job.before_commit), std::move(job.skip_note)};
+  StageCommits::Targets targets{{},
+                                job.dead_letters,
+                                job.aside,
+                                std::move(job.before_commit),
+                                std::move(job.skip_note),
+                                rules_.options.bad_records};
   for (const Partition& p : job.partitions)
     targets.routes.push_back(p.route);
   TRY(with_refusal_hints(commits_.start(std::move(targets))));

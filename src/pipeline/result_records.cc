@@ -16,7 +16,6 @@ namespace {
 constexpr std::size_t kRecordFraming = 8;
 /// A shorter line may be no result, a tombstone, or the start of indented JSON.
 constexpr std::size_t kPlainValueMin = 2;
-constexpr std::string_view kSkipResultHint = "--on-bad skip leaves such results out";
 
 ResultKinship kinship_of(const std::optional<std::string_view>& key,
                          std::optional<PartitionId> named, const ResultOrigin& origin) {
@@ -29,10 +28,10 @@ ResultKinship kinship_of(const std::optional<std::string_view>& key,
 }  // namespace
 
 Hints refusal_hints(const ProgramRules& rules) {
-  if (rules.options.dead_letter || rules.skips_refused || !rules.options.to) return {};
-  Hints out{dead_letter_hint(rules, {*rules.options.to, PartitionId(0)})};
-  if (rules.on_skip) out.emplace_back(kSkipResultHint);
-  return out;
+  const BadRecordPolicy& policy = rules.options.bad_records;
+  if (!policy.stops(RecordFault::kRefused) || !rules.options.to) return {};
+  return {dead_letter_hint(rules, {*rules.options.to, PartitionId(0)}),
+          std::string(policy.skip_hint(RecordFault::kRefused))};
 }
 
 Result<void> ResultRecords::open() {
@@ -126,12 +125,13 @@ Result<void> ResultRecords::skip(Offset offset, Error why) {
 
 /// For a result that its topic does not accept.
 Result<void> ResultRecords::refuse(Error why, Framer& framer, Offset offset, Pass pass) {
-  if (rules_.skips_refused)
+  const BadRecordPolicy& policy = rules_.options.bad_records;
+  if (policy.skips(RecordFault::kRefused))
     return pass == Pass::kAdd ? skip(offset, why.at(framer.place())) : Result<void>();
   // The runner adds the hint for --dead-letter.
-  if (!rules_.options.dead_letter && framing_.bad_hint.empty()) {
+  if (policy.stops(RecordFault::kRefused) && framing_.bad_hint.empty()) {
     why.hints.emplace_back("correct the command or the topic's config");
-    if (rules_.on_skip) why.hints.emplace_back(kSkipResultHint);
+    why.hints.emplace_back(policy.skip_hint(RecordFault::kRefused));
   }
   return framer.bad(why.code, why.context, std::move(why.hints));
 }
@@ -212,7 +212,8 @@ Result<void> ResultRecords::add(const ParsedRecord& parsed, Framer& framer,
   const auto partition = topic.assign(record, result_partition(route, kinship), {});
   if (!partition) return refuse(partition.error(), framer, origin.offset, pass);
   // Time passes between the two passes of a job, and the second must not fail.
-  if (pass == Pass::kValidate || options.stream || options.pipes_all() || rules_.skips_refused)
+  if (pass == Pass::kValidate || options.stream || options.pipes_all() ||
+      options.bad_records.skips(RecordFault::kRefused))
     if (const auto timely = topic.check_timestamp(record.timestamp); !timely)
       return refuse(timely.error(), framer, origin.offset, pass);
   if (pass == Pass::kValidate) return {};
@@ -270,20 +271,6 @@ Result<LineSpan> ResultRecords::add_lines(std::string_view text, std::int64_t mo
                          keeps_time ? origin.kept->timestamp : SystemClock().now(),
                          {origin.id, origin.offset}}));
   return lines;
-}
-
-Result<void> ResultRecords::copy(const InputRecord& input) {
-  const RecordView& r = input.stored;
-  const ProducerRecord record{r.timestamp == kNoTimestamp ? SystemClock().now() : r.timestamp,
-                              r.key, r.value, *r.headers};
-  const ResultRoute& route = route_of(input.id);
-  const ResultKinship same{.named = std::nullopt,
-                           .input = input.partition,
-                           .has_key = r.key.has_value(),
-                           .same_key = true};
-  const auto partition = route.topic->assign(record, result_partition(route, same), {});
-  if (partition) return send(*route.topic, *partition, record);
-  return fail(partition.error().at("--to: cannot copy " + context_.place(input.at, r.offset)));
 }
 
 bool ResultRecords::needs_keys(int id) {

@@ -58,8 +58,6 @@ class ResultRecords {
   [[nodiscard]] Result<Prepared> prepare(const InputRecord& input,
                                          std::optional<std::string_view> value,
                                          const JsonInput& fields);
-  /// Adds the record unchanged.
-  [[nodiscard]] Result<void> copy(const InputRecord& record);
   /// For a record that needs nothing more.
   [[nodiscard]] Result<void> send(TopicProducer& topic, PartitionId partition,
                                   const ProducerRecord& record);

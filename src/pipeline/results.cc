@@ -7,7 +7,6 @@
 
 #include "base/check.h"
 #include "base/clock.h"
-#include "pipeline/dead_letter.h"
 #include "pipeline/kept/kept_jobs.h"
 
 namespace spool {
@@ -86,8 +85,8 @@ std::optional<Failure> Results::refusal(const InputRecord& record) const {
 /// Whether the records are to be processed again, to find and set aside one whose result a broker
 /// has refused. It refuses whole batches.
 bool Results::trace_refusal(const Error& error) {
-  if (!options_.dead_letter || !options_.to || !is_bad_record(error) || staged_records_ == 0 ||
-      pending_signal() != 0)
+  if (!options_.bad_records.sets_aside(RecordFault::kRefused) || !options_.to ||
+      !is_bad_record(error) || staged_records_ == 0 || pending_signal() != 0)
     return false;
   if (staged_records_ > 1) {
     suspects_ = staged_records_;
@@ -105,20 +104,18 @@ Result<void> Results::add_dead_letter(const Failed& failed) {
   const InputPlace place = context_.input.place(failed.at, offset);
   TopicProducer& topic = *output_.dead_letters();
   std::vector<HeaderView> headers;
-  DeadLetter letter(failed.record.view(headers),
-                    {.place = place,
-                     .failure = failed.failure,
-                     .has_program = options_.exec.has_value(),
-                     .group = options_.name},
-                    topic);
-  letter.record.origin = {failed.id, offset};
-  const auto partition = letter.assign(topic);
-  if (!partition)
-    return fail(partition.error().code, partition.error().context + "; " + place.uncommitted(),
-                partition.error().hints);
-  notices_.push_back(
-      fmt::format("{}: {}; sent to '{}'", place.text(), failed.failure.text, topic.name()));
-  TRY(records.send(topic, *partition, letter.record));
+  auto added = letters_.add(topic, failed.record.view(headers),
+                            {.place = place,
+                             .failure = failed.failure,
+                             .has_program = options_.exec.has_value(),
+                             .group = options_.name},
+                            {Errc::kInvalid, 0, place.text() + ": " + failed.failure.text},
+                            [&](PartitionId partition, ProducerRecord& letter) {
+                              letter.origin = {failed.id, offset};
+                              return records.send(topic, partition, letter);
+                            });
+  if (!added && is_bad_record(added.error())) added.error().context += "; " + place.uncommitted();
+  TRY(added);
   complete(failed.id, failed.at, offset + 1, 0);
   return {};
 }
@@ -140,7 +137,7 @@ std::int64_t Results::commit_wait_ms(bool caught_up) const {
     return !partition || partition->revoking;
   };
   // The notice of a dead letter is printed only once that is committed.
-  const bool awaited = !accepts() || full() || options_.commits_each || !notices_.empty() ||
+  const bool awaited = !accepts() || full() || options_.commits_each || letters_.pending() > 0 ||
                        (caught_up && (input.ended() || input.pressed())) ||
                        std::ranges::any_of(staged_, leaves);
   if (sent_ahead() && !awaited) return Committer::kPipeTickMs;
@@ -161,7 +158,7 @@ void Results::prepare_wait(WaitSet& wait, bool caught_up) const {
 void Results::clear() {
   staged_.clear();
   staged_names_.clear();
-  notices_.clear();
+  letters_.discard();
   staged_records_ = 0;
   records.added = {};
   waiting_.reset();
@@ -190,12 +187,10 @@ void Results::committed(std::int64_t took_ms) {
     account.process(count_processed(), sees_results ? records.added.results : staged_records_);
   if (!options_.has_program()) account.write(staged_records_);
   account.drop(records.added.dropped);
-  account.dead_letter(std::ssize(notices_));
+  letters_.committed();
   if (account.totals().processed >= kFruitlessRecords ||
       (context_.rules.is_live && !context_.input.has_records()))
     warn_if_fruitless();
-  for (const std::string& text : notices_)
-    context_.reporter().event(text);
   clear();
   bytes_max_ = output_.bytes_max();
   policy_.note_commit(steady_ms(), took_ms);
@@ -218,7 +213,7 @@ void Results::discard() {
   output_.discard();
   records.added = {};
   if (sent_ahead()) return;
-  context_.input.give_back(staged_records_ + std::ssize(notices_));
+  context_.input.give_back(staged_records_ + letters_.pending());
   clear();
 }
 
@@ -233,7 +228,7 @@ Result<void> Results::try_commit() {
   if (output_.state() != ProgramOutput::State::kReady) TRY(settle());
   if (staged_.empty()) return {};
   state_ = State::kRefused;
-  output_.note_records(count_processed() + std::ssize(notices_));
+  output_.note_records(count_processed() + letters_.pending());
   const std::int64_t began = steady_ms();
   auto outcome = output_.commit(staged_);
   if (!outcome && is_bad_record(outcome.error()) && context_.kept != nullptr)
@@ -241,7 +236,7 @@ Result<void> Results::try_commit() {
       context_.kept->discard(at);
   if (!outcome && trace_refusal(outcome.error()) && output_.abandon(staged_))
     outcome = Commit::kAbandoned;
-  if (!outcome && is_bad_record(outcome.error()) && options_.has_program())
+  if (!outcome && is_bad_record(outcome.error()))
     std::ranges::copy(refusal_hints(context_.rules), std::back_inserter(outcome.error().hints));
   TRY(outcome);
   if (outcome == Commit::kDone) committed(steady_ms() - began);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/long_wait.h"
+#include "pipeline/dead_letter.h"
 #include "pipeline/outcome.h"
 #include "pipeline/record_copy.h"
 #include "pipeline/result_records.h"
@@ -135,7 +136,7 @@ class Results {
   LaneCommit last_done_;       ///< after the last record that has succeeded
   InputPositions staged_;
   std::map<int, TopicPartition> staged_names_;
-  std::vector<std::string> notices_;  ///< one for each staged dead letter
+  DeadLetters letters_{context_.account()};
   std::int64_t staged_records_ = 0;
   ResultRecords::Tally ahead_;
   std::int64_t commits_ = 0;

@@ -85,7 +85,6 @@ Result<void> RunnerContext::skip_unread(const std::string& what, const TopicPart
 
 std::unique_ptr<Runner> make_runner(RunnerContext& context) {
   const GroupOptions& options = context.rules.options;
-  if (!options.has_program()) return make_copy_runner(context);
   if (!options.exec) return make_jq_runner(context);
   if (options.stream) return make_stream_runner(context);
   return options.pipes_all() ? make_pipe_runner(context) : make_exec_runner(context);

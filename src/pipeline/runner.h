@@ -67,9 +67,8 @@ struct ProgramRules {
   std::shared_ptr<RecordShaper> shaper = {};
   std::function<std::string_view(Offset)> file_name = {};  ///< if the shaper needs it
   std::function<void(const ProducerRecord&)> on_shaped = {};
-  /// For FramingOptions::OnBad::kSkip.
+  /// For a bad record or result that the BadRecordPolicy skips.
   std::function<Result<void>(Offset, Error)> on_skip = {};
-  bool skips_refused = false;  ///< that also takes the results which the target would refuse
   /// The Framer::dialect() of CSV output, if an earlier run or file has shown it.
   struct Dialect {
     std::string text = {};
@@ -186,7 +185,6 @@ class Runner {
 
 /// The one that the options ask for.
 [[nodiscard]] std::unique_ptr<Runner> make_runner(RunnerContext& context);
-[[nodiscard]] std::unique_ptr<Runner> make_copy_runner(RunnerContext& context);
 [[nodiscard]] std::unique_ptr<Runner> make_exec_runner(RunnerContext& context);
 [[nodiscard]] std::unique_ptr<Runner> make_jq_runner(RunnerContext& context);
 [[nodiscard]] std::unique_ptr<Runner> make_pipe_runner(RunnerContext& context);

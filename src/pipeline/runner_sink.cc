@@ -4,6 +4,7 @@
 
 #include "backend/source_restores.h"
 #include "format/human_numbers.h"
+#include "pipeline/dead_letter.h"
 #include "pipeline/failure_hints.h"
 #include "pipeline/group_transaction.h"
 #include "pipeline/kept/kept_jobs.h"
@@ -207,9 +208,7 @@ bool RunnerSink::deliver(ConsumedPartition& p, const RecordView& record, bool bu
 Result<void> RunnerSink::finish(bool clean) {
   const auto finished = noting_failure(runner_->finish(clean && read_status_));
   output_.close();
-  if (const std::int64_t n = context_.account().totals().dead_lettered; n > 0)
-    context_.reporter().event(fmt::format("{} record{} dead-lettered to '{}'", n, n == 1 ? "" : "s",
-                                          *rules_.options.dead_letter));
+  report_dead_letters(context_.common, rules_.options.dead_letter);
   if (const auto t = context_.account().totals(); rules_.options.to && t.written + t.processed > 0)
     context_.reporter().routine(fmt::format(
         "stored {} record{} in topic '{}'{}", human_count(t.written), t.written == 1 ? "" : "s",

@@ -43,6 +43,7 @@ class StageCommits final : public ProgramOutput {
     Producer* aside = nullptr;  ///< another producer that gets those, at least once
     std::function<Result<void>()> before_commit = {};
     SkipNote skip_note = {};
+    BadRecordPolicy bad_records = {};
   };
   /// Once the topics are open: stores the rest of what was sealed.
   [[nodiscard]] Result<void> start(Targets targets);
@@ -54,7 +55,7 @@ class StageCommits final : public ProgramOutput {
   [[nodiscard]] bool traces_input() const { return traces_input_; }
   /// Whether the options let the job go on without a held result that the target refuses.
   [[nodiscard]] bool passes_refusals() const {
-    return file_ != nullptr && (targets_.dead_letters != nullptr || targets_.skip_note);
+    return file_ != nullptr && !targets_.bad_records.stops(RecordFault::kRefused);
   }
   /// As Downstream::retries_refusal().
   [[nodiscard]] bool retries_refusal();

@@ -29,6 +29,7 @@ constexpr auto kTallyTexts = std::to_array<std::string_view>({
     "{} records that the schema cannot decode were skipped",
     "--last-per-key skipped {} records without a key",
     "{} bad records were skipped",
+    "{} records were dead-lettered",
     "{} records were deleted before they were read",
 });
 
@@ -44,8 +45,8 @@ sigset_t summary_signal() {
 
 /// A skip is an event only if an option has requested it.
 Level level_of(Account::Cause cause) {
-  const bool requested =
-      cause == Account::Cause::kUndecodable || cause == Account::Cause::kBadInput;
+  const bool requested = cause == Account::Cause::kUndecodable ||
+                         cause == Account::Cause::kBadInput || cause == Account::Cause::kDeadLetter;
   return requested ? Level::kEvent : Level::kWarning;
 }
 
@@ -152,6 +153,8 @@ void Account::report_tallies(bool ended) {
   for (std::size_t i = 0; i < tallies_.size(); ++i) {
     Tally& tally = tallies_[i];
     if (std::exchange(tally.reported, tally.count) == tally.count) continue;
+    // The command gives that total, without the letters that it has rolled back.
+    if (ended && static_cast<Cause>(i) == Cause::kDeadLetter) continue;
     const std::string text = fmt::format(fmt::runtime(kTallyTexts.at(i)), tally.count);
     reporter_.report({level_of(static_cast<Cause>(i)),
                       ended ? text : fmt::format("{} so far; the last: {}", text, tally.last)});
@@ -212,7 +215,7 @@ void Account::start_thread() {
       }
       if (steady_ms() < due) continue;
       report_tallies(false);
-      const std::int64_t dropped = skipped_.get() + lost_.get();
+      const std::int64_t dropped = skipped_.get() + lost_.get() + dead_lettered_.get();
       interval = std::exchange(reported, dropped) == dropped
                      ? kFirstTallyMs
                      : std::min(2 * interval, kLongestTallyMs);

@@ -34,7 +34,8 @@ class Account : public std::enable_shared_from_this<Account> {
     kUndecodable,
     kKeyless,
     kBadInput,
-    kLost,  ///< not for skip()
+    kDeadLetter,  ///< this and the next are not for skip()
+    kLost,
   };
   struct Totals {
     std::int64_t read = 0;     ///< all that are settled
@@ -94,6 +95,10 @@ class Account : public std::enable_shared_from_this<Account> {
   void drop(std::int64_t records) { dropped_.add(records); }
   void filter(std::int64_t records = 1) { filtered_.add(records); }
   void dead_letter(std::int64_t records = 1) { dead_lettered_.add(records); }
+  /// As for skipped records, only the first gets a line of its own, unless the user wants details.
+  void report_dead_letter(Diagnostic what) {
+    note(Cause::kDeadLetter, 1, std::move(what.text), std::move(what.hints), false);
+  }
 
   // Under --strict these count nothing and return the error.
   /// `why` names the record's place.

@@ -124,7 +124,7 @@ bool StreamRunner::take(const InputRecord& record) {
   if (options_.dead_letter)
     if (const auto refusal = results_.refusal(record)) return set_aside(*refusal);
   if (const auto fits = answers_.check(record); !fits) {
-    if (options_.dead_letter && is_bad_record(fits.error()))
+    if (options_.bad_records.sets_aside(RecordFault::kCommand) && is_bad_record(fits.error()))
       return set_aside({"--stream: " + fits.error().message()});
     refusal_ = fail(
         Errc::kInvalid,
@@ -166,7 +166,8 @@ Result<void> StreamRunner::take_answer(const StreamRun::Sent& sent, std::string_
   if (taken) {
     lane.next = sent.record.offset + 1;
     ++lane.done;
-  } else if (options_.dead_letter && options_.to && is_bad_record(taken.error())) {
+  } else if (options_.bad_records.sets_aside(RecordFault::kRefused) && options_.to &&
+             is_bad_record(taken.error())) {
     const Failure failure{
         "--stream: the output line: " + taken.error().message(), {}, variables().attempt};
     // The program remembers an update that will not be stored, so it must start again.
