@@ -400,7 +400,7 @@ inline constexpr auto kForwarding = option_set("pacing and forwarding options", 
      {.conflicts = "exec jq key-from timestamp-from dead-letter",
       .conflict_hint = "--groups cannot translate offsets if records are replaced or set aside"}},
     {"backlog", '\0', kFlag, "", "only print how many offsets are still to be copied; -J for JSON"},
-    {"dead-letter", '\0', kValue, "TOPIC", "set records that the target refuses aside in TOPIC",
+    {"dead-letter", '\0', kValue, "TOPIC", "send bad or refused records to TOPIC and continue",
      {.needs = {kATarget}}}});
 // clang-format on
 

@@ -261,12 +261,15 @@ Result<Replayer::Flow> Replayer::handle(ReplaySource& source) {
   if (source.rule != nullptr) partition = source.rule->choose(partition, record.offset, record.key);
   TRY_ASSIGN(const auto chosen, decoder_.select(source, *source.counted));
   const BadRecord* const bad = chosen.dead_letter;
-  if (bad != nullptr && program_ == nullptr) return fail(bad->why);
-  const RecordView* const selected = bad != nullptr ? &record : chosen.record;
+  const RecordView* const selected = chosen.record;
   const auto is_stored = [&] {
     return source.target->stored_ahead(source.number, partition) >= record.offset;
   };
-  if (selected != nullptr && file_ != nullptr && program_ == nullptr && is_stored()) {
+  if (bad != nullptr) {
+    if (Failure::of(*bad).counts) ++run_.records;
+    TRY(program_ != nullptr ? feed_program(source, record, bad)
+                            : set_aside(source, record, bad->why));
+  } else if (selected != nullptr && file_ != nullptr && program_ == nullptr && is_stored()) {
     const std::int64_t letters = account().totals().dead_lettered;
     TRY(emit(source, record, partition));
     // It was only compared, and neither refused nor resent for being different.
@@ -281,7 +284,7 @@ Result<Replayer::Flow> Replayer::handle(ReplaySource& source) {
     ++run_.records;
     if (left_) --*left_;
     if (program_ != nullptr && !run_.restarts.refusals.contains({source.number, record.offset})) {
-      TRY(feed_program(source, *selected, bad));
+      TRY(feed_program(source, *selected, nullptr));
     } else {
       TRY_ASSIGN(const bool good, emit(source, target_ == nullptr ? *selected : record, partition));
       if (!good) return Flow::kStop;

@@ -52,7 +52,7 @@ Result<void> Replayer::feed_program(ReplaySource& source, const RecordView& show
                                {stored.key, stored.value, *stored.headers});
   InputRecord record{source.input, source.at(), stored};
   std::optional<Failure> rejected;
-  if (bad != nullptr) rejected = Failure{bad->why.message()};
+  if (bad != nullptr) rejected = Failure::of(*bad);
   if (bad == nullptr) program_text_.format(source, decoded, run_.records, record);
   source.first_unsaved = std::min(source.first_unsaved, stored.offset);
   run_.bytes += std::ssize(record.text);

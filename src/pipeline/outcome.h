@@ -58,6 +58,13 @@ struct Failure {
   CommandEnd end = {};
   std::int64_t attempts = 0;  ///< 0 if no command has seen it
   bool truncated = false;     ///< only the start of the record was kept
+  /// Not if --where cannot test a record of a topic, which says nothing about the program.
+  bool counts = true;  ///< towards -c and --max-failures
+
+  /// For a record of a topic that no program gets.
+  [[nodiscard]] static Failure of(const BadRecord& bad) {
+    return {.text = bad.why.message(), .counts = bad.fault != RecordFault::kUntestable};
+  }
 };
 
 /// "the command exited with status 1", and what is known of the cause.

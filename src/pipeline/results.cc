@@ -16,6 +16,8 @@ namespace {
 constexpr std::int64_t kFailuresWarned = 10;
 /// So many records without a result are worth a warning before the input pauses.
 constexpr std::int64_t kFruitlessRecords = 10'000;
+/// Failures with so many letters of --where among them are not in a row. That bounds the memory.
+constexpr std::int64_t kUncountedHeldMax = 1000;
 
 }  // namespace
 
@@ -29,6 +31,7 @@ Result<void> Results::settle() {
 
 Result<void> Results::set_aside(Failed letter) {
   const auto& limit = options_.max_failures;
+  if (!letter.failure.counts) return set_aside_uncounted(std::move(letter));
   if (++failures_ == kFailuresWarned && !limit)
     context_.reporter().warning(
         fmt::format("{} records in a row have failed, and the rest may follow them into '{}'",
@@ -58,6 +61,13 @@ Result<void> Results::set_aside(Failed letter) {
                   held.front().failure.text),
       {"fix the command or what made it fail, and run again",
        "if those records are bad, run once without --max-failures"});
+}
+
+/// It neither ends nor extends a row of failures, but must not be committed before them.
+Result<void> Results::set_aside_uncounted(Failed letter) {
+  if (failures_ == 0 || !options_.max_failures) return add_dead_letter(letter);
+  held_.push_back(std::move(letter));
+  return std::ssize(held_) - failures_ < kUncountedHeldMax ? Result<void>() : end_failures();
 }
 
 Result<void> Results::end_failures() {

@@ -115,6 +115,7 @@ class Results {
     const auto& ms = options.commit_linger_ms;
     return options.to || ms < CommitPolicy::kIntervalMs ? ms : std::nullopt;
   }
+  [[nodiscard]] Result<void> set_aside_uncounted(Failed letter);
   [[nodiscard]] Result<void> add_dead_letter(const Failed& letter);
   [[nodiscard]] bool trace_refusal(const Error& error);
   [[nodiscard]] Result<void> try_commit();

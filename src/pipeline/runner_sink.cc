@@ -70,8 +70,15 @@ class RunnerSink final : public Sink {
 
   bool deliver(ConsumedPartition& p, const RecordView& record, bool bulk) override;
   bool reject(ConsumedPartition& p, const BadRecord& bad) override {
-    runner_->reject({p.id, p.at(), p.record()}, {bad.why.message()});
-    note_delivered(p, p.record().offset, 1);
+    const Failure why = Failure::of(bad);
+    const Offset offset = p.record().offset;
+    runner_->reject({p.id, p.at(), p.record()}, why);
+    note_delivered(p, offset, 1);
+    // Only once, because a letter that comes again was given back like any record.
+    if (!why.counts && offset >= p.counted) {
+      --context_.records;
+      p.counted = offset + 1;
+    }
     return true;
   }
   bool accepts(const ConsumedPartition& p) const override { return runner_->accepts(p.id); }

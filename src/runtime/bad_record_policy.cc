@@ -13,7 +13,7 @@ BadRecordPolicy::Action BadRecordPolicy::action(RecordFault fault) const {
       return unless_skipped;
     case RecordFault::kUntestable:
       // A search goes on through a topic of mixed values, which keeps the record.
-      if (!reads_text) return Action::kSkip;
+      if (!reads_text && (!dead_letter || strict)) return Action::kSkip;
       break;
     case RecordFault::kMalformed:
     case RecordFault::kTransform:
