@@ -194,7 +194,11 @@ inline constexpr auto kFromValue = option_set("record options", {
     {"timestamp-format", '\0', kValue, "FMT",
      "take the timestamp from each line, or from that field: auto, or such as '%d.%m.%Y %T'",
      {.only = kInProduce, .hints = "auto", .conflicts = "timestamp",
-      .resume = kNumbersRecords | kShapesRecords}}});
+      .resume = kNumbersRecords | kShapesRecords}},
+    {"timestamp-format", '\0', kValue, "FMT",
+     "how that field writes its time: auto, or such as '%d.%m.%Y %T'",
+     {.only = kInReaders, .hints = "auto", .needs = {"timestamp-from"},
+      .needs_hint = "for the time in a line of text, add --timestamp-from '$value'"}}});
 
 inline constexpr auto kWriting = option_set("delivery options", {
     {"to", '\0', kList, "TOPIC", "with -g: produce the results, or a copy, to TOPIC exactly once",

@@ -147,6 +147,16 @@ void ProduceLoop::warn_about(const ParsedRecord& parsed) {
                       {"if it is in seconds, multiply it by 1000"});
 }
 
+/// Storing it would give the following records other numbers than an interrupted run gave them.
+Result<ProduceLoop::Flow> ProduceLoop::reject_tombstone() {
+  producer_.resume_file()->advise_once(
+      "old-tombstones",
+      "an earlier release began this job, so --timestamp-from still takes a tombstone for a bad "
+      "record",
+      {"to store later tombstones, run the job once without --on-bad skip or --dead-letter"});
+  return reject(Errc::kInvalid, "--timestamp-from: a tombstone has no value to take its time from");
+}
+
 Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed, std::string_view text) {
   // Even a line that is not stored gives its time to the next ones.
   const auto time = options_.times_input()
@@ -198,6 +208,10 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed, std::s
       if (status_of(done.error()) != status::kBadInput) return fail(done.error());
       return reject(done.error());
     }
+    if (rejects_tombstones_ && !record.value) return reject_tombstone();
+    if (options_.shape.key_from && parsed.partition && record.key != parsed.key &&
+        !std::exchange(told_of_partitions_, true))
+      advise_of_named_partitions(*topic_, {common_.reporter, producer_.resume_file()});
     const bool numbered = numbers_ && numbers_->counts_refused();
     partition = numbered ? topic_->choose(record, parsed.partition, kProduceRemedies.partition)
                          : topic_->assign(record, parsed.partition, kProduceRemedies);
@@ -738,6 +752,10 @@ int ProduceLoop::run() {
     }
     if (program_ != nullptr) TRY(start_program());
     if (ResumeFile* const file = producer_.resume_file()) {
+      rejects_tombstones_ =
+          program_ == nullptr &&
+          file->keeps_old_rules(options_.shape.timestamp_from &&
+                                !options_.program.bad_records.stops(RecordFault::kTransform));
       numbers_.emplace(*file, *topic_,
                        program_ != nullptr ? std::bind_front(&ProgramStage::processed, program_)
                                            : RecordNumbers::Processed());

@@ -232,6 +232,7 @@ class ProduceLoop final : private TextTaker {
   [[nodiscard]] std::int64_t count_rest();
   void say_lost_output();
   bool check(const Result<void>& done);
+  [[nodiscard]] Result<Flow> reject_tombstone();
   void warn_about(const ParsedRecord& parsed);
   void warn_of_encoding();
   void end_decoding();
@@ -260,6 +261,7 @@ class ProduceLoop final : private TextTaker {
   const std::shared_ptr<RecordEncoder> encoder_;
   const std::shared_ptr<RecordShaper> shaper_;
   std::optional<InputFilter> filter_;
+  bool rejects_tombstones_ = false;
   bool warned_of_seconds_ = false;
   decltype(ProduceRun::skipped) skipped_earlier_;
   TextDecoder decoder_;

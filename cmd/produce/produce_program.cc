@@ -167,6 +167,8 @@ ProgramRules ProduceLoop::program_rules() {
   const bool counts_results = options_.after && (options_.filter || options_.follow ||
                                                  topic_->config().retention_bytes() >= 0);
   rules.shaper = shaper_;
+  if (ResumeFile* const file = producer_.resume_file())
+    rules.keeps_unchanged_keys = file->keeps_old_rules(rules.json && options_.shape.key_from);
   if (options_.shape.source_key || options_.shape.source_header)
     rules.file_name = [this](Offset offset) -> std::string_view {
       return file_at(*program_, offset).name;

@@ -241,7 +241,8 @@ Result<bool> Replayer::emit(ReplaySource& source, const RecordView& record, Part
     source.done = record.offset;  // nothing lies between
     TRY(checkpoint(Producer::Save::kNow));
   }
-  if (record.key && !source.rule->keep) source.target->note_murmur2_key();
+  if (record.key && !source.rule->keep && source.rule->hash == PartitionerKind::kMurmur2)
+    source.target->note_murmur2_key();
   if (const auto& ids = run_.copied_ids) {
     ids->note_read(source.at().topic, source.target->name(), {out.key, out.value, out.headers});
     ids->note_written({out.key, out.value, out.headers});

@@ -275,6 +275,15 @@ Result<TopicInfo> Replayer::find_or_create(const std::string& name) {
                                   .batches = options_.verbatim,
                                   .shares_keys = group.jq || group.shape.key_from}));
   TRY_ASSIGN(TopicInfo topic, target_->find_or_create(name, spec));
+  if (group.exec && spec.config.compacts() && target_->has_created(name))
+    JobAdvice{common_.reporter, file_}.give(
+        "compacted:" + name,
+        fmt::format("the new topic '{}' is compacted like its source, so it keeps only the last "
+                    "result for each key",
+                    name),
+        {"to keep all results, run: " +
+         target_->options().command(fmt::format(
+             "topics alter {} -c cleanup.policy=delete -c retention.ms=-1", shell_word(name)))});
   return grow(std::move(topic), spec.partitions);
 }
 
@@ -337,6 +346,29 @@ Result<PartitionRule> Replayer::rule_for(const TopicInfo& target) {
   return rule;
 }
 
+/// For a plain copy that is repartitioned. A rerun must choose the same partition for each record.
+PartitionerKind Replayer::key_hash() {
+  constexpr PartitionerKind kUsual = PartitionerKind::kMurmur2;
+  const PartitionerKind wanted = target_->options().default_partitioner;
+  const JobAdvice advice{common_.reporter, file_};
+  if (ignores_keys(wanted)) {
+    advice.give(
+        "partitioner",
+        fmt::format("the partitioner '{}' ignores keys, so replay hashes them with murmur2 instead",
+                    partitioner_name(wanted)),
+        {"to use that partitioner, copy with consume -g GROUP --to TOPIC"});
+    return kUsual;
+  }
+  if (file_ == nullptr || !file_->keeps_old_rules(wanted != kUsual)) return wanted;
+  advice.give(
+      "old-hash",
+      fmt::format(
+          "an earlier release began this replay, so it still hashes keys with murmur2, not {}",
+          partitioner_name(wanted)),
+      {"to move the keys, replay into a new topic with a new --resume file"});
+  return kUsual;
+}
+
 /// What --skip-doubtful has given up. A partition that has grown again since does not show how many
 /// records it lost, so at least one is counted.
 Result<void> Replayer::count_target_losses(
@@ -378,6 +410,7 @@ Result<void> Replayer::add_targets() {
                               "repartitioned: it has {} partitions, and the target has {}",
                               topic.name, topic.partitions.size(), rule.partitions.size()),
                   {"--partitions keep needs at least as many"});
+    if (!rule.keep && program_ == nullptr) rule.hash = key_hash();
     const PartitionRule& kept = rules_[name] = std::move(rule);
     for (ReplaySource& s : sources_) {
       if (target_name(s.at().topic) != name) continue;

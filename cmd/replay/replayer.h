@@ -172,6 +172,7 @@ class Replayer {
   void advise_of_retention();
   [[nodiscard]] Result<TopicInfo> grow(TopicInfo topic, std::int32_t partitions);
   [[nodiscard]] Result<PartitionRule> rule_for(const TopicInfo& target);
+  [[nodiscard]] PartitionerKind key_hash();
   [[nodiscard]] Result<void> open_targets();
   [[nodiscard]] Result<void> start_program();
   [[nodiscard]] Result<void> poll_program();

@@ -83,9 +83,10 @@ void Partitioner::batch_done() {
   current_ = other < current_ ? other : other + 1;
 }
 
-std::int32_t Partitioner::by_hash(std::string_view key) const {
-  const auto count = static_cast<std::uint32_t>(count_);
-  switch (kind_) {
+std::int32_t partition_by_hash(PartitionerKind kind, std::string_view key,
+                               std::int32_t partitions) {
+  const auto count = static_cast<std::uint32_t>(partitions);
+  switch (kind) {
     case PartitionerKind::kMurmur2:
       return static_cast<std::int32_t>((murmur2(key) & 0x7fffffffU) % count);
     case PartitionerKind::kCrc32: {

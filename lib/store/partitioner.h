@@ -36,6 +36,17 @@ enum class PartitionerKind : std::uint8_t {
 /// MurmurHash2, 32 bits, with the seed of Kafka's clients.
 [[nodiscard]] std::uint32_t murmur2(std::string_view key);
 
+[[nodiscard]] inline bool ignores_keys(PartitionerKind kind) {
+  return kind >= PartitionerKind::kRoundRobin;
+}
+/// Whether this key decides the partition; and if so, which of `partitions` that is.
+[[nodiscard]] inline bool is_hashed(PartitionerKind kind,
+                                    const std::optional<std::string_view>& key) {
+  return key && !ignores_keys(kind) && (kind != PartitionerKind::kCrc32 || !key->empty());
+}
+[[nodiscard]] std::int32_t partition_by_hash(PartitionerKind kind, std::string_view key,
+                                             std::int32_t partitions);
+
 /// Not thread-safe. Nothing fails and nothing allocates.
 class Partitioner {
  public:
@@ -45,21 +56,9 @@ class Partitioner {
 
   /// The partition for the next record; nullopt = null key.
   [[nodiscard]] PartitionId choose(const std::optional<std::string_view>& key) {
-    switch (kind_) {
-      case PartitionerKind::kMurmur2:
-      case PartitionerKind::kXxh3:
-        return PartitionId(key ? by_hash(*key) : current_);
-      case PartitionerKind::kCrc32:
-        return PartitionId(key && !key->empty() ? by_hash(*key) : current_);
-      case PartitionerKind::kRoundRobin:
-        current_ = current_ + 1 < count_ ? current_ + 1 : 0;
-        break;
-      case PartitionerKind::kRandom:
-        current_ = below(count_);
-        break;
-      case PartitionerKind::kSticky:
-        break;
-    }
+    if (is_hashed(kind_, key)) return PartitionId(partition_by_hash(kind_, *key, count_));
+    if (kind_ == PartitionerKind::kRoundRobin) current_ = current_ + 1 < count_ ? current_ + 1 : 0;
+    if (kind_ == PartitionerKind::kRandom) current_ = below(count_);
     return PartitionId(current_);
   }
 
@@ -67,7 +66,6 @@ class Partitioner {
   void batch_done();
 
  private:
-  [[nodiscard]] std::int32_t by_hash(std::string_view key) const;
   [[nodiscard]] std::int32_t below(std::int32_t end);
 
   PartitionerKind kind_;

@@ -219,7 +219,7 @@ Result<PartitionId> TopicProducer::choose(const ProducerRecord& record,
                                           std::optional<PartitionId> named, std::string_view hint) {
   // A tombstone in the wrong partition deletes nothing, so it is worth the read of the topic.
   if (!record.value) keys_until_sample_ = std::min(keys_until_sample_, 1);
-  if (!named || options_.partition || options_.partitioner) return partition_for(record.key);
+  if (!named || !obeys_named_partitions()) return partition_for(record.key);
   if (folds_ != Folds::kNo && std::cmp_greater_equal(named->value(), folded_into()))
     return fold(*named);
   TRY(check_partition(options_, info_, *named, Errc::kInvalid, hint));

@@ -208,6 +208,9 @@ class TopicProducer {
   [[nodiscard]] Result<PartitionId> assign(const ProducerRecord& record,
                                            std::optional<PartitionId> named,
                                            const Remedies& remedies);
+  [[nodiscard]] bool obeys_named_partitions() const {
+    return !options_.partition && !options_.partitioner;
+  }
   /// As assign(), without check().
   [[nodiscard]] Result<PartitionId> choose(const ProducerRecord& record,
                                            std::optional<PartitionId> named, std::string_view hint);

@@ -23,6 +23,7 @@
 namespace spool {
 namespace {
 
+constexpr SavedFact kRecordRulesFact{SavedFact::Kind::kRecordRules, 2};
 constexpr SavedFact kDeadLetteringFact{SavedFact::Kind::kDeadLettering};
 constexpr std::uint32_t kResumeMode = 0664;
 /// Updates are appended until they are larger than this, and than the state that they follow.
@@ -72,8 +73,9 @@ std::int64_t directory_job(const ResumeState& state) {
 PartitionId PartitionRule::choose(PartitionId source, Offset offset,
                                   const std::optional<std::string_view>& key) const {
   if (keep) return source;
-  const auto count = static_cast<std::int64_t>(partitions.size());
-  const std::int64_t at = key ? (murmur2(*key) & INT32_MAX) % count
+  const auto count = static_cast<std::int32_t>(partitions.size());
+  const std::int64_t at = is_hashed(hash, key)
+                              ? partition_by_hash(hash, *key, count)
                               : (source.value() + offset.value() / kKeylessRun) % count;
   return partitions[static_cast<std::size_t>(at)];
 }
@@ -140,6 +142,7 @@ Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool
   if (saved) state = std::move(*saved);
   out->advised_.swap(state.advised);
   out->facts_ = state.facts;
+  if (!saved) out->facts_.insert(kRecordRulesFact);
   out->skipped_doubtful = out->facts_.erase({SavedFact::Kind::kForgotTarget}) > 0;
   const auto has_moved = [](const InputProgress::Source& s) { return s.next > Offset(0); };
   if (state.pending || state.done.target.count > 0 ||
@@ -189,6 +192,11 @@ bool ResumeFile::remember(SavedFact fact) {
 bool ResumeFile::remembers(SavedFact fact) {
   const std::lock_guard guard(advice_mutex_);
   return facts_.contains(fact);
+}
+
+bool ResumeFile::keeps_old_rules(bool affected) {
+  if (!affected) remember(kRecordRulesFact);
+  return !remembers(kRecordRulesFact);
 }
 
 Result<void> ResumeFile::begin_dead_letters() {

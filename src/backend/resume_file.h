@@ -20,6 +20,7 @@
 #include "base/reporter.h"
 #include "io/fs.h"
 #include "store/job_files.h"
+#include "store/partitioner.h"
 #include "store/store.h"
 
 namespace spool {
@@ -56,6 +57,7 @@ inline constexpr const char* kTempSuffix = ".tmp";
 struct PartitionRule {
   bool keep = false;                    ///< that of the source, else by key
   std::vector<PartitionId> partitions;  ///< of the target
+  PartitionerKind hash = PartitionerKind::kMurmur2;
 
   /// Records without a key change their partition every kKeylessRun offsets of the source.
   [[nodiscard]] PartitionId choose(PartitionId source, Offset offset,
@@ -169,6 +171,10 @@ class ResumeFile {
   /// Keeps a fact about the job, from the next save on. True if it is new.
   bool remember(SavedFact fact);
   [[nodiscard]] bool remembers(SavedFact fact);
+  /// Whether a release up to 0.7.0 began the job, and its options are `affected` by the rules that
+  /// have changed since. It must then place and number its records as before. Any other job takes
+  /// today's rules for good.
+  [[nodiscard]] bool keeps_old_rules(bool affected);
   /// Before a dead letter is sent that no checkpoint covers, and while none is being saved.
   [[nodiscard]] Result<void> begin_dead_letters();
   /// The next checkpoint passes their records. Returns whether any run had begun and not ended

@@ -25,6 +25,7 @@ constexpr auto kFactSpellings = std::to_array<FactSpelling>({
     {SavedFact::Kind::kCursorTies, "ties"},
     {SavedFact::Kind::kToldOfTies, "told-of-ties"},
     {SavedFact::Kind::kRanOnNode, "node:"},
+    {SavedFact::Kind::kRecordRules, "record-rules:"},
 });
 
 }  // namespace

@@ -21,9 +21,10 @@ struct SavedFact {
     kForgotTarget,   ///< by --skip-doubtful, and the command has yet to learn of it
     kDuringFrom,     ///< this and the next: the bounds of --during, in milliseconds
     kDuringBefore,
-    kCursorTies,  ///< records have shared a value of --cursor-from
-    kToldOfTies,  ///< and the user was warned that the command may skip such records
-    kRanOnNode,   ///< the job has replicated its checkpoints from the node with the ID `value`
+    kCursorTies,   ///< records have shared a value of --cursor-from
+    kToldOfTies,   ///< and the user was warned that the command may skip such records
+    kRanOnNode,    ///< the job has replicated its checkpoints from the node with the ID `value`
+    kRecordRules,  ///< the version of the rules that place and number the job's records
   };
   Kind kind;
   std::uint64_t value = 0;

@@ -32,6 +32,14 @@ std::optional<PartitionId> result_partition(const ResultRoute& route, const Resu
   return stays ? std::optional(like_input) : std::nullopt;
 }
 
+void advise_of_named_partitions(const TopicProducer& topic, const JobAdvice& advice) {
+  if (!topic.obeys_named_partitions() || topic.partition_count() == 1) return;
+  advice.give(
+      "named-partitions",
+      "records keep the partition that the input names, so a key of --key-from may be in several",
+      {"to partition by the new key, add --partitioner murmur2"});
+}
+
 void InputKeys::insert(std::uint64_t entry) {
   const std::size_t mask = slots_.size() - 1;
   std::size_t at = entry >> kPartitionBits & mask;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "backend/producer.h"
+#include "runtime/job_advice.h"
 
 namespace spool {
 
@@ -40,6 +41,9 @@ struct ResultKinship {
 /// nullopt leaves the choice to the topic's partitioner.
 [[nodiscard]] std::optional<PartitionId> result_partition(const ResultRoute& route,
                                                           const ResultKinship& result);
+
+/// For produce, where a record keeps the partition that it names although its key has changed.
+void advise_of_named_partitions(const TopicProducer& topic, const JobAdvice& advice);
 
 /// The partitions and keys of the records that one command has got, for results that cannot be
 /// traced to one record. It remembers only the first kKeysMax keys.

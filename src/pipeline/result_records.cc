@@ -99,15 +99,20 @@ void ResultRecords::warn_of_lost_key() {
                              std::move(hints));
 }
 
+void ResultRecords::warn_of_text_key(std::string_view hint) {
+  if (is_first(Warning::kKeySchema))
+    context_.reporter().warning("the key of a result is stored as text, without --key-schema",
+                                {std::string(hint)});
+}
+
 void ResultRecords::warn_about(const ParsedRecord& parsed, const Framer& framer) {
   const JsonRecordParser* const json = framer.json();
-  if (rules_.decodes_keys && parsed.key && is_first(Warning::kKeySchema))
-    context_.reporter().warning("the key of a result is stored as text, without --key-schema",
-                                {rules_.options.pipe || rules_.options.batch > 1
-                                     ? "to keep the original key, leave out --key-schema, and let "
-                                       "the command pass on the field \"key\" of -J"
-                                     : "to keep the original key, leave it out of the result and "
-                                       "use --stream or --keep-metadata"});
+  if (rules_.decodes_keys && parsed.key)
+    warn_of_text_key(rules_.options.pipe || rules_.options.batch > 1
+                         ? "to keep the original key, leave out --key-schema, and let "
+                           "the command pass on the field \"key\" of -J"
+                         : "to keep the original key, leave it out of the result and "
+                           "use --stream or --keep-metadata");
   if (json == nullptr && (parsed.value == "{" || parsed.value == "[") &&
       is_first(Warning::kFragments))
     context_.reporter().warning(
@@ -151,7 +156,11 @@ Result<std::optional<RecordShaper::Shaped>> ResultRecords::shape(ProducerRecord&
   TRY_ASSIGN(RecordShaper::Shaped shaped,
              rules_.shaper->apply(record, {topic.name(), file, fields}));
   if (rules_.on_shaped) rules_.on_shaped(record);
-  shaped.new_key = shaped.new_key && rules_.options.shape.key_from;
+  if (shaped.new_key && rules_.decodes_keys)
+    warn_of_text_key(
+        "to encode the new key, pipe consume -J into produce -J --key-from PATH --key-schema "
+        "SCHEMA --partitioner murmur2");
+  if (rules_.keeps_unchanged_keys) shaped.new_key = false;
   return std::optional(shaped);
 }
 
@@ -207,7 +216,7 @@ Result<void> ResultRecords::add(const ParsedRecord& parsed, Framer& framer,
   if (!*shaped) return {};
   ResultKinship kinship = kinship_of(record.key, parsed.partition, origin);
   kinship.new_key = (*shaped)->new_key;
-  // A command cannot choose the partition for a key that it has not seen.
+  // In consume and replay, a command cannot choose the partition for a key that it has not seen.
   if (options.shape.key_from) kinship.named.reset();
   const auto partition = topic.assign(record, result_partition(route, kinship), {});
   if (!partition) return refuse(partition.error(), framer, origin.offset, pass);
@@ -220,6 +229,9 @@ Result<void> ResultRecords::add(const ParsedRecord& parsed, Framer& framer,
 
   warn_about(parsed, framer);
   if (origin.had_keys && !record.key && !parsed.key_given) warn_of_lost_key();
+  if (kinship.new_key && kinship.named && kinship.named != kinship.input &&
+      record.key != parsed.key && is_first(Warning::kSpreadKey))
+    advise_of_named_partitions(topic, context_.late_advice);
   // Among several partitions, a changed partition looks like a change to another record's key.
   if (kinship.same_key && kinship.named && kinship.named != kinship.input &&
       origin.keys != nullptr && origin.keys->has_several_partitions() &&

@@ -110,6 +110,7 @@ class ResultRecords {
                                                                   const JsonInput* fields,
                                                                   Pass pass);
   void warn_about(const ParsedRecord& parsed, const Framer& framer);
+  void warn_of_text_key(std::string_view hint);
   void warn_of_lost_key();
   void warn_of_nulls(const InputRecord& record);
 

@@ -14,6 +14,13 @@ namespace spool {
 ProgramRules rules_for_topics(const ConsumeOptions& options, const Reporter& reporter) {
   ProgramRules out{.options = options.group, .follows = options.follow, .is_live = options.follow};
   out.shaper = std::make_shared<RecordShaper>(options.group.shape, options.group.encoder, reporter);
+  // A time without a year is dated by its record, as a line is by its file.
+  if (options.group.shape.timestamp_format)
+    out.select = [shaper = out.shaper](Offset /*offset*/, ProducerRecord& record,
+                                       bool is_trial) -> Result<bool> {
+      shaper->times().select({}, record.timestamp, is_trial);
+      return true;
+    };
   out.json = options.json;
   out.decodes_keys = options.schemas.key;
   out.decodes_values = options.schemas.value;

@@ -61,6 +61,8 @@ struct ProgramRules {
   FramingOptions framing = {};
   bool raw = false;             ///< printed ones are not escaped on a terminal
   bool chooses_singly = false;  ///< the partitioner must be asked for each result
+  /// As produce did up to 0.7.0: a key that --key-from has not changed stays in its partition.
+  bool keeps_unchanged_keys = false;
   /// Sees a result before the shaper, and returns false if a filter drops it. After a trial, the
   /// result comes again to be stored.
   std::function<Result<bool>(Offset, ProducerRecord&, bool is_trial)> select = {};

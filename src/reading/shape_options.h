@@ -25,7 +25,6 @@ struct ShapeOptions {
   /// --on-bad keyless: a record without its key or time is no bad record.
   bool keeps_incomplete = false;
   bool inherits_times = false;  ///< a record without a time gets that of the one before it
-  bool tombstones_need_time = false;
   std::size_t record_bytes_max = SIZE_MAX;  ///< --max-record-bytes
 
   // For hints.

@@ -66,7 +66,7 @@ Result<RecordShaper::Shaped> RecordShaper::take_fields(ProducerRecord& record,
   if (options_.key_from) {
     TRY_ASSIGN(shaped.new_key, take_key(record, input));
   }
-  if (options_.timestamp_from && (record.value || options_.tombstones_need_time)) {
+  if (options_.timestamp_from && record.value) {
     const auto time = times_.of_field(input, record.timestamp);
     if (!time) return fail(with_columns(time.error(), *options_.timestamp_from, input.json));
     record.timestamp = *time;
