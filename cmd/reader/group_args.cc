@@ -297,6 +297,7 @@ Result<std::optional<double>> read_rate(const Args& args, std::int64_t most) {
 Result<void> read_program_options(const Args& args, bool produce, GroupOptions& out) {
   out.exec = args.value("exec");
   out.run = args.list("run");
+  out.counted_by = args.has("count") ? "-c" : args.has("last") ? "--last" : "";
   out.bad_records = {.reads_text = produce,
                      .dead_letter = args.has("dead-letter"),
                      .on_bad_skip = args.value("on-bad") == "skip",

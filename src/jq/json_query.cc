@@ -68,6 +68,14 @@ Match print_only_result(Program& program, const JsonInput& input, const Print& p
   });
 }
 
+/// Whether the results may depend on `.`.
+bool reads_input(const Node* node) {
+  if (node->op == Op::kPipe) return reads_input(node->operands.front());
+  if (node->op == Op::kBuiltin) return !node->name.starts_with('$') && node->name != "env";
+  return node->op == Op::kFields || node->op == Op::kVariable || node->op == Op::kCall ||
+         std::ranges::any_of(node->operands, reads_input);
+}
+
 }  // namespace
 }  // namespace jq
 
@@ -85,6 +93,17 @@ bool JsonQuery::uses(std::string_view name) const {
   return std::ranges::any_of(program_->nodes, [&](const jq::Node& node) {
     return node.builtin != nullptr && node.name == name;
   });
+}
+
+bool JsonQuery::selects_by_metadata() const {
+  const bool has_empty = uses("empty");
+  const auto selects_by_value = [&](const jq::Node& node) {
+    const bool selects =
+        node.op == jq::Op::kIf ? has_empty : node.builtin != nullptr && node.name == "select";
+    return selects && jq::reads_input(node.operands.front());
+  };
+  return (has_empty || uses("select")) && (uses("$key") || uses("$headers")) && !uses("$value") &&
+         std::ranges::none_of(program_->nodes, selects_by_value);
 }
 
 Result<void> JsonQuery::forbid(std::initializer_list<std::string_view> names,

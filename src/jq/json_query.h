@@ -60,6 +60,8 @@ class JsonQuery {
                                                  Role role);
   /// Whether it has that function or variable of the library, such as "now" or "$key".
   [[nodiscard]] bool uses(std::string_view name) const;
+  /// Whether it drops records, and looks only at their keys or headers for that.
+  [[nodiscard]] bool selects_by_metadata() const;
   /// Errc::kUsage if it uses one of them.
   [[nodiscard]] Result<void> forbid(std::initializer_list<std::string_view> names,
                                     std::string_view why) const;

@@ -1,6 +1,8 @@
 /// Stores the results of --jq, or without it the records themselves.
 /// Invariant: a record is completed with all of its results, or adds none.
 
+#include <fmt/format.h>
+
 #include "pipeline/failure_hints.h"
 #include "pipeline/results.h"
 #include "pipeline/runner.h"
@@ -60,6 +62,20 @@ class JqRunner final : public Runner {
     return rules_.options.jq && record.stored.value;
   }
 
+  /// For a select() that stores other records than it prints.
+  void advise_of_where(std::string text) {
+    advised_of_where_ = true;
+    context_.late_advice.give("jq-selects", std::move(text),
+                              {"to select records first, use --where"});
+  }
+  void check_tombstone() {
+    JsonInput without_value = input_;
+    without_value.json = "null";
+    if (rules_.options.jq->transform(without_value, values_) == false)
+      advise_of_where(
+          "--jq stores every tombstone, also one whose key or headers it does not select");
+  }
+
   /// Returns the number of results.
   Result<std::size_t> evaluate(const InputRecord& record) {
     shown_ = record.stored;
@@ -67,6 +83,7 @@ class JqRunner final : public Runner {
     if (shown_.value && rules_.decodes_values) shown_.value = record.text;
     input_ = {shown_.value.value_or(""), &shown_, record.at.topic, record.at.partition.value(),
               record.type.get()};
+    if (!record.stored.value && selects_by_metadata_ && !advised_of_where_) check_tombstone();
     if (!transforms(record)) return 1;
     const JsonQuery::Doubts before = JsonQuery::doubts_in_thread();
     const auto outcome = rules_.options.jq->transform(input_, values_);
@@ -113,6 +130,10 @@ class JqRunner final : public Runner {
     if (*count == 0) {
       TRY(results_.end_failures());
       ++results_.records.added.dropped;
+      if (!rules_.options.counted_by.empty() && !advised_of_where_)
+        advise_of_where(
+            fmt::format("{} counts the inputs of a stored --jq, also those without a result",
+                        rules_.options.counted_by));
     } else {
       const auto first = validate(record, *count);
       if (!first) return handle_failure(record, first.error());
@@ -151,6 +172,8 @@ class JqRunner final : public Runner {
   const ProgramRules& rules_;
   Results results_;
   Result<void> status_;
+  const bool selects_by_metadata_ = rules_.options.jq && rules_.options.jq->selects_by_metadata();
+  bool advised_of_where_ = false;
   // Of the current record, and then of each of its results.
   RecordView shown_;
   JsonInput input_;

@@ -35,6 +35,7 @@ struct GroupOptions {
   std::optional<std::string> exec;
   std::vector<std::string> run;  ///< with --run: the command's words; `exec` is then only set
   std::optional<JsonQuery> jq;   ///< --jq, if its results are stored
+  std::string_view counted_by;   ///< "-c" or "--last", if one of them limits the input
   /// Of consume and replay. produce needs no Runner for them, so it has its own.
   ShapeOptions shape;
   std::int64_t batch = 1;
