@@ -76,7 +76,7 @@ Result<Common> read_common(const Args& args) {
   Common common(console());
   common.verbose = args.has("verbose");
   if (const auto text = args.value("timeout")) {
-    TRY_ASSIGN(common.timeout_ms, parse_duration_ms(*text));
+    TRY_ASSIGN(common.timeout_ms, args.named("timeout", parse_duration_ms(*text)));
   }
   if (const auto dir = args.value("dir")) {
     if (dir->empty()) return fail(Errc::kUsage, "--dir needs a directory, not ''");

@@ -75,6 +75,12 @@ class Args {
   [[nodiscard]] const std::vector<std::string>& words() const { return words_; }
   /// How a message names the option: "--pipe" or "-n (--tail)", as it was typed.
   [[nodiscard]] std::string typed(OptionName name) const;
+  /// What was parsed from the option's value. An error then names the option.
+  template <class T>
+  [[nodiscard]] Result<T> named(OptionName name, Result<T> parsed) const {
+    if (!parsed) return fail(parsed.error().at(typed(name)));
+    return parsed;
+  }
   /// For each value that a later one has replaced, or that looks like an option.
   [[nodiscard]] const std::vector<Diagnostic>& advice() const { return advice_; }
 

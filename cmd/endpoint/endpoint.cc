@@ -128,7 +128,7 @@ Result<Endpoint> endpoint_from(const Args& args, remote::Settings given,
   remote::Settings& settings = out.cluster.emplace(std::move(given));
   out.common.verbose = args.has("verbose");
   if (const auto text = args.value("timeout")) {
-    TRY_ASSIGN(out.common.timeout_ms, parse_duration_ms(*text));
+    TRY_ASSIGN(out.common.timeout_ms, args.named("timeout", parse_duration_ms(*text)));
   }
   TRY_ASSIGN(out.read_committed,
              remote::resolve_read_committed(settings, args.value("isolation-level")));

@@ -64,7 +64,7 @@ Result<GroupsCommand> read_groups_command(const Args& args) {
   for (const OptionName limit : OptionNames{"max-lag", "max-lag-time"})
     TRY(exclusive(args, {"watch", "until-caught-up", limit}));
   if (const auto text = args.value("max-lag-time")) {
-    TRY_ASSIGN(out.max_lag_ms, parse_duration_ms(*text));
+    TRY_ASSIGN(out.max_lag_ms, args.named("max-lag-time", parse_duration_ms(*text)));
   }
   const std::size_t wanted = out.action == "copy"             ? 2
                              : out.action == "export"         ? 1

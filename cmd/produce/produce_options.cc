@@ -134,7 +134,7 @@ Result<void> read_framing(const Args& args, FramingOptions& out) {
           "--on-bad keyless requires -K, --key-from, --timestamp-from or --timestamp-format");
   }
   if (const auto n = args.value("max-record-bytes")) {
-    TRY_ASSIGN(const std::int64_t bytes, parse_size_bytes(*n));
+    TRY_ASSIGN(const std::int64_t bytes, args.named("max-record-bytes", parse_size_bytes(*n)));
     if (bytes < 1 || bytes > std::int64_t{kRecordBytesMax})
       return fail(Errc::kUsage, fmt::format("--max-record-bytes takes 1 to {}", kRecordBytesMax));
     out.record_bytes_max = static_cast<std::size_t>(bytes);
@@ -211,7 +211,7 @@ Result<void> read_placing(const Args& args, TimestampMs now, ProduceOptions& out
   if (const auto p = args.value("partitioner"))
     out.producer.partitioner = partitioner_from_name(*p);
   if (const auto t = args.value("timestamp")) {
-    TRY_ASSIGN(const Bound time, parse_time_bound(*t, now));
+    TRY_ASSIGN(const Bound time, args.named("timestamp", parse_time_bound(*t, now)));
     report_time(console(), time);
     out.shape.timestamp = TimestampMs(time.value);
   }
@@ -234,12 +234,10 @@ Result<void> read_flow(const Args& args, ProduceOptions& out) {
     if (*f == "record") out.producer.fsync = Fsync::kRecord;
   }
   if (const auto l = args.value("linger")) {
-    const auto ms = parse_duration_ms(*l);
-    if (!ms) return fail(ms.error().at("--linger"));
-    out.producer.linger_ms = *ms;
+    TRY_ASSIGN(out.producer.linger_ms, args.named("linger", parse_duration_ms(*l)));
   }
   if (const auto b = args.value("batch-bytes")) {
-    TRY_ASSIGN(const std::int64_t bytes, parse_size_bytes(*b));
+    TRY_ASSIGN(const std::int64_t bytes, args.named("batch-bytes", parse_size_bytes(*b)));
     if (bytes < 1 || bytes > kBatchOptionMax)
       return fail(Errc::kUsage, fmt::format("--batch-bytes takes 1 to {}", kBatchOptionMax));
     out.producer.batch_bytes = static_cast<std::size_t>(bytes);
@@ -307,7 +305,7 @@ Result<void> read_tracking(const Args& args, ProduceOptions& out) {
   constexpr std::int64_t kFollowedSettleMs = 1000;
   if (args.has("complete") || out.deliveries) out.settle_ms = out.follow ? kFollowedSettleMs : 0;
   if (const auto text = args.value("settle")) {
-    TRY_ASSIGN(out.settle_ms, parse_duration_ms(*text));
+    TRY_ASSIGN(out.settle_ms, args.named("settle", parse_duration_ms(*text)));
   }
   out.settle_given = args.has("settle");
   out.skip_existing = args.has("skip-existing");

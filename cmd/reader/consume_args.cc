@@ -50,7 +50,7 @@ Result<void> read_span(const Args& args, TimestampMs now, ConsumeOptions& out) {
     (from_nth ? out.from_nth : out.tail) = value;
   }
   for (const std::string& text : args.list("offset")) {
-    TRY_ASSIGN(const OffsetSpec spec, parse_offset_spec(text, now));
+    TRY_ASSIGN(const OffsetSpec spec, args.named("offset", parse_offset_spec(text, now)));
     if (spec.stored) out.group.stored = true;
     OffsetSpec* const own = spec.partition ? &for_partition(*spec.partition, out) : nullptr;
     const bool replaces = own != nullptr ? override_by(spec, own->from, own->until)
@@ -59,11 +59,11 @@ Result<void> read_span(const Args& args, TimestampMs now, ConsumeOptions& out) {
       console().advice(fmt::format("-o {} replaces the position of an earlier -o", text));
   }
   if (const auto from = args.value("from")) {
-    TRY_ASSIGN(out.from, parse_bound(*from, now));
+    TRY_ASSIGN(out.from, args.named("from", parse_bound(*from, now)));
   }
   if (const auto until = args.value("until")) {
     if (out.until) return fail(Errc::kUsage, "-o and --until both set an end", {"use only one"});
-    TRY_ASSIGN(out.until, parse_bound(*until, now));
+    TRY_ASSIGN(out.until, args.named("until", parse_bound(*until, now)));
   }
   report_time(console(), out.from);
   report_time(console(), out.until);

@@ -55,7 +55,7 @@ Result<Bound> parse_position(std::string_view text, TimestampMs now) {
   const auto spec = parse_offset_spec(text, now);
   if (!spec) return bound;
   if (spec->from && !spec->until && !spec->partition) return *spec->from;
-  return fail(Errc::kUsage, fmt::format("--to takes a single offset or time, not '{}'", text));
+  return fail(Errc::kUsage, fmt::format("'{}' is not a single offset or time", text));
 }
 
 /// Kafka's tool takes a time without a zone as UTC, so the local zone gets advice if it differs.
@@ -78,13 +78,13 @@ Result<void> read_mode_value(const Args& args, TimestampMs now, ResetOptions& ou
     TRY_ASSIGN(out.number, read_number("shift-by", digits, -kOffsetMax, kOffsetMax));
   }
   if (const auto t = args.value("to-datetime")) {
-    TRY_ASSIGN(out.bound, parse_time_bound(*t, now));
+    TRY_ASSIGN(out.bound, args.named("to-datetime", parse_time_bound(*t, now)));
   }
   if (const auto d = args.value("by-duration")) {
-    TRY_ASSIGN(out.bound, parse_duration_bound(*d, now));
+    TRY_ASSIGN(out.bound, args.named("by-duration", parse_duration_bound(*d, now)));
   }
   if (const auto spec = args.value("to")) {
-    TRY_ASSIGN(out.bound, parse_position(*spec, now));
+    TRY_ASSIGN(out.bound, args.named("to", parse_position(*spec, now)));
   }
   for (const OptionName option : OptionNames{"to-datetime", "by-duration", "to"})
     if (const auto text = args.value(option)) note_local_zone(*text, now, *out.bound);

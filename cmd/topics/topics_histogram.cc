@@ -155,7 +155,8 @@ Result<int> topics_histogram(TopicsCall& call) {
   const auto time = [&](OptionName option, std::int64_t unset) -> Result<std::int64_t> {
     const auto given = call.args.value(option);
     if (!given) return unset;
-    TRY_ASSIGN(const TimestampMs parsed, parse_time(*given, SystemClock().now()));
+    TRY_ASSIGN(const TimestampMs parsed,
+               call.args.named(option, parse_time(*given, SystemClock().now())));
     return std::min(parsed.value(), Histogram::kEndOfTime);
   };
   TRY_ASSIGN(const std::int64_t from, time("from", 0));

@@ -22,7 +22,7 @@ namespace {
 Result<Bound> read_trim_bound(const Args& args, TimestampMs now) {
   const auto text = args.value("offset");
   if (!text) return fail(Errc::kUsage, "trim needs --offset: N, end or @TIME");
-  TRY_ASSIGN(const OffsetSpec spec, parse_offset_spec(*text, now));
+  TRY_ASSIGN(const OffsetSpec spec, args.named("offset", parse_offset_spec(*text, now)));
   if (!spec.from || spec.until || spec.partition)
     return fail(Errc::kUsage, fmt::format("cannot trim to {}", in_quotes(*text)),
                 {"use N, end, -N or @TIME"});
@@ -35,7 +35,7 @@ Result<Bound> read_at(const Args& args, TimestampMs now) {
   if (text == "-2") text = "start";
   for (const std::string_view word : {"start", "beginning", "earliest", "end", "latest"})
     if (text == word) return parse_bound(text, now);
-  return parse_time_bound(text, now);
+  return args.named("at", parse_time_bound(text, now));
 }
 
 using TopicOffsets = std::map<PartitionId, Offset>;
