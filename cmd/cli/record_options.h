@@ -148,7 +148,8 @@ inline constexpr auto kRetries = option_set("retry and timeout options", {
     {"max-failures", '\0', kValue, "N",
      "with --dead-letter: stop when N records in a row have failed",
      {.needs = {"exec pipe jq", "dead-letter"},
-      .needs_hint = "without --dead-letter, the first failed record stops spool", .plain = true}},
+      .needs_hint = "without --dead-letter, the first failed record stops spool; without a "
+                    "program, add --jq .", .plain = true}},
     {"exec-timeout", '\0', kValue, "DUR", "kill a command that runs longer than DUR",
      {.needs = {kAProgram}, .plain = true}},
     {"grace", '\0', kValue, "DUR", "time for commands to finish after a signal",

@@ -104,14 +104,12 @@ class JobLane {
   /// The job is to be set aside. Only neighbours in the input make a streak, because scattered bad
   /// records often fail sooner than the good ones between them succeed.
   void note_failure(const LaneJob& job, std::int64_t streak) {
-    const auto has_failed = [](const LaneJob& j) {
-      return j.failure && j.failure->counts && j.is_last();
-    };
+    const auto has_failed = [](const LaneJob& j) { return j.failure && j.is_last(); };
     const auto at = std::ranges::lower_bound(jobs, job.serial, {}, &LaneJob::serial);
-    const auto first =
-        std::find_if_not(std::make_reverse_iterator(at), jobs.rend(), has_failed).base();
-    if (std::find_if_not(at, jobs.end(), has_failed) - first >= streak)
-      streak_end = std::min(streak_end, first[streak - 1].serial);
+    for (auto next =
+             std::find_if_not(std::make_reverse_iterator(at), jobs.rend(), has_failed).base();
+         next != jobs.end() && has_failed(*next); ++next)
+      if (next->failure->counts && --streak == 0) streak_end = std::min(streak_end, next->serial);
   }
   void drop_front() {
     finish(jobs.front());
