@@ -54,9 +54,9 @@ def test_every_record_has_one_fate(root):
         for group, how in ("each", []), ("batch", ["--batch", "8"]), ("stream", ["--stream"]):
             counts, said, _ = counted(where, "consume", "t", *wanted, "-g", group, *how, "--exec", worker,
                                       "--to", group, "--dead-letter", "dead")
-            equal(counts, (40, kept, other, broken, fails, 0))
+            equal(counts, (40, kept, other, 0, broken + fails, 0))
             # The first and the total, and on a slow machine a tally in between.
-            assert 2 <= sum("not JSON" in line for line in said) <= 4 < broken, said
+            assert 2 <= sum("dead" in line for line in said) <= 4 < broken, said
             equal(run(where, "consume", group).count(b"\n"), kept)
 
 

@@ -128,14 +128,14 @@ SITUATIONS = [
 DOCUMENTED = [
     ("spool-json.7", "skip such a record with a warning",
      Difference("where, .*: default", READERS, ends([A, B]))),
-    ("spool-json.7", "commits past it unless `--strict` is given",
+    ("spool-json.7", "`--strict` still stops consume and replay at them",
      Difference("where, .*: strict letters", READERS, ends([A], status=5))),
     ("spool-produce.1", "Blank values are filtered out without an error",
      Difference("blank, where", "produce", ends([A, B]))),
     ("spool-schemas.7", "The results of `--jq` or another program are stored as they are",
      Difference("undecodable: (default|strict|strict skip)", JQ, {"stored": DECODED[:1]}),
      Difference("undecodable: (skip|.*letters)", JQ, {"stored": DECODED})),
-    ("spool-programs.7", "Stop with status 1 when *N* records in a row have failed",
+    ("spool-programs.7", "In consume and replay, a record that `--where` cannot test does not count",
      Difference("max failures, where", "produce", ends([A], status=1))),
     ("spool-produce.1", "Records keep their partitions",
      Difference("more partitions.*", "produce", {"stored": SPREAD}),
@@ -143,46 +143,16 @@ DOCUMENTED = [
     ("spool-replay.1", "with the source's partition count and configs",
      Difference("created for a (copy|program)", "replay ", {"configs": f"cleanup.policy=compact,{INHERITED}"}),
      Difference("created for a program", "replay ", {"says": "compacted"})),
+    ("spool-produce.1", "has the record's input text as its value, unless the record has reached `--jq`",
+     Difference(".*letters", "produce ", {"letters_are_lines": True}),
+     Difference("where, .*letters", r"produce\+jq", {"letters_are_lines": True})),
 ]
-
-# Released behaviour that the manual does not describe. Add nothing here.
-UNDOCUMENTED = {
-    "a dead letter of produce is the input line, unless the record has reached --jq": [
-        Difference(".*letters", "produce ", {"letters_are_lines": True}),
-        Difference("where, .*letters", r"produce\+jq", {"letters_are_lines": True})],
-}
-
-# ---- Known faults. Delete each entry with its fix. ----
-FAULTS = {
-    "1a, replay ignores the partitioner property": [
-        Difference("more partitions, crc32", "replay ", {"stored": murmur2(SPREAD)})],
-    "1b, no notice that new keys keep the partitions of a dump": [
-        Difference("new key.*", "produce ", {"says": ""})],
-    "1c, no notice that the target of a program is compacted": [
-        Difference("created for a program", "replay ", {"says": ""})],
-    "1d, produce --timestamp-from stops at a tombstone": [
-        Difference("tombstone, new time", "produce ", ends(retimed(A), status=5))],
-    "1e, no warning that a new key loses its schema": [
-        Difference("key schema", READERS, {"says": ""})],
-    "1f, only produce has --timestamp-format": [
-        Difference("time format", READERS, ends([], status=2))],
-    "2a, no dead letter for a record that --where cannot test": [
-        Difference("where, .*: letters|max failures, where", READERS, {"letters": []})],
-    "2b, a plain copy lacks dead letters": [
-        Difference("(where, .*|undecodable|keyless|too large): .*letters", "consume ", ends([], status=2)),
-        Difference("undecodable: (strict )?letters", "replay ", ends(AVRO[:1], status=5))],
-    "2d, a message for each dead letter": [
-        Difference("many letters", f"{READERS}|{JQ}", {"floods": True})],
-}
-# ---- End of the known faults. ----
 
 
 def differences():
     """Yields each with its source, in the order in which they apply."""
     for page, phrase, *entries in DOCUMENTED:
         yield from ((f"{page}: {phrase}", entry) for entry in entries)
-    for title, entries in (UNDOCUMENTED | FAULTS).items():
-        yield from ((title, entry) for entry in entries)
 
 
 def runs(situation, backend):
