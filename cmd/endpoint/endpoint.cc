@@ -12,7 +12,7 @@
 #include "backend/directory/node_view.h"
 #include "backend/kafka/kafka_backend.h"
 #include "backend/kafka/replicated_job.h"
-#include "backend/resume_file.h"
+#include "backend/resume/resume_file.h"
 #include "backend/transactional_id.h"
 #include "base/shell_words.h"
 #include "client/config/java_config.h"

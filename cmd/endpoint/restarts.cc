@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 
 #include "backend/consumer.h"
-#include "backend/resume_lock.h"
+#include "backend/resume/resume_lock.h"
 #include "base/backoff.h"
 #include "base/human_time.h"
 #include "base/long_wait.h"

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "backend/resume_file.h"
+#include "backend/resume/resume_file.h"
 #include "cli/options.h"
 #include "reading/consume_options.h"
 

@@ -18,7 +18,7 @@
 
 #include "backend/partition_reader.h"
 #include "backend/producer.h"
-#include "backend/unseen_restores.h"
+#include "backend/resume/unseen_restores.h"
 #include "base/clock.h"
 #include "cli/context.h"
 #include "cli/progress.h"

@@ -1,4 +1,4 @@
-# The files of this folder itself are in directory/'s library, because libspool.so needs them.
+# The files of this folder and resume/ are in directory/'s library, because libspool.so needs them.
 spool_library(spool_backend
   SOURCES deletion/*.cc kafka/*.cc reassign/*.cc security/*.cc
   HOT kafka/*_fetcher.cc kafka/kafka_producer.cc kafka/*_sender.cc

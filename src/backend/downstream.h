@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "backend/resume_file.h"
+#include "backend/resume/resume_file.h"
 #include "record/batch.h"
 
 namespace spool {

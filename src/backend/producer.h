@@ -19,7 +19,7 @@
 #include "backend/backend.h"
 #include "backend/downstream.h"
 #include "backend/new_topic.h"
-#include "backend/resume_file.h"
+#include "backend/resume/resume_file.h"
 #include "base/reporter.h"
 #include "base/shell_words.h"
 #include "record/builder.h"

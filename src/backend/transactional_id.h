@@ -2,7 +2,7 @@
 /// When the transactional id of a resume file may still change, and what replaces it in a
 /// directory.
 
-#include "backend/checkpoint.h"
+#include "backend/resume/checkpoint.h"
 
 namespace spool {
 

@@ -1,5 +1,5 @@
 #pragma once
-/// The checkpoints of jobs in backups and restores. backend/job_mirror.h says why a job can
+/// The checkpoints of jobs in backups and restores. backend/resume/job_mirror.h says why a job can
 /// continue from a snapshot, and backend/directory/job_offer.h how it does.
 
 #include "backup/opened_backup.h"

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "backend/resume_file.h"
+#include "backend/resume/resume_file.h"
 #include "base/reporter.h"
 #include "files/tracked_file.h"
 

@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "backend/checkpoint.h"
+#include "backend/resume/checkpoint.h"
 #include "base/text_file.h"
 #include "format/escapes.h"
 #include "format/values.h"

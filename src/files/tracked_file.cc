@@ -8,8 +8,8 @@
 
 #include <fmt/format.h>
 
-#include "backend/checkpoint.h"
-#include "backend/resume_file.h"
+#include "backend/resume/checkpoint.h"
+#include "backend/resume/resume_file.h"
 #include "base/check.h"
 #include "format/escapes.h"
 

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "backend/job_mirror.h"
+#include "backend/resume/job_mirror.h"
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/uuid.h"

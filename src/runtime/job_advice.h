@@ -5,7 +5,7 @@
 #include <string_view>
 #include <utility>
 
-#include "backend/resume_file.h"
+#include "backend/resume/resume_file.h"
 #include "base/reporter.h"
 
 namespace spool {

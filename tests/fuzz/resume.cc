@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "backend/checkpoint.h"
 #include "backend/commit_note.h"
+#include "backend/resume/checkpoint.h"
 #include "base/crc32c.h"
 #include "files/load_notes.h"
 #include "fuzz/helpers.h"

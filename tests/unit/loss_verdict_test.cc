@@ -1,4 +1,4 @@
-#include "backend/loss_verdict.h"
+#include "backend/resume/loss_verdict.h"
 
 #include <vector>
 

@@ -1,11 +1,11 @@
-#include "backend/resume_file.h"
+#include "backend/resume/resume_file.h"
 
 #include <filesystem>
 #include <limits>
 
 #include <gtest/gtest.h>
 
-#include "backend/unsaved_tail.h"
+#include "backend/resume/unsaved_tail.h"
 #include "io/atomic_file.h"
 #include "io/posix_fs.h"
 #include "reading/offsets_file.h"

@@ -2,9 +2,9 @@
 spool_library(spool_vote_file SOURCES ../../replication/quorum/vote_file.cc PUBLIC spool_kafka)
 
 spool_library(spool_directory
-  SOURCES ../*.cc *.cc
+  SOURCES ../*.cc ../resume/*.cc *.cc
   HOT ../held_batches.cc ../partition_reader.cc ../producer.cc ../time_merge.cc batcher.cc
-      directory_fetcher.cc directory_producer.cc replay_writer.cc ../unsaved_tail.cc
+      directory_fetcher.cc directory_producer.cc replay_writer.cc ../resume/unsaved_tail.cc
   USES_BACKEND FEWER_CHECKS
   PUBLIC spool_client spool_tier
   PRIVATE spool_vote_file PkgConfig::XXHASH)

@@ -1,7 +1,7 @@
 #pragma once
 /// The StoredBatches of a directory.
 
-#include "backend/stored_batches.h"
+#include "backend/resume/stored_batches.h"
 
 namespace spool {
 

@@ -9,7 +9,7 @@
 
 #include "backend/directory/directory_batches.h"
 #include "backend/directory/resumed_transactions.h"
-#include "backend/job_mirror.h"
+#include "backend/resume/job_mirror.h"
 #include "backend/transactional_id.h"
 #include "base/shell_words.h"
 #include "log/deletion/remove_segments.h"

@@ -10,7 +10,7 @@
 ///   3. write the mirror, which a backup ignores while there is an offer;
 ///   4. remove the offer.
 
-#include "backend/resume_file.h"
+#include "backend/resume/resume_file.h"
 
 namespace spool {
 

@@ -11,7 +11,7 @@
 #include "backend/directory/node_view.h"
 #include "backend/directory/server_options.h"
 #include "backend/directory/topic_changes.h"
-#include "backend/resume_lock.h"
+#include "backend/resume/resume_lock.h"
 #include "backend/transactional_id.h"
 #include "backend/user_file.h"
 #include "base/check.h"

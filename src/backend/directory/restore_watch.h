@@ -9,7 +9,7 @@
 #include <array>
 #include <map>
 
-#include "backend/unsaved_tail.h"
+#include "backend/resume/unsaved_tail.h"
 
 namespace spool {
 

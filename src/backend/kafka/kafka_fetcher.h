@@ -5,9 +5,9 @@
 #include <memory>
 #include <optional>
 
-#include "backend/checkpoint.h"
 #include "backend/consumer.h"
 #include "backend/kafka/kafka_backend.h"
+#include "backend/resume/checkpoint.h"
 #include "client/cluster/topic_watch.h"
 #include "record/batch.h"
 

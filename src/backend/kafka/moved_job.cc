@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "backend/unsaved_tail.h"
+#include "backend/resume/unsaved_tail.h"
 
 namespace spool {
 namespace {

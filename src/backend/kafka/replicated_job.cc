@@ -4,8 +4,8 @@
 
 #include <fmt/format.h>
 
-#include "backend/job_mirror.h"
 #include "backend/kafka/target_log.h"
+#include "backend/resume/job_mirror.h"
 #include "backend/transactional_id.h"
 #include "base/encoding.h"
 #include "base/text_file.h"

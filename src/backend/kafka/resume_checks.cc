@@ -5,8 +5,8 @@
 
 #include <fmt/format.h>
 
-#include "backend/loss_verdict.h"
-#include "backend/rewind_job.h"
+#include "backend/resume/loss_verdict.h"
+#include "backend/resume/rewind_job.h"
 #include "backend/transactional_id.h"
 #include "base/check.h"
 #include "base/clock.h"

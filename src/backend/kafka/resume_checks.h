@@ -11,7 +11,7 @@
 
 #include "backend/kafka/sender.h"
 #include "backend/kafka/target_log.h"
-#include "backend/resume_file.h"
+#include "backend/resume/resume_file.h"
 #include "client/cluster/native_transactions.h"
 
 namespace spool {

@@ -7,9 +7,9 @@
 #include <optional>
 #include <vector>
 
-#include "backend/checkpoint.h"
 #include "backend/kafka/kafka_backend.h"
-#include "backend/stored_batches.h"
+#include "backend/resume/checkpoint.h"
+#include "backend/resume/stored_batches.h"
 #include "client/cluster/raw_batches.h"
 
 namespace spool {

@@ -11,7 +11,7 @@
 #include <unordered_set>
 #include <vector>
 
-#include "backend/resume_file.h"
+#include "backend/resume/resume_file.h"
 #include "format/values.h"
 #include "jq/json_query.h"
 

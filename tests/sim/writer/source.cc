@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "backend/resume_file.h"
+#include "backend/resume/resume_file.h"
 #include "base/check.h"
 #include "directory_topic.h"
 

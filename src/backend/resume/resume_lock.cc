@@ -1,4 +1,4 @@
-#include "backend/resume_lock.h"
+#include "backend/resume/resume_lock.h"
 
 #include <array>
 #include <filesystem>

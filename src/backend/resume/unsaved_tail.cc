@@ -1,4 +1,4 @@
-#include "backend/unsaved_tail.h"
+#include "backend/resume/unsaved_tail.h"
 
 #include <algorithm>
 #include <set>

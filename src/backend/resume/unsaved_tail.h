@@ -18,8 +18,8 @@
 #include <vector>
 
 #include "backend/producer.h"
-#include "backend/rewind_job.h"
-#include "backend/stored_batches.h"
+#include "backend/resume/rewind_job.h"
+#include "backend/resume/stored_batches.h"
 
 namespace spool {
 

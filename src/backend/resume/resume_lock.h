@@ -3,7 +3,7 @@
 
 #include <functional>
 
-#include "backend/resume_file.h"
+#include "backend/resume/resume_file.h"
 
 namespace spool {
 

@@ -1,4 +1,4 @@
-#include "backend/rewind_job.h"
+#include "backend/resume/rewind_job.h"
 
 #include <algorithm>
 

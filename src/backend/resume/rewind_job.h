@@ -8,7 +8,7 @@
 #include <map>
 #include <string>
 
-#include "backend/resume_file.h"
+#include "backend/resume/resume_file.h"
 
 namespace spool {
 

@@ -1,4 +1,4 @@
-#include "backend/saved_fact.h"
+#include "backend/resume/saved_fact.h"
 
 #include <algorithm>
 #include <array>

@@ -5,8 +5,8 @@
 #include <functional>
 #include <optional>
 
-#include "backend/resume_file.h"
-#include "backend/unseen_restores.h"
+#include "backend/resume/resume_file.h"
+#include "backend/resume/unseen_restores.h"
 #include "record/batch.h"
 
 namespace spool {

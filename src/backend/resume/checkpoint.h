@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "backend/saved_fact.h"
+#include "backend/resume/saved_fact.h"
 #include "base/result.h"
 #include "base/uuid.h"
 #include "group/offset_store.h"

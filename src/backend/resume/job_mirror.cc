@@ -1,4 +1,4 @@
-#include "backend/job_mirror.h"
+#include "backend/resume/job_mirror.h"
 
 #include <algorithm>
 #include <cerrno>

@@ -1,9 +1,9 @@
-#include "backend/stored_batches.h"
+#include "backend/resume/stored_batches.h"
 
 #include <algorithm>
 #include <set>
 
-#include "backend/loss_verdict.h"
+#include "backend/resume/loss_verdict.h"
 #include "base/clock.h"
 #include "base/long_wait.h"
 #include "record/marker.h"

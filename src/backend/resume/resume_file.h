@@ -16,7 +16,7 @@
 #include <string_view>
 #include <vector>
 
-#include "backend/checkpoint.h"
+#include "backend/resume/checkpoint.h"
 #include "base/reporter.h"
 #include "io/fs.h"
 #include "store/job_files.h"

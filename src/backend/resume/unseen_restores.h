@@ -4,7 +4,7 @@
 /// A job notes each restore before it stores or reads anything after it. So a record of its
 /// checkpoint at or beyond the end of an unseen restore was lost, unless it is still there.
 
-#include "backend/resume_file.h"
+#include "backend/resume/resume_file.h"
 #include "store/restores.h"
 
 namespace spool {

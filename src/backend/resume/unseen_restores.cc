@@ -1,6 +1,6 @@
-#include "backend/unseen_restores.h"
+#include "backend/resume/unseen_restores.h"
 
-#include "backend/loss_verdict.h"
+#include "backend/resume/loss_verdict.h"
 
 namespace spool {
 namespace {

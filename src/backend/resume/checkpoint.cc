@@ -1,4 +1,4 @@
-#include "backend/checkpoint.h"
+#include "backend/resume/checkpoint.h"
 
 #include <algorithm>
 #include <array>

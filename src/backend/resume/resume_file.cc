@@ -1,4 +1,4 @@
-#include "backend/resume_file.h"
+#include "backend/resume/resume_file.h"
 
 #include <algorithm>
 #include <cerrno>
@@ -9,9 +9,9 @@
 #include <fmt/format.h>
 #include <xxhash.h>
 
-#include "backend/job_mirror.h"
-#include "backend/resume_lock.h"
-#include "backend/rewind_job.h"
+#include "backend/resume/job_mirror.h"
+#include "backend/resume/resume_lock.h"
+#include "backend/resume/rewind_job.h"
 #include "backend/transactional_id.h"
 #include "backend/user_file.h"
 #include "base/check.h"

@@ -8,7 +8,7 @@
 
 #include <atomic>
 
-#include "backend/resume_file.h"
+#include "backend/resume/resume_file.h"
 #include "store/job_files.h"
 
 namespace spool {
