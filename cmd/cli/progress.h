@@ -9,32 +9,24 @@
 #include "base/human_time.h"
 #include "cli/options.h"
 #include "format/human_numbers.h"
+#include "runtime/progress_meter.h"
 
 namespace spool {
 
 /// Not thread-safe.
-class Progress {
+class Progress final : public ProgressMeter {
  public:
   /// `fits`: there is something to show by itself (a file is read or written); --progress always
   /// shows it anyway. With `in_lines`, other programs write to the terminal, so that no line can be
   /// replaced; a few are printed instead.
   Progress(const Args& args, bool fits, bool in_lines = false);
-  ~Progress();
+  ~Progress() override;
   Progress(const Progress&) = delete;
   Progress& operator=(const Progress&) = delete;
 
-  /// What is done of how much there is to do, in any unit.
-  struct Part {
-    std::int64_t done = 0;
-    std::int64_t total = 0;                    ///< 0: not known
-    std::optional<std::int64_t> backlog = {};  ///< for work without an end
-    std::optional<std::int64_t> matched = {};  ///< by filters, of the records
-  };
-  /// Cheap when nothing is shown.
-  void update(std::int64_t bytes, std::int64_t records, const Part& part);
-  [[nodiscard]] bool enabled() const { return enabled_; }
-  /// Takes the line away.
-  void clear();
+  void update(std::int64_t bytes, std::int64_t records, const Part& part) override;
+  bool enabled() const override { return enabled_; }
+  void clear() override;
   /// Before output that would share the line: clears it for a second, or for good if it is not
   /// known when that output reaches the terminal.
   void make_way(bool for_good);

@@ -17,6 +17,7 @@
 #include "endpoint/endpoint.h"
 #include "endpoint/offset_reset.h"
 #include "pipeline/command.h"
+#include "pipeline/runner.h"
 #include "pipeline/runner_sink.h"
 #include "reader/consume_args.h"
 #include "reader/group_args.h"
@@ -762,7 +763,7 @@ int consume_at(const Endpoint& given, const Args& args) {
       return report_failure("consume", valid.error());
 
   if (const auto opened =
-          open_result_encoder(endpoint.result_schemas, options->json, options->group);
+          open_result_encoder(endpoint.result_schemas, options->json, console(), options->group);
       !opened)
     return report_failure("consume", opened.error());
 

@@ -10,7 +10,7 @@
 #include "base/clock.h"
 #include "cli/console.h"
 #include "cli/progress.h"
-#include "endpoint/restarts.h"
+#include "endpoint/resuming.h"
 #include "files/file_loader.h"
 #include "files/input.h"
 #include "format/pattern.h"

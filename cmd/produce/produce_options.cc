@@ -14,7 +14,7 @@
 #include "cli/config_values.h"
 #include "cli/console.h"
 #include "cli/context.h"
-#include "endpoint/restarts.h"
+#include "endpoint/resuming.h"
 #include "files/file_names.h"
 #include "format/escapes.h"
 #include "format/text_decoder.h"

@@ -103,7 +103,7 @@ int produce_at(const Endpoint& given, const Args& args) {
       partition_default.note_created(*backend, topic);
   };
   if (options->resume) {
-    run.restarts.attach(endpoint);
+    attach(run.restarts, endpoint);
     options->producer.resume->fs = endpoint.common.fs;
     if (!options->cursor)
       options->producer.resume->before_going_back =

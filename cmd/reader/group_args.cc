@@ -370,14 +370,4 @@ Result<void> read_group_options(const Args& args, TimestampMs now, GroupOptions&
   return {};
 }
 
-Result<void> open_result_encoder(const schema::SerdeOptions& schemas, bool json_records,
-                                 GroupOptions& out) {
-  if (!schemas.value_schema || !out.to) return {};
-  TRY_ASSIGN(schema::Serdes serdes, schema::open_serdes(schemas, console()));
-  out.encoder = std::make_shared<RecordEncoder>(std::move(serdes), json_records);
-  for (const std::string& topic : out.other_outputs)
-    TRY(out.encoder->prepare(topic));
-  return out.encoder->prepare(*out.to);
-}
-
 }  // namespace spool

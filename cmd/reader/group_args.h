@@ -23,9 +23,5 @@ namespace spool {
                                             std::optional<int>& level);
 /// --rate, per second. `most` limits the number as it is typed.
 [[nodiscard]] Result<std::optional<double>> read_rate(const Args& args, std::int64_t most);
-/// Sets `out.encoder` if there is a schema. Contacts the registry, so that a missing subject fails
-/// before any command runs.
-[[nodiscard]] Result<void> open_result_encoder(const schema::SerdeOptions& schemas,
-                                               bool json_records, GroupOptions& out);
 
 }  // namespace spool

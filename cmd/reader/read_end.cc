@@ -1,6 +1,5 @@
 #include "reader/read_end.h"
 
-#include <poll.h>
 #include <unistd.h>
 
 #include <fmt/format.h>
@@ -60,11 +59,6 @@ void suggest_time_order(const ConsumeOptions& options) {
       !options.group.exec && ::isatty(STDOUT_FILENO) == 1)
     console().routine("records are in order only within each partition",
                       {"to merge the partitions by timestamp, add --by-time"});
-}
-
-bool stdout_is_closed() {
-  pollfd out{STDOUT_FILENO, 0, 0};
-  return ::poll(&out, 1, 0) > 0;
 }
 
 std::string way_past_damage(const ConsumeOptions& options, const Common& common) {

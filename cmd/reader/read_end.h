@@ -19,9 +19,6 @@ void explain_filtered_tail(std::int64_t tail, const Common& common);
 /// On a terminal, for a command that reads several partitions: suggests --by-time for a time range.
 void suggest_time_order(const ConsumeOptions& options);
 
-/// Whether the downstream process has exited. Does not wait.
-[[nodiscard]] bool stdout_is_closed();
-
 /// For an output whose finish() was false.
 [[nodiscard]] inline int report_unwritten(Output& output) {
   return report_unwritten(output.problem());

@@ -8,7 +8,7 @@
 
 #include "base/crc32c.h"
 #include "cli/console.h"
-#include "endpoint/restarts.h"
+#include "endpoint/resuming.h"
 #include "reader/consume_args.h"
 #include "store/store.h"
 

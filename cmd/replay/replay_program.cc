@@ -22,7 +22,7 @@ Result<void> Replayer::start_program() {
         {s.at(), s.start, {.topic = s.target, .copies = copies, .spreads = false}});
     options.group.other_outputs.insert(*(options.group.to = s.target->name()));
   }
-  TRY(open_result_encoder(result_schemas, options.json, options.group));
+  TRY(open_result_encoder(result_schemas, options.json, common_.reporter, options.group));
   job.rules = rules_for_topics(options, common_.reporter);
   job.rules.rerun_repeats = !options_.resume;
   job.rules.options.other_outputs.clear();  // a result cannot choose among them

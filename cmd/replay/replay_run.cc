@@ -188,8 +188,8 @@ Result<void> ReplayCommand::prepare(const Args& args) {
     options_.resume->accepts_new_topics = options_.read.include.has_value();
   }
   if (!follow && !options_.resume) return {};
-  run_.restarts.attach(from_);
-  if (to_) run_.restarts.attach(*to_);
+  attach(run_.restarts, from_);
+  if (to_) attach(run_.restarts, *to_);
   return {};
 }
 

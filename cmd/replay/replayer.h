@@ -22,7 +22,7 @@
 #include "base/clock.h"
 #include "cli/context.h"
 #include "cli/progress.h"
-#include "endpoint/restarts.h"
+#include "endpoint/resuming.h"
 #include "mirror/pacer.h"
 #include "pipeline/program_stage.h"
 #include "pipeline/program_text.h"

@@ -11,6 +11,16 @@
 
 namespace spool {
 
+Result<void> open_result_encoder(const schema::SerdeOptions& schemas, bool json_records,
+                                 const Reporter& reporter, GroupOptions& out) {
+  if (!schemas.value_schema || !out.to) return {};
+  TRY_ASSIGN(schema::Serdes serdes, schema::open_serdes(schemas, reporter));
+  out.encoder = std::make_shared<RecordEncoder>(std::move(serdes), json_records);
+  for (const std::string& topic : out.other_outputs)
+    TRY(out.encoder->prepare(topic));
+  return out.encoder->prepare(*out.to);
+}
+
 ProgramRules rules_for_topics(const ConsumeOptions& options, const Reporter& reporter) {
   ProgramRules out{.options = options.group, .follows = options.follow, .is_live = options.follow};
   out.shaper = std::make_shared<RecordShaper>(options.group.shape, options.group.encoder, reporter);

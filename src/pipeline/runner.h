@@ -94,6 +94,11 @@ struct ProgramRules {
   std::function<void(Gap, Offset from, Offset to)> on_gap = {};
 };
 
+/// Sets `out.encoder` if there is a schema. Contacts the registry, so that a missing subject fails
+/// before any command runs.
+[[nodiscard]] Result<void> open_result_encoder(const schema::SerdeOptions& schemas,
+                                               bool json_records, const Reporter& reporter,
+                                               GroupOptions& out);
 /// For a program that reads the records of a topic.
 [[nodiscard]] ProgramRules rules_for_topics(const ConsumeOptions& options,
                                             const Reporter& reporter);

@@ -1,6 +1,7 @@
 #include "runtime/output.h"
 
 #include <cerrno>
+#include <poll.h>
 #include <sys/eventfd.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -170,6 +171,11 @@ bool Output::failed() {
 int Output::problem() {
   const std::lock_guard guard(mutex_);
   return problem_;
+}
+
+bool stdout_is_closed() {
+  pollfd out{STDOUT_FILENO, 0, 0};
+  return ::poll(&out, 1, 0) > 0;
 }
 
 }  // namespace spool

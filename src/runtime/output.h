@@ -110,4 +110,7 @@ class Output {
 /// `text` with control bytes (but line end and tab) and bytes that are not UTF-8 as \xNN.
 [[nodiscard]] std::string escape_for_terminal(std::string_view text);
 
+/// Whether the downstream process has exited. Does not wait.
+[[nodiscard]] bool stdout_is_closed();
+
 }  // namespace spool

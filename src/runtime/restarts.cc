@@ -1,4 +1,4 @@
-#include "endpoint/restarts.h"
+#include "runtime/restarts.h"
 
 #include <algorithm>
 
@@ -6,9 +6,12 @@
 
 #include "backend/consumer.h"
 #include "backend/resume/resume_lock.h"
+#include "backend/signals.h"
 #include "base/backoff.h"
+#include "base/clock.h"
 #include "base/human_time.h"
 #include "base/long_wait.h"
+#include "runtime/status.h"
 
 namespace spool {
 namespace {
@@ -22,11 +25,6 @@ constexpr int kEpochsMax = 8;
 constexpr std::size_t kSaidMax = 10'000;
 
 }  // namespace
-
-void Restarts::attach(Endpoint& endpoint) {
-  endpoint.reporter = reporter();
-  if (follows_) endpoint.on_outage = std::bind_front(&Restarts::begin_outage, this);
-}
 
 bool Restarts::absorb(const Error& error) {
   if (error.cause == Cause::kRewound) {
@@ -134,19 +132,6 @@ Reporter Restarts::reporter() {
     if (said_.size() >= kSaidMax) said_.clear();
     return said_.emplace(diagnostic.text, diagnostic.level).second;
   });
-}
-
-Result<std::optional<ResumeOptions>> read_resume(const Args& args, ResumeKind kind) {
-  const auto path = args.value("resume");
-  if (!path) return std::nullopt;
-  if (path->empty()) return fail(Errc::kUsage, "--resume requires a file name, not ''");
-  return std::optional(ResumeOptions{.path = *path,
-                                     .kind = kind,
-                                     .is_users = true,
-                                     .resend_doubtful = args.has("resend-doubtful"),
-                                     .skip_doubtful = args.has("skip-doubtful"),
-                                     .at_least_once = args.has("at-least-once"),
-                                     .has_program = args.has("exec") || args.has("jq")});
 }
 
 }  // namespace spool

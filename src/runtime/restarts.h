@@ -14,11 +14,11 @@
 #include <string>
 
 #include "backend/producer.h"
-#include "endpoint/endpoint.h"
+#include "runtime/common.h"
 
 namespace spool {
 
-/// For one thread, but for the callbacks that attach() sets.
+/// For one thread, but for reporter() and begin_outage().
 class Restarts {
  public:
   /// Only a command that `follows` waits for the end of an outage. `activity` is "loading" or the
@@ -30,8 +30,6 @@ class Restarts {
         timeout_ms_(common.timeout_ms),
         activity_(std::move(activity)) {}
 
-  /// Takes over the messages of a cluster's clients, which each attempt would repeat.
-  void attach(Endpoint& endpoint);
   /// Calls `attempt` until one returns a failure status, or asks for no other, or a signal comes.
   /// `waiting` is called before each pause.
   [[nodiscard]] int run(const std::function<int()>& attempt,
@@ -65,6 +63,8 @@ class Restarts {
   [[nodiscard]] Result<void> counting(Producer& producer, Account& account,
                                       const std::function<Result<void>()>& work);
   bool dead_letters_in_target = false;  ///< which count_stored() then leaves out
+  [[nodiscard]] bool follows() const { return follows_; }
+  void begin_outage(const std::string& message);
   [[nodiscard]] bool in_outage() const { return outage_since_ms_ >= 0; }
   /// Reports what an earlier attempt has not reported already. It borrows this object.
   [[nodiscard]] Reporter reporter();
@@ -72,8 +72,6 @@ class Restarts {
  private:
   /// What follows the present attempt.
   enum class Next : std::uint8_t { kExit, kAgain, kPauseFirst };
-
-  void begin_outage(const std::string& message);
 
   const Reporter reporter_;
   const bool strict_;
@@ -90,8 +88,5 @@ class Restarts {
   std::mutex mutex_;  ///< guards `said_`
   std::map<std::string, Level> said_;
 };
-
-/// --resume and the options that answer its doubts. Errc::kUsage.
-[[nodiscard]] Result<std::optional<ResumeOptions>> read_resume(const Args& args, ResumeKind kind);
 
 }  // namespace spool
