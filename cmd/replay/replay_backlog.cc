@@ -9,7 +9,7 @@
 namespace spool {
 namespace {
 
-Result<PartitionOffsets> checkpointed_offsets(const ReplayEnds& ends, const std::string& path) {
+Result<PartitionOffsets> checkpointed_offsets(const SourceTopics& ends, const std::string& path) {
   TRY_ASSIGN(auto state, ResumeFile::read(posix_fs(), path, ResumeKind::kReplay));
   PartitionOffsets out;
   if (!state) return out;
@@ -23,7 +23,7 @@ Result<PartitionOffsets> checkpointed_offsets(const ReplayEnds& ends, const std:
   return out;
 }
 
-Result<PartitionOffsets> copied_offsets(const ReplayEnds& ends, const ReplayOptions& options,
+Result<PartitionOffsets> copied_offsets(const SourceTopics& ends, const ReplayOptions& options,
                                         Common common) {
   common.dir = options.to_dir.value_or(common.dir);
   PartitionOffsets out;
@@ -47,7 +47,7 @@ Result<PartitionOffsets> copied_offsets(const ReplayEnds& ends, const ReplayOpti
 
 }  // namespace
 
-Result<std::vector<Backlog>> read_backlog(const ReplayEnds& ends, const ReplayOptions& options,
+Result<std::vector<Backlog>> read_backlog(const SourceTopics& ends, const ReplayOptions& options,
                                           const Common& common) {
   TRY_ASSIGN(const PartitionOffsets done, options.verbatim
                                               ? copied_offsets(ends, options, common)

@@ -4,7 +4,8 @@
 #include <cstdint>
 #include <vector>
 
-#include "replay/replayer.h"
+#include "mirror/replay_sources.h"
+#include "runtime/common.h"
 
 namespace spool {
 
@@ -23,7 +24,7 @@ struct Backlog {
 };
 
 /// By the --resume file, or for a verbatim copy by the copy itself. `common` is the source's.
-[[nodiscard]] Result<std::vector<Backlog>> read_backlog(const ReplayEnds& ends,
+[[nodiscard]] Result<std::vector<Backlog>> read_backlog(const SourceTopics& ends,
                                                         const ReplayOptions& options,
                                                         const Common& common);
 /// Returns the exit status.

@@ -8,9 +8,14 @@
 
 #include "backend/time_merge.h"
 #include "base/shell_words.h"
+#include "cli/progress.h"
 #include "commands.h"
 #include "endpoint/endpoint.h"
+#include "endpoint/resuming.h"
 #include "io/posix_fs.h"
+#include "mirror/print_sink.h"
+#include "mirror/record_replay.h"
+#include "mirror/replayer.h"
 #include "pipeline/dead_letter.h"
 #include "reader/group_args.h"
 #include "reader/read_end.h"
@@ -18,7 +23,7 @@
 #include "reading/time_range.h"
 #include "reading/topic_tail.h"
 #include "replay/replay_backlog.h"
-#include "replay/replayer.h"
+#include "replay/replay_options.h"
 #include "store/internal_topics.h"
 
 namespace spool {
@@ -108,8 +113,8 @@ class ReplayCommand {
         options_(options),
         filter_(filter),
         printer_(printer),
-        run_{Progress(args, options.to_target() || stdout_is_file()),
-             Restarts(from_.common, options.read.follow, "forwarding")} {}
+        progress_(args, options.to_target() || stdout_is_file()),
+        restarts_(from_.common, options.read.follow, "forwarding") {}
 
   Result<void> prepare(const Args& args);
   int print_backlog();
@@ -122,13 +127,15 @@ class ReplayCommand {
     std::unique_ptr<Consumer> consumer;
     ConsumeOptions selection;  ///< the finder borrows it
     std::optional<TopicFinder> finder;
-    ReplayEnds ends;
+    SourceTopics ends;
   };
   Result<void> follow_leaders();
   Result<void> open(Source& source);
   Result<void> discover_readable(Source& source) const;
-  Result<std::unique_ptr<Backend>> open_destination(const ReplayEnds& source);
-  Result<void> pin_ranges(const ReplayEnds& ends);
+  Result<std::unique_ptr<Backend>> open_destination(const SourceTopics& source);
+  Result<void> pin_ranges(const SourceTopics& ends);
+  Result<Replayer::Outcome> print(ReplaySources& sources, RecordDecoder& decoder);
+  Result<Replayer::Outcome> store(ReplaySources& sources, RecordDecoder& decoder);
   Result<Replayer::Outcome> attempt();
   Result<std::vector<Backlog>> backlog();
   void show_backlog();
@@ -138,7 +145,12 @@ class ReplayCommand {
   ReplayOptions& options_;
   const RecordFilter& filter_;
   const Printer& printer_;
-  ReplayRun run_;
+  Progress progress_;
+  Restarts restarts_;
+  ReplayTally tally_;
+  std::int64_t damages_ = 0;                       ///< that the consumers have skipped
+  std::unique_ptr<schema::CopiedIds> copied_ids_;  ///< between two registries
+  int status_ = status::kOk;                       ///< of what is reported already
   TemporaryState temporary_;
   std::string target_location_;
   bool reached_source_ = false;
@@ -152,7 +164,7 @@ Result<void> ReplayCommand::prepare(const Args& args) {
   if (options_.to_cluster && !options_.backlog) {
     TRY_ASSIGN(to_, target_cluster_endpoint(args, from_));
     if (to_->result_schemas.value_schema) from_.result_schemas = to_->result_schemas;
-    run_.copied_ids = watch_copied_ids(args, from_);
+    copied_ids_ = watch_copied_ids(args, from_);
     to_->common.fs = from_.common.fs;
     to_->common.transport = from_.common.transport;
   } else if (options_.to_dir) {
@@ -164,6 +176,7 @@ Result<void> ReplayCommand::prepare(const Args& args) {
     TRY(check_renamed(options_, options_.read.topics));
     options_.read.group.to = options_.to_topic;  // so that --include leaves it out
   }
+  options_.result_schemas = from_.result_schemas;
   target_location_ = target_location(args);
   TRY(follow_leaders());
   const bool follow = options_.read.follow;
@@ -188,8 +201,8 @@ Result<void> ReplayCommand::prepare(const Args& args) {
     options_.resume->accepts_new_topics = options_.read.include.has_value();
   }
   if (!follow && !options_.resume) return {};
-  attach(run_.restarts, from_);
-  if (to_) attach(run_.restarts, *to_);
+  attach(restarts_, from_);
+  if (to_) attach(restarts_, *to_);
   return {};
 }
 
@@ -220,10 +233,10 @@ Result<void> ReplayCommand::open(Source& source) {
   const bool in_place = options_.to_topic && !to_ && !options_.backlog;
   const bool writes = in_place || (options_.read.group.dead_letter && !options_.backlog);
   TRY_ASSIGN(source.backend, from_.open(writes ? Intent::kWrite : Intent::kRead));
-  ConsumerOptions reading = consumer_options(options_.read, from_.common, printer_, run_.damages);
+  ConsumerOptions reading = consumer_options(options_.read, from_.common, printer_, damages_);
   reading.stored = options_.verbatim;
   reading.resumable = options_.resume || options_.read.follow;
-  if (reading.resumable) reading.reporter = run_.restarts.reporter();
+  if (reading.resumable) reading.reporter = restarts_.reporter();
   TRY_ASSIGN(source.consumer, source.backend->consumer(reading));
   const auto found = [this, &source](TopicInfo topic,
                                      const std::vector<PartitionId>& partitions) -> Result<void> {
@@ -245,7 +258,7 @@ Result<void> ReplayCommand::open(Source& source) {
 
 /// For a verbatim copy, which leaves out the topics that it cannot open, unless that is all.
 Result<void> ReplayCommand::discover_readable(Source& source) const {
-  ReplayEnds& ends = source.ends;
+  SourceTopics& ends = source.ends;
   if (options_.read.topics.size() == 1 && !options_.read.include) return source.finder->discover();
   const auto refuse = [&](const std::string& topic, const auto& result) -> Result<void> {
     if (!result && !concerns_one_topic(result.error())) return fail(result.error());
@@ -270,13 +283,13 @@ Result<void> ReplayCommand::discover_readable(Source& source) const {
   return fail(ends.refused.begin()->second);
 }
 
-Result<std::unique_ptr<Backend>> ReplayCommand::open_destination(const ReplayEnds& source) {
+Result<std::unique_ptr<Backend>> ReplayCommand::open_destination(const SourceTopics& source) {
   TRY_ASSIGN(auto destination, to_->open(Intent::kCreate));
   if (!from_.cluster && !to_->cluster) return destination;
   // A directory that a node of the cluster serves has the cluster's topics.
-  if (!from_.cluster && source.from->cluster_id().value_or("").empty()) return destination;
+  if (!from_.cluster && source.backend->cluster_id().value_or("").empty()) return destination;
   TRY_ASSIGN(const std::string id, destination->cluster_id());
-  if (id.empty() || source.from->cluster_id().value_or("") != id) return destination;
+  if (id.empty() || source.backend->cluster_id().value_or("") != id) return destination;
   std::vector<std::string> names;
   for (const TopicInfo& topic : source.topics)
     names.push_back(topic.name);
@@ -285,7 +298,7 @@ Result<std::unique_ptr<Backend>> ReplayCommand::open_destination(const ReplayEnd
 }
 
 /// Notes what the options select now, so that an outage of the target does not move the range.
-Result<void> ReplayCommand::pin_ranges(const ReplayEnds& ends) {
+Result<void> ReplayCommand::pin_ranges(const SourceTopics& ends) {
   const ConsumeOptions& read = options_.read;
   if (!read.tail && !read.last && !read.from_nth &&
       !(read.follow && (read.from || read.until || !read.for_partition.empty())))
@@ -312,8 +325,53 @@ Result<void> ReplayCommand::pin_ranges(const ReplayEnds& ends) {
     }
   }
   for (const PartitionReader& r : readers)
-    run_.first_ranges[r.at()] = {r.start, read.follow ? r.until : r.limit()};
+    tally_.first_ranges[r.at()] = {r.start, read.follow ? r.until : r.limit()};
   return {};
+}
+
+Result<Replayer::Outcome> ReplayCommand::print(ReplaySources& sources, RecordDecoder& decoder) {
+  TRY(sources.open(nullptr, false));
+  PrintSink sink(sources, options_, filter_, printer_, *from_.common.account);
+  RecordReplay replay(sources, decoder, sink, sink, options_, from_.common);
+  replay.announce_pace(from_.common.reporter);
+  const auto complete = replay.run(/*merged=*/true);
+  const std::optional<int> problem = sink.finish();
+  progress_.clear();
+  TRY(complete);
+  if (problem && pending_signal() == 0) status_ = report_unwritten(*problem);
+  return Replayer::Outcome{{}, *complete};
+}
+
+Result<Replayer::Outcome> ReplayCommand::store(ReplaySources& sources, RecordDecoder& decoder) {
+  const SourceTopics& ends = sources.from();
+  const ConsumeOptions& read = options_.read;
+  std::unique_ptr<Backend> destination;
+  if (to_) {
+    TRY_ASSIGN(destination, open_destination(ends));
+  }
+  Backend& backend = to_ ? *destination : *ends.backend;
+  ProducerOptions writing;
+  restarts_.prepare(options_.resume);
+  writing.resume = options_.resume;
+  writing.crc32_hint = "to match librdkafka, pipe consume -J into produce -J --partitioner crc32";
+  if (!ends.topics.empty())
+    writing.transactional_label = options_.to_topic.value_or(ends.topics.front().name);
+  writing.codec = read.group.codec;
+  writing.level = read.group.level;
+  writing.location = target_location_;
+  writing.outlasts_outages = read.follow;
+  writing.on_created = (to_ ? *to_ : from_).common.on_created;
+  writing.copy =
+      options_.verbatim ? ProducerOptions::Copy::kBatches : ProducerOptions::Copy::kRecords;
+  writing.reporter = restarts_.reporter();
+  TRY_ASSIGN(const auto producer, backend.producer(writing));
+  std::unique_ptr<ProgramStage> program;
+  if (read.group.has_program()) {
+    TRY_ASSIGN(program, ProgramStage::open(*producer, read.group, backend, from_.common,
+                                           restarts_.result_refusal));
+  }
+  const Replayer::Destination to{backend, *producer, program.get(), copied_ids_.get()};
+  return Replayer(sources, decoder, to, restarts_, options_, from_.common).run(printer_);
 }
 
 Result<Replayer::Outcome> ReplayCommand::attempt() {
@@ -321,54 +379,28 @@ Result<Replayer::Outcome> ReplayCommand::attempt() {
   // The source is checked before anything is created at the destination.
   Source source;
   TRY(open(source));
-  ReplayEnds& ends = source.ends;
+  SourceTopics& ends = source.ends;
   const ConsumeOptions& read = options_.read;
   if (!reached_source_) TRY(pin_ranges(ends));
   reached_source_ = true;
   if (!options_.groups.empty() && ends.refused.empty()) {
     TRY_ASSIGN(ends.passed,
-               missing_groups(*ends.from, ends.topics, options_, ends.consumer->options));
+               missing_groups(*ends.backend, ends.topics, options_, ends.consumer->options));
     if (!ends.passed.empty() && !options_.verbatim) return fail(ends.passed.front());
   }
-  std::unique_ptr<Backend> destination;
-  if (to_) {
-    TRY_ASSIGN(destination, open_destination(ends));
+  Account& account = *from_.common.account;
+  account.give_back_pending();  // by an earlier attempt
+  RecordDecoder decoder(std::move(serdes), filter_, read.group.bad_records, account);
+  ReplaySources sources(ends, read, tally_, progress_);
+  TRY_ASSIGN(Replayer::Outcome outcome,
+             options_.to_target() ? store(sources, decoder) : print(sources, decoder));
+  if (outcome.complete && !options_.verbatim) {
+    std::vector<const Fetcher*> logs;
+    for (const ReplaySource& s : sources)
+      if (!s.resumed) logs.push_back(s.fetcher.get());
+    explain_empty(read, from_.common, filter_, logs);
   }
-  std::unique_ptr<Producer> target;
-  std::unique_ptr<ProgramStage> program;
-  if (options_.to_target()) {
-    ends.to = to_ ? destination.get() : ends.from;
-    ProducerOptions writing;
-    run_.restarts.prepare(options_.resume);
-    writing.resume = options_.resume;
-    writing.crc32_hint = "to match librdkafka, pipe consume -J into produce -J --partitioner crc32";
-    if (!ends.topics.empty())
-      writing.transactional_label = options_.to_topic.value_or(ends.topics.front().name);
-    writing.codec = read.group.codec;
-    writing.level = read.group.level;
-    writing.location = target_location_;
-    writing.outlasts_outages = read.follow;
-    writing.on_created = (to_ ? *to_ : from_).common.on_created;
-    writing.copy =
-        options_.verbatim ? ProducerOptions::Copy::kBatches : ProducerOptions::Copy::kRecords;
-    writing.reporter = run_.restarts.reporter();
-    TRY_ASSIGN(target, ends.to->producer(writing));
-    if (read.group.has_program()) {
-      TRY_ASSIGN(program, ProgramStage::open(*target, read.group, *ends.to, from_.common,
-                                             run_.restarts.result_refusal));
-    }
-    ends.target = target.get();
-    ends.store = ends.to->store();
-    ends.program = program.get();
-    if (!program) ends.writer = target->directory();
-  }
-  Replayer::Outcome outcome;
-  {
-    Replayer replayer(ends, run_, options_, from_.common, filter_, printer_, std::move(serdes));
-    replayer.result_schemas = from_.result_schemas;
-    outcome = replayer.run();
-  }
-  if (ends.outdated) run_.restarts.again();
+  if (ends.outdated) restarts_.again();
   if (outcome.errors.size() != 1 || !options_.resume) return outcome;
   // Only --resume promises anything that needs transactions.
   if (outcome.errors.front().cause == Cause::kNoTransactions && !options_.resume->is_users &&
@@ -376,7 +408,7 @@ Result<Replayer::Outcome> ReplayCommand::attempt() {
     from_.common.reporter.advice(
         "the target allows no transactions, so an outage may duplicate records",
         {"to accept that, add --resume FILE --at-least-once"});
-    run_.restarts.again();
+    restarts_.again();
     outcome.errors.clear();
   }
   return outcome;
@@ -398,13 +430,13 @@ int ReplayCommand::print_backlog() {
 
 /// During an outage.
 void ReplayCommand::show_backlog() {
-  if (!run_.progress.enabled() || !options_.read.follow) return;
+  if (!progress_.enabled() || !options_.read.follow) return;
   const auto all = backlog();
   if (!all) return;
   Progress::Part part{.backlog = 0};
   for (const Backlog& b : *all)
     *part.backlog += b.offsets();
-  run_.progress.update(run_.bytes, run_.records, part);
+  progress_.update(tally_.bytes, tally_.records, part);
 }
 
 int ReplayCommand::run() {
@@ -413,17 +445,17 @@ int ReplayCommand::run() {
     auto attempted = attempt();
     outcome = attempted ? std::move(*attempted) : Replayer::Outcome{{attempted.error()}};
     const auto lasts = [](const Error& e) { return recovery_of(e.code) == Recovery::kStop; };
-    const auto absorbed = [&](const Error& e) { return run_.restarts.absorb(e); };
+    const auto absorbed = [&](const Error& e) { return restarts_.absorb(e); };
     if ((options_.resume || options_.read.follow) && std::ranges::none_of(outcome.errors, lasts) &&
         std::ranges::all_of(outcome.errors, absorbed))
       outcome.errors.clear();
-    return outcome.errors.empty() ? outcome.status : status::kFailure;
+    return outcome.errors.empty() ? status_ : status::kFailure;
   };
-  (void)run_.restarts.run(once, [this] { show_backlog(); });
+  (void)restarts_.run(once, [this] { show_backlog(); });
   temporary_.remove();
-  run_.progress.clear();
+  progress_.clear();
   report_dead_letters(from_.common, options_.read.group.dead_letter);
-  int result = outcome.status;
+  int result = status_;
   for (const Error& error : outcome.errors)
     if (pending_signal() == 0 || error.code != Errc::kCancelled)
       result = std::max(result, report_failure("replay", error));
@@ -442,7 +474,7 @@ int ReplayCommand::run() {
     explain_filtered_tail(*options_.read.tail, from_.common);
   if (const std::int64_t n = from_.common.account->totals().written; n > 0 || options_.to_target())
     console().routine(fmt::format("replayed {} record{}", human_count(n), n == 1 ? "" : "s"));
-  return read_status(options_.read, from_.common, run_.damages, run_.timed_out, run_.records);
+  return read_status(options_.read, from_.common, damages_, tally_.timed_out, tally_.records);
 }
 
 }  // namespace

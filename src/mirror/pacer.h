@@ -8,6 +8,8 @@
 
 namespace spool {
 
+inline constexpr std::int64_t kNanosPerMs = 1'000'000;
+
 /// Deadlines are counted from the first record that was asked for, so that what one wait is late is
 /// not added to the next. Not thread-safe.
 class Pacer {

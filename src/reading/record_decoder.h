@@ -54,6 +54,7 @@ class RecordDecoder {
     shown_ = &stored.record;
     return verdict_of(filter_.test(*shown_, stored.log.at));
   }
+  [[nodiscard]] const RecordFilter& filter() const { return filter_; }
   /// After Verdict::kWanted: the form to print.
   [[nodiscard]] const RecordView& shown() const { return *shown_; }
   /// As Serde::snapshot(), for the decoder of another thread.

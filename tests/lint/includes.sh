@@ -73,7 +73,7 @@ BEGIN {
 	may["src/files"] = may["src/format"] "src/format "
 	may["src/linking"] = lib "src/format "
 	may["src/backup"] = lib "src/security src/backend src/backend/directory src/tier "
-	may["src/mirror"] = lib "src/backend src/backend/directory src/backup "
+	may["src/mirror"] = may["src/pipeline"] "src/pipeline src/backend/directory src/backup "
 	cmd = may["src/pipeline"] "src/pipeline src/files src/backup src/mirror cmd cmd/endpoint cmd/files "
 	may["cmd"] = cmd
 	may["cmd/files"] = cmd "src/backend/directory src/tier "

@@ -10,8 +10,8 @@
 #include "backend/admin.h"
 #include "backend/backend.h"
 #include "mirror/offset_translator.h"
+#include "mirror/replay_options.h"
 #include "mirror/source_moment.h"
-#include "replay/replay_options.h"
 
 namespace spool {
 

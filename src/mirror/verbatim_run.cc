@@ -1,18 +1,21 @@
-/// `replay --verbatim`. With --groups, the offsets of a SourceMoment are saved only once every
-/// partition is copied and stable up to that moment's end.
+#include "mirror/verbatim_run.h"
 
 #include <algorithm>
 
 #include <fmt/format.h>
 
 #include "backup/closing.h"
-#include "mirror/copy_limits.h"
+#include "mirror/copied_offsets.h"
 #include "mirror/provisional_markers.h"
-#include "mirror/replay_verbatim.h"
 #include "reading/compacted_meanwhile.h"
-#include "replay/replayer.h"
 
 namespace spool {
+namespace {
+
+/// Stored batches are not announced, so the ends of the logs are polled.
+constexpr std::int64_t kVerbatimPollMs = 200;
+
+}  // namespace
 
 bool concerns_one_topic(const Error& error) {
   constexpr std::array kCodes{Errc::kConflict, Errc::kCorrupt,     Errc::kNotFound,  Errc::kDeleted,
@@ -20,85 +23,105 @@ bool concerns_one_topic(const Error& error) {
   return std::ranges::count(kCodes, error.code) > 0;
 }
 
-Result<void> Replayer::copy() {
-  auto copied = copy_rounds();
+VerbatimRun::VerbatimRun(ReplaySources& sources, ReplayTargets& targets,
+                         ReplayCheckpoints& checkpoints, GroupMover* groups,
+                         const ReplayOptions& options, Account& account)
+    : sources_(sources),
+      targets_(targets),
+      checkpoints_(checkpoints),
+      groups_(groups),
+      options_(options),
+      account_(account),
+      copy_(consumer_, store_, writer_, [this] { return note_progress(); }),
+      copied_(sources.size()) {}
+
+Result<bool> VerbatimRun::run(ReplayFollower& follower) {
+  auto copied = copy_rounds(follower);
   if (!copied && copied.error().code == Errc::kDeleted)
     copied.error().hints.emplace_back(
         "once the topic is restored, run the command again: it checks that the copy still matches");
-  if (!groups_) return copied;
+  if (groups_ == nullptr) return copied;
   const auto closed = close_transactions();
-  return copied ? closed : copied;
+  if (copied) TRY(closed);
+  return copied;
 }
 
-Result<void> Replayer::copy_rounds() {
-  ReplaySource* source = nullptr;
-  VerbatimCopy* now_copying = nullptr;
-  const std::int64_t records_before = run_.records;
-  const std::int64_t bytes_before = run_.bytes;
-  VerbatimCopy copy(consumer_, *ends_.store, *ends_.writer, [&]() -> Result<bool> {
-    if (now_copying->end() > source->done) {
-      source->done = now_copying->end();
-      const std::int64_t more = records_before + now_copying->records() - run_.records;
-      run_.records += more;
-      account().take(more);
-      account().write(more);
-      run_.bytes = bytes_before + ends_.writer->bytes();
-      changed_ = true;
-      ends_.writer->note_copied({source->target->name(), source->at().partition}, source->done);
-    }
-    TRY(look_after(Pacer::now_ns()));
-    return pending_signal() == 0;
-  });
-  now_copying = &copy;
-  const bool follow = options_.read.follow;
+/// After some batches of the current source. False to stop.
+Result<bool> VerbatimRun::note_progress() {
+  if (copy_.end() > current_->done) {
+    sources_.pass_to(*current_, copy_.end());
+    const std::int64_t more = copy_.records() - std::exchange(counted_records_, copy_.records());
+    sources_.tally().records += more;
+    sources_.tally().bytes += writer_.bytes() - std::exchange(counted_bytes_, writer_.bytes());
+    account_.take(more);
+    account_.write(more);
+    writer_.note_copied({current_->target->name(), current_->at().partition}, current_->done);
+  }
+  TRY(checkpoints_.poll(false));
+  return pending_signal() == 0;
+}
+
+Result<bool> VerbatimRun::copy_rounds(ReplayFollower& follower) {
   const std::int64_t began_ms = steady_ms();
   int round = 0;
   for (bool first = true;; first = false) {
-    TRY(choose_ends());
-    std::set<std::string> lifted;
-    for (ReplaySource& s : sources_) {
-      source = &s;
-      const std::string& topic = s.at().topic;
-      if ((!first && s.start >= s.end) || ends_.refused.contains(topic)) continue;
-      const auto all = [&]() -> Result<bool> {
-        if (follow && !first && lifted.insert(topic).second) TRY(follow_limits(s));
-        return copy_source(copy, s, first);
-      }();
-      if (all && !*all) return {};
-      if (all) continue;
-      if (follow && all.error().code == Errc::kDeleted) return drop_deleted(topic);
-      s.fetcher->close();
-      TRY(leave_out(topic, all.error()));
-    }
-    if (!follow) {
+    TRY(choose_ends(follower.groups_due()));
+    if (auto goes_on = copy_round(first); goes_on != true) return goes_on;
+    if (!options_.read.follow) {
       TRY_ASSIGN(const bool again, needs_another_round(++round, began_ms));
       if (again) continue;
-      phase_ = Phase::kDone;
-      return {};
+      return true;
     }
-    TRY_ASSIGN(const Flow flow, await_records());
-    if (flow == Flow::kStop) return {};
+    if (auto goes_on = follower.end_round(true); goes_on != true) return goes_on;
+    WaitSet wait;
+    wait.at_most(
+        std::clamp(checkpoints_.interval_ms(), ReplayCheckpoints::kBusyPollMs, kVerbatimPollMs) +
+        std::ssize(sources_));
+    if (auto goes_on = follower.wait(true, wait); goes_on != true) return goes_on;
   }
 }
 
+/// False if the attempt is to end.
+Result<bool> VerbatimRun::copy_round(bool first) {
+  const bool follow = options_.read.follow;
+  std::set<std::string> lifted;
+  for (ReplaySource& s : sources_) {
+    const std::string& topic = s.at().topic;
+    if ((!first && s.start >= s.end) || from_.refused.contains(topic)) continue;
+    const auto all = [&]() -> Result<bool> {
+      if (follow && !first && lifted.insert(topic).second) TRY(follow_limits(s));
+      return copy_source(s, first);
+    }();
+    if (all && !*all) return false;
+    if (all) continue;
+    if (follow && all.error().code == Errc::kDeleted) {
+      TRY(sources_.drop_deleted(topic));
+      return false;
+    }
+    s.fetcher->close();
+    TRY(leave_out(topic, all.error()));
+  }
+  return true;
+}
+
 /// Without -f. If compaction may have removed keys ahead of the copy, it goes on to their updates.
-Result<bool> Replayer::needs_another_round(int round, std::int64_t began_ms) {
+Result<bool> VerbatimRun::needs_another_round(int round, std::int64_t began_ms) {
   constexpr int kRoundsMax = 4;
   PartitionOffsets thinned;
   bool bounded = false;
   for (ReplaySource& s : sources_) {
-    if (!std::exchange(s.thinned, false) || s.until < s.end) continue;
+    if (!std::exchange(copied_[s.index].thinned, false) || s.until < s.end) continue;
     thinned[s.at()] = s.end;
     bounded = bounded || s.until != kNoLimit;
   }
-  const auto risks = compacted_meanwhile(*ends_.from, consumer_, thinned, began_ms);
-  if (risks.empty() || round == kRoundsMax || bounded || !ends_.refused.empty()) {
+  const auto risks = compacted_meanwhile(*from_.backend, consumer_, thinned, began_ms);
+  if (risks.empty() || round == kRoundsMax || bounded || !from_.refused.empty()) {
     for (const Diagnostic& risk : risks)
       consumer_.options.reporter.report(risk);
     return false;
   }
   moment_.reset();
-  TRY(load_source_ends());
+  TRY(sources_.load_ends());
   for (ReplaySource& s : sources_) {
     s.start = std::max(s.start, s.done);
     s.end = s.fetcher->last_stable;
@@ -107,17 +130,17 @@ Result<bool> Replayer::needs_another_round(int round, std::int64_t began_ms) {
 }
 
 /// Sets where the next round ends.
-Result<void> Replayer::choose_ends() {
+Result<void> VerbatimRun::choose_ends(bool groups_due) {
   const bool follow = options_.read.follow;
-  if (!groups_ && !follow) return {};
-  if (groups_ && !moment_ && Pacer::now_ns() >= next_groups_ns_) {
+  if (groups_ == nullptr && !follow) return {};
+  if (groups_due && !moment_) {
     std::vector<Fetcher*> fetchers;
     for (const ReplaySource& s : sources_)
       fetchers.push_back(s.fetcher.get());
     TRY_ASSIGN(moment_, read_moment(groups_->source(), options_.groups, consumer_, fetchers,
-                                    follow ? nullptr : ends_.from->store()));
+                                    follow ? nullptr : from_.backend->store()));
   } else {
-    TRY(load_source_ends());
+    TRY(sources_.load_ends());
   }
   for (ReplaySource& s : sources_)
     s.end = s.fetcher->last_stable;
@@ -125,66 +148,56 @@ Result<void> Replayer::choose_ends() {
 }
 
 /// Returns the error, unless the other topics can go on without this one.
-Result<void> Replayer::leave_out(const std::string& topic, Error error) {
+Result<void> VerbatimRun::leave_out(const std::string& topic, Error error) {
   const ConsumeOptions& read = options_.read;
-  const bool others = read.include || ends_.refused.size() + 1 < read.topics.size();
+  const bool others = read.include || from_.refused.size() + 1 < read.topics.size();
   if (!others || !concerns_one_topic(error)) return fail(std::move(error));
   if (read.follow)
     consumer_.options.reporter.warning(error.summary() + "; the other topics continue",
                                        error.hints);
-  ends_.refused.emplace(topic, std::move(error));
+  from_.refused.emplace(topic, std::move(error));
   return {};
 }
 
 /// False if a signal ended it.
-Result<bool> Replayer::copy_source(VerbatimCopy& copy, ReplaySource& s, bool first) {
+Result<bool> VerbatimRun::copy_source(ReplaySource& s, bool first) {
   using Proof = VerbatimCopy::Proof;
+  current_ = &s;
   TRY(consumer_.load_offsets({s.fetcher.get()}, {}));
-  auto copied = copy.copy(s, *s.info, s.target->info(), first ? Proof::kNeeded : Proof::kGiven);
-  if (copy.gap()) ends_.passed.push_back(*copy.gap());
+  auto copied = copy_.copy(s, *s.info, s.target->info(), first ? Proof::kNeeded : Proof::kGiven);
+  if (copy_.gap()) from_.passed.push_back(*copy_.gap());
   TRY_ASSIGN(const bool all, std::move(copied));
-  s.thinned = copy.thinned();
+  copied_[s.index].thinned = copy_.thinned();
   s.fetcher->close();
   if (!all) return false;
   s.finish();
-  s.done = std::max(s.done, copy.end());
-  s.copied_to = s.limit();
+  s.done = std::max(s.done, copy_.end());
+  copied_[s.index].to = s.limit();
   if (options_.read.follow)
-    s.start = std::max({s.start, copy.reached() < s.limit() ? copy.reached() : s.end, s.done});
+    s.start = std::max({s.start, copy_.reached() < s.limit() ? copy_.reached() : s.end, s.done});
   return true;
 }
 
-/// Before anything is appended to the copy, because that applies its retention.
-Result<TopicInfo> Replayer::lift_limits(const TopicInfo& source, TopicInfo copy) {
-  if (!source.config_known || !copy.ours) return copy;
-  const TopicChange change = lifted_limits(source.config, copy.config);
-  if (change.set.empty()) return copy;
-  TRY_ASSIGN(copy, ends_.store->alter_topic(copy.name, change, /*dry_run=*/false));
-  for (const auto& [name, value] : change.set)
-    consumer_.options.reporter.event(fmt::format(
-        "the copy of '{}' now has {}={}, to keep what the source keeps", source.name, name, value));
-  return copy;
-}
-
-Result<void> Replayer::follow_limits(const ReplaySource& s) {
+Result<void> VerbatimRun::follow_limits(const ReplaySource& s) {
   auto source = consumer_.find_topic(s.at().topic);
   if (!source && source.error().code == Errc::kNotFound) return fail(topic_deleted(s.at().topic));
   if (!source) return fail(source.error());
   TRY(consumer_.load_config(*source));
-  TRY_ASSIGN(TopicInfo copy, ends_.store->find_topic(s.target->name()));
-  TRY(lift_limits(*source, std::move(copy)));
+  TRY_ASSIGN(TopicInfo copy, store_.find_topic(s.target->name()));
+  TRY(targets_.lift_limits(*source, std::move(copy)));
   return {};
 }
 
-Result<void> Replayer::close_transactions() {
-  TRY(target_->await_checkpoint());
+Result<void> VerbatimRun::close_transactions() {
+  TRY(writer_.await_checkpoint());
   // A signal ends the copy, but not this.
-  const LogEnv& env = ends_.store->env();
+  const LogEnv& env = store_.env();
   TRY_ASSIGN(const auto store, Store::open_for_writing(
                                    {env.fs, env.clock, env.reporter, {}, /*any_fs=*/true}, env.root,
                                    /*make=*/false));
   for (ReplaySource& s : sources_) {
-    if (!s.copied_to && s.done == s.start) continue;  // not known to be a copy of this source
+    if (!copied_[s.index].to && s.done == s.start)
+      continue;  // not known to be a copy of this source
     const PartitionPlace place = store->place(s.target->info(), s.at().partition);
     TRY_ASSIGN(const auto open, backup::unfinished_transactions(*store, place));
     if (open.empty()) continue;
@@ -198,40 +211,40 @@ Result<void> Replayer::close_transactions() {
       markers.push_back({t.producer.id, t.producer.epoch, kProvisionalEpoch, commit});
       committed_late_ = committed_late_ || commit;
     }
-    s.in_doubt = !outcomes.complete;
+    copied_[s.index].in_doubt = !outcomes.complete;
     TRY(backup::append_markers(store->env(), place, markers));
   }
   return {};
 }
 
 /// Why the copy may lack results that the group's offsets cover; empty if it has them all.
-std::string Replayer::missing_results(const GroupRecord& group) const {
-  if (!ends_.refused.empty())
-    return fmt::format("topic '{}', which was not copied", ends_.refused.begin()->first);
+std::string VerbatimRun::missing_results(const GroupRecord& group) const {
+  if (!from_.refused.empty())
+    return fmt::format("topic '{}', which was not copied", from_.refused.begin()->first);
   for (const ReplaySource& s : sources_) {
-    if (s.in_doubt)
+    if (copied_[s.index].in_doubt)
       return fmt::format("a transaction in {} whose outcome is unknown; see 'spool topics abort'",
                          s.name());
     // In a topic that it reads, the group is moved back to the end of the copy instead.
     const auto offset = group.offsets.lower_bound({s.at().topic, PartitionId(0)});
     const bool reads = offset != group.offsets.end() && offset->first.topic == s.at().topic;
-    if (!reads && std::max(s.done, s.copied_to.value_or(s.done)) < moment_->ends.at(s.at()))
+    if (!reads && std::max(s.done, copied_[s.index].to.value_or(s.done)) < moment_->ends.at(s.at()))
       return fmt::format("the end of {}, which was not copied", s.name());
   }
   return {};
 }
 
 /// The offsets that may be saved now.
-Result<GroupOffsets> Replayer::covered_offsets() {
+Result<GroupOffsets> VerbatimRun::covered_offsets() {
   if (!moment_) return GroupOffsets();
   const bool follow = options_.read.follow;
   bool transactional = false;
   for (const ReplaySource& s : sources_) {
-    if (!follow || ends_.refused.contains(s.at().topic)) continue;
-    const PartitionPlace place = ends_.store->place(s.target->info(), s.at().partition);
-    TRY_ASSIGN(const auto open, backup::unfinished_transactions(*ends_.store, place));
+    if (!follow || from_.refused.contains(s.at().topic)) continue;
+    const PartitionPlace place = store_.place(s.target->info(), s.at().partition);
+    TRY_ASSIGN(const auto open, backup::unfinished_transactions(store_, place));
     if (!open.empty() && open.front().first < moment_->ends.at(s.at())) return GroupOffsets();
-    TRY_ASSIGN(const auto state, read_state(ends_.store->env().fs, place.dir));
+    TRY_ASSIGN(const auto state, read_state(store_.env().fs, place.dir));
     transactional = transactional || (state && !state->plain);
   }
   GroupOffsets covered;
@@ -261,6 +274,18 @@ Result<GroupOffsets> Replayer::covered_offsets() {
         {"for an exact copy, stop the group first"});
   moment_.reset();
   return covered;
+}
+
+Result<void> VerbatimRun::move_groups() {
+  std::vector<CopiedPartition> copies;
+  for (const ReplaySource& s : sources_)
+    if (!from_.refused.contains(s.at().topic))
+      copies.push_back({s.info, &s.target->info(), s.at().partition, s.done, nullptr, false});
+  TRY_ASSIGN(const GroupOffsets offsets, covered_offsets());
+  const CopiedOffsets before = read_copied_offsets(store_);
+  CopiedOffsets now = before;
+  TRY(groups_->move(offsets, copies, now));
+  return save_copied_offsets(store_, before, std::move(now));
 }
 
 }  // namespace spool

@@ -1,4 +1,4 @@
-#include "replay/group_mover.h"
+#include "mirror/group_mover.h"
 
 #include <algorithm>
 

@@ -1,0 +1,91 @@
+#include "mirror/copy_sink.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+namespace spool {
+namespace {
+
+/// Half of what sequence numbers can tell, because the file may be one checkpoint behind.
+constexpr std::int64_t kOffsetsPerSave = kSequenceReach / 2;
+
+}  // namespace
+
+Result<bool> CopySink::pass_if_stored(ReplaySource& source) {
+  const RecordView& record = source.record();
+  partition_ = source.rule->choose(source.at().partition, record.offset, record.key);
+  const auto is_stored = [&] {
+    return source.target->stored_ahead(source.number, partition_) >= record.offset;
+  };
+  if (file_ == nullptr || !is_stored()) return false;
+  TRY_ASSIGN(const bool sent, send(source));
+  // It was only compared, and neither refused nor resent for being different.
+  if (sent && is_stored()) {
+    account_.write(-1);
+    account_.give_back(1);
+  }
+  return true;
+}
+
+Result<bool> CopySink::take(ReplaySource& source, const RecordView& /*shown*/) {
+  TRY(send(source));
+  return true;
+}
+
+/// Fails if the target would refuse the record.
+Result<void> CopySink::check(const ReplaySource& source, const ProducerRecord& copy) {
+  if (const Error* const refusal = letters_.refusal_of(source)) return fail(*refusal);
+  TopicProducer& target = *source.target;
+  // The topic's configs may have become stricter since an interrupted run stored it.
+  const auto is_stored = [&] {
+    return target.earlier_fate(partition_, copy) == EarlierFate::kStored;
+  };
+  // A compacted source is about to lose a keyless record too, but a cluster does not even take it.
+  if (!copy.key && target.needs_key() &&
+      (checkpoints_.holds_transaction() || !source.info->config.compacts())) {
+    // That looks at the config again before it refuses.
+    const auto assigned = target.assign(copy, partition_, {});
+    if (!assigned && target.needs_key() && !is_stored()) return fail(assigned.error());
+  }
+  if (target.fits(copy) || is_stored()) return {};
+  return fail(
+      Errc::kTooLarge,
+      fmt::format("a record of {} bytes exceeds max.message.bytes of topic '{}' on the target",
+                  copy.bytes(), target.name()),
+      {"raise that config"});
+}
+
+/// False if the record has become a dead letter instead.
+Result<bool> CopySink::send(ReplaySource& source) {
+  const RecordView& record = source.record();
+  TopicProducer& target = *source.target;
+  ProducerRecord copy{record.timestamp,
+                      record.key,
+                      record.value,
+                      origin_headers_ ? origin_headers_->with(source, record) : *record.headers,
+                      {source.number, record.offset, source.batch().codec()}};
+  if (!shaper_.is_identity()) TRY(shaper_.apply(copy, {target.name()}));
+  if (const auto allowed = check(source, copy); !allowed) {
+    TRY(letters_.set_aside(source, {RecordFault::kRefused, allowed.error()}));
+    return false;
+  }
+  if (file_ != nullptr && record.offset - file_->source(source.number).next >= kOffsetsPerSave) {
+    source.done = record.offset;  // nothing lies between
+    TRY(checkpoints_.save(Downstream::Save::kNow));
+  }
+  if (record.key && !source.rule->keep && source.rule->hash == PartitionerKind::kMurmur2)
+    target.note_murmur2_key();
+  if (copied_ids_ != nullptr) {
+    copied_ids_->note_read(source.at().topic, target.name(), {copy.key, copy.value, copy.headers});
+    copied_ids_->note_written({copy.key, copy.value, copy.headers});
+  }
+  source.first_unsaved = std::min(source.first_unsaved, record.offset);
+  tally_.bytes += static_cast<std::int64_t>(copy.bytes());
+  account_.write();
+  if (target.send(partition_, copy)) return true;
+  if (Downstream& producer = checkpoints_.downstream(); producer.failed()) TRY(producer.finish());
+  return fail(Errc::kCancelled, "cancelled");
+}
+
+}  // namespace spool
