@@ -3,10 +3,9 @@ target_include_directories(spool_cmd_headers INTERFACE .)
 
 # Everything but main.cc is a library, so that the tests reach it.
 spool_library(spool_cmd
-  HOT consume/*.cc produce/feed_run.cc produce/produce.cc
-      produce/input_filter.cc
+  HOT consume/*.cc
   USES_BACKEND FEWER_CHECKS
-  PUBLIC spool_cmd_headers spool_files spool_pipeline spool_mirror spool_backend spool_broker
+  PUBLIC spool_cmd_headers spool_loading spool_mirror spool_backend spool_broker
   PRIVATE CLI11::CLI11 simdjson::simdjson PkgConfig::XXHASH)
 set_source_files_properties(version.cc PROPERTIES
   COMPILE_DEFINITIONS SPOOL_VERSION="${PROJECT_VERSION}")

@@ -192,21 +192,6 @@ std::string command_for_file(const ProduceOptions& options, const Args& args,
   return spool_command(words + other_properties_for_hint(args)) + rest;
 }
 
-bool may_be_utf8_file(const std::string& name, const FileText::Decoding& decoding) {
-  const std::string path = name.empty() ? "/dev/stdin" : name;
-  const auto version = version_of(path);
-  if (!version) return true;
-  const auto file = OpenFile::open(path, version->id);
-  if (!file) return true;
-  auto text = FileText::open(**file, decoding);
-  if (!text) return true;
-  text->set_finished();
-  for (Buffer piece;
-       !text->looks_like_utf8() && text->read(piece, Input::kReadBytes).value_or(0) > 0;)
-    piece.clear();
-  return !text->doubt() || text->looks_like_utf8();
-}
-
 void hint_after_input(const ProduceOptions& options, const Args& args, const Framer& framer,
                       std::int64_t taken) {
   if (taken == 0 && options.files.empty() && ::isatty(STDIN_FILENO) != 1 &&

@@ -34,9 +34,6 @@ void hint_if_packed(std::string_view name, std::string_view first_bytes);
                                            const std::string& file,
                                            TextTaker::OptionChanges changes);
 
-/// For an input that was not read to its end: false if it is a file, and not all valid UTF-8.
-[[nodiscard]] bool may_be_utf8_file(const std::string& name, const FileText::Decoding& decoding);
-
 /// When all is stored: that -k with -Z has ignored its input, that many lines became one record, or
 /// that there was no input where the topic is called like a file. `taken`: records.
 void hint_after_input(const ProduceOptions& options, const Args& args, const Framer& framer,

@@ -144,6 +144,11 @@ Result<void> read_framing(const Args& args, FramingOptions& out) {
   return {};
 }
 
+bool unpacks(const Args& args) {
+  if (args.has("pipe") || args.has("record-start")) return true;
+  return !args.has("whole") && !args.has("format") && !args.has("delimiter") && !args.has("null");
+}
+
 bool has_cursor(const Args& args) {
   return args.has("cursor-from") || args.has("set-cursor");
 }
@@ -408,6 +413,7 @@ Result<void> read_program(const Args& args, ProduceOptions& out) {
   if (!out.topic)
     return fail(Errc::kUsage,
                 fmt::format("{} requires a topic on the command line", out.program.flag()));
+  out.program.bare_command = command_without_program("produce", args.words(), args);
   if (out.program.pipe) return read_piped(out);
   if (!args.has("whole"))
     out.program_delimiter = args.has("null") ? std::string(1, '\0') : out.framing.delimiter;
@@ -560,6 +566,7 @@ Result<ProduceOptions> read_produce_options(const Args& args, TimestampMs now,
                                             bool validate_config) {
   ProduceOptions out;
   TRY(read_framing(args, out.framing));
+  out.unpacks = unpacks(args);
   out.skip_lines_given = args.has("skip-lines");
   TRY(read_sources(args, out));
   TRY(read_placing(args, now, out));

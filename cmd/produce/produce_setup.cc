@@ -1,13 +1,15 @@
-/// `spool produce`: opens what the options name, and runs a ProduceLoop for each attempt.
+/// `spool produce`: opens what the options name, and runs its attempts.
 
 #include <csignal>
 
 #include "backend/deletion/broker_defaults.h"
 #include "base/clock.h"
+#include "cli/console.h"
 #include "commands.h"
 #include "endpoint/endpoint.h"
+#include "endpoint/resuming.h"
+#include "produce/produce.h"
 #include "produce/produce_hints.h"
-#include "produce/produce_loop.h"
 
 namespace spool {
 namespace {
@@ -93,8 +95,9 @@ int produce_at(const Endpoint& given, const Args& args) {
   if (options->program.exec)
     if (const auto ready = prepare_program(options->program, endpoint.common); !ready)
       return report_failure("produce", ready.error());
-  ProduceRun run{Restarts(endpoint.common, options->follow, "loading")};
-  run.restarts.dead_letters_in_target = true;
+  ProduceRun run{{Restarts(endpoint.common, options->follow, "loading")}};
+  Restarts& restarts = run.memory.restarts;
+  restarts.dead_letters_in_target = true;
   PartitionDefault partition_default(endpoint.common.reporter, "--partitions");
   const auto on_created = [&](Backend* backend, const std::string& topic) {
     run.topics.insert(topic);
@@ -103,29 +106,29 @@ int produce_at(const Endpoint& given, const Args& args) {
       partition_default.note_created(*backend, topic);
   };
   if (options->resume) {
-    attach(run.restarts, endpoint);
+    attach(restarts, endpoint);
     options->producer.resume->fs = endpoint.common.fs;
     if (!options->cursor)
       options->producer.resume->before_going_back =
           std::bind_front(note_input_to_reload, std::cref(*options));
   }
-  options->producer.reporter = run.restarts.reporter();
+  options->producer.reporter = restarts.reporter();
   options->producer.outlasts_outages = options->follow || options->live_pipe;
   const auto not_opened = [&](const Error& error) {
     if (pending_signal() != 0) return status::kOk;
-    return run.restarts.absorb(error) ? status::kOk : report_failure("produce", error);
+    return restarts.absorb(error) ? status::kOk : report_failure("produce", error);
   };
   bool used = false;  // the framer and the schemas
   const auto attempt = [&] {
     const auto backend = endpoint.open(options->producer.create ? Intent::kCreate : Intent::kWrite);
     if (!backend) return not_opened(backend.error());
-    run.restarts.prepare(options->producer.resume);
+    restarts.prepare(options->producer.resume);
     options->producer.on_created = std::bind_front(on_created, backend->get());
     auto producer = (*backend)->producer(options->producer);
     if (!producer) return not_opened(producer.error());
     const auto program = options->program.has_program()
                              ? ProgramStage::open(**producer, options->program, **backend,
-                                                  endpoint.common, run.restarts.result_refusal)
+                                                  endpoint.common, restarts.result_refusal)
                              : nullptr;
     if (!program) return not_opened(program.error());
     if (std::exchange(used, true)) {
@@ -133,11 +136,11 @@ int produce_at(const Endpoint& given, const Args& args) {
       serdes = schema::open_serdes(endpoint.schemas, console());
     }
     if (!framer || !serdes) return not_opened(framer ? serdes.error() : framer.error());
-    return ProduceLoop(**backend, **producer, program->get(), run, *options, endpoint.common, args,
-                       std::move(*framer), std::move(*serdes), reporter.get())
+    return ProduceAttempt({**backend, **producer, program->get()}, run, *options, endpoint.common,
+                          args, std::move(*framer), std::move(*serdes), reporter.get())
         .run();
   };
-  const int result = run.restarts.run(attempt, note_unloaded);
+  const int result = restarts.run(attempt, note_unloaded);
   // Text on which the program has failed may be corrected, which is no loss.
   if ((result != status::kOk || pending_signal() != 0) && result != status::kUsage &&
       !run.program_failed)

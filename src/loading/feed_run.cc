@@ -1,4 +1,4 @@
-#include "produce/feed_run.h"
+#include "loading/feed_run.h"
 
 #include <array>
 #include <cstring>

@@ -1,4 +1,4 @@
-#include "produce/input_filter.h"
+#include "loading/input_filter.h"
 
 namespace spool {
 

@@ -1,4 +1,4 @@
-#include "produce/retention_tally.h"
+#include "loading/retention_tally.h"
 
 #include <algorithm>
 

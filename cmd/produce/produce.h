@@ -1,0 +1,79 @@
+#pragma once
+/// One attempt of `spool produce`: runs a Load, ends it, and gives its hints, closing messages and
+/// status.
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "cli/progress.h"
+#include "loading/load.h"
+#include "produce/delivery_reporter.h"
+#include "runtime/child.h"
+
+namespace spool {
+
+/// What outlasts the attempts of a command.
+struct ProduceRun {
+  Load::Memory memory;
+  bool program_failed = false;            ///< in the last attempt
+  std::set<std::string> topics = {};      ///< created, or compared with the options for a new one
+  std::vector<std::string> columns = {};  ///< the first distinct names in CSV input
+  std::string last_hint = {};             ///< for say_stored()
+};
+
+class ProduceAttempt final : private LoadObserver {
+ public:
+  /// `reporter` is null without --report.
+  ProduceAttempt(const Load::Destination& to, ProduceRun& run, const ProduceOptions& options,
+                 const Common& common, const Args& args, Framer framer, schema::Serdes serdes,
+                 const DeliveryReporter* reporter)
+      : producer_(to.producer),
+        program_(to.program),
+        run_(run),
+        options_(options),
+        common_(common),
+        args_(args),
+        delivery_reporter_(reporter),
+        load_(to, std::move(framer), std::move(serdes), run.memory, options, common, *this),
+        progress_(args, options.command.empty() && !options.follow && load_.input().reads_file()) {}
+
+  /// The exit status.
+  int run();
+
+ private:
+  void on_topic(const TopicInfo& topic) override;
+  void on_column(const std::string& name) override;
+  void inspect(const std::string& path, std::string_view start) override;
+  std::string rerun_hint(const TrackedFile& file, const TextTaker::OptionChanges& changes) override;
+  int report_problem() const override {
+    return delivery_reporter_ != nullptr ? delivery_reporter_->problem() : 0;
+  }
+  ProgressMeter& progress() override { return progress_; }
+
+  [[nodiscard]] int output_problem() const { return load_.waiter().output_problem(); }
+  [[nodiscard]] Error explained(Error error);
+  bool check(const Result<void>& done);
+  void say_lost_output();
+  void say_program_counts(std::int64_t rest, bool closing_failed);
+  void finish(const Result<void>& pumped);
+  void finish_transaction(const Result<void>& pumped);
+
+  Producer& producer_;
+  ProgramStage* const program_;
+  ProduceRun& run_;
+  const ProduceOptions& options_;
+  const Common& common_;
+  Account& account_ = *common_.account;
+  const Args& args_;
+  const DeliveryReporter* const delivery_reporter_;
+  InputCommand command_;
+  Load load_;
+  Downstream& downstream_ = load_.waiter().downstream();
+  Progress progress_;
+  bool interrupted_ = false;  ///< exit by the pending signal, even after an error
+  int status_ = status::kOk;
+  std::string last_error_;
+};
+
+}  // namespace spool
