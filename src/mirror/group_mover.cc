@@ -25,6 +25,10 @@ std::string moved_key(const std::string& group, const CopiedPartition& copy) {
   return fmt::format("moved {}/{:08x}", target_place(copy), crc32c(as_bytes(group)));
 }
 
+bool is_mark(const std::string& metadata) {
+  return metadata == kTranslated || metadata == kCopiedMark;
+}
+
 }  // namespace
 
 Result<std::vector<Error>> missing_groups(Backend& source, const std::vector<TopicInfo>& topics,
@@ -88,7 +92,7 @@ Result<bool> GroupMover::move(const GroupOffsets& offsets,
       const Offset offset = std::min(*committed, copy.done);
       if (offset == group.moved[at].source) continue;
       std::string metadata = without_kept_token(without_witness(record->offsets.at(at).metadata));
-      if (metadata == kTranslated || metadata == kCopiedMark) metadata.clear();
+      if (is_mark(metadata)) metadata.clear();
       // A plain consume may have advanced a group of Kafka Streams, which cannot decode its note.
       if (is_only_a_time(metadata)) metadata.clear();
       if (metadata.empty() && options_.verbatim) metadata = kCopiedMark;
@@ -129,9 +133,6 @@ Result<bool> GroupMover::commit(const std::string& name, Group& group, const std
     const TopicPartition at{copy->target->name, copy->partition};
     const std::optional<Offset> present = committed_offset(record, at);
     const auto note = notes.find(moved_key(name, *copy));
-    const auto is_mark = [](const std::string& text) {
-      return text == kTranslated || text == kCopiedMark;
-    };
     // A reset keeps the metadata, so in a verbatim copy a mark counts only at the source's offset.
     // The source's own commit time is as good as a mark.
     if (options_.verbatim && present == offset) {
