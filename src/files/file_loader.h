@@ -19,6 +19,7 @@
 #include "files/load_notes.h"
 #include "files/record_numbers.h"
 #include "files/seen_files.h"
+#include "files/text_ending.h"
 #include "files/text_taker.h"
 #include "format/readers/header_check.h"
 #include "runtime/commit_policy.h"
@@ -135,6 +136,13 @@ class FileLoader {
   [[nodiscard]] Result<void> read_more(Reading& r, std::size_t& got);
   [[nodiscard]] Result<Next> await_packed_rest(Reading& r, const Error& truncated);
   [[nodiscard]] Result<Next> finish_text(Reading& r);
+  [[nodiscard]] Result<Next> load_tail(Reading& r, const TextEnding& end, TextState state,
+                                       const std::optional<Finish>& finish);
+  [[nodiscard]] Result<Next> update_progress(Reading& r, TextState state,
+                                             const std::optional<Finish>& finish, bool joins);
+  [[nodiscard]] bool has_tail(const Reading& r) const {
+    return !buffer_.empty() || !framer_.at_record() || r.text.holds_back();
+  }
   void report_held_back(Reading& r);
   void hold_back(Reading& r, const std::optional<Finish>& finish, bool joins);
   /// Whether the file that is being read was finished before that began.

@@ -201,17 +201,17 @@ Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
   if (in_delivery_ && !r.open.version().value_or(f.version).has_same_text(f.version))
     return changed_since_look(f);
   if (const auto ended = r.text.end(); !ended) return await_packed_rest(r, ended.error());
-  const bool resumed = f.cut > f.stored.bytes && f.cut == r.text.position();
-  const bool has_rest = !buffer_.empty() || !framer_.at_record() || r.text.holds_back();
+  const TextEnding end{.follow = options_.follow,
+                       .settles = options_.settle_ms.has_value(),
+                       .whole = whole_,
+                       .immutable = reads_finished() || r.text.packed(),
+                       .resumed = f.cut > f.stored.bytes && f.cut == r.text.position(),
+                       .has_tail = has_tail(r),
+                       .deleted = f.gone()};
   std::optional<Finish> finish;
-  if (!reads_finished() && !r.text.packed() &&
-      (whole_ || (options_.settle_ms && !resumed && (has_rest || !options_.follow))))
-    finish = judge(f, r.open);
-  const bool finished = finish && finish->finished();
-  // The end of such a text is the same for every run, so it need not be saved first.
-  const bool complete = reads_finished() || r.text.packed() || (whole_ && finished);
-  // A sender may delete a broken upload, and send it again.
-  if (finished && f.gone() && has_rest && !whole_) {
+  if (needs_finish_check(end)) finish = judge(f, r.open);
+  TextState state = decide_text_state(end, finish && finish->finished());
+  if (state == TextState::kAbandoned) {
     f.open.reset();
     TRY(tracker_.lose(
         fmt::format("'{}' was deleted before it was finished; the unfinished {}-byte record at its "
@@ -219,17 +219,23 @@ Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
                     f.path, r.text.position() - f.stored.bytes)));
     return Next::kOn;
   }
-  const bool closed =
-      complete || finished ||
-      (!resumed && !whole_ && !(f.gone() && options_.settle_ms) && tracker_.is_closed(f, r.open));
-  if (closed && r.text.holds_back()) {
+  if (state == TextState::kCheckRotation)
+    state = tracker_.is_closed(f, r.open) ? TextState::kClosed : TextState::kOpen;
+  if (state != TextState::kOpen && r.text.holds_back()) {
     r.text.set_finished();
     std::size_t got = 0;
     TRY(read_more(r, got));
   }
+  return load_tail(r, end, state, finish);
+}
+
+/// Loads as much of the tail as plan_tail() allows.
+Result<FileLoader::Next> FileLoader::load_tail(Reading& r, const TextEnding& end, TextState state,
+                                               const std::optional<Finish>& finish) {
+  TrackedFile& f = r.file;
   const bool joins = framer_.joins_lines() || options_.pipes_records;
   const std::size_t lines = joins ? buffer_.text().rfind('\n') + 1 : 0;
-  if (options_.pipes_records && lines > 0 && !closed && !resumed) {
+  if (options_.pipes_records && lines > 0 && state == TextState::kOpen && !end.resumed) {
     // Another pass would give the last record a run of its own.
     if (const std::int64_t ms = f.last_change.until_idle(kRecordIdleMs);
         !options_.follow && ms > 0 && !taker_.pause(steady_ms() + ms + 2, -1))
@@ -238,21 +244,29 @@ Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
     if (r.open.version().value_or(f.version).size > f.version.size) return Next::kOn;
   }
   const bool idle = skipped_ || f.last_change.until_idle(kRecordIdleMs) == 0;
-  if (closed || resumed || (idle && lines > 0)) {
-    const std::size_t bytes = closed || resumed ? buffer_.size() : lines;
-    if (!complete && !resumed && (bytes > 0 || !framer_.at_record())) {
-      f.cut = r.used.bytes + static_cast<std::int64_t>(bytes);
+  const TailPlan plan = plan_tail(end, state, {buffer_.size(), lines, !framer_.at_record(), idle});
+  if (plan.action != TailPlan::Action::kLeave) {
+    if (plan.action == TailPlan::Action::kSaveAndLoad) {
+      f.cut = r.used.bytes + static_cast<std::int64_t>(plan.bytes);
       touch(f);
       // That would end the run. A rerun notices if the line has changed.
       if (!options_.piped) TRY(checkpoint(Producer::Save::kNow));
     }
-    const auto more = take(r, bytes, true);
+    const auto more = take(r, plan.bytes, true);
     if (!more) f.cut = 0;
     TRY(more);
     if (!*more) return Next::kStop;
-    if (resumed && !in_delivery_ && !(r.text.plain() && f.cut == f.version.size))
+    if (end.resumed && !in_delivery_ && !(r.text.plain() && f.cut == f.version.size))
       return Next::kLookAgain;
   }
+  return update_progress(r, state, finish, !idle && lines > 0);
+}
+
+/// Marks the file as stored, or holds back what remains of its tail. `joins`: as for hold_back().
+Result<FileLoader::Next> FileLoader::update_progress(Reading& r, TextState state,
+                                                     const std::optional<Finish>& finish,
+                                                     bool joins) {
+  TrackedFile& f = r.file;
   // Of the records that a program has processed, only the last can be compared.
   if (ResumeFile* const file = producer_.resume_file();
       numbers_ != nullptr && file->options.has_program && numbers_->is_ahead(f.source))
@@ -262,13 +276,13 @@ Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
             f.path),
         "", "leave them out, which may lose them"));
   if (numbers_ != nullptr) numbers_->abandon(f.source);
-  if (closed && f.rotated()) f.open.reset();
+  if (state != TextState::kOpen && f.rotated()) f.open.reset();
   dirty_ = true;
-  if (buffer_.empty() && framer_.at_record() && !r.text.holds_back() && (complete || !whole_)) {
+  if (!has_tail(r) && (state == TextState::kComplete || !whole_)) {
     if (!f.done()) f.progress = Progress::kStored;
     if (f.gone() && f.open && options_.settle_ms && tracker_.is_closed(f, r.open)) f.open.reset();
   } else {
-    hold_back(r, finish, !idle && lines > 0);
+    hold_back(r, finish, joins);
   }
   return Next::kOn;
 }
