@@ -24,6 +24,7 @@
 #include "reader/read_end.h"
 #include "reading/batch_search.h"
 #include "reading/compacted_meanwhile.h"
+#include "reading/consume_ending.h"
 #include "reading/last_per_key.h"
 #include "reading/print_pool.h"
 #include "reading/read_range.h"
@@ -125,6 +126,7 @@ class ConsumeLoop {
   std::int64_t await_pipe_reader();
   Result<void> commit_final(Extent extent);
   void explain_early_exit(bool cut_short);
+  ConsumeEnding shut_down(Result<void> done);
 
   Consumer& consumer_;
   const ConsumeOptions& options_;
@@ -597,39 +599,43 @@ void ConsumeLoop::explain_early_exit(bool cut_short) {
        {"that includes any records that it read and did not use; -c N consumes exactly N"}});
 }
 
-int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
+/// Finishes the sink, commits the final offsets and leaves the group.
+ConsumeEnding ConsumeLoop::shut_down(Result<void> done) {
   if (sink_)
     if (auto finished = sink_->finish(done.has_value()); done) done = finished;
   progress_.clear();
   if (decode_error_ && !done) console().report(Level::kError, *decode_error_);
   if (decode_error_ && done && !output_.failed()) done = fail(*decode_error_);
-  const bool written = !output_.failed();
-  const bool closed = stdout_closed_ || output_.problem() == EPIPE;
-  const bool interrupted =
-      (done || done.error().code == Errc::kCancelled) && (closed || pending_signal() != 0);
-  const Extent extent = extent_at_end(done && written, interrupted);
-  std::int64_t unread = 0;
-  if (group_.commits_printed() && (group_.commit != CommitRule::kEnd || extent == Extent::kTaken))
-    unread = await_pipe_reader();
-  const bool reader_gone = closed || (unread > 0 && delivery_.reader_gone());
-  const Result<void> committed = commit_final(extent);
+  ConsumeEnding end{.done = std::move(done),
+                    .written = !output_.failed(),
+                    .reader_gone = stdout_closed_ || output_.problem() == EPIPE,
+                    .signal = pending_signal()};
+  const FinalCommit plan = plan_final_commit(end, group_);
+  if (plan.drains_pipe) end.unread = await_pipe_reader();
+  if (!end.reader_gone && end.unread > 0) end.reader_gone = delivery_.reader_gone();
+  end.committed = commit_final(plan.extent);
   committer_.stop();
   if (subscription_.observer != nullptr) subscription_.observer->finish();
-  if (committed) explain_early_exit(reader_gone && delivery_.taken() > 0);
-  if (committed && subscription_.undo) subscription_.undo->finish();
+  if (end.committed) explain_early_exit(end.reader_gone && delivery_.taken() > 0);
+  if (end.committed && subscription_.undo) subscription_.undo->finish();
   // The last records may have come from a new topic of the same name.
-  if (done && committed)
-    for (const std::string& topic : consumer_.deleted_topics(!interrupted && !timed_out_)) {
+  if (end.done && end.committed)
+    for (const std::string& topic : consumer_.deleted_topics(!plan.interrupted && !timed_out_)) {
       if (subscription_.survives_deletion(topic)) continue;
       Error error = topic_deleted(topic);
       if (group_.commits()) error.context += ": its final offsets are not committed";
-      done = fail(error);
+      end.done = fail(error);
     }
-  const Result<void> left_group = consumer_.close();
+  end.left_group = consumer_.close();
+  return end;
+}
+
+int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
+  ConsumeEnding end = shut_down(std::move(done));
   context_.filter.report_mistakes(console());
   context_.printer.report_failures();
   if (group_.jq) group_.jq->report_mistakes(console());
-  if (done) {
+  if (end.done) {
     std::vector<const Fetcher*> logs;
     for (const ConsumedPartition& p : subscription_.partitions())
       logs.push_back(p.fetcher.get());
@@ -639,39 +645,27 @@ int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
     explain_empty(options_, context_.common, context_.filter, logs);
   }
 
-  const int signal = pending_signal();
-  if (!done || !committed) {
-    Error error = done ? committed.error() : done.error();
-    const bool cancelled = signal != 0 && error.code == Errc::kCancelled;
-    // A look-up that a signal ended needs no message; uncommitted work does.
-    if (cancelled && committed && !group_.exec && !group_.ack_fd) die_of(signal);
-    // A connection to a broker can fail with EPIPE too.
-    if (committed && error.sys_errno == EPIPE && error.cause != Cause::kDisconnected)
-      die_of(SIGPIPE);
+  end.signal = pending_signal();  // one may have arrived during the shutdown
+  const ConsumeExit how = decide_exit(end, group_);
+  if (how == ConsumeExit::kSignal) die_of(end.signal);
+  if (how == ConsumeExit::kBrokenPipe) die_of(SIGPIPE);
+  if (const bool cancelled = how == ConsumeExit::kCancelled;
+      cancelled || how == ConsumeExit::kFailed) {
+    Error error = ending_error(end, group_);
     if (error.code == Errc::kCorrupt && !subscription_.partitions().empty())
       error.hints.push_back(way_past_damage(options_, context_.common));
-    if (error.code == Errc::kNoSpace && group_.to && error.hints.empty())
-      error.hints.emplace_back(
-          "committed results are stored; free some space and run the same command again for the "
-          "rest");
-    if (committed && sink_) error.hints.push_back(sink_->way_past_failure());
+    if (end.committed && sink_) error.hints.push_back(sink_->way_past_failure());
     const int result = cancelled ? report_error(error) : report_failure("consume", error);
     if (result == status::kDamaged) report_damages(damages, true);
-    if (cancelled) die_of(signal);
+    if (cancelled) die_of(end.signal);
     return result;
   }
-  if (reader_gone && (signal == 0 || group_.commits())) die_of(SIGPIPE);
-  if (signal != 0) die_of(signal);
-  if (!written) return report_unwritten(output_);
-  if (unread > 0) {
-    console().error(
-        fmt::format(
-            "the downstream process read nothing for {} s: the last {} record{} not committed",
-            stalled_ms_ / 1000, unread, unread == 1 ? " is" : "s are"),
-        {"use --commit end to commit all written records"});
+  if (how == ConsumeExit::kWriteFailed) return report_unwritten(output_);
+  if (how == ConsumeExit::kStalled) {
+    console().report(stalled_reader(end.unread, stalled_ms_));
     return status::kFailure;
   }
-  if (!left_group) return report_error(left_group.error());
+  if (how == ConsumeExit::kLeaveFailed) return report_error(end.left_group.error());
   return read_status(options_, context_.common, damages, timed_out_, context_.records);
 }
 

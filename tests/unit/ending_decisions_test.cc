@@ -1,8 +1,12 @@
-/// The decisions at the end of a file's text, as tables.
+/// The decisions at the end of a file's text and at the end of consume, as tables.
+
+#include <cerrno>
+#include <csignal>
 
 #include <gtest/gtest.h>
 
 #include "files/text_ending.h"
+#include "reading/consume_ending.h"
 
 namespace spool {
 namespace {
@@ -73,6 +77,101 @@ TEST(TextEnding, PlansTheTail) {
     EXPECT_EQ(plan.action, row.plan.action) << row.name;
     EXPECT_EQ(plan.bytes, row.plan.bytes) << row.name;
   }
+}
+
+GroupOptions ending_test_group(CommitRule rule) {
+  GroupOptions group;
+  group.name = "g";
+  group.commit = rule;
+  return group;
+}
+
+Result<void> ending_test_failure(Errc code, int sys_errno = 0, Cause cause = {}) {
+  Error error;
+  error.code = code;
+  error.sys_errno = sys_errno;
+  error.cause = cause;
+  return fail(error);
+}
+
+TEST(ConsumeEnding, PlansTheFinalCommit) {
+  using enum CommitRule;
+  using enum Extent;
+  const auto failed = ending_test_failure(Errc::kCorrupt);
+  const auto cancelled = ending_test_failure(Errc::kCancelled);
+  const struct {
+    const char* name;
+    ConsumeEnding end;
+    CommitRule rule;
+    FinalCommit plan;
+  } rows[] = {
+      {"success", {}, kWritten, {kPrinted, true, false}},
+      {"--commit end", {}, kEnd, {kPrinted, false, false}},
+      {"no commits", {}, kNever, {kPrinted, false, false}},
+      {"--exec", {.signal = SIGINT}, kReported, {kTaken, false, true}},
+      {"closed stdout", {.written = false, .reader_gone = true}, kEnd, {kTaken, true, true}},
+      {"write error", {.written = false}, kEnd, {kGivenUp, false, false}},
+      {"cancelled", {.done = cancelled, .signal = SIGINT}, kEnd, {kTaken, true, true}},
+      {"failure, signal", {.done = failed, .signal = SIGINT}, kEnd, {kGivenUp, false, false}},
+      {"failure", {.done = failed}, kWritten, {kGivenUp, true, false}},
+  };
+  for (const auto& row : rows) {
+    const FinalCommit plan = plan_final_commit(row.end, ending_test_group(row.rule));
+    EXPECT_EQ(plan.extent, row.plan.extent) << row.name;
+    EXPECT_EQ(plan.drains_pipe, row.plan.drains_pipe) << row.name;
+    EXPECT_EQ(plan.interrupted, row.plan.interrupted) << row.name;
+  }
+}
+
+TEST(ConsumeEnding, DecidesTheExit) {
+  using enum ConsumeExit;
+  const auto failed = ending_test_failure(Errc::kTimeout);
+  const auto cancelled = ending_test_failure(Errc::kCancelled);
+  const auto epipe = ending_test_failure(Errc::kIo, EPIPE);
+  const auto disconnected = ending_test_failure(Errc::kIo, EPIPE, Cause::kDisconnected);
+  const GroupOptions none{};
+  const GroupOptions group = ending_test_group(CommitRule::kWritten);
+  GroupOptions exec = ending_test_group(CommitRule::kReported);
+  GroupOptions acks = exec;
+  exec.exec = "cat";
+  acks.ack_fd = 3;
+  const struct {
+    const char* name;
+    ConsumeEnding end;
+    const GroupOptions* group;
+    ConsumeExit how;
+  } rows[] = {
+      {"success", {}, &group, kNormal},
+      {"failure, signal", {.done = failed, .signal = SIGINT}, &group, kFailed},
+      {"commit failure", {.reader_gone = true, .committed = failed}, &group, kFailed},
+      {"cancelled, no signal", {.done = cancelled}, &group, kFailed},
+      {"cancelled look-up", {.done = cancelled, .signal = SIGINT}, &group, kSignal},
+      {"cancelled --exec", {.done = cancelled, .signal = SIGINT}, &exec, kCancelled},
+      {"cancelled --ack-fd", {.done = cancelled, .signal = SIGINT}, &acks, kCancelled},
+      {"cancelled commit", {.signal = SIGINT, .committed = cancelled}, &group, kCancelled},
+      {"EPIPE", {.done = epipe}, &group, kBrokenPipe},
+      {"EPIPE, uncommitted", {.done = epipe, .committed = failed}, &group, kFailed},
+      {"EPIPE of a broker", {.done = disconnected}, &group, kFailed},
+      {"closed", {.written = false, .reader_gone = true}, &none, kBrokenPipe},
+      {"closed, signal", {.reader_gone = true, .signal = SIGINT}, &none, kSignal},
+      {"closed, signal, group", {.reader_gone = true, .signal = SIGINT}, &group, kBrokenPipe},
+      {"signal", {.written = false, .signal = SIGINT}, &group, kSignal},
+      {"write error", {.written = false, .unread = 1}, &group, kWriteFailed},
+      {"stalled", {.unread = 1, .left_group = failed}, &group, kStalled},
+      {"cannot leave", {.left_group = failed}, &group, kLeaveFailed},
+  };
+  for (const auto& row : rows)
+    EXPECT_EQ(decide_exit(row.end, *row.group), row.how) << row.name;
+}
+
+TEST(ConsumeEnding, ReportsTheFirstError) {
+  const ConsumeEnding end{.done = ending_test_failure(Errc::kNoSpace),
+                          .committed = ending_test_failure(Errc::kTimeout)};
+  GroupOptions group;
+  EXPECT_EQ(ending_error(end, group).code, Errc::kNoSpace);
+  EXPECT_TRUE(ending_error(end, group).hints.empty());
+  group.to = "results";
+  EXPECT_EQ(ending_error(end, group).hints.size(), 1U);
 }
 
 }  // namespace
