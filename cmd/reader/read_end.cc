@@ -79,7 +79,7 @@ void report_damages(std::int64_t damages, bool and_more) {
 }
 
 int read_status(const ConsumeOptions& options, const Common& common, std::int64_t damages,
-                bool timed_out, std::int64_t records) {
+                bool timed_out, std::int64_t records, std::string_view awaited) {
   if (const int signal = pending_signal(); signal != 0) die_of(signal);
   common.account->check_settled();
   if (damages > 0) {
@@ -88,7 +88,7 @@ int read_status(const ConsumeOptions& options, const Common& common, std::int64_
   }
 
   if (timed_out) {
-    console().error(fmt::format("no record for {} ms", common.timeout_ms.value_or(0)));
+    console().error(fmt::format("no {} for {} ms", awaited, common.timeout_ms.value_or(0)));
     return status::kTimeout;
   }
   return options.fail_empty && records == 0 ? status::kFailure : status::kOk;

@@ -32,6 +32,7 @@ void report_damages(std::int64_t damages, bool and_more);
 /// Where all that was read is printed, stored or committed, and nothing failed: a signal that came
 /// ends the process, then damage, --timeout and --fail-empty have their status.
 [[nodiscard]] int read_status(const ConsumeOptions& options, const Common& common,
-                              std::int64_t damages, bool timed_out, std::int64_t records);
+                              std::int64_t damages, bool timed_out, std::int64_t records,
+                              std::string_view awaited = "record");
 
 }  // namespace spool

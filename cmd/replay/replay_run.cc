@@ -176,6 +176,7 @@ Result<void> ReplayCommand::prepare(const Args& args) {
     TRY(check_renamed(options_, options_.read.topics));
     options_.read.group.to = options_.to_topic;  // so that --include leaves it out
   }
+  options_.damage_hint = way_past_damage(options_.read, from_.common);
   options_.result_schemas = from_.result_schemas;
   target_location_ = target_location(args);
   TRY(follow_leaders());
@@ -474,7 +475,11 @@ int ReplayCommand::run() {
     explain_filtered_tail(*options_.read.tail, from_.common);
   if (const std::int64_t n = from_.common.account->totals().written; n > 0 || options_.to_target())
     console().routine(fmt::format("replayed {} record{}", human_count(n), n == 1 ? "" : "s"));
-  return read_status(options_.read, from_.common, damages_, tally_.timed_out, tally_.records);
+  // Unlike in consume, a record that is left out does not restart --timeout.
+  const Account::Totals totals = from_.common.account->totals();
+  const bool left_out = totals.filtered > totals.dropped || totals.skipped > 0;
+  return read_status(options_.read, from_.common, damages_, tally_.timed_out, tally_.records,
+                     left_out ? "matching record" : "record");
 }
 
 }  // namespace

@@ -146,9 +146,10 @@ Result<bool> RecordReplay::run(bool merged) {
   }
   while (!full()) {
     if (must_stop()) return false;
-    TRY_ASSIGN(PartitionReader* const reader, merged ? merge.next() : next_in_order());
-    if (reader == nullptr) break;
-    TRY_ASSIGN(const Flow flow, handle(static_cast<ReplaySource&>(*reader)));
+    const auto reader = merged ? merge.next() : next_in_order();
+    if (!reader) return fail(read_error(reader.error()));
+    if (*reader == nullptr) break;
+    TRY_ASSIGN(const Flow flow, handle(static_cast<ReplaySource&>(**reader)));
     if (flow == Flow::kStop) return false;
   }
   if (full()) {
@@ -171,9 +172,10 @@ Result<bool> RecordReplay::follow(ReplayFollower& follower) {
     TRY(s.open(s.start, Access::kInterleaved, sources_.size()));
   while (!full()) {
     if (must_stop()) return false;
-    TRY_ASSIGN(PartitionReader* const reader, follower.next_in_turn());
-    if (reader != nullptr) {
-      TRY_ASSIGN(const Flow flow, handle(static_cast<ReplaySource&>(*reader)));
+    const auto reader = follower.next_in_turn();
+    if (!reader) return fail(read_error(reader.error()));
+    if (*reader != nullptr) {
+      TRY_ASSIGN(const Flow flow, handle(static_cast<ReplaySource&>(**reader)));
       if (flow == Flow::kStop) return false;
       continue;
     }

@@ -47,6 +47,9 @@ class RecordReplay {
     return pending_signal() != 0 || (std::exchange(has_polled_, false) && output_.must_reopen());
   }
   [[nodiscard]] Result<PartitionReader*> next_in_order();
+  [[nodiscard]] Error read_error(const Error& error) const {
+    return error.code == Errc::kCorrupt ? error.with_hint(options_.damage_hint) : error;
+  }
   [[nodiscard]] Result<Flow> handle(ReplaySource& source);
   [[nodiscard]] Result<Flow> deliver(ReplaySource& source, const RecordView& shown);
   [[nodiscard]] Result<Flow> wait_until_due(const RecordView& record);

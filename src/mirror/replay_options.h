@@ -30,6 +30,7 @@ struct ReplayOptions {
   std::vector<std::string> groups;
   std::uint32_t filter = 0;  ///< the same for the same options that select records; never 0
   bool backlog = false;
+  std::string damage_hint;              ///< for damage in a source that ends the replay
   schema::SerdeOptions result_schemas;  ///< of a program
 
   [[nodiscard]] bool timestamps_now() const { return read.group.shape.timestamps_now; }
