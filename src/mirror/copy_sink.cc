@@ -9,6 +9,7 @@ namespace {
 
 /// Half of what sequence numbers can tell, because the file may be one checkpoint behind.
 constexpr std::int64_t kOffsetsPerSave = kSequenceReach / 2;
+constexpr SavedFact kLeftOutFact{SavedFact::Kind::kRefused};
 
 }  // namespace
 
@@ -19,6 +20,10 @@ Result<bool> CopySink::pass_if_stored(ReplaySource& source) {
     return source.target->stored_ahead(source.number, partition_) >= record.offset;
   };
   if (file_ == nullptr || !is_stored()) return false;
+  if (was_left_out(source)) {
+    TRY(refuse(source, {Errc::kInvalid, 0, "the interrupted replay went on without this record"}));
+    return true;
+  }
   TRY_ASSIGN(const bool sent, send(source));
   // It was only compared, and neither refused nor resent for being different.
   if (sent && is_stored()) {
@@ -56,6 +61,26 @@ Result<void> CopySink::check(const ReplaySource& source, const ProducerRecord& c
       {"raise that config"});
 }
 
+/// Whether the target takes a record now that it has refused in an interrupted run. It cannot be
+/// stored in order any more.
+bool CopySink::was_left_out(const ReplaySource& source) {
+  const RecordView& r = source.record();
+  const ProducerRecord copy{
+      r.timestamp, r.key, r.value, *r.headers, {source.number, r.offset, source.batch().codec()}};
+  return file_->remembers(kLeftOutFact) && !file_->options.resend_doubtful &&
+         source.target->earlier_fate(partition_, copy) == EarlierFate::kLeftOut &&
+         check(source, copy);
+}
+
+/// A directory gets later records before the dead letter is stored, so it must show the gap.
+Result<void> CopySink::refuse(ReplaySource& source, const Error& why) {
+  if (letters_.topic() != nullptr && !checkpoints_.holds_transaction()) {
+    if (file_->remember(kLeftOutFact)) TRY(checkpoints_.save(Downstream::Save::kNow));
+    TRY(source.target->leave_out(partition_, {source.number, source.record().offset}));
+  }
+  return letters_.set_aside(source, {RecordFault::kRefused, why});
+}
+
 /// False if the record has become a dead letter instead.
 Result<bool> CopySink::send(ReplaySource& source) {
   const RecordView& record = source.record();
@@ -67,7 +92,7 @@ Result<bool> CopySink::send(ReplaySource& source) {
                       {source.number, record.offset, source.batch().codec()}};
   if (!shaper_.is_identity()) TRY(shaper_.apply(copy, {target.name()}));
   if (const auto allowed = check(source, copy); !allowed) {
-    TRY(letters_.set_aside(source, {RecordFault::kRefused, allowed.error()}));
+    TRY(refuse(source, allowed.error()));
     return false;
   }
   if (file_ != nullptr && record.offset - file_->source(source.number).next >= kOffsetsPerSave) {

@@ -32,6 +32,8 @@ class CopySink final : public ReplaySink {
 
  private:
   [[nodiscard]] Result<void> check(const ReplaySource& source, const ProducerRecord& copy);
+  [[nodiscard]] bool was_left_out(const ReplaySource& source);
+  [[nodiscard]] Result<void> refuse(ReplaySource& source, const Error& why);
   [[nodiscard]] Result<bool> send(ReplaySource& source);
 
   ReplayCheckpoints& checkpoints_;

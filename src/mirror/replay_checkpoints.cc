@@ -26,6 +26,7 @@ ReplayCheckpoints::ReplayCheckpoints(ReplaySources& sources, ReplayTargets& targ
 Result<void> ReplayCheckpoints::save(Downstream::Save how) {
   const std::int64_t began_ms = steady_ms();
   const bool had_work = sources_.changed();
+  if (before_save) TRY(before_save());
   TRY(sources_.prepare_checkpoint());
   unsettled_ = saves_in_background_ && restarts_.follows();
   ResumeFile* const file = downstream_.resume_file();

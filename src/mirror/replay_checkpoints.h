@@ -18,6 +18,8 @@ class ReplayCheckpoints final : public ReplayOutput {
   ReplayCheckpoints(ReplaySources& sources, ReplayTargets& targets, ProgramStage* program,
                     Restarts& restarts, const ConsumeOptions& options);
 
+  /// If set, it comes first in each save(), and its error prevents that.
+  std::function<Result<void>()> before_save;
   [[nodiscard]] Result<void> save(Downstream::Save how);
   /// The program if there is one, else the producer.
   [[nodiscard]] Downstream& downstream() const { return downstream_; }

@@ -1,13 +1,20 @@
 #include "mirror/replay_letters.h"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "base/check.h"
 
 namespace spool {
+namespace {
+
+constexpr std::size_t kHeldLetterBytesMax = std::size_t{4} << 20;
+
+}  // namespace
 
 Result<void> ReplayLetters::open(const SourceTopics& from) {
-  if (file_ != nullptr && file_->end_dead_letters())
+  if (file_ != nullptr && file_->end_dead_letters() && stored_.empty())
     file_->reporter().warning(
         "the replay was interrupted at a dead letter, which may now come twice or also reach the "
         "target");
@@ -20,31 +27,75 @@ Result<void> ReplayLetters::open(const SourceTopics& from) {
   TRY_ASSIGN(TopicSpec spec, topic_like(from.topics, {}));
   TRY_ASSIGN(producer_, from.backend->producer(producing));
   TRY_ASSIGN(topic_, open_dead_letter_topic(*producer_, *options_.dead_letter, std::move(spec)));
+  checkpoints_.before_save = [this] { return store_held(); };
   return {};
 }
 
 Result<void> ReplayLetters::set_aside(ReplaySource& source, const BadRecord& bad) {
+  const Offset offset = source.record().offset;
+  if (!options_.bad_records.sets_aside(bad.fault))
+    return fail(source.at_offset(offset, bad.why).with_hint(kRefusalHint));
+  // Each refusal by a broker aborts a transaction, which must not take this record with it again.
+  const bool by_broker = refusal_of(source) != nullptr;
+  if (by_broker) TRY(checkpoints_.save(Downstream::Save::kNow));  // it may find an earlier one
+  if (const auto held = hold(source, bad); !held)
+    return fail(source.at_offset(offset, held.error()));
+  if (!by_broker && held_bytes_ < kHeldLetterBytesMax) return {};
+  source.done = offset + 1;
+  TRY(checkpoints_.save(Downstream::Save::kNow));
+  restarts_.refusals.erase({source.number, offset});
+  return {};
+}
+
+Result<void> ReplayLetters::hold(const ReplaySource& source, const BadRecord& bad) {
   const RecordView& record = source.record();
-  const Error cause = source.at_offset(record.offset, bad.why);
-  if (!options_.bad_records.sets_aside(bad.fault)) return fail(cause.with_hint(kRefusalHint));
-  TRY(checkpoints_.save(Downstream::Save::kNow));  // it may find an earlier record refused
-  const auto store = [&](PartitionId partition, const ProducerRecord& letter) -> Result<void> {
-    TRY(file_->begin_dead_letters());
-    const bool sent = topic_->send(partition, letter);
-    if (const auto saved = producer_->checkpoint({}, Producer::Save::kNow); !saved)
-      return fail(
-          saved.error().at(fmt::format("--dead-letter: cannot write to '{}'", topic_->name())));
-    return sent ? Result<void>() : fail(Errc::kCancelled, "cancelled");
+  const ReplayTally::RecordId id{source.number, record.offset, source_checksum(record)};
+  if (stored_.contains(id)) {
+    account_.give_back(1);
+    return {};
+  }
+  const auto keep = [&](PartitionId partition, const ProducerRecord& letter) {
+    const std::vector<HeaderView> headers(letter.headers.begin(), letter.headers.end());
+    const RecordView view{record.offset, letter.timestamp, letter.key, letter.value, &headers};
+    held_.push_back({&source, id, partition, RecordCopy(view, true)});
+    held_bytes_ += held_.back().letter.bytes();
+    return Result<void>();
   };
-  const auto added =
-      letters_.add(*topic_, {record.timestamp, record.key, record.value, *record.headers},
-                   {{source.at(), record.offset}, Failure::of(bad)}, cause, store);
-  if (!added) return fail(source.at_offset(record.offset, added.error()));
+  return letters_.add(*topic_, {record.timestamp, record.key, record.value, *record.headers},
+                      {{source.at(), record.offset}, Failure::of(bad)},
+                      source.at_offset(record.offset, bad.why), keep);
+}
+
+Result<void> ReplayLetters::send_held() {
+  TRY(checkpoints_.settle(true));
+  TRY(file_->begin_dead_letters());
+  std::vector<HeaderView> headers;
+  const bool sent = std::ranges::all_of(
+      held_, [&](const Held& h) { return topic_->send(h.partition, h.letter.view(headers)); });
+  if (const auto saved = producer_->checkpoint({}, Producer::Save::kNow); !saved)
+    return fail(held_.front().source->at_offset(
+        held_.front().letter.offset,
+        saved.error().at(fmt::format("--dead-letter: cannot write to '{}'", topic_->name()))));
+  return sent ? Result<void>() : fail(Errc::kCancelled, "cancelled");
+}
+
+Result<void> ReplayLetters::store_held() {
+  // A target that has failed saves nothing, so the records come again.
+  if (!status_ || held_.empty() || checkpoints_.downstream().failed()) return status_;
+  status_ = send_held();
+  // After a failure nothing is known of the letters, and the next attempt warns.
+  std::erase_if(stored_, [&](const ReplayTally::RecordId& id) {
+    const auto [source, offset, checksum] = id;
+    const InputProgress& saved = file_->state().done.input;
+    return !status_ || source >= std::ssize(saved.sources) || offset < saved.source(source).next;
+  });
+  TRY(status_);
+  for (const Held& held : std::exchange(held_, {}))
+    stored_.insert(held.id);
+  held_bytes_ = 0;
   letters_.committed();
-  restarts_.refusals.erase({source.number, record.offset});
   file_->end_dead_letters();
-  source.done = record.offset + 1;
-  return checkpoints_.save(Downstream::Save::kNow);
+  return {};
 }
 
 }  // namespace spool

@@ -1,12 +1,14 @@
 #pragma once
 /// The dead letters of a replay. Their topic is with the source, so no transaction has both a
-/// letter and the checkpoint that passes its record. The letter is stored first, and a kill between
-/// the two repeats it.
+/// letter and the checkpoint that passes its record. Letters are held until just before that
+/// checkpoint, and a kill between the two repeats them.
 
 #include <memory>
+#include <vector>
 
 #include "mirror/replay_checkpoints.h"
 #include "pipeline/dead_letter.h"
+#include "pipeline/record_copy.h"
 
 namespace spool {
 
@@ -15,13 +17,14 @@ inline constexpr const char* kRefusalHint = "--dead-letter TOPIC sets such recor
 /// For one thread. Borrows everything.
 class ReplayLetters {
  public:
-  ReplayLetters(ReplayCheckpoints& checkpoints, Restarts& restarts, const GroupOptions& options,
-                Account& account)
+  ReplayLetters(ReplayCheckpoints& checkpoints, ReplayTally& tally, Restarts& restarts,
+                const GroupOptions& options, Account& account)
       : checkpoints_(checkpoints),
         file_(checkpoints.downstream().resume_file()),
+        stored_(tally.stored_letters),
         restarts_(restarts),
         options_(options),
-        letters_(account) {}
+        account_(account) {}
 
   /// Before the first checkpoint.
   [[nodiscard]] Result<void> open(const SourceTopics& from);
@@ -37,15 +40,32 @@ class ReplayLetters {
   }
   /// Takes the source's current record. Without --dead-letter, returns the error.
   [[nodiscard]] Result<void> set_aside(ReplaySource& source, const BadRecord& bad);
+  /// Whether letters could not be stored, so that no checkpoint may follow.
+  [[nodiscard]] bool failed() const { return !status_; }
 
  private:
+  struct Held {
+    const ReplaySource* source = nullptr;
+    ReplayTally::RecordId id;
+    PartitionId partition;
+    RecordCopy letter;
+  };
+  [[nodiscard]] Result<void> hold(const ReplaySource& source, const BadRecord& bad);
+  [[nodiscard]] Result<void> send_held();
+  [[nodiscard]] Result<void> store_held();
+
   ReplayCheckpoints& checkpoints_;
   ResumeFile* const file_;  ///< set if there is a topic, if only to a temporary file
+  std::set<ReplayTally::RecordId>& stored_;
   Restarts& restarts_;
   const GroupOptions& options_;
+  Account& account_;
   std::unique_ptr<Producer> producer_;
   TopicProducer* topic_ = nullptr;
-  DeadLetters letters_;
+  DeadLetters letters_{account_};
+  std::vector<Held> held_;
+  std::size_t held_bytes_ = 0;
+  Result<void> status_;
 };
 
 }  // namespace spool

@@ -6,7 +6,9 @@
 #include <list>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "backend/partition_reader.h"
@@ -63,7 +65,11 @@ struct ReplayTally {
   /// What the options selected when the source was first reached, as for -n, or -f -o end.
   std::map<TopicPartition, LogRange> first_ranges = {};
   std::map<TopicPartition, Offset> counted = {};  ///< for RecordDecoder::select()
-  bool begun = false;                             ///< the start positions were used
+  /// The source, offset and checksum of a record.
+  using RecordId = std::tuple<std::int32_t, Offset, std::uint64_t>;
+  /// Those with a stored dead letter that may come again, if their checkpoint fails.
+  std::set<RecordId> stored_letters = {};
+  bool begun = false;  ///< the start positions were used
   bool timed_out = false;
 };
 

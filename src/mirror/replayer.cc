@@ -134,9 +134,10 @@ Replayer::Outcome Replayer::run(const Printer& printer) {
   Downstream& downstream = checkpoints_.downstream();
   auto done = open(printer);
   if (done) done = copy();
-  // What failed in reading does not touch what was read before; a writer that failed refuses.
+  // What failed in reading does not touch what was read before; a writer that failed refuses,
+  // and `stored` then has its error again.
   const bool target_failed =
-      phase_ != Phase::kOpening && downstream.failed();  // then `stored` has the error again
+      phase_ != Phase::kOpening && (downstream.failed() || letters_.failed());
   // The last checkpoint notes where the groups were put. If this one fails, that has the error.
   if (done && groups_ && pending_signal() == 0 && checkpoints_.save(Downstream::Save::kNow))
     done = move_groups();

@@ -69,7 +69,8 @@ class Replayer {
   ResumeFile* const file_ = to_.producer.resume_file();  ///< null without --resume
   ReplayTargets targets_{to_.backend, to_.producer, sources_, options_, common_};
   ReplayCheckpoints checkpoints_{sources_, targets_, to_.program, restarts_, options_.read};
-  ReplayLetters letters_{checkpoints_, restarts_, options_.read.group, *common_.account};
+  ReplayLetters letters_{checkpoints_, sources_.tally(), restarts_, options_.read.group,
+                         *common_.account};
   std::optional<CopiedRanges> ranges_;  ///< of a plain copy with a resume file
   std::unique_ptr<GroupMover> groups_;
   std::unique_ptr<ReplaySink> sink_;

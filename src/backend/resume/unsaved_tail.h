@@ -6,7 +6,7 @@
 /// offset of its last record modulo 2^31. A rerun finds these batches, reads the same records from
 /// the sources again, and drops each one that is equal to a stored one.
 ///
-/// Where produce leaves out a refused record, the next one in that partition has a batch of its
+/// Where a job leaves out a refused record, the next one in that partition has a batch of its
 /// own. Its number is thus known, which tells a gap from a record that was edited since.
 
 #include <deque>
