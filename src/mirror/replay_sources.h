@@ -11,6 +11,7 @@
 #include <tuple>
 #include <vector>
 
+#include "backend/admin.h"
 #include "backend/partition_reader.h"
 #include "backend/producer.h"
 #include "backend/resume/unseen_restores.h"
