@@ -28,14 +28,11 @@ Result<void> DirectIntake::shape(const ParsedRecord& parsed, ProducerRecord& rec
   TRY_ASSIGN(const auto shaped,
              target_.shaper()->apply(record, {target_.topic().name(), file_name_}));
   // Storing it would give the following records other numbers than an interrupted run gave them.
-  if (rejects_tombstones_ && !record.value) {
-    advice_.give(
-        "old-tombstones",
-        "an earlier release began this job, so --timestamp-from still takes a tombstone for a bad "
-        "record",
+  if (rejects_tombstones_ && !record.value)
+    return fail(
+        Errc::kInvalid,
+        "--timestamp-from: a tombstone is a bad record in a job that an earlier release began",
         {"to store later tombstones, run the job once without --on-bad skip or --dead-letter"});
-    return fail(Errc::kInvalid, "--timestamp-from: a tombstone has no value to take its time from");
-  }
   if (shaped.new_key && parsed.partition && record.key != parsed.key &&
       !std::exchange(told_of_partitions_, true))
     advise_of_named_partitions(target_.topic(), advice_);
