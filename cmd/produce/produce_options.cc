@@ -495,6 +495,7 @@ void derive_shape(const Args& args, ProduceOptions& out) {
                       (shape.timestamp_from || out.piped || out.program.batch > 1 ||
                        (out.program.exec && args.has("json")));
   if (out.times_results) shape.timed_program = out.program.flag();
+  shape.times_tombstones = !out.program.jq;
   shape.record_bytes_max = out.framing.record_bytes_max;
   shape.offers_keyless = out.framing.on_bad == FramingOptions::OnBad::kStop;
   shape.reads_table = out.framing.mode == FramingOptions::Mode::kCsv && !out.program.jq;

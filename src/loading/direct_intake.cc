@@ -28,7 +28,7 @@ Result<void> DirectIntake::shape(const ParsedRecord& parsed, ProducerRecord& rec
   TRY_ASSIGN(const auto shaped,
              target_.shaper()->apply(record, {target_.topic().name(), file_name_}));
   // Storing it would give the following records other numbers than an interrupted run gave them.
-  if (rejects_tombstones_ && !record.value)
+  if (rejects_tombstones_ && shaped.lacks_time)
     return fail(
         Errc::kInvalid,
         "--timestamp-from: a tombstone is a bad record in a job that an earlier release began",

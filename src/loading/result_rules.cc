@@ -136,7 +136,9 @@ void ResultRules::add_shaping(ProgramRules& rules) {
                                                  target_.topic().config().retention_bytes() >= 0);
   rules.shaper = target_.shaper();
   if (ResumeFile* const file = program_.resume_file())
-    rules.keeps_unchanged_keys = file->keeps_old_rules(rules.json && options_.shape.key_from);
+    rules.keeps_unchanged_keys = file->keeps_old_rules(
+        options_.shape.key_from &&
+        (rules.json || options_.framing.mode == FramingOptions::Mode::kFormat));
   if (options_.shape.source_key || options_.shape.source_header)
     rules.file_name = [this](Offset offset) -> std::string_view { return file_at(offset).name; };
   if (filters || options_.shape.timestamp_format || options_.shape.timestamp_from)

@@ -24,7 +24,8 @@ struct ShapeOptions {
 
   /// --on-bad keyless: a record without its key or time is no bad record.
   bool keeps_incomplete = false;
-  bool inherits_times = false;  ///< a record without a time gets that of the one before it
+  bool inherits_times = false;    ///< a record without a time gets that of the one before it
+  bool times_tombstones = false;  ///< --timestamp-from is tried on them, as for a time in a header
   std::size_t record_bytes_max = SIZE_MAX;  ///< --max-record-bytes
 
   // For hints.

@@ -64,6 +64,13 @@ TEST_F(RecordShaperTest, ATombstoneKeepsItsTime) {
   EXPECT_EQ(shape(R"({"at":"soon"})").error().code, Errc::kInvalid);
 }
 
+TEST_F(RecordShaperTest, ATombstoneCanHaveATimeOutsideItsValue) {
+  options.timestamp_from = path("$timestamp * 100000000");
+  options.times_tombstones = true;
+  EXPECT_FALSE(shape(std::nullopt).value().lacks_time);
+  EXPECT_EQ(record.timestamp, TimestampMs(500'000'000'000));
+}
+
 TEST_F(RecordShaperTest, CanKeepARecordWithoutItsKeyAndTime) {
   options.key_from = path(".id");
   options.timestamp_from = path(".at");

@@ -66,10 +66,12 @@ Result<RecordShaper::Shaped> RecordShaper::take_fields(ProducerRecord& record,
   if (options_.key_from) {
     TRY_ASSIGN(shaped.new_key, take_key(record, input));
   }
-  if (options_.timestamp_from && record.value) {
+  if (options_.timestamp_from && (record.value || options_.times_tombstones)) {
     const auto time = times_.of_field(input, record.timestamp);
-    if (!time) return fail(with_columns(time.error(), *options_.timestamp_from, input.json));
-    record.timestamp = *time;
+    if (!time && record.value)
+      return fail(with_columns(time.error(), *options_.timestamp_from, input.json));
+    shaped.lacks_time = !time;
+    record.timestamp = time.value_or(record.timestamp);
   }
   return shaped;
 }

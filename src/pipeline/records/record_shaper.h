@@ -29,7 +29,8 @@ class RecordShaper {
     const JsonInput* decoded = nullptr;
   };
   struct Shaped {
-    bool new_key = false;  ///< by --key-from, even if it equals the old one
+    bool new_key = false;     ///< by --key-from, even if it equals the old one
+    bool lacks_time = false;  ///< a tombstone on which --timestamp-from has failed
   };
   /// `record` then borrows from this until the next call, and from `context.file`. Errc::kInvalid
   /// and Errc::kTooLarge make it a bad record; any other error must end the command.

@@ -80,6 +80,7 @@ def policies(name, records, options, stored=(A, B), skip=("--on-bad skip", "prod
             Situation(f"{name}: skip", records, f"{options} {skip[0]}", ends(stored), **skipping)]
 
 
+TIMED_KEY = TOMBSTONE._replace(key=str(EVENT))
 SITUATIONS = [
     *policies("where, not JSON", [A, TEXT, B], WHERE),
     *policies("where, error", [A, NUMBER, B], WHERE),
@@ -103,6 +104,7 @@ SITUATIONS = [
     Situation("tombstone, where", [A, TOMBSTONE, B], f"{WHERE} --strict", ends([A, B])),
     Situation("tombstone, where on key", [A, TOMBSTONE, B], """--where '$key == "x"'""", ends([TOMBSTONE])),
     Situation("tombstone, new time", [A, TOMBSTONE, B], "--timestamp-from .at", ends(retimed(A, TOMBSTONE, B))),
+    Situation("tombstone, time in key", [TIMED_KEY], "--timestamp-from '$key'", ends([TIMED_KEY])),
     Situation("blank, where", [A, Record("x", ""), B], f"{WHERE} --strict", ends([A], status=5)),
     Situation("time format", [A, B], "--timestamp-from .day --timestamp-format '%d.%m.%Y %H:%M %z'",
               ends(retimed(A, B))),
@@ -132,6 +134,8 @@ DOCUMENTED = [
      Difference("where, .*: strict letters", READERS, ends([A], status=5))),
     ("spool-produce.1", "Blank values are filtered out without an error",
      Difference("blank, where", "produce", ends([A, B]))),
+    ("spool-json.7", "Only produce without `--jq` can take its time from the key or a header",
+     Difference("tombstone, time in key", "produce ", ends([TIMED_KEY._replace(timestamp=EVENT)]))),
     ("spool-schemas.7", "The results of `--jq` or another program are stored as they are",
      Difference("undecodable: (default|strict|strict skip)", JQ, {"stored": DECODED[:1]}),
      Difference("undecodable: (skip|.*letters)", JQ, {"stored": DECODED})),
