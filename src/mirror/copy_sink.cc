@@ -15,7 +15,7 @@ constexpr SavedFact kLeftOutFact{SavedFact::Kind::kRefused};
 
 Result<bool> CopySink::pass_if_stored(ReplaySource& source) {
   const RecordView& record = source.record();
-  partition_ = source.rule->choose(source.at().partition, record.offset, record.key);
+  partition_ = source.target_partition();
   const auto is_stored = [&] {
     return source.target->stored_ahead(source.number, partition_) >= record.offset;
   };
@@ -72,13 +72,16 @@ bool CopySink::was_left_out(const ReplaySource& source) {
          check(source, copy);
 }
 
-/// A directory gets later records before the dead letter is stored, so it must show the gap.
-Result<void> CopySink::refuse(ReplaySource& source, const Error& why) {
-  if (letters_.topic() != nullptr && !checkpoints_.holds_transaction()) {
+/// A directory gets later records before the dead letter is stored. It must show the gap if a rerun
+/// may find the record good, because a topic's config or a schema has changed.
+Result<void> CopySink::reject(ReplaySource& source, const BadRecord& bad) {
+  if (letters_.topic() != nullptr && !checkpoints_.holds_transaction() &&
+      bad.fault != RecordFault::kUntestable) {
     if (file_->remember(kLeftOutFact)) TRY(checkpoints_.save(Downstream::Save::kNow));
-    TRY(source.target->leave_out(partition_, {source.number, source.record().offset}));
+    TRY(source.target->leave_out(source.target_partition(),
+                                 {source.number, source.record().offset}));
   }
-  return letters_.set_aside(source, {RecordFault::kRefused, why});
+  return letters_.set_aside(source, bad);
 }
 
 /// False if the record has become a dead letter instead.

@@ -26,14 +26,14 @@ class CopySink final : public ReplaySink {
 
   Result<bool> pass_if_stored(ReplaySource& source) override;
   Result<bool> take(ReplaySource& source, const RecordView& shown) override;
-  Result<void> reject(ReplaySource& source, const BadRecord& bad) override {
-    return letters_.set_aside(source, bad);
-  }
+  Result<void> reject(ReplaySource& source, const BadRecord& bad) override;
 
  private:
   [[nodiscard]] Result<void> check(const ReplaySource& source, const ProducerRecord& copy);
   [[nodiscard]] bool was_left_out(const ReplaySource& source);
-  [[nodiscard]] Result<void> refuse(ReplaySource& source, const Error& why);
+  [[nodiscard]] Result<void> refuse(ReplaySource& source, const Error& why) {
+    return reject(source, {RecordFault::kRefused, why});
+  }
   [[nodiscard]] Result<bool> send(ReplaySource& source);
 
   ReplayCheckpoints& checkpoints_;

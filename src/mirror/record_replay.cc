@@ -99,8 +99,7 @@ Result<RecordReplay::Flow> RecordReplay::deliver(ReplaySource& source, const Rec
     common_.account->give_back(1);
     return flow;
   }
-  ++sources_.tally().records;
-  if (left_) --*left_;
+  count_record();
   TRY_ASSIGN(const bool is_open, sink_.take(source, shown));
   if (pacer_.paces() && open_since_ns_ == 0) open_since_ns_ = Pacer::now_ns();
   return is_open ? Flow::kOn : Flow::kStop;
@@ -115,7 +114,7 @@ Result<RecordReplay::Flow> RecordReplay::handle(ReplaySource& source) {
     return flow;
   }
   if (const BadRecord* const bad = selected.dead_letter) {
-    if (Failure::of(*bad).counts) ++sources_.tally().records;
+    if (Failure::of(*bad).counts) count_record();
     TRY(sink_.reject(source, *bad));
   }
   sources_.pass_record(source);

@@ -43,6 +43,10 @@ class RecordReplay {
   enum class Flow : std::uint8_t { kOn, kStop };
 
   [[nodiscard]] bool full() const { return left_ && *left_ <= 0; }
+  void count_record() {
+    ++sources_.tally().records;
+    if (left_) --*left_;
+  }
   [[nodiscard]] bool must_stop() {
     return pending_signal() != 0 || (std::exchange(has_polled_, false) && output_.must_reopen());
   }

@@ -53,6 +53,10 @@ struct ReplaySource : PartitionReader {
   TopicProducer* target = nullptr;
   const PartitionRule* rule = nullptr;  ///< chooses the target's partition
 
+  /// For a plain copy of the current record.
+  [[nodiscard]] PartitionId target_partition() const {
+    return rule->choose(at().partition, record().offset, record().key);
+  }
   /// With -f: whether a record may be waiting.
   [[nodiscard]] bool has_news() const { return !finished && fetcher->ready; }
   /// The error, with the place of that record.
