@@ -39,7 +39,8 @@ Result<bool> CopySink::take(ReplaySource& source, const RecordView& /*shown*/) {
 }
 
 /// Fails if the target would refuse the record.
-Result<void> CopySink::check(const ReplaySource& source, const ProducerRecord& copy) {
+[[gnu::always_inline]] inline Result<void> CopySink::check(const ReplaySource& source,
+                                                           const ProducerRecord& copy) {
   if (const Error* const refusal = letters_.refusal_of(source)) return fail(*refusal);
   TopicProducer& target = *source.target;
   // The topic's configs may have become stricter since an interrupted run stored it.

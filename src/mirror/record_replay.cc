@@ -91,7 +91,8 @@ Result<RecordReplay::Flow> RecordReplay::wait(std::int64_t due) {
   }
 }
 
-Result<RecordReplay::Flow> RecordReplay::deliver(ReplaySource& source, const RecordView& shown) {
+[[gnu::always_inline]] inline Result<RecordReplay::Flow> RecordReplay::deliver(
+    ReplaySource& source, const RecordView& shown) {
   TRY_ASSIGN(const bool was_stored, sink_.pass_if_stored(source));
   if (was_stored) return Flow::kOn;
   TRY_ASSIGN(const Flow flow, wait_until_due(source.record()));

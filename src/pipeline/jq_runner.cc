@@ -110,13 +110,13 @@ class JqRunner final : public Runner {
   /// Goes backwards, and returns the first result, which is usually the only one.
   Result<Prepared> validate(const InputRecord& record, std::size_t count) {
     for (;;) {
-      TRY_ASSIGN(const Prepared result, prepare(record, --count));
-      TRY(result.topic.check_timestamp(result.record.timestamp));
-      if (count == 0) return result;
+      auto result = prepare(record, --count);
+      if (result) TRY(result->topic.check_timestamp(result->record.timestamp));
+      if (!result || count == 0) return result;
     }
   }
 
-  Result<void> send(const Result<Prepared>& result) {
+  [[gnu::always_inline]] Result<void> send(const Result<Prepared>& result) {
     const auto sent = result
                           ? results_.records.send(result->topic, result->partition, result->record)
                           : fail(result.error());
@@ -125,7 +125,7 @@ class JqRunner final : public Runner {
   }
 
   Result<void> process(const InputRecord& record) {
-    const auto count = evaluate(record);
+    const auto count = only_copies_ ? 1 : evaluate(record);
     if (!count) return handle_failure(record, count.error());
     if (*count == 0) {
       TRY(results_.end_failures());
@@ -138,8 +138,9 @@ class JqRunner final : public Runner {
       const auto first = validate(record, *count);
       if (!first) return handle_failure(record, first.error());
       TRY(results_.end_failures());
-      for (std::size_t i = 0; i < *count; ++i)
-        TRY(send(i == 0 ? first : prepare(record, i)));
+      TRY(send(first));
+      for (std::size_t i = 1; i < *count; ++i)
+        TRY(send(prepare(record, i)));
     }
     results_.complete(record.id, record.at, record.stored.offset + 1, 1);
     return {};
@@ -172,6 +173,7 @@ class JqRunner final : public Runner {
   const ProgramRules& rules_;
   Results results_;
   Result<void> status_;
+  const bool only_copies_ = !rules_.options.has_program();
   const bool selects_by_metadata_ = rules_.options.jq && rules_.options.jq->selects_by_metadata();
   bool advised_of_where_ = false;
   // Of the current record, and then of each of its results.

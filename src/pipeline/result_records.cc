@@ -142,12 +142,11 @@ Result<void> ResultRecords::refuse(Error why, Framer& framer, Offset offset, Pas
 }
 
 /// nullopt if a filter drops the result.
-Result<std::optional<RecordShaper::Shaped>> ResultRecords::shape(ProducerRecord& record,
-                                                                 const TopicProducer& topic,
-                                                                 const JsonInput* fields,
-                                                                 Pass pass) {
+[[gnu::always_inline]] inline Result<std::optional<RecordShaper::Shaped>> ResultRecords::shape(
+    ProducerRecord& record, const TopicProducer& topic, const JsonInput* fields, Pass pass) {
   const Offset offset = record.origin.offset;
   if (record.timestamp == kNoTimestamp) record.timestamp = SystemClock().now();
+  if (is_plain_) return std::optional(RecordShaper::Shaped());
   if (rules_.select) {
     TRY_ASSIGN(const bool wanted, rules_.select(offset, record, pass == Pass::kValidate));
     if (!wanted) return std::nullopt;

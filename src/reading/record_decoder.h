@@ -30,8 +30,9 @@ class RecordDecoder {
   /// A record that is filtered out or skipped is counted once: `counted` is the partition's offset
   /// after the last such record. An error names the record.
   /// `may_match` is false if the caller knows that --grep rejects it.
-  [[nodiscard]] Result<Selection> select(const FetchedRecord& stored, Offset& counted,
-                                         bool may_match = true) {
+  [[nodiscard, gnu::always_inline]] Result<Selection> select(const FetchedRecord& stored,
+                                                             Offset& counted,
+                                                             bool may_match = true) {
     TRY_ASSIGN(const Verdict verdict, may_match ? judge(stored) : Verdict::kFiltered);
     if (verdict != Verdict::kWanted) return leave_out(stored, verdict, counted);
     if (account_.strict() && strict_check) TRY(check_strictly(stored));
