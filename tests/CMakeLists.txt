@@ -95,13 +95,13 @@ if(SPOOL_SANITIZE STREQUAL "thread")
     endif()
   endforeach()
 endif()
-add_executable(spool_unit ${SPOOL_UNIT_SOURCES})
+add_executable(spool_unit ${SPOOL_UNIT_SOURCES} unit/main.cc)
 set_target_properties(spool_unit PROPERTIES UNITY_BUILD_BATCH_SIZE 12)
 spool_compile_as(gtest spool_unit)
 spool_fewer_checks(spool_unit)
 add_dependencies(spool_unit golden)
 target_include_directories(spool_unit PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(spool_unit PRIVATE spool_cmd spool_flags GTest::gtest_main
+target_link_libraries(spool_unit PRIVATE spool_cmd spool_flags GTest::gtest
   GTest::gmock fmt::fmt PkgConfig::ZSTD ZLIB::ZLIB OpenSSL::SSL)
 # Tests of suites named *Threads run under the thread sanitizer too. Not several nodes of a quorum in
 # one process, where they share the buffer that its library writes messages to: quorum.soak has a

@@ -63,6 +63,7 @@ class LoadTest : public EngineTest {
   LoadTest() {
     options.topic = "t";
     options.files = {path};
+    options.producer.reporter = reporter;
     options.program_delimiter = "\n";
     options.program.bad_records.reads_text = true;
   }

@@ -26,10 +26,18 @@ class MirrorTest : public EngineTest {
     must(append(*process->appender("s", n % 2), {value}, TimestampMs(kStart.value() + n)));
   }
 
+  [[nodiscard]] ConsumerOptions reading() const {
+    ConsumerOptions out;
+    out.resumable = true;
+    out.follow = options.read.follow;
+    return out;
+  }
+
   /// The source's side of one attempt.
   struct Attempt {
     explicit Attempt(MirrorTest& test)
         : backend(test.open_backend()),
+          consumer(must(backend->consumer(test.reading()))),
           finder(*consumer, test.options.read,
                  [this](const TopicInfo& topic, const auto& partitions) -> Result<void> {
                    TRY(consumer->subscribe(topic, partitions));
@@ -43,7 +51,7 @@ class MirrorTest : public EngineTest {
       must(finder.discover());
     }
     std::unique_ptr<Backend> backend;
-    std::unique_ptr<Consumer> consumer = must(backend->consumer({}));
+    std::unique_ptr<Consumer> consumer;
     TopicFinder finder;
     SourceTopics from{backend.get(), consumer.get(), &finder};
     RecordFilter filter;
