@@ -21,7 +21,12 @@ Result<bool> CopySink::pass_if_stored(ReplaySource& source) {
   };
   if (file_ == nullptr || !is_stored()) return false;
   if (was_left_out(source)) {
-    TRY(refuse(source, {Errc::kInvalid, 0, "the interrupted replay went on without this record"}));
+    TRY(refuse(source,
+               Error{Errc::kInvalid, 0,
+                     "the interrupted replay left this record out, and has stored later ones"}
+                   .with_hint(letters_.topic() != nullptr
+                                  ? ""
+                                  : "--resend-doubtful copies it, and repeats those")));
     return true;
   }
   TRY_ASSIGN(const bool sent, send(source));

@@ -32,12 +32,19 @@ Result<void> ReplayCheckpoints::save(Downstream::Save how) {
   ResumeFile* const file = downstream_.resume_file();
   TRY(file != nullptr ? downstream_.checkpoint(file->input(), how)
                       : downstream_.checkpoint({}, how));
+  // Until the commit, the file must say that its dead letters may be repeated.
+  if (file != nullptr && holds_transaction() && file->end_dead_letters()) TRY(file->flush());
   saved_ms_ = steady_ms();
   if (had_work) policy_.note_commit(saved_ms_, saved_ms_ - began_ms);
   for (ReplaySource& s : sources_)
     if (std::exchange(s.first_unsaved, kNoLimit) != kNoLimit) stored_some_ = true;
   if (stored_some_ && !restarts_.follows()) restarts_.note_working();
   return {};
+}
+
+Result<void> ReplayCheckpoints::await_target() {
+  (void)targets_.producer().flush();
+  return targets_.producer().finish();
 }
 
 Result<bool> ReplayCheckpoints::flush() {

@@ -21,6 +21,8 @@ class ReplayCheckpoints final : public ReplayOutput {
   /// If set, it comes first in each save(), and its error prevents that.
   std::function<Result<void>()> before_save;
   [[nodiscard]] Result<void> save(Downstream::Save how);
+  /// Waits until the target has taken all records, and any earlier checkpoint is saved.
+  [[nodiscard]] Result<void> await_target();
   /// The program if there is one, else the producer.
   [[nodiscard]] Downstream& downstream() const { return downstream_; }
 

@@ -16,8 +16,8 @@ constexpr std::size_t kHeldLetterBytesMax = std::size_t{4} << 20;
 Result<void> ReplayLetters::open(const SourceTopics& from) {
   if (file_ != nullptr && file_->end_dead_letters() && stored_.empty())
     file_->reporter().warning(
-        "the replay was interrupted at a dead letter, which may now come twice or also reach the "
-        "target");
+        "the replay was interrupted at a dead letter, so its last letters may now come twice or "
+        "also reach the target");
   if (!options_.dead_letter) return {};
   CHECK(file_ != nullptr);
   ProducerOptions producing;
@@ -67,7 +67,6 @@ Result<void> ReplayLetters::hold(const ReplaySource& source, const BadRecord& ba
 }
 
 Result<void> ReplayLetters::send_held() {
-  TRY(checkpoints_.settle(true));
   TRY(file_->begin_dead_letters());
   std::vector<HeaderView> headers;
   const bool sent = std::ranges::all_of(
@@ -80,8 +79,9 @@ Result<void> ReplayLetters::send_held() {
 }
 
 Result<void> ReplayLetters::store_held() {
-  // A target that has failed saves nothing, so the records come again.
-  if (!status_ || held_.empty() || checkpoints_.downstream().failed()) return status_;
+  if (!status_ || held_.empty()) return status_;
+  // If the target fails, the records come again, so their letters must not be stored yet.
+  TRY(checkpoints_.await_target());
   status_ = send_held();
   // After a failure nothing is known of the letters, and the next attempt warns.
   std::erase_if(stored_, [&](const ReplayTally::RecordId& id) {
@@ -94,7 +94,7 @@ Result<void> ReplayLetters::store_held() {
     stored_.insert(held.id);
   held_bytes_ = 0;
   letters_.committed();
-  file_->end_dead_letters();
+  if (!checkpoints_.holds_transaction()) file_->end_dead_letters();
   return {};
 }
 

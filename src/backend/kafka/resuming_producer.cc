@@ -365,9 +365,11 @@ Result<void> ResumingProducer::checkpoint(const InputProgress& input, Save save)
   return classified(status_);
 }
 
-/// Records are stored only by a checkpoint, so this has nothing to wait for.
+/// Records are stored only by a checkpoint, which waits for them by itself. Only replay has work
+/// between that wait and the commit: it stores its dead letters.
 Result<void> ResumingProducer::finish() {
-  return classified(failed() ? KafkaProducer::finish() : Result<void>());
+  const bool waits = phase_ == Phase::kOpen && options_.copy == ProducerOptions::Copy::kRecords;
+  return classified(waits || failed() ? KafkaProducer::finish() : Result<void>());
 }
 
 /// A broker answers alike when a transaction has timed out and when another process has the id.

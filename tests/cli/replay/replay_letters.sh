@@ -4,7 +4,7 @@
 need_librdkafka
 
 seq 30 | sed 's/.*/{"key":"k&","value":"&"}\n{"value":"keyless"}/' | spool produce in -J -z none
-# Only the broker refuses this one, after the letters before it are stored.
+# Only the broker refuses this one, while the letters before it are held.
 echo '{"key":"old","value":"old","timestamp":1000}' | spool produce in -J
 
 run spool replay in -f --grep nothing --to-topic none --timeout 100ms
@@ -31,3 +31,20 @@ run spool -b "$b" replay in --speed max --to-topic recent --dead-letter refused 
 expect_status 0
 expect_err_has '"written":30,"filtered":0,"skipped":0,"dead_lettered":31,'
 expect_eq '30 31' "$(spool -d "$log" consume recent | wc -l) $(spool -d "$log" consume refused | wc -l)"
+
+# A letter waits for the target, so an outage does not repeat it.
+spool -d source produce in -k first --value 1
+job="spool -d source replay in --to-topic out --resume job --dead-letter dead -q"
+# shellcheck disable=SC2086  # a list of words
+start $job --to-bootstrap-server "$b" -f --timeout 3s
+forwarder=$pid
+has_first() { spool -d "$log" consume out --key first --fail-empty >/dev/null; }
+eventually 30 has_first
+kill "$server"
+finish "$server" 30
+printf '%s\n' '{"key":"a","value":"2"}' '{"value":"keyless"}' '{"key":"b","value":"3"}' | spool -d source produce in -J
+finish "$forwarder" 90
+rm address
+serve_cluster "$log"
+$job --to-bootstrap-server "$b" --speed max
+expect_eq keyless "$(spool -d source consume dead)"
