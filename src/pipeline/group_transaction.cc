@@ -86,23 +86,31 @@ Result<void> GroupTransaction::open() {
     if (likeness.timestamps) advise_of_mixed_times(context_, sources, topic);
     return producer->open_topic(topic);
   };
+  // Results are validated against the old producer's topics until all the new ones are open.
+  TopicProducer* dead_letters = nullptr;
+  TopicProducer* topic = nullptr;
+  decltype(other_outputs_) other_outputs;
   if (group.dead_letter) {
     TRY_ASSIGN(TopicSpec spec, topic_like(sources, {}));
-    TRY_ASSIGN(dead_letters_,
+    TRY_ASSIGN(dead_letters,
                open_dead_letter_topic(*producer, *group.dead_letter, std::move(spec)));
   }
   if (group.to) {
     TRY_ASSIGN(TopicSpec spec, topic_like(sources, likeness));
-    TRY_ASSIGN(topic_, open_like(*group.to, spec));
+    TRY_ASSIGN(topic, open_like(*group.to, spec));
     for (const std::string& name : group.other_outputs) {
-      TRY_ASSIGN(other_outputs_[name], open_like(name, spec));
+      TRY_ASSIGN(other_outputs[name], open_like(name, spec));
     }
   }
   if (program_state_) TRY(program_state_->open(*producer, sources));
-  // Until the transaction of a killed run has ended, the group's offsets cannot be fetched.
-  if (!producing.transactional_name.empty()) TRY(producer->abort_transaction());
   producer_ = std::move(producer);
   overlapping_ = dynamic_cast<OverlappingProducer*>(producer_.get());
+  dead_letters_ = dead_letters;
+  topic_ = topic;
+  other_outputs_ = std::move(other_outputs);
+  state_ = State::kBroken;
+  // Until the transaction of a killed run has ended, the group's offsets cannot be fetched.
+  if (!producing.transactional_name.empty()) TRY(producer_->abort_transaction());
   state_ = State::kReady;
   return {};
 }

@@ -22,6 +22,7 @@ constexpr std::int64_t kUncountedHeldMax = 1000;
 }  // namespace
 
 Result<void> Results::settle() {
+  records.forget_route();  // the output may replace its topics, and then fail
   TRY_ASSIGN(const bool took_effect, output_.settle());
   TRY(records.open());
   bytes_max_ = output_.bytes_max();
