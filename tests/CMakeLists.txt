@@ -221,6 +221,10 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
     spool_test(sim.${kind} COMMAND $<TARGET_FILE:spool_writer_sim> --${kind} 1 ${spool_schedules}
       LABELS sim COST 30 TIMEOUT 1200)
   endforeach()
+  foreach(seed 1517 3040 5207 8432)
+    spool_test(sim.stages_${seed} COMMAND $<TARGET_FILE:spool_writer_sim> --stages ${seed} 1
+      LABELS sim COST 1 TIMEOUT 60)
+  endforeach()
   math(EXPR spool_backup_schedules "${spool_schedules} * 2 / 5")
   spool_test(sim.backups
     COMMAND $<TARGET_FILE:spool_writer_sim> --backups 1 ${spool_backup_schedules}

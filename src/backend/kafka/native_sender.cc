@@ -83,6 +83,7 @@ class NativeSender final : public Sender {
   }
   [[nodiscard]] Result<void> note_markers(Result<void> confirmed);
   [[nodiscard]] Result<void> abort_everywhere(bool acknowledged);
+  [[nodiscard]] Result<void> inherit_id();
 
   std::optional<OrderedReports> reports_;
   std::optional<Compressor> compressor_;  ///< of held batches
@@ -93,8 +94,10 @@ class NativeSender final : public Sender {
   std::optional<kafka::TxnProducer> epoch_;
   std::int32_t transaction_ms_ = remote::kTransactionTimeoutMs;  ///< of `epoch_`
   std::optional<remote::TransactionParts::Offsets> offsets_;     ///< that its transaction may have
-  bool committed_ = false;  ///< the coordinator has accepted its commit
+  bool committed_ = false;          ///< the coordinator has accepted its commit
+  bool abort_unconfirmed_ = false;  ///< a partition may still have that transaction open
   std::vector<std::unique_ptr<Topic>> topics_;
+  std::set<TopicPartition> targets_;  ///< in which an earlier run with this ID may have written
   std::unique_ptr<remote::NativeProducer> producer_;  ///< last, as its thread asks the rest
 };
 
@@ -191,6 +194,9 @@ Result<void> NativeSender::open() {
 }
 
 Result<Sender::Topic*> NativeSender::add_topic(const TopicInfo& topic, std::int64_t /*wait_ms*/) {
+  if (!options_.transactional_name.empty())
+    for (const PartitionId partition : topic.partitions)
+      targets_.insert({topic.name, partition});
   return topics_.emplace_back(std::make_unique<NativeTopic>(*this, topic)).get();
 }
 
@@ -258,16 +264,40 @@ Result<void> NativeSender::ask_coordinator(const std::function<Result<void>()>& 
   return within(std::max(*timeout_ms_, remote::kSilenceMinMs), request);
 }
 
+/// Takes the first epoch of a static member, and completes the last transaction of its predecessor.
+/// A commit is completed first, because a new epoch makes the coordinator forget it.
+Result<void> NativeSender::inherit_id() {
+  TRY_ASSIGN(const auto latest, coordinator()->describe());
+  CHECK(!targets_.empty());
+  const remote::TransactionParts::Offsets group{options_.transactional_label, *targets_.begin()};
+  if (latest && latest->committed()) {
+    auto done = markers().confirm(latest->producer, true, {targets_});
+    if (done) done = markers().end_offsets(latest->producer, true, group);
+    // A predecessor that still runs has confirmed the commit before it took another epoch.
+    if (!done && recovery_of(done.error().code) != Recovery::kNewEpoch) return done;
+  }
+  TRY_ASSIGN(const kafka::TxnProducer taken, coordinator()->init(transaction_ms_));
+  if (latest && !latest->committed()) {
+    TRY(markers().repair(taken, false, {targets_}));
+    TRY(markers().end_offsets(taken, false, group));
+  }
+  epoch_ = taken;
+  return {};
+}
+
+/// No transaction begins while the last one may lack a marker, as its own would decide both.
 Result<kafka::TxnProducer> NativeSender::take_epoch(std::optional<std::int32_t> timeout_ms) {
   TRY(producer_->pause());  // fails if an abort has stopped it
   transaction_ms_ = timeout_ms.value_or(transaction_ms_);
   TRY(ask_coordinator([&]() -> Result<void> {
+    if (!epoch_ && !options_.transactional_name.empty()) return inherit_id();
+    if (abort_unconfirmed_) TRY(abort_everywhere(false));
     TRY_ASSIGN(epoch_, coordinator()->init(transaction_ms_, epoch_));
     return {};
   }));
   producer_->begin(*epoch_);
   offsets_.reset();
-  committed_ = false;
+  committed_ = abort_unconfirmed_ = false;
   return *epoch_;
 }
 
@@ -294,7 +324,10 @@ Result<void> NativeSender::note_markers(Result<void> confirmed) {
     client_.reporter.warning(
         fmt::format("the last transaction is {}, but a partition may still have it open",
                     committed_ ? "committed" : "aborted"),
-        {"if the target's consumers stall, see \"Guarantees\" in spool-pipelines(7)"});
+        {options_.transactional_name.empty()
+             ? "once the brokers are back, look for it with 'spool topics abort TOPIC --dry-run', "
+               "even if no consumer stalls; see \"Guarantees\" in spool-pipelines(7)"
+             : "the next run with this group.instance.id completes it"});
   return confirmed;
 }
 
@@ -332,7 +365,7 @@ void NativeSender::abort() {
   if (!acknowledged || !options_.commits_offsets || !producer_->pause()) producer_->stop();
   const auto request = [&] { return abort_everywhere(acknowledged); };
   const bool has_own_limit = options_.resume || timeout_ms_ || options_.commits_offsets;
-  (void)(has_own_limit ? ask_coordinator(request) : within(kAbortMs, request));
+  abort_unconfirmed_ = !(has_own_limit ? ask_coordinator(request) : within(kAbortMs, request));
 }
 
 /// A marker that its leader has may not be replicated yet, and not every user may look for it.

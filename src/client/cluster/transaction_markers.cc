@@ -121,11 +121,22 @@ Result<void> TransactionMarkers::repair(const TxnProducer& producer, bool commit
       session_.options().reporter.event(marker_missing(parts).summary() + "; ending it again");
     else if (steady_ms() - began > session_.patience_ms())
       return fail(marker_missing(parts));
-    if (!parts.partitions.empty()) TRY(transactions_.add(producer, parts.partitions));
-    if (parts.offsets) TRY(transactions_.add_group(producer, parts.offsets->group));
-    TRY(transactions_.end(producer, commit));
-    TRY(transactions_.end(producer, commit));  // waits for the markers
+    TRY(end_again(producer, commit, parts));
   }
+}
+
+Result<void> TransactionMarkers::end_again(const TxnProducer& producer, bool commit,
+                                           const TransactionParts& parts) {
+  if (!parts.partitions.empty()) TRY(transactions_.add(producer, parts.partitions));
+  if (parts.offsets) TRY(transactions_.add_group(producer, parts.offsets->group));
+  TRY(transactions_.end(producer, commit));
+  return transactions_.end(producer, commit);  // waits for the markers
+}
+
+Result<void> TransactionMarkers::end_offsets(const TxnProducer& producer, bool commit,
+                                             const TransactionParts::Offsets& offsets) {
+  TRY(open_parts(producer, {{}, offsets}));  // waits until the group has a coordinator
+  return end_again(producer, commit, {{}, offsets});
 }
 
 Result<void> TransactionMarkers::confirm(const TxnProducer& producer, bool commit,

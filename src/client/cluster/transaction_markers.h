@@ -42,12 +42,18 @@ class TransactionMarkers {
   /// has ended in the same way.
   [[nodiscard]] Result<void> repair(const kafka::TxnProducer& producer, bool commit,
                                     TransactionParts parts);
+  /// As repair(), if the partitions of the offsets are unknown, so that no request can tell whether
+  /// their marker is missing. Any partition will do as the sample.
+  [[nodiscard]] Result<void> end_offsets(const kafka::TxnProducer& producer, bool commit,
+                                         const TransactionParts::Offsets& offsets);
   /// The first offsets of what the producer has open, under its epoch or an earlier one. A topic
   /// that is gone, or whose producers may not be described, has nothing open.
   [[nodiscard]] Result<std::map<TopicPartition, Offset>> open_from(
       const kafka::TxnProducer& producer, const std::set<TopicPartition>& partitions);
 
  private:
+  [[nodiscard]] Result<void> end_again(const kafka::TxnProducer& producer, bool commit,
+                                       const TransactionParts& parts);
   [[nodiscard]] Result<std::map<TopicPartition, Offset>> ask_leaders(
       const kafka::TxnProducer& producer, const std::set<TopicPartition>& partitions);
   [[nodiscard]] Result<bool> is_unstable(const TransactionParts::Offsets& offsets);

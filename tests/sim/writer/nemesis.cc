@@ -75,8 +75,9 @@ World::Fate Nemesis::arm(std::int64_t ms) {
   if (wants(kDiskError, 50)) fate.fail_at = some_step();
   for (const Fault fault : {kRebalance, kEvict, kSkipMarker, kSkipMarker})
     if (wants(fault, 50)) in_transaction_.push_back(fault);
-  if (plan_.is_cluster_stage() && std::ranges::count(in_transaction_, kSkipMarker) > 0) {
-    // A known limit: no later run repairs the transaction of a stage that has stopped.
+  if (plan_.is_cluster_stage() &&
+      (std::ranges::count(in_transaction_, kSkipMarker) > 0 || cluster_->is_recovering())) {
+    // Known limits: a kill during a repair, or of a stage whose ID no later run inherits.
     fate.kill_at = 0;
   }
   return fate;
@@ -177,6 +178,11 @@ void Nemesis::restart_replicas() {
   for (int partition = 0; partition < target_.size(); ++partition)
     if (world_.chance(60)) cluster_->target.restart(partition, ms);
   if (cluster_->group && world_.chance(40)) cluster_->group->log.restart(0, ms);
+  // A service manager restarts some static members during the outage.
+  if (plan_.static_member && ms % 3 == 0 && cluster_->is_recovering())
+    world_.after(ms / 2, [this, round = round_] {
+      if (round == round_) world_.kill();
+    });
 }
 
 void Nemesis::grow_target() {

@@ -266,6 +266,11 @@ bool Schedule::run_command(bool follow, bool faulty) {
   if (exit.status == status::kConflict && may_stop_) return false;
   if (exit.status == status::kBadInput && plan_.refuses_results && past_refusals_.empty())
     return false;
+  // Once --timeout has expired, a worker that fails or retires is not started again.
+  if (exit.status == status::kFailure && follow && !endless &&
+      (habits_.accident_percent > 0 || habits_.retires_after > 0) &&
+      mentions(exit.said, "spool: --stream: the command"))
+    return false;
   const bool gave_up =
       (exit.status == status::kUnreachable || exit.status == status::kTimeout) && faulty &&
       (world_.injected.any(kLose, kDelay, kOutage, kFreeze, kMove, kStall, kTruncateTarget,
@@ -356,6 +361,10 @@ std::string Schedule::run_transaction() {
   if (exit.killed) return missing ? "killed, nothing stored" : "killed, all stored";
   if (exit.status == status::kOk && missing) throw Broken{"status 0, but " + *missing};
   if (exit.status == status::kOk) return "exactly once";
+  // The answer to a commit was lost, and another producer took the random ID before the retry.
+  if (!missing && exit.status == status::kConflict && world_.injected.contains(kFence) &&
+      world_.injected.any(kLose, kDelay))
+    return "fenced after its commit, which is a known limit";
   if (!world_.injected.any(kLose, kDelay, kRepeat, kOutage, kFreeze, kStall, kFence, kRefuse) ||
       (!missing && mentions(exit.said, "none of")))
     throw Broken{fmt::format("status {}: {}", exit.status, exit.said)};
@@ -449,7 +458,7 @@ std::string Schedule::run_without_hanging() {
     const bool done = run_command(world_.chance(plan_.follow_percent), true);
     if (plan_.is_cluster_stage() && plan_.faults.contains(kSkipMarker)) {
       world_.pass(kSettleMs);  // so that no restart meets the transaction of an earlier run
-      if (!done && cluster_->coordinator.needs_repair()) {
+      if (!done && !plan_.static_member && cluster_->coordinator.needs_repair()) {
         (void)ledger_.check(*target_, 0);
         return "gave up during a restart, which is a known limit";
       }
