@@ -231,6 +231,14 @@ void Nemesis::write_as_another(int partition) {
   });
 }
 
+bool Nemesis::has_open_transaction() const {
+  if (!plan_.cluster) return false;
+  for (int partition = 0; partition < target_.size(); ++partition)
+    for (const auto& [producer_id, first] : cluster_->target.at(partition).open)
+      if (producer_id > kOtherProducers) return true;
+  return false;
+}
+
 void Nemesis::restore_state() {
   if (backups_.empty()) return;
   const std::size_t backup = world_.pick<std::size_t>(0, backups_.size() - 1);

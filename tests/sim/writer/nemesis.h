@@ -20,8 +20,13 @@ class Nemesis {
   void disarm();
   /// How often the target has lost records.
   [[nodiscard]] int truncations() const { return truncations_; }
+  /// Whether another writer has an open transaction in the cluster's target.
+  [[nodiscard]] bool has_open_transaction() const;
 
  private:
+  /// The producer ids of other writers are above this.
+  static constexpr std::int64_t kOtherProducers = 1000;
+
   [[nodiscard]] bool wants(Fault fault, int percent) {
     return plan_.faults.contains(fault) && world_.chance(percent);
   }
@@ -48,7 +53,7 @@ class Nemesis {
   int truncations_ = 0;
   int uncommitted_losses_ = 0;         ///< that the running command may still meet
   std::vector<Fault> in_transaction_;  ///< these wait for a request of a transaction
-  std::int64_t producers_ = 1000;
+  std::int64_t producers_ = kOtherProducers;
   std::vector<std::string> backups_;  ///< of the state file
 };
 

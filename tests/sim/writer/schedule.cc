@@ -500,6 +500,7 @@ std::string Schedule::run() {
   const std::string ending = fmt::format("{}", fmt::join(std::exchange(doubts_, {}), "; "));
   // What was stored of a lost source tail raises its doubt only when the source has grown again.
   if (!world_.injected.contains(kTruncateSource)) world_.injected.clear();
+  if (nemesis_->has_open_transaction()) world_.inject(kOtherWriter, "still has a transaction open");
   grow_all();
   run_until_done();
   return ending;
