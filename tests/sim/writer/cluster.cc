@@ -265,6 +265,9 @@ ErrorCode Cluster::store(std::string_view transactional_id, int partition, std::
     if (error != ErrorCode::kNone) return error;
   }
   if (judged.verdict == kOutOfOrder) return ErrorCode::kOutOfOrderSequenceNumber;
+  if (const auto lost = p.lost_epochs.find(h.producer_id);
+      on_unfenced && !verifies_ && lost != p.lost_epochs.end() && h.producer_epoch < lost->second)
+    on_unfenced(batch);
   target.append(partition, std::move(batch));
   return ErrorCode::kNone;
 }

@@ -46,6 +46,8 @@ class Cluster {
   int throttled_replies = 0;
   int withheld = 0;  ///< how many empty replies there were, without the throttled ones
   int inits = 0;     ///< how many InitProducerId requests there were
+  /// Gets a batch of a fenced epoch that was accepted because truncation had removed the newer one.
+  std::function<void(const std::string&)> on_unfenced;
 
  private:
   using ErrorCode = kafka::ErrorCode;

@@ -151,6 +151,10 @@ void ClusterTopic::cut_back(int partition, std::size_t cut) {
   Partition& p = at(partition);
   const Offset end = view_of(p.batches[cut]).header.base_offset;
   world_.trace("{}-{} ends at {}", name, partition, end.value());
+  for (const std::string& batch : std::span(p.batches).subspan(cut)) {
+    const BatchHeader h = view_of(batch).header;
+    p.lost_epochs[h.producer_id] = std::max(p.lost_epochs[h.producer_id], h.producer_epoch);
+  }
   p.batches.resize(cut);
   p.compacted.erase(p.compacted.lower_bound(end), p.compacted.end());
   p.end = end;

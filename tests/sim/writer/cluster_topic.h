@@ -28,6 +28,8 @@ class ClusterTopic final : public Topic {
     std::vector<std::string> batches;         ///< as they were appended
     std::map<Offset, std::string> compacted;  ///< what is left of some of them, if anything
     Offset served;  ///< the end of the furthest batch that a fetch has ever returned
+    /// By producer id, the newest epoch of the batches that truncation has removed.
+    std::map<std::int64_t, std::int16_t> lost_epochs;
 
     // These follow from `batches`.
     Offset end;

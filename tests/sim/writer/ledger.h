@@ -37,7 +37,7 @@ class Ledger {
   /// those that it has not copied.
   void expect_report(std::span<const Record> records);
   void note_report(int stream);
-  /// These records begin a new file too, which is stored whole unless it continues the old one.
+  /// These records may be stored once more, for example because they begin a new file too.
   void repeat(std::span<const Record> records);
   /// Another member of the group has committed the record, which counts as a copy in the target.
   void note_rival_commit(const Record& record);

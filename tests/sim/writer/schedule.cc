@@ -37,6 +37,7 @@ class Schedule {
 
  private:
   void grow(int count) { source_->append(world_.pick(0, source_->streams() - 1), count); }
+  void allow_repeat(const std::string& batch);
   void grow_all();
   void feed_follower(std::int64_t& busy_ms);
   /// `probes` is the index of the first record of probe_partitions().
@@ -101,6 +102,20 @@ Schedule::Schedule(World& world, const Plan& plan, const std::string& folder)
                    network_ ? &*network_ : nullptr);
   if (plan.is_cluster_stage())
     cluster_->group->on_rival_commit = std::bind_front(&Ledger::note_rival_commit, &ledger_);
+  if (!plan.cluster) return;
+  // A known limit: without transaction verification, only the log fences a late Produce request.
+  // If an unclean election has lost the newer epoch, the next commit includes the late records.
+  cluster_->on_unfenced = [this](const std::string& batch) {
+    world_.reach("known limit: a late Produce after a truncation");
+    allow_repeat(batch);
+  };
+}
+
+void Schedule::allow_repeat(const std::string& batch) {
+  each_record(batch, [&](const RecordView& r) {
+    const Record record{std::string(r.key.value_or("")), std::string(*r.value)};
+    ledger_.repeat({&record, 1});
+  });
 }
 
 void Schedule::grow_all() {
