@@ -72,6 +72,12 @@ std::optional<broker::TxnReply> Coordinator::perform(broker::TxnActions actions)
         world_.trace("coordinator: {}, producer {} epoch {}, timeout {}",
                      txn_state_name(store->value->state), store->value->producer.id,
                      store->value->producer.epoch, store->value->timeout_ms);
+      if (store->value && store->value->prepared() && reopened &&
+          store->value->producer.id == reopened->id) {
+        if (store->value->state == kafka::TxnState::kPrepareAbort && on_reopened_abort)
+          on_reopened_abort(*reopened);
+        reopened.reset();
+      }
       // It times out also if no request comes.
       if (store->value && store->value->state == kafka::TxnState::kOngoing)
         world_.after(store->value->timeout_ms, [this] { (void)find(); });

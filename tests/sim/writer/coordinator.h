@@ -40,6 +40,9 @@ class Coordinator {
   void fence();
 
   Group* group = nullptr;  ///< of a stage
+  /// A late request has begun the ongoing transaction, under this epoch of a committed one.
+  std::optional<kafka::TxnProducer> reopened;
+  std::function<void(kafka::TxnProducer)> on_reopened_abort;
 
  private:
   [[nodiscard]] kafka::TxnTime now() { return kafka::TxnTime(world_.now().value()); }

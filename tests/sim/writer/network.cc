@@ -143,6 +143,10 @@ void Network::deliver_due() {
       (void)cluster_.answer(held->node, request);
       if (key_of(request) != kafka::ApiKey::kEndTxn && state() != before)
         world_.inject(Fault::kFence);
+      if (key_of(request) == kafka::ApiKey::kAddPartitionsToTxn && before &&
+          before->second == kafka::TxnState::kCompleteCommit &&
+          state() == std::pair(before->first, kafka::TxnState::kOngoing))
+        cluster_.coordinator.reopened = before->first;
     }
     return true;
   });

@@ -2,6 +2,7 @@
 
 #include <fmt/ranges.h>
 
+#include "backend/resume/checkpoint.h"
 #include "backups.h"
 #include "directory_topic.h"
 #include "nemesis.h"
@@ -38,6 +39,7 @@ class Schedule {
  private:
   void grow(int count) { source_->append(world_.pick(0, source_->streams() - 1), count); }
   void allow_repeat(const std::string& batch);
+  void note_reopened_abort(kafka::TxnProducer producer);
   void grow_all();
   void feed_follower(std::int64_t& busy_ms);
   /// `probes` is the index of the first record of probe_partitions().
@@ -109,6 +111,7 @@ Schedule::Schedule(World& world, const Plan& plan, const std::string& folder)
     world_.reach("known limit: a late Produce after a truncation");
     allow_repeat(batch);
   };
+  cluster_->coordinator.on_reopened_abort = std::bind_front(&Schedule::note_reopened_abort, this);
 }
 
 void Schedule::allow_repeat(const std::string& batch) {
@@ -116,6 +119,23 @@ void Schedule::allow_repeat(const std::string& batch) {
     const Record record{std::string(r.key.value_or("")), std::string(*r.value)};
     ledger_.repeat({&record, 1});
   });
+}
+
+/// A known limit: a late AddPartitionsToTxn begins an empty transaction under the epoch of a commit
+/// that the resume file still has as pending. The job takes its abort for that of its own records.
+void Schedule::note_reopened_abort(kafka::TxnProducer producer) {
+  const auto state =
+      parse_resume_state(world_.disk.content(kStateFile).value_or(""), kStateFile,
+                         plan_.job == Job::kProduce ? ResumeKind::kProduce : ResumeKind::kReplay);
+  const auto same_epoch = [&](const auto& of) {
+    return of.producer_id == producer.id && of.producer_epoch == producer.epoch;
+  };
+  if (!state || !state->pending || !same_epoch(*state)) return;
+  world_.reach("known limit: a late AddPartitionsToTxn hides a commit");
+  for (int partition = 0; partition < target_->size(); ++partition)
+    for (const std::string& batch : cluster_->target.at(partition).batches)
+      if (const BatchHeader h = view_of(batch).header; !h.control() && same_epoch(h))
+        allow_repeat(batch);
 }
 
 void Schedule::grow_all() {
