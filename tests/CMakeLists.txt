@@ -212,7 +212,7 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
   spool_test(sim.writer COMMAND $<TARGET_FILE:spool_writer_sim> 1 ${spool_schedules}
     LABELS sim COST 30 TIMEOUT 1200)
   # Rare schedules that a longer search has found.
-  foreach(seed 10475 11059 12675 19855)
+  foreach(seed 8868 10475 11059 12675 19855)
     spool_test(sim.writer_${seed} COMMAND $<TARGET_FILE:spool_writer_sim> ${seed} 1
       LABELS sim COST 1 TIMEOUT 60)
   endforeach()

@@ -36,6 +36,7 @@ Nemesis::Nemesis(World& world, const Plan& plan, Ledger& ledger, Source& source,
 }
 
 void Nemesis::strike_between_runs() {
+  const std::size_t records = ledger_.size();
   if (wants(kPowerCut, 60)) world_.cut_power();
   if (!plan_.is_cluster_stage() && wants(kSkipMarker, 30)) restart_replicas();
   world_.pass(world_.pick<std::int64_t>(1, world_.chance(80) ? 300 : 100 * kSecond));
@@ -45,7 +46,7 @@ void Nemesis::strike_between_runs() {
     if (wants(fault, 40)) strike(fault);
   // An empty file is no older state, but the start of a new job.
   if (auto state = world_.disk.content(kStateFile).value_or(""); !state.empty())
-    backups_.push_back(std::move(state));
+    backups_.push_back({std::move(state), records});
 }
 
 World::Fate Nemesis::arm(std::int64_t ms) {
@@ -242,12 +243,13 @@ bool Nemesis::has_open_transaction() const {
 void Nemesis::restore_state() {
   if (backups_.empty()) return;
   const std::size_t backup = world_.pick<std::size_t>(0, backups_.size() - 1);
-  if (backups_[backup] == world_.disk.content(kStateFile)) return;
+  if (backups_[backup].state == world_.disk.content(kStateFile)) return;
   world_.inject(kRestoreState, std::to_string(backup));
   const auto file = must(world_.disk.open(kStateFile, OpenMode::kReplace, 0644));
-  must(file->write_at(as_bytes(backups_[backup]), 0));
+  must(file->write_at(as_bytes(backups_[backup].state), 0));
   must(file->sync());
   must(world_.disk.sync_dir(kRoot));
+  source_.note_restored_state(backups_[backup].records);
 }
 
 }  // namespace spool::sim

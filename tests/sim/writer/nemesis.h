@@ -54,7 +54,11 @@ class Nemesis {
   int uncommitted_losses_ = 0;         ///< that the running command may still meet
   std::vector<Fault> in_transaction_;  ///< these wait for a request of a transaction
   std::int64_t producers_ = kOtherProducers;
-  std::vector<std::string> backups_;  ///< of the state file
+  struct Backup {
+    std::string state;
+    std::size_t records = 0;  ///< in the ledger when the run before it ended
+  };
+  std::vector<Backup> backups_;  ///< of the state file
 };
 
 }  // namespace spool::sim

@@ -2,6 +2,7 @@
 
 #include <array>
 #include <fcntl.h>
+#include <set>
 #include <sstream>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -37,11 +38,36 @@ class Files final : public Source {
     world_.inject(fault, fmt::format("{}, keeping {} lines", stream, lines.size()));
     ledger_.keep_only(stream, lines);
     ledger_.repeat(lines);
+    replaced_at_[stream] = ledger_.size();
     add(stream, world_.pick(1, 20));
     const std::string& path = paths_[static_cast<std::size_t>(stream)];
     const std::string written = world_.chance(50) ? path : path + ".new";
     write(written, O_TRUNC, lines);
     CHECK(::rename(written.c_str(), path.c_str()) == 0);
+  }
+
+  void note_restored_state(std::size_t records) override {
+    if (!world_.disk.content(std::string(kStateFile) + kResultsSuffix)) return;
+    for (const auto& [stream, at] : replaced_at_)
+      if (at >= records) forgotten_.insert(stream);
+  }
+
+  /// A known limit: a resume file from before a file was replaced is restored beside the held
+  /// results of the new file. The job takes them for results of the old file, says so, and
+  /// processes their lines again.
+  void read_messages(const std::string& said) override {
+    std::erase_if(forgotten_, [&](int stream) {
+      const std::span<const Record> lines = lines_[stream];
+      for (std::size_t count = lines.size(); count > 0; --count) {
+        if (said.find(fmt::format("processed {} of its records; their results stay", count)) ==
+            std::string::npos)
+          continue;
+        world_.reach("known limit: held results of a file that the restored state does not know");
+        ledger_.repeat(lines.first(count));
+        return true;
+      }
+      return false;
+    });
   }
 
  private:
@@ -69,7 +95,9 @@ class Files final : public Source {
   Ledger& ledger_;
   std::vector<std::string> paths_;
   std::map<int, std::vector<Record>> lines_;
-  int writes_ = 0;  ///< makes each modification time unique
+  std::map<int, std::size_t> replaced_at_;  ///< the size of the ledger then, by stream
+  std::set<int> forgotten_;  ///< streams whose replacement is newer than the restored state
+  int writes_ = 0;           ///< makes each modification time unique
 };
 
 class SourceTopic : public Source {

@@ -18,6 +18,8 @@ class Source {
   virtual void append(int stream, int count) = 0;
   /// `fault` is one of those of a source that the plan has.
   virtual void suffer(Fault fault, int stream) = 0;
+  /// The resume file is back at a version from when the ledger had so many records.
+  virtual void note_restored_state(std::size_t /*records*/) {}
   /// Takes note of the losses that a command has reported.
   virtual void read_messages(const std::string& /*said*/) {}
   /// Throws if the job has saved a position that it cannot have reached.
