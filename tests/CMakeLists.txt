@@ -216,6 +216,8 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
     spool_test(sim.writer_${seed} COMMAND $<TARGET_FILE:spool_writer_sim> ${seed} 1
       LABELS sim COST 1 TIMEOUT 60)
   endforeach()
+  spool_test(sim.refusals_7509 COMMAND $<TARGET_FILE:spool_writer_sim> --refusals 7509 1
+    LABELS sim COST 1 TIMEOUT 60)
   spool_test(sim.targets_5054 COMMAND $<TARGET_FILE:spool_writer_sim> --targets 5054 1
     LABELS sim COST 1 TIMEOUT 60)
   math(EXPR spool_schedules "${spool_schedules} / 2")

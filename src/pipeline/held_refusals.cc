@@ -140,6 +140,9 @@ Result<void> StageCommits::remove_refused(std::vector<TopicProducer*>& to) {
     TRY(letters.each(keep));
     if (targets_.aside != nullptr) TRY(targets_.aside->checkpoint({}, Producer::Save::kNow));
     if (targets_.bad_records.skips(RecordFault::kRefused)) TRY(note_skipped());
+    // The dead-letter topic or partition may be new to the job. A rerun finds stored letters only
+    // where the checkpoint has an end offset.
+    if (letters.bytes() > 0 && results_ >= 0) TRY(save_part(Producer::Save::kNow));
     TRY(copy.seal(seal_note(to, parts_->sealed)));
     return held_.replace_by(copy);
   }();
