@@ -11,7 +11,7 @@ import subprocess
 import threading
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
-from urllib.parse import parse_qs, urlparse
+from urllib.parse import parse_qsl, urlparse
 
 import search_path  # noqa: F401
 from harness import PATIENCE, SPOOL, equal, main
@@ -38,14 +38,14 @@ def recipe(heading):
     return PAGE.split(f"### {heading}\n")[1].split("```")[1].removeprefix("sh").replace("10000", "7")
 
 
-def run(script, kill=0):
+def run(script, kill=0, fails=False):
     Path("calls").write_text("")
     if kill:
         script = script.replace("--exec '", "--exec 'sh killer.sh $PPID ")
         script = script.replace(" -- ", """ -- sh -c 'exec sh killer.sh $PPID "$@"' sh """)
     done = subprocess.run(["sh", "-ec", script], env=os.environ | {"KILL": str(kill)}, capture_output=True, text=True,
                           timeout=PATIENCE, check=False)
-    assert done.returncode in ((-9, 137) if kill else (0,)), done
+    assert done.returncode in ((-9, 137) if kill else range(1, 6) if fails else (0,)), done
     return done.stderr
 
 
@@ -110,23 +110,56 @@ def test_from_sqlite(root):
         check(recipe("Load an SQLite table"), add, topic("events", ".n"))
 
 
-def test_from_api(root):
-    items = []
-
+def serve_api(answer):
+    """`answer` gets the parameters of a request, and returns its page, or a status without a body."""
     class Api(BaseHTTPRequestHandler):
         def do_GET(self):
-            start = int(parse_qs(urlparse(self.path).query).get("page", ["0"])[0].removeprefix(AWKWARD))
-            self.send_response_only(200)
+            page = answer(dict(parse_qsl(urlparse(self.path).query)))
+            self.send_response_only(200 if isinstance(page, dict) else page)
             self.end_headers()
-            page = [{"id": n, "views": os.urandom(4).hex()} for n in items[start:start + 7]]
-            following = f"{AWKWARD}{start + 7}" if items[start + 7:] else None
-            self.wfile.write(json.dumps({"items": page, "next": following}).encode())
+            if isinstance(page, dict):
+                self.wfile.write(json.dumps(page).encode())
 
-    enter(root)
     api = HTTPServer(("127.0.0.1", 0), Api)
     threading.Thread(target=api.serve_forever, daemon=True).start()
     os.environ["API"] = f"http://127.0.0.1:{api.server_port}/"
-    check(recipe("Load a paged HTTP API"), items.extend, topic("items", ".id"))
+
+
+def test_from_newest_first_api(root):
+    def answer(query):
+        found = [n for n in reversed(items) if n // 4 >= int(query["created[gte]"])]
+        if "starting_after" in query:
+            if failures:
+                return failures.pop()
+            found = found[found.index(int(query["starting_after"].removeprefix(AWKWARD))) + 1:]
+        page = [{"id": f"{AWKWARD}{n}", "n": n, "created": n // 4, "views": os.urandom(4).hex()} for n in found[:13]]
+        return {"data": page, "has_more": len(found) > 13}
+
+    items, failures = [], []
+    enter(root)
+    serve_api(answer)
+    script, stored = recipe("Load an HTTP API that lists the newest items first"), topic("charges", ".n")
+    equal(run(script), "")
+    check(script, items.extend, stored, kills=(1, 1))
+    items.extend(range(90, 120))
+    for status in 403, 302:  # Storing the first page alone would skip the others for good.
+        failures.append(status)
+        assert "nothing of that run is stored" in run(script, fails=True)
+    failures.append(429)
+    run(script)
+    equal(list(stored()), items)
+
+
+def test_from_oldest_first_api(root):
+    def answer(query):
+        start = int(query.get("page", "0").removeprefix(AWKWARD))
+        return {"items": [{"id": n, "views": os.urandom(4).hex()} for n in items[start:start + 7]],
+                "next": f"{AWKWARD}{start + 7}" if items[start + 7:] else None}
+
+    items = []
+    enter(root)
+    serve_api(answer)
+    check(recipe("Load an HTTP API that lists the oldest items first"), items.extend, topic("items", ".id"))
 
 
 def test_from_journal(root):
