@@ -3,9 +3,11 @@
 
 Those for DuckDB and the journal run only where duckdb and systemd-journal-remote are on the PATH."""
 
+import contextlib
 import gzip
 import json
 import os
+import re
 import shutil
 import subprocess
 import threading
@@ -14,11 +16,12 @@ from pathlib import Path
 from urllib.parse import parse_qsl, urlparse
 
 import search_path  # noqa: F401
-from harness import PATIENCE, SPOOL, equal, main
+from harness import PATIENCE, SPOOL, equal, eventually, main
 from postgres import postgres
 
 PAGE = (Path(__file__).resolve().parents[3] / "man/spool-connectors.7.md").read_text()
 AWKWARD = "007 O'Neil \"é\" \\ $x&y=%"
+CHANGED_ID = '.change | capture(":(?<n>[0-9]+) ").n'
 # Runs its arguments, and then kills spool from the call with the number $KILL on.
 KILLER = """spool=$1; shift; "$@" || exit
 echo >>calls; [ "$(wc -l <calls)" -lt "$KILL" ] || kill -KILL $spool"""
@@ -36,6 +39,30 @@ def enter(root):
 
 def recipe(heading):
     return PAGE.split(f"### {heading}\n")[1].split("```")[1].removeprefix("sh").replace("10000", "7")
+
+
+def advice(start):
+    """The inline code in the page's prose that begins with `start`."""
+    return re.search(f"`({re.escape(start)}[^`]*)`", PAGE)[1]
+
+
+def sql(text):
+    return output("psql", "-XqAt", "-v", "ON_ERROR_STOP=1", text=f"\\encoding UTF8\n{text}")
+
+
+def use_database(encoding):
+    sql(f"create database {encoding} encoding '{encoding}' locale 'C' template template0")
+    os.environ["PGDATABASE"] = encoding
+
+
+@contextlib.contextmanager
+def following(script):
+    with subprocess.Popen(["sh", "-ec", script.replace("spool produce", "exec spool produce -f --linger 50ms")]) as job:
+        try:
+            yield
+            equal(job.poll(), None)
+        finally:
+            job.terminate()
 
 
 def run(script, kill=0, fails=False):
@@ -85,17 +112,66 @@ def check_sink(heading, records):
 
 def test_from_postgres(root):
     def add(numbers):
-        sql("".join(f"insert into orders values ({n}, '2020-01-01'::date + {n // 20});" for n in numbers))
-
-    def sql(text):
-        output("psql", "-Xq", "-v", "ON_ERROR_STOP=1", text=text)
+        sql("".join(f"insert into orders values ({n}, '2020-01-01'::date + {n // 20}, 'é');" for n in numbers))
 
     enter(root)
     with postgres():
-        sql("create table orders (id int, updated_at timestamptz)")
+        use_database("latin1")
+        sql("create table orders (id int, updated_at timestamptz, note text)")
         check(recipe("Load a PostgreSQL table"), add, topic("orders", ".id"))
-        sql("select pg_create" + PAGE.split("`select pg_create")[1].split("`")[0])
-        check(recipe("Capture changes from PostgreSQL"), add, topic("changes", '.change | capture(":(?<n>[0-9]+) ").n'))
+        sql(advice("select pg_create"))
+        check(recipe("Capture changes from PostgreSQL"), add, topic("changes", CHANGED_ID))
+        for name in "orders", "changes":
+            assert all("é" in line for line in output("spool", "consume", name))
+
+
+def test_null_and_zoneless_times(root):
+    enter(root)
+    script, stored = recipe("Load a PostgreSQL table"), topic("orders", ".id")
+    with postgres():
+        for value in "null::timestamptz", "'2020-01-01'::timestamp":
+            sql(f"create table orders as select 1 as id, {value} as updated_at")
+            assert "updated_at must be" in run(script, fails=True)
+            sql("drop table orders")
+        sql(f"""create table base (id int, created_at timestamp, updated_at timestamp);
+            create view orders as select id, {advice("coalesce(")} as updated_at from base""")
+        script = script.replace("1 minute", "10 minutes")  # for a slow machine
+        for zone in "Asia/Tokyo", "America/Denver":
+            output("rm", "-rf", "log", "orders.state")
+            sql(f"""alter database postgres set timezone = '{zone}'; set timezone = 'UTC'; truncate base;
+                insert into base values (1, now() - interval '1 hour', null), (2, now(), null)""")
+            run(script)
+            equal(list(stored()), [1])
+            sql("update base set updated_at = created_at + interval '1 second'")
+            run(script)
+            equal(list(stored()), [1, 1])
+
+
+def test_slot_of_quiet_database(root):
+    def write_elsewhere():
+        return sql("\\c template1\ncreate table t as select generate_series(1, 5000); drop table t;"
+                   "select pg_current_wal_lsn(); checkpoint")[0]
+
+    def has_passed(column, lsn):
+        return sql(f"select {column} >= '{lsn}' from pg_replication_slots") == ["t"]
+
+    enter(root)
+    script = recipe("Capture changes from PostgreSQL")
+    with postgres():
+        sql(f"create table orders (id int, note text); {advice('select pg_create')}")
+        sql("select pg_logical_emit_message(false, 'another tool', 'has no commit')")
+        lsn = write_elsewhere()
+        for _ in range(3):
+            equal(run(script), "")
+        assert has_passed("confirmed_flush_lsn", lsn)
+        with following(script):
+            lsn = write_elsewhere()
+            eventually("the log is released", lambda: write_elsewhere() and has_passed("restart_lsn", lsn))
+        # Heartbeats pass this transaction while it is open.
+        Path("job.sh").write_text(script)
+        sql("begin; insert into orders values (1); select pg_switch_wal();\n\\! sh job.sh; sh job.sh\ncommit")
+        run(script)
+        equal(list(topic("changes", CHANGED_ID)()), [1])
 
 
 def test_from_sqlite(root):
