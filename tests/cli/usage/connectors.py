@@ -176,7 +176,7 @@ def test_slot_of_quiet_database(root):
 
 def test_from_sqlite(root):
     enter(root)
-    for kind, shown in ("integer", "{}"), ("text", "'{:03}'"), ("text", "'''é {:03}'"):
+    for kind, shown in ("integer", "{}"), ("", "{}"), ("", "'{:03}'"), ("text", "'{:03}'"), ("text", "'''é {:03}'"):
         output("sh", "-c", f"rm -rf log events.state app.db; sqlite3 app.db 'create table events (id {kind}, n)'")
 
         def add(numbers, shown=shown):
