@@ -18,7 +18,8 @@ for group; do
 		# procps, util-linux, bsdutils, mount: ps, flock, setpriv, unshare, script. dpkg-dev, file: cpack's package.
 		packages="$packages jq python3 procps util-linux bsdutils mount dpkg-dev file openssl bash
 			bash-completion zsh fish mandoc python3-venv ca-certificates protobuf-compiler
-			libsqlite3-dev strace logrotate zstd postgresql restic rsync xfsprogs btrfs-progs curl sqlite3"
+			libsqlite3-dev strace logrotate zstd postgresql restic rsync xfsprogs btrfs-progs curl sqlite3
+			systemd-journal-remote"
 		;;
 	lint)
 		packages="$packages clang-format-19 clang-tidy-19 shellcheck mandoc python3-venv ca-certificates"

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The recipes of spool-connectors(7), with small pages: twice in a row, through kills, and sinks after a reset.
 
-Those for DuckDB and the journal run only where duckdb and systemd-journal-remote are on the PATH."""
+The advice in their prose is tested too. The recipe for DuckDB runs only where duckdb is on the PATH."""
 
 import contextlib
 import gzip
@@ -29,6 +29,14 @@ echo >>calls; [ "$(wc -l <calls)" -lt "$KILL" ] || kill -KILL $spool"""
 
 def output(*argv, text=""):
     return subprocess.run(argv, input=text, text=True, check=True, stdout=subprocess.PIPE).stdout.splitlines()
+
+
+def find_tool(name):
+    path = shutil.which(name, path=f"{os.environ['PATH']}:/usr/sbin:/lib/systemd")
+    if not path:
+        assert not os.environ.get("CI"), f"{name} is not installed; tests/setup.sh tests installs it"
+        print(f"skipped: {name} is not installed")
+    return path
 
 
 def enter(root):
@@ -239,17 +247,30 @@ def test_from_oldest_first_api(root):
 
 
 def test_from_journal(root):
-    def add(numbers):
-        output("systemd-journal-remote", "-o", f"{root}/test.journal", "-", text="".join(
-            f"__REALTIME_TIMESTAMP={1_700_000_000_000_000 + n}\n__MONOTONIC_TIMESTAMP={n + 1}\n_BOOT_ID={'1' * 32}\n"
-            f"MESSAGE={n}\n\n" for n in numbers))
+    def add(numbers, boot=1):
+        output(writer, "-o", f"{root}/journal/{boot}.journal", "-", text="".join(
+            f"__REALTIME_TIMESTAMP={1_700_000_000_000_000 + n}\n__MONOTONIC_TIMESTAMP={n % 100 + 1}\n"
+            f"_BOOT_ID={boot:032}\nMESSAGE={n}\n\n" for n in numbers))
 
-    if not shutil.which("systemd-journal-remote"):
-        print("skipped: systemd-journal-remote is not on the PATH")
+    if not (writer := find_tool("systemd-journal-remote")):
         return
     enter(root)
-    script = recipe("Load the systemd journal").replace("journalctl", "journalctl --file test.journal")
-    check(script, add, topic("journal", ".MESSAGE"), kills=(1, 1))
+    os.mkdir("journal")
+    script = recipe("Load the systemd journal").replace("journalctl", "journalctl -D journal")
+    stored = topic("journal", ".MESSAGE")
+    check(script, add, stored, kills=(1, 1))
+    add(range(90, 100))
+    add(range(100, 150), boot=2)
+    assert "add `-f` to spool" in PAGE
+    with following(script):
+        eventually("the second boot", lambda: 149 in stored())
+        add(range(150, 200), boot=2)
+        eventually("new entries", lambda: 199 in stored())
+    for path in Path("journal").iterdir():  # A reboot clears a volatile journal.
+        path.unlink()
+    add(range(200, 210), boot=3)
+    run(script)
+    equal(list(stored()), list(range(210)))
 
 
 def test_to_postgres(root):
