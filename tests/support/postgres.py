@@ -25,11 +25,30 @@ def postgres():
     os.environ.update(PGHOST=home, PGUSER="spool", PGDATABASE="postgres", PGPORT="5432",
                       PATH=f"{TOOLS}:{os.environ['PATH']}")
     argv = [f"{TOOLS}/postgres", "-F", "-D", "data", "-h", "", "-k", home, "-c", "wal_level=logical"]
-    with subprocess.Popen(argv, **quietly) as server:
+    with serving(argv, signal.SIGINT, **quietly):
+        yield
+
+
+@contextlib.contextmanager
+def pgbouncer(program):
+    """Inside postgres(). Points psql at a transaction pool of one connection, on a socket in the same folder."""
+    home = os.environ["PGHOST"]
+    with open(f"{home}/pgbouncer.ini", "w", encoding="utf-8") as config:
+        os.fchmod(config.fileno(), 0o644)
+        config.write(f"[databases]\n* = host={home} user=spool\n[pgbouncer]\nunix_socket_dir = {home}\n"
+                     "listen_port = 6432\nauth_type = any\npool_mode = transaction\ndefault_pool_size = 1\n")
+    os.environ["PGPORT"] = "6432"
+    with serving([program, "-q", config.name], signal.SIGTERM, user=os.stat(home).st_uid):
+        yield
+
+
+@contextlib.contextmanager
+def serving(argv, stop_signal, **options):
+    with subprocess.Popen(argv, **options) as server:
         try:
             while subprocess.call(["pg_isready", "-q"]) != 0:
                 assert server.poll() is None
                 time.sleep(0.05)
             yield
         finally:
-            server.send_signal(signal.SIGINT)
+            server.send_signal(stop_signal)

@@ -17,7 +17,7 @@ from urllib.parse import parse_qsl, urlparse
 
 import search_path  # noqa: F401
 from harness import PATIENCE, SPOOL, equal, eventually, main
-from postgres import postgres
+from postgres import pgbouncer, postgres
 
 PAGE = (Path(__file__).resolve().parents[3] / "man/spool-connectors.7.md").read_text()
 AWKWARD = "007 O'Neil \"é\" \\ $x&y=%"
@@ -275,8 +275,30 @@ def test_from_journal(root):
 
 def test_to_postgres(root):
     enter(root)
+    script = recipe("Write to PostgreSQL")
     with postgres():
-        check_sink("Write to PostgreSQL", lambda table: output("psql", "-XAtc", f"table {table}"))
+        use_database("latin1")
+        check_sink("Write to PostgreSQL", lambda table: sql(f"table {table}"))
+        keys = ["\0\0\1\2", {"base64": "AAAA/w=="}]
+        output("spool", "produce", "orders", "-J", "-p", "0",
+               text="".join(json.dumps({"key": key, "value": "binary"}) + "\n" for key in keys))
+        run(script)
+        found = sql(f"select record from sales where {advice('replace(')} ->> 'value' = 'binary'")
+        equal(sorted((json.loads(line)["key"] for line in found), key=keys.index), keys)
+        output("spool", "produce", "orders", text="€\n")
+        assert "LATIN1" in run(script, fails=True)
+        equal(sql("select count(*) from sales union all select sum(next) from positions where job = 'sales'"),
+              ["92", "92"])
+
+
+def test_to_pgbouncer(root):
+    if not (program := find_tool("pgbouncer")):
+        return
+    enter(root)
+    with postgres(), pgbouncer(program):
+        use_database("utf8")
+        check_sink("Write to PostgreSQL", lambda table: sql(f"table {table}"))
+        equal(sql("show client_min_messages"), ["notice"])  # The pool's only session is unchanged.
 
 
 def test_to_sqlite(root):
