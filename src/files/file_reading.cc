@@ -396,7 +396,8 @@ Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
   const TrackedFile* const before = blank ? tracker_.predecessor(f) : nullptr;
   framer_.csv().inherited = before != nullptr && before->path != f.home ? before->dialect : "";
   // After copytruncate, a writer without O_APPEND goes on at its old position and leaves a hole.
-  bool in_hole = before != nullptr && r.text.plain() && unpacks_;
+  // A rotation must give the same records after it is compressed.
+  bool in_hole = before != nullptr && (!r.text.packed() || f.rotated()) && unpacks_;
   TRY_ASSIGN(const TextTaker::Purpose purpose, purpose_of(f, *open));
   framer_.csv().check =
       in_delivery_ && (!options_.piped || options_.pipes_table) ? &header_check_ : nullptr;
