@@ -30,6 +30,9 @@ constexpr std::int64_t kRecentChangeMs = 60'000;
 /// At most so many files stay open, and at most this fraction of the limit on descriptors.
 constexpr rlim_t kOpenFilesMax = 4096;
 constexpr rlim_t kOpenFilesShare = 8;
+/// A log that changed before its first fingerprint needs another look, which may find yet another
+/// such log. The limit keeps a steady stream of new files from blocking the load.
+constexpr int kLateLooksMax = 4;
 constexpr std::size_t kToldMax = 100'000;
 /// Each sync may flush the disk's cache, so a pass over this many files syncs their file systems.
 constexpr std::int64_t kSyncTogetherFiles = 256;
@@ -462,8 +465,9 @@ Result<FileLoader::Next> FileLoader::read_all(const Written& written) {
     TRY_ASSIGN(const bool changed, fingerprint(*f));
     unsaved_start_ = plan_cut(*f) || changed || unsaved_start_;
   }
-  looks_again_ = std::exchange(sampled_late_, false) && !looks_again_ && !skipped_;
-  if (looks_again_) return Next::kLookAgain;
+  if (std::exchange(sampled_late_, false) && !skipped_ && ++late_looks_ <= kLateLooksMax)
+    return Next::kLookAgain;
+  late_looks_ = 0;
   // A file leaves `seen_` only once a checkpoint has it.
   if (!skipped_ && (std::exchange(unsaved_start_, false) || (seen_ && seen_->changed()))) {
     TRY(checkpoint(Save::kNow));

@@ -223,7 +223,7 @@ class FileLoader {
   bool rotating_ = false;  ///< a rotated file is still open
   /// A file has changed between the look and its first fingerprint, perhaps by copytruncate.
   bool sampled_late_ = false;
-  bool looks_again_ = false;  ///< for that reason, and never twice in a row
+  int late_looks_ = 0;  ///< consecutive looks for that reason
   bool dirty_ = false;
   bool unsaved_start_ = false;  ///< a checkpoint must precede the next record
   bool in_delivery_ = false;    ///< so no checkpoint may be saved
