@@ -241,6 +241,10 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
     spool_test(sim.sources_${seed} COMMAND $<TARGET_FILE:spool_writer_sim> --sources ${seed} 1
       LABELS sim COST 1 TIMEOUT 60)
   endforeach()
+  foreach(seed 1654 7970 8306 8745 9408)
+    spool_test(sim.files_${seed} COMMAND $<TARGET_FILE:spool_writer_sim> --files ${seed} 1
+      LABELS sim COST 1 TIMEOUT 60)
+  endforeach()
   foreach(kind workers memories)
     spool_test(sim.${kind} COMMAND $<TARGET_FILE:spool_writer_sim> --${kind} 1 ${spool_schedules}
       LABELS sim COST 30 TIMEOUT 1200)

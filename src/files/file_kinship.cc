@@ -126,6 +126,13 @@ std::string base_of_first_rotation(std::string_view path) {
   return {};
 }
 
+bool is_renumbered_archive(std::string_view path, std::string_view rotation) {
+  if (unpacked_name(path) == path) return false;
+  const std::string base = base_of_first_rotation(rotation);
+  return !base.empty() && is_rotation_name(path, base) &&
+         rotation_number(path, base) > rotation_number(rotation, base);
+}
+
 std::map<std::string, std::string, std::less<>> propose_logs(
     const std::vector<TrackedFile>& tracked, const FileSnapshot& snapshot) {
   std::map<std::string, std::vector<const FoundFile*>> rotations;  // by the name without a number
@@ -285,11 +292,7 @@ TrackedVerdict::Reason kinship(const LostFile& lost, const FoundFile& found, boo
   const bool rotation =
       is_rotation_name(found.path, lost.home) || is_rotation_elsewhere(found, lost.home);
   // With delaycompress, for a rotation that was first seen as one, and so has a home of its own.
-  if (const std::string base =
-          same_time && plain != found.path ? base_of_first_rotation(lost.path) : "";
-      !base.empty() && is_rotation_name(found.path, base) &&
-      rotation_number(found.path, base) > rotation_number(lost.path, base))
-    return Reason::kRotation;
+  if (same_time && is_renumbered_archive(found.path, lost.path)) return Reason::kRotation;
   if (lost.was_at_home()) return rotation ? Reason::kRotation : Reason::kNone;
   const std::string old_name = '/' + std::string(base_name(lost.path));
   const std::string home_name = '/' + std::string(base_name(lost.home));
@@ -300,8 +303,10 @@ TrackedVerdict::Reason kinship(const LostFile& lost, const FoundFile& found, boo
   const auto before = rotation_number(old_name, home_name);
   const auto now = rotation_number('/' + std::string(base_name(found.path)), home_name);
   if (!rotation || !before || !now || *now <= *before) return Reason::kNone;
-  const bool same_generation = same_time || lost.predecessor_number == *now + 1 ||
-                               is_before(found.version.modified_ns, lost.succeeded_ns);
+  // Late writes explain a later mtime only if the file was not compressed yet.
+  const bool written_late = unpacked_name(lost.path) == lost.path &&
+                            is_before(found.version.modified_ns, lost.succeeded_ns);
+  const bool same_generation = same_time || lost.predecessor_number == *now + 1 || written_late;
   return same_generation ? Reason::kRotation : Reason::kNone;
 }
 

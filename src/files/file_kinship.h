@@ -79,6 +79,9 @@ struct LostFile {
 inline constexpr int kFirstRotationsMax = 9;
 /// The name without its number, if it has one of those and is not compressed; otherwise empty.
 [[nodiscard]] std::string base_of_first_rotation(std::string_view path);
+/// Whether `path` names such a rotation compressed and with a higher number, as `app.log.2.gz` does
+/// for `app.log.1`.
+[[nodiscard]] bool is_renumbered_archive(std::string_view path, std::string_view rotation);
 /// For FileSnapshot::logs. Of several logs with that name the nearest counts, if there is one.
 [[nodiscard]] std::map<std::string, std::string, std::less<>> propose_logs(
     const std::vector<TrackedFile>& tracked, const FileSnapshot& snapshot);

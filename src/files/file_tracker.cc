@@ -384,6 +384,7 @@ void FileTracker::report(const FoundVerdict& verdict) {
       const bool is_export =
           verdict.named == &file && plain != unpacked_name(verdict.other) &&
           !is_rotation_anywhere(plain, verdict.other) &&
+          !is_renumbered_archive(file.path, verdict.other) &&
           std::ranges::any_of(homes_.with(verdict.other), [&](std::size_t i) {
             const TrackedFile& f = files_[i];
             return f.wanted() && f.done() && !has_same_time(file.version, f.version);
