@@ -31,7 +31,7 @@ Result<void> IdentityDecision::continue_archived_logs() {
   for (const LostFile& lost : lost_)
     if (const TrackedFile& f = *lost.file;
         verdict_of(f).kind == Kind::kLost && verdict_of(f).loss == Loss::kVanished && f.wanted() &&
-        f.stored.bytes > 0 && snapshot_.at(f.home) != nullptr && !is_archived(f.path, f) &&
+        snapshot_.at(f.home) != nullptr && !is_archived(f.path, f) &&
         !began_as_rotation(f, snapshot_))
       logs.push_back(&f);
   std::ranges::stable_sort(logs, std::greater(), [](const TrackedFile* f) {
@@ -58,7 +58,7 @@ Result<void> IdentityDecision::leave_archiving() {
   for (const TrackedFile& f : files_) {
     const FoundFile* const at = verdict_of(f).at;
     if (rules_.finished || unknown_.empty() || at == nullptr || !has_stem_of(at->path, f.home) ||
-        f.stored.bytes == 0 || is_archived(at->path, f))
+        !f.begun() || is_archived(at->path, f))
       continue;
     for (const FoundFile*& found : unknown_) {
       if (!found->named() || unpacked_name(found->path) == found->path ||

@@ -457,7 +457,8 @@ Result<bool> IdentityDecision::judge_packed_copy(FoundVerdict& verdict) {
   return false;
 }
 
-/// As judge_copy(), for a rotated file that is being packed from a temporary name.
+/// As judge_copy(), for a rotated file that is being compressed under another name: from a
+/// temporary one, or straight into the next number.
 Result<bool> IdentityDecision::judge_packed_temporary(FoundVerdict& verdict,
                                                       const std::string& home) {
   const FoundFile& found = *verdict.file;
@@ -466,8 +467,12 @@ Result<bool> IdentityDecision::judge_packed_temporary(FoundVerdict& verdict,
     const FoundFile* const original = out_.tracked[i].at;
     if (original == nullptr || original == &found || original->path == home ||
         files_[i].progress == TrackedFile::Progress::kLeaving ||  // --after has set it aside
-        is_rotation_anywhere(original->path, home) || is_older(found.version, original->version))
+        is_older(found.version, original->version))
       continue;
+    // The previous generation's archive was created before the original got its number.
+    const bool renumbered = is_renumbered_archive(found.path, original->path) &&
+                            !is_before(birth_of(found.version), ctime_of(original->version));
+    if (is_rotation_anywhere(original->path, home) && !renumbered) continue;
     TRY_ASSIGN(const bool copy, judge_copy(verdict, *original));
     if (copy) return true;
   }

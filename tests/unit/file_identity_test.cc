@@ -16,15 +16,16 @@
 namespace spool::identity_table {
 namespace {
 
-enum Trait : std::uint8_t {
+enum Trait : std::uint16_t {
   kUnnamed = 1,  ///< no argument matches it
   kOpen = 2,     ///< for writing
   kUnread = 4,   ///< nothing of it is stored
   kGone = 8,
   kLeaving = 16,
   kRefused = 32,
-  kNfs = 64,         ///< it has a device number in place of a birth time
-  kRemounted = 128,  ///< the same, with another number
+  kNfs = 64,           ///< it has a device number in place of a birth time
+  kRemounted = 128,    ///< the same, with another number
+  kInterrupted = 256,  ///< a run was killed after it had saved the fingerprint, but no position
 };
 
 /// Times are seconds since the job began. The birth time also serves as the inode.
@@ -112,7 +113,8 @@ TrackedFile track(const Input& file) {
   out.since_ns = nanos(0);
   out.refused = file.is(kRefused);
   out.lead = Sample::of(file.text);
-  if (file.is(kUnread) || out.refused) return out;
+  if (file.is(kInterrupted)) out.head = out.lead;
+  if (file.is(kUnread) || file.is(kInterrupted) || out.refused) return out;
   out.progress = file.is(kLeaving) ? Progress::kLeaving : Progress::kStored;
   out.stored = out.head = out.tail = Sample::of(file.text);
   out.lead = TrackedFile::lead_of(file.text);
@@ -277,10 +279,29 @@ const std::vector<Row> kRotations{
      {{"log.1", "a\nb\n", 1, 2, 0, "log"}},
      {{"log.1", "a\nb\n", 1, 2, kUnnamed}, {"log.1.gz", "a\n", 3, 3, kUnnamed | kOpen}},
      "same log.1, passed log.1.gz (copy)"},
+    {"a script is compressing a rotation into the next number",
+     {{"log.1", "a\nb\n", 1, 2, 0, "log"}},
+     {{"log.1", "a\nb\n", 1, 2, kUnnamed}, {"log.2.gz", "a\n", 3, 3, kUnnamed | kOpen}},
+     "same log.1, passed log.2.gz (copy)"},
+    {"gzip has compressed a later rotation with the same text",
+     {{"log.2", "a\n", 1, 2, 0, "log"}},
+     {{"log.2", "a\n", 1, 2, kUnnamed}, {"log.1.gz", "a\n", 4, 3, kUnnamed}},
+     "same log.2, new log.1.gz"},
     {"Logback has compressed its temporary file",
      {{"a.1.log77.tmp", "a\n", 1, 2, 0, "a.log"}},
      {{"a.1.log.gz", "a\n", 4, 4, kUnnamed}, {"a.log", "", 3, 3}},
      "continued a.1.log.gz, new a.log"},
+};
+
+const std::vector<Row> kArchives{
+    {"Log4j is archiving a log after a kill",
+     {{"a.log", "a\n", 1, 2, kInterrupted}},
+     {{"a-1.log", "a\nb\n", 1, 3}, {"a-1.log.gz", "a\n", 5, 5, kOpen}, {"a.log", "", 4, 4}},
+     "same a-1.log, passed a-1.log.gz, new a.log"},
+    {"Log4j has archived a log after a kill",
+     {{"a.log", "a\n", 1, 2, kInterrupted}},
+     {{"a-1.log.gz", "a\nb\n", 5, 5}, {"a.log", "", 4, 4}},
+     "continued a-1.log.gz, new a.log"},
 };
 
 const std::vector<Row> kUploads{
@@ -389,6 +410,10 @@ TEST(FileIdentity, Deliveries) {
 TEST(FileIdentity, Rotations) {
   check({}, kRotations);
   check({.deliveries = true}, kRotations);
+}
+
+TEST(FileIdentity, Archives) {
+  check({}, kArchives);
 }
 
 TEST(FileIdentity, Uploads) {
