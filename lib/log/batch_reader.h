@@ -40,6 +40,11 @@ class BatchReader {
   /// Where view() begins in the file.
   [[nodiscard]] std::int64_t batch_position() const { return position_ - view_.header.size(); }
   [[nodiscard]] std::int64_t position() const { return position_; }
+  /// After Item::kBatch: next() gives that batch again, without reading it.
+  void put_back() {
+    used_ -= view_.bytes.size();
+    position_ -= view_.header.size();
+  }
   /// Gives the memory back; the header of view() stays.
   void release();
   /// Goes on at `position`, and forgets what was read ahead.

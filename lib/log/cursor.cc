@@ -35,6 +35,28 @@ std::int64_t position_for(Result<std::unique_ptr<File>> index_file, Offset base,
   return holds && *holds ? entry->position : 0;
 }
 
+void seek_by_index(Fs& fs, const std::string& dir, Offset base, BatchReader& reader,
+                   Offset target) {
+  const auto index = OffsetIndex::open_read(fs, segment_path(dir, base, kIndexSuffix), base);
+  if (!index || index->count() == 0 || target <= base) return reader.seek(0);
+  // An entry has the last offset of its batch.
+  const auto below = [&](const OffsetEntry& e) { return e.offset < target; };
+  const auto entry =
+      index->at(std::min(index->partition_point(below).value_or(0), index->count() - 1));
+  const auto fits = [&](const BatchHeader& h) {
+    return h.base_offset >= base && h.base_offset <= std::min(target, entry->offset) &&
+           h.last_offset() == entry->offset;
+  };
+  std::array<std::byte, kBatchHeaderBytes> raw{};
+  if (entry && reader.file().read_at(raw, entry->position) == raw.size() &&
+      fits(BatchHeader::decode(raw.data()))) {
+    reader.seek(entry->position);
+    if (reader.next() == BatchReader::Item::kBatch && fits(reader.view().header))
+      return reader.put_back();
+  }
+  reader.seek(position_for(fs, dir, base, reader.file(), target));
+}
+
 /// The bases of the local segments, and of the remote ones if `needed` is below those. Call it only
 /// when no remote segment is open.
 Result<std::vector<Offset>> Cursor::list_segments(Offset needed) {
@@ -75,14 +97,14 @@ Result<void> Cursor::open_at(Offset base, std::int64_t position) {
   if (!opened && opened.error().code == Errc::kNotFound) opened = open_offloaded(base);
   TRY_ASSIGN(std::shared_ptr<File> file, std::move(opened));
   TRY_ASSIGN(file_, file->stat());
-  if (position < 0)
-    position = remote_ != nullptr ? remote_position_for(env_, place_, *remote_, *file, next_)
-                                  : position_for(env_.fs, place_.dir, base, *file, next_);
+  if (position < 0 && remote_ != nullptr)
+    position = remote_position_for(env_, place_, *remote_, *file, next_);
+  reader_.emplace(std::move(file), position, chunk_bytes_, executor_);
+  if (position < 0) seek_by_index(env_.fs, place_.dir, base, *reader_, next_);
   base_ = passed_ = base;
   listed_behind_ = false;
   // At the base of a segment the offset that is due is known; at an index entry the batch says it.
-  due_known_ = position == 0 && next_ == base;
-  reader_.emplace(std::move(file), position, chunk_bytes_, executor_);
+  due_known_ = reader_->position() == 0 && next_ == base;
   opened_once_ = true;
   return {};
 }

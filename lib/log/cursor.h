@@ -150,6 +150,10 @@ class Cursor {
 /// As next(), passing over local damage: for look-ups, where what does not read decides nothing.
 [[nodiscard]] Result<Cursor::Step> next_whole(Cursor& cursor);
 
+/// Moves the reader as position_for() says, or to the batch with `target` if the index names it.
+/// The batch that confirms the index is then the reader's first, and is read only once.
+void seek_by_index(Fs& fs, const std::string& dir, Offset base, BatchReader& reader, Offset target);
+
 /// Where to start reading a segment for `target`: the position of a whole batch at or before it, by
 /// the offset index where that holds, else 0.
 [[nodiscard]] std::int64_t position_for(Fs& fs, const std::string& dir, Offset base, File& log,

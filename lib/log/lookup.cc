@@ -24,10 +24,9 @@ constexpr std::size_t kLookupChunk = std::size_t{32} << 10;
 Result<WalkEnd> end_of_segment(const LogEnv& env, const PartitionPlace& place, Offset base,
                                Offset promised) {
   TRY_ASSIGN(std::shared_ptr<File> file, open_segment_log(env.fs, place.dir, base));
-  const std::int64_t from = position_for(env.fs, place.dir, base, *file,
-                                         Offset(std::numeric_limits<std::int64_t>::max()));
-  BatchReader reader(std::move(file), from, kLookupChunk);
-  const auto expected = from == 0 ? std::optional(base) : std::nullopt;
+  BatchReader reader(std::move(file), 0, kLookupChunk);
+  seek_by_index(env.fs, place.dir, base, reader, Offset(std::numeric_limits<std::int64_t>::max()));
+  const auto expected = reader.position() == 0 ? std::optional(base) : std::nullopt;
   return walk_segment(reader, expected, base,
                       {.dense = place.dense,
                        .pass_rot = true,
@@ -210,7 +209,7 @@ Result<Offset> older_below(const LogEnv& env, const PartitionPlace& place,
   const auto entry = index->at(*count - 1);
   if (!entry || entry->offset < base) return base;
   TRY_ASSIGN(const auto found, batch_of(env, place, view, base, *entry));
-  return found.value_or(base);
+  return found ? entry->offset + 1 : base;
 }
 
 }  // namespace
