@@ -1,6 +1,7 @@
 #include "format/cell_type.h"
 
 #include <algorithm>
+#include <array>
 
 #include "format/json_check.h"
 #include "format/values.h"
@@ -42,8 +43,10 @@ bool append_typed_cell(CellType::Kind kind, std::string_view text, std::string& 
     std::string word(text);
     for (char& c : word)
       if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-    const bool yes = std::ranges::count(split("true t yes y 1", ' '), word) > 0;
-    if (!yes && std::ranges::count(split("false f no n 0", ' '), word) == 0) return false;
+    constexpr std::array<std::string_view, 5> kYes{"true", "t", "yes", "y", "1"};
+    constexpr std::array<std::string_view, 5> kNo{"false", "f", "no", "n", "0"};
+    const bool yes = std::ranges::count(kYes, word) > 0;
+    if (!yes && std::ranges::count(kNo, word) == 0) return false;
     out += yes ? "true" : "false";
     return true;
   }

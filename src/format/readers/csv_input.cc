@@ -17,6 +17,7 @@
 #include "format/json_record.h"
 #include "format/readers/column_names.h"
 #include "format/readers/header_check.h"
+#include "format/readers/plain_csv_rows.h"
 #include "format/utf8.h"
 
 namespace spool {
@@ -120,6 +121,8 @@ class CsvObjectReader final : public RecordReader {
   Piece next(std::string_view buffer, bool eof) override {
     line = lines_ + 1;
     if (buffer.empty()) return {eof ? Kind::kEnd : Kind::kNeedMore, 0, {}};
+    if (const std::size_t bytes = convert_plain(buffer); bytes > 0)
+      return consume(Kind::kRecord, buffer, bytes, 0);
     // In a dump of one column, an empty line is an empty string.
     const std::size_t columns = options_.has_header ? names_.size() : options_.columns.size();
     if (csv_line_end(buffer) > 0 && !(options_.escaped && columns == 1 && !after_cr_)) {
@@ -491,7 +494,23 @@ class CsvObjectReader final : public RecordReader {
       }
     separators_ = separators;
     header_ = text;
+    plain_.reset();
+    if (!options_.escaped && separators.size() == 1 && names_.size() > 1 &&
+        std::ranges::count(names_, "") == 0)
+      plain_.emplace(separators.front(), names_, types_);
     return {};
+  }
+
+  /// Sets `object_`, and returns the size of the row. 0 leaves it to row(), which has all messages.
+  std::size_t convert_plain(std::string_view buffer) {
+    if (!plain_ || header_.empty() || header_line_ != 0 ||
+        (options_.check != nullptr && options_.check->wants_rows()))
+      return 0;
+    const auto plain = plain_->convert(buffer, object_);
+    if (!plain || plain->text == header_ || plain->text.starts_with(kUtf8Bom) ||
+        (!warned_of_total_ && is_total_label(plain->first_cell)))
+      return 0;
+    return plain->text.size();
   }
 
   Piece row(std::string_view buffer, bool eof) {
@@ -634,8 +653,9 @@ class CsvObjectReader final : public RecordReader {
   std::string respelled_;           ///< the text of such a header, which `scanner_` borrows
   std::vector<std::string> names_;  ///< `"name":`, or empty for a column without a name
   std::vector<CellType> types_;
-  std::string requoted_;            ///< the last row with escapes
-  std::vector<std::size_t> nulls_;  ///< its cells that were \N
+  std::optional<PlainCsvRows> plain_;  ///< unless no row of this table is plain
+  std::string requoted_;               ///< the last row with escapes
+  std::vector<std::size_t> nulls_;     ///< its cells that were \N
   bool warned_of_total_ = false;
   bool warned_of_joining_ = false;
   std::size_t named_columns_ = 0;  ///< up to the last one with a name
