@@ -185,13 +185,13 @@ void BatchBuilder::write_header(std::byte* at, std::size_t size, Codec codec) co
   store_be<std::int32_t>(at + kCount, count_);
 }
 
-Result<MutableBytes> BatchBuilder::seal(Codec codec, Compressor* compressor) {
+Result<MutableBytes> BatchBuilder::seal(Codec codec, Compressor* compressor, std::size_t limit) {
   CHECK(count_ > 0);
   MutableBytes batch = buffer_.mutable_bytes();
   if (codec != Codec::kNone) {
     CHECK(compressor != nullptr);
     compressed_.resize(kBatchHeaderBytes);
-    TRY(compressor->compress(Bytes(batch).subspan(kBatchHeaderBytes), compressed_));
+    TRY(compressor->compress(Bytes(batch).subspan(kBatchHeaderBytes), compressed_, limit));
     batch = compressed_.mutable_bytes();
   }
   write_header(batch.data(), batch.size(), codec);

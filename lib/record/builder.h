@@ -58,8 +58,9 @@ class BatchBuilder {
                       std::size_t piece_max, std::size_t bytes_limit);
 
   /// Writes header and CRC and, with a codec, replaces the block by its compressed form. The result
-  /// is borrowed and stays until reset().
-  [[nodiscard]] Result<MutableBytes> seal(Codec codec, Compressor* compressor);
+  /// is borrowed and stays until reset(). The compressor works harder to stay within `limit`.
+  [[nodiscard]] Result<MutableBytes> seal(Codec codec, Compressor* compressor,
+                                          std::size_t limit = SIZE_MAX);
   /// The records as they were added, whatever the codec; for reports.
   [[nodiscard]] RecordIterator records(Offset base_offset) const;
 

@@ -364,6 +364,12 @@ struct Compressor::State {
 };
 
 void Compressor::State::gzip_compress(Bytes in, Buffer& out) {
+  if (!deflate) {
+    auto made = std::make_unique<z_stream>();
+    need_memory(deflateInit2(made.get(), fast_deflate ? Z_DEFAULT_COMPRESSION : level, Z_DEFLATED,
+                             kGzipWindowBits, kGzipMemLevel, Z_DEFAULT_STRATEGY) == Z_OK);
+    deflate.reset(made.release());
+  }
   z_stream* stream = deflate.get();
   CHECK(deflateReset(stream) == Z_OK);
   append(out, deflateBound(stream, in.size()), [&](MutableBytes room) {
@@ -411,17 +417,9 @@ Compressor::Compressor(Codec codec, std::optional<int> level) : state_(std::make
   const CodecLevels levels = codec_levels(codec);
   state_->codec = codec;
   state_->level = level.value_or(levels.preset);
-  if (codec == Codec::kGzip && level == kFastGzipLevel) {
-    state_->fast_deflate = std::make_unique_for_overwrite<FastDeflate>();
-    return;
-  }
   CHECK(levels.allows(state_->level));
-  if (codec == Codec::kGzip) {
-    auto stream = std::make_unique<z_stream>();
-    need_memory(deflateInit2(stream.get(), state_->level, Z_DEFLATED, kGzipWindowBits,
-                             kGzipMemLevel, Z_DEFAULT_STRATEGY) == Z_OK);
-    state_->deflate.reset(stream.release());
-  }
+  if (codec == Codec::kGzip && (state_->level == 1 || state_->level == levels.preset))
+    state_->fast_deflate = std::make_unique_for_overwrite<FastDeflate>();
   if (codec == Codec::kZstd) {
     state_->zstd.reset(ZSTD_createCCtx());
     need_memory(state_->zstd != nullptr);
@@ -434,7 +432,12 @@ Compressor::Compressor(Compressor&&) noexcept = default;
 Compressor& Compressor::operator=(Compressor&&) noexcept = default;
 Compressor::~Compressor() = default;
 
-Result<void> Compressor::compress(Bytes in, Buffer& out) {
+void Compressor::use_zlib() {
+  state_->fast_deflate.reset();
+  state_->deflate.reset();
+}
+
+Result<void> Compressor::compress(Bytes in, Buffer& out, std::size_t limit) {
   if (in.size() > kBlockBytesMax)
     return fail(Errc::kTooLarge, "the compression codec cannot handle a block of " +
                                      std::to_string(in.size()) + " bytes");
@@ -443,10 +446,12 @@ Result<void> Compressor::compress(Bytes in, Buffer& out) {
       out.append(in);
       break;
     case Codec::kGzip:
-      if (state_->fast_deflate)
+      if (const std::size_t before = out.size(); state_->fast_deflate) {
         state_->fast_gzip_compress(in, out);
-      else
-        state_->gzip_compress(in, out);
+        if (out.size() <= limit) break;
+        out.resize(before);
+      }
+      state_->gzip_compress(in, out);
       break;
     case Codec::kSnappy:
       snappy_compress(in, out);

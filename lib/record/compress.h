@@ -35,18 +35,14 @@ struct CodecLevels {
 };
 [[nodiscard]] CodecLevels codec_levels(Codec codec);
 
-/// A level of gzip that no user can name: ISA-L deflates instead of zlib, to about the size of
-/// level 1 and several times as fast.
-inline constexpr int kFastGzipLevel = INT32_MIN;
-
 /// The longest block taken or given: a batch's length is an int32.
 inline constexpr std::size_t kBlockBytesMax = 0x7fffffff;
 
 /// Compresses blocks one after the other and keeps the codec's state between them. Not thread-safe.
 class Compressor {
  public:
-  /// codec_levels(codec) must allow `level`, unless that is kFastGzipLevel; nullopt takes the
-  /// default.
+  /// codec_levels(codec) must allow `level`; nullopt takes the default. For gzip's default and
+  /// for its level 1, ISA-L deflates, which is several times as fast as zlib.
   explicit Compressor(Codec codec, std::optional<int> level = std::nullopt);
   Compressor(Compressor&&) noexcept;
   Compressor& operator=(Compressor&&) noexcept;
@@ -55,7 +51,10 @@ class Compressor {
   /// Appends the compressed form of `in` to `out` (what is in `out` stays). Snappy in xerial
   /// framing, lz4 as a frame with independent 64 KiB blocks and a correct header checksum, as Java
   /// writes them. Errc::kTooLarge when `in` is over kBlockBytesMax; then `out` is as it was.
-  [[nodiscard]] Result<void> compress(Bytes in, Buffer& out);
+  /// If ISA-L would make `out` larger than `limit`, zlib's default level deflates instead.
+  [[nodiscard]] Result<void> compress(Bytes in, Buffer& out, std::size_t limit = SIZE_MAX);
+  /// Makes zlib deflate at every level, to predict the batches of a client that uses it.
+  void use_zlib();
 
  private:
   struct State;

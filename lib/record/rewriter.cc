@@ -28,7 +28,7 @@ void encode_header(std::byte* at, const BatchHeader& h) {
 }  // namespace
 
 Result<void> repack(const BatchView& batch, Codec codec, int level, std::size_t bytes_max,
-                    Buffer& out) {
+                    std::size_t limit, Buffer& out) {
   Buffer plain;
   Bytes records = batch.block();
   if (batch.header.codec() != Codec::kNone) {
@@ -41,7 +41,7 @@ Result<void> repack(const BatchView& batch, Codec codec, int level, std::size_t 
   if (codec == Codec::kNone) {
     out.append(records);
   } else {
-    TRY(Compressor(codec, level).compress(records, out));
+    TRY(Compressor(codec, level).compress(records, out, limit));
   }
   if (out.size() > kBlockBytesMax)
     return fail(Errc::kTooLarge, "the rewritten batch exceeds 2 GiB");
@@ -111,7 +111,9 @@ Result<Bytes> BatchRewriter::finish() {
   compressed_.clear();
   compressed_.resize(kBatchHeaderBytes);
   Compressor& compressor = compressors_.try_emplace(codec, codec).first->second;
-  TRY(compressor.compress(buffer_.bytes().subspan(kBatchHeaderBytes), compressed_));
+  // The header still has the old size, which is known to fit the topic.
+  TRY(compressor.compress(buffer_.bytes().subspan(kBatchHeaderBytes), compressed_,
+                          static_cast<std::size_t>(header_.size())));
   return seal(compressed_);
 }
 

@@ -13,9 +13,9 @@ namespace spool {
 
 /// Puts into `out` the batch with the same records packed by `codec`; all else stays.
 /// Errc::kCorrupt where they cannot be unpacked, Errc::kTooLarge where they are more than
-/// `bytes_max`.
+/// `bytes_max`. `limit` is as for Compressor::compress().
 [[nodiscard]] Result<void> repack(const BatchView& batch, Codec codec, int level,
-                                  std::size_t bytes_max, Buffer& out);
+                                  std::size_t bytes_max, std::size_t limit, Buffer& out);
 
 /// One batch after the other in the same memory. Not thread-safe.
 class BatchRewriter {

@@ -49,7 +49,7 @@ bool fits_batch(const ProducerRecord& record, Codec codec, Compressor compressor
   if (codec == Codec::kNone || record.bytes() > kRecordBytesMax) return false;
   BatchBuilder alone;
   alone.add(record.timestamp, record.key, record.value, record.headers);
-  const auto batch = alone.seal(codec, &compressor);
+  const auto batch = alone.seal(codec, &compressor, limit);
   return batch && batch->size() <= limit;
 }
 

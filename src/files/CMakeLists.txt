@@ -2,4 +2,4 @@ spool_library(spool_files
   HOT file_text.cc input.cc record_numbers.cc
   USES_BACKEND FEWER_CHECKS
   PUBLIC spool_format
-  PRIVATE ZLIB::ZLIB PkgConfig::ZSTD)
+  PRIVATE PkgConfig::ISAL PkgConfig::ZSTD)

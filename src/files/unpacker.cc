@@ -4,9 +4,8 @@
 #include <array>
 #include <utility>
 
-#define ZLIB_CONST
 #include <fmt/format.h>
-#include <zlib.h>
+#include <isa-l/igzip_lib.h>
 #include <zstd.h>
 #include <zstd_errors.h>
 
@@ -15,34 +14,44 @@ namespace {
 
 class GzipUnpacker final : public Unpacker {
  public:
-  GzipUnpacker() {
-    constexpr int kGzipOnly = 16;
-    if (::inflateInit2(&stream_, MAX_WBITS + kGzipOnly) != Z_OK) throw std::bad_alloc();
-  }
-  ~GzipUnpacker() override { ::inflateEnd(&stream_); }
-  GzipUnpacker(const GzipUnpacker&) = delete;
-  GzipUnpacker& operator=(const GzipUnpacker&) = delete;
+  GzipUnpacker() { begin_member(); }
 
  private:
+  void begin_member() {
+    ::isal_inflate_init(&stream_);
+    ::isal_gzip_header_init(&header_);
+    stream_.crc_flag = ISAL_GZIP_NO_HDR_VER;
+    in_header_ = true;
+  }
   Result<Step> step(Bytes in, MutableBytes out, bool first) override {
     if (first) {
       // Tape archivers pad a file with zeros.
       const std::size_t zeros = std::min(as_text(in).find_first_not_of('\0'), in.size());
       if (zeros > 0) return Step{zeros, 0, true};
-      ::inflateReset(&stream_);
+      // ISA-L would wait for ten bytes before it says so.
+      if (in.size() > 1 && !as_text(in).starts_with("\x1f\x8b"))
+        return fail(Errc::kInvalid, "incorrect header check");
+      begin_member();
     }
-    stream_.next_in = reinterpret_cast<const Bytef*>(in.data());
-    stream_.avail_in = static_cast<uInt>(in.size());
-    stream_.next_out = reinterpret_cast<Bytef*>(out.data());
-    stream_.avail_out = static_cast<uInt>(out.size());
-    const int code = ::inflate(&stream_, Z_NO_FLUSH);
-    if (code == Z_MEM_ERROR) throw std::bad_alloc();
-    if (code != Z_OK && code != Z_STREAM_END && code != Z_BUF_ERROR)
-      return fail(Errc::kInvalid, stream_.msg != nullptr ? stream_.msg : ::zError(code));
-    return Step{in.size() - stream_.avail_in, out.size() - stream_.avail_out, code == Z_STREAM_END};
+    stream_.next_in = const_cast<std::uint8_t*>(reinterpret_cast<const std::uint8_t*>(in.data()));
+    stream_.avail_in = static_cast<std::uint32_t>(in.size());
+    stream_.next_out = reinterpret_cast<std::uint8_t*>(out.data());
+    stream_.avail_out = static_cast<std::uint32_t>(out.size());
+    // isal_inflate() would forget the first part of a header that comes in pieces.
+    int code = in_header_ ? ::isal_read_gzip_header(&stream_, &header_) : ISAL_DECOMP_OK;
+    in_header_ = code != ISAL_DECOMP_OK;
+    if (!in_header_) code = ::isal_inflate(&stream_);
+    if (code < 0)
+      return fail(Errc::kInvalid, in_header_                        ? "incorrect header check"
+                                  : code == ISAL_INCORRECT_CHECKSUM ? "incorrect data check"
+                                                                    : "invalid compressed data");
+    return Step{in.size() - stream_.avail_in, out.size() - stream_.avail_out,
+                stream_.block_state == ISAL_BLOCK_FINISH};
   }
 
-  z_stream stream_{};
+  inflate_state stream_{};
+  isal_gzip_header header_{};
+  bool in_header_ = true;
 };
 
 class ZstdUnpacker final : public Unpacker {

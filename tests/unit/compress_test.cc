@@ -92,7 +92,7 @@ std::optional<Errc> decompress_code(Codec codec, Bytes in, std::size_t bytes_max
 }
 
 TEST(Compress, ZlibReadsFastGzip) {
-  Compressor compressor(Codec::kGzip, kFastGzipLevel);
+  Compressor compressor(Codec::kGzip);
   for (const std::size_t size : {0UL, 1UL, 100UL, 65'535UL, 65'536UL, 3 * kMiB})
     for (const Vector& in : {words(size), random_bytes(size), Vector(size)}) {
       Vector packed;

@@ -356,7 +356,8 @@ std::size_t Batcher::Hand::build(PartitionId partition, TimestampMs timestamp,
     batch.bytes = batch.builder->size();
     batch.count = taken.records;
     const auto sealed =
-        batch.builder->seal(topic_.options.codec, compressor_ ? &*compressor_ : nullptr);
+        batch.builder->seal(topic_.options.codec, compressor_ ? &*compressor_ : nullptr,
+                            topic_.options.batch_bytes_max);
     if (!sealed) break;  // the other way says what is wrong
     batch.sealed = *sealed;
     done += taken.bytes;
@@ -488,7 +489,8 @@ Result<void> Batcher::append_run(std::vector<Batch>& run) {
   for (Batch& batch : run) {
     if (batch.sealed.empty()) {
       TRY_ASSIGN(batch.sealed,
-                 batch.builder->seal(lane.topic->options.codec, compressor_of(*lane.topic)));
+                 batch.builder->seal(lane.topic->options.codec, compressor_of(*lane.topic),
+                                     lane.topic->options.batch_bytes_max));
     }
     sealed.push_back(batch.sealed);
   }

@@ -92,7 +92,7 @@ class LibrdkafkaSender final : public Sender {
  private:
   class LibrdkafkaTopic;
 
-  int default_level() const override { return 1; }
+  bool uses_zlib() const override { return true; }
   bool has_error() override { return !status_ || (producer_ && producer_->failed()); }
   Result<void> await_acknowledgements() override {
     return status_ && producer_ ? producer_->finish() : status_;

@@ -69,7 +69,6 @@ class NativeSender final : public Sender {
  private:
   class NativeTopic;
 
-  int default_level() const override { return kFastGzipLevel; }
   bool has_error() override { return producer_->failed(); }
   Result<void> await_acknowledgements() override;
   std::int64_t in_flight() override { return producer_->under_way(); }

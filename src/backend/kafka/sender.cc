@@ -97,12 +97,14 @@ std::optional<int> Sender::level_of(Codec codec) const {
   if (const auto level = remote::number_property(client_.settings, "compression.level"))
     return *level == -1 ? std::nullopt : std::optional(static_cast<int>(*level));
   if (options_.codec) return std::nullopt;
-  return !codec_ && codec == remote::kDefaultCodec ? default_level() : 1;
+  return 1;
 }
 
 std::optional<Codec> Sender::fitting_codec(const ProducerRecord& record, std::size_t limit) const {
   const auto fits = [&](Codec codec) {
-    return fits_batch(record, codec, remote::make_compressor(codec, level_of(codec)), limit);
+    Compressor compressor = remote::make_compressor(codec, level_of(codec));
+    if (uses_zlib()) compressor.use_zlib();
+    return fits_batch(record, codec, std::move(compressor), limit);
   };
   if (fits(codec())) return codec();
   if (!codec_ && fits(Codec::kZstd)) return Codec::kZstd;

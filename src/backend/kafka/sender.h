@@ -159,8 +159,8 @@ class Sender {
   std::optional<Codec> codec_;  ///< if the user has chosen one
 
  private:
-  /// Of the default codec, if the user gives none.
-  [[nodiscard]] virtual int default_level() const = 0;
+  /// Whether its batches are deflated by zlib at every level.
+  [[nodiscard]] virtual bool uses_zlib() const { return false; }
   [[nodiscard]] virtual bool has_error() = 0;
   [[nodiscard]] virtual Result<void> await_acknowledgements() = 0;
   /// Records that are not acknowledged.

@@ -218,6 +218,8 @@ RecordPolicy BatchValidator::policy(const BatchView& batch, Rules rules) const {
   if (codec != batch.header.codec() || (codec == Codec::kLz4 && !is_portable_lz4(batch.block()))) {
     out.recompress = codec;
     out.level = config_.compression_level(codec);
+    out.batch_limit = static_cast<std::size_t>(std::min<std::int64_t>(
+        config_.max_message_bytes().value_or(kMessageBytesMax), kReplicaBatchBytesMax));
   }
   return out;
 }
@@ -231,7 +233,9 @@ std::optional<Appended> RecordPolicy::apply(MutableBytes records, Buffer& recomp
         refuse_records(records, batch.header, *this, decompressor, scratch, kDecompressedBytesMax);
     if (no || !recompress) return no;
   }
-  if (auto done = repack(batch, *recompress, level, kDecompressedBytesMax, recompressed); !done)
+  if (auto done =
+          repack(batch, *recompress, level, kDecompressedBytesMax, batch_limit, recompressed);
+      !done)
     return refused(kafka::error_code_of(done.error()), done.error().message());
   return std::nullopt;
 }

@@ -59,6 +59,7 @@ struct RecordPolicy {
   bool require_keys = false;
   std::optional<Codec> recompress;
   int level = 0;
+  std::size_t batch_limit = SIZE_MAX;  ///< which the recompressed batch must fit
 
   /// Returns the rejection, if any. Fills `recompressed` if the batch must be recompressed.
   [[nodiscard]] std::optional<Appended> apply(MutableBytes records, Buffer& recompressed) const;

@@ -67,6 +67,7 @@ Result<void> NativeProducer::Batch::unpack() {
 class NativeProducer::Topic {
  public:
   std::string name;
+  std::size_t sealed_bytes_max = 0;
   std::size_t piece_bytes_max = 0;
   std::size_t batch_bytes = 0;
   std::atomic<std::size_t> accepted_bytes = SIZE_MAX;  ///< half of the least that was too large
@@ -137,6 +138,7 @@ NativeProducer::Topic& NativeProducer::add_topic(const std::string& name,
       RequestSize(options_.client.settings, options_.transactional_id).largest_batch(name);
   const std::size_t limit = std::min({message_bytes_max, kNativeBatchBytesMax, room});
   topic.name = name;
+  topic.sealed_bytes_max = std::min(message_bytes_max, room);
   topic.piece_bytes_max = limit / kPieceShare;
   topic.batch_bytes =
       std::min(limit - 2 * topic.piece_bytes_max, options_.batch_bytes.value_or(SIZE_MAX));
@@ -539,7 +541,8 @@ Result<void> NativeProducer::seal(Batch& batch) {
   if (!batch.sealed.empty() && (batch.codec == codec_ || batch.needs_zstd)) return {};
   TRY(batch.unpack());
   batch.codec = codec_;
-  TRY_ASSIGN(batch.sealed, batch.builder->seal(codec_, &compressor_));
+  TRY_ASSIGN(batch.sealed,
+             batch.builder->seal(codec_, &compressor_, batch.partition->topic->sealed_bytes_max));
   if (!options_.transactional_id.empty()) set_transactional(batch.sealed);
   return {};
 }
@@ -637,7 +640,7 @@ Result<void> NativeProducer::rework() {
       return done;
     }
     if (batch.records() == 1) {
-      TRY_ASSIGN(const bool smaller, refuses_size(code) ? shrink_with_zstd(batch) : false);
+      TRY_ASSIGN(const bool smaller, refuses_size(code) ? shrink(batch) : false);
       if (!smaller) TRY(refuse(batch, done.error()));
       continue;
     }
@@ -651,11 +654,17 @@ Result<void> NativeProducer::rework() {
 
 /// For a single record that was too large: whether it is worth sending again. The broker's verdict
 /// counts, because the topic's limit may be hidden from the user, or have changed.
-Result<bool> NativeProducer::shrink_with_zstd(Batch& batch) {
+Result<bool> NativeProducer::shrink(Batch& batch) {
+  const std::size_t refused_bytes = batch.sealed.size();
+  if (batch.codec == Codec::kGzip && codec_ == Codec::kGzip) {
+    TRY(batch.unpack());
+    TRY_ASSIGN(batch.sealed, batch.builder->seal(codec_, &compressor_, 0));
+    if (!options_.transactional_id.empty()) set_transactional(batch.sealed);
+    if (batch.sealed.size() < refused_bytes) return true;
+  }
   if (options_.codec || batch.needs_zstd) return false;
   TRY_ASSIGN(const client::Connection* const leader, session_->leader(batch.partition->at));
   if (leader->version_of(kafka::ApiKey::kProduce) < kFirstVersionWithZstd) return false;
-  const std::size_t refused_bytes = batch.sealed.size();
   TRY(batch.unpack());
   Compressor zstd = make_compressor(Codec::kZstd, options_.zstd_level);
   TRY_ASSIGN(batch.sealed, batch.builder->seal(Codec::kZstd, &zstd));

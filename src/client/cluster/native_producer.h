@@ -182,7 +182,7 @@ class NativeProducer {
   [[nodiscard]] Result<void> take_response(Request& request);
   [[nodiscard]] Result<void> receive();
   [[nodiscard]] Result<void> rework();
-  [[nodiscard]] Result<bool> shrink_with_zstd(Batch& batch);
+  [[nodiscard]] Result<bool> shrink(Batch& batch);
   void halve(std::size_t index);
   [[nodiscard]] Result<void> refuse(const Batch& batch, const Error& why);
   [[nodiscard]] Result<void> restart_sequence(Partition& partition);

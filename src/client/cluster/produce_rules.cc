@@ -45,8 +45,7 @@ Diagnostic zstd_warning(std::string_view topic) {
 }
 
 Compressor make_compressor(Codec codec, std::optional<int> level) {
-  if (const CodecLevels levels = codec_levels(codec);
-      level && level != kFastGzipLevel && !levels.allows(*level))
+  if (const CodecLevels levels = codec_levels(codec); level && !levels.allows(*level))
     level = std::clamp(*level, levels.min, levels.max);
   return Compressor(codec, level);
 }
