@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "io/writeback.h"
 #include "log/check/leftovers.h"
 #include "log/checkpoint.h"
 #include "log/cluster_member.h"
@@ -525,6 +526,10 @@ Result<Appender::Appended> Appender::write(Bytes batch, const BatchHeader& heade
     undo_write();
     return fail(done.error());
   }
+  // A commit or a checkpoint will sync such a batch, so the disk may as well begin.
+  constexpr std::int64_t kWritebackBytes = std::int64_t{4} << 20;
+  if (header.producer_id >= 0)
+    start_writeback(*tail_.file, tail_.size, tail_.size + header.size(), kWritebackBytes);
   // It may have been read already, so that it stays; the next append brings the indexes up to date.
   if (!indexes_->note(*tail_.file, tail_.size, header)) open_ = false;
   if (segment_first_timestamp_ == kNoTimestamp) segment_first_timestamp_ = header.max_timestamp;

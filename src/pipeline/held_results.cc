@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/uuid.h"
+#include "io/writeback.h"
 #include "log/deletion/remove_segments.h"
 
 namespace spool {
@@ -57,11 +58,8 @@ Result<void> HeldResults::write(Bytes bytes, std::int64_t at) {
 Result<void> HeldResults::spill(Bytes bytes) {
   TRY(write(bytes, kResultsAt + spilled_));
   if (!path_.empty()) crc_ = crc32c_extend(crc_, bytes);
-  const std::int64_t from = spilled_ - spilled_ % kWritebackBytes;
+  if (writes_back) start_writeback(*file_, spilled_, spilled_ + std::ssize(bytes), kWritebackBytes);
   spilled_ += std::ssize(bytes);
-  if (const std::int64_t to = spilled_ - spilled_ % kWritebackBytes;
-      writes_back && to > from && file_->descriptor() >= 0)
-    ::sync_file_range(file_->descriptor(), from, to - from, SYNC_FILE_RANGE_WRITE);  // a hint
   return {};
 }
 

@@ -83,6 +83,26 @@ class ReplayWriter::Topic final : public TopicProducer {
   std::int64_t sent() override { return sent_; }
   std::int64_t acknowledged() override { return owner_.status_ ? sent_ : 0; }
 
+  /// Creates the new partitions of the open batches together, so that they share the disk's
+  /// flushes.
+  Result<void> create_partitions() {
+    for (auto at = slots.begin(); at != slots.end() && seen_.size() < slots.size();) {
+      std::vector<AppenderCache::Writer> writers;
+      for (; at != slots.end() && writers.size() < AppenderCache::kStepMax; ++at) {
+        // A partition with a witness must exist, and RestoreWatch has to see it first.
+        if (!seen_.insert(at->first).second || !at->second.builder ||
+            (owner_.tail_ && owner_.tail_->has_witness({name(), at->first})))
+          continue;
+        TRY_ASSIGN(auto writer, owner_.appenders_.get(info_, at->first));
+        if (writer) writers.push_back(std::move(writer));
+      }
+      if (writers.size() > 1)
+        for (const auto& made : owner_.appenders_.create_missing(writers))
+          TRY(made);
+    }
+    return {};
+  }
+
   std::size_t batch_bytes_max = 0;
   std::size_t batch_bytes = 0;
   std::optional<Codec> codec;  ///< what the topic wants; unset: as the source has it
@@ -138,6 +158,7 @@ class ReplayWriter::Topic final : public TopicProducer {
 
   ReplayWriter& owner_;
   std::int64_t sent_ = 0;
+  std::set<PartitionId> seen_;  ///< by create_partitions()
   /// Where the last record of a source was left out, so that its next one gets a batch of its own.
   std::set<std::pair<PartitionId, std::int32_t>> gaps_;
 };
@@ -249,6 +270,8 @@ Result<void> ReplayWriter::grown(Topic& topic, PartitionId partition, Slot& slot
 bool ReplayWriter::flush() {
   if (open_bytes_ == 0) return true;
   for (const auto& topic : open_)
+    if (status_ && !transactions_) note(topic->create_partitions());
+  for (const auto& topic : open_)
     for (auto& [partition, slot] : topic->slots)
       if (slot.builder && status_) note(append(*topic, partition, slot));
   open_bytes_ = 0;
@@ -270,7 +293,7 @@ Result<void> ReplayWriter::append(Topic& topic, PartitionId partition, Slot& slo
   const std::int32_t count = builder->count();
   if (tail_ && !transactions_) tail_->mark(*builder, slot.last);
   TRY_ASSIGN(Compressor* const how, compressor(topic, slot.last.codec));
-  TRY_ASSIGN(const MutableBytes sealed, builder->seal(slot.last.codec, how));
+  TRY_ASSIGN(const MutableBytes sealed, builder->seal(slot.last.codec, how, topic.batch_bytes_max));
   if (transactions_) {
     TRY(transactions_->hold(topic.info(), partition, sealed));
   } else {
@@ -337,8 +360,8 @@ Result<void> ReplayWriter::begin_sync(Then then) {
   }
   worker_.run([this, all = std::move(all), then = std::move(then)]() mutable {
     Result<void> done;
-    for (const auto& appender : all)
-      if (done) done = appender->sync();
+    for (const auto& synced : appenders_.sync(all))
+      if (done) done = synced;
     all.clear();  // let go before anybody hears of it: who waits may want to close one
     if (done && then) done = then();
     const std::lock_guard guard(mutex_);
