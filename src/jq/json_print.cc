@@ -97,6 +97,12 @@ struct JsonWriter {
 
   void string(const Value& s) {
     std::string_view source = s.text();
+    const auto is_plain = [](char c) { return c >= ' ' && c < 0x7f && c != '"' && c != '\\'; };
+    if ((s.form == Form::kComputed || kept != Spelling::kAll) &&
+        std::ranges::all_of(source, is_plain)) {
+      ((out += '"') += source) += '"';
+      return;
+    }
     if (s.form == Form::kComputed) return append_jq_string(valid_utf8(run, source), out);
     if (kept != Spelling::kAll) return append_jq_string(source, out);
     if (s.form == Form::kEscaped) std::memcpy(&source, s.chars - sizeof source, sizeof source);

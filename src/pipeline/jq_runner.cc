@@ -1,42 +1,59 @@
 /// Stores the results of --jq, or without it the records themselves.
-/// Invariant: a record is completed with all of its results, or adds none.
+/// Invariant: a record is completed with all of its results, or adds none. Invariant: the pool
+/// is empty after each poll(), so commits and rebalances see what they would with one thread.
 
 #include <fmt/format.h>
 
+#include "base/clock.h"
 #include "pipeline/failure_hints.h"
 #include "pipeline/results.h"
 #include "pipeline/runner.h"
+#include "pipeline/transform/jq_pool.h"
 #include "reading/record_filter.h"
 
 namespace spool {
 namespace {
 
+/// Fewer records are not worth a thread.
+constexpr std::int64_t kUnpooledRecords = 1000;
+/// The records in the pool may overfill a transaction, so it is used only with so much room left.
+constexpr std::size_t kPooledRoomBytes = std::size_t{1} << 20;
+
 class JqRunner final : public Runner {
  public:
   explicit JqRunner(RunnerContext& context)
-      : context_(context), rules_(context.rules), results_(context) {}
+      : context_(context), rules_(context.rules), results_(context) {
+    if (rules_.options.jq && !rules_.decodes_values && !rules_.decodes_keys &&
+        !rules_.filters_in_turn && !time_is_simulated())
+      pool_.emplace(*rules_.options.jq, rules_.reads_table,
+                    std::bind_front(&JqRunner::take_in_turn, this));
+  }
 
   bool take(const InputRecord& record) override {
-    if (const auto refusal = results_.refusal(record))
-      reject(record, *refusal);
-    else if (status_)
-      status_ = process(record);
+    if (pool_ && is_for_pool(record)) {
+      pool_->add(record);
+    } else {
+      drain();
+      take_in_turn(record, {});
+    }
     return status_.has_value();
   }
   void reject(const InputRecord& record, const Failure& why) override {
+    drain();
     if (status_) status_ = set_aside(record, why);
   }
   bool accepts(int /*id*/) const override {
     return status_ && results_.accepts() && !results_.full();
   }
-  bool busy(int id) const override { return results_.has(id); }
+  bool busy(int id) const override { return has_pooled() || results_.has(id); }
   bool idle() const override {
-    return results_.empty() && !(results_.holds_back() && context_.input.ended());
+    return !has_pooled() && results_.empty() && !(results_.holds_back() && context_.input.ended());
   }
   bool working() const override { return !idle() && !results_.lingers(); }
   Result<void> settle() override { return results_.settle(); }
 
   Result<void> poll() override {
+    drain();
     TRY(status_);
     if (results_.holds_back() && results_.accepts() && context_.input.stands() &&
         pending_signal() == 0)
@@ -45,6 +62,7 @@ class JqRunner final : public Runner {
   }
   void prepare_wait(WaitSet& wait) override { results_.prepare_wait(wait, caught_up()); }
   Result<void> finish(bool /*clean*/) override {
+    drain();
     const auto finished = results_.finish();
     if (!finished || !results_.accepts()) context_.failed_record.reset();
     return status_ ? finished : status_;
@@ -60,6 +78,26 @@ class JqRunner final : public Runner {
   /// A tombstone is its own result.
   bool transforms(const InputRecord& record) const {
     return rules_.options.jq && record.stored.value;
+  }
+
+  bool has_pooled() const { return pool_ && !pool_->empty(); }
+  void drain() {
+    if (has_pooled()) pool_->drain();
+  }
+  bool is_for_pool(const InputRecord& record) {
+    const RecordView& r = record.stored;
+    return ++taken_ > kUnpooledRecords && Crew::default_size() > 1 && !record.type &&
+           content_bytes(r.key, r.value, *r.headers) < JqPool::kPieceBytes &&
+           !results_.narrowed() && !results_.fills_link(kPooledRoomBytes);
+  }
+  /// All earlier records have been processed.
+  void take_in_turn(const InputRecord& record, const Evaluated& known) {
+    // One thread would have stopped before this record.
+    if (!status_) return context_.input.give_back(1);
+    evaluated_ = known;
+    const auto refusal = results_.refusal(record);
+    if (auto done = refusal ? set_aside(record, *refusal) : process(record); !done)
+      status_ = std::move(done);
   }
 
   /// For a select() that stores other records than it prints.
@@ -85,11 +123,13 @@ class JqRunner final : public Runner {
               record.type.get()};
     if (!record.stored.value && selects_by_metadata_ && !advised_of_where_) check_tombstone();
     if (!transforms(record)) return 1;
+    if (evaluated_.results != nullptr) return evaluated_.entries.size();
     const JsonQuery::Doubts before = JsonQuery::doubts_in_thread();
     const auto outcome = rules_.options.jq->transform(input_, values_);
     if (outcome == false && rules_.on_gap &&
         JsonQuery::doubts_in_thread().suggest_typo(before, rules_.reads_table))
       rules_.on_gap(ProgramRules::Gap::kMistypedFilter, shown_.offset, shown_.offset + 1);
+    evaluated_ = {&values_, values_.entries};
     if (outcome) return values_.entries.size();
     if (!outcome.error().is_not_json) return fail(outcome.error().error());
     // jq passes over a blank line too.
@@ -102,8 +142,8 @@ class JqRunner final : public Runner {
 
   Result<Prepared> prepare(const InputRecord& record, std::size_t result) {
     if (!transforms(record)) return results_.records.prepare(record, record.stored.value, input_);
-    shown_.value = input_.json = values_.text_of(values_.entries[result]);
-    input_.type = values_.entries[result].type;
+    shown_.value = input_.json = evaluated_.results->text_of(evaluated_.entries[result]);
+    input_.type = evaluated_.entries[result].type;
     return results_.records.prepare(record, shown_.value, input_);
   }
 
@@ -176,10 +216,13 @@ class JqRunner final : public Runner {
   const bool only_copies_ = !rules_.options.has_program();
   const bool selects_by_metadata_ = rules_.options.jq && rules_.options.jq->selects_by_metadata();
   bool advised_of_where_ = false;
+  std::int64_t taken_ = 0;
+  std::optional<JqPool> pool_;
   // Of the current record, and then of each of its results.
   RecordView shown_;
   JsonInput input_;
   JsonResults values_;
+  Evaluated evaluated_;
 };
 
 }  // namespace

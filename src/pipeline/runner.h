@@ -37,6 +37,8 @@ struct ProgramRules {
   /// produce: a rerun begins with the record that has failed, and gives it the same offset.
   bool rerun_keeps_offsets = false;
   bool has_on_bad = false;  ///< which conflicts with --dead-letter
+  /// consume: a filter counts and reports each record just before the runner takes it.
+  bool filters_in_turn = false;
 
   // The text that the program reads.
   std::string delimiter = "\n";  ///< ends a record, and an answer of --stream

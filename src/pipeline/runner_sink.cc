@@ -133,6 +133,7 @@ RunnerSink::RunnerSink(SinkContext& context, Backend& backend)
       wiring_{rules_, context.common, input_, output_, backend.scratch_dir()},
       text_(context.printer, context.options) {
   if (context.options.csv) rules_.heading = [this] { return context_.printer.heading(); };
+  rules_.filters_in_turn = context.filter.filters();
   if (!rules_.options.to) {
     wiring_.printed = &context.output;
     wiring_.delivery = &context.delivery;
