@@ -222,6 +222,10 @@ Result<> JsonRecordParser::parse(std::string_view line, ParsedRecord& out, bool 
   return {};
 }
 
+bool JsonRecordParser::knows_field(std::string_view name) {
+  return json_field(name) != JsonField::kUnknown || is_dump_metadata(name);
+}
+
 const std::string& JsonRecordParser::warning() const {
   return impl_->warning;
 }

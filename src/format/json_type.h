@@ -16,12 +16,14 @@ class JsonType {
   struct Meaning {
     enum Kind : std::uint8_t { kText, kNumber, kDate, kTimestamp, kTime, kDuration };
     Kind kind = kText;
-    int places = 0;  ///< as a number, a time counts units of 10^-places seconds
+    int places = 0;           ///< as a number, a time counts units of 10^-places seconds
+    bool is_decimal = false;  ///< a kNumber whose arithmetic is exact
   };
   struct Child {
     std::string_view key;  ///< as printed
     const JsonType* type = nullptr;
     std::string_view if_omitted = {};  ///< JSON; empty for null
+    bool is_declared = false;  ///< a field that the schema has, although a record may omit it
   };
 
   virtual ~JsonType() = default;

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "jq/operators.h"
+#include "jq/typed_numbers.h"
 
 namespace spool::jq {
 namespace {
@@ -21,6 +22,12 @@ const Scope* declaring_scope(const Call& c) {
   return scope;
 }
 
+void note_path(const Node& node, const Value& result) {
+  if (node.watched == nullptr) return;
+  std::atomic<bool>& seen = result.is_absent() ? node.watched->missed : node.watched->found;
+  if (!seen.load(std::memory_order_relaxed)) seen = true;
+}
+
 bool eval_fields(const Call& c) {
   if (c.node.operands.empty()) return c.emit(c.in);
   Item item{c.input(), c.in.path};
@@ -35,6 +42,7 @@ bool eval_fields(const Call& c) {
       item = c.descend(item, key->literal);
   }
   if (c.run.error) return false;
+  note_path(c.node, item.value);
   const bool is_null = item.value.is(Kind::kNull);
   if (const Value& first = c.node.operands[0]->literal; is_null && item.path == nullptr &&
                                                         whole.is(Kind::kObject) &&
@@ -52,6 +60,7 @@ bool eval_index(const Call& c) {
   return c.values(1, [&](const Value& key) {
     return c.items(0, c.in, [&](const Item& parent) {
       const Item child = c.descend(parent, key);
+      note_path(c.node, child.value);
       if (!c.run.error) return c.emit(child);
       if (c.node.optional) c.run.error.reset();
       return c.node.optional;
@@ -87,6 +96,7 @@ bool eval_otherwise(const Call& c) {
 /// Numbers in strings, as CSV gives them, are a mistake unless the field also has real numbers.
 void note_comparison(Run& run, const Value& a, const Value& b) {
   if (!a.is(Kind::kNumber) && !b.is(Kind::kNumber)) return;
+  if (a.type != nullptr && b.type != nullptr) check_units(run, unit_of(a), unit_of(b));
   const Value& other = a.is(Kind::kNumber) ? b : a;
   if (other.is(Kind::kString) && other.type == nullptr) ++run.doubts.mixed_comparisons;
   if (run.program->compared_numbers.load(std::memory_order_relaxed)) return;
@@ -98,10 +108,18 @@ void note_comparison(Run& run, const Value& a, const Value& b) {
   }
 }
 
+/// Beside a decimal, arithmetic on literals is exact too.
+const Value& operand_beside(const Value& other, const Node& node, const Value& result) {
+  return other.type != nullptr && node.literal.is(Kind::kNumber) && is_decimal(other) ? node.literal
+                                                                                      : result;
+}
+
 bool eval_binary(const Call& c) {
   const std::string_view op = c.node.name;
-  return c.values(1, [&](const Value& right) {
-    return c.values(0, [&](const Value& left) {
+  return c.values(1, [&](const Value& second) {
+    return c.values(0, [&](const Value& first) {
+      const Value& left = operand_beside(second, *c.node.operands[0], first);
+      const Value& right = operand_beside(first, *c.node.operands[1], second);
       if (c.node.op == Op::kArithmetic) return c.give(arithmetic(c.run, op[0], left, right));
       note_comparison(c.run, left, right);
       const auto order = compare(c.run, left, right);
@@ -139,7 +157,8 @@ bool eval_assign(const Call& c) {
     const bool done = c.paths(0, [&](Path path) {
       const Value old = op == "=" ? Value() : editor.get(path);
       const bool calculates = op.size() == 2;
-      editor.set(path, calculates     ? arithmetic(c.run, op[0], old, right)
+      editor.set(path, calculates     ? arithmetic(c.run, op[0], old,
+                                                   operand_beside(old, *c.node.operands[1], right))
                        : old.truthy() ? old
                                       : right);
       return !c.run.error;

@@ -118,6 +118,8 @@ struct Builtin {
 [[nodiscard]] std::span<const Builtin> text_functions();
 [[nodiscard]] std::span<const Builtin> regex_functions();
 [[nodiscard]] std::span<const Builtin> number_functions();
+/// Must succeed before `sha256` is called.
+[[nodiscard]] Result<void> load_sha256();
 /// Errc::kUsage if a call of a regex function has a literal pattern or flags that are wrong.
 [[nodiscard]] Result<void> check_regex(std::string_view function, std::span<Node* const> arguments);
 

@@ -1,11 +1,12 @@
 /// The functions that control evaluation, work on paths, or look outside the value.
 
 #include <array>
-#include <unistd.h>
 
 #include "base/clock.h"
 #include "jq/eval.h"
 #include "jq/operators.h"
+#include "jq/typed_numbers.h"
+#include "jq/variables.h"
 
 namespace spool::jq {
 namespace {
@@ -121,19 +122,10 @@ bool pick_paths(const Call& c) {
   return done && c.give(to.finish());
 }
 
-bool environment_object(const Call& c) {
-  static const std::pair<Arena, Value> kept = [] {
-    Arena arena;
-    List<Member> all(arena);
-    for (char** entry = environ; *entry != nullptr; ++entry) {
-      const std::string_view text = arena.copy(*entry);
-      if (const std::size_t equals = text.find('='); equals != text.npos)
-        all.add({Value::string(text.substr(0, equals)), Value::string(text.substr(equals + 1))});
-    }
-    const Value object = Value::object(all.all());
-    return std::pair(std::move(arena), object);
-  }();
-  return c.give(kept.second);
+bool raise_input(const Call& c) {
+  const Value input = c.input();
+  return c.give(c.node.raises_input ? c.run.raise_quoting(input, "the program called error")
+                                    : c.run.raise(input));
 }
 
 /// $key and the like.
@@ -150,7 +142,8 @@ bool record_part(const Call& c) {
   if (name == "$topic") return c.give(text(input.topic));
   if (name == "$partition") return c.give(Value::number(input.partition));
   if (name == "$offset") return c.give(Value::number(record.offset.value()));
-  if (name == "$timestamp") return c.give(Value::number(record.timestamp.value()));
+  if (name == "$timestamp")
+    return c.give(with_unit(Value::number(record.timestamp.value()), TimeUnit::kMilliseconds));
   List<Member> headers(c.run.arena);
   for (const HeaderView& header : *record.headers)
     headers.add({Value::string(header.name), text(header.value)});
@@ -160,7 +153,7 @@ bool record_part(const Call& c) {
 // clang-format off
 constexpr auto kGenerators = std::to_array<Builtin>({
     {"empty", 0, [](const Call&) { return true; }},
-    {"error", 0, [](const Call& c) { return c.give(c.run.raise(c.input())); }},
+    {"error", 0, raise_input},
     {"error", 1, "a | error"},
     {"select", 1, select_input},
     {"any", 2, quantify<true>}, {"any", 1, "any(.[]; a)"}, {"any", 0, "any(.[]; .)"},
@@ -187,9 +180,10 @@ constexpr auto kGenerators = std::to_array<Builtin>({
     {"setpath", 2, "a as $path | getpath($path) = b"},
     {"del", 1, delete_paths}, {"delpaths", 1, "a as $paths | del(getpath($paths[]))"},
     {"pick", 1, pick_paths},
-    {"env", 0, environment_object}, {"$ENV", 0, "env"},
+    {"env", 0, [](const Call& c) { return c.give(environment_variables()); }}, {"$ENV", 0, "env"},
     {"now", 0, [](const Call& c) {
-       return c.give(Value::number(SystemClock().now().value() / 1000.0L));
+       const long double seconds = SystemClock().now().value() / 1000.0L;
+       return c.give(with_unit(Value::number(seconds), TimeUnit::kSeconds));
      }},
     {"$value", 0, record_part}, {"$key", 0, record_part}, {"$headers", 0, record_part},
     {"$timestamp", 0, record_part}, {"$topic", 0, record_part}, {"$partition", 0, record_part},

@@ -9,6 +9,7 @@
 
 #include "format/avro_logical.h"
 #include "format/json_check.h"
+#include "format/json_record.h"
 #include "format/utf8.h"
 #include "format/values.h"
 #include "jq/json_text.h"
@@ -112,7 +113,8 @@ struct JsonWriter {
   void value(const Value& v, int depth) {
     // Values share their parts, so a small one may have an enormous text.
     run.arena.check(out.size() - begin);
-    if (v.is(Kind::kString)) return string(v);
+    if (v.is(Kind::kString))
+      return kept == Spelling::kBytes ? append_json_bytes(v.text(), out) : string(v);
     if (v.is(Kind::kNumber)) return number(v);
     if (!v.is_container()) {
       out += v.description();

@@ -2,12 +2,15 @@
 
 #include <fmt/format.h>
 
-#include "base/nearest.h"
 #include "base/printable.h"
 #include "format/json_check.h"
 #include "format/parsed_record.h"
+#include "jq/analysis.h"
 #include "jq/eval.h"
 #include "jq/json_text.h"
+#include "jq/record_result.h"
+#include "jq/typo_watch.h"
+#include "jq/variables.h"
 
 namespace spool {
 namespace jq {
@@ -40,8 +43,11 @@ Match run_program(Program& program, const JsonInput& input, const Use& use) {
     const Item whole{program.sees_record ? unparsed : run.parsed(unparsed)};
     const bool found =
         use(run, [&](Emit each) { (void)evaluate(run, *program.root, whole, nullptr, each); });
+    if (!run.error && program.watch && program.role <= JsonQuery::Role::kFilter)
+      program.watch->note_record(run);
     if (!run.error) return found;
-    append_raw(run, *run.error, Spelling::kNumbers, problem);
+    append_raw(run, command_settings().discreet ? run.discreet_error() : *run.error,
+               Spelling::kNumbers, problem);
     if (problem.size() > kProblemBytesMax) problem = problem.substr(0, kProblemBytesMax) + "...";
   } catch (const LimitExceeded& limit) {
     problem = fmt::format("the program {}", limit.what);
@@ -106,6 +112,26 @@ bool JsonQuery::selects_by_metadata() const {
          std::ranges::none_of(program_->nodes, selects_by_value);
 }
 
+bool JsonQuery::makes_records() const {
+  return program_->role == Role::kRecords;
+}
+
+bool JsonQuery::only_selects() const {
+  return (makes_records() || uses("select") || uses("empty")) &&
+         jq::passes_input_on(*program_->root, makes_records());
+}
+
+bool JsonQuery::iterates_input() const {
+  using enum jq::Op;
+  for (const jq::Node* node = program_->root;
+       node->op == kPipe || node->op == kIndex || node->op == kIterate;) {
+    const jq::Node* const first = node->operands.front();
+    if (node->op == kIterate && first->op == kFields) return first->operands.empty();
+    node = first;
+  }
+  return false;
+}
+
 Result<void> JsonQuery::forbid(std::initializer_list<std::string_view> names,
                                std::string_view why) const {
   for (const std::string_view name : names)
@@ -121,6 +147,7 @@ JsonQuery::Match JsonQuery::match(const JsonInput& input) const {
       passes = run.parsed(item.value).truthy();
       return !passes && !run.error;
     });
+    if (passes && run.program->watch) run.program->watch->note_result(jq::Value::boolean(true));
     return passes;
   });
 }
@@ -136,12 +163,17 @@ JsonQuery::Match JsonQuery::transform(const JsonInput& input, JsonResults& out) 
     results([&](const jq::Item& item) {
       // A value that is only passed on need not be JSON.
       const bool is_text = item.value.is(jq::Kind::kUnparsed) && run.root() == nullptr;
-      const jq::Value value = is_text ? jq::Value::string(input.json) : run.parsed(item.value);
+      jq::Value value = is_text ? jq::Value::string(input.json) : run.parsed(item.value);
+      const std::size_t fields_begin = out.text.size();
+      if (makes_records())
+        value = jq::split_record(run, value, out.text).value_or(jq::Value::string(""));
+      if (run.error) return false;
+      if (program_->watch) program_->watch->note_result(value);
       const std::size_t begin = out.text.size();
       jq::append_raw(run, value, jq::Spelling::kAll, out.text);
       out.entries.push_back({begin, out.text.size() - begin, !value.is(jq::Kind::kString),
-                             value.is_container() ? value.type : nullptr});
-      run.arena.charge(out.entries.back().size + overhead);
+                             value.is_container() ? value.type : nullptr, begin - fields_begin});
+      run.arena.charge(out.text.size() - fields_begin + overhead);
       return true;
     });
     return !out.entries.empty();
@@ -154,14 +186,11 @@ JsonQuery::Match JsonQuery::transform(const JsonInput& input, JsonResults& out) 
 std::string JsonQuery::absent_path(std::string_view sample) const {
   const auto names = field_names(sample);
   for (std::size_t i = 0; names && i < program_->paths.size(); ++i) {
-    const auto& [path, met] = program_->paths[i];
-    if (met != jq::WatchedPath::Met::kOnlyNull) continue;
+    const std::string& path = program_->paths[i].text;
+    if (program_->paths[i].met != jq::WatchedPath::Met::kOnlyNull) continue;
     const std::string first = path.substr(1, path.find_first_of(".[", 1) - 1);
     if (i > 0 && std::ranges::count(*names, first) > 0) continue;  // it saw only some records
-    Nearest nearest(first);
-    for (const std::string_view name : *names)
-      if (name.size() < 2 * first.size()) nearest.offer(name);
-    return path + (nearest.name().empty() ? "" : " (did you mean ." + nearest.name() + "?)");
+    return jq::with_suggestion(path, *names);
   }
   return {};
 }
@@ -237,6 +266,18 @@ Result<std::optional<bool>> JsonQuery::extract_optional(const JsonInput& input, 
                     : "the JSON value is nested too deeply");
 }
 
+void JsonQuery::watch(const Job& job) const {
+  program_->watch = std::make_shared<jq::TypoWatch>(*program_, job);
+}
+
+bool JsonQuery::looks_mistyped() const {
+  return program_->watch && program_->watch->suspects();
+}
+
+bool JsonQuery::is_unproven() const {
+  return program_->watch && program_->watch->is_open();
+}
+
 JsonQuery::Doubts JsonQuery::doubts_in_thread() {
   return jq::thread_state().run.doubts;
 }
@@ -260,10 +301,9 @@ void JsonQuery::report_mistakes(const Reporter& reporter) const {
         fmt::format("{} compared a number with strings of digits, which always count as greater",
                     p.option),
         {"use (.field | tonumber) if the field is the string, or else drop the quotes"});
-  if (p.role == Role::kProgram && p.missed_capture && !p.gave_results)
-    reporter.warning(
-        fmt::format("{} gave no results, and met text that its pattern does not match", p.option),
-        {R"(to treat such a record as an error, write capture("...") // error("no match"))"});
+  const bool warned = p.watch && p.watch->report();
+  if (!warned && p.role < Role::kFilter && p.missed_capture && !p.gave_results)
+    reporter.report(jq::missed_pattern(p, "gave no results"));
 }
 
 }  // namespace spool

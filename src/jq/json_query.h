@@ -3,6 +3,8 @@
 /// of its schema while it stays in the codec's output buffer: see json_type.h.
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -36,9 +38,14 @@ struct JsonResults {
     std::size_t size = 0;
     bool is_json = true;             ///< and not the raw text of a string
     const JsonType* type = nullptr;  ///< of a decoded container, also after changes to it
+    std::size_t fields_size = 0;     ///< for Role::kRecords
   };
   [[nodiscard]] std::string_view text_of(const Entry& entry) const {
     return std::string_view(text).substr(entry.begin, entry.size);
+  }
+  /// The rest of a whole record, as a line of -J. If that has a value, it replaces text_of().
+  [[nodiscard]] std::string_view fields_of(const Entry& entry) const {
+    return std::string_view(text).substr(entry.begin - entry.fields_size, entry.fields_size);
   }
 
   std::string text;
@@ -51,10 +58,24 @@ class JsonQuery {
  public:
   enum class Role : std::uint8_t {
     kProgram,  ///< for transform()
+    kRecords,  ///< the same, but each result describes a whole record
     kFilter,   ///< for match()
     kPath,     ///< for append() and extract(): no result is null, and several are a failure
     kKeyPath,  ///< the same, with the cache for keys
   };
+  /// For all queries of the process.
+  struct Settings {
+    struct Variable {
+      std::string name;
+      std::string text;
+      bool is_json = false;
+    };
+    std::vector<Variable> variables;  ///< each with another name
+    bool discreet = false;            ///< failures quote no value, because they are stored
+    Reporter reporter;
+  };
+  /// At most once, before the first compile(). Errc::kUsage.
+  [[nodiscard]] static Result<void> configure(Settings settings);
   /// Errc::kUsage. `option` names the query in messages.
   [[nodiscard]] static Result<JsonQuery> compile(std::string_view text, std::string_view option,
                                                  Role role);
@@ -62,6 +83,11 @@ class JsonQuery {
   [[nodiscard]] bool uses(std::string_view name) const;
   /// Whether it drops records, and looks only at their keys or headers for that.
   [[nodiscard]] bool selects_by_metadata() const;
+  [[nodiscard]] bool makes_records() const;
+  /// Whether it selects or routes values, and changes none.
+  [[nodiscard]] bool only_selects() const;
+  /// Whether it begins with `.[]`.
+  [[nodiscard]] bool iterates_input() const;
   /// Errc::kUsage if it uses one of them.
   [[nodiscard]] Result<void> forbid(std::initializer_list<std::string_view> names,
                                     std::string_view why) const;
@@ -105,6 +131,20 @@ class JsonQuery {
   void report_failures(std::string_view outcome, const Reporter& reporter) const;
   /// Reports what is probably a mistake in the expression, given the values so far.
   void report_mistakes(const Reporter& reporter) const;
+
+  /// A command that stores what the query selects or makes.
+  struct Job {
+    using Starts =
+        std::map<std::pair<std::string, std::int32_t>, Offset>;  ///< by topic and partition
+    bool follows = false;
+    /// How to process the records from those offsets again. Without offsets, none is read yet.
+    std::function<std::string(const Starts&)> redo_hint;
+  };
+  /// Before the first record: makes it warn of likely typos, at the latest in report_mistakes().
+  void watch(const Job& job) const;
+  [[nodiscard]] bool looks_mistyped() const;
+  /// Whether further records can make it look so.
+  [[nodiscard]] bool is_unproven() const;
 
   /// What all queries in one thread have met.
   struct Doubts {

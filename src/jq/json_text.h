@@ -28,6 +28,7 @@ enum class Spelling : std::uint8_t {
   kAll,
   kNumbers,
   kInexactNumbers,  ///< those whose value a double would change
+  kBytes,           ///< as kNumbers, and a string that is not UTF-8 is {"base64": "..."}
 };
 /// Compact, and valid UTF-8.
 void append_json(Run& run, const Value& value, Spelling kept, std::string& out);

@@ -10,6 +10,7 @@
 #include "format/escapes.h"
 #include "jq/eval.h"
 #include "jq/operators.h"
+#include "jq/typed_numbers.h"
 
 namespace spool::jq {
 namespace {
@@ -20,7 +21,9 @@ Value math(Run& run, const Value& in, Arguments) {
   return Value::number(static_cast<long double>(F(static_cast<Real>(run.number_of(in)))));
 }
 template <long double (*F)(long double)>
-constexpr Builtin::Function kExact = math<long double, F>;
+constexpr Builtin::Function kExact = [](Run& run, const Value& in, Arguments none) {
+  return with_unit(math<long double, F>(run, in, none), unit_of(in));
+};
 template <double (*F)(double)>
 constexpr Builtin::Function kReal = math<double, F>;
 
@@ -39,16 +42,20 @@ Value is_of_class(Run& run, const Value& in, Arguments) {
 Value from_date(Run& run, const Value& in, Arguments) {
   const std::string_view text = run.text_of(in);
   const auto seconds = schema::avro::seconds_from_text(text, true);
-  if (!seconds) return run.raise(fmt::format("{} is not an ISO 8601 date", in_quotes(text)));
+  if (!seconds)
+    return run.raise_quoting(run.string(fmt::format("{} is not an ISO 8601 date", in_quotes(text))),
+                             "a string is not an ISO 8601 date");
   std::string digits;
   seconds->append_to(digits);
-  return Value::number(Value::of(Kind::kNumber, digits, Form::kWritten).to_number());
+  return with_unit(Value::number(Value::of(Kind::kNumber, digits, Form::kWritten).to_number()),
+                   TimeUnit::kSeconds);
 }
 
 /// A schema's date or timestamp is taken as that time, whatever its unit.
 long double seconds_of(Run& run, const Value& in) {
   const auto kind = in.meaning().kind;
   const bool is_time = kind == JsonType::Meaning::kDate || kind == JsonType::Meaning::kTimestamp;
+  if (!is_time) check_units(run, unit_of(in), TimeUnit::kSeconds);
   return run.number_of(is_time ? from_date(run, in, nullptr) : in);
 }
 
@@ -123,8 +130,9 @@ Value scan_time(Run& run, const Value& in, Arguments format) {
   t.tm_mday = 1;
   const char* const end = ::strptime(text.c_str(), pattern.c_str(), &t);
   if (end == nullptr || (*end != '\0' && std::isspace(static_cast<unsigned char>(*end)) == 0))
-    return run.raise(
-        fmt::format("{} does not have the format {}", in_quotes(text), in_quotes(pattern)));
+    return run.raise_quoting(run.string(fmt::format("{} does not have the format {}",
+                                                    in_quotes(text), in_quotes(pattern))),
+                             "a string does not have the format of strptime");
   const std::time_t east = t.tm_gmtoff;
   return time_array(run, calendar_time(run, ::timegm(&t) - east, false), 0);
 }
@@ -132,11 +140,12 @@ Value scan_time(Run& run, const Value& in, Arguments format) {
 // clang-format off
 constexpr auto kNumberFunctions = std::to_array<Builtin>({
     {"-", 0, [](Run& run, const Value& in, Arguments) {
+       if (is_decimal(in)) return arithmetic(run, '-', Value::number(0), in);
        return Value::number(0 - run.number_of(in));
      }},
     {"floor", 0, kExact<::floorl>}, {"ceil", 0, kExact<::ceill>}, {"round", 0, kExact<::roundl>},
     {"trunc", 0, kExact<::truncl>}, {"rint", 0, kExact<::rintl>}, {"fabs", 0, kExact<::fabsl>},
-    {"abs", 0, "select(. < 0) |= fabs"},
+    {"abs", 0, "select(. < 0) |= -."},
     {"sqrt", 0, kReal<::sqrt>}, {"cbrt", 0, kReal<::cbrt>},
     {"exp", 0, kReal<::exp>}, {"exp2", 0, kReal<::exp2>}, {"exp10", 0, "pow(10; .)"},
     {"log", 0, kReal<::log>}, {"log2", 0, kReal<::log2>}, {"log10", 0, kReal<::log10>},
@@ -151,7 +160,7 @@ constexpr auto kNumberFunctions = std::to_array<Builtin>({
     {"finites", 0, "select(isfinite)"}, {"normals", 0, "select(isnormal)"},
     {"gmtime", 0, break_down<false>}, {"localtime", 0, break_down<true>},
     {"mktime", 0, [](Run& run, const Value& in, Arguments) {
-       return Value::number(seconds_of_array(run, in, false));
+       return with_unit(Value::number(seconds_of_array(run, in, false)), TimeUnit::kSeconds);
      }},
     {"strftime", 1, format_time<false>}, {"strflocaltime", 1, format_time<true>},
     {"strptime", 1, scan_time},

@@ -8,6 +8,7 @@
 #include "format/avro_logical.h"
 #include "format/values.h"
 #include "jq/json_text.h"
+#include "jq/typed_numbers.h"
 
 namespace spool::jq {
 namespace {
@@ -74,6 +75,8 @@ Order compare_values(Run& run, const Value& a, const Value& b, bool typed) {
     // The side that is a time decides how the other is read.
     if (b.meaning().kind > a.meaning().kind) return 0 <=> compare_values(run, b, a, typed);
     if (const auto order = compare_quantity(run, a, b)) return *order;
+    if (is_decimal(a) || is_decimal(b))
+      if (const auto order = exact_order(a, b)) return *order;
     // The objects of a schema compare as they are printed.
     typed = !a.is(Kind::kObject);
   }
@@ -114,6 +117,15 @@ Value calculate(Run& run, char op, long double a, long double b) {
   return Value::number(exact ? apply(a, b) : apply(static_cast<double>(a), static_cast<double>(b)));
 }
 
+/// A time that is moved keeps its unit.
+std::optional<TimeUnit> unit_of_result(const Run& run, char op, const Value& a, const Value& b) {
+  if (op != '+' && op != '-') return std::nullopt;
+  const auto left = unit_of(a);
+  const auto right = unit_of(b);
+  check_units(run, left, right);
+  return !right ? left : !left && op == '+' ? right : std::nullopt;
+}
+
 Value repeat_text(Run& run, std::string_view text, long double times) {
   if (!(times >= 0)) return {};
   const std::size_t bytes = text.size() * static_cast<std::size_t>(std::min(times, 0x1p31L));
@@ -140,12 +152,15 @@ Value concatenate(Run& run, const Value& first, std::span<const Value> rest) {
     return Value::array(joined(run.arena.allocate<Value>(size), &Value::items));
   const auto members = joined(run.arena.allocate<Member>(size), &Value::members);
   // The result keeps the schema's defaults, and a field's other name replaces that field.
-  if (first.type != nullptr)
+  const auto later = std::ranges::find_if(
+      rest, [](const Value& v) { return v.type != nullptr && v.is(Kind::kObject); });
+  const Value& typed = first.type != nullptr || later == rest.end() ? first : *later;
+  if (typed.type != nullptr)
     for (Member& member : members)
-      if (const Member* const same = run.find(first, first.child(member.name.text()).key))
+      if (const Member* const same = run.find(typed, typed.child(member.name.text()).key))
         member.name = same->name;
   Value out = Value::object(members);
-  out.type = first.type;
+  out.type = typed.type;
   return out;
 }
 
@@ -153,19 +168,25 @@ Value merge_deeply(Run& run, const Value& a, const Value& b) {
   run.step();
   List<Member> changed(run.arena, b.size);
   for (const auto& [name, value] : b.members()) {
-    const Value old = index(run, a, name);
+    Value old = index(run, a, name);
+    if (a.type == nullptr && b.type != nullptr)  // `a` may have the field's other name
+      for (const Member& member : a.members())
+        if (b.child(member.name.text()).key == name.text()) old = member.value;
     changed.add({name, old.is(Kind::kObject) && value.is(Kind::kObject)
                            ? merge_deeply(run, old, value)
                            : value});
   }
-  return arithmetic(run, '+', a, Value::object(changed.all()));
+  Value right = Value::object(changed.all());
+  right.type = b.type;
+  return arithmetic(run, '+', a, right);
 }
 
 Value field_of(Run& run, const Value& object, std::string_view name) {
   const JsonType::Child child = object.child(name);
   const Member* member = run.find(object, child.key);
   if (member == nullptr && child.key != name) member = run.find(object, name);
-  if (member == nullptr && child.if_omitted.empty()) return {};
+  if (member == nullptr && child.if_omitted.empty())
+    return child.is_declared ? Value() : Value::absent();
   Value out =
       member != nullptr ? member->value : parse_json(child.if_omitted, run.arena).value_or(Value());
   if (member == nullptr || object.form == Form::kWritten) out.type = child.type;
@@ -228,10 +249,15 @@ std::optional<long double> quantity(Run& run, const Value& value) {
 }
 
 Value arithmetic(Run& run, char op, const Value& a, const Value& b) {
-  if (const auto m = small_natural(a), n = small_natural(b); m && n && (op == '+' || op == '*'))
+  const bool typed = a.type != nullptr || b.type != nullptr;
+  if (typed && (is_decimal(a) || is_decimal(b)))
+    if (const auto exact = exact_result(op, a, b, run.arena)) return *exact;
+  if (const auto m = small_natural(a), n = small_natural(b);
+      m && n && !typed && (op == '+' || op == '*'))
     return {Kind::kNumber, Form::kNatural, 0, {.magnitude = op == '+' ? *m + *n : *m * *n}};
   const auto x = quantity(run, a);
   const auto y = quantity(run, b);
+  if (x && y && typed) return with_unit(calculate(run, op, *x, *y), unit_of_result(run, op, a, b));
   if (x && y) return calculate(run, op, *x, *y);
   const auto both = [&](Kind kind) { return a.is(kind) && b.is(kind); };
   if (op == '+' && (a.is(Kind::kNull) || b.is(Kind::kNull))) return a.is(Kind::kNull) ? b : a;
@@ -263,6 +289,7 @@ Value sum(Run& run, std::span<const Value> terms) {
     terms = terms.subspan(std::max<std::size_t>(alike, 1));
   }
   // So that the sum of one typed number is a number too.
+  if (is_decimal(total)) return arithmetic(run, '+', total, Value::number(0));
   if (total.meaning().kind == Meaning::kNumber)
     if (const auto number = quantity(run, total)) return Value::number(*number);
   return total;
@@ -315,7 +342,7 @@ Value index(Run& run, const Value& value, const Value& key) {
   if (value.is(Kind::kObject) && key.is(Kind::kString)) return field_of(run, value, key.text());
   if (const auto number = value.is(Kind::kArray) ? quantity(run, key) : std::nullopt) {
     const std::int64_t at = element_position(*number, value.size);
-    Value out = at >= 0 && at < value.size ? value.elements[at] : Value();
+    Value out = at >= 0 && at < value.size ? value.elements[at] : Value::absent();
     if (value.type != nullptr && value.form == Form::kWritten) out.type = value.type->element();
     return out;
   }
@@ -325,7 +352,7 @@ Value index(Run& run, const Value& value, const Value& key) {
     return positions_of(run, value.items(), key.items());
   if (key.kind < Kind::kNumber || key.is(Kind::kArray))
     return run.raise(fmt::format("cannot use {} as an index", key.description()));
-  if (value.is(Kind::kNull)) return {};
+  if (value.is(Kind::kNull)) return value.is_absent() ? Value::absent() : Value();
   return run.wrong_type(key.is(Kind::kString)   ? "a field name"
                         : key.is(Kind::kNumber) ? "an index"
                                                 : "a slice",

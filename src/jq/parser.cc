@@ -11,6 +11,8 @@
 #include "format/escapes.h"
 #include "jq/eval.h"
 #include "jq/scanner.h"
+#include "jq/typed_numbers.h"
+#include "jq/variables.h"
 
 namespace spool::jq {
 namespace {
@@ -92,7 +94,7 @@ class Parser {
   };
 
   /// Outside --jq, some valid jq is far more likely to be a typo.
-  [[nodiscard]] bool refuses_typos() const { return is_users_ && program_.role != Role::kProgram; }
+  [[nodiscard]] bool refuses_typos() const { return is_users_ && program_.role >= Role::kFilter; }
 
   Node* make(Op op, Nodes operands = {}, std::string_view name = {}) {
     return &program_.nodes.emplace_back(Node{op, std::move(operands), name});
@@ -135,6 +137,9 @@ class Parser {
       do {
         items.push_back(declaration_or_expression());
       } while (in_.take(","));
+      // As in "no id" | error, where the message is the program's own.
+      if (!stages.empty() && (stages.back()->op == Op::kLiteral || stages.back()->op == Op::kText))
+        items.front()->raises_input = false;
       stages.push_back(balanced(Op::kComma, items));
     } while (in_.take("|"));
     return balanced(Op::kPipe, stages);
@@ -218,11 +223,19 @@ class Parser {
       const std::string_view token = in_.next();
       all.push_back(expression(precedence + 1));
       if (op == Op::kOr || op == Op::kAnd || op == Op::kOtherwise) continue;
+      const auto exact = op == Op::kArithmetic ? exact_constant(token[0], all) : std::nullopt;
       all = {make(op, all, token)};
+      all[0]->literal = exact.value_or(Value());
       if (refuses_typos()) check_operator(*all[0]);
       if (op != Op::kArithmetic) break;  // these cannot be chained
     }
     return balanced(op, all);
+  }
+
+  std::optional<Value> exact_constant(char op, const Nodes& sides) {
+    constexpr std::size_t kDigitsMax = 100;
+    if (sides[0]->literal.size + sides[1]->literal.size > kDigitsMax) return std::nullopt;
+    return exact_result(op, sides[0]->literal, sides[1]->literal, program_.literals);
   }
 
   void check_operator(const Node& node) {
@@ -279,9 +292,13 @@ class Parser {
     if (key == nullptr || key->op != Op::kLiteral || node->op != Op::kFields || optional) {
       node = key == nullptr ? make(Op::kIterate, {node}) : make(Op::kIndex, {node, key});
       node->optional = optional;
-      return node;
+      if (optional || key == nullptr || !key->literal.is(Kind::kString)) return node;
+    } else {
+      node->operands.push_back(key);
     }
-    node->operands.push_back(key);
+    return watched(node, written);
+  }
+  Node* watched(Node* node, std::string_view written) {
     if (is_users_ && node->watched == nullptr) node->watched = &program_.paths.emplace_back();
     if (is_users_) node->watched->text = written;
     return node;
@@ -386,6 +403,9 @@ class Parser {
       if (stages.empty())
         stages = {name.empty() ? make(Op::kIndex, {make(Op::kFields), key})
                                : std::exchange(key, name_literal(name.substr(1)))};
+      if (const auto& read = stages[0]->operands;
+          read.size() == 2 && read[1] == key && key->literal.is(Kind::kString))
+        watched(stages[0], fmt::format(".{}", key->literal.text()));
       parts.insert(parts.end(), {key, balanced(Op::kPipe, stages)});
       if (key->literal.is(Kind::kString) && parts.back()->op == Op::kLiteral)
         constants.add({key->literal, parts.back()->literal});
@@ -421,6 +441,7 @@ class Parser {
       if ((*known)->name == name && (*known)->op == declared_by)
         return reference(declared_by == Op::kLabel ? Op::kBreak : Op::kVariable, *known);
     if (declared_by == Op::kLabel) in_.refuse(name, "unknown label " + in_quotes(name));
+    if (const auto given = given_variable(name)) return literal(*given);
     if (name != "$ENV") program_.sees_record = true;
     return builtin(name);
   }
@@ -449,6 +470,11 @@ class Parser {
         if (!function.definition.empty()) return reference(Op::kCall, defined(function), arguments);
         Node* const node = make(Op::kBuiltin, arguments, name);
         node->builtin = &function;
+        node->raises_input = is_users_ && name == "error";
+        if (const auto loaded = name == "sha256" ? load_sha256() : Result<void>(); !loaded) {
+          in_.refuse(name, loaded.error().message());
+          in_.error = loaded.error();
+        }
         return node;
       }
     if (in_.error) return literal({});
@@ -459,7 +485,9 @@ class Parser {
     if (name.starts_with('$') && !name.starts_with("$__"))
       hints.insert(
           hints.begin(),
-          fmt::format("for a variable of the shell, export it and write env.{}", name.substr(1)));
+          fmt::format(
+              R"(for a variable of the shell, add --arg {0} "${0}", or export it and write env.{0})",
+              name.substr(1)));
     if (starts_name(name) && arguments.empty())
       hints.insert(refuses_typos() ? hints.begin() : hints.end(), bare_name_hint(name));
     return literal({});

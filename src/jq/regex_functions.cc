@@ -34,7 +34,8 @@ std::shared_ptr<const PerlRegex> cached_regex(Run& run, std::string_view pattern
   run.step(key.size() + kEntryBytes);
   auto compiled = compile_regex(pattern, flags);
   if (!compiled) {
-    run.raise(fmt::format("{}(): {}", run.function, compiled.error().summary()));
+    run.raise_quoting(run.string(fmt::format("{}(): {}", run.function, compiled.error().summary())),
+                      fmt::format("{}(): the pattern or its flags are not valid", run.function));
     return nullptr;
   }
   if (cached_bytes > kCachedBytesMax) cache.clear();
@@ -152,8 +153,10 @@ bool give_test(const Call& c, Matches& m) {
 
 bool give_matches(const Call& c, Matches& m) {
   bool missed = !m.text.empty();
-  for (; m.next(); missed = false)
+  for (; m.next(); missed = false) {
+    if (!c.run.program->matched_capture) c.run.program->matched_capture = true;
     if (!c.give(c.node.name == "match" ? m.details() : m.named_groups())) return false;
+  }
   if (missed) {
     ++c.run.doubts.missed_captures;
     if (!c.run.program->missed_capture) c.run.program->missed_capture = true;

@@ -1,5 +1,8 @@
 #include "jq/run.h"
 
+#include <pthread.h>
+#include <sys/resource.h>
+
 #include <fmt/format.h>
 
 #include "jq/json_text.h"
@@ -28,7 +31,35 @@ void Run::begin(const Program& its_program, const JsonInput& its_input, Document
   if (!indexes_.empty()) indexes_.clear();
   arena.reset(std::min(kMemory + kMemoryPerByte * input->json.size(), kMemoryMax));
   steps_left_ = static_cast<std::int64_t>(kSteps + kStepsPerByte * input->json.size());
-  stack_end_ = stack_position() - kStackBytes;
+  stack_end_ = std::max(stack_position() - kStackBytes, stack_floor_);
+  quoting_errors_.clear();
+}
+
+/// The lowest address of this thread's stack that evaluation may reach; 0 if the stack is large.
+std::uintptr_t Run::stack_floor() {
+  constexpr std::size_t kReserveBytes = std::size_t{256} << 10;  // for parsing and the libraries
+  rlimit limit{};
+  pthread_attr_t attributes;
+  if (::getrlimit(RLIMIT_STACK, &limit) != 0 || limit.rlim_cur >= 3 * kStackBytes ||
+      ::pthread_getattr_np(::pthread_self(), &attributes) != 0)
+    return 0;
+  void* lowest = nullptr;
+  std::size_t bytes = 0;
+  ::pthread_attr_getstack(&attributes, &lowest, &bytes);
+  ::pthread_attr_destroy(&attributes);
+  return reinterpret_cast<std::uintptr_t>(lowest) + std::min(kReserveBytes, bytes / 3);
+}
+
+Value Run::raise_quoting(const Value& why, std::string_view discreet) {
+  arena.charge(2 * sizeof(Value));
+  quoting_errors_.emplace_back(why, string(discreet));
+  return raise(why);
+}
+
+Value Run::discreet_error() const {
+  for (const auto& [quoting, discreet] : quoting_errors_)
+    if (quoting.kind == error->kind && quoting.chars == error->chars) return discreet;
+  return *error;
 }
 
 const Value* Run::root() {

@@ -35,6 +35,10 @@ class Run {
     return {};
   }
   Value raise(std::string_view message) { return raise(string(message)); }
+  /// For an error that quotes a value. `discreet` says the same without it.
+  Value raise_quoting(const Value& why, std::string_view discreet);
+  /// The error, without quotes of values that the program has not put there by itself.
+  [[nodiscard]] Value discreet_error() const;
   Value wrong_type(std::string_view applied, const Value& to);
   Value wrong_type(const Value& to) { return wrong_type(function, to); }
 
@@ -78,12 +82,15 @@ class Run {
   [[gnu::always_inline]] static std::uintptr_t stack_position() {
     return reinterpret_cast<std::uintptr_t>(__builtin_frame_address(0));
   }
+  [[nodiscard]] static std::uintptr_t stack_floor();
   [[nodiscard]] Value parse_input();
 
   Document* document_ = nullptr;
   const Value* root_ = nullptr;
   std::int64_t steps_left_ = 0;
   std::uintptr_t stack_end_ = 0;
+  const std::uintptr_t stack_floor_ = stack_floor();
+  std::vector<std::pair<Value, Value>> quoting_errors_;  ///< each with its discreet form
   std::unordered_map<const Member*, Index> indexes_;
 };
 

@@ -98,8 +98,9 @@ void Scanner::refuse(std::string_view where, std::string_view what, std::string 
   if (program_.role == JsonQuery::Role::kFilter && !program.starts_with("select("))
     program = "select(" + program + ")";
   if (hint.empty())
-    hint = "for what spool-json(7) lacks, pipe to jq: --pipe " +
-           shell_word("jq -rc " + shell_word(program));
+    hint =
+        "for what spool-json(7) lacks, pipe to jq: --pipe " +
+        shell_word((where.starts_with("inputs") ? "jq -n -rc " : "jq -rc ") + shell_word(program));
   error = Error{.code = Errc::kUsage,
                 .context = fmt::format("{} {}: {} at position {}", program_.option,
                                        in_quotes(text_), what, where.data() - text_.data() + 1),

@@ -13,6 +13,7 @@
 namespace spool::jq {
 
 struct Builtin;
+class TypoWatch;
 
 /// The comments list the operands.
 enum class Op : std::uint8_t {
@@ -45,22 +46,26 @@ enum class Op : std::uint8_t {
   kBuiltin,  ///< arguments
 };
 
-/// What evaluation has found at a path from the whole input, for hints.
+/// What evaluation has found at a path, for hints.
 struct WatchedPath {
   enum class Met : std::uint8_t { kNothing, kOnlyNull, kValue };
   std::string text;
-  std::atomic<Met> met = Met::kNothing;
+  std::atomic<Met> met = Met::kNothing;  ///< from the whole input
+  // From any value. A field that is null is found.
+  std::atomic<bool> found = false;
+  std::atomic<bool> missed = false;
 };
 
 struct Node {
   Op op = Op::kFields;
   std::vector<Node*> operands = {};
-  std::string_view name = {};  ///< of an operator, or of what it declares
-  Value literal = {};
+  std::string_view name = {};         ///< of an operator, or of what it declares
+  Value literal = {};                 ///< also of kArithmetic on literals: its exact result
   bool optional = false;              ///< kIndex and kIterate with `?`
+  bool raises_input = false;          ///< a bare `error`, whose message may be a part of the record
   const Node* declaration = nullptr;  ///< kVariable, kBreak and kCall
   const Builtin* builtin = nullptr;
-  WatchedPath* watched = nullptr;  ///< kFields
+  WatchedPath* watched = nullptr;  ///< kFields, and kIndex with a name
 };
 
 /// Threads share it.
@@ -76,6 +81,9 @@ struct Program {
   mutable std::atomic<bool> compared_numbers = false;
   mutable std::atomic<bool> compared_digits = false;  ///< a number with a string of digits
   mutable std::atomic<bool> missed_capture = false;
+  mutable std::atomic<bool> matched_capture = false;
+  mutable std::atomic<bool> mixed_units = false;
+  std::shared_ptr<TypoWatch> watch;  ///< in a job that stores
   std::atomic<bool> gave_results = false;
   std::atomic<std::int64_t> not_json = 0;
   std::atomic<std::int64_t> failed = 0;

@@ -5,11 +5,13 @@
 #include <fmt/format.h>
 
 #include "base/encoding.h"
+#include "base/shared_library.h"
 #include "format/cell_type.h"
 #include "format/escapes.h"
 #include "jq/eval.h"
 #include "jq/json_text.h"
 #include "jq/operators.h"
+#include "jq/variables.h"
 
 namespace spool::jq {
 namespace {
@@ -26,12 +28,15 @@ Value to_text(Run& run, const Value& in, Arguments = nullptr) {
 }
 
 Value unreadable(Run& run, const Value& in) {
-  return run.raise(
-      fmt::format("cannot apply {} to the string {}", run.function, in_quotes(run.text_of(in))));
+  return run.raise_quoting(run.string(fmt::format("cannot apply {} to the string {}", run.function,
+                                                  in_quotes(run.text_of(in)))),
+                           fmt::format("cannot apply {} to a string of that form", run.function));
 }
 
 Value from_json(Run& run, const Value& in, Arguments) {
-  const auto value = parse_json(run.text_of(in), run.arena);
+  const std::string_view text = run.text_of(in);
+  if (const auto known = parsed_variable(text)) return *known;
+  const auto value = parse_json(text, run.arena);
   return value ? *value : unreadable(run, in);
 }
 
@@ -171,6 +176,31 @@ Value base64_decoded(Run& run, const Value& in, Arguments) {
   return run.string(std::string_view(out).substr(0, digits * 3 / 4));
 }
 
+using Sha256 = unsigned char*(const unsigned char* data, std::size_t bytes, unsigned char* digest);
+
+const Result<Sha256*>& sha256_function() {
+  static const auto loaded = []() -> Result<Sha256*> {
+    TRY_ASSIGN(SharedLibrary library,
+               SharedLibrary::open("libssl.so.3", "OpenSSL, which sha256 needs", "libssl3"));
+    Sha256* function = nullptr;
+    library.find("SHA256", function);
+    TRY(library.found_all());
+    return function;
+  }();
+  return loaded;
+}
+
+Value hash_sha256(Run& run, const Value& in, Arguments) {
+  const std::string_view text = run.text_of(in);
+  std::array<unsigned char, 32> digest{};
+  if ((*sha256_function())(reinterpret_cast<const unsigned char*>(text.data()), text.size(),
+                           digest.data()) == nullptr)
+    return run.raise("OpenSSL does not provide SHA-256");
+  std::string hex;
+  append_hex({reinterpret_cast<const char*>(digest.data()), digest.size()}, hex);
+  return run.string(hex);
+}
+
 // clang-format off
 constexpr auto kTextFunctions = std::to_array<Builtin>({
     {"tostring", 0, to_text}, {"@text", 0, to_text}, {"tojson", 0, to_json}, {"@json", 0, to_json},
@@ -217,11 +247,16 @@ constexpr auto kTextFunctions = std::to_array<Builtin>({
     {"@base64", 0, [](Run& run, const Value& in, Arguments) {
        return run.string(to_base64(to_text(run, in).text()));
      }},
-    {"@base64d", 0, base64_decoded},
+    {"@base64d", 0, base64_decoded}, {"sha256", 0, hash_sha256},
 });
 // clang-format on
 
 }  // namespace
+
+Result<void> load_sha256() {
+  if (!sha256_function()) return fail(sha256_function().error());
+  return {};
+}
 
 std::span<const Builtin> text_functions() {
   return kTextFunctions;

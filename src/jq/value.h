@@ -111,6 +111,7 @@ enum class Form : std::uint8_t {
   kNegative,  ///< the same below zero
   kOwned,     ///< a container that an Editor has copied
   kRoomy,     ///< the same, with room up to the next power of two
+  kAbsent,    ///< a null that stands for a missing field or element
 };
 
 struct Member;
@@ -129,6 +130,7 @@ struct Value {
   const JsonType* type = nullptr;
 
   [[nodiscard]] static Value boolean(bool b) { return of(b ? Kind::kTrue : Kind::kFalse); }
+  [[nodiscard]] static Value absent() { return of(Kind::kNull, {}, Form::kAbsent); }
   /// An integer of 64 bits stays exact, and any other number becomes a double.
   [[nodiscard]] static Value number(long double n);
   /// These borrow. A string may have bytes that are not UTF-8, as from a binary key.
@@ -146,6 +148,7 @@ struct Value {
 
   [[nodiscard]] bool is(Kind other) const { return kind == other; }
   [[nodiscard]] bool is_container() const { return is(Kind::kArray) || is(Kind::kObject); }
+  [[nodiscard]] bool is_absent() const { return form == Form::kAbsent; }
   [[nodiscard]] bool truthy() const { return kind > Kind::kFalse; }
   [[nodiscard]] std::string_view text() const { return {chars, size}; }
   [[nodiscard]] long double to_number() const;

@@ -198,8 +198,9 @@ JsonType::Meaning Type::meaning() const {
     const Type* const branch = untagged(JsonKind::kString);
     return branch != nullptr ? branch->meaning() : Meaning{Meaning::kNumber};
   }
-  if (is_floating() || logical == Logical::kDecimal || logical == Logical::kBigDecimal)
-    return {Meaning::kNumber};
+  if (logical == Logical::kDecimal || logical == Logical::kBigDecimal)
+    return {.kind = Meaning::kNumber, .is_decimal = true};
+  if (is_floating()) return {Meaning::kNumber};
   if (logical == Logical::kTimestamp || logical == Logical::kLocalTimestamp)
     return {Meaning::kTimestamp, places};
   if (logical == Logical::kTime) return {Meaning::kTime, places};

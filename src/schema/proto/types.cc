@@ -78,7 +78,7 @@ class ValueType final : public JsonType {
                     cache_.get(field->message_type(), field, field->is_repeated())};
       known = members_.emplace(name, std::move(member)).first;
     }
-    return {known->second.key, known->second.type, known->second.if_omitted};
+    return {known->second.key, known->second.type, known->second.if_omitted, true};
   }
 
  private:
