@@ -148,6 +148,10 @@ std::string command_without_program(std::string_view command, const std::vector<
         o.heading == declared::kRetries[0].heading ||
         is_among(o, {"linger", "rate", "dead-letter", "follow"}) || is_among(o, dropped))
       continue;
+    if (o.kind == OptionKind::kPairs) {
+      out += pairs_as_typed(args, o);
+      continue;
+    }
     const std::vector<std::string> values = args.list(o);
     if (values.empty()) out += fmt::format(" --{}", o.name);
     for (const std::string& value : values) {

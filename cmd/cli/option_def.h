@@ -13,6 +13,7 @@ enum class OptionKind : std::uint8_t {
   kFlag,
   kValue,     ///< the last one given counts, with advice
   kList,      ///< repeatable, order kept
+  kPairs,     ///< repeatable, with a name and a value as two words; Args::list() has them in turn
   kOptional,  ///< a flag that may carry a value, with '=' only
   kRest,      ///< takes the rest of the command line
 };
@@ -41,6 +42,7 @@ struct OptionTraits {
   std::string_view conflicts{};  ///< it is enough that one of the two options names the other
   std::string_view conflict_hint{};
   bool stands_for_contents = false;  ///< of the file that it names: see Args::contents()
+  bool is_expression = false;        ///< so the variables that it uses are part of its value
   unsigned resume = 0;               ///< ResumeRole
   /// produce may still send lines in bulk, past the code that handles single records.
   bool plain = false;

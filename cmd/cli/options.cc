@@ -170,7 +170,7 @@ OptionWord read_option_word(const CommandDef* command, const std::string& word) 
     if (equals != std::string::npos) {
       out.attached = word.substr(equals + 1);
     } else if (takes_value(*o)) {
-      out.takes = 2;
+      out.takes = o->kind == OptionKind::kPairs ? 3 : 2;
     }
     return out;
   }
@@ -265,6 +265,15 @@ Result<Args> parse_options(const CommandDef& command, const std::vector<std::str
       if (!seen.unknown.empty())
         return fail(Errc::kUsage, fmt::format("unknown option '{}'", seen.unknown),
                     {option_hint(command, seen.unknown)});
+      if (const OptionDef& o = *seen.defs.back(); o.kind == OptionKind::kPairs) {
+        if (seen.attached || i + seen.takes > args.size())
+          return fail(Errc::kUsage,
+                      fmt::format("--{0} takes two words: --{0} {1}", o.name, o.value));
+        std::vector<std::string>& pairs = out.values_[std::string(o.name)];
+        pairs.insert(pairs.end(), {args[i + 1], args[i + 2]});
+        i += 2;
+        continue;
+      }
       if (i + seen.takes > args.size())
         return fail(Errc::kUsage, fmt::format("option '{}' needs a value", word),
                     {foreign_hint(command, word)});
@@ -377,13 +386,48 @@ Result<void> check_combination(const CommandDef& command, const Args& args) {
   return {};
 }
 
+std::string with_variables(const Args& args, const std::string& expression) {
+  const auto uses = [&](const std::string& name) {
+    for (std::size_t at = 0; (at = expression.find('$' + name, at)) != std::string::npos; ++at)
+      if (const auto next = static_cast<unsigned char>(expression[at + name.size() + 1]);
+          std::isalnum(next) == 0 && next != '_')
+        return true;
+    return false;
+  };
+  std::map<std::string, std::string> used;
+  for (const OptionName option : OptionNames{"arg", "argjson"}) {
+    const std::vector<std::string> words = args.list(option);
+    for (std::size_t i = 0; i < words.size(); i += 2)
+      if (uses(words[i]) || uses("ARGS"))
+        used.emplace(words[i],
+                     fmt::format(" --{} {} {}", option, words[i], shell_word(words[i + 1])));
+  }
+  std::string out = expression;
+  for (const auto& [name, text] : used)
+    out += text;
+  return out;
+}
+
+std::string pairs_as_typed(const Args& args, const OptionDef& option) {
+  const std::vector<std::string> words = args.list(option);
+  std::string out;
+  for (std::size_t i = 0; i < words.size(); i += 2)
+    out += fmt::format(" --{} {} {}", option.name, shell_word(words[i]), shell_word(words[i + 1]));
+  return out;
+}
+
 std::string option_text(const Args& args, const OptionDef& option) {
+  const auto line = [&](const std::string& value) {
+    return fmt::format("{}={}\n", option.name,
+                       option.stands_for_contents ? args.contents(value)
+                       : option.is_expression     ? with_variables(args, value)
+                                                  : value);
+  };
   if (args.has(option) && option.kind != OptionKind::kList)
-    return fmt::format("{}={}\n", option.name, args.value(option).value_or(""));
+    return line(args.value(option).value_or(""));
   std::string out;
   for (const std::string& value : args.list(option))
-    out += fmt::format("{}={}\n", option.name,
-                       option.stands_for_contents ? args.contents(value) : value);
+    out += line(value);
   return out;
 }
 

@@ -104,7 +104,7 @@ struct CommandLine {
 
 /// How a word that begins with a dash reads against the table.
 struct OptionWord {
-  std::size_t takes = 1;               ///< itself, or itself and the next word
+  std::size_t takes = 1;               ///< itself, and the words of its value
   std::string unknown;                 ///< the part that the table does not know
   std::vector<const OptionDef*> defs;  ///< the letters, or the one long name; only the last
                                        ///< one can have a value
@@ -132,6 +132,10 @@ struct OptionWord {
 /// Errc::kUsage for a declared conflict, or if an option lacks one that it needs.
 [[nodiscard]] Result<void> check_combination(const CommandDef& command, const Args& args);
 
+/// The expression, followed by each --arg and --argjson that it names.
+[[nodiscard]] std::string with_variables(const Args& args, const std::string& expression);
+/// For a hint: " --arg NAME TEXT" for each pair.
+[[nodiscard]] std::string pairs_as_typed(const Args& args, const OptionDef& option);
 /// "NAME=VALUE\n" for each value that counts; empty if the option was not given.
 [[nodiscard]] std::string option_text(const Args& args, const OptionDef& option);
 /// The options with that role. Resume files have checksums of their texts, so those that released

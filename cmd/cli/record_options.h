@@ -13,6 +13,8 @@ enum CommandBits : std::uint8_t { kInProduce = 1, kInConsume = 2, kInReplay = 4,
 
 // For OptionTraits::needs. --pipe and --run count as --exec, there and in conflicts.
 inline constexpr std::string_view kAProgram = "exec pipe";
+inline constexpr std::string_view kAnExpression =
+    "jq where key-from timestamp-from cursor-from format csv report";
 inline constexpr std::string_view kATarget =
     "to to-topic to-dir to-bootstrap-server to-profile to-command-config";
 
@@ -71,7 +73,11 @@ inline constexpr auto kFilters = option_set("filter options", {
      {.needs = {"grep grep-file"}, .resume = kNumbersRecords | kSelectsCopies}},
     {"where", '\0', kList, "EXPR",
      "only JSON values that satisfy EXPR, such as '.amount > 100'; see spool-json(7); repeatable",
-     {.resume = kNumbersRecords | kSelectsCopies}}});
+     {.is_expression = true, .resume = kNumbersRecords | kSelectsCopies}},
+    {"arg", '\0', kPairs, "NAME TEXT", "set $NAME to a string in all jq expressions; repeatable",
+     {.needs = {kAnExpression}, .plain = true}},
+    {"argjson", '\0', kPairs, "NAME JSON", "like --arg, for any JSON value",
+     {.needs = {kAnExpression}, .plain = true}}});
 
 inline constexpr auto kOutput = option_set("output options", {
     {"format", 'F', kValue, "FMT", "output format, such as '%p %o %v\\n'",
@@ -188,10 +194,11 @@ inline constexpr auto kSchemas = option_set("Avro and Protobuf options", {
 
 inline constexpr auto kFromValue = option_set("record options", {
     {"key-from", '\0', kValue, "PATH", "take the key from the JSON value, such as .user.id",
-     {.needs = {kATarget}, .resume = kNumbersRecords | kShapesRecords}},
+     {.needs = {kATarget}, .is_expression = true, .resume = kNumbersRecords | kShapesRecords}},
     {"timestamp-from", '\0', kValue, "PATH",
      "take the timestamp from the JSON value: ISO 8601 or an epoch time",
-     {.needs = {kATarget}, .conflicts = "timestamp timestamps", .resume = kShapesRecords}},
+     {.needs = {kATarget}, .conflicts = "timestamp timestamps", .is_expression = true,
+      .resume = kShapesRecords}},
     {"timestamp-format", '\0', kValue, "FMT",
      "take the timestamp from each line, or from that field: auto, or such as '%d.%m.%Y %T'",
      {.only = kInProduce, .hints = "auto", .conflicts = "timestamp",
@@ -204,6 +211,10 @@ inline constexpr auto kFromValue = option_set("record options", {
 inline constexpr auto kWriting = option_set("delivery options", {
     {"to", '\0', kList, "TOPIC", "with -g: produce the results, or a copy, to TOPIC exactly once",
      {.only = kInConsume, .conflicts = "offsets-file ack-fd offsets-from"}},
+    {"dry-run", '\0', kFlag, "", "print the records that would be stored, and change nothing",
+     {.needs = {kATarget},
+      .needs_hint = "without a target nothing is stored; --peek reads a group without committing",
+      .conflicts = "exec cursor-from set-cursor tee report verbatim backlog"}},
     {"transaction", '\0', kFlag, "",
      "store all records or none (with --resume: of each file); -- CMD reads CMD's output",
      {.only = kInProduce, .conflicts = "report", .plain = true}},

@@ -22,6 +22,7 @@
 #include "reader/consume_args.h"
 #include "reader/group_args.h"
 #include "reader/read_end.h"
+#include "reader/storing.h"
 #include "reading/batch_search.h"
 #include "reading/compacted_meanwhile.h"
 #include "reading/consume_ending.h"
@@ -749,6 +750,10 @@ int consume_at(const Endpoint& given, const Args& args) {
   if (!printer) return usage_error("consume", printer.error());
   const auto filter = RecordFilter::make(*options, printer->needs_objects());
   if (!filter) return usage_error("consume", filter.error());
+  if (const auto ready = prepare_dry_run(args, endpoint); !ready)
+    return report_failure("consume", ready.error());
+  if (options->group.to)
+    watch_expressions("consume", args, &*filter, options->group, options->group.shape);
   auto serdes = schema::open_serdes(endpoint.schemas, console());
   if (!serdes) return report_failure("consume", serdes.error());
 

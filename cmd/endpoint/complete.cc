@@ -70,9 +70,10 @@ TypedLine read_line(const std::vector<std::string>& words) {
     if (!seen.unknown.empty()) continue;
     if (seen.attached) {
       line.given.back().value = std::move(seen.attached);
-    } else if (seen.takes == 2 && i + 1 < split.rest.size()) {
-      line.given.back().value = split.rest[++i];
-    } else if (seen.takes == 2) {
+    } else if (seen.takes > 1 && i + seen.takes <= split.rest.size()) {
+      line.given.back().value = split.rest[i += seen.takes - 1];
+    } else if (seen.takes > 1) {
+      i = split.rest.size();
       line.pending = seen.defs.back();
       line.given.pop_back();
     }
@@ -178,7 +179,7 @@ class Completer {
 
   [[nodiscard]] bool offered(const OptionDef& o) const {
     if (!belongs_to(o, action_.name)) return false;
-    return o.kind == OptionKind::kList || !line_.has(o.name);
+    return o.kind == OptionKind::kList || o.kind == OptionKind::kPairs || !line_.has(o.name);
   }
 
   template <class Use>

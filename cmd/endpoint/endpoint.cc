@@ -20,6 +20,7 @@
 #include "endpoint/offset_reset.h"
 #include "format/values.h"
 #include "io/posix_fs.h"
+#include "pipeline/dry_run/printing_producer.h"
 #include "schema/protobuf.h"
 
 namespace spool {
@@ -356,9 +357,11 @@ Result<std::unique_ptr<Backend>> Endpoint::open(Intent mode) const {
     return backend;
   }
   const Store::Options options = store_options(common);
-  auto store = mode == Intent::kRead
+  auto store = mode == Intent::kRead || common.dry_run
                    ? Store::open(options, common.dir)
                    : Store::open_for_writing(options, common.dir, mode == Intent::kCreate);
+  if (!store && store.error().code == Errc::kNotFound && common.dry_run && mode == Intent::kCreate)
+    return uncreated_directory();
   if (!store) return fail(explain_open_error(store.error(), common.dir));
   return std::make_unique<DirectoryBackend>(std::move(*store), options, common.verbose);
 }

@@ -173,6 +173,10 @@ std::string command_for_file(const ProduceOptions& options, const Args& args,
     }
     if (!args.has(option) || (option.name == "exec" && (args.has("pipe") || args.has("run"))))
       continue;
+    if (option.kind == OptionKind::kPairs) {
+      words += pairs_as_typed(args, option);
+      continue;
+    }
     const std::vector<std::string> values = args.list(option);
     if (option.kind == OptionKind::kRest) rest = name;
     if (values.empty()) words += name;
@@ -221,10 +225,10 @@ void say_stored(Level level, const ProduceOptions& options, const Args& args,
           (i == 0 ? "; columns: " : ", ") + (i < kColumnsShownMax ? in_quotes(columns[i]) : "...");
   console().report(
       {level,
-       fmt::format("stored {} {}record{}{}{}", human_count(stored), options.resume ? "new " : "",
-                   stored == 1 ? "" : "s",
+       fmt::format("{} {} {}record{}{}{}", args.has("dry-run") ? "would store" : "stored",
+                   human_count(stored), options.resume ? "new " : "", stored == 1 ? "" : "s",
                    options.topic ? fmt::format(" in topic '{}'", *options.topic) : "", names),
-       {level == Level::kError && !options.resume
+       {level == Level::kError && !options.resume && !args.has("dry-run")
             ? "another run would store them again, so first remove them from the input"
             : "",
         last_hint}});

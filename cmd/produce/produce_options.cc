@@ -454,7 +454,7 @@ Result<void> read_cursor(const Args& args, ProduceOptions& out) {
   if (args.has("linger") && !out.follow && !out.program.stream)
     return fail(Errc::kUsage, "with --cursor-from, --linger requires -f or --stream");
   out.read_input = out.read_input && !cursor.new_value;
-  cursor.path = args.value("cursor-from").value_or("");
+  cursor.path = with_variables(args, args.value("cursor-from").value_or(""));
   TRY(read_query(args, "cursor-from", cursor.query));
   if (cursor.query)
     TRY(cursor.query->forbid(
@@ -499,6 +499,18 @@ void derive_shape(const Args& args, ProduceOptions& out) {
   shape.record_bytes_max = out.framing.record_bytes_max;
   shape.offers_keyless = out.framing.on_bad == FramingOptions::OnBad::kStop;
   shape.reads_table = out.framing.mode == FramingOptions::Mode::kCsv && !out.program.jq;
+}
+
+/// --dry-run finds and reads the files as the first run would, but keeps nothing.
+Result<void> make_dry(ProduceOptions& out) {
+  if (!out.command.empty())
+    return fail(Errc::kUsage, "--dry-run runs no command",
+                {"pipe the command's output into spool"});
+  out.previews_resume = std::exchange(out.resume, std::nullopt).has_value();
+  out.producer.resume.reset();
+  out.after.reset();
+  if (std::exchange(out.deliveries, false)) out.producer.transactional = false;
+  return {};
 }
 
 /// The options with that role, as they would be `without` some.
@@ -590,6 +602,7 @@ Result<ProduceOptions> read_produce_options(const Args& args, TimestampMs now,
       declared::kProduce, [&](const OptionDef& o) { return o.plain || !args.has(o); });
   if (!out.command.empty() && !out.read_input)
     return fail(Errc::kUsage, "an input command cannot be used with --value, or with -Z and -k");
+  if (args.has("dry-run")) TRY(make_dry(out));
   return out;
 }
 

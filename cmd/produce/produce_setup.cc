@@ -8,8 +8,10 @@
 #include "commands.h"
 #include "endpoint/endpoint.h"
 #include "endpoint/resuming.h"
+#include "pipeline/dry_run/printing_producer.h"
 #include "produce/produce.h"
 #include "produce/produce_hints.h"
+#include "reader/storing.h"
 
 namespace spool {
 namespace {
@@ -76,6 +78,10 @@ int produce_at(const Endpoint& given, const Args& args) {
   options->framing.padded = true;  // by take_records()
   auto framer = Framer::make(options->of_input().framing);
   if (!framer) return usage_error("produce", framer.error());
+  if (const auto ready = prepare_dry_run(args, endpoint); !ready)
+    return report_failure("produce", ready.error());
+  watch_expressions("produce", args, options->filter ? &*options->filter : nullptr,
+                    options->program, options->shape);
   auto serdes = schema::open_serdes(endpoint.schemas, console());
   if (!serdes) return report_failure("produce", serdes.error());
   std::unique_ptr<DeliveryReporter> reporter;
@@ -124,7 +130,7 @@ int produce_at(const Endpoint& given, const Args& args) {
     if (!backend) return not_opened(backend.error());
     restarts.prepare(options->producer.resume);
     options->producer.on_created = std::bind_front(on_created, backend->get());
-    auto producer = (*backend)->producer(options->producer);
+    auto producer = open_producer(**backend, options->producer, endpoint.common);
     if (!producer) return not_opened(producer.error());
     const auto program = options->program.has_program()
                              ? ProgramStage::open(**producer, options->program, **backend,

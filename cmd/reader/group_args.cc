@@ -53,10 +53,11 @@ Result<void> read_to(const Args& args, GroupOptions& out) {
     TRY(check_topic_name(name));
     if (name != out.to) out.other_outputs.insert(name);
   }
-  if (!out.other_outputs.empty() && !(out.exec && args.has("json"))) {
+  if (!out.other_outputs.empty() && !((out.exec || out.jq) && args.has("json"))) {
     out.other_outputs.clear();
-    console().advice(fmt::format("only the last --to, '{}', gets records", *out.to),
-                     {"several need --exec and -J, so that each result can name its topic"});
+    console().advice(
+        fmt::format("only the last --to, '{}', gets records", *out.to),
+        {"several need -J with --jq or a command, so that each result can name its topic"});
   }
   const auto is_input = [&](const std::string& name) {
     return std::ranges::count(args.words(), name) + std::ranges::count(args.list("topic"), name) >
@@ -66,9 +67,9 @@ Result<void> read_to(const Args& args, GroupOptions& out) {
     console().advice(
         fmt::format("--to '{}' is also an input, so each result is processed again", *out.to));
   if (out.exec) return {};
-  for (const OptionName name : OptionNames{"format", "json", "delimiter", "null", "key-delimiter",
-                                           "null-marker", "control"})
-    if (args.has(name))
+  for (const OptionName name : OptionNames{"format", "json", "embed-json", "delimiter", "null",
+                                           "key-delimiter", "null-marker", "control"})
+    if (args.has(name) && !(name == "json" && out.jq))
       return fail(Errc::kUsage,
                   fmt::format("--to {}, so {} does not apply",
                               out.has_program() ? "prints nothing"
@@ -234,9 +235,12 @@ Result<void> read_state(const Args& args, GroupOptions& out) {
 Result<void> read_query(const Args& args, OptionName option, std::optional<JsonQuery>& out) {
   if (!args.has(option)) return {};
   const bool is_program = option == "jq";
-  TRY_ASSIGN(out,
-             JsonQuery::compile(*args.value(option), args.typed(option),
-                                is_program ? JsonQuery::Role::kProgram : JsonQuery::Role::kPath));
+  using enum JsonQuery::Role;
+  const bool makes_records = args.has("json") && (args.has("to") || names_replay_target(args));
+  TRY_ASSIGN(out, JsonQuery::compile(*args.value(option), args.typed(option),
+                                     !is_program     ? kPath
+                                     : makes_records ? kRecords
+                                                     : kProgram));
   return is_program ? Result<void>() : check_repeatable(args, *out);
 }
 
@@ -255,7 +259,9 @@ Result<void> check_repeatable(const Args& args, const JsonQuery& query) {
   if (!args.has("resume")) return {};
   const auto allowed =
       query.forbid({"now", "env"}, "with --resume, because a rerun must get the same result");
-  return allowed ? allowed : fail(allowed.error().with_hint("--jq can use it"));
+  return allowed
+             ? allowed
+             : fail(allowed.error().with_hint("--jq can use it, and any expression can use --arg"));
 }
 
 Result<void> read_compression(const Args& args, std::optional<Codec>& codec,
@@ -367,6 +373,7 @@ Result<void> read_group_options(const Args& args, TimestampMs now, GroupOptions&
                 {"commits are timed for -g or --offsets-file with --commit written, and for the "
                  "target of a replay"});
   if (out.exec || out.ack_fd || out.to) out.commit = CommitRule::kReported;
+  if (args.has("dry-run")) out.peeked.swap(out.name);
   return {};
 }
 

@@ -56,9 +56,10 @@ Result<void> check_target(const Args& args, const ReplayOptions& options) {
                                 name));
     return {};
   }
-  for (const OptionName name : OptionNames{"format", "json", "delimiter", "null", "key-delimiter",
-                                           "null-marker", "unbuffered", "raw"})
-    if (args.has(name) && (!args.has("exec") || name == "unbuffered" || name == "raw"))
+  for (const OptionName name : OptionNames{"format", "json", "embed-json", "delimiter", "null",
+                                           "key-delimiter", "null-marker", "unbuffered", "raw"})
+    if (args.has(name) && !(name == "json" && args.has("jq")) &&
+        (!args.has("exec") || name == "unbuffered" || name == "raw"))
       return fail(Errc::kUsage,
                   fmt::format("{} formats printed records and cannot be used with a replay target",
                               args.typed(name)));
@@ -177,6 +178,11 @@ Result<ReplayOptions> read_replay_options(const Args& args, TimestampMs now) {
     out.read.read_committed = false;  // whatever there is
   }
   if (out.backlog) out.read.follow = false;
+  if (args.has("dry-run")) {
+    out.resume.reset();
+    out.groups.clear();
+    if (!out.speed_given) out.speed.reset();
+  }
   return out;
 }
 

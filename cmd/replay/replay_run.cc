@@ -17,8 +17,10 @@
 #include "mirror/record_replay.h"
 #include "mirror/replayer.h"
 #include "pipeline/dead_letter.h"
+#include "pipeline/dry_run/printing_producer.h"
 #include "reader/group_args.h"
 #include "reader/read_end.h"
+#include "reader/storing.h"
 #include "reading/read_range.h"
 #include "reading/time_range.h"
 #include "reading/topic_tail.h"
@@ -113,7 +115,7 @@ class ReplayCommand {
         options_(options),
         filter_(filter),
         printer_(printer),
-        progress_(args, options.to_target() || stdout_is_file()),
+        progress_(args, (options.to_target() && !args.has("dry-run")) || stdout_is_file()),
         restarts_(from_.common, options.read.follow, "forwarding") {}
 
   Result<void> prepare(const Args& args);
@@ -176,6 +178,10 @@ Result<void> ReplayCommand::prepare(const Args& args) {
     TRY(check_renamed(options_, options_.read.topics));
     options_.read.group.to = options_.to_topic;  // so that --include leaves it out
   }
+  TRY(prepare_dry_run(args, from_));
+  if (to_) to_->common.dry_run = from_.common.dry_run;
+  if (options_.to_target() && !options_.backlog)
+    watch_expressions("replay", args, &filter_, options_.read.group, options_.read.group.shape);
   options_.damage_hint = way_past_damage(options_.read, from_.common);
   options_.result_schemas = from_.result_schemas;
   target_location_ = target_location(args);
@@ -183,6 +189,7 @@ Result<void> ReplayCommand::prepare(const Args& args) {
   const bool follow = options_.read.follow;
   if (args.has("at-least-once") && !(to_ ? to_->cluster : from_.cluster))
     return fail(Errc::kUsage, "--at-least-once is for clusters: a directory needs no transactions");
+  if (from_.common.dry_run) return {};
   if (!options_.resume && !options_.verbatim &&
       (follow || !options_.groups.empty() || options_.read.group.dead_letter)) {
     TRY_ASSIGN(options_.resume.emplace(ResumeOptions{}).path, temporary_.create());
@@ -365,7 +372,7 @@ Result<Replayer::Outcome> ReplayCommand::store(ReplaySources& sources, RecordDec
   writing.copy =
       options_.verbatim ? ProducerOptions::Copy::kBatches : ProducerOptions::Copy::kRecords;
   writing.reporter = restarts_.reporter();
-  TRY_ASSIGN(const auto producer, backend.producer(writing));
+  TRY_ASSIGN(const auto producer, open_producer(backend, writing, from_.common));
   std::unique_ptr<ProgramStage> program;
   if (read.group.has_program()) {
     TRY_ASSIGN(program, ProgramStage::open(*producer, read.group, backend, from_.common,
@@ -462,7 +469,7 @@ int ReplayCommand::run() {
       result = std::max(result, report_failure("replay", error));
   if (const std::int64_t copied = from_.common.account->totals().written;
       result == status::kBadInput && copied > 0 && options_.to_target() && !options_.verbatim &&
-      !(options_.resume && options_.resume->is_users))
+      !from_.common.dry_run && !(options_.resume && options_.resume->is_users))
     console().error(
         fmt::format("{} record{} stored before that, which a rerun would repeat", copied,
                     copied == 1 ? " was" : "s were"),
@@ -474,7 +481,9 @@ int ReplayCommand::run() {
   if (options_.read.tail && !options_.read.follow)
     explain_filtered_tail(*options_.read.tail, from_.common);
   if (const std::int64_t n = from_.common.account->totals().written; n > 0 || options_.to_target())
-    console().routine(fmt::format("replayed {} record{}", human_count(n), n == 1 ? "" : "s"));
+    console().routine(fmt::format("{} {} record{}",
+                                  from_.common.dry_run ? "would replay" : "replayed",
+                                  human_count(n), n == 1 ? "" : "s"));
   // Unlike in consume, a record that is left out does not restart --timeout.
   const Account::Totals totals = from_.common.account->totals();
   const bool left_out = totals.filtered > totals.dropped || totals.skipped > 0;

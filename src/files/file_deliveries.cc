@@ -147,6 +147,7 @@ Result<void> FileLoader::judge_header(TrackedFile& f) {
 Result<void> FileLoader::judge_delivery(TrackedFile& f) {
   TRY_ASSIGN(const TextTaker::Yield yield, taker_.end_delivery());
   notes_->take_doubts(tracker_.files());
+  doubt_expressions(false);
   TRY(judge_header(f));
   if (yield.expiry)
     TRY(raise_doubt(f, Doubt::kExpired,

@@ -116,10 +116,22 @@ void FileLoader::touch(const TrackedFile& file) {
   if (notes_) notes_->touch(file);
 }
 
+/// The doubt is saved with the file's position, so no later run takes the file away either.
+void FileLoader::doubt_expressions(bool waits) {
+  const std::set<std::int32_t> sources = taker_.mistyped_sources(waits);
+  if (sources.empty()) return;
+  for (TrackedFile& f : tracker_.files())
+    if (f.doubt == Doubt::kNone && f.begun() && sources.contains(f.source)) {
+      f.cast_doubt(Doubt::kMistypedFilter);
+      notes_->touch(f);
+    }
+}
+
 Result<void> FileLoader::checkpoint(Save save) {
   CHECK(!in_delivery_);
   if (!notes_ || skipped_) return {};
   ResumeFile& file = *producer_.resume_file();
+  doubt_expressions(save != Save::kBeside);
   // Which files have lost records is not known.
   if (std::exchange(file.skipped_doubtful, false)) {
     for (TrackedFile& f : tracker_.files())

@@ -169,6 +169,7 @@ class FileLoader {
   void confirm_stored_header(TrackedFile& file);
   [[nodiscard]] Result<void> judge_header(TrackedFile& file);
   [[nodiscard]] Result<void> judge_delivery(TrackedFile& file);
+  void doubt_expressions(bool waits);
   [[nodiscard]] Hints review_doubt(TrackedFile& file);
   void judge_backlog(const std::vector<TrackedFile*>& files);
   void refuse(const TrackedFile& file, const Error& why);

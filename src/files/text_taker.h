@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -82,6 +83,9 @@ class TextTaker {
   /// The end of a hint: "run: ", and this command for only that file.
   [[nodiscard]] virtual std::string rerun_hint(const TrackedFile& file, OptionChanges changes) = 0;
 
+  /// If --jq or --where looks mistyped: the TrackedFile::source of each file that they have read.
+  /// `waits`: for the records that are still on their way.
+  [[nodiscard]] virtual std::set<std::int32_t> mistyped_sources(bool waits) = 0;
   /// Why the program of --exec has failed, if it has and the target has not.
   [[nodiscard]] virtual std::optional<Error> program_failure() = 0;
   /// Waits until that time of the steady clock, or until `fd` is readable. False to stop.

@@ -36,8 +36,9 @@ struct ProduceOptions : FileOptions {
   std::optional<CursorOptions> cursor;
   bool only_plain_options = false;  ///< see OptionTraits::plain
   bool unpacks = true;  ///< named files are decompressed; some framings take bytes as they are
+  bool previews_resume = false;  ///< --dry-run has taken --resume away
 
-  [[nodiscard]] bool tracks_files() const { return resume || follow; }
+  [[nodiscard]] bool tracks_files() const { return resume || previews_resume || follow; }
   /// Whether the time is taken from the text of the input, before filters and programs.
   [[nodiscard]] bool times_input() const {
     return shape.timestamp_format && !shape.timestamp_from && !times_results;

@@ -96,6 +96,12 @@ bool ProgramIntake::add(const ProducerRecord& record, std::optional<PartitionId>
 
 bool ProgramIntake::send(const ParsedRecord& parsed, ProducerRecord& record, TimestampMs /*now*/) {
   if (options_.program.jq) target_.shaper()->apply_given(record, file_->name);
+  if (splits_input_ && framer_.position().second > 0) {
+    splits_input_ = false;
+    common_.reporter.warning(
+        "--input json has already split the array, so .[] in --jq splits each of its elements",
+        {"to store each element as a record, leave out .[]"});
+  }
   if (!options_.program.jq)
     record.value = text_for_program(options_.framing, framer_, parsed, text_);
   if (options_.shape.source_key) record.key = file_->name;  // so that -j keeps a file's order

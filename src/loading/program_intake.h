@@ -85,6 +85,8 @@ class ProgramIntake final : public Intake {
   std::string text_;
   std::vector<HeaderView> headers_;
   bool holds_back_log_ = false;  ///< the next attempt does, because the program has failed on it
+  /// Until the warning is given.
+  bool splits_input_ = options_.program.jq && options_.program.jq->iterates_input();
   bool told_of_partitions_ = false;
 };
 

@@ -57,6 +57,8 @@ void RecordLoader::begin_file(const TrackedFile& file, Purpose purpose) {
               {file.name, {}, file.home, locate, TimestampMs(file.version.modified_ns / 1'000'000)},
               purpose);
   if (!target_.retention) return;
+  if (purpose != Purpose::kSkip && (filter_ || options_.program.jq))
+    read_sources_.insert(file.source);
   target_.producer().follow_partitions();
   target_.retention->begin();
 }
@@ -310,6 +312,16 @@ void RecordLoader::begin_delivery(const TrackedFile& file, bool defers) {
 Result<TextTaker::Yield> RecordLoader::end_delivery() {
   TRY(intake_.drain());
   return target_.retention->yield();
+}
+
+std::set<std::int32_t> RecordLoader::mistyped_sources(bool waits) {
+  if (read_sources_.empty()) return {};
+  const auto& jq = options_.program.jq;
+  if (waits && jq && jq->is_unproven()) (void)intake_.drain();  // the checkpoint has its error
+  const bool mistyped =
+      (jq && jq->looks_mistyped()) ||
+      (filter_ && std::ranges::any_of(options_.filter->where(), &JsonQuery::looks_mistyped));
+  return mistyped ? read_sources_ : std::set<std::int32_t>();
 }
 
 bool RecordLoader::roll_back(const TrackedFile& file) {

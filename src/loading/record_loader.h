@@ -66,6 +66,7 @@ class RecordLoader : public TextTaker {
   std::string rerun_hint(const TrackedFile& file, OptionChanges changes) override {
     return observer_.rerun_hint(file, changes);
   }
+  std::set<std::int32_t> mistyped_sources(bool waits) override;
   std::optional<Error> program_failure() override { return intake_.program_failure(); }
   bool pause(std::int64_t until_ms, int fd) override {
     return !restarts_.wanted() && waiter_.wait(until_ms, fd) &&
@@ -125,6 +126,7 @@ class RecordLoader : public TextTaker {
   const Common& common_;
   std::optional<InputFilter> filter_;
   std::string file_name_;
+  std::set<std::int32_t> read_sources_;  ///< with --resume and an expression
   std::int64_t count_max_ = options_.count.value_or(INT64_MAX);
   std::int64_t filtered_ = 0;
   struct {

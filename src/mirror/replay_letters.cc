@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "pipeline/dry_run/printing_producer.h"
 
 namespace spool {
 namespace {
@@ -13,19 +14,19 @@ constexpr std::size_t kHeldLetterBytesMax = std::size_t{4} << 20;
 
 }  // namespace
 
-Result<void> ReplayLetters::open(const SourceTopics& from) {
+Result<void> ReplayLetters::open(const SourceTopics& from, const Common& common) {
   if (file_ != nullptr && file_->end_dead_letters() && stored_.empty())
     file_->reporter().warning(
         "the replay was interrupted at a dead letter, so its last letters may now come twice or "
         "also reach the target");
   if (!options_.dead_letter) return {};
-  CHECK(file_ != nullptr);
+  CHECK(file_ != nullptr || common.dry_run);
   ProducerOptions producing;
   producing.copy = ProducerOptions::Copy::kRecords;
   producing.reporter = restarts_.reporter();
   producing.beside_resume = true;
   TRY_ASSIGN(TopicSpec spec, topic_like(from.topics, {}));
-  TRY_ASSIGN(producer_, from.backend->producer(producing));
+  TRY_ASSIGN(producer_, open_producer(*from.backend, producing, common));
   TRY_ASSIGN(topic_, open_dead_letter_topic(*producer_, *options_.dead_letter, std::move(spec)));
   checkpoints_.before_save = [this] { return store_held(); };
   return {};
@@ -67,7 +68,7 @@ Result<void> ReplayLetters::hold(const ReplaySource& source, const BadRecord& ba
 }
 
 Result<void> ReplayLetters::send_held() {
-  TRY(file_->begin_dead_letters());
+  if (file_ != nullptr) TRY(file_->begin_dead_letters());
   std::vector<HeaderView> headers;
   const bool sent = std::ranges::all_of(
       held_, [&](const Held& h) { return topic_->send(h.partition, h.letter.view(headers)); });
@@ -85,6 +86,7 @@ Result<void> ReplayLetters::store_held() {
   status_ = send_held();
   // After a failure nothing is known of the letters, and the next attempt warns.
   std::erase_if(stored_, [&](const ReplayTally::RecordId& id) {
+    if (file_ == nullptr) return true;
     const auto [source, offset, checksum] = id;
     const InputProgress& saved = file_->state().done.input;
     return !status_ || source >= std::ssize(saved.sources) || offset < saved.source(source).next;
@@ -94,7 +96,7 @@ Result<void> ReplayLetters::store_held() {
     stored_.insert(held.id);
   held_bytes_ = 0;
   letters_.committed();
-  if (!checkpoints_.holds_transaction()) file_->end_dead_letters();
+  if (file_ != nullptr && !checkpoints_.holds_transaction()) file_->end_dead_letters();
   return {};
 }
 

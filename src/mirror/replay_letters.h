@@ -9,6 +9,7 @@
 #include "mirror/replay_checkpoints.h"
 #include "pipeline/dead_letter.h"
 #include "pipeline/record_copy.h"
+#include "runtime/common.h"
 
 namespace spool {
 
@@ -27,7 +28,7 @@ class ReplayLetters {
         account_(account) {}
 
   /// Before the first checkpoint.
-  [[nodiscard]] Result<void> open(const SourceTopics& from);
+  [[nodiscard]] Result<void> open(const SourceTopics& from, const Common& common);
   // Null without --dead-letter.
   [[nodiscard]] Producer* producer() const { return producer_.get(); }
   [[nodiscard]] TopicProducer* topic() const { return topic_; }

@@ -80,7 +80,7 @@ Result<TopicInfo> ReplayTargets::find_or_create(const std::string& name) {
 /// Tells of new targets that keep their records for ever, although their sources do not.
 void ReplayTargets::advise_of_retention() {
   const ProducerOptions& writing = producer_.options();
-  if (!writing.reporter.shows(Level::kAdvice)) return;
+  if (!writing.reporter.shows(Level::kAdvice) || common_.dry_run) return;
   std::optional<TopicConfig> defaults;  // of the source's broker
   std::map<std::string, std::int64_t> unlimited;
   for (const TopicInfo& source : topics_) {

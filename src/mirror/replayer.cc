@@ -16,7 +16,7 @@ Result<void> Replayer::open(const Printer& printer) {
   if (file_ != nullptr && !options_.verbatim && to_.program == nullptr)
     ranges_.emplace(*file_, sources_, targets_, options_);
   TRY(targets_.open());
-  TRY(letters_.open(sources_.from()));
+  TRY(letters_.open(sources_.from(), common_));
   if (to_.program != nullptr) {
     auto sink = std::make_unique<ProgramSink>(*to_.program, sources_, letters_, to_.copied_ids,
                                               printer, options_, common_);

@@ -8,6 +8,7 @@
 #include "backend/deletion/broker_defaults.h"
 #include "base/check.h"
 #include "pipeline/dead_letter.h"
+#include "pipeline/dry_run/printing_producer.h"
 
 namespace spool {
 namespace {
@@ -70,7 +71,7 @@ Result<void> GroupTransaction::open() {
     subscription_.created_outputs.push_back(topic);
     if (!keeps_partition) partition_default.note_created(backend_, topic);
   };
-  TRY_ASSIGN(auto producer, backend_.producer(producing));
+  TRY_ASSIGN(auto producer, open_producer(backend_, producing, context_.common));
   if (group.to_may_be_time)
     if (const auto topic = producer->find_topic(*group.to);
         !topic && topic.error().code == Errc::kNotFound)
@@ -165,6 +166,10 @@ void GroupTransaction::start_over(const InputPositions& positions, State next) {
 
 Result<ProgramOutput::Commit> GroupTransaction::commit(const InputPositions& positions) {
   CHECK(state_ == State::kReady);
+  if (context_.common.dry_run) {
+    TRY(producer_->finish());
+    return Commit::kDone;
+  }
   if (std::ranges::any_of(positions, [&](const auto& p) { return !subscription_.find(p.first); })) {
     start_over(positions, State::kReady);
     TRY(producer_->abort_transaction());

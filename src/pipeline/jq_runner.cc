@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "format/json_record.h"
 #include "pipeline/failure_hints.h"
 #include "pipeline/results.h"
 #include "pipeline/runner.h"
@@ -75,7 +76,7 @@ class JqRunner final : public Runner {
   InputPlace place_of(const InputRecord& record) const {
     return context_.input.place(record.at, record.stored.offset);
   }
-  /// A tombstone is its own result.
+  /// A tombstone is its own result, for each target.
   bool transforms(const InputRecord& record) const {
     return rules_.options.jq && record.stored.value;
   }
@@ -122,7 +123,7 @@ class JqRunner final : public Runner {
     input_ = {shown_.value.value_or(""), &shown_, record.at.topic, record.at.partition.value(),
               record.type.get()};
     if (!record.stored.value && selects_by_metadata_ && !advised_of_where_) check_tombstone();
-    if (!transforms(record)) return 1;
+    if (!transforms(record)) return 1 + rules_.options.other_outputs.size();
     if (evaluated_.results != nullptr) return evaluated_.entries.size();
     const JsonQuery::Doubts before = JsonQuery::doubts_in_thread();
     const auto outcome = rules_.options.jq->transform(input_, values_);
@@ -141,10 +142,44 @@ class JqRunner final : public Runner {
   }
 
   Result<Prepared> prepare(const InputRecord& record, std::size_t result) {
-    if (!transforms(record)) return results_.records.prepare(record, record.stored.value, input_);
-    shown_.value = input_.json = evaluated_.results->text_of(evaluated_.entries[result]);
-    input_.type = evaluated_.entries[result].type;
-    return results_.records.prepare(record, shown_.value, input_);
+    if (!transforms(record) && result == 0)
+      return results_.records.prepare(record, record.stored.value, input_);
+    if (!transforms(record)) {
+      changes_.clear();
+      changes_.topic =
+          *std::next(rules_.options.other_outputs.begin(), static_cast<std::ptrdiff_t>(result - 1));
+      return results_.records.prepare(record, std::nullopt, input_, &changes_);
+    }
+    if (std::exchange(decodes_copies_, false))
+      context_.reporter().warning(
+          "--jq only selects records, but stores them as JSON, and not in the format of their "
+          "schema",
+          {"to encode them again, add --to-value-schema SCHEMA",
+           "--where copies the original bytes, but leaves out tombstones"});
+    const JsonResults::Entry& entry = evaluated_.entries[result];
+    shown_.value = input_.json = evaluated_.results->text_of(entry);
+    input_.type = entry.type;
+    if (makes_records_) TRY(read_changes(record, entry));
+    return results_.records.prepare(record, shown_.value, input_,
+                                    makes_records_ ? &changes_ : nullptr);
+  }
+
+  /// With -J: reads the other fields of a result, which --key-from and --timestamp-from see too.
+  Result<void> read_changes(const InputRecord& record, const JsonResults::Entry& entry) {
+    if (const auto read = parser_.parse(evaluated_.results->fields_of(entry), changes_); !read)
+      return fail(read.error().at("--jq"));
+    if (changes_.value_given) {
+      shown_.value = changes_.value;
+    } else if (!entry.is_json && rules_.options.encoder) {
+      quoted_.clear();
+      append_json_bytes(*shown_.value, quoted_);
+      shown_.value = quoted_;
+    }
+    input_.json = shown_.value.value_or("");
+    shown_.key = changes_.key_given ? changes_.key : record.shown_key;
+    shown_.headers = changes_.headers_given ? &changes_.headers : record.stored.headers;
+    shown_.timestamp = changes_.timestamp.value_or(record.stored.timestamp);
+    return {};
   }
 
   /// Goes backwards, and returns the first result, which is usually the only one.
@@ -215,6 +250,10 @@ class JqRunner final : public Runner {
   Result<void> status_;
   const bool only_copies_ = !rules_.options.has_program();
   const bool selects_by_metadata_ = rules_.options.jq && rules_.options.jq->selects_by_metadata();
+  const bool makes_records_ = rules_.options.jq && rules_.options.jq->makes_records();
+  /// Until the warning is given.
+  bool decodes_copies_ = rules_.decodes_values && !rules_.options.encoder && rules_.options.jq &&
+                         rules_.options.jq->only_selects();
   bool advised_of_where_ = false;
   std::int64_t taken_ = 0;
   std::optional<JqPool> pool_;
@@ -223,6 +262,9 @@ class JqRunner final : public Runner {
   JsonInput input_;
   JsonResults values_;
   Evaluated evaluated_;
+  JsonRecordParser parser_;
+  ParsedRecord changes_;
+  std::string quoted_;
 };
 
 }  // namespace

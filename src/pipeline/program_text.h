@@ -14,7 +14,7 @@ class ProgramText {
       : printer_(printer),
         has_command_(options.group.exec.has_value()),
         delimiter_(options.delimiter),
-        is_value_(printer.value_as_it_stands() && !options.key_delimiter),
+        is_value_(!has_command_ || (printer.value_as_it_stands() && !options.key_delimiter)),
         awaits_heading_(options.csv && printer.heading().empty()) {}
 
   /// Sets the text of the reader's `number`th record, which is `shown` after decoding. It is valid

@@ -165,17 +165,28 @@ Result<void> ResultRecords::refuse(Error why, Framer& framer, Offset offset, Pas
 
 Result<ResultRecords::Prepared> ResultRecords::prepare(const InputRecord& input,
                                                        std::optional<std::string_view> value,
-                                                       const JsonInput& fields) {
+                                                       const JsonInput& fields,
+                                                       const ParsedRecord* changes) {
   const RecordView& r = input.stored;
-  const ResultRoute& route = route_of(input.id);
+  const ResultRoute route = changes != nullptr ? route_for(*changes, input.id) : route_of(input.id);
   ProducerRecord record{r.timestamp, r.key, value, *r.headers, {input.id, r.offset}};
-  if (const std::size_t bytes = content_bytes(r.key, value, *r.headers);
+  std::optional<PartitionId> named;
+  if (changes != nullptr) {
+    record.timestamp = changes->timestamp.value_or(r.timestamp);
+    // `key: $key` keeps the bytes of a key that a schema has decoded.
+    if (changes->key_given && changes->key != input.shown_key) record.key = changes->key;
+    if (changes->headers_given) record.headers = changes->headers;
+    if (!rules_.options.shape.key_from) named = changes->partition;
+    if (rules_.decodes_keys && record.key && record.key != r.key)
+      warn_of_text_key("to keep the original key, leave it out of the result");
+  }
+  if (const std::size_t bytes = content_bytes(record.key, value, record.headers);
       bytes > framing_.record_bytes_max)
     return fail(Errc::kTooLarge, fmt::format("a result has {} bytes, and {} is {}", bytes,
                                              framing_.limit_name, framing_.record_bytes_max));
   TRY_ASSIGN(const auto shaped, shape(record, *route.topic, &fields, Pass::kAdd));
   CHECK(shaped);  // only the output of --pipe is filtered
-  const ResultKinship kinship{.named = std::nullopt,
+  const ResultKinship kinship{.named = named,
                               .input = input.partition,
                               .has_key = record.key.has_value(),
                               .same_key = record.key == r.key,

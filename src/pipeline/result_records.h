@@ -55,9 +55,11 @@ class ResultRecords {
     ProducerRecord record;
   };
   /// The input with another value, ready for send(). Key and timestamp are taken from `fields`.
+  /// `changes` has what else a result of -J says, if anything.
   [[nodiscard]] Result<Prepared> prepare(const InputRecord& input,
                                          std::optional<std::string_view> value,
-                                         const JsonInput& fields);
+                                         const JsonInput& fields,
+                                         const ParsedRecord* changes = nullptr);
   /// For a record that needs nothing more.
   [[nodiscard]] Result<void> send(TopicProducer& topic, PartitionId partition,
                                   const ProducerRecord& record);

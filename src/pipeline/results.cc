@@ -119,7 +119,7 @@ Result<void> Results::add_dead_letter(const Failed& failed) {
                             {.place = place,
                              .failure = failed.failure,
                              .has_program = options_.exec.has_value(),
-                             .group = options_.name},
+                             .group = options_.name ? options_.name : options_.peeked},
                             {Errc::kInvalid, 0, place.text() + ": " + failed.failure.text},
                             [&](PartitionId partition, ProducerRecord& letter) {
                               letter.origin = {failed.id, offset};

@@ -219,8 +219,9 @@ Result<void> RunnerSink::finish(bool clean) {
   report_dead_letters(context_.common, rules_.options.dead_letter);
   if (const auto t = context_.account().totals(); rules_.options.to && t.written + t.processed > 0)
     context_.reporter().routine(fmt::format(
-        "stored {} record{} in topic '{}'{}", human_count(t.written), t.written == 1 ? "" : "s",
-        *rules_.options.to, rules_.options.other_outputs.empty() ? "" : " and the other targets"));
+        "{} {} record{} in topic '{}'{}", context_.common.dry_run ? "would store" : "stored",
+        human_count(t.written), t.written == 1 ? "" : "s", *rules_.options.to,
+        rules_.options.other_outputs.empty() ? "" : " and the other targets"));
   return read_status_ ? finished : read_status_;
 }
 

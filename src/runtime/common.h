@@ -18,6 +18,7 @@ namespace spool {
 namespace client {
 class Transport;
 }
+class DryRun;
 class Process;
 
 struct Common {
@@ -28,7 +29,8 @@ struct Common {
   std::string dir;
   bool verbose = false;
   std::optional<std::int64_t> timeout_ms;
-  std::shared_ptr<Account> account;  ///< copies share it
+  std::shared_ptr<Account> account;      ///< copies share it
+  std::shared_ptr<DryRun> dry_run = {};  ///< with --dry-run
   /// Says where a topic was created as a side effect, if that may surprise the user.
   std::function<void(const std::string& topic)> on_created = {};
   // A simulator's, instead of the real ones: for log directories and state files, and for clusters.

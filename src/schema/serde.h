@@ -50,6 +50,7 @@ struct SerdeOptions {
   std::optional<std::string> subject = {};
   std::optional<std::uint32_t> schema_id = {};
   std::string value_option = "--value-schema";  ///< for messages
+  bool files_only = false;  ///< a schema file is used as it is, without the registry
 };
 
 /// Each is null if it has no schema. They share a registry client: use both on one thread.

@@ -1,0 +1,102 @@
+#include "reader/storing.h"
+
+#include <algorithm>
+
+#include <fmt/ranges.h>
+
+#include "base/shell_words.h"
+#include "format/escapes.h"
+#include "pipeline/dry_run/dry_run.h"
+
+namespace spool {
+namespace {
+
+using Starts = JsonQuery::Job::Starts;
+
+std::string reset_to_starts(const std::string& group, const Starts& starts) {
+  const std::string reset = "reset-offsets -g " + shell_word(group);
+  if (starts.empty())
+    return spool_command(fmt::format("{} --all-topics --to-datetime TIME --execute", reset));
+  if (const auto& [at, offset] = *starts.begin(); starts.size() == 1)
+    return spool_command(fmt::format("{} -t {}:{} --to-offset {} --execute", reset, at.first,
+                                     at.second, offset.value()));
+  std::string rows;
+  for (const auto& [at, offset] : starts)
+    rows += fmt::format(" {},{},{}", at.first, at.second, offset.value());
+  return fmt::format("printf '%s\\n'{} | {}", rows,
+                     spool_command(reset + " --from-file /dev/stdin --execute"));
+}
+
+std::string redo_hint(std::string_view command, const Args& args, const Starts& starts) {
+  if (args.has("dry-run")) return {};
+  const std::string purpose = "to process this run's records again, ";
+  if (command == "consume")
+    return purpose + "stop the group and run: " + reset_to_starts(*args.value("group"), starts);
+  if (args.has("cursor-from")) return purpose + "go back with --set-cursor";
+  if (!args.has("resume")) return purpose + "run the corrected command on the same input";
+  if (command == "produce")
+    return purpose + "give their files to the corrected command, with a new --resume file";
+  std::vector<std::string> places;
+  for (const auto& [at, offset] : starts)
+    places.push_back(fmt::format("{}-{} offset {}", at.first, at.second, offset.value()));
+  return fmt::format(
+      "{}give the corrected command a new --resume file, and their start with -o{}{}", purpose,
+      places.empty() ? "" : ": ", fmt::join(places, ", "));
+}
+
+}  // namespace
+
+Result<void> configure_expressions(const Args& args) {
+  using Variable = JsonQuery::Settings::Variable;
+  JsonQuery::Settings settings{{}, args.has("dead-letter"), console()};
+  for (const OptionName option : OptionNames{"arg", "argjson"}) {
+    const std::vector<std::string> words = args.list(option);
+    for (std::size_t i = 0; i < words.size(); i += 2) {
+      const std::string& name = words[i];
+      if (name.starts_with('$') || name.find('=') != std::string::npos)
+        return fail(Errc::kUsage, fmt::format("--{}: {} is not a name", option, in_quotes(name)),
+                    {fmt::format("write --{} NAME VALUE, and $NAME in the expression", option)});
+      const auto earlier = std::ranges::find(settings.variables, name, &Variable::name);
+      if (earlier == settings.variables.end()) {
+        settings.variables.push_back({name, words[i + 1], option == "argjson"});
+      } else if (earlier->is_json != (option == "argjson")) {
+        return fail(Errc::kUsage, fmt::format("--arg and --argjson both set {}", in_quotes(name)));
+      } else if (earlier->text != words[i + 1]) {
+        console().advice(
+            fmt::format("--{} sets {} more than once, and as in jq, the first value counts", option,
+                        in_quotes(name)));
+      }
+    }
+  }
+  return JsonQuery::configure(std::move(settings));
+}
+
+void watch_expressions(std::string_view command, const Args& args, const RecordFilter* filter,
+                       const GroupOptions& program, const ShapeOptions& shape) {
+  const JsonQuery::Job job{args.has("follow"),
+                           std::bind_front(redo_hint, command, std::cref(args))};
+  if (filter != nullptr)
+    for (const JsonQuery& query : filter->where())
+      query.watch(job);
+  for (const auto& query : {program.jq, shape.key_from, shape.timestamp_from})
+    if (query) query->watch(job);
+}
+
+Result<void> prepare_dry_run(const Args& args, Endpoint& endpoint) {
+  if (!args.has("dry-run")) return {};
+  if (const auto file = args.value("resume"))
+    console().event(fmt::format(
+        "--dry-run does not read '{}' (--resume), so it shows what a first run would store",
+        *file));
+  endpoint.schemas.files_only = args.has("register");
+  TRY_ASSIGN(schema::Serdes stored, schema::open_serdes(endpoint.schemas, Reporter()));
+  // In consume and replay, the results of --jq are text unless they have a schema of their own.
+  if (args.has("jq") && !endpoint.schemas.writing) {
+    TRY_ASSIGN(schema::Serdes results, schema::open_serdes(endpoint.result_schemas, Reporter()));
+    stored.value = std::move(results.value);
+  }
+  endpoint.common.dry_run = std::make_shared<DryRun>(std::move(stored), args.value("dead-letter"));
+  return {};
+}
+
+}  // namespace spool

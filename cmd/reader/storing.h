@@ -1,0 +1,19 @@
+#pragma once
+/// What produce, consume and replay prepare for their expressions, and for --dry-run.
+
+#include "cli/options.h"
+#include "endpoint/endpoint.h"
+#include "reading/group_options.h"
+#include "reading/record_filter.h"
+
+namespace spool {
+
+/// --arg and --argjson. Before any expression is compiled. Errc::kUsage.
+[[nodiscard]] Result<void> configure_expressions(const Args& args);
+/// For a command that stores: has its expressions warn of likely typos. `filter` may be null.
+void watch_expressions(std::string_view command, const Args& args, const RecordFilter* filter,
+                       const GroupOptions& program, const ShapeOptions& shape);
+/// With --dry-run, sets Common::dry_run. After the endpoint has its final schemas.
+[[nodiscard]] Result<void> prepare_dry_run(const Args& args, Endpoint& endpoint);
+
+}  // namespace spool
