@@ -69,6 +69,7 @@ class ExecRunner final : public Runner {
   }
   bool accepts(int id) const override;
   bool busy(int id) const override;
+  void release(int id) override { crashes_.leave(id); }
   bool idle() const override {
     return lanes_.empty() && results_.empty() && !(results_.holds_back() && context_.input.ended());
   }
@@ -304,7 +305,7 @@ Result<void> ExecRunner::start_jobs() {
   for (auto& [id, lane] : lanes_) {
     if (!context_.input.find(id))
       return {};  // its commands must end first, since it may be assigned again
-    TRY_ASSIGN(const bool entered, crashes_.enter(id));
+    TRY_ASSIGN(const bool entered, crashes_.enter(id, lane.jobs.front().at));
     if (entered) find_runnable(id, lane, runnable);
   }
   std::ranges::sort(runnable, {}, [](const auto& one) { return one.first->serial; });

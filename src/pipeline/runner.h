@@ -177,6 +177,8 @@ class Runner {
 
   /// Whether work is under way that keeps this partition from being released.
   [[nodiscard]] virtual bool busy(int id) const = 0;
+  /// The partition is not busy(), and is about to go back to its group.
+  virtual void release(int /*id*/) {}
   /// Whether all that it has taken is committed.
   [[nodiscard]] virtual bool idle() const = 0;
   /// Whether a command is running or about to be retried, which is not idle time for --timeout.

@@ -150,6 +150,7 @@ RunnerSink::RunnerSink(SinkContext& context, Backend& backend)
   wiring_.kept = kept_.get();
   wiring_.on_retry = [this] { commit_first_starts(); };
   runner_ = make_runner(wiring_);
+  context.subscription.on_release = std::bind_front(&Runner::release, runner_.get());
 }
 
 Result<void> RunnerSink::noting_failure(Result<void> done) {

@@ -353,6 +353,8 @@ Result<void> Subscription::release_revoked(const std::function<bool(int id)>& bu
   std::vector<TopicPartition> released;
   for (const ConsumedPartition* p : revoking)
     if (!busy(p->id) && (stalled || committer_.settled(p->id))) released.push_back(p->at());
+  for (const TopicPartition& at : released)
+    if (on_release) on_release(index_.at(at)->id);
   drop_lost(released);
   return {};
 }

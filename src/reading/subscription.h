@@ -104,6 +104,8 @@ class Subscription {
   std::function<Result<void>(const std::vector<TopicPartition>&)> check_without_offsets;
   /// For --state: is told of a topic that the options start before its committed offsets.
   std::function<void(const std::string&)> on_rewind;
+  /// Is told of an assignment that a rebalance ends, while it can still commit.
+  std::function<void(int id)> on_release;
 
   [[nodiscard]] std::list<ConsumedPartition>& partitions() { return partitions_; }
   [[nodiscard]] std::vector<PartitionReader*> readers(const std::string& topic);

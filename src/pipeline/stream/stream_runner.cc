@@ -375,7 +375,7 @@ Result<void> StreamRunner::on_end() {
 /// Commits the marks of the CrashCount before the command sees the records.
 Result<void> StreamRunner::admit() {
   for (const auto& [id, lane] : lanes_) {
-    TRY_ASSIGN(const bool entered, crashes_.enter(id));
+    TRY_ASSIGN(const bool entered, crashes_.enter(id, lane.at));
     if (!entered) return {};
   }
   const auto suspect =

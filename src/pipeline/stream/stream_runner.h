@@ -39,6 +39,7 @@ class StreamRunner final : public Runner {
   bool busy(int id) const override {
     return (lanes_.contains(id) && !answers_.blocked()) || results_.has(id);
   }
+  void release(int id) override { crashes_.leave(id); }
   bool idle() const override {
     return results_.empty() && lanes_.empty() && phase_ != Phase::kProbing &&
            !((run_ || results_.holds_back()) && context_.input.ended());
