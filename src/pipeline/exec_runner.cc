@@ -116,7 +116,8 @@ class ExecRunner final : public Runner {
   Result<void> on_failure(Job& job, Outcome outcome, const CommandEnd& end, std::string why);
   Result<void> complete_front(int id, JobLane& lane);
   void tell_of_front(JobLane& lane);
-  void warn_of_repeated_jobs() const;
+  bool will_repeat(const Job& job) const;
+  void warn_of_repeated_jobs(std::int64_t finished) const;
   void warn_of_vanished_failure(const Job& job);
   Result<void> settle_doubt(int id, JobLane& lane);
   bool in_order() const { return !options_.jobs || options_.commits_each || own_offsets_; }
@@ -138,6 +139,7 @@ class ExecRunner final : public Runner {
   std::map<int, JobLane> lanes_;  ///< by assignment; none is empty
   std::int64_t serial_ = 0;
   std::int64_t running_ = 0;
+  std::int64_t dropped_jobs_ = 0;   ///< that will_repeat(), and are not reported yet
   std::int64_t next_start_ns_ = 0;  ///< for --rate
   bool finishing_ = false;
   bool told_unread_ = false;
@@ -574,16 +576,15 @@ void ExecRunner::tell_of_front(JobLane& lane) {
                     done, done == 1 ? "" : "s"));
 }
 
+bool ExecRunner::will_repeat(const Job& job) const {
+  return job.command && (job.stage == Stage::kDone || job.stage == Stage::kUnparsed) &&
+         (kept_ == nullptr || !kept_->has(job));
+}
+
 /// Without a saved position, the next run repeats everything anyway.
-void ExecRunner::warn_of_repeated_jobs() const {
+void ExecRunner::warn_of_repeated_jobs(std::int64_t finished) const {
   const bool resumes = options_.commits() || (options_.to && !context_.rules.rerun_repeats);
   if (in_order() || !resumes) return;
-  std::int64_t finished = 0;
-  for (const auto& [id, lane] : lanes_)
-    finished += std::ranges::count_if(lane.jobs, [this](const Job& job) {
-      return job.command && (job.stage == Stage::kDone || job.stage == Stage::kUnparsed) &&
-             (kept_ == nullptr || !kept_->has(job));
-    });
   if (finished > 0)
     context_.reporter().warning(
         fmt::format("-j: {} finished job{} will run again, because an earlier job is not committed",
@@ -612,9 +613,11 @@ Result<void> ExecRunner::collect() {
     }
     const bool lost = !context_.input.find(id);
     while (lost && !lane.jobs.empty() && !lane.jobs.front().running()) {
+      dropped_jobs_ += will_repeat(lane.jobs.front()) ? 1 : 0;
       context_.input.give_back(lane.jobs.front().remaining());
       lane.drop_front();
     }
+    if (lost && lane.jobs.empty()) warn_of_repeated_jobs(std::exchange(dropped_jobs_, 0));
     if (!lost && !lane.jobs.empty() && results_.accepts()) note(settle_doubt(id, lane));
     while (!lost && !lane.jobs.empty() && lane.jobs.front().stage == Stage::kDone &&
            !lane.jobs.front().doubtful && !results_.full() && results_.accepts())
@@ -688,7 +691,10 @@ Result<void> ExecRunner::finish(bool clean) {
                                             context_.input.find(id) && !context_.failed_record)
       context_.failed_record = context_.input.place(job.at, job.first());
   if (!results_.in_doubt()) crashes_.finish();
-  warn_of_repeated_jobs();
+  for (const auto& [id, lane] : lanes_)
+    dropped_jobs_ +=
+        std::ranges::count_if(lane.jobs, std::bind_front(&ExecRunner::will_repeat, this));
+  warn_of_repeated_jobs(dropped_jobs_);
   if (clean && result && pending_signal() == 0)
     for (const auto& [id, lane] : lanes_)
       for (const Job& job : lane.jobs)

@@ -70,7 +70,8 @@ Hints hints_for_failure(const ProgramRules& rules, const InputPlace& first, Outc
   return out;
 }
 
-std::string skip_hint(const ConsumeOptions& options, const InputPlace& record) {
+std::string skip_hint(const ConsumeOptions& options, const InputPlace& record,
+                      std::int64_t kept_jobs) {
   const GroupOptions& group = options.group;
   if (!group.commits() || group.offsets_from || start_is_given(options, record.at.partition))
     return {};
@@ -82,7 +83,11 @@ std::string skip_hint(const ConsumeOptions& options, const InputPlace& record) {
                         partition, next, shell_word(*group.offsets_file))
           : fmt::format("reset-offsets -g {} -t {}:{} --to-offset {} --execute",
                         shell_word(*group.name), record.at.topic, partition, next);
-  return fmt::format("to skip only {}, run: {}", record.text(), spool_command(arguments));
+  const std::string price = kept_jobs == 0
+                                ? ""
+                                : fmt::format(", and repeat the {} finished job{} after it",
+                                              kept_jobs, kept_jobs == 1 ? "" : "s");
+  return fmt::format("to skip only {}{}, run: {}", record.text(), price, spool_command(arguments));
 }
 
 /// No command moves the position in a resume file, but a program can.

@@ -14,7 +14,8 @@ namespace spool {
 [[nodiscard]] std::string dead_letter_hint(const ProgramRules& rules, const TopicPartition& at);
 /// For consume, once all records before this one are committed. Empty if the next run would not
 /// start at the committed offset.
-[[nodiscard]] std::string skip_hint(const ConsumeOptions& options, const InputPlace& record);
+[[nodiscard]] std::string skip_hint(const ConsumeOptions& options, const InputPlace& record,
+                                    std::int64_t kept_jobs);
 /// The same for produce and replay with a resume file, unless `hints` has a way to skip it.
 void add_resumed_skip_hint(const ProgramRules& rules, const InputPlace& record, Hints& hints);
 

@@ -88,11 +88,16 @@ class RunnerSink final : public Sink {
   bool only_awaits_commit() const override { return runner_->only_awaits_commit(); }
   std::int64_t finished_ahead() const override { return runner_->finished_ahead(); }
   Result<void> settle() override { return runner_->settle(); }
-  Result<void> poll() override { return noting_failure(runner_->poll()); }
+  Result<void> poll() override {
+    if (kept_) kept_->poll();
+    return noting_failure(runner_->poll());
+  }
   void prepare_wait(WaitSet& wait) override { runner_->prepare_wait(wait); }
   Result<void> finish(bool clean) override;
   std::string way_past_failure() const override {
-    return wiring_.failed_record ? skip_hint(context_.options, *wiring_.failed_record) : "";
+    const auto& failed = wiring_.failed_record;
+    return failed ? skip_hint(context_.options, *failed, kept_ ? kept_->jobs_of(failed->at) : 0)
+                  : "";
   }
 
  private:
@@ -147,7 +152,7 @@ RunnerSink::RunnerSink(SinkContext& context, Backend& backend)
       return std::move(all[topic.name]);
     };
   }
-  wiring_.kept = kept_.get();
+  if (kept_ && kept_->keeps()) wiring_.kept = kept_.get();
   wiring_.on_retry = [this] { commit_first_starts(); };
   runner_ = make_runner(wiring_);
   context.subscription.on_release = std::bind_front(&Runner::release, runner_.get());

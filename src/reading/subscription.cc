@@ -750,7 +750,7 @@ Result<void> Subscription::commit(const std::vector<LaneCommit>& commits, Produc
   CommitNote note{group_.other_outputs, group_.dead_letter, group_.state, SystemClock().now()};
   if (group_.to) note.targets.insert(*group_.to);
   target.metadata = note.text(metadata);
-  if (observer != nullptr) target.metadata += " " + observer->word();
+  if (observer != nullptr && !observer->word().empty()) target.metadata += " " + observer->word();
   {
     const std::lock_guard guard(mutex_);
     for (const LaneCommit& c : commits)

@@ -1,6 +1,7 @@
 #include "pipeline/kept/kept_file.h"
 
 #include <algorithm>
+#include <set>
 
 #include <fmt/format.h>
 
@@ -77,6 +78,20 @@ std::size_t KeptFile::inherit(const std::string& from) {
   rewrite(from);
   if (!entries_.empty()) inherited_end_ = entries_.rbegin()->second.job.next;
   return entries_.size();
+}
+
+std::int64_t KeptFile::jobs_in(const std::string& other, Offset from) const {
+  const auto file = fs_.open(other, OpenMode::kRead, 0);
+  if (!file) return 0;
+  std::set<Offset> firsts;
+  std::string output;
+  for (auto at = std::ssize(head_); const auto entry = read(**file, at, output);
+       at += entry->bytes) {
+    const Job& job = entry->job;
+    if (job.first == job.next) from = std::max(from, job.next);
+    if (job.first < job.next) firsts.insert(job.first);
+  }
+  return std::distance(firsts.lower_bound(from), firsts.end());
 }
 
 bool KeptFile::separates(Offset previous, Offset offset) const {

@@ -31,6 +31,9 @@ class KeptFile {
   [[nodiscard]] const std::string& path() const { return path_; }
   [[nodiscard]] Offset committed() const { return committed_; }
   [[nodiscard]] bool has(Offset first) const { return entries_.contains(first); }
+  [[nodiscard]] std::int64_t jobs() const { return std::ssize(entries_); }
+  /// The uncommitted jobs of any kept file, from that offset on.
+  [[nodiscard]] std::int64_t jobs_in(const std::string& other, Offset from) const;
   /// Copies the uncommitted jobs of an earlier file, unless that has another recipe or has seen a
   /// later commit. Returns their number.
   std::size_t inherit(const std::string& from);

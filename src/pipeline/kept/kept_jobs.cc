@@ -15,6 +15,16 @@ namespace spool {
 namespace {
 
 constexpr std::string_view kKeptPrefix = "spool.kept.";
+/// A member that can read a kept file has taken it over so long after the rebalance.
+constexpr std::int64_t kTakeOverMs = 5000;
+
+bool keeps_jobs(const GroupOptions& o) {
+  return o.jobs.value_or(1) > 1 && !o.stream && !o.commits_each && !o.offsets_from;
+}
+
+std::string finished_jobs(std::int64_t count) {
+  return fmt::format("{} finished job{}", human_count(count), count == 1 ? "" : "s");
+}
 
 /// Stands for a command that an earlier run has finished.
 class KeptOutput final : public Process {
@@ -74,9 +84,7 @@ KeptFile::Job identity_of(const ExecJob& job) {
 std::unique_ptr<KeptJobs> KeptJobs::open(SinkContext& context, ProgramOutput& output,
                                          Backend& backend) {
   const GroupOptions& o = context.options.group;
-  if (!o.name || o.offsets_file || o.commit != CommitRule::kReported || o.jobs.value_or(1) < 2 ||
-      o.stream || o.commits_each || o.offsets_from)
-    return nullptr;
+  if (!o.name || o.offsets_file || o.commit != CommitRule::kReported || !o.exec) return nullptr;
   const auto admin = backend.admin();
   if (!admin) return nullptr;
   const auto undo = (*admin)->undo_file(*o.name);
@@ -91,24 +99,26 @@ KeptJobs::KeptJobs(SinkContext& context, ProgramOutput& output, Fs& fs, std::str
       fs_(fs),
       folder_(std::move(folder)),
       token_(fmt::format("{:016x}", hash_of(Uuid::random().text()))),
-      recipe_(recipe_of(context.options)) {
+      recipe_(recipe_of(context.options)),
+      keeps_(keeps_jobs(context.options.group)) {
   context.subscription.observer = this;
 }
 
 std::string KeptJobs::word() const {
-  return fmt::format("{}{}", kKeptWord, token_);
+  return keeps_ ? fmt::format("{}{}", kKeptWord, token_) : "";
 }
 
-/// `names` are the kept files of the folder. Returns the number of jobs.
-Result<std::size_t> KeptJobs::inherit(const ConsumedPartition& p,
-                                      const std::vector<std::string>& names) {
+/// `names` are the kept files of the folder.
+Result<void> KeptJobs::inherit(const ConsumedPartition& p, const std::vector<std::string>& names,
+                               Inherited& tally) {
   const std::string stem = fmt::format("{}{:016x}.", kKeptPrefix,
                                        hash_of(p.name(), hash_of(*context_.options.group.name)));
   Partition fresh{{fs_, join_path(folder_, stem + token_), recipe_, p.start}};
-  std::size_t jobs = 0;
+  std::int64_t found = 0;  // a kill can leave two files with the same jobs
   std::string earlier;
   for (const std::string& name : names) {
     if (!name.starts_with(stem)) continue;
+    found = std::max(found, fresh.file.jobs_in(join_path(folder_, name), p.start));
     TRY_ASSIGN(const std::string metadata, context_.subscription.committed_metadata(p));
     if (!p.explicit_start && name.substr(stem.size()) == metadata_value(metadata, kKeptWord)) {
       earlier = join_path(folder_, name);
@@ -117,27 +127,62 @@ Result<std::size_t> KeptJobs::inherit(const ConsumedPartition& p,
     }
   }
   const std::lock_guard guard(mutex_);
-  if (!earlier.empty()) jobs = fresh.file.inherit(earlier);
+  if (!earlier.empty() && keeps_) fresh.file.inherit(earlier);
+  tally.reused += fresh.file.jobs();
+  (earlier.empty() ? tally.moved : tally.changed) +=
+      std::max<std::int64_t>(found - fresh.file.jobs(), 0);
   if (earlier != fresh.file.path()) fresh.earlier_path = earlier;
   partitions_.erase(p.at());
   partitions_.emplace(p.at(), std::move(fresh));
-  return jobs;
+  return {};
 }
 
 Result<void> KeptJobs::assigned(const std::vector<ConsumedPartition*>& partitions) {
   std::vector<std::string> names;
   for (const DirEntry& entry : fs_.list(folder_).value_or(std::vector<DirEntry>()))
     if (entry.name.starts_with(kKeptPrefix)) names.push_back(entry.name);
-  std::int64_t jobs = 0;
-  for (const ConsumedPartition* p : partitions) {
-    TRY_ASSIGN(const std::size_t more, inherit(*p, names));
-    jobs += static_cast<std::int64_t>(more);
-  }
-  if (jobs > 0)
-    context_.reporter().event(fmt::format("-j: reusing the results of {} finished job{}",
-                                          human_count(jobs), jobs == 1 ? "" : "s"),
+  Inherited tally;
+  for (const ConsumedPartition* p : partitions)
+    TRY(inherit(*p, names, tally));
+  if (tally.reused > 0)
+    context_.reporter().event("-j: reusing the results of " + finished_jobs(tally.reused),
                               {"after a reset of the group's offsets, such jobs run again"});
+  report_discarded(tally.changed, keeps_ ? "the command, --batch or a filter has changed"
+                                         : "only a run with -j 2 or more reuses them");
+  report_discarded(tally.moved, "a reset, -o or another consumer has set the group's offset",
+                   Level::kEvent);
   return {};
+}
+
+void KeptJobs::report_discarded(std::int64_t jobs, std::string_view why, Level level) const {
+  if (jobs > 0)
+    context_.reporter().report(
+        {level, fmt::format("-j: {} will run again, because {}", finished_jobs(jobs), why)});
+}
+
+void KeptJobs::report_handovers(bool ends) {
+  const std::int64_t now = steady_ms();
+  if (!keeps_ || (!ends && now - polled_ms_ < Committer::kTickMs)) return;
+  polled_ms_ = now;
+  Subscription& subscription = context_.subscription;
+  const bool rebalancing = subscription.expects_partitions() || subscription.has_assigned();
+  const std::lock_guard guard(mutex_);
+  for (auto& [at, p] : partitions_) {
+    if (rebalancing || subscription.find(at) != nullptr) {
+      p.owned_ms = now;
+    } else if ((ends || now - p.owned_ms >= kTakeOverMs) && !std::exchange(p.handed_over, true) &&
+               p.file.jobs() > 0 && fs_.stat(p.file.path())) {
+      context_.reporter().warning(
+          fmt::format("-j: {}-{} has gone to another member without {}, which a member on another "
+                      "machine runs again",
+                      at.topic, at.partition.value(), finished_jobs(p.file.jobs())));
+    }
+  }
+}
+
+std::int64_t KeptJobs::jobs_of(const TopicPartition& at) {
+  const std::lock_guard guard(mutex_);
+  return partitions_.at(at).file.jobs();
 }
 
 Result<bool> KeptJobs::enter(const std::set<int>& ids) {
@@ -189,7 +234,9 @@ bool KeptJobs::ends_before(const ExecJob& job, Offset offset) {
 std::unique_ptr<Process> KeptJobs::reuse(const ExecJob& job) {
   const std::lock_guard guard(mutex_);
   KeptFile& file = partitions_.at(job.at).file;
+  const std::int64_t before = file.jobs();
   auto output = job.first() < file.inherited_end() ? file.reuse(identity_of(job)) : std::nullopt;
+  report_discarded(before - file.jobs(), "the command now gets other input for their records");
   return output ? std::make_unique<KeptOutput>(std::move(*output)) : nullptr;
 }
 
@@ -227,6 +274,8 @@ bool KeptJobs::has(const ExecJob& job) {
 
 void KeptJobs::discard(const TopicPartition& at) {
   const std::lock_guard guard(mutex_);
+  report_discarded(partitions_.at(at).file.jobs(),
+                   "the target refuses a result of their partition");
   partitions_.at(at).file.clear();
 }
 
@@ -241,9 +290,19 @@ void KeptJobs::committed(const PartitionOffsets& offsets) {
 }
 
 void KeptJobs::finish() {
+  if (!keeps_) return;
+  report_handovers(true);
   const std::lock_guard guard(mutex_);
-  for (auto& [at, p] : partitions_)
+  std::int64_t jobs = 0;
+  for (auto& [at, p] : partitions_) {
     p.file.close();
+    if (!p.handed_over) jobs += p.file.jobs();
+  }
+  if (jobs > 0)
+    context_.reporter().event(
+        fmt::format("-j: {} {} kept for the next run", finished_jobs(jobs),
+                    jobs == 1 ? "is" : "are"),
+        {"a reset, -o, a run without -j, or a change of the command or the filters discards them"});
 }
 
 }  // namespace spool

@@ -22,10 +22,16 @@ namespace spool {
 /// For the runner's thread, except for committed().
 class KeptJobs final : private CommitObserver {
  public:
-  /// Null if the options keep no jobs, or there is no folder for them. Must outlive the last
+  /// Null if no command runs for a group, or there is no folder for its jobs. Must outlive the last
   /// commit.
   [[nodiscard]] static std::unique_ptr<KeptJobs> open(SinkContext& context, ProgramOutput& output,
                                                       Backend& backend);
+
+  /// If not, it only reports the jobs of earlier runs that this one discards.
+  [[nodiscard]] bool keeps() const { return keeps_; }
+  [[nodiscard]] std::int64_t jobs_of(const TopicPartition& at);
+  /// Warns of jobs that the next owner of their partition has not taken over.
+  void poll() { report_handovers(false); }
 
   /// Commits the token for these assignments, before their first jobs. False: not now.
   [[nodiscard]] Result<bool> enter(const std::set<int>& ids);
@@ -58,6 +64,14 @@ class KeptJobs final : private CommitObserver {
     std::string earlier_path = {};  ///< of the old token, which counts until the first commit
     /// By the hash of a key: the end of its last job that was left out.
     std::unordered_map<std::size_t, Offset> unkept = {};
+    std::int64_t owned_ms = steady_ms();  ///< or when the group was last rebalancing
+    bool handed_over = false;
+  };
+  /// What an assignment has found of earlier runs, in jobs.
+  struct Inherited {
+    std::int64_t reused = 0;
+    std::int64_t changed = 0;  ///< discarded, because this run has other options
+    std::int64_t moved = 0;    ///< discarded with the group's offset
   };
 
   KeptJobs(SinkContext& context, ProgramOutput& output, Fs& fs, std::string folder);
@@ -65,8 +79,11 @@ class KeptJobs final : private CommitObserver {
   [[nodiscard]] Result<void> assigned(const std::vector<ConsumedPartition*>& partitions) override;
   void committed(const PartitionOffsets& offsets) override;
   void finish() override;
-  [[nodiscard]] Result<std::size_t> inherit(const ConsumedPartition& partition,
-                                            const std::vector<std::string>& names);
+  [[nodiscard]] Result<void> inherit(const ConsumedPartition& partition,
+                                     const std::vector<std::string>& names, Inherited& tally);
+  void report_discarded(std::int64_t jobs, std::string_view why,
+                        Level level = Level::kWarning) const;
+  void report_handovers(bool ends);
 
   SinkContext& context_;
   ProgramOutput& output_;
@@ -74,6 +91,8 @@ class KeptJobs final : private CommitObserver {
   const std::string folder_;
   const std::string token_;
   const std::uint64_t recipe_;
+  const bool keeps_;
+  std::int64_t polled_ms_ = 0;
   Buffer text_;
   std::mutex mutex_;  ///< guards what committed() uses of the next, which is all but each `state`
   std::map<TopicPartition, Partition> partitions_;
