@@ -9,6 +9,7 @@
 #include "kafka/messages/coordinator.h"
 #include "kafka/messages/producers.h"
 #include "kafka/messages/txn.h"
+#include "kafka/rebalance_errors.h"
 
 namespace spool::client {
 
@@ -120,12 +121,9 @@ Result<void> commit_offsets_in(Connection& server, const std::string& id,
                    if (p.error_code != ErrorCode::kNone) return p.error_code;
                return ErrorCode::kNone;
              }));
-  switch (code) {
+  switch (kafka::means_rebalance(code) ? ErrorCode::kRebalanceInProgress : code) {
     case ErrorCode::kNone:
       return {};
-    case ErrorCode::kUnknownMemberId:
-    case ErrorCode::kIllegalGeneration:
-    case ErrorCode::kFencedInstanceId:
     case ErrorCode::kGroupIdNotFound:
     case ErrorCode::kRebalanceInProgress:
     case ErrorCode::kCoordinatorNotAvailable:

@@ -126,6 +126,8 @@ Result<GroupDescription> read_group(const Rdkafka& rd,
                        rd.MemberDescription_client_id(raw),
                        rd.MemberDescription_host(raw),
                        {}};
+    if (const char* const instance = rd.MemberDescription_group_instance_id(raw))
+      member.instance_id = instance;
     const auto* const assignment = rd.MemberDescription_assignment(raw);
     const auto* const partitions =
         assignment == nullptr ? nullptr : rd.MemberAssignment_partitions(assignment);

@@ -35,6 +35,7 @@ struct GroupMember {
   std::string client_id;
   std::string host;
   std::vector<TopicPartition> assigned;
+  std::string instance_id = {};  ///< of a static member
 };
 struct GroupDescription {
   std::string name;

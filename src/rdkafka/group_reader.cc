@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/long_wait.h"
 #include "kafka/errors.h"
+#include "kafka/rebalance_errors.h"
 #include "rdkafka/constraints.h"
 #include "rdkafka/group_metadata.h"
 #include "rdkafka/partition_list.h"
@@ -42,9 +43,7 @@ bool may_pass(rd_kafka_resp_err_t code) {
 }  // namespace
 
 bool has_moved(rd_kafka_resp_err_t code) {
-  return code == RD_KAFKA_RESP_ERR_ILLEGAL_GENERATION ||
-         code == RD_KAFKA_RESP_ERR_UNKNOWN_MEMBER_ID ||
-         code == RD_KAFKA_RESP_ERR_REBALANCE_IN_PROGRESS ||
+  return (code > 0 && kafka::means_rebalance(static_cast<kafka::ErrorCode>(code))) ||
          code == RD_KAFKA_RESP_ERR__ASSIGNMENT_LOST || code == RD_KAFKA_RESP_ERR__FENCED;
 }
 
@@ -67,6 +66,7 @@ Result<std::unique_ptr<GroupReader>> GroupReader::open(Options options) {
   *slot = out.get();
   out->self_ = std::move(slot);
   out->on_metadata_ = std::move(options.on_metadata);
+  out->commit_timeout_ms_ = options.commit_timeout_ms;
   (void)out->rd_.poll_set_consumer(out->client_->handle());
   out->wake_fd_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   if (out->wake_fd_ < 0) return fail(system_error(errno, "cannot create an eventfd"));
@@ -81,6 +81,7 @@ Result<std::unique_ptr<GroupReader>> GroupReader::open(Options options) {
 
 GroupReader::~GroupReader() {
   *self_ = nullptr;
+  if (expired_) (void)rd_.unsubscribe(client_->handle());  // or the next step would rejoin
   if (pending_) (void)complete_rebalance();
   struct Ends {
     std::promise<void> left, destroyed;
@@ -97,7 +98,8 @@ GroupReader::~GroupReader() {
     client.reset();
     ends->destroyed.set_value();
   }).detach();
-  if (left.wait_for(kLeaveMax) == std::future_status::ready &&
+  if (left.wait_for(unanswered_ || expired_ ? kDestroyMax : kLeaveMax) ==
+          std::future_status::ready &&
       destroyed.wait_for(kDestroyMax) == std::future_status::ready && wake_fd_ >= 0)
     ::close(wake_fd_);
 }
@@ -160,6 +162,12 @@ Result<void> GroupReader::complete_rebalance() {
   const bool two_rounds =
       cooperative && !uses_consumer_protocol(client_->resolved(), rd_.version());
   stable_ = !std::exchange(shares_again_, false) && change.gains;
+  const std::string* const instance = client_->resolved().find("group.instance.id");
+  if (change.gains && instance != nullptr && !instance->empty() &&
+      !uses_consumer_protocol(client_->resolved(), rd_.version())) {
+    TRY_ASSIGN(const GroupIdentity member, identity());
+    if (!member_id_ || !member.member_id.empty()) member_id_ = member.member_id;
+  }
   if (!cooperative) share_.clear();
   for (const TopicPartition& at : change.partitions) {
     if (change.gains) share_.insert(at);
@@ -173,12 +181,25 @@ Result<void> GroupReader::complete_rebalance() {
                            : rd_.incremental_unassign(client_->handle(), none.get()));
 }
 
+/// After its session has expired, librdkafka sends heartbeats without a member ID. A coordinator
+/// that still knows the member answers those as if there were a successor.
+bool GroupReader::is_fenced() const {
+  char unused = 0;
+  return rd_.fatal_error(client_->handle(), &unused, 1) == RD_KAFKA_RESP_ERR_FENCED_INSTANCE_ID;
+}
+
 Result<void> GroupReader::poll(bool released) {
   std::uint64_t count = 0;
   [[maybe_unused]] const ssize_t n = ::read(wake_fd_, &count, sizeof count);
   client_->leave_events_to_messages();
   for (;;) {
     const Reader::Message message{rd_.consumer_poll(client_->handle(), 0), rd_.message_destroy};
+    expired_ =
+        expired_ || (member_id_ && (is_fenced() || (pending_ && !pending_->gains && lost())));
+    if (expired_) {
+      stable_ = false;
+      return client_->check_login();
+    }
     if (message != nullptr) {
       if (message->err == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED)
         return fail(error_of(rd_, message->err, fmt::format("group '{}'", group()), {},
@@ -250,13 +271,15 @@ bool GroupReader::overdue() {
 }
 
 /// The first error, if there is one that is not about a topic.
-rd_kafka_resp_err_t GroupReader::try_commit(const rd_kafka_topic_partition_list_t& list) {
+rd_kafka_resp_err_t GroupReader::try_commit(const rd_kafka_topic_partition_list_t& list,
+                                            std::int64_t until_ms) {
   rd_kafka_queue_t* const queue = rd_.queue_new(client_->handle());
   auto code = rd_.commit_queue(client_->handle(), &list, queue, nullptr, nullptr);
   rd_kafka_event_t* answer = nullptr;
   while (code == RD_KAFKA_RESP_ERR_NO_ERROR && answer == nullptr) {
     answer = rd_.queue_poll(queue, kGroupTickMs);
-    if (answer == nullptr && overdue()) code = RD_KAFKA_RESP_ERR__TIMED_OUT;
+    if (answer == nullptr && (overdue() || steady_ms() >= until_ms))
+      code = RD_KAFKA_RESP_ERR__TIMED_OUT;
   }
   if (answer != nullptr) {
     code = rd_.event_error(answer);
@@ -276,18 +299,29 @@ Result<void> GroupReader::commit(const std::map<TopicPartition, Offset>& offsets
   const LongWait waiting("the cluster to confirm a commit");
   const Partitions list = make_list(rd_, offsets, metadata);
   const auto until = std::chrono::steady_clock::now() + kCommitFor;
-  for (;;) {
-    const auto code = try_commit(*list);
+  const std::int64_t began_ms = steady_ms();
+  const std::int64_t timeout_at_ms =
+      commit_timeout_ms_ ? began_ms + *commit_timeout_ms_ : INT64_MAX;
+  for (;; std::this_thread::sleep_for(kAgainMs)) {
+    const auto code = try_commit(*list, timeout_at_ms);
+    unanswered_ = may_pass(code) && steady_ms() >= timeout_at_ms;
     if (code == RD_KAFKA_RESP_ERR_NO_ERROR) return {};
     TRY(client_->check_login());
-    if (has_moved(code))
+    if (unanswered_)
+      return fail(Errc::kUnreachable,
+                  fmt::format("cannot commit: the cluster gave no response for {} ms",
+                              *commit_timeout_ms_));
+    // The heartbeat with the new epoch is on its way.
+    if (static_cast<kafka::ErrorCode>(code) == kafka::ErrorCode::kStaleMemberEpoch &&
+        steady_ms() - began_ms < kLastAnswerMs)
+      continue;
+    if (has_moved(code) || is_fenced())
       return fail(Errc::kConflict,
                   "the group rebalanced: the last records printed are not committed and will be "
                   "delivered again");
     if (code == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART || !may_pass(code) || client_->gives_up() ||
         std::chrono::steady_clock::now() > until)
       return fail(error_of(rd_, code, "cannot commit", {}, permissions(*list)));
-    std::this_thread::sleep_for(kAgainMs);
   }
 }
 

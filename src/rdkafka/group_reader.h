@@ -27,6 +27,7 @@ class GroupReader final : public GroupMembership {
     bool read_committed = true;
     /// Gets the metadata of each offset that committed() fetches.
     std::function<void(const std::string&)> on_metadata = {};
+    std::optional<std::int64_t> commit_timeout_ms = {};
   };
   [[nodiscard]] static Result<std::unique_ptr<GroupReader>> open(Options options);
   /// Leaves the group, if it can be told within some seconds.
@@ -45,6 +46,9 @@ class GroupReader final : public GroupMembership {
   const std::set<TopicPartition>& assignment() const override { return share_; }
   bool revoking() const override { return pending_.has_value(); }
   bool lost() const override { return rd_.assignment_lost(client_->handle()) != 0; }
+  std::optional<std::string> expired() const override {
+    return expired_ ? member_id_ : std::nullopt;
+  }
   Result<GroupIdentity> identity() override;
   Result<std::map<TopicPartition, Offset>> committed(const std::vector<TopicPartition>& partitions,
                                                      std::string* metadata) override;
@@ -67,7 +71,9 @@ class GroupReader final : public GroupMembership {
   [[nodiscard]] Result<void> complete_rebalance();
   [[nodiscard]] Result<void> done(rd_kafka_resp_err_t code) const;
   [[nodiscard]] Result<void> done(rd_kafka_error_t* error) const;
-  [[nodiscard]] rd_kafka_resp_err_t try_commit(const rd_kafka_topic_partition_list_t& list);
+  [[nodiscard]] rd_kafka_resp_err_t try_commit(const rd_kafka_topic_partition_list_t& list,
+                                               std::int64_t until_ms);
+  [[nodiscard]] bool is_fenced() const;
   [[nodiscard]] bool overdue();
   [[nodiscard]] const std::string& group() const { return *client_->resolved().find("group.id"); }
 
@@ -80,6 +86,11 @@ class GroupReader final : public GroupMembership {
   std::set<std::string> topics_;
   bool shares_again_ = false;  ///< the next call comes before the group has shared out anew
   bool stable_ = false;
+  /// Of a static member under the classic protocol, as of its last assignment.
+  std::optional<std::string> member_id_;
+  bool expired_ = false;
+  std::optional<std::int64_t> commit_timeout_ms_;
+  std::atomic<bool> unanswered_ = false;  ///< the last commit has met that timeout
   int wake_fd_ = -1;
   std::atomic<std::int64_t> gives_up_since_ms_{-1};
 };

@@ -158,6 +158,7 @@ namespace spool::remote {
   X(consumer_group_state_name)                \
   X(MemberDescription_client_id)              \
   X(MemberDescription_consumer_id)            \
+  X(MemberDescription_group_instance_id)      \
   X(MemberDescription_host)                   \
   X(MemberDescription_assignment)             \
   X(MemberAssignment_partitions)              \

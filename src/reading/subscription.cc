@@ -27,6 +27,8 @@ constexpr int kRevokeStallMs = 20'000;
 constexpr int kUrgentRevokeStallMs = 5000;
 /// An election takes less time than this.
 constexpr int kLeaderlessMs = 30'000;
+/// A coordinator that has just started may deny a committed offset for a moment.
+constexpr int kMissedOffsetMs = 5000;
 
 }  // namespace
 
@@ -254,6 +256,7 @@ Result<void> Subscription::on_deleted(std::string topic, const Error& error) {
   finder_.forget(topic);
   const std::lock_guard guard(mutex_);
   topic_ids_.erase(topic);
+  std::erase_if(with_commit_, [&](const TopicPartition& at) { return at.topic == topic; });
   return {};
 }
 
@@ -319,6 +322,7 @@ void Subscription::unassign(ConsumedPartition& p) {
     before = std::max(before, p.delivered);
   }
   p.close();
+  p.offset_missed_ms.reset();
   p.state = State::kUnassigned;
 }
 
@@ -367,7 +371,35 @@ Result<PartitionOffsets> Subscription::committed(const std::vector<ConsumedParti
   std::vector<TopicPartition> names;
   for (const ConsumedPartition* p : wanted)
     names.push_back(p->at());
-  return consumer_.committed(names, stable);
+  TRY_ASSIGN(PartitionOffsets offsets, consumer_.committed(names, stable));
+  note_commits(offsets);
+  return offsets;
+}
+
+void Subscription::note_commits(const PartitionOffsets& offsets) {
+  const std::lock_guard guard(mutex_);
+  for (const auto& [at, offset] : offsets)
+    with_commit_.insert(at);
+}
+
+/// False if the group has to be asked again, because it lacks an offset that it had.
+bool Subscription::believes(const PartitionOffsets& offsets,
+                            const std::vector<ConsumedPartition*>& assigned) {
+  const std::int64_t now = steady_ms();
+  const std::lock_guard guard(mutex_);
+  for (ConsumedPartition* p : assigned) {
+    const auto since = std::exchange(p->offset_missed_ms, std::nullopt).value_or(now);
+    if (offsets.contains(p->at()) || !with_commit_.contains(p->at())) continue;
+    if (now - since < kMissedOffsetMs) {
+      p->offset_missed_ms = since;
+      next_start_ms_ = now + kMissingRetryMs;
+    } else {
+      with_commit_.erase(p->at());
+      reporter().warning(fmt::format(
+          "{}: the committed offset is gone, so --reset decides where reading starts", p->name()));
+    }
+  }
+  return next_start_ms_ <= now;
 }
 
 /// Sets the start.
@@ -563,6 +595,7 @@ Result<void> Subscription::try_start_assigned() {
   TRY_ASSIGN(auto own, own_offsets ? own_offsets() : std::optional(PartitionOffsets()));
   if (!own) return {};
   TRY_ASSIGN(auto offsets, committed(assigned, true));
+  if (!believes(offsets, assigned)) return {};
   if (check_without_offsets) {
     std::vector<TopicPartition> missing;
     for (const ConsumedPartition* p : assigned)
@@ -770,6 +803,7 @@ Result<void> Subscription::commit(const std::vector<LaneCommit>& commits, Produc
   while (!offsets.empty()) {
     auto done = consumer_.commit(offsets, target);
     if (done) in_outage_ = false;
+    if (done) note_commits(offsets);
     if (done && undo) undo->committed(offsets);
     if (done && observer != nullptr) observer->committed(offsets);
     if (!done && transaction == nullptr && outlasts(done.error()))

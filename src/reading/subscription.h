@@ -60,13 +60,14 @@ struct ConsumedPartition : PartitionReader {
   bool resolved = false;        ///< its range is known
   bool deferred = false;        ///< it had no leader when the command began
   bool original = false;        ///< it existed when the command began
-  bool appeared = false;        ///< --include found it after the command began
+  bool appeared = false;        ///< it was added, or --include found it, after the command began
   bool explicit_start = false;  ///< the options give its start, and that has not been used yet
   Offset start_counted_from = kNoLimit;  ///< for -o end and -o -N: the end at that time
   bool rewound = false;                  ///< it is closed, and opens again at `delivered`
   std::optional<Offset> uncommitted;     ///< where it was released under --commit never
   std::optional<Offset> first_start;     ///< its start, if it was assigned without a saved offset
-  std::int64_t stuck_at_ms = INT64_MAX;  ///< when the wait for a leader becomes a warning
+  std::optional<std::int64_t> offset_missed_ms;  ///< since when its group has denied a known commit
+  std::int64_t stuck_at_ms = INT64_MAX;          ///< when the wait for a leader becomes a warning
 };
 
 /// Keeps something beside a group's offsets, which counts only while their metadata has its word.
@@ -201,6 +202,9 @@ class Subscription {
   void note_unavailable(ConsumedPartition& partition);
   void drop_lost(const std::vector<TopicPartition>& lost);
   void unassign(ConsumedPartition& partition);
+  void note_commits(const PartitionOffsets& offsets);
+  [[nodiscard]] bool believes(const PartitionOffsets& offsets,
+                              const std::vector<ConsumedPartition*>& assigned);
   [[nodiscard]] Result<void> try_start_assigned();
   [[nodiscard]] Result<void> report_own_offset(ConsumedPartition& partition,
                                                const PartitionOffsets& own,
@@ -233,6 +237,7 @@ class Subscription {
   std::mutex mutex_;  ///< guards changes of the members below, which commit() reads
   std::vector<TopicPartition> by_id_;
   TopicIds topic_ids_;
+  std::set<TopicPartition> with_commit_;  ///< that this process has fetched or made
 };
 
 }  // namespace spool

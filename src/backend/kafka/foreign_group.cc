@@ -39,13 +39,17 @@ Result<ClientIds> members_by_native_client(KafkaBackend& backend, const std::str
   return members;
 }
 
-Result<ClientIds> members_by_librdkafka(const KafkaBackend& backend, const std::string& group) {
+Result<remote::GroupDescription> describe_by_librdkafka(const KafkaBackend& backend,
+                                                        const std::string& group) {
   auto options = backend.best_effort_options(kDescribeMembersMs);
   options.overrides.push_back(remote::no_group());
   TRY_ASSIGN(const auto client,
              remote::Client::open(remote::Client::Role::kConsumer, std::move(options)));
-  TRY_ASSIGN(const auto described,
-             remote::only_result(remote::Admin(*client).describe_groups({group})));
+  return remote::only_result(remote::Admin(*client).describe_groups({group}));
+}
+
+Result<ClientIds> members_by_librdkafka(const KafkaBackend& backend, const std::string& group) {
+  TRY_ASSIGN(const auto described, describe_by_librdkafka(backend, group));
   ClientIds out;
   for (const remote::GroupMember& member : described.members)
     out.push_back(member.client_id);
@@ -53,6 +57,16 @@ Result<ClientIds> members_by_librdkafka(const KafkaBackend& backend, const std::
 }
 
 }  // namespace
+
+Result<bool> has_successor(const KafkaBackend& backend, const std::string& group,
+                           const std::string& instance, const std::string& own_member) {
+  const auto described = describe_by_librdkafka(backend, group);
+  if (!described && described.error().code == Errc::kNotFound) return false;
+  TRY(described);
+  return std::ranges::any_of(described->members, [&](const remote::GroupMember& member) {
+    return member.instance_id == instance && member.id != own_member;
+  });
+}
 
 void warn_of_foreign_group(KafkaBackend& backend, const std::string& group) {
   const auto members = backend.capabilities().native() ? members_by_native_client(backend, group)

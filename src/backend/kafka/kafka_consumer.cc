@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <mutex>
 #include <utility>
 
 #include <fmt/format.h>
@@ -25,6 +26,7 @@ constexpr std::int64_t kNewPartitionsMs = 5000;
 /// A commit is retried this long while the coordinator does not know a topic that exists.
 constexpr std::int64_t kUnknownTopicMs = 10'000;
 constexpr int kUnknownTopicPollMs = 50;
+constexpr int kRejoinPollMs = 500;
 
 Result<std::unique_ptr<remote::GroupMembership>> open_group_reader(KafkaBackend& backend,
                                                                    const ConsumerOptions& options,
@@ -36,9 +38,11 @@ Result<std::unique_ptr<remote::GroupMembership>> open_group_reader(KafkaBackend&
     client.overrides.push_back({"max.poll.interval.ms",
                                 std::to_string(*options.rebalance_timeout_ms),
                                 "a rebalance must wait for running commands"});
-  TRY_ASSIGN(auto reader,
-             remote::GroupReader::open({std::move(client), *options.group, options.read_committed,
-                                        std::bind_front(&ForeignMetadata::observe, &foreign)}));
+  std::optional<std::int64_t> commit_ms;
+  if (options.timeout_ms) commit_ms = std::max(*options.timeout_ms, remote::kSilenceMinMs);
+  TRY_ASSIGN(auto reader, remote::GroupReader::open(
+                              {std::move(client), *options.group, options.read_committed,
+                               std::bind_front(&ForeignMetadata::observe, &foreign), commit_ms}));
   return reader;
 }
 
@@ -103,6 +107,7 @@ class KafkaConsumer final : public Consumer {
     reads_->prepare_wait(wait);
     if (!group_) return;
     wait.add(group_->wake_fd());
+    if (group_->expired()) return wait.at_most(kRejoinPollMs);
     if (replace_group_ ? owned_.empty() : resubscribe_ || (owned_.empty() && group_->revoking()))
       wait.at_most(0);
   }
@@ -146,10 +151,12 @@ class KafkaConsumer final : public Consumer {
   }
   Result<void> query_offsets(const std::vector<Fetcher*>& fetchers);
   Result<void> note_commit(Result<void> done);
+  Result<void> replace_group();
 
   KafkaBackend& backend_;
   std::unique_ptr<KafkaReads> reads_;
   ForeignMetadata foreign_;
+  std::mutex committing_;  ///< keeps the next from being replaced
   std::unique_ptr<remote::GroupMembership> group_;
   std::map<std::string, std::vector<PartitionId>> topics_;  ///< the subscription
   std::set<TopicPartition> owned_;                          ///< assigned, and not yet released
@@ -242,13 +249,30 @@ Result<void> KafkaConsumer::load_offsets(const std::vector<Fetcher*>& fetchers,
   return {};
 }
 
+/// It has to be called again if a commit is under way, or if the coordinator does not answer.
+Result<void> KafkaConsumer::replace_group() {
+  const std::unique_lock guard(committing_, std::try_to_lock);
+  if (!guard) return {};
+  if (const auto member = group_->expired()) {
+    const std::string& instance = *backend_.options().settings.find("group.instance.id");
+    const auto replaced = has_successor(backend_, *options.group, instance, *member);
+    if (!replaced && recovery_of(replaced.error().code) == Recovery::kRetry) return {};
+    TRY(replaced);
+    if (*replaced)
+      return fail(Errc::kIo,
+                  fmt::format("group '{}': fenced by another consumer with group.instance.id={}",
+                              *options.group, instance),
+                  {"give each running member an ID of its own"});
+  }
+  group_.reset();
+  TRY_ASSIGN(group_, open_group_reader(backend_, options, foreign_));
+  replace_group_ = false;
+  return {};
+}
+
 Result<std::optional<Consumer::Rebalance>> KafkaConsumer::poll_group() {
   if (!group_) return std::nullopt;
-  if (replace_group_ && owned_.empty()) {
-    group_.reset();
-    TRY_ASSIGN(group_, open_group_reader(backend_, options, foreign_));
-    replace_group_ = false;
-  }
+  if (replace_group_ && owned_.empty()) TRY(replace_group());
   std::set<TopicPartition> chosen;
   if (!replace_group_ && std::exchange(resubscribe_, false)) {
     std::vector<std::string> names;
@@ -261,6 +285,7 @@ Result<std::optional<Consumer::Rebalance>> KafkaConsumer::poll_group() {
   }
   if (!group_->revoking() && !replace_group_) fenced_ = false;
   TRY(group_->poll(owned_.empty()));
+  if (group_->expired()) fenced_ = replace_group_ = resubscribe_ = true;
 
   Rebalance change;
   change.urgent = true;
@@ -288,6 +313,7 @@ Result<void> KafkaConsumer::note_commit(Result<void> done) {
 }
 
 Result<void> KafkaConsumer::commit(const PartitionOffsets& offsets, const CommitTarget& target) {
+  const std::lock_guard guard(committing_);
   for (const std::int64_t since = steady_ms();;) {
     // An offset of a deleted topic would apply to a later topic of the same name.
     const auto deleted = reads_->watch.deleted(0);

@@ -57,6 +57,10 @@ class GroupMembership {
   [[nodiscard]] virtual bool revoking() const = 0;
   /// Whether other members may have the partitions already.
   [[nodiscard]] virtual bool lost() const = 0;
+  /// The last member ID of a static member that has lost its session, or was told that it is
+  /// fenced. It does not rejoin, since that would fence a successor. It takes a new member to go
+  /// on.
+  [[nodiscard]] virtual std::optional<std::string> expired() const { return std::nullopt; }
   /// It changes with each rebalance, so each transaction asks for it.
   [[nodiscard]] virtual Result<GroupIdentity> identity() = 0;
 

@@ -7,6 +7,7 @@
 #include "kafka/messages/producers.h"
 #include "kafka/messages/txn.h"
 #include "kafka/messages/txn_admin.h"
+#include "kafka/rebalance_errors.h"
 
 namespace spool::remote {
 namespace {
@@ -27,11 +28,6 @@ constexpr std::int64_t kVisiblePollMs = 2;
 /// A coordinator that has just started may not know a topic yet.
 constexpr std::int64_t kUnknownSourceMs = 3000;
 constexpr const char* kOffsetsSubject = "cannot commit the group's offsets";
-
-bool means_rebalance(ErrorCode code) {
-  return code == ErrorCode::kIllegalGeneration || code == ErrorCode::kUnknownMemberId ||
-         code == ErrorCode::kRebalanceInProgress || code == ErrorCode::kStaleMemberEpoch;
-}
 
 }  // namespace
 
@@ -151,7 +147,7 @@ Result<void> NativeTransactions::commit_offsets(const TxnProducer& producer,
     auto checked = session_.check(code, kOffsetsSubject,
                                   {on_group("READ", member.group), on_topic("READ", topic),
                                    on_transactional_id("WRITE", id_)});
-    if (means_rebalance(code)) checked.error().code = Errc::kConflict;
+    if (kafka::means_rebalance(code)) checked.error().code = Errc::kConflict;
     // The topic may have been deleted, which only the consumer can find out.
     if (code == ErrorCode::kUnknownTopicOrPartition && steady_ms() - began > kUnknownSourceMs)
       checked.error().code = Errc::kTimeout;
