@@ -21,15 +21,19 @@ Result<Start> choose_start(Consumer& consumer, const Fetcher& log, const StartQu
   const bool valid = within && !consumer.has_diverged(log.at, *committed, query.witness);
   // A standby member does not rewind a group that has since passed the end that it saw.
   const bool chosen = query.chosen && !(valid && *committed > query.chosen_at_end);
-  if (chosen || valid) {
+  const bool deleted = valid && *committed < log.log_start;
+  if (chosen || (valid && !(deleted && query.reset == ResetPolicy::kError))) {
     TRY_ASSIGN(const Offset offset,
                retained_from(consumer, log, chosen ? *query.chosen : *committed));
     return Start{offset, chosen ? Reason::kChosen : Reason::kCommitted};
   }
   const std::string why =
-      within ? fmt::format(
-                   "the committed offset {} was ahead of the log, which was restored or truncated",
-                   committed->value())
+      deleted ? fmt::format("offsets {} to {} were deleted before they were read",
+                            committed->value(), log.log_start.value() - 1)
+      : within
+          ? fmt::format(
+                "the committed offset {} was ahead of the log, which was restored or truncated",
+                committed->value())
       : committed ? fmt::format("the committed offset {} is beyond the log end offset {}",
                                 committed->value(), log.high_watermark.value())
                   : query.holder + " has no offset for this partition";

@@ -153,12 +153,13 @@ void Subscription::note_waiting() {
 Result<void> Subscription::add_partitions(const TopicInfo& topic,
                                           const std::vector<PartitionId>& chosen) {
   std::vector<ConsumedPartition*> added;
+  const bool has_grown = !readers(topic.name).empty();
   for (const PartitionId partition : chosen) {
     ConsumedPartition*& p = index_[{topic.name, partition}];
     if (p != nullptr) continue;
     added.push_back(p = &partitions_.emplace_back(consumer_, topic, partition));
     p->original = !finder_.discovered();
-    p->appeared = finder_.discovered() && options_.include;
+    p->appeared = finder_.discovered() && (options_.include || has_grown);
     p->explicit_start =
         !finder_.discovered() && (start_is_given(options_, partition) || options_.scans_first());
     if (!group_.name) p->state = State::kAssigned;
