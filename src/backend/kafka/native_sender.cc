@@ -269,17 +269,16 @@ Result<void> NativeSender::inherit_id() {
   TRY_ASSIGN(const auto latest, coordinator()->describe());
   CHECK(!targets_.empty());
   const remote::TransactionParts::Offsets group{options_.transactional_label, *targets_.begin()};
-  if (latest && latest->committed()) {
-    auto done = markers().confirm(latest->producer, true, {targets_});
-    if (done) done = markers().end_offsets(latest->producer, true, group);
-    // A predecessor that still runs has confirmed the commit before it took another epoch.
-    if (!done && recovery_of(done.error().code) != Recovery::kNewEpoch) return done;
-  }
+  const auto complete = [&](const kafka::TxnProducer& producer, bool commit) -> Result<void> {
+    auto done = commit ? markers().confirm(producer, true, {targets_})
+                       : markers().repair(producer, false, {targets_});
+    if (done) done = markers().end_offsets(producer, commit, group);
+    // Whoever has a newer epoch does this too, before a transaction of theirs begins.
+    return done || recovery_of(done.error().code) == Recovery::kNewEpoch ? Result<void>() : done;
+  };
+  if (latest && latest->committed()) TRY(complete(latest->producer, true));
   TRY_ASSIGN(const kafka::TxnProducer taken, coordinator()->init(transaction_ms_));
-  if (latest && !latest->committed()) {
-    TRY(markers().repair(taken, false, {targets_}));
-    TRY(markers().end_offsets(taken, false, group));
-  }
+  if (latest && !latest->committed()) TRY(complete(taken, false));
   epoch_ = taken;
   return {};
 }
