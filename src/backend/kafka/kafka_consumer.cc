@@ -125,11 +125,11 @@ class KafkaConsumer final : public Consumer {
                                      bool stable) override {
     // The coordinator answers nothing on this connection until the join has completed.
     if (!stable && !fully_assigned()) return PartitionOffsets();
-    return group_->committed(partitions, nullptr);
+    return stable ? await_committed(partitions, nullptr) : group_->committed(partitions, nullptr);
   }
   Result<std::string> committed_metadata(const TopicPartition& at) override {
     std::string metadata;
-    TRY(group_->committed({at}, &metadata));
+    TRY(await_committed({at}, &metadata));
     return without_witness(std::move(metadata));
   }
   Result<void> commit(const PartitionOffsets& offsets, const CommitTarget& target) override;
@@ -142,6 +142,17 @@ class KafkaConsumer final : public Consumer {
   }
 
  private:
+  /// A follower without --timeout outlasts a coordinator that is lost just after a rebalance.
+  Result<PartitionOffsets> await_committed(const std::vector<TopicPartition>& partitions,
+                                           std::string* metadata) {
+    for (;;) {
+      auto found = group_->committed(partitions, metadata);
+      if (found || found.error().code != Errc::kUnreachable || !options.follow ||
+          options.timeout_ms)
+        return found;
+      TRY(remote::back_off(kRejoinPollMs, backend_.options().give_up));
+    }
+  }
   Result<PartitionOffsets> list_offsets(const std::vector<Fetcher*>& fetchers, std::int64_t when,
                                         bool stable) {
     std::vector<TopicPartition> partitions;

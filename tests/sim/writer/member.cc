@@ -84,7 +84,8 @@ class Member final : public remote::GroupMembership {
     };
     if (world_.step()) world_.pass(0);
     world_.pass(kRequestMs, answers);
-    if (!world_.dead() && answers()) return {};
+    if (world_.dead()) return fail(Errc::kCancelled, "killed");
+    if (answers()) return {};
     return fail(Errc::kUnreachable, "the group's offsets are not available");
   }
 
