@@ -17,6 +17,7 @@ namespace {
 constexpr std::string_view kKeptPrefix = "spool.kept.";
 /// A member that can read a kept file has taken it over so long after the rebalance.
 constexpr std::int64_t kTakeOverMs = 5000;
+constexpr int kTakeOverPollMs = 1000;
 
 bool keeps_jobs(const GroupOptions& o) {
   return o.jobs.value_or(1) > 1 && !o.stream && !o.commits_each && !o.offsets_from;
@@ -160,6 +161,12 @@ void KeptJobs::report_discarded(std::int64_t jobs, std::string_view why, Level l
         {level, fmt::format("-j: {} will run again, because {}", finished_jobs(jobs), why)});
 }
 
+void KeptJobs::prepare_wait(WaitSet& wait) {
+  const std::lock_guard guard(mutex_);
+  for (const auto& [at, p] : partitions_)
+    if (p.file.jobs() > 0 && !p.handed_over) return wait.at_most(kTakeOverPollMs);
+}
+
 void KeptJobs::report_handovers(bool ends) {
   const std::int64_t now = steady_ms();
   if (!keeps_ || (!ends && now - polled_ms_ < Committer::kTickMs)) return;
@@ -168,15 +175,14 @@ void KeptJobs::report_handovers(bool ends) {
   const bool rebalancing = subscription.expects_partitions() || subscription.has_assigned();
   const std::lock_guard guard(mutex_);
   for (auto& [at, p] : partitions_) {
-    if (rebalancing || subscription.find(at) != nullptr) {
-      p.owned_ms = now;
-    } else if ((ends || now - p.owned_ms >= kTakeOverMs) && !std::exchange(p.handed_over, true) &&
-               p.file.jobs() > 0 && fs_.stat(p.file.path())) {
+    const bool gone = !rebalancing && subscription.find(at) == nullptr;
+    p.take_over_by_ms = gone ? std::min(p.take_over_by_ms, now + kTakeOverMs) : INT64_MAX;
+    if (gone && (ends || now >= p.take_over_by_ms) && !std::exchange(p.handed_over, true) &&
+        p.file.jobs() > 0 && fs_.stat(p.file.path()))
       context_.reporter().warning(
           fmt::format("-j: {}-{} has gone to another member without {}, which a member on another "
                       "machine runs again",
                       at.topic, at.partition.value(), finished_jobs(p.file.jobs())));
-    }
   }
 }
 

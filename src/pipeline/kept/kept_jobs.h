@@ -32,6 +32,7 @@ class KeptJobs final : private CommitObserver {
   [[nodiscard]] std::int64_t jobs_of(const TopicPartition& at);
   /// Warns of jobs that the next owner of their partition has not taken over.
   void poll() { report_handovers(false); }
+  void prepare_wait(WaitSet& wait);
 
   /// Commits the token for these assignments, before their first jobs. False: not now.
   [[nodiscard]] Result<bool> enter(const std::set<int>& ids);
@@ -64,7 +65,7 @@ class KeptJobs final : private CommitObserver {
     std::string earlier_path = {};  ///< of the old token, which counts until the first commit
     /// By the hash of a key: the end of its last job that was left out.
     std::unordered_map<std::size_t, Offset> unkept = {};
-    std::int64_t owned_ms = steady_ms();  ///< or when the group was last rebalancing
+    std::int64_t take_over_by_ms = INT64_MAX;  ///< once another member has the partition
     bool handed_over = false;
   };
   /// What an assignment has found of earlier runs, in jobs.
