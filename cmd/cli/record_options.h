@@ -13,6 +13,7 @@ enum CommandBits : std::uint8_t { kInProduce = 1, kInConsume = 2, kInReplay = 4,
 
 // For OptionTraits::needs. --pipe and --run count as --exec, there and in conflicts.
 inline constexpr std::string_view kAProgram = "exec pipe";
+inline constexpr std::string_view kACommand = "exec pipe cursor-from";
 inline constexpr std::string_view kAnExpression =
     "jq where key-from timestamp-from cursor-from format csv report";
 inline constexpr std::string_view kATarget =
@@ -137,13 +138,13 @@ inline constexpr auto kPrograms = option_set("program options", {
 
 inline constexpr auto kRetries = option_set("retry and timeout options", {
     {"retries", '\0', kValue, "N", "run a failed command up to N more times",
-     {.needs = {kAProgram}, .plain = true}},
+     {.needs = {kACommand}, .plain = true}},
     {"retry-delay", '\0', kValue, "DUR",
      "wait before a retry (default 1s); doubles up to 32 times DUR",
-     {.needs = {kAProgram, "retries retry-on"}, .plain = true}},
+     {.needs = {kACommand, "retries retry-on"}, .plain = true}},
     {"retry-on", '\0', kList, "LIST",
      "exit statuses that mean try later, without using up an attempt",
-     {.needs = {kAProgram}, .plain = true}},
+     {.needs = {kACommand}, .plain = true}},
     {"reject-on", '\0', kList, "LIST", "exit statuses that dead-letter a record at once",
      {.needs = {kAProgram, "dead-letter"},
       .needs_hint = "without --dead-letter, the first failed record stops spool", .plain = true}},
@@ -157,7 +158,7 @@ inline constexpr auto kRetries = option_set("retry and timeout options", {
       .needs_hint = "without --dead-letter, the first failed record stops spool; without a "
                     "program, add --jq .", .plain = true}},
     {"exec-timeout", '\0', kValue, "DUR", "kill a command that runs longer than DUR",
-     {.needs = {kAProgram}, .plain = true}},
+     {.needs = {kACommand}, .plain = true}},
     {"grace", '\0', kValue, "DUR", "time for commands to finish after a signal",
      {.needs = {kAProgram}, .plain = true}},
     {"joblog", '\0', kValue, "FILE", "append a JSON line for each attempt to FILE",
@@ -331,7 +332,7 @@ inline constexpr auto kCursors = option_set("cursor options", {
     {"cursor-from", '\0', kValue, "PATH",
      "with --resume: load the output of -- CMD, which gets the last value of PATH in $SPOOL_CURSOR",
      {.needs = {"resume"},
-      .conflicts = "exec jq count at-least-once rate value delimiter null whole record-start "
+      .conflicts = "exec count at-least-once rate value delimiter null whole record-start "
                    "key-delimiter format json exclude skip-existing settle complete after "
                    "source-header source-key",
       .conflict_hint = "--cursor-from reads the JSON lines or the --input of a command, which can "

@@ -127,6 +127,8 @@ void ProduceAttempt::finish(const Result<void>& pumped) {
     if (program_ == nullptr)
       say_counts(producer_, load_.taken() + rest + account_.totals().dead_lettered,
                  closing_failed || output_failed);
+  } else if (program_ != nullptr && options_.cursor && program_->program_failed()) {
+    console().error("the earlier records since the last committed cursor are not stored either");
   } else if (program_ != nullptr && !options_.deliveries &&
              (run_.memory.program.failure || program_->program_failed())) {
     console().error("any earlier results are stored",

@@ -98,7 +98,8 @@ Result<void> read_shape(const Args& args, FramingOptions& out) {
   }
   out.record_start = args.value("record-start");
   out.json_lines = out.mode == FramingOptions::Mode::kDelimiter && out.delimiter == "\n" &&
-                   (!args.has("exec") || args.has("pipe")) && !args.has("jq") &&
+                   (!args.has("exec") || args.has("pipe")) &&
+                   (!args.has("jq") || args.has("cursor-from")) &&
                    (args.has("key-from") || args.has("timestamp-from") ||
                     args.has("value-schema") || args.has("cursor-from"));
   out.reporter = console();
@@ -463,6 +464,10 @@ Result<void> read_cursor(const Args& args, ProduceOptions& out) {
   cursor.program.exec.emplace();
   cursor.program.run = out.command;
   cursor.program.stream = std::exchange(out.program.stream, false);
+  cursor.program.retries = std::exchange(out.program.retries, 0);
+  cursor.program.retry_on = std::exchange(out.program.retry_on, {});
+  cursor.program.retry_delay_ms = out.program.retry_delay_ms;
+  cursor.program.exec_timeout_ms = std::exchange(out.program.exec_timeout_ms, std::nullopt);
   cursor.has_cells = out.framing.mode == FramingOptions::Mode::kCsv;
   cursor.paged = args.has("paged");
   cursor.follow = out.follow;

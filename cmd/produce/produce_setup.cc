@@ -108,6 +108,11 @@ int produce_at(const Endpoint& given, const Args& args) {
   const auto on_created = [&](Backend* backend, const std::string& topic) {
     run.topics.insert(topic);
     if (endpoint.common.on_created) endpoint.common.on_created(topic);
+    if (args.has("set-cursor"))
+      console().event(fmt::format("--set-cursor has created topic '{}'; the --partitions and "
+                                  "--config-topic of later runs will not change it",
+                                  topic),
+                      {"to change it, use spool topics alter"});
     if (!args.has("partitions") && topic != options->dead_letter)
       partition_default.note_created(*backend, topic);
   };

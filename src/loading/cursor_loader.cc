@@ -55,8 +55,9 @@ Result<void> CursorLoader::run() {
     target_.producer().follow_partitions();
     return !stops_for_partitions();
   };
-  const auto loaded = command_.load({target_.producer(), begin_output,
-                                     std::bind_front(&CursorLoader::take_output, this), goes_on});
+  const auto loaded =
+      command_.load({target_.producer(), waiter_.downstream(), options_.framing, begin_output,
+                     std::bind_front(&CursorLoader::take_output, this), goes_on});
   decoder_.end();
   return loaded;
 }

@@ -62,7 +62,11 @@ Result<void> Load::open_target() {
 }
 
 Result<void> Load::read_source(const LoadSettings& settings) {
-  if (options_.cursor) return static_cast<CursorLoader&>(*loader_).run();
+  if (options_.cursor) {
+    auto done = static_cast<CursorLoader&>(*loader_).run();
+    if (options_.program.jq) static_cast<ProgramIntake&>(*intake_).program().uncount_unsaved();
+    return done;
+  }
   if (!options_.read_input) return loader_->take_given();
   waiter_.note_input();
   if (loader_->count_reached()) return {};

@@ -194,7 +194,8 @@ bool ProgramIntake::on_failed_file(const InputFile& file, const Error& why) {
 }
 
 bool ProgramIntake::must_catch_up(const Error& error) {
-  if (options_.deliveries || memory_.failure || pending_signal() != 0) return false;
+  if (options_.deliveries || options_.cursor || memory_.failure || pending_signal() != 0)
+    return false;
   if (program_.stopped_within_file() ||
       (options_.resume && program_.program_failed() && program_.unprocessed() > 0))
     memory_.failure = error;

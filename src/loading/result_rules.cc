@@ -77,7 +77,7 @@ std::int32_t ResultRules::file_number_at(Offset offset) const {
 }
 
 void ResultRules::doubt_input(Offset offset, Doubt why) {
-  if (!options_.resume || why == Doubt::kNone) return;
+  if (!options_.resume || options_.cursor || why == Doubt::kNone) return;
   const std::string note = LoadNotes::doubt_note(file_number_at(offset), why);
   // The records of a file may raise several doubts in turn, and each new note is a checkpoint.
   const std::vector<std::string>& notes = program_.resume_file()->input().notes;

@@ -32,6 +32,11 @@ class CommandOutput {
   bool mid_record_ = false;       ///< the framer has searched the start of the text already
 };
 
+/// Set if output beyond it is certain to be refused as a record.
+[[nodiscard]] std::optional<Process::LineLimit> line_limit_of(const FramingOptions& framing);
+/// For the command of the option `flag`, which has exceeded that limit.
+[[nodiscard]] Error line_limit_error(std::string_view flag, const FramingOptions& framing);
+
 /// Prints what a command with Process::Output::kKept has written. Of a `cut_off` one, a last
 /// line without its end is left out, since the output of another would continue it.
 [[nodiscard]] Result<void> print_kept_output(Process& command, bool raw, bool cut_off = false);

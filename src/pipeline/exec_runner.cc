@@ -35,20 +35,6 @@ constexpr std::int64_t kHoldsUpMs = 10'000;
 constexpr std::size_t kNarrowPipeBytes = std::size_t{64} << 10;
 constexpr std::int64_t kNsPerMs = 1'000'000;
 
-/// Set if output beyond it is certain to be refused as a record.
-std::optional<Process::LineLimit> line_limit_of(const FramingOptions& framing) {
-  using Mode = FramingOptions::Mode;
-  // An escape takes up to six bytes, and a line may have an array of small records.
-  const std::size_t json_bytes =
-      std::max(6 * framing.record_bytes_max, FramingOptions().record_bytes_max);
-  if (framing.on_bad == FramingOptions::OnBad::kSkip) return std::nullopt;
-  if (framing.mode == Mode::kJson) return {{json_bytes, '\n'}};
-  if (framing.mode == Mode::kWhole) return {{framing.record_bytes_max, std::nullopt}};
-  if (framing.mode == Mode::kDelimiter)
-    return {{framing.record_bytes_max, framing.delimiter.back()}};
-  return std::nullopt;
-}
-
 class ExecRunner final : public Runner {
  public:
   explicit ExecRunner(RunnerContext& context)
@@ -423,13 +409,8 @@ Result<void> ExecRunner::poll_command(int id, JobLane& lane, Job& job) {
   job.schedule(Stage::kDone);
   if (!context_.input.find(id)) return {};  // its next owner runs it again
   if (auto kept = command.kept_whole(); !kept) {
-    if (const FramingOptions& framing = context_.rules.framing;
-        kept.error().code == Errc::kTooLarge)
-      return refuse_output(
-          job,
-          {Errc::kTooLarge, 0,
-           fmt::format("{}: the command's output has a record of more than {} bytes, which is {}",
-                       options_.flag(), framing.record_bytes_max, framing.limit_name)});
+    if (kept.error().code == Errc::kTooLarge)
+      return refuse_output(job, line_limit_error(options_.flag(), context_.rules.framing));
     job.stage = Stage::kFailed;
     return kept;
   }

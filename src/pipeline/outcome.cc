@@ -62,6 +62,14 @@ void RetryWatch::note_failure(Attempts& attempts, std::string text, std::int64_t
   check(attempts, now_ms);
 }
 
+std::int64_t RetryWatch::plan(Attempts& attempts, Outcome outcome, const GroupOptions& options,
+                              std::string text) {
+  const std::int64_t delay_ms = attempts.delay_ms(outcome, options);
+  reporter_.event(fmt::format("{}; retrying in {} ms", text, delay_ms));
+  note_failure(attempts, std::move(text), steady_ms());
+  return delay_ms;
+}
+
 void RetryWatch::check(Attempts& attempts, std::int64_t now_ms) {
   if (now_ms < attempts.stuck_at_ms.value_or(INT64_MAX)) return;
   attempts.stuck_at_ms = INT64_MAX;

@@ -44,6 +44,9 @@ class RetryWatch {
   explicit RetryWatch(Reporter reporter) : reporter_(std::move(reporter)) {}
 
   void note_failure(Attempts& attempts, std::string text, std::int64_t now_ms);
+  /// As note_failure(), and announces the retry. Returns the delay before it.
+  [[nodiscard]] std::int64_t plan(Attempts& attempts, Outcome outcome, const GroupOptions& options,
+                                  std::string text);
   /// While the record waits for its next attempt.
   void check(Attempts& attempts, std::int64_t now_ms);
 

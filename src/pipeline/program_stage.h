@@ -64,6 +64,8 @@ class ProgramStage final : public Downstream {
   void defer_to(DeferredRecords& records) { commits_.defer_to(records); }
   /// Forgets that delivery, and starts another runner. False if the target has some of its results.
   [[nodiscard]] bool roll_back(const DeferredRecords& records, const std::string& log);
+  /// After discard(): takes the records of that transaction out of the account.
+  void uncount_unsaved() { commits_.uncount_unsaved(); }
   /// As Runner::drops_input().
   [[nodiscard]] bool drops_input() const { return runner_->drops_input(); }
 

@@ -58,9 +58,8 @@ ProgramRules rules_for_topics(const ConsumeOptions& options, const Reporter& rep
 
 std::int64_t RunnerContext::plan_retry(Attempts& attempts, Outcome outcome,
                                        const std::string& place, const std::string& why) {
-  const std::int64_t delay_ms = attempts.delay_ms(outcome, rules.options);
-  reporter().event(fmt::format("{}: {}; retrying in {} ms", place, why, delay_ms));
-  retries.note_failure(attempts, fmt::format("{}: {}", place, why), steady_ms());
+  const std::int64_t delay_ms =
+      retries.plan(attempts, outcome, rules.options, fmt::format("{}: {}", place, why));
   if (on_retry) on_retry();
   return delay_ms;
 }

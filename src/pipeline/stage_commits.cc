@@ -493,6 +493,10 @@ Result<void> StageCommits::save_as(InputProgress& input, Producer::Save save) {
 }
 
 void StageCommits::note_counts() {
+  // A transaction may span any number of commits, and is undone up to its first.
+  if (file_ != nullptr && target_.is_transactional() && !counts_.empty() &&
+      counts_.back().first >= total_progress(file_->state().done.input))
+    return;
   if (counts_.size() == kCountsKept) counts_.pop_front();
   counts_.emplace_back(total_progress(saved_), common_.account->totals());
 }

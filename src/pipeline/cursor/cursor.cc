@@ -18,6 +18,8 @@ constexpr std::size_t kTiesMax = 100'000;
 constexpr std::size_t kCursorBytesMax = std::size_t{64} << 10;
 /// Fewer known records are more likely the end of the data than a full page.
 constexpr std::int64_t kStalledPageMin = 10;
+/// More than any zone is ahead of UTC.
+constexpr std::int64_t kFutureCursorMs = std::int64_t{24} * 3600 * 1000;
 constexpr const char* kOrderHint =
     "the command must print the records after $SPOOL_CURSOR, oldest first";
 constexpr const char* kUnreadableHint =
@@ -80,6 +82,16 @@ std::optional<TimestampMs> iso_time_of(const std::string& text, CivilTimeParser&
   return has_zone ? civil.parse(text) : civil.parse(text + " Z");
 }
 
+/// Of a value such as "2026-01-31 10:00:00+00/17".
+std::optional<TimestampMs> leading_time_of(const std::string& text, CivilTimeParser& civil) {
+  std::size_t end = std::string_view("2026-01-31").size();
+  if (text.size() > end + 3 && text[end + 3] == ':')
+    end = text.find_first_not_of("0123456789:.", end + 1);
+  if (end < text.size() && text.find(':') < end && (text[end] == '+' || text[end] == '-'))
+    end = text.find_first_not_of("0123456789:", end + 1);
+  return iso_time_of(text.substr(0, end), civil);
+}
+
 /// The digits after the seconds, without final zeros.
 std::string_view fraction_of(std::string_view time) {
   const std::size_t dot = time.find('.');
@@ -114,7 +126,8 @@ CursorRun::CursorRun(SavedCursor saved, const JsonQuery& query, bool has_cells)
       has_cells_(has_cells),
       saved_(std::move(saved)),
       now_(saved_),
-      time_(iso_time_of(saved_.value, civil_)) {
+      time_(iso_time_of(saved_.value, civil_)),
+      leading_time_(time_ ? time_ : leading_time_of(saved_.value, civil_)) {
   if (saved_.ties) known_ = {saved_.ties->begin(), saved_.ties->end()};
 }
 
@@ -130,6 +143,31 @@ bool CursorRun::goes_back(bool is_number) {
   return (is_number || has_cells_) && is_lower_number(next_, now_.value);
 }
 
+/// Text may have an order of its own, so its fall is no reason to refuse the run.
+void CursorRun::note_fall() {
+  const auto before = std::exchange(leading_time_, time_ ? time_ : leading_time_of(next_, civil_));
+  if (!leading_time_ && next_.find_first_not_of("0123456789.-") != std::string::npos)
+    has_tokens_ = true;
+  if (valued_ == 1 || has_tokens_ || !fall_.empty()) return;
+  if (leading_time_ ? leading_time_ < before : is_lower_number(next_, now_.value))
+    fall_ = fmt::format("from {} to {}", in_quotes(now_.value), in_quotes(next_));
+}
+
+void CursorRun::warn_of_values(const Reporter& reporter, TimestampMs now, Warned& warned) const {
+  if (!fall_.empty() && !has_tokens_ && !std::exchange(warned.of_fall, true))
+    reporter.warning(fmt::format("--cursor-from {}: the cursor fell {} within one run, so records "
+                                 "may be repeated or missed",
+                                 saved_.path, fall_),
+                     {kOrderHint});
+  if (leading_time_ && leading_time_->value() - now.value() > kFutureCursorMs &&
+      !std::exchange(warned.of_future, true))
+    reporter.warning(
+        fmt::format("--cursor-from {}: the cursor {} is more than a day in the future, so new "
+                    "records with earlier times are missed",
+                    saved_.path, in_quotes(now_.value)),
+        {"make the command leave out future times, and go back with --set-cursor VALUE"});
+}
+
 Result<void> CursorRun::move(bool is_number) {
   if (next_.size() > kCursorBytesMax || next_.find('\0') != std::string::npos)
     return refusal("the value has a NUL byte or more than 64 KiB, so no variable can hold it", {});
@@ -137,6 +175,7 @@ Result<void> CursorRun::move(bool is_number) {
     return refusal(
         fmt::format("the cursor goes back from {} to {}", in_quotes(now_.value), in_quotes(next_)),
         {kOrderHint, "to go back on purpose, run once with --set-cursor VALUE and no command"});
+  if (!is_number) note_fall();
   if (moves_++ == 0) {
     now_.first = next_;
     known_.clear();
@@ -207,7 +246,7 @@ void CursorRun::review(ResumeFile& file, bool has_ended, bool paged) {
                     "at {}, so it may skip some",
                     saved_.path, in_quotes(saved_.value)),
         {"compare with >= instead of >, and spool drops the known records", kUniqueHint});
-  if (has_ended && has_bad_ && new_records_ + known_records_ == 0)
+  if (has_ended && has_bad_ && records() == 0)
     file.reporter().warning(
         fmt::format(
             "--cursor-from {}: the cursor stays at {}, because all records of the run were skipped",

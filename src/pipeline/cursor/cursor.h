@@ -50,13 +50,21 @@ class CursorRun {
   [[nodiscard]] Result<void> check(bool has_ended) const;
   /// Before a commit: warns if the command may skip ties, or cannot get past its page.
   void review(ResumeFile& file, bool has_ended, bool paged);
+  struct Warned {
+    bool of_fall = false;
+    bool of_future = false;
+  };
+  /// After a commit: warns of values that are suspect but may be right, unless already `warned`.
+  void warn_of_values(const Reporter& reporter, TimestampMs now, Warned& warned) const;
   /// Covers all that was admitted.
   [[nodiscard]] const SavedCursor& state() const { return now_; }
   [[nodiscard]] bool has_moved() const { return moves_ > 0; }
   [[nodiscard]] std::int64_t new_records() const { return new_records_; }
+  [[nodiscard]] std::int64_t records() const { return new_records_ + known_records_; }
 
  private:
   [[nodiscard]] bool goes_back(bool is_number);
+  void note_fall();
   [[nodiscard]] Result<void> move(bool is_number);
   [[nodiscard]] tl::unexpected<Error> refusal(const std::string& what, Hints hints) const;
 
@@ -66,8 +74,11 @@ class CursorRun {
   SavedCursor now_;
   std::unordered_multiset<std::uint64_t> known_;  ///< the saved ties that have not come again
   CivilTimeParser civil_;
-  std::optional<TimestampMs> time_;  ///< the present value, if it is one
-  std::string next_;                 ///< the value of the record that is being admitted
+  std::optional<TimestampMs> time_;          ///< the present value, if it is one
+  std::optional<TimestampMs> leading_time_;  ///< with which it begins
+  std::string fall_;                         ///< "from A to B", the first within this run
+  bool has_tokens_ = false;                  ///< values without an order, so that a fall is chance
+  std::string next_;                         ///< the value of the record that is being admitted
   std::int64_t new_records_ = 0;
   std::int64_t known_records_ = 0;
   std::int64_t valued_ = 0;  ///< records, including known ones

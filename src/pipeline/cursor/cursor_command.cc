@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "base/backoff.h"
 #include "format/escapes.h"
+#include "pipeline/command_output.h"
 #include "runtime/commit_policy.h"
 
 namespace spool {
@@ -14,12 +14,14 @@ constexpr std::int64_t kFailurePauseMaxMs = 32'000;
 constexpr std::int64_t kCommandPollMs = 100;
 /// A command that has printed, and still runs after so long, may never end.
 constexpr std::int64_t kEndlessMs = 10'000;
+/// An idle API may give a new token with each empty page.
+constexpr Backoff kEmptyPagePauses(10, kRunPauseMs);
 
 }  // namespace
 
 /// Saves the checkpoint that must precede the first record.
-Result<void> CursorCommand::begin(Producer& producer) {
-  ResumeFile& file = *producer.resume_file();
+Result<void> CursorCommand::begin(Downstream& downstream) {
+  ResumeFile& file = *downstream.resume_file();
   TRY_ASSIGN(SavedCursor saved, SavedCursor::of(file));
   if (options_.new_value) {
     common_.reporter.routine(fmt::format("moving the cursor from {} to {}", in_quotes(saved.value),
@@ -35,10 +37,12 @@ Result<void> CursorCommand::begin(Producer& producer) {
   saved.path = options_.path;
   file.input().notes = saved.notes();
   file.input().ended = false;
-  return producer.checkpoint(file.input(), Producer::Save::kNow);
+  common_.reporter.detail("the cursor is " + in_quotes(saved.value));
+  return downstream.checkpoint(file.input(), Producer::Save::kNow);
 }
 
-Result<void> CursorCommand::start(const ResumeFile& file) {
+Result<void> CursorCommand::start(const Taker& taker) {
+  const ResumeFile& file = *taker.producer.resume_file();
   TRY_ASSIGN(SavedCursor saved, SavedCursor::of(file));
   run_.emplace(std::move(saved), *options_.query, options_.has_cells);
   committed_ = 0;
@@ -46,25 +50,34 @@ Result<void> CursorCommand::start(const ResumeFile& file) {
   if (process_ && started_at_ == file.input().notes) return {};
   started_at_ = file.input().notes;
   auto process = launcher_.make();
+  process->line_limit = line_limit_of(taker.framing);
+  active_ms_ = steady_ms();
   TRY(process->start(options_.program.stream ? Process::Output::kPipe : Process::Output::kKept,
-                     {.cursor = run_->state().value}));
+                     {.attempt = attempts_.failures + 1,
+                      .waits = attempts_.waits,
+                      .cursor = run_->state().value}));
   process->widen_pipes();
   process_ = std::move(process);
   return {};
 }
 
 /// Up to `ms`, or until the command has news. False to stop.
-bool CursorCommand::wait(Producer& producer, std::int64_t ms) {
+bool CursorCommand::wait(Downstream& downstream, std::int64_t ms) {
   WaitSet wait;
   wait.add(signal_fd());
   wait.at_most(ms);
   if (common_.timeout_ms) wait.at_most(news_ms_ + *common_.timeout_ms - steady_ms());
   if (process_) process_->prepare_wait(wait, false, true);
-  producer.prepare_wait(wait);
+  downstream.prepare_wait(wait);
   wait.wait();
-  producer.poll();
+  downstream.poll();
   timed_out_ = steady_ms() - news_ms_ >= common_.timeout_ms.value_or(INT64_MAX);
-  return !stopping() && !producer.failed();
+  return !stopping() && !downstream.failed();
+}
+
+void CursorCommand::enforce_timeout() {
+  if (steady_ms() - active_ms_ >= options_.program.exec_timeout_ms.value_or(INT64_MAX))
+    process_->stop(true);
 }
 
 void CursorCommand::end_process() {
@@ -83,16 +96,19 @@ Result<bool> CursorCommand::commit(const Taker& taker, bool has_ended) {
   run_->review(file, has_ended, options_.paged);
   if (run_->new_records() > committed_) {
     file.input().notes = run_->state().notes();
-    TRY(taker.producer.checkpoint(file.input(), Producer::Save::kNow));
+    TRY(taker.downstream.checkpoint(file.input(), Producer::Save::kNow));
+    common_.reporter.detail("committed the cursor " + in_quotes(run_->state().value));
     committed_ = run_->new_records();
     news_ms_ = steady_ms();
   }
+  run_->warn_of_values(common_.reporter, SystemClock().now(), warned_);
   return taker.goes_on();
 }
 
 Result<CursorCommand::Ending> CursorCommand::store_whole(const Taker& taker) {
   for (std::int64_t hint_ms = steady_ms() + kEndlessMs; !process_->poll();) {
-    if (!wait(taker.producer, kCommandPollMs)) return Ending::kStopped;
+    enforce_timeout();
+    if (!wait(taker.downstream, kCommandPollMs)) return Ending::kStopped;
     if (Buffer start; steady_ms() < hint_ms || process_->read(start).value_or(0) == 0) continue;
     hint_ms = INT64_MAX;
     taker.producer.resume_file()->advise_once(
@@ -101,7 +117,9 @@ Result<CursorCommand::Ending> CursorCommand::store_whole(const Taker& taker) {
   }
   if (const auto kept = process_->kept_whole(); !kept) {
     process_.reset();
-    return fail(kept.error());
+    if (kept.error().code != Errc::kTooLarge) return fail(kept.error());
+    return fail(line_limit_error("--cursor-from", taker.framing)
+                    .with_hint(std::string(taker.framing.bad_hint)));
   }
   if (process_->poll()->status != 0) return Ending::kFailed;
   process_->rewind();
@@ -129,6 +147,8 @@ Result<CursorCommand::Ending> CursorCommand::store_stream(const Taker& taker) {
     const bool succeeded = is_over && !stopping() && end->status == 0;
     if (got > 0 || succeeded) TRY(taker.take(text_, old, succeeded));
     const std::int64_t now = steady_ms();
+    if (got > 0) active_ms_ = now;
+    if (got == 0) enforce_timeout();
     const bool has_news = run_->new_records() > committed_;
     if (has_news) policy.note_work(now);
     if (has_news && got > 0) news_ms_ = now;
@@ -137,57 +157,75 @@ Result<CursorCommand::Ending> CursorCommand::store_stream(const Taker& taker) {
       TRY_ASSIGN(goes_on, commit(taker, succeeded));
       policy.note_commit(steady_ms(), steady_ms() - now);
     } else if (got == 0) {
-      goes_on = wait(taker.producer, due_ms) || stopping();
+      goes_on = wait(taker.downstream, std::min(due_ms, kCommandPollMs)) || stopping();
     }
     if (is_over && goes_on) return succeeded ? Ending::kSucceeded : Ending::kFailed;
   }
   return Ending::kStopped;
 }
 
+/// Returns the pause after a failed run. With -f, `backoff` gives it once the retries are used up.
+Result<std::int64_t> CursorCommand::plan_retry(CommandEnd end, Backoff& backoff) {
+  const GroupOptions& program = options_.program;
+  const Outcome outcome = outcome_of(end, program, false);
+  const Attempts::Action action = attempts_.count(outcome, program);
+  end.stage = fmt::format("'{}'", program.run.front());
+  std::string why = describe_failure(end, program, attempts_.failures, false);
+  if (action == Attempts::Action::kRetry) return retries_.plan(attempts_, outcome, program, why);
+  if (!program.stream) why += "; nothing of that run is stored";
+  if (!options_.follow) return fail(Errc::kCancelled, why);
+  attempts_ = {};
+  const std::int64_t pause_ms = std::max(options_.linger_ms.value_or(0), backoff.next_ms());
+  common_.reporter.warning(fmt::format("{}; trying again in {} s", why, pause_ms / 1000));
+  return pause_ms;
+}
+
 Result<void> CursorCommand::repeat(const Taker& taker) {
-  const std::int64_t usual_ms = options_.linger_ms.value_or(kRunPauseMs);
+  const auto stored = [&] { return taker.producer.resume_file()->state().done.target.count; };
+  std::int64_t empty_pages = 0;  // in a row
   for (Backoff backoff(kRunPauseMs, kFailurePauseMaxMs); !stopping();) {
-    TRY(start(*taker.producer.resume_file()));
+    const std::int64_t stored_before = stored();
+    TRY(start(taker));
     taker.begin_run();
     TRY_ASSIGN(const Ending ending,
                options_.program.stream ? store_stream(taker) : store_whole(taker));
     if (ending == Ending::kStopped || stopping()) break;
     const auto process = std::exchange(process_, nullptr);
-    if (ending == Ending::kSucceeded || committed_ > 0) backoff.reset();
-    std::int64_t pause_ms = usual_ms;
-    if (ending == Ending::kFailed) {
-      const std::string why = fmt::format(
-          "'{}' exited with status {}{}", options_.program.run.front(), process->poll()->status,
-          options_.program.stream ? "" : "; nothing of that run is stored");
-      if (!options_.follow) return fail(Errc::kCancelled, why);
-      pause_ms = std::max(usual_ms, backoff.next_ms());
-      common_.reporter.warning(fmt::format("{}; trying again in {} s", why, pause_ms / 1000));
-    } else if (options_.paged && run_->has_moved()) {
-      continue;
+    if (ending == Ending::kSucceeded || committed_ > 0) {
+      backoff.reset();
+      attempts_ = {};
     }
-    if (!options_.follow) break;
+    std::int64_t pause_ms = options_.linger_ms.value_or(kRunPauseMs);
+    if (ending == Ending::kFailed) {
+      TRY_ASSIGN(pause_ms, plan_retry(*process->poll(), backoff));
+    } else if (options_.paged && run_->has_moved()) {
+      empty_pages = run_->records() == 1 && stored() == stored_before ? empty_pages + 1 : 0;
+      pause_ms = empty_pages > 1 ? kEmptyPagePauses.after(empty_pages - 2) : 0;
+    } else if (!options_.follow) {
+      break;
+    }
     for (const std::int64_t since = steady_ms(); steady_ms() - since < pause_ms;)
-      if (!wait(taker.producer, pause_ms - (steady_ms() - since))) return {};
+      if (!wait(taker.downstream, pause_ms - (steady_ms() - since))) return {};
   }
   return {};
 }
 
 Result<void> CursorCommand::load(const Taker& taker) {
-  Producer& producer = taker.producer;
+  Downstream& downstream = taker.downstream;
   run_.reset();
-  Result<void> done = begin(producer);
+  Result<void> done = begin(downstream);
   if (done && !options_.new_value) done = repeat(taker);
   if (process_ && (options_.program.stream || !process_->poll())) end_process();
-  if (!done && done.error().code == Errc::kInvalid)
+  if (!done && is_bad_record(done.error()))
     done.error().context += options_.program.stream ? "; nothing since the last commit is stored"
                                                     : "; nothing of that run is stored";
-  if (!done || producer.failed() || (run_ && run_->new_records() > committed_)) {
-    producer.discard();
+  if (!done || downstream.failed() || (run_ && run_->new_records() > committed_)) {
+    downstream.discard();
   } else {
-    producer.resume_file()->input().ended = true;
-    done = producer.checkpoint(producer.resume_file()->input(), Producer::Save::kLast);
+    downstream.resume_file()->input().ended = true;
+    done = downstream.checkpoint(downstream.resume_file()->input(), Producer::Save::kLast);
   }
-  return producer.failed() ? Result<void>() : done;  // finish() has that error
+  return downstream.failed() ? Result<void>() : done;  // finish() has that error
 }
 
 }  // namespace spool

@@ -12,8 +12,11 @@
 #include <vector>
 
 #include "backend/producer.h"
+#include "base/backoff.h"
+#include "format/framing.h"
 #include "pipeline/command.h"
 #include "pipeline/cursor/cursor.h"
+#include "pipeline/outcome.h"
 
 namespace spool {
 
@@ -41,6 +44,8 @@ class CursorCommand {
   /// What makes and sends the records of one attempt. It shows each to current().
   struct Taker {
     Producer& producer;
+    Downstream& downstream;  ///< the producer, or the stage of --jq in front of it
+    const FramingOptions& framing;
     std::function<void()> begin_run;
     /// Removes the whole records from the buffer, which is new from byte `old` on.
     std::function<Result<void>(Buffer&, std::size_t old, bool eof)> take;
@@ -55,14 +60,16 @@ class CursorCommand {
  private:
   enum class Ending : std::uint8_t { kSucceeded, kFailed, kStopped };
 
-  [[nodiscard]] Result<void> begin(Producer& producer);
+  [[nodiscard]] Result<void> begin(Downstream& downstream);
   [[nodiscard]] Result<void> repeat(const Taker& taker);
-  [[nodiscard]] Result<void> start(const ResumeFile& file);
+  [[nodiscard]] Result<void> start(const Taker& taker);
+  [[nodiscard]] Result<std::int64_t> plan_retry(CommandEnd end, Backoff& backoff);
   [[nodiscard]] Result<Ending> store_whole(const Taker& taker);
   [[nodiscard]] Result<Ending> store_stream(const Taker& taker);
   [[nodiscard]] Result<bool> commit(const Taker& taker, bool has_ended);
-  [[nodiscard]] bool wait(Producer& producer, std::int64_t ms);
+  [[nodiscard]] bool wait(Downstream& downstream, std::int64_t ms);
   [[nodiscard]] bool stopping() const { return timed_out_ || pending_signal() != 0; }
+  void enforce_timeout();
   void end_process();
 
   const CursorOptions& options_;
@@ -70,6 +77,10 @@ class CursorCommand {
   CommandLauncher launcher_;
   std::unique_ptr<Process> process_;
   std::vector<std::string> started_at_;  ///< the notes that it was started for
+  std::int64_t active_ms_ = 0;           ///< its start, or with --stream its last output
+  Attempts attempts_;                    ///< since the last run that succeeded or committed records
+  RetryWatch retries_{common_.reporter};
+  CursorRun::Warned warned_;
   std::optional<CursorRun> run_;
   std::int64_t committed_ = 0;  ///< of its new records
   Buffer text_;
