@@ -9,6 +9,7 @@
 
 #include "backend/partition_reader.h"
 #include "cli/console.h"
+#include "format/local_zone.h"
 #include "format/values.h"
 #include "topics/topics_actions.h"
 
@@ -157,6 +158,7 @@ Result<int> topics_histogram(TopicsCall& call) {
     if (!given) return unset;
     TRY_ASSIGN(const TimestampMs parsed,
                call.args.named(option, parse_time(*given, SystemClock().now())));
+    if (time_spelling(*given).is_local()) warn_of_unknown_zone(console());
     return std::min(parsed.value(), Histogram::kEndOfTime);
   };
   TRY_ASSIGN(const std::int64_t from, time("from", 0));

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <ctime>
+#include <span>
 
 #include <fmt/format.h>
 
@@ -16,9 +16,12 @@ constexpr std::int64_t kMsPerDay = 86'400'000;
 constexpr auto kMonths =
     std::to_array<std::string_view>({"january", "february", "march", "april", "may", "june", "july",
                                      "august", "september", "october", "november", "december"});
+constexpr auto kWeekdays = std::to_array<std::string_view>(
+    {"monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"});
 
-bool is_letter(char c) {
-  return (c | 0x20) >= 'a' && (c | 0x20) <= 'z';
+/// Blanks and punctuation say nothing about a time.
+bool is_wording(char c) {
+  return is_digit(c) || is_letter(c) || static_cast<unsigned char>(c) >= 0x80;
 }
 
 /// The parts of a time as they are written, and the text after them. A step that fails leaves it
@@ -35,6 +38,7 @@ struct Match {
   std::optional<bool> afternoon = {};
   std::optional<int> zone_minutes = {};  ///< east of UTC
   std::optional<std::int64_t> epoch_ms = {};
+  std::string_view zone_name = {};
 
   [[nodiscard]] char at(std::size_t i) const { return i < rest.size() ? rest[i] : '\0'; }
   [[nodiscard]] bool at_word_end() const { return !is_digit(at(0)) && !is_letter(at(0)); }
@@ -70,24 +74,44 @@ struct Match {
     return n;
   }
 
+  /// Which of the names follows, from 1, with at least three of its letters; 0 for none.
+  int name_among(std::span<const std::string_view> names) {
+    for (std::size_t i = 0; i < names.size(); ++i)
+      if (const std::size_t n = letters_of(names[i]); n >= 3 && pass(n))
+        return static_cast<int>(i) + 1;
+    return 0;
+  }
   bool month_name() {
-    for (month = 1; const std::string_view name : kMonths) {
-      if (const std::size_t n = letters_of(name); n >= 3) return pass(n);
-      ++month;
-    }
-    return false;
+    month = name_among(kMonths);
+    return month > 0;
+  }
+  bool weekday() { return name_among(kWeekdays) > 0; }
+  bool punctuation() {
+    while (!rest.empty() && !is_wording(at(0)))
+      pass(1);
+    return true;
+  }
+  /// Not within a name such as pm-node1. An offset with minutes may follow.
+  [[nodiscard]] bool at_name_end() const {
+    if (at(0) == '-' && (digits(1) == 4 || (digits(1) == 2 && at(3) == ':'))) return true;
+    return at_word_end() && (!is_wording(at(1)) || std::ranges::count("-_./=", at(0)) == 0);
   }
   bool half_of_day() {
     afternoon = letters_of("pm") == 2;
     return (*afternoon || letters_of("am") == 2) && pass(2) && !is_letter(at(0));
   }
+  bool decimals() {
+    const std::size_t n = digits(0);
+    ms = 0;
+    for (std::size_t i = 0; i < 3; ++i)
+      ms = ms * 10 + (i < n ? rest[i] - '0' : 0);
+    return n > 0 && pass(n);
+  }
   /// Optional. After a comma, other counts of digits are more likely the next column.
   bool fraction() {
     const std::size_t n = digits(1);
     if (n == 0 || (at(0) != '.' && (at(0) != ',' || n % 3 != 0))) return true;
-    for (std::size_t i = 1; i <= 3; ++i)
-      ms = ms * 10 + (i <= n ? rest[i] - '0' : 0);
-    return pass(n + 1);
+    return pass(1) && decimals();
   }
   /// Seconds, milliseconds, microseconds or nanoseconds, by the count of digits.
   bool epoch() {
@@ -113,16 +137,32 @@ struct Match {
     return hours <= 14 && minutes < 60 && minutes % 15 == 0 && at_word_end() &&
            !(at(0) == '.' && is_digit(at(1)));
   }
-  bool optional_zone() {
-    return maybe([](Match& m) { return (!m.word(" ") || m.at(0) != 'Z') && m.zone(); });
+  void optional_zone_name() {
+    std::size_t skipped = at(0) == ' ' || at(0) == '[' ? 1 : 0;
+    if (at(skipped) == '(') ++skipped;
+    const std::string_view name = leading_zone_name(rest.substr(skipped));
+    if (name.empty() || !Match{rest.substr(skipped + name.size())}.at_name_end()) return;
+    zone_name = name;
+    pass(skipped + name.size());
+    if (!zone_minutes && name == "Etc/UTC") zone_minutes = 0;
   }
 
-  /// What may follow the minutes.
+  /// All that may follow the minutes, in every shape and format: seconds with a fraction, AM or
+  /// PM, an offset, and the name of a zone. It keeps the parts that were read already.
   bool clock_end() {
     if (second < 0 && digits(1) == 2 && word(":") && number(second, 2, 2)) fraction();
-    if ((at(2) | 0x20) == 'm' && at(3) != ':' && hour >= 1 && hour <= 12)
-      maybe([](Match& m) { return m.word(" ") && m.half_of_day() && m.at_word_end(); });
-    return !is_digit(at(0)) && optional_zone();
+    if (is_digit(at(0))) return false;
+    // Java and browsers write a narrow no-break space.
+    const std::size_t gap = at(0) == ' ' ? 1 : rest.starts_with("\u202f") ? 3 : 0;
+    if ((at(gap + 1) | 0x20) == 'm' && !afternoon && hour >= 1 && hour <= 12)
+      maybe([gap](Match& m) {
+        // With a colon or a process ID, a word of its own is the tag of a message.
+        return m.pass(gap) && m.half_of_day() && m.at_name_end() && (gap == 0 || !m.one_of(":["));
+      });
+    if (!zone_minutes && at(0) == 'z' && !is_wording(at(1)) && pass(1)) zone_minutes = 0;
+    if (!zone_minutes) maybe([](Match& m) { return (!m.word(" ") || m.at(0) != 'Z') && m.zone(); });
+    if (zone_name.empty()) optional_zone_name();
+    return true;
   }
 
   // The shapes of `auto`.
@@ -136,15 +176,11 @@ struct Match {
     return number(day, 1, 2) && one_of("/- ") && month_name() && one_of("/- ") &&
            number(year, 4, 4) && (blanks() || one_of(":T")) && clock();
   }
-  /// date(1) writes the name of the zone before the year.
   bool late_year() {
     if (!word(" ")) return false;
-    const std::size_t name = rest.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ");
-    if (name >= 3 && name <= 5 && at(name) == ' ') pass(name + 1);
     // Syslog has a host there, which may be an IPv6 address.
     return number(year, 4, 4) && year >= 1970 && year < 2100 && at_word_end() &&
-           (at(0) == ' ' || at(0) == ']' || (!is_digit(at(1)) && !is_letter(at(1)))) &&
-           optional_zone();
+           (at(0) == ' ' || at(0) == ']' || (!is_digit(at(1)) && !is_letter(at(1)))) && clock_end();
   }
   bool month_first() {
     return at(3) == ' ' && month_name() && blanks() && number(day, 1, 2) && blanks() && clock() &&
@@ -153,6 +189,35 @@ struct Match {
   bool any_shape() {
     const std::size_t n = digits(0);
     return n == 0 ? month_first() : n == 4 ? year_first() : day_first();
+  }
+
+  // The further shapes of a field.
+  bool ordinal_day() {
+    if (!number(day, 1, 2) || is_digit(at(0))) return false;
+    return maybe(
+        [](Match& m) { return m.word("st") || m.word("nd") || m.word("rd") || m.word("th"); });
+  }
+  bool unambiguous_date() {
+    if (digits(0) == 4)
+      return number(year, 4, 4) && punctuation() && (digits(0) <= 2) &&
+             (number(month, 1, 2) || month_name()) && punctuation() && ordinal_day();
+    return (digits(0) == 0 ? month_name() && punctuation() && ordinal_day()
+                           : ordinal_day() && punctuation() && month_name()) &&
+           punctuation() && digits(0) == 4 && number(year, 4, 4);
+  }
+  /// Passes what may precede a date without changing it.
+  bool lead_in() {
+    punctuation();
+    return !is_letter(at(0)) || !weekday() || punctuation();
+  }
+  bool field_shape() {
+    if (!lead_in() || !unambiguous_date()) return false;
+    return rest.empty() || ((word(" at ") || word(", ") || blanks() || one_of("T:")) && clock());
+  }
+  /// Whether the rest of a field adds nothing. JavaScript describes its offset in parentheses.
+  [[nodiscard]] bool at_field_end() const {
+    return std::ranges::none_of(rest, is_wording) ||
+           (zone_minutes && rest.starts_with(" (") && rest.ends_with("Time)"));
   }
 
   /// `next` follows the directive in the pattern.
@@ -168,6 +233,13 @@ struct Match {
         return number(month, 1, 2);
       case 'b':
         return month_name();
+      case 'a':
+        return weekday();
+      case 'f':
+        return decimals();
+      case 'e':
+        word(" ");
+        [[fallthrough]];
       case 'd':
         return number(day, 1, 2);
       case 'H':
@@ -188,20 +260,33 @@ struct Match {
     }
   }
   bool follows(std::string_view pattern) {
-    char last = '\0';  // the directive, if the pattern ends with one
+    std::string_view after_last;   // the text after the last directive
+    std::string_view after_clock;  // and between the clock and a later directive
+    char last = '\0';
     for (std::size_t i = 0; i < pattern.size(); ++i) {
-      last = pattern[i] == '%' ? pattern[++i] : '\0';
-      if (last != '\0'        ? !directive(last, pattern.substr(i + 1))
-          : pattern[i] == ' ' ? !blanks()
-                              : !word(pattern.substr(i, 1)))
-        return false;
+      if (pattern[i] != '%') {
+        if (pattern[i] == ' ' ? !blanks() : !word(pattern.substr(i, 1))) return false;
+        continue;
+      }
+      if (last == 'M' || last == 'S' || last == 'f' || last == 'p')
+        after_clock = after_last.substr(0, after_last.size() - rest.size());
+      last = pattern[++i];
+      if (!directive(last, pattern.substr(i + 1))) return false;
+      after_last = rest;
     }
-    // A format may spell out the zone, as in %FT%TZ.
+    const std::string_view end = rest;
+    if (end.size() == after_last.size() && is_digit(at(0))) return false;
+    // A zone counts although the format spells it out, as in [%FT%TZ].
+    if (pattern.find("%M") != std::string_view::npos)
+      for (const std::string_view text : {after_clock, after_last}) {
+        rest = text;
+        if (text != ":") clock_end();
+      }
+    if (end.size() < rest.size()) rest = end;
+    // That also holds without a clock, or apart from it.
     if (pattern.ends_with('Z') || pattern.ends_with("UTC") || pattern.ends_with("GMT"))
       zone_minutes = zone_minutes.value_or(0);
-    if (last == '\0') return true;
-    return !is_digit(at(0)) &&
-           (zone_minutes || pattern.find("%M") == std::string_view::npos || clock_end());
+    return true;
   }
 };
 
@@ -229,17 +314,20 @@ std::optional<TimestampMs> time_of(const Match& m, TimestampMs written, CivilTim
   return std::nullopt;
 }
 
-/// Such names are ambiguous, so they are only compared with those of the local zone.
-std::string_view foreign_zone_in(std::string_view after_time) {
-  static constexpr auto kNames = std::to_array<std::string_view>(
-      {"AEDT", "AEST", "BST", "CDT", "CEST", "CET", "CST",  "EDT",  "EEST", "EET", "EST", "HKT",
-       "IST",  "JST",  "KST", "MDT", "MSK",  "MST", "NZDT", "NZST", "PDT",  "PST", "SAST"});
-  if (!after_time.starts_with(' ')) return {};
-  const std::string_view name(after_time.begin() + 1,
-                              std::ranges::find_if_not(after_time.substr(1), is_letter));
-  return std::ranges::binary_search(kNames, name) && name != ::tzname[0] && name != ::tzname[1]
-             ? name
-             : "";
+/// Where the first match begins, if that is before `limit`. An empty pattern is `auto`.
+std::optional<std::size_t> search_time(std::string_view pattern, std::string_view text,
+                                       std::size_t limit, Match& match) {
+  const bool automatic = pattern.empty();
+  char before = '\0';
+  for (std::size_t i = 0; i < std::min(text.size(), limit); before = text[i++]) {
+    // A time begins neither within a number nor, for `auto`, within a word.
+    if (is_digit(text[i]) ? is_digit(before)
+                          : automatic && (is_letter(before) || !is_letter(text[i])))
+      continue;
+    match = {text.substr(i)};
+    if (automatic ? match.any_shape() : match.follows(pattern)) return i;
+  }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -249,7 +337,7 @@ Result<TimeFormat> TimeFormat::compile(std::string_view format) {
   if (format == "auto") return out;
   const auto refuse = [&](const std::string& why) {
     return fail(Errc::kUsage, fmt::format("--timestamp-format {} {}", in_quotes(format), why),
-                {"use auto, or text with %Y %y %m %b %d %H %I %p %M %S %z %s %F %T",
+                {"use auto, or text with %Y %y %m %b %B %d %e %a %H %I %p %M %S %f %z %:z %s %F %T",
                  "%S includes a fraction, and text before and after the time may be left out"});
   };
   std::string letters;
@@ -258,12 +346,15 @@ Result<TimeFormat> TimeFormat::compile(std::string_view format) {
       if (format[i] != ' ' || !out.pattern_.ends_with(' ')) out.pattern_ += format[i];
       continue;
     }
-    const std::string_view given = format.substr(i++, 2);
-    if (given.find_first_of("YymbdHIpMSzsFT%", 1) == std::string_view::npos)
+    const std::string_view given = format.substr(i, format.substr(i).starts_with("%:z") ? 3 : 2);
+    i += given.size() - 1;
+    if (given.find_first_of("YymbBdeaHIpMSfzsFT%", 1) == std::string_view::npos)
       return refuse("has the unknown directive " + in_quotes(given));
-    const std::string_view spelled = given == "%F"   ? "%Y-%m-%d"
-                                     : given == "%T" ? "%H:%M:%S"
-                                                     : given;
+    const std::string_view spelled = given == "%F"    ? "%Y-%m-%d"
+                                     : given == "%T"  ? "%H:%M:%S"
+                                     : given == "%B"  ? "%b"
+                                     : given == "%:z" ? "%z"
+                                                      : given;
     out.pattern_ += spelled;
     for (std::size_t at = 1; at < spelled.size() && spelled != "%%"; at += 3) {
       if (letters.find(spelled[at]) != std::string::npos)
@@ -273,30 +364,46 @@ Result<TimeFormat> TimeFormat::compile(std::string_view format) {
   }
   const auto has = [&](const char* any) { return letters.find_first_of(any) != std::string::npos; };
   if (has("s") && letters != "s") return refuse("has other directives beside %s, the Unix time");
-  if (!has("s") && (!has("mb") || !has("d"))) return refuse("needs a month and a day, or %s");
+  if (!has("s") && (!has("mb") || !has("de"))) return refuse("needs a month and a day, or %s");
   if (has("I") && !has("p")) return refuse("needs %p, because %I counts only 12 hours");
   return out;
 }
 
-Result<std::optional<TimestampMs>> TimeFormat::find(std::string_view text, TimestampMs written) {
-  const bool automatic = is_auto();
-  char before = '\0';
-  for (std::size_t i = 0; i < std::min(text.size(), kSearchedBytes); before = text[i++]) {
-    // A time begins neither within a number nor, for `auto`, within a word.
-    if (is_digit(text[i]) ? is_digit(before)
-                          : automatic && (is_letter(before) || !is_letter(text[i])))
-      continue;
-    Match match{text.substr(i)};
-    if (automatic ? !match.any_shape() : !match.follows(pattern_)) continue;
-    const auto time = time_of(match, written, zone_);
-    if (time && !match.zone_minutes && !match.epoch_ms && foreign_zone_.empty())
-      foreign_zone_ = foreign_zone_in(match.rest);
-    if (time) return time;
+Result<std::optional<TimestampMs>> TimeFormat::find(std::string_view text, TimestampMs written,
+                                                    Scope scope) {
+  partial_match_ = {};
+  Match match{text};
+  const auto start = scope == Scope::kField && is_auto() && match.field_shape()
+                         ? std::optional<std::size_t>(0)
+                         : search_time(pattern_, text, kSearchedBytes, match);
+  if (!start) return std::nullopt;
+  const std::string_view matched = text.substr(*start, text.size() - *start - match.rest.size());
+  const auto time = time_of(match, written, zone_);
+  if (!time)
     return fail(Errc::kInvalid,
                 fmt::format("--timestamp-format: {} is not a possible time from 1970 on",
-                            in_quotes(text.substr(i, text.size() - i - match.rest.size()))));
+                            in_quotes(matched)));
+  if (scope != Scope::kLine) {
+    Match before{text.substr(0, *start)};
+    before.lead_in();
+    if (!before.rest.empty() || !match.at_field_end()) partial_match_ = matched;
   }
-  return std::nullopt;
+  if (match.zone_minutes || match.zone_name.empty()) return time;
+  const auto named = zone_names_.apply(match.zone_name, *time);
+  if (!named && foreign_zone_.empty()) foreign_zone_ = match.zone_name;
+  return named ? named : time;
+}
+
+bool TimeFormat::occurs_in(std::string_view text) const {
+  // Most lines of a stack trace have no colon after a digit, and need no search.
+  if (is_auto() || pattern_.find("%H:") != std::string::npos) {
+    std::size_t colon = text.find(':', 1);
+    while (colon != std::string_view::npos && !is_digit(text[colon - 1]))
+      colon = text.find(':', colon + 1);
+    if (colon == std::string_view::npos) return false;
+  }
+  Match match{text};
+  return search_time(pattern_, text, text.size(), match).has_value();
 }
 
 }  // namespace spool

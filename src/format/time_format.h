@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "format/local_zone.h"
 #include "format/values.h"
 
 namespace spool {
@@ -16,20 +17,35 @@ class TimeFormat {
   /// A time must begin within so many bytes.
   static constexpr std::size_t kSearchedBytes = 128;
 
+  /// Where a time is looked for.
+  enum class Scope : std::uint8_t {
+    kLine,
+    kField,  ///< `auto` also takes other unambiguous dates, with or without a time of day
+    kFieldWithLineShapes,
+  };
+
   /// `auto`, or a format with a date. Errc::kUsage.
   [[nodiscard]] static Result<TimeFormat> compile(std::string_view format);
 
   [[nodiscard]] bool is_auto() const { return pattern_.empty(); }
   /// The first match. A missing year is the latest that is at most two days after `written`.
   /// Errc::kInvalid if the match is no possible time from 1970 on.
-  [[nodiscard]] Result<std::optional<TimestampMs>> find(std::string_view text, TimestampMs written);
+  [[nodiscard]] Result<std::optional<TimestampMs>> find(std::string_view text, TimestampMs written,
+                                                        Scope scope);
+  /// Whether there is a match anywhere in the text.
+  [[nodiscard]] bool occurs_in(std::string_view text) const;
+  [[nodiscard]] bool has_read_local() const { return zone_.has_read_local(); }
+  /// The match in the last field, if that has other text too; else empty. It points into the field.
+  [[nodiscard]] std::string_view partial_match() const { return partial_match_; }
   /// The first name of a zone, such as PDT, that has followed a time and is not that of $TZ.
   [[nodiscard]] const std::string& foreign_zone() const { return foreign_zone_; }
 
  private:
   std::string foreign_zone_;
-  std::string pattern_;  ///< without %F and %T
+  std::string pattern_;  ///< without %F, %T, %B and %:z
   CivilTimeParser zone_;
+  LocalZoneNames zone_names_;
+  std::string_view partial_match_;
 };
 
 }  // namespace spool

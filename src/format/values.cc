@@ -163,8 +163,8 @@ std::optional<date::sys_days> local_day(TimestampMs now, int days_back) {
 }
 
 /// `WORD`, which is midnight, or `WORD 14:00` for a time of that local day.
-std::optional<std::int64_t> time_of_day(std::string_view text, std::string_view word, int days_back,
-                                        TimestampMs now) {
+std::optional<CivilTime> time_of_day(std::string_view text, std::string_view word, int days_back,
+                                     TimestampMs now) {
   if (!text.starts_with(word)) return std::nullopt;
   text.remove_prefix(word.size());
   if (!text.empty() && text.front() != ' ' && text.front() != 'T') return std::nullopt;
@@ -172,14 +172,17 @@ std::optional<std::int64_t> time_of_day(std::string_view text, std::string_view 
   if (!day) return std::nullopt;
   CivilTime out;
   out.day = *day;
-  if (text.empty()) return epoch_ms(out);
+  if (text.empty()) return out;
   TextScanner in(text.substr(1));
   if (!take_clock(in, out) || !take_zone(in, out) || !in.done()) return std::nullopt;
-  return epoch_ms(out);
+  return out;
 }
 
-/// `14:00`, as `today 14:00`.
-std::optional<std::int64_t> time_today(std::string_view text, TimestampMs now) {
+/// Any form with a day or a time of day. `14:00` is `today 14:00`.
+std::optional<CivilTime> any_civil_time(std::string_view text, TimestampMs now) {
+  if (const auto at = civil_time(text)) return at;
+  if (const auto at = time_of_day(text, "today", 0, now)) return at;
+  if (const auto at = time_of_day(text, "yesterday", 1, now)) return at;
   if (text.find(':') == std::string_view::npos) return std::nullopt;
   return time_of_day("today " + std::string(text), "today", 0, now);
 }
@@ -187,9 +190,7 @@ std::optional<std::int64_t> time_today(std::string_view text, TimestampMs now) {
 std::optional<std::int64_t> time_ms(std::string_view text, TimestampMs now) {
   if (text.starts_with('@')) text.remove_prefix(1);
   if (text == "now") return now.value();
-  if (const auto at = time_of_day(text, "today", 0, now)) return at;
-  if (const auto at = time_of_day(text, "yesterday", 1, now)) return at;
-  if (const auto at = time_today(text, now)) return at;
+  if (const auto civil = any_civil_time(text, now)) return epoch_ms(*civil);
   if (all_digits(text)) {
     if (text.size() == kMillisDigits) return to_int64(text);
     if (text.size() <= kSecondsDigitsMax) return scaled(text, "", kSecondMs);
@@ -201,7 +202,6 @@ std::optional<std::int64_t> time_ms(std::string_view text, TimestampMs now) {
   const bool fraction = in.take('.') || (whole.size() == kSecondsDigitsMax && in.take(','));
   if (!whole.empty() && whole.size() <= kSecondsDigitsMax && fraction && all_digits(in.rest()))
     return scaled(whole, in.rest(), kSecondMs);
-  if (const std::optional<CivilTime> civil = civil_time(text)) return epoch_ms(*civil);
   if (text.ends_with(" ago")) {
     text.remove_suffix(4);
   } else if (text.starts_with('-')) {
@@ -257,6 +257,12 @@ Result<TimestampMs> parse_time(std::string_view text, TimestampMs now) {
               {"use seconds or milliseconds since 1970, 2026-01-31, 2026-01-31T12:00[:00[.000]] "
                "with Z, UTC, +05:30 or nothing for local time, 14:00 for today, now, today, "
                "yesterday, 'yesterday 14:00', '1 hour ago' or 6h"});
+}
+
+TimeSpelling time_spelling(std::string_view text) {
+  const auto civil = any_civil_time(text.substr(text.starts_with('@') ? 1 : 0), TimestampMs(0));
+  if (!civil || !civil->zone) return {civil.has_value()};
+  return {true, std::chrono::milliseconds(*civil->zone).count()};
 }
 
 std::optional<TimestampMs> CivilTimeParser::parse(std::string_view text) {

@@ -27,6 +27,10 @@ inline constexpr std::string_view kNoEqualSign = " (an option's letter takes no 
   return c >= '0' && c <= '9';
 }
 
+[[nodiscard]] constexpr bool is_letter(char c) {
+  return (c | 0x20) >= 'a' && (c | 0x20) <= 'z';
+}
+
 /// Milliseconds. `500ms 30s 5m 6h 7d 2w`, several from long to short (`1h30m`), a fraction
 /// (`1.5h`), `0`, and ISO 8601 with weeks, days and times (`PT6H`, `P1DT2H`, `PT0.5S`). Years and
 /// months are refused: they have no fixed length. What is below a millisecond is cut off.
@@ -46,6 +50,15 @@ inline constexpr std::string_view kNoEqualSign = " (an option's letter takes no 
 /// from before the change.
 [[nodiscard]] Result<TimestampMs> parse_time(std::string_view text, TimestampMs now);
 
+/// How a text for parse_time() is written.
+struct TimeSpelling {
+  bool is_civil = false;  ///< a day or a time of day, unlike a Unix time or a duration
+  std::optional<std::int64_t> offset_ms = {};  ///< of its zone, east of UTC
+
+  [[nodiscard]] bool is_local() const { return is_civil && !offset_ms; }
+};
+[[nodiscard]] TimeSpelling time_spelling(std::string_view text);
+
 /// Parses many times of the forms that begin with YYYY-MM-DD, as parse_time() does. mktime(3) is
 /// slow, so this remembers the local zone's offset for each day on which it does not change.
 class CivilTimeParser {
@@ -54,6 +67,7 @@ class CivilTimeParser {
   [[nodiscard]] std::optional<TimestampMs> parse(std::string_view text);
   /// A local time, by its day since 1970. nullopt before 1970.
   [[nodiscard]] std::optional<TimestampMs> local(std::int64_t day, std::int64_t ms_of_day);
+  [[nodiscard]] bool has_read_local() const { return !offsets_.empty(); }
 
  private:
   /// By days since 1970, the milliseconds east of UTC; nullopt around a change of the clocks.

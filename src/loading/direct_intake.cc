@@ -20,6 +20,7 @@ Result<void> DirectIntake::start(FileLoader* /*files*/) {
     rejects_tombstones_ =
         file->keeps_old_rules(options_.shape.timestamp_from &&
                               !options_.program.bad_records.stops(RecordFault::kTransform));
+  target_.shaper()->times().keeps_old_shapes = rejects_tombstones_;
   target_.begin_numbering({});
   return {};
 }

@@ -18,6 +18,11 @@ LoadTarget::LoadTarget(Backend& backend, Producer& producer, schema::Serdes serd
 
 Result<void> LoadTarget::open() {
   if (options_.topic) TRY(select_topic(*options_.topic));
+  // A job that leaves out bad records lets the broker decide, whose clock counts.
+  if (const ShapeOptions& shape = options_.shape;
+      options_.topic && (shape.timestamp_from || shape.timestamp_format) &&
+      options_.program.bad_records.stops(RecordFault::kRefused))
+    shaper_->times().check_target = std::bind_front(&TopicProducer::check_timestamp, topic_);
   if (!options_.dead_letter) return {};
   TopicSpec spec;
   spec.partitions = options_.producer.partition.value_or(PartitionId(0)).value() + 1;

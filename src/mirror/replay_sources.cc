@@ -55,11 +55,18 @@ Result<void> ReplaySources::pin_time_range() {
   using enum SavedFact::Kind;
   const TimeRange wanted = options_.during.value_or(TimeRange());
   TimeRange saved;
-  for (const SavedFact& fact : file_->state().facts)
-    if (fact.kind == kDuringFrom || fact.kind == kDuringBefore)
-      (fact.kind == kDuringFrom ? saved.from : saved.before) =
-          TimestampMs(static_cast<std::int64_t>(fact.value));
-  if (!file_->input().sources.empty() && saved != wanted)
+  for (const SavedFact& fact : file_->state().facts) {
+    const TimestampMs time(static_cast<std::int64_t>(fact.value));
+    if (fact.kind == kDuringFrom) saved.from = time;
+    // A corrected end is saved beside that of 0.7.0, and is earlier.
+    if (fact.kind == kDuringBefore) saved.before = std::min(saved.before, time);
+  }
+  if (wanted.before < saved.before && saved == TimeRange{wanted.from, options_.old_during_end})
+    reporter().event(
+        fmt::format("'{}' has the range {}, which ends on the wrong day; continuing with {}",
+                    file_->options.path, time_range_text(saved), time_range_text(wanted)),
+        {"records that were copied from beyond that range stay in the target"});
+  else if (!file_->input().sources.empty() && saved != wanted)
     return fail(Errc::kConflict,
                 fmt::format("'{}' belongs to a replay {}", file_->options.path,
                             saved == TimeRange() ? "without --during"

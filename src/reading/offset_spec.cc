@@ -7,7 +7,9 @@
 
 #include <fmt/format.h>
 
+#include "base/units.h"
 #include "format/escapes.h"
+#include "format/local_zone.h"
 #include "format/values.h"
 
 namespace spool {
@@ -131,7 +133,7 @@ std::string iso_text(TimestampMs time) {
   return ms == 0 ? out : out.insert(out.find_last_of("+-"), fmt::format(".{:03}", ms));
 }
 
-Result<TimeRange> whole_day(std::string_view text, TimestampMs now) {
+Result<TimeRange> whole_day(std::string_view text, TimestampMs now, const Reporter& reporter) {
   // A local day may have 23 or 25 hours.
   constexpr std::int64_t kIntoNextDayMs = std::int64_t{36} * 3'600'000;
   const auto from = parse_time(text, now);
@@ -143,7 +145,35 @@ Result<TimeRange> whole_day(std::string_view text, TimestampMs now) {
                      ? fmt::format("from then on is '{}..'", text)
                      : ""});
   TRY_ASSIGN(const auto next, parse_time("today", TimestampMs(from->value() + kIntoNextDayMs)));
+  warn_of_unknown_zone(reporter);
   return TimeRange{*from, next};
+}
+
+/// 'yesterday 14:00..15:00' is one hour.
+bool takes_date_of_start(std::string_view start, std::string_view end) {
+  return end.find(':') <= 2 && time_spelling(start).is_civil;
+}
+
+/// Moves `time` by whole days, to the date that `start` has in the zone with that offset.
+TimestampMs on_date_of(TimestampMs start, TimestampMs time, std::int64_t offset_ms) {
+  const auto day = [&](TimestampMs of) {
+    return (of.value() + offset_ms + units::kDayMs) / units::kDayMs;
+  };
+  return TimestampMs(time.value() + (day(start) - day(time)) * units::kDayMs);
+}
+
+void note_one_sided_zone(std::string_view start, std::string_view end, const TimeRange& range,
+                         const Reporter& reporter) {
+  const auto check = [&](std::string_view side, TimestampMs time, std::string_view other) {
+    const auto offset = time_spelling(other).offset_ms;
+    if (offset && time_spelling(side).is_local() && *offset != local_offset_ms(time))
+      reporter.advice(
+          fmt::format("--during: {} has a zone, but {} has none and is taken as local time, {}",
+                      in_quotes(other), in_quotes(side), iso_text(time)),
+          {"write the zone on both sides"});
+  };
+  check(start, range.from, end);
+  check(end, range.before, start);
 }
 
 }  // namespace
@@ -151,7 +181,7 @@ Result<TimeRange> whole_day(std::string_view text, TimestampMs now) {
 Result<TimeRange> parse_time_range(std::string_view text, TimestampMs now,
                                    const Reporter& reporter) {
   const std::size_t dots = text.find("..");
-  if (dots == std::string_view::npos || text == "..") return whole_day(text, now);
+  if (dots == std::string_view::npos || text == "..") return whole_day(text, now, reporter);
   const std::string_view start = text.substr(0, dots);
   const std::string_view end = text.substr(dots + 2);
   const auto read = [&](std::string_view side, TimestampMs today, TimestampMs& to) -> Result<void> {
@@ -167,16 +197,28 @@ Result<TimeRange> parse_time_range(std::string_view text, TimestampMs now,
                              ? window_end(start, {Kind::kTime, out.from.value()}, end, now)
                              : std::nullopt) {
     out.before = TimestampMs(after->value);
+  } else if (takes_date_of_start(start, end)) {
+    TRY(read(end, out.from, out.before));
+    if (const auto offset = time_spelling(end).offset_ms)
+      out.before = on_date_of(out.from, out.before, *offset);
   } else {
-    // 'yesterday 14:00..15:00' is one hour.
-    TRY(read(end, colons(start) > 0 && end.find(':') <= 2 ? out.from : now, out.before));
+    TRY(read(end, now, out.before));
   }
+  note_one_sided_zone(start, end, out, reporter);
   if (out.from < out.before) return out;
   return fail(
       Errc::kUsage,
       fmt::format("{} is empty, because it means {}", in_quotes(text), time_range_text(out)),
       {"the earlier time comes first, and the end is not included",
        "an end such as +20m counts from the start, also past midnight"});
+}
+
+TimestampMs old_range_end(std::string_view text, const TimeRange& range) {
+  const std::size_t dots = text.find("..");
+  if (dots == std::string_view::npos ||
+      !takes_date_of_start(text.substr(0, dots), text.substr(dots + 2)))
+    return range.before;
+  return parse_time(text.substr(dots + 2), range.from).value_or(range.before);
 }
 
 std::string time_range_text(const TimeRange& range) {
@@ -241,13 +283,17 @@ Result<Bound> parse_time_bound(std::string_view text, TimestampMs now) {
       parse_time(fmt::format("{}-{}-{} {}:00", text.substr(0, 4), text.substr(4, 2),
                              text.substr(6, 2), text.substr(8)),
                  now);
-  return epoch_bound(text, time.value(), numeric && (early || date_and_hour),
-                     "write a date as 2026-01-31, a time of day as 10:30 and a duration as 30m");
+  Bound out =
+      epoch_bound(text, time.value(), numeric && (early || date_and_hour),
+                  "write a date as 2026-01-31, a time of day as 10:30 and a duration as 30m");
+  out.is_local = time_spelling(text).is_local();
+  return out;
 }
 
 void report_time(const Reporter& reporter, const std::optional<Bound>& bound,
                  std::string_view label) {
   if (!bound || bound->kind != Kind::kTime) return;
+  if (bound->is_local) warn_of_unknown_zone(reporter);
   if (!bound->warning.empty()) reporter.advice(bound->warning, {bound->remedy});
   if (!label.empty())
     reporter.routine(fmt::format("{} is {} (local time {})", label, instant_text(bound->value),

@@ -27,6 +27,7 @@ struct Bound {
   std::int64_t value = 0;  ///< offset, count, or milliseconds
   std::string warning{};   ///< set if a time is probably not what the user meant
   std::string remedy{};    ///< the hint of that warning
+  bool is_local = false;   ///< a time that depends on $TZ
 
   /// The offset that it names in a log of [start, end). A time needs a look-up instead.
   [[nodiscard]] Offset offset_in(Offset start, Offset end) const {
@@ -55,7 +56,9 @@ struct OffsetSpec {
 /// mistakes.
 [[nodiscard]] Result<TimeRange> parse_time_range(std::string_view text, TimestampMs now,
                                                  const Reporter& reporter);
-/// In that form, with dates and zones.
+/// The end that release 0.7.0 gave that range: without a date, it took the start's local date.
+[[nodiscard]] TimestampMs old_range_end(std::string_view text, const TimeRange& range);
+/// As --during takes it, with dates and zones.
 [[nodiscard]] std::string time_range_text(const TimeRange& range);
 
 /// Reports a time's warning. With a `label`, also reports the instant and the local zone.

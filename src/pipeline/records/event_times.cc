@@ -2,7 +2,9 @@
 
 #include <sys/stat.h>
 #include <unistd.h>
+#include <utility>
 
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include "base/clock.h"
@@ -13,6 +15,12 @@ namespace {
 
 constexpr const char* kFormatHint =
     "spell out how the times are written, as in --timestamp-format '%d.%m.%Y %T'";
+constexpr const char* kZoneHint = "set TZ to the zone of the log, as in TZ=America/New_York";
+
+std::string refused_time_text(TimestampMs time, const Error& why) {
+  return fmt::format("the topic does not accept the time {:%FT%T}Z: {}",
+                     fmt::gmtime(static_cast<std::time_t>(time.value() / 1000)), why.context);
+}
 
 }  // namespace
 
@@ -25,23 +33,51 @@ std::optional<TimestampMs> modification_time(const std::string& path) {
 
 void EventTimes::select(const std::string& log, std::optional<TimestampMs> modified,
                         bool is_trial) {
-  if (log != log_name_) log_ = LogTimes::key_of(log_name_ = log);
+  if (log != log_name_) {
+    log_ = LogTimes::key_of(log_name_ = log);
+    missed_.select(log);
+  }
   modified_ = modified;
   is_trial_ = is_trial;
 }
 
-Result<std::optional<TimestampMs>> EventTimes::find(std::string_view text) {
+Result<std::optional<TimestampMs>> EventTimes::find(std::string_view text,
+                                                    TimeFormat::Scope scope) {
   const bool was_told = !format_->foreign_zone().empty();
-  auto found = format_->find(text, modified_ ? *modified_ : SystemClock().now());
+  auto found = format_->find(text, modified_ ? *modified_ : SystemClock().now(), scope);
+  if (format_->has_read_local()) warn_of_unknown_zone(reporter_);
   if (!was_told && !format_->foreign_zone().empty())
     reporter_.warning(fmt::format("--timestamp-format reads times in {} as local times, although "
                                   "that is not the local zone",
                                   format_->foreign_zone()),
-                      {"set TZ to the zone of the log, as in TZ=America/New_York"});
+                      {kZoneHint});
   return found;
 }
 
-TimestampMs EventTimes::remember(TimestampMs time) {
+Result<void> EventTimes::check_storable(TimestampMs time) const {
+  if (!check_target || options_.keeps_incomplete) return {};
+  const auto allowed = check_target(time);
+  if (allowed) return {};
+  return fail(Errc::kInvalid, refused_time_text(time, allowed.error()),
+              {fmt::format("to store such records with the {} time, add --on-bad keyless",
+                           format_ ? "previous" : "previous or the current"),
+               std::string("if all times are off by hours, ") + kZoneHint});
+}
+
+/// The timestamp of a record that has `time` in it. Remembers it for the next ones.
+TimestampMs EventTimes::take(TimestampMs time, TimestampMs usual) {
+  if (const auto allowed = check_target ? check_target(time) : Result<void>(); !allowed) {
+    if (options_.keeps_incomplete) {
+      const auto previous = inherited();
+      if (!is_trial_ && !std::exchange(told_of_refusal_, true))
+        reporter_.event(fmt::format("{}; used the {} time instead",
+                                    refused_time_text(time, allowed.error()),
+                                    previous ? "previous" : "current"));
+      return previous.value_or(usual);
+    }
+    // The checkpoint keeps the previous time, for a rerun with --on-bad keyless.
+    if (inherited()) return time;
+  }
   if (is_trial_) {
     first_of_trial_ = first_of_trial_.value_or(time);
   } else if (options_.inherits_times) {
@@ -53,8 +89,9 @@ TimestampMs EventTimes::remember(TimestampMs time) {
 
 std::optional<TimestampMs> EventTimes::inherited() {
   if (!options_.inherits_times) return std::nullopt;
-  if (const auto own = logs.of(log_)) return own;
-  return logs.latest() ? logs.latest() : first_of_trial_;
+  auto time = logs.of(log_);
+  if (!time) time = logs.latest() ? logs.latest() : first_of_trial_;
+  return time && options_.keeps_incomplete && is_refused(*time) ? std::nullopt : time;
 }
 
 Result<TimestampMs> EventTimes::keep_or_fail(Error why, TimestampMs usual) {
@@ -70,13 +107,15 @@ Result<TimestampMs> EventTimes::keep_or_fail(Error why, TimestampMs usual) {
 
 Result<TimestampMs> EventTimes::of_line(std::string_view line, TimestampMs usual) {
   const bool continues = line.empty() || line.front() == ' ' || line.front() == '\t';
+  if (!is_trial_) missed_.count_line();
   if (!continues) {
-    const auto found = find(line);
+    const auto found = find(line, TimeFormat::Scope::kLine);
     if (!found) return keep_or_fail(found.error(), usual);
-    if (*found) return remember(**found);
+    if (*found) return take(**found, usual);
   }
   if (const auto time = inherited()) {
     if (!continues && !is_trial_ && !logs.of(log_)) timeless_.try_emplace(log_, log_name_);
+    if (!is_trial_) missed_.note_inherited(line, *format_);
     return *time;
   }
   const std::string why =
@@ -84,7 +123,9 @@ Result<TimestampMs> EventTimes::of_line(std::string_view line, TimestampMs usual
                 : fmt::format("no time in the first {} bytes", TimeFormat::kSearchedBytes);
   return keep_or_fail({.code = Errc::kInvalid,
                        .context = "--timestamp-format: " + why + ", and no earlier line has a time",
-                       .hints = {!continues && format_->is_auto() ? kFormatHint : ""}},
+                       .hints = {MissedTimes::is_json(line)         ? MissedTimes::kJsonHint
+                                 : !continues && format_->is_auto() ? kFormatHint
+                                                                    : ""}},
                       usual);
 }
 
@@ -92,7 +133,14 @@ Result<TimestampMs> EventTimes::read_field(const JsonInput& input) {
   const JsonQuery& query = *options_.timestamp_from;
   if (format_) {
     TRY(query.extract(input, field_text_));
-    TRY_ASSIGN(const auto found, find(field_text_));
+    using enum TimeFormat::Scope;
+    TRY_ASSIGN(const auto found,
+               find(field_text_, keeps_old_shapes ? kFieldWithLineShapes : kField));
+    if (!format_->partial_match().empty() && !std::exchange(told_of_unread_text_, true))
+      reporter_.warning(
+          fmt::format("--timestamp-format reads only {} of the field {}",
+                      in_quotes(format_->partial_match()), in_quotes(field_text_)),
+          {kFormatHint, "or select only the time, as in --timestamp-from '.message[0:19]'"});
     if (found) return *found;
     if (!format_->is_auto())
       return fail(Errc::kInvalid,
@@ -111,10 +159,11 @@ Result<TimestampMs> EventTimes::read_field(const JsonInput& input) {
 
 Result<TimestampMs> EventTimes::of_field(const JsonInput& input, TimestampMs usual) {
   const auto time = read_field(input);
-  return time ? remember(*time) : keep_or_fail(time.error(), usual);
+  return time ? take(*time, usual) : keep_or_fail(time.error(), usual);
 }
 
 void EventTimes::report() const {
+  missed_.report();
   if (kept_ > 0)
     reporter_.event(
         fmt::format("--timestamp-{} found no time in {} record{}; used {}the current time",

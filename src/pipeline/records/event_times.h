@@ -6,6 +6,7 @@
 #include <string>
 
 #include "pipeline/records/field_time.h"
+#include "pipeline/records/missed_times.h"
 #include "reading/shape_options.h"
 #include "runtime/log_times.h"
 
@@ -20,6 +21,10 @@ class EventTimes {
 
   /// Names the present record in a warning. If it is empty, the offset does.
   std::function<std::string()> place;
+  /// Why the target would refuse a time. If it is empty, that is left to the target.
+  std::function<Result<void>(TimestampMs)> check_target;
+  /// Fields that were bad records up to 0.7.0 stay so, to keep the numbers of a job's records.
+  bool keeps_old_shapes = false;
   LogTimes logs;
 
   /// Where the next records are from. `modified` is unset for a pipe. `is_trial`: they are only
@@ -28,13 +33,19 @@ class EventTimes {
   /// These return `usual` for a record that is kept without any time. An error makes it a bad one.
   [[nodiscard]] Result<TimestampMs> of_line(std::string_view line, TimestampMs usual);
   [[nodiscard]] Result<TimestampMs> of_field(const JsonInput& input, TimestampMs usual);
+  /// For a record that is about to be stored. An error makes it a bad one.
+  [[nodiscard]] Result<void> check_storable(TimestampMs time) const;
   /// At the end of the command.
   void report() const;
 
  private:
-  [[nodiscard]] Result<std::optional<TimestampMs>> find(std::string_view text);
+  [[nodiscard]] Result<std::optional<TimestampMs>> find(std::string_view text,
+                                                        TimeFormat::Scope scope);
   [[nodiscard]] Result<TimestampMs> read_field(const JsonInput& input);
-  [[nodiscard]] TimestampMs remember(TimestampMs time);
+  [[nodiscard]] bool is_refused(TimestampMs time) const {
+    return check_target && !check_target(time);
+  }
+  [[nodiscard]] TimestampMs take(TimestampMs time, TimestampMs usual);
   [[nodiscard]] std::optional<TimestampMs> inherited();
   [[nodiscard]] Result<TimestampMs> keep_or_fail(Error why, TimestampMs usual);
 
@@ -42,6 +53,9 @@ class EventTimes {
   const Reporter reporter_;
   std::optional<TimeFormat> format_;
   FieldTimes fields_;
+  MissedTimes missed_{reporter_};
+  bool told_of_unread_text_ = false;
+  bool told_of_refusal_ = false;
   std::string field_text_;
   std::string log_name_;
   std::uint32_t log_ = 0;

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "format/escapes.h"
+#include "format/local_zone.h"
 
 namespace spool {
 namespace {
@@ -62,13 +63,14 @@ Result<TimestampMs> FieldTimes::read(const JsonQuery& query, const JsonInput& in
                                      const Reporter& reporter,
                                      const std::function<std::string()>& place) {
   TRY_ASSIGN(const bool number, query.extract(input, text_));
-  if (const auto civil = civil_.parse(text_)) return *civil;
-  const auto time = parse_field_time(text_, number, civil_);
+  const auto civil = civil_.parse(text_);
+  const auto time = civil ? civil : parse_field_time(text_, number, civil_);
+  if (civil_.has_read_local()) warn_of_unknown_zone(reporter);
   if (!time)
     return fail(Errc::kInvalid,
                 fmt::format("--timestamp-from: {} is not a time from 1970 on", in_quotes(text_)),
                 {"use ISO 8601, or epoch seconds, milliseconds, microseconds or nanoseconds"});
-  if (warned_) return *time;
+  if (civil || warned_) return *time;
   const std::string doubt = field_time_warning(text_, *time);
   warned_ = !doubt.empty();
   if (warned_)

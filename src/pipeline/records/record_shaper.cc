@@ -43,6 +43,7 @@ Result<RecordShaper::Shaped> RecordShaper::apply(ProducerRecord& record, const C
     TRY_ASSIGN(shaped, take_fields(record, json, context));
   }
   if (options_.timestamps_now) record.timestamp = SystemClock().now();
+  TRY(times_.check_storable(record.timestamp));
   if (encoder_) {
     TRY(encoder_->encode_key(context.topic, record.key));
     encoder_->drop_schema_ids(record.headers);

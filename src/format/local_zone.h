@@ -1,0 +1,38 @@
+#pragma once
+/// The local time zone ($TZ), and the names of zones in text.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/ids.h"
+#include "base/reporter.h"
+
+namespace spool {
+
+/// Call it where a local time was read: the C library takes an unknown zone for UTC in silence.
+/// Only a process's first call does any work. Any thread.
+void warn_of_unknown_zone(const Reporter& reporter);
+
+/// East of UTC.
+[[nodiscard]] std::int64_t local_offset_ms(TimestampMs at);
+
+/// The name such as PST or Europe/Berlin that `text` begins with; empty for any other word.
+[[nodiscard]] std::string_view leading_zone_name(std::string_view text);
+
+/// Abbreviations are ambiguous, so only the local zone's names are applied. Not thread-safe.
+class LocalZoneNames {
+ public:
+  /// `time` was read as a local time, and `name` followed it, which decides a repeated hour.
+  /// nullopt if the local zone did not have that name then.
+  [[nodiscard]] std::optional<TimestampMs> apply(std::string_view name, TimestampMs time);
+
+ private:
+  // The last question and its answer.
+  std::string name_;
+  std::int64_t minute_ = -1;
+  std::optional<std::int64_t> shift_ms_;
+};
+
+}  // namespace spool
