@@ -92,10 +92,7 @@ class RunnerSink final : public Sink {
     if (kept_) kept_->poll();
     return noting_failure(runner_->poll());
   }
-  void prepare_wait(WaitSet& wait) override {
-    if (kept_) kept_->prepare_wait(wait);
-    runner_->prepare_wait(wait);
-  }
+  void prepare_wait(WaitSet& wait) override { runner_->prepare_wait(wait); }
   Result<void> finish(bool clean) override;
   std::string way_past_failure() const override {
     const auto& failed = wiring_.failed_record;

@@ -17,7 +17,6 @@ namespace {
 constexpr std::string_view kKeptPrefix = "spool.kept.";
 /// A member that can read a kept file has taken it over so long after the rebalance.
 constexpr std::int64_t kTakeOverMs = 5000;
-constexpr int kTakeOverPollMs = 1000;
 
 bool keeps_jobs(const GroupOptions& o) {
   return o.jobs.value_or(1) > 1 && !o.stream && !o.commits_each && !o.offsets_from;
@@ -159,12 +158,6 @@ void KeptJobs::report_discarded(std::int64_t jobs, std::string_view why, Level l
   if (jobs > 0)
     context_.reporter().report(
         {level, fmt::format("-j: {} will run again, because {}", finished_jobs(jobs), why)});
-}
-
-void KeptJobs::prepare_wait(WaitSet& wait) {
-  const std::lock_guard guard(mutex_);
-  for (const auto& [at, p] : partitions_)
-    if (p.file.jobs() > 0 && !p.handed_over) return wait.at_most(kTakeOverPollMs);
 }
 
 void KeptJobs::report_handovers(bool ends) {

@@ -32,7 +32,6 @@ class KeptJobs final : private CommitObserver {
   [[nodiscard]] std::int64_t jobs_of(const TopicPartition& at);
   /// Warns of jobs that the next owner of their partition has not taken over.
   void poll() { report_handovers(false); }
-  void prepare_wait(WaitSet& wait);
 
   /// Commits the token for these assignments, before their first jobs. False: not now.
   [[nodiscard]] Result<bool> enter(const std::set<int>& ids);
