@@ -279,6 +279,7 @@ constexpr std::array kTargets = std::to_array<FuzzTarget>({
     {"catalogue", fuzz_catalogue},
     {"checkpoint", fuzz_checkpoint},
     {"csv_input", fuzz_csv_input},
+    {"csv_rows", fuzz_csv_rows, csv_rows_seeds},
     {"format", fuzz_format},
     {"frame", fuzz_frame, frame_seeds},
     {"framing", fuzz_framing},

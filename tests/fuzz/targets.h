@@ -21,6 +21,7 @@ struct FuzzTarget {
 
 void fuzz_avro(std::string_view input);
 void fuzz_csv_input(std::string_view input);
+void fuzz_csv_rows(std::string_view input);
 void fuzz_framing(std::string_view input);
 void fuzz_http(std::string_view input);
 void fuzz_jq(std::string_view input);
@@ -33,6 +34,7 @@ void fuzz_shell(std::string_view input);
 void fuzz_xml(std::string_view input);
 
 [[nodiscard]] FuzzSeeds avro_seeds();
+[[nodiscard]] FuzzSeeds csv_rows_seeds();
 [[nodiscard]] FuzzSeeds http_seeds();
 [[nodiscard]] FuzzSeeds jq_seeds();
 [[nodiscard]] FuzzSeeds manifest_seeds();
