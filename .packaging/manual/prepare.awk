@@ -1,5 +1,6 @@
 # Rewrites a page's Markdown for lowdown: the title becomes the NAME section, headings move up one
-# level, and links within the manual become their text. Variables: name, section.
+# level, links within the manual become their text, and comments are dropped.
+# Variables: name, section.
 
 function without_links(text,    done, label, mark) {
 	while (match(text, /\[[^][]+\]\(([a-z0-9.-]+\.md|[a-z0-9.-]*#[a-z0-9_-]+)\)/)) {
@@ -47,6 +48,7 @@ NR == 1 {
 	print "# NAME\n\n" name " - " substr($0, length(title) + 1)
 	next
 }
+!fenced && /^<!--$/, /^-->$/ { next }
 /^ *```/ { fenced = !fenced }
 fenced { print; next }
 /^## / { print toupper(substr($0, 2)); next }

@@ -3,7 +3,8 @@
 #
 # An example begins with "$ "; lines behind it that begin with "> " belong to the command, without
 # these two letters; all others up to the next "$ " are output. Examples stand
-# between ```console and ```, which may be indented in a list item.
+# between ```console and ```, which may be indented in a list item. A block between the lines
+# "<!--" and "-->" runs like any other, but readers do not see it: use that for test set-up.
 # Variable: dir.
 
 function begin(text) {

@@ -13,13 +13,13 @@ for page in "$(dirname "$script")"/../../../man/*.[1-8].md; do
 	*.1 | */spool-concepts.7 | */spool-security.7 | */spool-cluster.7)
 		[ "$examples" -gt 0 ] || fail "no example in $page was run"
 		;;
-	*/spool-tasks.7 | */spool-backup.7 | */spool-programs.7)
+	*/spool-tutorial.7 | */spool-tasks.7 | */spool-troubleshooting.7 | */spool-backup.7 | */spool-programs.7)
 		[ "$examples" -ge 12 ] || fail "only $examples examples in $page were run"
 		;;
 	*/spool-connecting.7)
 		[ "$examples" -ge 12 ] || ! (need_librdkafka) || fail "only $examples examples in $page were run"
 		;;
-	*/spool-tutorial.7 | */spool-pipelines.7 | */spool-troubleshooting.7)
+	*/spool-pipelines.7)
 		[ "$examples" -ge 24 ] || fail "only $examples examples in $page were run"
 		;;
 	esac

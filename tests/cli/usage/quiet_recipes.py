@@ -28,7 +28,6 @@ ROOT = Path(__file__).resolve().parents[3]
 RUNS_WITH_INPUT = {2, 3, 5, 8, 9}
 NEW_INPUT = {
     "README.md": r"""
-        echo $RUN | spool produce jobs
         printf 'INFO\tup\nERROR\t%s\n' $RUN >>app.log""",
     "man/spool-tutorial.7.md": """
         echo '{"user":"ana","count":1,"price":'$RUN'}' >>orders.jsonl""",
@@ -38,7 +37,7 @@ NEW_INPUT = {
 }
 # For the blocks that read something else.
 OTHER_INPUT = {
-    "cat >total.sh": """echo 'ana:{"count":1,"price":2}' | spool produce orders -K:""",
+    "-g shop --to totals": """echo '{"count":1,"price":2}' | spool produce orders""",
     "spool consume large -g": """echo 'bob:{"n":200}' | spool produce large -K:""",
     "-g redrive": "echo 4 | spool produce jobs.dlq",
     "days.state": "echo 1$RUN | gzip >>day.gz",
@@ -61,14 +60,14 @@ ONLY_ONCE = {
 # Commands with a bad record or a rewind, and the lines that they may print.
 MAY_PRINT = {
     "test $n -ne 4": r"jobs-0|jobs\.dlq",
-    "-g totals --undo": "would get results twice",  # every second run undoes the undo
+    "-g shop --undo": "would get results twice",  # every second run undoes the undo
 }
 
 READING_DOCUMENTS = [*NEW_INPUT, "man/spool-consume.1.md", "man/spool-replay.1.md", "man/spool-tasks.7.md"]
 READS = r"^spool (consume|replay) (?:orders|scores|clicks|events|users) "
 # A program, another source or cluster, a fixed time, or no end.
 NOT_PLAIN_READING = r" (--exec|--pipe|--run|--ack-fd|-d|--to-bootstrap-server|--until|-f) "
-UPDATE = r"""printf '%s\n' 'ana:{"n":300,"eur":300,"price":30}' 'bob:{"n":1}' bob: |
+UPDATE = r"""printf '%s\n' 'ana:{"n":300,"eur":300,"count":1,"price":30}' 'bob:{"n":1,"count":1,"price":1}' bob: |
     spool produce -K: -Z """
 
 unused = {*OTHER_INPUT, *NOT_REPEATABLE, *ONLY_ONCE, *MAY_PRINT}
