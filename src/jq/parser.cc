@@ -486,7 +486,7 @@ class Parser {
       hints.insert(
           hints.begin(),
           fmt::format(
-              R"(for a variable of the shell, add --arg {0} "${0}", or export it and write env.{0})",
+              R"(for a shell variable, add --arg {0} "${0}", or export it and write env.{0})",
               name.substr(1)));
     if (starts_name(name) && arguments.empty())
       hints.insert(refuses_typos() ? hints.begin() : hints.end(), bare_name_hint(name));
