@@ -1,5 +1,6 @@
 #include "record/compress.h"
 
+#include <algorithm>
 #include <array>
 #include <random>
 #include <string>
@@ -7,6 +8,10 @@
 #include <gtest/gtest.h>
 #include <zlib.h>
 #include <zstd.h>
+
+#include "files/unpacker.h"
+#include "record/builder.h"
+#include "record/rewriter.h"
 
 namespace spool {
 namespace {
@@ -111,6 +116,177 @@ TEST(Compress, ZlibReadsFastGzip) {
       EXPECT_EQ(decompress_code(Codec::kGzip, packed, size, out), std::nullopt);
       EXPECT_TRUE(out == in) << size;
     }
+}
+
+TEST(Compress, FastGzipFallsBackToZlibOnlyOverTheLimit) {
+  const Vector in = words(50'000);
+  const Vector fast = compressed(Codec::kGzip, in);
+  const Vector small = compressed(Codec::kGzip, in, 6);
+  ASSERT_LT(small.size(), fast.size());
+  const Vector head = buffer("counts towards the limit");
+  const std::size_t enough = head.size() + fast.size();
+  for (const std::optional<int> level : {std::optional<int>(), {-1}, {1}}) {
+    Compressor compressor(Codec::kGzip, level);
+    for (const std::size_t limit : {enough, enough - 1, std::size_t{0}, enough}) {
+      Buffer out;
+      out.append(head);
+      ASSERT_TRUE(compressor.compress(in, out, limit));
+      Vector want = head;
+      append(want, limit == enough ? fast : small);
+      EXPECT_TRUE(out.text() == as_text(want)) << limit;
+    }
+  }
+}
+
+TEST(Compress, ALimitDoesNotChangeANamedZlibLevel) {
+  const Vector in = words(50'000);
+  Buffer out;
+  ASSERT_TRUE(Compressor(Codec::kGzip, 2).compress(in, out, 0));
+  EXPECT_TRUE(out.text() == as_text(compressed(Codec::kGzip, in, 2)));
+}
+
+TEST(BatchRewriter, DoesNotGrowALevel6Batch) {
+  const Vector text = words(50'000);
+  BatchBuilder builder;
+  for (std::size_t at = 0; at < text.size(); at += 500)
+    builder.add_value(TimestampMs(1), as_text(text).substr(at, 500));
+  Compressor level6(Codec::kGzip, 6);
+  const auto original = builder.seal(Codec::kGzip, &level6);
+  ASSERT_TRUE(original);
+  BatchRewriter rewriter;
+  for (const int dropped : {0, 50, 1, 99}) {
+    rewriter.begin(BatchHeader::decode(original->data()), std::nullopt);
+    RecordIterator records = builder.records(Offset(0));
+    while (const RecordView* record = records.next())
+      if (record->offset >= Offset(dropped)) rewriter.add(*record);
+    const auto batch = rewriter.finish();
+    ASSERT_TRUE(batch);
+    EXPECT_LE(batch->size(), original->size()) << dropped;
+    Vector plain;
+    ASSERT_EQ(decompress_code(Codec::kGzip, batch->subspan(kBatchHeaderBytes), kMiB, plain),
+              std::nullopt);
+    Vector all;
+    ASSERT_EQ(decompress_code(Codec::kGzip, original->subspan(kBatchHeaderBytes), kMiB, all),
+              std::nullopt);
+    EXPECT_TRUE(as_text(all).ends_with(as_text(plain)));
+  }
+}
+
+/// A file that zlib has written, with each kind of block and each optional header field.
+class GzipFile : public ::testing::Test {
+ protected:
+  static constexpr int kHeaderCrc = 2;
+  static constexpr int kExtra = 4;
+  static constexpr int kName = 8;
+  static constexpr int kComment = 16;
+
+  GzipFile() {
+    add_member(words(900), 6, kHeaderCrc | kExtra | kName | kComment);
+    add_member({}, 6, 0);
+    add_member(random_bytes(40), 0, kName);
+    add_member(words(30), 1, kExtra);
+    add_member(Vector(700), 9, kHeaderCrc);
+  }
+
+  void add_member(Vector in, int level, int flags) {
+    std::array<Bytef, 7> extra{'B', 'C', 3, 0, 1, 0, 2};
+    std::array<Bytef, 6> name{"a.log"};
+    gz_header header{};
+    header.hcrc = flags & kHeaderCrc;
+    header.extra = (flags & kExtra) != 0 ? extra.data() : nullptr;
+    header.extra_len = extra.size();
+    header.name = (flags & kName) != 0 ? name.data() : nullptr;
+    header.comment = (flags & kComment) != 0 ? name.data() : nullptr;
+    std::string out(in.size() + 200, '\0');
+    z_stream stream{};
+    ASSERT_EQ(deflateInit2(&stream, level, Z_DEFLATED, MAX_WBITS + 16, 8, 0), Z_OK);
+    EXPECT_EQ(deflateSetHeader(&stream, &header), Z_OK);
+    stream.next_in = reinterpret_cast<Bytef*>(in.data());
+    stream.avail_in = static_cast<uInt>(in.size());
+    stream.next_out = reinterpret_cast<Bytef*>(out.data());
+    stream.avail_out = static_cast<uInt>(out.size());
+    EXPECT_EQ(deflate(&stream, Z_FINISH), Z_STREAM_END);
+    file.append(out, 0, stream.total_out);
+    deflateEnd(&stream);
+    text += as_text(in);
+    member_ends.push_back(file.size());
+  }
+
+  struct Unpacked {
+    std::string text;
+    std::string error;
+  };
+  /// Reads `first` bytes, and then `each` at a time. Each drain() may give `room` bytes.
+  [[nodiscard]] Unpacked unpack(std::string_view in, std::size_t first = kMiB,
+                                std::size_t each = kMiB, std::size_t room = 4096) const {
+    const auto unpacker = Unpacker::open(file, "f");
+    Buffer out;
+    Result<void> done;
+    for (std::size_t at = 0, bytes = first; done && at < in.size(); at += bytes, bytes = each) {
+      unpacker->input().append(as_bytes(in.substr(at, bytes)));
+      while (done && !unpacker->hungry())
+        done = unpacker->drain(out, room);
+    }
+    if (done) done = unpacker->end();
+    return {std::string(out.text()), done ? "" : done.error().message()};
+  }
+
+  std::string file;
+  std::string text;
+  std::vector<std::size_t> member_ends;
+};
+
+TEST_F(GzipFile, EverySplitGivesTheSameText) {
+  file.append(12, '\0');
+  for (std::size_t first = 1; first <= file.size(); ++first)
+    for (const std::size_t each : {first, kMiB})
+      for (const std::size_t room : {1UL, 10UL, 4096UL}) {
+        const Unpacked got = unpack(file, first, each, room);
+        ASSERT_EQ(got.error, "") << first << ' ' << each << ' ' << room;
+        ASSERT_TRUE(got.text == text) << first << ' ' << each << ' ' << room;
+      }
+}
+
+TEST_F(GzipFile, MembersMayExceedTheWindow) {
+  add_member(words(200'000), 6, 0);
+  add_member(random_bytes(70'000), 6, 0);
+  add_member(Vector(300'000), 6, 0);
+  for (const std::size_t each : {7UL, 4096UL, kMiB})
+    for (const std::size_t room : {100UL, 65'536UL, kMiB}) {
+      const Unpacked got = unpack(file, member_ends[4], each, room);
+      EXPECT_EQ(got.error, "") << each << ' ' << room;
+      EXPECT_TRUE(got.text == text) << each << ' ' << room;
+    }
+}
+
+TEST_F(GzipFile, TruncationWithinAMemberIsReported) {
+  for (std::size_t size = 1; size < file.size(); ++size) {
+    const Unpacked got = unpack(file.substr(0, size));
+    const bool whole = std::ranges::binary_search(member_ends, size);
+    EXPECT_EQ(got.error, whole ? "" : "the gzip file 'f' is truncated") << size;
+    EXPECT_TRUE(text.starts_with(got.text)) << size;
+  }
+}
+
+TEST_F(GzipFile, AFlippedBitIsReportedOrHarmless) {
+  for (std::size_t bit = 0; bit < 8 * file.size(); ++bit) {
+    const std::size_t at = bit / 8;
+    std::string damaged = file;
+    damaged[at] = static_cast<char>(damaged[at] ^ (1 << bit % 8));
+    const bool in_trailer = *std::ranges::upper_bound(member_ends, at) - at <= 8;
+    for (const std::size_t first : {at + 1, kMiB}) {
+      const Unpacked got = unpack(damaged, first);
+      ASSERT_TRUE(!got.error.empty() || (got.text == text && !in_trailer)) << bit << ' ' << first;
+    }
+  }
+}
+
+TEST_F(GzipFile, TrailingGarbageIsReportedAfterTheText) {
+  for (const char* garbage : {"x", "xy", "\x1f\x8b", "longer than a gzip header"}) {
+    const Unpacked got = unpack(file + garbage);
+    EXPECT_NE(got.error, "") << garbage;
+    EXPECT_TRUE(got.text == text) << garbage;
+  }
 }
 
 TEST(Codec, NamesAreKafkas) {

@@ -5,6 +5,7 @@
 
 #include <gtest/gtest.h>
 
+#include "log/lookup.h"
 #include "support/log_fixture.h"
 
 namespace spool::test {
@@ -58,6 +59,49 @@ TEST_F(CursorTest, AFirstSegmentThatAppearsAfterTheListingIsNoDamage) {
   listing.early = true;
   EXPECT_EQ(must(cursor.next()), Cursor::Step::kBatch);
   EXPECT_FALSE(listing.early);
+}
+
+struct LogReadCounter final : PassFs {
+  struct Counted final : PassFile {
+    Counted(std::unique_ptr<File> file, std::size_t& total)
+        : PassFile(std::move(file)), bytes(total) {}
+    Result<std::size_t> read_at(MutableBytes out, std::int64_t at) override {
+      auto read = inner_->read_at(out, at);
+      bytes += read.value_or(0);
+      return read;
+    }
+    std::size_t& bytes;
+  };
+  using PassFs::PassFs;
+  Result<std::unique_ptr<File>> open(const std::string& path, OpenMode how,
+                                     std::uint32_t mode) override {
+    TRY_ASSIGN(auto file, inner_.open(path, how, mode));
+    if (path.ends_with(".log")) file = std::make_unique<Counted>(std::move(file), bytes);
+    return file;
+  }
+  std::size_t bytes = 0;
+};
+
+TEST_F(CursorTest, ASeekReadsItsBatchOnce) {
+  constexpr std::size_t kBatchBytes = 300'000;
+  p = new_process();
+  (void)p->create("t");
+  const auto a = p->appender("t");
+  for (int i = 0; i < 5; ++i)
+    must(append(*a, std::vector(3, std::string(kBatchBytes / 3, 'x'))));
+  place = p->place("t");
+  LogReadCounter counter(fast_fs());
+  const auto reader = new_process(counter);
+  for (int target = 0; target < 15; ++target) {
+    counter.bytes = 0;
+    Cursor cursor(reader->store->env(), place, Offset(target), 4096);
+    ASSERT_EQ(must(cursor.next()), Cursor::Step::kBatch);
+    EXPECT_EQ(cursor.batch().header.base_offset, Offset(target - target % 3));
+    EXPECT_EQ(counter.bytes / kBatchBytes, 1U) << target;
+  }
+  counter.bytes = 0;
+  (void)must(end_of_segment(reader->store->env(), place, Offset(0)));
+  EXPECT_EQ(counter.bytes / kBatchBytes, 1U);
 }
 
 TEST_F(CursorTest, FollowsOverRolls) {
