@@ -281,6 +281,14 @@ TEST_F(GzipFile, AFlippedBitIsReportedOrHarmless) {
   }
 }
 
+TEST_F(GzipFile, AReservedHeaderFlagIsReported) {
+  const std::size_t flags_at = member_ends[0] + 3;
+  for (const char flag : {'\x20', '\x40', '\x80'}) {
+    file[flags_at] = flag;
+    EXPECT_NE(unpack(file).error, "");
+  }
+}
+
 TEST_F(GzipFile, TrailingGarbageIsReportedAfterTheText) {
   for (const char* garbage : {"x", "xy", "\x1f\x8b", "longer than a gzip header"}) {
     const Unpacked got = unpack(file + garbage);

@@ -34,13 +34,13 @@ def prepare(root, special, partitions=1):
     return run
 
 
-def outcomes(run, cores, job, steps):
+def outcomes(run, cores, job, program, steps):
     """Runs the steps in a copy of the folder, which has the same path each time."""
     os.environ["SPOOL_TEST_CORES"] = str(cores)
     original, seen = run.folder, []
     run.folder = shutil.copytree(original, original.with_name("copy"))
     for options, status in steps:
-        run(f"{job} {PROGRAM} {options} --summary", status)
+        run(f"{job} {program} {options} --summary", status)
         *messages, last = run.said.splitlines()
         seen += [*messages, json.loads(last)]
         for topic in "out", "dlq":
@@ -51,12 +51,12 @@ def outcomes(run, cores, job, steps):
     return seen
 
 
-def compare(run, *steps, jobs=JOBS):
+def compare(run, *steps, jobs=JOBS, program=PROGRAM):
     """Each step has options and the status that they must give. It continues the previous one.
 
     A job is a name in JOBS, or a command."""
     for name in jobs:
-        one, eight = (outcomes(run, cores, JOBS.get(name, name), steps) for cores in (1, 8))
+        one, eight = (outcomes(run, cores, JOBS.get(name, name), program, steps) for cores in (1, 8))
         assert len(one) > 2000, (name, one[:5])
         for want, got in zip(one, eight, strict=True):
             assert got == want, f"{name} {steps}: wanted {want!r:.500}, got {got!r:.500}"
@@ -75,6 +75,11 @@ def test_a_failure_stops_at_its_record(root):
 
 def test_a_failure_of_the_last_record(root):
     compare(prepare(root, {COUNT - 1: FAILS_LATE}), ("", 5))
+
+
+def test_a_record_after_a_failure_gives_no_warning(root):
+    run = prepare(root, {2500: FAILS_LATE, 2501: '{"items":[1],"digits":"5"}'})
+    compare(run, ("", 5), program="--jq '[.items[] + 1, (.digits and .digits > 3)]'")
 
 
 def test_dead_letters_and_skipped_records(root):
