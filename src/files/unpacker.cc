@@ -31,6 +31,9 @@ class GzipUnpacker final : public Unpacker {
       // ISA-L would wait for ten bytes before it says so.
       if (in.size() > 1 && !as_text(in).starts_with("\x1f\x8b"))
         return fail(Errc::kInvalid, "incorrect header check");
+      // It ignores the reserved flags, which may announce a field that it would misread.
+      if (in.size() > 3 && (in[3] & std::byte{0xe0}) != std::byte{0})
+        return fail(Errc::kInvalid, "unknown header flags set");
       begin_member();
     }
     stream_.next_in = const_cast<std::uint8_t*>(reinterpret_cast<const std::uint8_t*>(in.data()));
