@@ -85,9 +85,8 @@ class JqPool::Queue final : public SharedWork {
       const JsonQuery::Doubts before = JsonQuery::doubts_in_thread();
       const auto outcome = query_.transform(
           {*record.value, &record, piece.at.topic, piece.at.partition.value()}, one);
-      if (!outcome ||
-          (!*outcome && JsonQuery::doubts_in_thread().suggest_typo(before, reads_table_)))
-        continue;
+      if (!outcome) return;  // the job may end here
+      if (!*outcome && JsonQuery::doubts_in_thread().suggest_typo(before, reads_table_)) continue;
       if (bytes_of(all) + bytes_of(one) > kPieceResultBytesMax) return;
       count = static_cast<std::int32_t>(one.entries.size());
       for (const JsonResults::Entry& entry : one.entries)

@@ -77,11 +77,6 @@ def test_a_failure_of_the_last_record(root):
     compare(prepare(root, {COUNT - 1: FAILS_LATE}), ("", 5))
 
 
-def test_a_record_after_a_failure_gives_no_warning(root):
-    run = prepare(root, {2500: FAILS_LATE, 2501: '{"items":[1],"digits":"5"}'})
-    compare(run, ("", 5), program="--jq '[.items[] + 1, (.digits and .digits > 3)]'")
-
-
 def test_dead_letters_and_skipped_records(root):
     rand = random.Random(SEED)
     run = prepare(root, {n: rand.choice([FAILS_LATE, "not JSON", "7"]) for n in rand.sample(range(COUNT), 8)})
