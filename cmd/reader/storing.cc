@@ -24,7 +24,7 @@ std::string reset_to_starts(const std::string& group, const Starts& starts) {
   for (const auto& [at, offset] : starts)
     rows += fmt::format(" {},{},{}", at.first, at.second, offset.value());
   return fmt::format("printf '%s\\n'{} | {}", rows,
-                     spool_command(reset + " --from-file /dev/stdin --execute"));
+                     spool_command(reset + " --from-file - --execute"));
 }
 
 std::string redo_hint(std::string_view command, const Args& args, const Starts& starts) {
