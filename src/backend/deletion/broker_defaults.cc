@@ -79,6 +79,21 @@ Result<std::optional<TopicConfig>> ask_defaults(const std::string& topic, const 
   return out;
 }
 
+Result<std::optional<TopicConfig>> ask_new_topic_defaults(const auto& call) {
+  std::vector<std::string_view> names{"log.retention.minutes", "log.retention.hours"};
+  for (const TopicConfigDef& def : topic_config_defs())
+    if (!def.broker_name.empty()) names.push_back(def.broker_name);
+  TRY_ASSIGN(const auto reply, ask_broker_configs(names, call));
+  TopicConfig out;
+  for (const auto& result : reply.results)
+    for (const auto& config : result.configs)
+      for (const TopicConfigDef& def : topic_config_defs())
+        if (def.broker_name == config.name && config.value) out.keep(def.name, *config.value);
+  if (const auto ms = coarse_retention_ms(reply); ms && !out.is_set("retention.ms"))
+    out.keep("retention.ms", std::to_string(*ms));
+  return out;
+}
+
 /// Gives `ask` such a `call` to the backend's broker; nullopt for a directory without one.
 template <class T>
 Result<std::optional<T>> ask_broker(Backend& backend, bool best_effort, const auto& ask) {
@@ -106,6 +121,11 @@ Result<std::optional<TopicConfig>> broker_topic_defaults(Backend& backend,
                                                          const std::string& topic) {
   return ask_broker<TopicConfig>(backend, /*best_effort=*/false,
                                  [&](const auto& call) { return ask_defaults(topic, call); });
+}
+
+std::optional<TopicConfig> new_topic_defaults(Backend& backend) {
+  const auto ask = [](const auto& call) { return ask_new_topic_defaults(call); };
+  return ask_broker<TopicConfig>(backend, /*best_effort=*/true, ask).value_or(std::nullopt);
 }
 
 std::optional<std::string> broker_config(Backend& backend, std::string_view name) {

@@ -14,6 +14,9 @@ namespace spool {
 [[nodiscard]] Result<std::optional<TopicConfig>> broker_topic_defaults(Backend& backend,
                                                                        const std::string& topic);
 
+/// The same for a topic that does not exist yet, if the broker answers within a few seconds.
+[[nodiscard]] std::optional<TopicConfig> new_topic_defaults(Backend& backend);
+
 /// A config of the broker itself, if there is one and it reveals that within a few seconds.
 [[nodiscard]] std::optional<std::string> broker_config(Backend& backend, std::string_view name);
 

@@ -23,7 +23,7 @@ class PrintingProducer final : public Producer {
     if (!admin_) return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", name));
     TRY_ASSIGN(TopicInfo topic, admin_->find_topic(name));
     TRY(admin_->load_config(topic));
-    return with_defaults(std::move(topic));
+    return with_defaults(std::move(topic), /*exists=*/true);
   }
   int wake_fd() const override { return -1; }
   std::string_view doubt() const override { return {}; }
@@ -75,9 +75,12 @@ class PrintingProducer final : public Producer {
   };
 
   [[nodiscard]] bool is_cluster() const { return admin_ && backend_.store() == nullptr; }
-  [[nodiscard]] TopicInfo with_defaults(TopicInfo topic) {
+  [[nodiscard]] TopicInfo with_defaults(TopicInfo topic, bool exists) {
     if (!is_cluster()) return topic;
-    if (const auto defaults = broker_topic_defaults(backend_, topic.name).value_or(std::nullopt))
+    const auto defaults = exists
+                              ? broker_topic_defaults(backend_, topic.name).value_or(std::nullopt)
+                              : new_topic_defaults(backend_);
+    if (defaults)
       for (const auto& [name, value] : defaults->values())
         if (!topic.config.is_set(name)) topic.config.keep(name, value);
     return topic;
@@ -91,7 +94,7 @@ class PrintingProducer final : public Producer {
       topic.config.keep("retention.ms", "-1");
     for (std::int32_t i = 0; i < spec.partitions; ++i)
       topic.partitions.emplace_back(i);
-    return with_defaults(std::move(topic));
+    return with_defaults(std::move(topic), /*exists=*/false);
   }
   Result<TopicProducer*> add_topic(const TopicInfo& topic) override {
     return open_.emplace_back(std::make_unique<Topic>(*this, topic)).get();
