@@ -216,6 +216,12 @@ void hint_after_input(const ProduceOptions& options, const Args& args, const Fra
 void say_stored(Level level, const ProduceOptions& options, const Args& args,
                 const Account& account, const std::vector<std::string>& columns,
                 const std::string& last_hint) {
+  if (level == Level::kError && options.previews_resume && args.has("transaction")) {
+    console().error(
+        "the dry run stops here; a real run would store nothing of that file, and load the others",
+        {last_hint});
+    return;
+  }
   if (args.has("summary")) return;
   const std::int64_t stored = account.totals().written;
   std::string names;
