@@ -311,6 +311,12 @@ class Parser {
                               in_.peek() == "]" ? literal({}) : query()});
   }
 
+  Node* negated(Node* operand) {
+    Node* const node = make(Op::kPipe, {operand, builtin("-")});
+    node->literal = exact_constant('-', {literal(Value::number(0)), operand}).value_or(Value());
+    return node;
+  }
+
   Node* primary() {
     const std::string_view token = in_.peek();
     if (starts_number(token)) return number("");
@@ -318,8 +324,7 @@ class Parser {
     if (token.starts_with('.')) return make(Op::kFields);  // term() takes the token
     if (token == "\"" || token.starts_with('@')) return string();
     if (token.starts_with('$')) return variable(variable_name());
-    if (in_.take("-"))
-      return starts_number(in_.peek()) ? number("-") : make(Op::kPipe, {term(), builtin("-")});
+    if (in_.take("-")) return starts_number(in_.peek()) ? number("-") : negated(term());
     if (in_.take("(")) return closed_by(")", query());
     if (in_.take("[")) return array();
     if (in_.take("{")) return object();

@@ -60,7 +60,7 @@ struct Node {
   Op op = Op::kFields;
   std::vector<Node*> operands = {};
   std::string_view name = {};         ///< of an operator, or of what it declares
-  Value literal = {};                 ///< also of kArithmetic on literals: its exact result
+  Value literal = {};                 ///< also of arithmetic on literals: its exact result
   bool optional = false;              ///< kIndex and kIterate with `?`
   bool raises_input = false;          ///< a bare `error`, whose message may be a part of the record
   const Node* declaration = nullptr;  ///< kVariable, kBreak and kCall
