@@ -194,8 +194,9 @@ class Parser {
     const Level level(*this);
     Node* const whole = bindings.emplace_back(make(Op::kBinding, {source}));
     const auto part = [&](Node* key) {
-      return make(Op::kPipe,
-                  {reference(Op::kVariable, whole), make(Op::kIndex, {make(Op::kFields), key})});
+      Node* const read = make(Op::kIndex, {make(Op::kFields), key});
+      if (key->literal.is(Kind::kString)) watched(read, fmt::format(".{}", key->literal.text()));
+      return make(Op::kPipe, {reference(Op::kVariable, whole), read});
     };
     if (int count = 0; in_.take("[")) {
       do {
