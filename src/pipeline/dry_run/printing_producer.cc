@@ -138,10 +138,10 @@ Result<std::unique_ptr<Producer>> open_producer(Backend& backend, const Producer
   CHECK(!options.resume);
   auto admin = backend.admin();
   if (!admin && admin.error().code != Errc::kNotFound) return fail(admin.error());
-  ProducerOptions quiet = options;
-  quiet.on_created = nullptr;
+  ProducerOptions printing = options;
+  printing.on_created = nullptr;
   return std::make_unique<PrintingProducer>(backend, std::move(admin).value_or(nullptr),
-                                            std::move(quiet), *common.dry_run);
+                                            std::move(printing), *common.dry_run);
 }
 
 std::unique_ptr<Backend> uncreated_directory() {
