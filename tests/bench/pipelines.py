@@ -11,6 +11,7 @@ import os
 import random
 import re
 import resource
+import shlex
 import shutil
 import statistics
 import subprocess
@@ -185,6 +186,26 @@ class Pipelines(run.Bench):
         for column, (suffix, limit) in enumerate(zip(("", "-cpu"), limits, strict=True)):
             other, mine = (statistics.median(turn[side][column] for turn in turns) for side in (0, 1))
             yield self.row(name + suffix, "ms", mine * 1e3, other * 1e3, "ratio", limit)
+
+    def route(self, name):
+        """Routing by a field with --jq, against the same stage through jq."""
+        topic = 'topic: (if .amount > 100 then "high" else "low" end)'
+        stage = [self.spool, "-q", "-d", self.target, "consume", "t", "-g", "g", "-J", "--to", "high", "--to", "low"]
+        ours = [*stage, "--jq", f"{{{topic}, value: .}}"]
+        reference = [*stage, "--embed-json", "--stream", "--exec", f"jq -c '.value | {{{topic}, value: .}}'"]
+
+        def prepare():
+            self.clean(self.out)
+            self.seconds(self.produce(self.lines()))
+            return {}
+
+        yield from self.against_pipe(name, shlex.join(ours), shlex.join(reference), prepare, (None, 0.2))
+        prepare()
+        yield self.row(name + "-memory", "MB", self.peak(ours) / run.MB, 0, "most", 64)
+        for target, test in ("high", ".amount > 100"), ("low", ".amount <= 100"):
+            self.seconds([self.spool, "-d", self.target, "consume", target], stdout=self.out)
+            self.seconds(self.consume("--where", test), stdout=self.expected)
+            self.same(self.out, self.expected)
 
     def produce_cat(self, name):
         state = self.path("state")
@@ -376,6 +397,7 @@ class Pipelines(run.Bench):
         ("stream-size", stream_size),
         ("produce-cat", produce_cat),
         ("consume-cat", consume_cat),
+        ("route", route),
         ("ship", ship),
         ("produce-where", produce_where),
         ("state", state),

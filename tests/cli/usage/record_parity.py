@@ -31,7 +31,8 @@ Difference = namedtuple("Difference", "situations runs change")
 
 
 def ends(stored, letters=(), status=0, **more):
-    """An outcome. It can also state the target's `partitions` and `configs`, and what stderr `says` ("": nothing)."""
+    """An outcome. It can also state the target's `partitions` and `configs`, the number of lines `printed`, and what
+    stderr `says` ("": nothing)."""
     return {"status": status, "stored": stored, "letters": letters, **more}
 
 
@@ -110,6 +111,18 @@ SITUATIONS = [
               ends(retimed(A, B))),
     Situation("key schema", [event("2", "ana")], "--key-schema int.avsc --key-from .user",
               ends(rekeyed(A), says="stored as text"), only=READERS),
+
+    Situation("variables", [A, B], "--arg field user --argjson users '[\"bob\"]' --where '.user | IN($users[])' "
+              "--key-from '.[$field]'", ends(rekeyed(B), says="")),
+    Situation("unset variable", [A], "--where '.user == env.NO_SUCH_USER'", ends([], says="NO_SUCH_USER")),
+    Situation("mistyped filter", [A] * 1000, "--where '.usr == 1'", ends([], says="no record has .usr")),
+    Situation("dry run", [A, TOMBSTONE, B], "--dry-run", ends([], partitions=0, printed=3, says="")),
+    Situation("dry run, bad record", [A, NO_FIELDS, B], f"--dry-run --key-from .user {LETTERS}", ends([], printed=3)),
+    Situation("dry run, keyless", [A, KEYLESS, B], "--dry-run", ends([], status=5, printed=1), target=COMPACT),
+    Situation("dry run, too large", [A, LARGE, B], "--dry-run -z none", ends([], status=5, printed=1), target=SMALL),
+    Situation("whole records", SPREAD, "-J --jq '{value: .}'", ends(SPREAD, says=""), "-p 4", "-p 4", f"({READERS}) "),
+    Situation("whole records, new key", [*SPREAD, TOMBSTONE], "-J --jq '{key: .user, value: .}'",
+              ends([*murmur2(rekeyed(*SPREAD)), TOMBSTONE], says=""), "-p 4", "-p 4", f"({READERS}) "),
 
     Situation("same partitions", SPREAD, "", ends(SPREAD), "-p 4", "-p 4"),
     Situation("more partitions", SPREAD, "", ends(murmur2(SPREAD)), "-p 3", "-p 4"),
@@ -221,7 +234,7 @@ def mismatches(want, done, stored, letters, partitions):
     notice = want.get("says")
     got = ends(sorted(stored, key=repr), letters, done.returncode, partitions=len(partitions),
                configs=partitions and partitions[0]["configs"], floods=done.stderr.count("\n") >= 15,
-               says=notice if notice and notice in done.stderr else done.stderr)
+               printed=done.stdout.count("\n"), says=notice if notice and notice in done.stderr else done.stderr)
     return [f"{field}: wanted {want[field]!r}, got {got[field]!r}" for field in want if want[field] != got[field]]
 
 
