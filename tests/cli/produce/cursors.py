@@ -59,6 +59,14 @@ def test_ties_in_a_stream(root):
     check_kills(root, True, "--stream --linger 0")
 
 
+def test_jq_and_retries(root):
+    check_kills(root, True, "--jq 'del(.c) | .at = now' --retries 2 --retry-delay 1ms")
+
+
+def test_jq_and_retries_in_a_stream(root):
+    check_kills(root, True, "--jq 'del(.c)' --retry-on 1 --retry-delay 1ms --stream --linger 0")
+
+
 def feed(run, values, status=0, job=JOB):
     """Returns the cursor that the command has seen."""
     text = values if isinstance(values, str) else "".join(
@@ -91,6 +99,66 @@ def test_bad_records_come_once(root):
         equal(feed(run, []), "0")
 
 
+def test_a_run_with_jq_is_one_transaction(root):
+    rows = [{"c": n, "n": "1"} for n in range(30_000)] + [{"c": 30_000, "n": "x"}]
+    job = f"{JOB} --jq '.n | tonumber' --summary"
+    for run in Shell(root), Shell(root, served=True):
+        for more, status, counts in (("", 5, (0, 0)), ("--dead-letter dead --max-failures 1", 1, (0, 0)),
+                                     ("--dead-letter dead --max-failures 2", 0, (30_000, 1))):
+            equal(feed(run, rows, status, f"{job} {more}"), "")
+            summary = json.loads(run.said.splitlines()[-1])
+            equal((summary["read"], summary["written"], len(run("consume t"))), (sum(counts), counts[0], counts[0]))
+        feed(run, [rows[-1], {"c": 30_001, "n": "y"}], job=f"{job} --on-bad skip")
+        equal((feed(run, []), run("consume dead --jq .n")), ("30001", ["x"]))
+
+
+def test_a_mistyped_jq_is_reported(root):
+    run = Shell(root)
+    feed(run, [{"c": 2, "status": 1}] * 2000, job=f"{JOB} --jq 'select(.stauts == 1)'")
+    assert "--set-cursor" in run.said, run.said
+    equal(feed(run, []), "2")
+
+
+def test_limits_of_the_command(root):
+    run = Shell(root)
+    run.append("hangs.sh", """echo '{"c":'$SPOOL_ATTEMPT$SPOOL_CURSOR'}'
+[ $SPOOL_ATTEMPT = 2 ] || { printf '{"c":9'; exec sleep 99; }""")
+    for name, more, stored in ("whole", "", ["2"]), ("stream", "--stream", ["1", "21"]):
+        run(f"produce {name} --resume {name} --cursor-from .c --exec-timeout 1s --retries 1 --retry-delay 0 {more} "
+            "-- sh hangs.sh")
+        equal(run(f"consume {name} --jq .c"), stored)
+        run(f"{JOB} --max-record-bytes 100 {more} -- sh -c 'head -c 9000000 /dev/zero | tr -c x x; sleep 99'", 5)
+    run(f"{JOB} --retries 2 --retry-delay 0 -- false", 1)
+    assert "attempt 3 of 3" in run.said, run.said
+
+
+def test_empty_pages_pause(root):
+    began = time.monotonic()
+    Shell(root)("produce t --resume state --cursor-from . --paged --jq empty "
+                "-- sh -c 'echo $((SPOOL_CURSOR + (SPOOL_CURSOR < 7)))'")
+    assert time.monotonic() - began > 0.6
+
+
+def test_suspect_cursors_are_reported(root):
+    run = Shell(root)
+    for n, (values, said) in enumerate((
+            (["2.5", "1.5"], "fell"), (["9", "10"], ""), (["92", "17", "a3"], ""),
+            (["2020-01-02 10:00:00+00/1", "2020-01-02 09:00:00.5+00/2"], "fell"),
+            (["2020-10-25 02:50:00+02/9", "2020-10-25 02:10:00+01/8", "2020-10-25 02:10:00+01/7"], ""),
+            (["2999-01-01"], "future"), (["2999-01-01T00:00:00Z_1"], "future"))):
+        feed(run, values, job=f"produce t --resume {n} --cursor-from .c")
+        assert said in run.said and bool(said) == bool(run.said), (values, run.said)
+
+
+def test_the_cursor_is_shown(root):
+    run = Shell(root)
+    for creates in True, False:
+        run("produce t --resume state --set-cursor 41")
+        equal("created topic" in run.said, creates)
+    feed(run, [42], job=f"{JOB} -v")
+    assert "'41'" in run.said and "'42'" in run.said, run.said
+
+
 def test_oversized_row_ends_a_page(root):
     run, job = Shell(root), f"{JOB} --input json --max-record-bytes 100"
     for n, size in (1, 200), (4, 1_400_000):
@@ -121,7 +189,7 @@ def test_the_file_belongs_to_one_job(root):
     run("produce t seen --resume state", 4)
     run("produce t seen --resume files")
     run("produce t --resume files --set-cursor 1", 4)
-    for rest in "seen", "", "-c 1 -- true", "--jq . -- true", "--pipe cat -- true", "--set-cursor 1 -- true":
+    for rest in "seen", "", "-c 1 -- true", "--joblog j -- true", "--pipe cat -- true", "--set-cursor 1 -- true":
         run(f"{JOB} {rest}", 2)
     run("produce t --resume state --set-cursor 007")
     equal(feed(run, [{"id": 8}], job="produce t --resume state --cursor-from .id"), "007")
