@@ -46,7 +46,7 @@ def test_years_zones_and_mistakes(root):
     for text in "03/04/2026 10:00:00", "2026-02-28 10:00:00\n2026-02-29 10:00:00", " 2026-02-28 10:00:00":
         run("produce bad --timestamp-format auto", 5, text)
         assert "keyless" in run.said, run.said
-    for given in "%T", "%F %T.%f", "%F %I:%M", "%F %H:%m", "%F %", "":
+    for given in "%T", "%F %T %:", "%F %I:%M", "%F %H:%m", "%F %", "":
         run(f"produce bad --timestamp-format '{given}'", 2)
     for zone, warns in ("CEST", False), ("POST", False), ("PDT", True):
         run("produce zones --timestamp-format auto", text=f"2025-07-04 10:00:00 {zone}")
@@ -87,6 +87,53 @@ def test_fields(root):
         run(f"produce t{n} --timestamp-from .at --on-bad keyless {more}", text=text)
         assert "no time in 2 records" in run.said, run.said
         equal([time == "2020-03-04T10:00:00.000Z" for time in times(run, f"t{n}")], [True, inherits, inherits])
+
+
+def test_what_follows_the_seconds(root):
+    run = Shell(root)
+    for n, (given, line, hour, warns) in enumerate((
+            ("auto", "Mar 4 10:00:05 PST 2020", 9, True), ("auto", "Mar 4 10:00:05 Asia/Tokyo]", 9, True),
+            ("auto", "Mar 4 10:00:05 pm-node1", 9, False), ("auto", "Mar 4 10:00:05 WEST-1", 9, False),
+            ("auto", "Mar 4 10:00:05 ERROR 2003 (HY000)", 9, False), ("auto", "Mar 4 10:00:05PM", 21, False),
+            ("[%FT%TZ]", "[2020-03-04T10:00:05Z]", 10, False), ("%T UTC %F", "10:00:05 UTC 2020-03-04", 10, False),
+            ("%T-%d-%m-%Y", "10:00:05-04-03-2020", 9, False), ("%F %T%:z", "2020-03-04 10:00:05+03:00", 7, False))):
+        run.append(f"{n}.log", line + "\n")
+        os.utime(run.folder / f"{n}.log", (1_600_000_000, 1_600_000_000))
+        run(f"produce t{n} {n}.log --timestamp-format '{given}'")
+        equal((line, "set TZ" in run.said, times(run, f"t{n}")), (line, warns, [f"2020-03-04T{hour:02}:00:05.000Z"]))
+
+
+def test_dates_and_unread_text_in_fields(root):
+    run, load = Shell(root), "produce t --timestamp-from . --timestamp-format auto --config-topic retention.ms=-1"
+    dates = ("2020/03/04", "4 Mar 2020", "March 4th, 2020", "2020 Mar 4 0:00", "Mar 4, 2020, 12:00:00 AM",
+             "Tue, 03 Mar 2020 23:00:00 GMT", "2020-03-04 00:00:00 +0100 CET", "2020-03-04T00:00+01:00[Europe/Paris]")
+    run(load, text="".join(f'"{date}"\n' for date in dates))
+    equal((run.said, times(run, "t")), ("", ["2020-03-03T23:00:00.000Z"] * len(dates)))
+    for date in "04 Mar 26 10:00", "2020-03-04 10:00 Pacific":
+        run(load, text=f'"{date}"\n' * 2)
+        equal(run.said.count("reads only"), 1)
+    for date in "03/04/2020", "4 Mar 20", "30 Feb 2020", "March 2020":
+        run(load, 5, f'"{date}"')
+
+
+def test_notice_of_lines_that_have_a_time_but_inherit(root):
+    run, at = Shell(root), "2020-03-04 10:00:00"
+    for more, text, notices in (("", f'{{"log":"{"x" * 130}","time":"{at}"}}', 1), ("", f" INFO {at}", 1),
+                                ("--pipe \"sed 's/^ *//'\"", f" INFO {at}", 0), ("", f" at main\n due {at}", 0)):
+        for count in 5, 500:
+            run(f"produce t --timestamp-format auto {more}", text=f"{at}\n" + f"{text}\n" * count)
+            equal((text, run.said.count("of an earlier line")), (text, notices))
+
+
+def test_a_refused_time_inherits_on_a_rerun(root):
+    run = Shell(root, served=True)
+    run.append("app.log", "2020-03-04T10:00Z failed\nError: 2099-01-01T00:00Z is taken\n at book\n2020-03-04T11:00Z\n")
+    for n, more in enumerate(("", "--pipe cat", "--stream --exec cat", "--exec cat")):
+        load = f"produce t{n} app.log --resume {n}.state --timestamp-format auto --config-topic retention.ms=-1 {more}"
+        run(load, 5)
+        assert "2099-01-01T00:00:00Z" in run.said and "--on-bad keyless" in run.said, run.said
+        run(load + " --on-bad keyless")
+        equal((more, times(run, f"t{n}")), (more, [f"2020-03-04T{hour}:00:00.000Z" for hour in (10, 10, 10, 11)]))
 
 
 if __name__ == "__main__":
