@@ -266,7 +266,8 @@ Result<Args> parse_options(const CommandDef& command, const std::vector<std::str
         return fail(Errc::kUsage, fmt::format("unknown option '{}'", seen.unknown),
                     {option_hint(command, seen.unknown)});
       if (const OptionDef& o = *seen.defs.back(); o.kind == OptionKind::kPairs) {
-        if (seen.attached || i + seen.takes > args.size())
+        if (seen.attached || i + seen.takes > args.size() ||
+            args[i + 1].find('=') != std::string::npos)
           return fail(Errc::kUsage,
                       fmt::format("--{0} takes two words: --{0} {1}", o.name, o.value));
         std::vector<std::string>& pairs = out.values_[std::string(o.name)];

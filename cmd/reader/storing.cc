@@ -53,7 +53,7 @@ Result<void> configure_expressions(const Args& args) {
     const std::vector<std::string> words = args.list(option);
     for (std::size_t i = 0; i < words.size(); i += 2) {
       const std::string& name = words[i];
-      if (name.starts_with('$') || name.find('=') != std::string::npos)
+      if (name.starts_with('$'))
         return fail(Errc::kUsage, fmt::format("--{}: {} is not a name", option, in_quotes(name)),
                     {fmt::format("write --{} NAME VALUE, and $NAME in the expression", option)});
       const auto earlier = std::ranges::find(settings.variables, name, &Variable::name);

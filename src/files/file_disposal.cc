@@ -159,8 +159,8 @@ std::string_view FileDisposal::missing_proof(const TrackedFile& file) {
     case Doubt::kVanishedFailure:
       return "a stage or a batch of the command failed on it, and no record was set aside";
     case Doubt::kMistypedFilter:
-      return "--where or --jq has dropped a record of it after comparing text with a number, "
-             "testing a column that it lacks, or a capture() without a match; or it looks mistyped";
+      return "--where or --jq looked mistyped when it was loaded: a field or variable was missing, "
+             "capture() did not match, or text was compared with a number";
     case Doubt::kOversized:
       return "its load exceeded the topic's retention.bytes, so its records may be deleted";
     case Doubt::kOlderRelease:

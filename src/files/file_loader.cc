@@ -536,6 +536,9 @@ Result<bool> FileLoader::may_leave(TrackedFile& f) {
   if (!FileDisposal::applies_to(f)) return stays({});
   if (remedies.empty())
     remedies = {"once the topic has all that you need of the file, move or delete it yourself"};
+  if (f.doubt == Doubt::kMistypedFilter)
+    remedies.insert(remedies.begin(),
+                    "to process all of it again, load it with a new --resume file");
   if (const std::string_view why = FileDisposal::missing_proof(f); !why.empty())
     return stays(why, remedies);
   if (tracker_.has_named_copy(f))

@@ -31,8 +31,8 @@ std::optional<Value> split_record(Run& run, const Value& result, std::string& fi
     run.raise("with -J, a result needs the field 'value', as in {value: .}");
   else if (value->value.is_absent())
     run.raise(
-        "the 'value' of a result is a field that the record lacks; for a tombstone there, add // "
-        "null");
+        "the 'value' of a result is a field that the record lacks; check its name, or add // null "
+        "to delete the key of every such record");
   if (value == nullptr || run.error) return std::nullopt;
   fields += '{';
   for (const Member& member : result.members()) {

@@ -109,6 +109,9 @@ void Scanner::refuse(std::string_view where, std::string_view what, std::string 
 
 void Scanner::unexpected() {
   const std::string_view text = rest();
+  if (!text.empty() && static_cast<unsigned char>(text[0]) >= 0x80)
+    return refuse(text, "only a string may have characters other than ASCII",
+                  R"(use straight quotes, also around such a field's name: ."NAME")");
   refuse(text, text.empty()      ? "unexpected end"
                : text[0] == '\'' ? "a string needs double quotes"
                : text[0] == '&' || text.starts_with("||")

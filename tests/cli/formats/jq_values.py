@@ -32,7 +32,7 @@ def test_variables(root):
     equal(run("--argjson i 0 consume in -F '%v{.[$i]} %k{. + $i}'"), ["-1 -1"])
     equal(run("consume in --argjson i 0 --csv '.[$i]'")[1:], ["-1"])
     equal(run("consume in --arg a --help --jq '$ARGS.named, (2 as $a | $a)'"), ['{"a":"--help"}', "2"])
-    for wrong in "--arg a", "--arg=a 1", "--argjson a x", "--argjson a '1 2'", "--arg b 1":
+    for wrong in "--arg a", "--arg=a 1", "--arg a=1", "--argjson a x", "--argjson a '1 2'", "--arg b 1":
         run(f"consume in --jq '$a' {wrong}", 2)
         assert "--arg" in run.said, run.said
 
