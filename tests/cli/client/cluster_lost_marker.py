@@ -120,6 +120,15 @@ def test_stopped_stage_warns(root):
     assert status != 0 and "is committed, but a partition may still have it open" in said, (status, said)
 
 
+def test_next_run_of_a_static_stage_repairs(root):
+    cluster, stage = Cluster(root, repairs=1000), [*STAGE, "-Xgroup.instance.id=one"]
+    said = cluster.run(*stage, "-f", stop=signal.SIGTERM)[1]
+    assert "the next run with this group.instance.id completes it" in said, said
+    cluster.repairs = 0
+    equal(cluster.run(*stage)[0], 0)
+    equal(spool(cluster.log, "consume", "out"), b"a\nb\n")
+
+
 def test_librdkafka_sends(root):
     check(root, "replay", SPOOL_NATIVE_CLIENT="minimal")
 

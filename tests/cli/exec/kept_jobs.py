@@ -146,6 +146,25 @@ def test_batches_end_where_they_did(root):
     equal(gated(run, "--batch 2"), (["1,2", "3,4", "5", "6,7"], ["1,2", "6,7"]))
 
 
+def test_no_discard_is_silent(root):
+    run = shell(root)
+    run("produce t", text="1\n2\n3\n")
+    causes = [("-j 1", True), ("--batch 2", True), ("--grep .", True), ("-F '%v \\n'", True), ("command", True),
+              ("-o 0", False), ("reset", False), ("hint", False)]
+    command = "sh job.sh || false"  # status 127 gets no hint to skip the record
+    for cause, warns in causes:
+        gated(run, stop="1 2", command=command)
+        assert "spool: -j: 2 finished jobs are kept" in run.said, run.said
+        if cause == "hint":
+            run(run.said.split("and repeat the 2 finished jobs after it, run: spool ")[1].splitlines()[0])
+        if cause == "reset":
+            run("reset-offsets -g g -t t --shift-by 0 --execute")
+        ran = gated(run, cause * cause.startswith("-"), command=command + " edited" * (cause == "command"))[1]
+        told = ["warning" in line for line in run.said.splitlines() if "2 finished jobs will run again" in line]
+        assert told == [warns] and ran[-1].strip() == "3" and not kept_files(run), (cause, run.said, ran)
+        run("reset-offsets -g g -t t --to-earliest --execute")
+
+
 def test_version_1(root):
     run = shell(root)
     run("produce t --timestamp @1700000000", text="1\n2\n3\n")
@@ -224,8 +243,9 @@ def test_recipe(root):
     finished = {job["offset"] for job in map(json.loads, lines_of(run, "joblog")) if job["status"] == 0}
     subprocess.run(queue, cwd=run.folder, check=True)
     equal(run("consume jobs.dlq"), ["7", "150"])
-    broken.clear()
-    subprocess.run(["sh", "queue.sh", "jobs.dlq"], cwd=run.folder, check=True)
+    for fixed, topic in (150, "jobs.dlq"), (7, "jobs.dlq.dlq"):
+        del broken[fixed]
+        subprocess.run(["sh", "queue.sh", topic], cwd=run.folder, check=True)
     equal(sorted(run("consume answers -K:")), sorted(f'{n}:{{"n":{n}}}' for n in range(300)))
     repeated = {n for (n, status), count in Counter(calls).items() if status == 200 and count > 1}
     assert len(repeated) <= 32 and not repeated & finished, repeated
