@@ -102,7 +102,7 @@ ROWS = [
     Row("cleanup.policy=compact", lost_first, "segment.ms=1", keyed("aab"), background=True),
     Row("compression.type=zstd", lambda log: log.records[-1].attributes & CODEC == 4, after=LARGE),
     *(Row(f"compression.{codec}.level={level}", lambda log: log.records[0].size != log.records[1].size,
-          f"compression.type={codec}", LARGE, LARGE) for codec, level in (("gzip", 1), ("lz4", 17), ("zstd", 15))),
+          f"compression.type={codec}", LARGE, LARGE) for codec, level in (("gzip", 6), ("lz4", 17), ("zstd", 15))),
     Row("delete.retention.ms=0", tombstone_is_due, COMPACTED + "min.cleanable.dirty.ratio=0",
         after=(record(None, "a"), *keyed("bc")), background=True),
     # The other writers sync with each checkpoint or commit.
