@@ -7,6 +7,8 @@
 #include <ctime>
 #include <filesystem>
 
+#include <fmt/format.h>
+
 #include "base/units.h"
 #include "format/escapes.h"
 #include "format/values.h"
@@ -77,6 +79,16 @@ void warn_of_unknown_zone(const Reporter& reporter) {
 
 std::int64_t local_offset_ms(TimestampMs at) {
   return local_parts(at.value()).tm_gmtoff * units::kSecondMs;
+}
+
+std::string iso_text(TimestampMs time) {
+  const std::time_t seconds = time.value() / 1000;
+  const std::int64_t ms = time.value() % 1000;
+  std::tm tm{};
+  if (::localtime_r(&seconds, &tm) == nullptr) return fmt::format("@{}", time.value());
+  std::array<char, 64> text{};
+  std::string out(text.data(), std::strftime(text.data(), text.size(), "%FT%T%z", &tm));
+  return ms == 0 ? out : out.insert(out.find_last_of("+-"), fmt::format(".{:03}", ms));
 }
 
 std::string_view leading_zone_name(std::string_view text) {

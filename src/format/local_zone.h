@@ -18,6 +18,9 @@ void warn_of_unknown_zone(const Reporter& reporter);
 /// East of UTC.
 [[nodiscard]] std::int64_t local_offset_ms(TimestampMs at);
 
+/// The local date and time with their offset, for messages.
+[[nodiscard]] std::string iso_text(TimestampMs time);
+
 /// The name such as PST or Europe/Berlin that `text` begins with; empty for any other word.
 [[nodiscard]] std::string_view leading_zone_name(std::string_view text);
 

@@ -123,16 +123,6 @@ Result<bool> split_range(std::string_view text, const Parse& parse, TimestampMs 
               {"put an @ before the end time too"});
 }
 
-std::string iso_text(TimestampMs time) {
-  const std::time_t seconds = time.value() / 1000;
-  const std::int64_t ms = time.value() % 1000;
-  std::tm tm{};
-  if (::localtime_r(&seconds, &tm) == nullptr) return fmt::format("@{}", time.value());
-  std::array<char, 64> text{};
-  std::string out(text.data(), std::strftime(text.data(), text.size(), "%FT%T%z", &tm));
-  return ms == 0 ? out : out.insert(out.find_last_of("+-"), fmt::format(".{:03}", ms));
-}
-
 Result<TimeRange> whole_day(std::string_view text, TimestampMs now, const Reporter& reporter) {
   // A local day may have 23 or 25 hours.
   constexpr std::int64_t kIntoNextDayMs = std::int64_t{36} * 3'600'000;

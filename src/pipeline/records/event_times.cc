@@ -4,11 +4,11 @@
 #include <unistd.h>
 #include <utility>
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include "base/clock.h"
 #include "format/escapes.h"
+#include "format/local_zone.h"
 
 namespace spool {
 namespace {
@@ -18,8 +18,7 @@ constexpr const char* kFormatHint =
 constexpr const char* kZoneHint = "set TZ to the zone of the log, as in TZ=America/New_York";
 
 std::string refused_time_text(TimestampMs time, const Error& why) {
-  return fmt::format("the topic does not accept the time {:%FT%T}Z: {}",
-                     fmt::gmtime(static_cast<std::time_t>(time.value() / 1000)), why.context);
+  return fmt::format("the topic does not accept the time {}: {}", iso_text(time), why.context);
 }
 
 }  // namespace

@@ -131,7 +131,7 @@ def test_a_refused_time_inherits_on_a_rerun(root):
     for n, more in enumerate(("", "--pipe cat", "--stream --exec cat", "--exec cat")):
         load = f"produce t{n} app.log --resume {n}.state --timestamp-format auto --config-topic retention.ms=-1 {more}"
         run(load, 5)
-        assert "2099-01-01T00:00:00Z" in run.said and "--on-bad keyless" in run.said, run.said
+        assert "2099-01-01T01:00:00+0100" in run.said and "--on-bad keyless" in run.said, run.said
         run(load + " --on-bad keyless")
         equal((more, times(run, f"t{n}")), (more, [f"2020-03-04T{hour}:00:00.000Z" for hour in (10, 10, 10, 11)]))
 
