@@ -47,7 +47,6 @@ FLOW_GAP = 0.01
 # spool's own defaults, so that both sides of a row have the same codec.
 DEFAULT_CODEC = "gzip"
 KCAT_PRODUCE = ["-P", "-Xcompression.level=1", "-Xenable.idempotence=true", "-Xpartitioner=murmur2_random"]
-# Without compression.type: a gzip that is named uses zlib, and the default ISA-L.
 EVERYDAY = ["-Xlinger.ms=5", "-Xbatch.size=200000", "-Xenable.idempotence=true",
             "-Xretries=10", "-Xacks=all", "-Xfetch.max.bytes=52428800"]
 STREAM_CAT = ["--stream", "--exec", "cat"]

@@ -159,10 +159,10 @@ def test_batching(wire):
     text = "".join(" ".join(rng.choices(words, k=200)) + "\n" for _ in range(20)).encode()
     for codec in CODECS:
         equal({batch.codec for batch in wire.batches(f"-Xcompression.type={codec}", text=text)}, {codec})
-    for codec, name, high in [("gzip", "level", 9), ("gzip", "gzip.level", 9), ("lz4", "lz4.level", 17),
-                              ("zstd", "zstd.level", 19)]:
+    for codec, name, *levels in [("gzip", "level", 2, 9), ("gzip", "gzip.level", 2, 9), ("lz4", "lz4.level", 1, 17),
+                                 ("zstd", "zstd.level", 1, 19)]:
         fast, small = (sum(batch.size for batch in wire.batches(
-            f"-Xcompression.type={codec}", f"-Xcompression.{name}={level}", text=text)) for level in (1, high))
+            f"-Xcompression.type={codec}", f"-Xcompression.{name}={level}", text=text)) for level in levels)
         assert small < 0.95 * fast, (name, small, fast)
     assert 2500 < max(batch.size for batch in wire.batches("-Xbatch.size=3000", "-znone", text=lines(3000))) < 3100
     keyed = b"k:v\n" * 1000
