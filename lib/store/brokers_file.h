@@ -27,6 +27,10 @@ struct BrokersFile {
   std::int32_t replicas = 1;  ///< of a new topic
   std::map<std::int32_t, Node> nodes = {};
 
+  /// The ID of this node's directory; zero if nothing is known.
+  [[nodiscard]] Uuid own_directory() const {
+    return nodes.contains(self) ? nodes.at(self).directory : Uuid();
+  }
   [[nodiscard]] std::string text(const std::string& root) const;
   /// nullopt if it is missing or damaged, or was written under another path: a copy of a node's
   /// directory must not write to the live cluster.

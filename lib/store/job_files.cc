@@ -51,6 +51,12 @@ std::string JobFile::header() const {
   return with_checksum(std::move(out));
 }
 
+bool JobFile::is_namesake_of(const JobFile& other) const {
+  return resume_path == other.resume_path && std::ranges::any_of(targets, [&](const auto& t) {
+           return other.targets.contains(t.first);
+         });
+}
+
 Result<JobFile> JobFile::parse(std::string_view text, const std::string& path) {
   std::string_view rest = text;
   for (bool in_header = true; in_header && !rest.empty();)
@@ -95,6 +101,14 @@ Result<std::vector<JobFileName>> list_job_files(const LogEnv& env) {
   return out;
 }
 
+Result<std::vector<std::pair<JobFileName, JobFile>>> read_job_files(const LogEnv& env) {
+  TRY_ASSIGN(const auto names, list_job_files(env));
+  std::vector<std::pair<JobFileName, JobFile>> out;
+  for (const JobFileName& name : names)
+    if (auto file = JobFile::read(env.fs, name.path(env))) out.emplace_back(name, std::move(*file));
+  return out;
+}
+
 Result<void> remove_job_file(const LogEnv& env, const JobFileName& name) {
   TRY(unlink_if_there(env.fs, name.path(env)));
   if (name.is_offer) TRY(env.fs.sync_dir(env.root));
@@ -103,11 +117,10 @@ Result<void> remove_job_file(const LogEnv& env, const JobFileName& name) {
 
 Result<void> remove_job_files_if(
     const LogEnv& env, const std::function<bool(const JobFileName&, const JobFile&)>& unwanted) {
-  TRY_ASSIGN(const auto names, list_job_files(env));
+  TRY_ASSIGN(const auto files, read_job_files(env));
   Result<void> outcome;
-  for (const JobFileName& name : names) {
-    const auto file = JobFile::read(env.fs, name.path(env));
-    if (!file || !unwanted(name, *file)) continue;
+  for (const auto& [name, file] : files) {
+    if (!unwanted(name, file)) continue;
     const auto removed = remove_job_file(env, name);
     if (outcome) outcome = removed;
   }

@@ -30,6 +30,8 @@ struct JobFile {
   std::string checkpoint = {};  ///< the text of a resume file, which follows the header
 
   [[nodiscard]] std::string header() const;
+  /// Whether both have the same path, and a target in common.
+  [[nodiscard]] bool is_namesake_of(const JobFile& other) const;
   /// Errc::kCorrupt, Errc::kUnsupported. Does not check `checkpoint`.
   [[nodiscard]] static Result<JobFile> parse(std::string_view text, const std::string& path);
   [[nodiscard]] static Result<JobFile> read(Fs& fs, const std::string& path);
@@ -50,6 +52,9 @@ struct JobFileName {
 [[nodiscard]] bool is_job_file(std::string_view name);
 /// By job, and a mirror before its offer.
 [[nodiscard]] Result<std::vector<JobFileName>> list_job_files(const LogEnv& env);
+/// In the same order, without the files that cannot be read.
+[[nodiscard]] Result<std::vector<std::pair<JobFileName, JobFile>>> read_job_files(
+    const LogEnv& env);
 /// With its results. The removal of an offer is durable on return.
 [[nodiscard]] Result<void> remove_job_file(const LogEnv& env, const JobFileName& name);
 /// Leaves the files that cannot be read. Goes on after a failure, and returns the first.

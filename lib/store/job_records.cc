@@ -18,6 +18,15 @@ std::string ReplicatedJob::base_value() const {
                      file.checkpoint);
 }
 
+TopicConfig jobs_topic_config() {
+  TopicConfig out;
+  out.keep("cleanup.policy", "compact");
+  out.keep("max.message.bytes", "104857600");
+  // A new job reads the whole topic, and only closed segments are compacted.
+  out.keep("segment.bytes", "16777216");
+  return out;
+}
+
 std::string job_base_key(std::int64_t job) {
   return fmt::format("{} base", job);
 }
@@ -45,8 +54,8 @@ Result<void> JobRecords::add(const BatchView& batch) {
   return {};
 }
 
-Result<std::map<std::int64_t, ReplicatedJob>> JobRecords::jobs() const {
-  std::map<std::int64_t, ReplicatedJob> out;
+Result<ReplicatedJobs> JobRecords::jobs() const {
+  ReplicatedJobs out;
   for (const auto& [id, values] : latest_) {
     const std::string place = fmt::format("{} in {}", job_base_key(id), kJobsTopic);
     ReplicatedJob& job = out[id];

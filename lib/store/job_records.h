@@ -21,7 +21,9 @@ struct ReplicatedJob {
 
   [[nodiscard]] std::string base_value() const;
 };
+using ReplicatedJobs = std::map<std::int64_t, ReplicatedJob>;
 
+[[nodiscard]] TopicConfig jobs_topic_config();
 [[nodiscard]] std::string job_base_key(std::int64_t job);
 [[nodiscard]] std::string job_update_key(std::int64_t job);
 /// What the values of updates to this base begin with.
@@ -32,7 +34,7 @@ class JobRecords {
  public:
   [[nodiscard]] Result<void> add(const BatchView& batch);
   /// Errc::kCorrupt, Errc::kUnsupported.
-  [[nodiscard]] Result<std::map<std::int64_t, ReplicatedJob>> jobs() const;
+  [[nodiscard]] Result<ReplicatedJobs> jobs() const;
 
  private:
   struct Values {

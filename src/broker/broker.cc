@@ -108,6 +108,7 @@ Result<void> Broker::start() {
   TRY(security_->load());
   topics_.set_defaults(settings_.topic_defaults());
   topics_.set_transactional_id_expiration(settings_.number("transactional.id.expiration.ms"));
+  if (cluster_) TRY(cluster_->publish_jobs());
   TRY(topics_.load());
   if (cluster_) {
     cluster_->prepare();

@@ -14,7 +14,9 @@
 #include "broker/security/replicated_security.h"
 #include "broker/tier/tier_service.h"
 #include "io/atomic_file.h"
+#include "log/cluster_member.h"
 #include "replication/quorum/vote_file.h"
+#include "store/jobs_topic.h"
 
 namespace spool::broker {
 
@@ -52,6 +54,21 @@ ClusterNode::ClusterNode(Broker& broker, ClusterOptions options)
 
 ClusterNode::~ClusterNode() {
   stop();
+}
+
+Result<void> ClusterNode::publish_jobs() {
+  Store& store = broker_.store();
+  if (is_cluster_node(store.env())) return {};
+  if (const auto files = list_job_files(store.env()); !files || files->empty()) return {};
+  TRY(read_node_file());
+  // A node that has only lost its metadata log must not write to its replica of the topic.
+  if (!former_cluster_.empty()) return {};
+  if (const auto published = publish_job_files(store, me_, directory_); !published)
+    broker_.log(
+        fmt::format("run each --resume job once on this node before it runs on another, "
+                    "because its checkpoint cannot be saved in {}: {}",
+                    kJobsTopic, published.error().message()));
+  return {};
 }
 
 void ClusterNode::prepare() {

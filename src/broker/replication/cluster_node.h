@@ -41,6 +41,9 @@ class ClusterNode : private quorum::StateMachine {
   ClusterNode(Broker& broker, ClusterOptions options);
   ~ClusterNode() override;
 
+  /// Before the topics are loaded: if a standalone directory begins a cluster, tells that cluster
+  /// of the checkpoints that it has.
+  [[nodiscard]] Result<void> publish_jobs();
   /// Before clients can connect: no partition is taken for one that is here alone.
   void prepare();
   /// Takes part from now on. `address`: where clients reach this node.

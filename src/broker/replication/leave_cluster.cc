@@ -12,6 +12,7 @@
 #include "replication/quorum/quorum.h"
 #include "replication/quorum/vote_file.h"
 #include "store/brokers_file.h"
+#include "store/jobs_topic.h"
 
 namespace spool::broker {
 
@@ -99,6 +100,10 @@ Result<void> become_standalone(Store& store, const Reporter& reporter) {
   if (!is_cluster_node(env) && !env.fs.stat(node_file))
     return fail(Errc::kConflict,
                 fmt::format("'{}' is not the directory of a cluster node", env.root));
+  if (const auto cluster = BrokersFile::read(env.fs, env.root))
+    if (const auto kept = mirror_own_jobs(store, cluster->own_directory()); !kept)
+      reporter.warning("cannot keep the checkpoints of this node's jobs: " +
+                       kept.error().message());
   TRY(leave_cluster(store, reporter));
   // spool.quorum.lost would make a later --new-cluster a no-op.
   for (const std::string& path :
