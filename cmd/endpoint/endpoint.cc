@@ -8,7 +8,7 @@
 #include <fmt/ranges.h>
 
 #include "backend/directory/directory_backend.h"
-#include "backend/directory/job_offer.h"
+#include "backend/directory/job_finder.h"
 #include "backend/directory/node_view.h"
 #include "backend/kafka/kafka_backend.h"
 #include "backend/kafka/replicated_job.h"
@@ -293,8 +293,8 @@ Result<remote::Settings> settings_for_node(const NodeView& node, const NodeNeeds
 
 LocalNode local_node(const Common& common) {
   const Store::Options options = store_options(common);
-  return {common.dir, options, std::bind_front(node_has_quorum, std::ref(options.fs), common.dir),
-          std::bind_front(spend_offers, options, common.dir)};
+  return {common.dir, options, std::bind_front(find_checkpoint_on_node, options, common.dir),
+          std::bind_front(locate_current_on_node, options, common.dir)};
 }
 
 /// Such a job stays with its coordinator, which can tell an outdated resume file.
@@ -302,6 +302,15 @@ bool has_committed_on_cluster(const ResumeOptions* job) {
   if (job == nullptr) return false;
   const auto state = ResumeFile::read(posix_fs(), job->path, job->kind).value_or(std::nullopt);
   return state && !state->transactional_id.empty() && has_used_transactional_id(*state);
+}
+
+/// A job without a resume file looks for its checkpoint in a topic that this node may lack.
+NodeNeeds with_checkpoint_search(NodeNeeds needs) {
+  const ResumeOptions* const job = needs.resume;
+  if (job != nullptr && job->is_users &&
+      !ResumeFile::read(posix_fs(), job->path, job->kind).value_or(std::nullopt))
+    needs.read.insert(kJobsTopic);
+  return needs;
 }
 
 }  // namespace
@@ -321,7 +330,7 @@ Result<void> Endpoint::follow_leaders(const NodeNeeds& needs) {
     common.reporter.advice(fmt::format("cannot use the other nodes in place of '{}': {}",
                                        common.dir, settings.error().summary()));
   }
-  const auto node = view_node(posix_fs(), common.dir, needs);
+  const auto node = view_node(posix_fs(), common.dir, with_checkpoint_search(needs));
   if (!node) return {};
   const bool alone = !node->shared || (needs.prefers_directory && node->obstacle.empty());
   if (alone && !has_committed_on_cluster(needs.resume)) return {};

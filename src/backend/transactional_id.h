@@ -12,6 +12,13 @@ namespace spool {
   return Uuid::random().text() + (label.empty() ? "" : "-") + label;
 }
 
+/// The id that a directory's job gets on a cluster. It is the same for all copies of the file, so
+/// that the coordinator reveals an outdated one.
+[[nodiscard]] std::string moved_transactional_id(const std::string& prefix,
+                                                 const ResumeState& state);
+/// The reverse: the directory_job() that the job had before. nullopt if it began on a cluster.
+[[nodiscard]] std::optional<std::int64_t> job_before_move(const ResumeState& state);
+
 /// Once it is used, only that id can settle a commit, and fence or reveal a copy of the file. Runs
 /// without transactions do not use it.
 [[nodiscard]] inline bool has_used_transactional_id(const ResumeState& state) {

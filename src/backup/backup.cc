@@ -14,6 +14,7 @@
 #include "backup/node_snapshot.h"
 #include "backup/omissions.h"
 #include "backup/owners.h"
+#include "backup/replicated_jobs.h"
 #include "backup/restored_directory.h"
 #include "backup/staged_files.h"
 #include "backup/staged_partition.h"
@@ -434,6 +435,7 @@ Result<Report> BackupUpdate::run(const Store::Options& options) {
   next_.taken = source_.env().clock.now();
   TRY_ASSIGN(snapshot_,
              is_cluster_node(source_.env()) ? take_node_snapshot(source_) : take_snapshot(source_));
+  TRY(add_replicated_jobs(source_.env(), snapshot_));
   TRY(check_owner());
   TRY(check_security(snapshot_, source_.root()));
   keep_intact_files();

@@ -9,8 +9,6 @@
 #include "backend/signals.h"
 #include "base/clock.h"
 #include "io/write_pause.h"
-#include "log/batch_reader.h"
-#include "store/job_records.h"
 
 namespace spool::backup {
 namespace {
@@ -46,31 +44,6 @@ Result<Snapshot> try_node_snapshot(Store& source) {
   }
 }
 
-Result<void> add_replicated_jobs(Fs& fs, Snapshot& snapshot) {
-  constexpr std::size_t kReadBytes = std::size_t{256} << 10;
-  const auto log = snapshot.partitions.find(fmt::format("{}-0", kJobsTopic));
-  if (log == snapshot.partitions.end()) return {};
-  JobRecords records;
-  for (const auto& [base, segment] : log->second.segments) {
-    TRY_ASSIGN(auto file, segment.open(fs));
-    for (BatchReader reader(std::move(file), 0, kReadBytes); reader.position() < segment.bytes;) {
-      TRY_ASSIGN(const BatchReader::Item item, reader.next());
-      if (item != BatchReader::Item::kBatch)
-        return fail(Errc::kCorrupt, fmt::format("'{}' is damaged", segment.path));
-      TRY(records.add(reader.view()));
-    }
-  }
-  TRY_ASSIGN(const auto jobs, records.jobs());
-  for (const auto& [id, job] : jobs) {
-    // A local mirror is the newer one, since a run that saves in the topic removes it.
-    const auto [entry, is_new] = snapshot.jobs.try_emplace(id);
-    if (!is_new) continue;
-    entry->second.path = kJobsTopic;
-    entry->second.text = job.file.header() + job.file.checkpoint;
-  }
-  return {};
-}
-
 }  // namespace
 
 Result<void> check_node_runs(const LogEnv& env) {
@@ -90,7 +63,6 @@ Result<Snapshot> take_node_snapshot(Store& source) {
     TRY(source.env().go_on());
     snapshot = try_node_snapshot(source);
   }
-  TRY(add_replicated_jobs(source.env().fs, *snapshot));
   // A backup restores to a standalone directory, which has no use for these.
   std::erase_if(snapshot->omitted, [](const auto& file) {
     return std::ranges::any_of(

@@ -13,8 +13,8 @@ namespace spool::backup {
 /// Errc::kConflict unless the node runs.
 [[nodiscard]] Result<void> check_node_runs(const LogEnv& env);
 
-/// As take_snapshot(), with the replicated checkpoints among the jobs. No record in it can still be
-/// truncated. Errc::kConflict if the node is not in sync.
+/// As take_snapshot(). No record in it can still be truncated. Errc::kConflict if the node is not
+/// in sync.
 [[nodiscard]] Result<Snapshot> take_node_snapshot(Store& source);
 
 }  // namespace spool::backup

@@ -6,7 +6,7 @@
 #include "backup/topic_list.h"
 #include "base/shell_words.h"
 #include "store/brokers_file.h"
-#include "store/job_files.h"
+#include "store/job_records.h"
 
 namespace spool::backup {
 
@@ -28,7 +28,9 @@ void report_single_copies(const Store::Options& options, const std::string& root
         job && (name.is_offer || env.fs.stat(job->resume_path)))
       reporter.warning(
           fmt::format("the checkpoint of '{}' is only on this machine", job->resume_path),
-          {"when its topics have replicas, run it once, or restart it if it follows its input"});
+          {"when its topics have replicas, run it once, or restart it if it follows its input",
+           fmt::format("on a secured cluster, the job needs rights on the topic '{}'",
+                       kJobsTopic)});
 }
 
 }  // namespace spool::backup

@@ -35,7 +35,7 @@ std::string backup_time_text(TimestampMs time) {
 
 bool is_namesake(const JobFile& saved, const ResumeFile& file, const std::string& target) {
   return saved.resume_path == absolute_resume_path(file.options) &&
-         (target.empty() || file.options.accepts_new_topics || saved.targets.contains(target));
+         shares_target(saved, file.options, target);
 }
 
 Result<std::vector<JobFileName>> find_offers_by_path(const LogEnv& env, const ResumeFile& file,
@@ -256,30 +256,37 @@ Result<std::optional<JobOffer>> choose_offer(Store& store, ResumeFile& file,
 
 }  // namespace
 
-Result<SettledOffers> settle_offers(Store& store, ResumeFile& file, const std::string& target) {
+bool shares_target(const JobFile& saved, const ResumeOptions& options, const std::string& target) {
+  return target.empty() || options.accepts_new_topics || saved.targets.contains(target);
+}
+
+Result<std::vector<JobFileName>> find_job_offers(Store& store, const ResumeFile& file,
+                                                 const std::string& target) {
   const LogEnv& env = store.env();
-  SettledOffers out;
   TRY(offer_copied_checkpoints(env, file, target));
-  TRY_ASSIGN(out.spent, find_offers(env, file, target));
+  TRY_ASSIGN(auto offers, find_offers(env, file, target));
   // After a lost disk, the job may have started over in a topic that the restore has replaced.
   const auto is_replaced = [&](const auto& saved) {
     const auto topic = store.find_topic(saved.first);
     return topic && topic->id != saved.second.id;
   };
-  if (out.spent.empty() && has_restores(env) && !file.is_for_cluster() &&
-      std::ranges::any_of(file.state().done.target.targets, is_replaced)) {
-    TRY_ASSIGN(out.spent, find_offers_by_path(env, file, target));
-  }
-  if (out.spent.empty()) return out;
+  if (offers.empty() && has_restores(env) && !file.is_for_cluster() &&
+      std::ranges::any_of(file.state().done.target.targets, is_replaced))
+    return find_offers_by_path(env, file, target);
+  return offers;
+}
+
+Result<bool> settle_offers(Store& store, ResumeFile& file, const std::vector<JobFileName>& offers) {
+  if (offers.empty()) return false;
   if (file.options.skip_doubtful && !file.options.resend_doubtful) {
     if (!file.loaded())
       file.reporter().warning(
           fmt::format("--skip-doubtful discards the restored checkpoint of '{}', so this run "
                       "starts from the beginning",
                       file.options.path));
-    return out;
+    return false;
   }
-  auto offer = choose_offer(store, file, out.spent);
+  auto offer = choose_offer(store, file, offers);
   if (!offer) {
     Error error = offer.error().at(
         fmt::format("'{}' cannot go back to its restored checkpoint", file.options.path));
@@ -288,29 +295,19 @@ Result<SettledOffers> settle_offers(Store& store, ResumeFile& file, const std::s
       return fail(error.with_hint(
           "to discard that checkpoint, run once with --resend-doubtful, which repeats records"));
     file.reporter().warning(error.summary(), {"spool will discard it, and may repeat records"});
-    return out;
+    return false;
   }
-  out.adopted = offer->has_value();
-  if (out.adopted) TRY(adopt_offer(env, file, std::move(**offer)));
-  return out;
+  if (!*offer) return false;
+  TRY(adopt_offer(store.env(), file, std::move(**offer)));
+  return true;
 }
 
-Result<void> remove_offers(const LogEnv& env, const SettledOffers& offers) {
-  for (const JobFileName& name : offers.spent)
+Result<void> remove_offers(const LogEnv& env, const std::vector<JobFileName>& offers) {
+  for (const JobFileName& name : offers)
     if (const auto removed = remove_job_file(env, name); !removed)
       return fail(removed.error().with_hint(fmt::format(
           "the job no longer needs it; as its owner, run: rm {}*", shell_word(name.path(env)))));
   return {};
-}
-
-Result<bool> spend_offers(const Store::Options& options, const std::string& root,
-                          ResumeFile& file) {
-  const auto store = Store::open(options, root);
-  if (!store) return false;  // this user may have only the socket
-  TRY_ASSIGN(const SettledOffers offers,
-             settle_offers(**store, file, file.options.transactional_label));
-  TRY(remove_offers((*store)->env(), offers));
-  return offers.adopted;
 }
 
 Result<void> check_no_offer(const LogEnv& env, const ResumeFile& file, const std::string& target) {

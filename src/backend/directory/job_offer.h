@@ -14,21 +14,19 @@
 
 namespace spool {
 
-struct SettledOffers {
-  std::vector<JobFileName> spent;  ///< to be removed
-  bool adopted = false;            ///< the file must be opened again
-};
-
-/// Steps 1 and 2, unless the file's own checkpoint is the better one. `target` is one of the job's
-/// topics, or empty if none is certain. Errc::kConflict if the job needs an offer that it cannot
-/// use.
-[[nodiscard]] Result<SettledOffers> settle_offers(Store& store, ResumeFile& file,
-                                                  const std::string& target);
+/// Those of the job. `target` is one of its topics, or empty if none is certain.
+[[nodiscard]] Result<std::vector<JobFileName>> find_job_offers(Store& store, const ResumeFile& file,
+                                                               const std::string& target);
+/// Steps 1 and 2, unless the file's own checkpoint is the better one. True if the file must be
+/// opened again. Errc::kConflict if the job needs an offer that it cannot use.
+[[nodiscard]] Result<bool> settle_offers(Store& store, ResumeFile& file,
+                                         const std::vector<JobFileName>& offers);
 /// Step 4.
-[[nodiscard]] Result<void> remove_offers(const LogEnv& env, const SettledOffers& offers);
-/// Both, for a job that writes through the cluster of a node. True if one was adopted.
-[[nodiscard]] Result<bool> spend_offers(const Store::Options& options, const std::string& root,
-                                        ResumeFile& file);
+[[nodiscard]] Result<void> remove_offers(const LogEnv& env, const std::vector<JobFileName>& offers);
+/// Whether a job with these options and `target` may be the one that has saved `saved`, whatever
+/// their paths.
+[[nodiscard]] bool shares_target(const JobFile& saved, const ResumeOptions& options,
+                                 const std::string& target);
 /// For a running job. Errc::kProducerLost if a restore has left an offer since its start.
 [[nodiscard]] Result<void> check_no_offer(const LogEnv& env, const ResumeFile& file,
                                           const std::string& target);

@@ -7,6 +7,7 @@
 
 #include "backend/directory/batcher.h"
 #include "backend/directory/broker_commits.h"
+#include "backend/directory/job_finder.h"
 #include "backend/directory/job_offer.h"
 #include "backend/directory/node_view.h"
 #include "backend/directory/server_options.h"
@@ -185,20 +186,24 @@ Result<std::unique_ptr<Producer>> ReplayWriter::open(Store& store, const Produce
                name_of_file(resume->fs != nullptr ? *resume->fs : posix_fs(), resume->path));
     TRY(take((resume->kind == ResumeKind::kReplay ? "replay " : "produce --resume ") + file,
              out->resume_lock_));
-    TRY_ASSIGN(out->resume_, ResumeFile::open(*resume, false, options.reporter));
+    ResumeOptions located = *resume;
+    if (resume->is_users)
+      located.locate_current =
+          std::bind_front(locate_current_checkpoint, std::ref(store), options.transactional_label);
+    TRY_ASSIGN(out->resume_, ResumeFile::open(located, false, options.reporter));
     const std::int64_t job = directory_job(out->resume_->state());
     TRY(take("resume " + std::to_string(job), out->job_lock_));  // a copy of the file has it too
     if (resume->is_users) {
-      TRY_ASSIGN(const SettledOffers offers,
-                 settle_offers(store, *out->resume_, options.transactional_label));
-      if (offers.adopted) {
+      TRY_ASSIGN(const FoundCheckpoint found,
+                 find_checkpoint(store, options.transactional_label, *out->resume_));
+      if (found.adopted) {
         out->resume_.reset();
-        TRY_ASSIGN(out->resume_, ResumeFile::open(*resume, false, options.reporter));
+        TRY_ASSIGN(out->resume_, ResumeFile::open(located, false, options.reporter));
         if (const std::int64_t adopted = directory_job(out->resume_->state()); adopted != job)
           TRY(take("resume " + std::to_string(adopted), out->job_lock_));
       }
       out->resume_->mirror_in(store.env());
-      TRY(remove_offers(store.env(), offers));
+      TRY(remove_offers(store.env(), found.spent));
     }
     TRY(settle_transactions(store, *out->resume_));
     out->tail_.emplace(out->batches_, *out->resume_,

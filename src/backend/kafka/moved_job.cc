@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "backend/resume/unsaved_tail.h"
+#include "backend/transactional_id.h"
 
 namespace spool {
 namespace {
@@ -40,12 +41,6 @@ Result<void> warn_of_later_transactions(const ResumeFile& file, TargetLog& log,
 
 }  // namespace
 
-std::string moved_transactional_id(const ResumeFile& file) {
-  return fmt::format("{}spool-{}{:016x}", file.options.transactional_prefix,
-                     file.options.kind == ResumeKind::kReplay ? "replay-" : "",
-                     file.state().next_producer_id & ~kSourceIdBits);
-}
-
 Result<void> move_to_cluster(ResumeFile& file, TargetLog& log,
                              const std::vector<TopicInfo>& targets) {
   TRY(settle_by_markers(log, file, targets));
@@ -66,7 +61,7 @@ Result<void> move_to_cluster(ResumeFile& file, TargetLog& log,
     }
   }
   point.count = tail.count();
-  file.move_to_cluster(moved_transactional_id(file));
+  file.move_to_cluster(moved_transactional_id(file.options.transactional_prefix, file.state()));
   return {};
 }
 

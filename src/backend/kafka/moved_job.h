@@ -5,9 +5,6 @@
 
 namespace spool {
 
-/// The same for all copies of a directory's file, so that the coordinator reveals an outdated one.
-[[nodiscard]] std::string moved_transactional_id(const ResumeFile& file);
-
 /// Checks the `targets` as a run in the directory would, and makes the file that of a cluster. Its
 /// first checkpoint saves that.
 [[nodiscard]] Result<void> move_to_cluster(ResumeFile& file, TargetLog& log,

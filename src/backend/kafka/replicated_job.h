@@ -7,8 +7,8 @@
 
 #include "backend/kafka/kafka_backend.h"
 #include "backend/producer.h"
+#include "backend/resume/job_records_source.h"
 #include "store/brokers_file.h"
-#include "store/job_records.h"
 
 namespace spool {
 
@@ -16,22 +16,16 @@ namespace spool {
 struct LocalNode {
   std::string root;
   Store::Options options;
-  std::function<bool()> has_quorum;
-  /// For a cluster that has grown from a restore. True if the file must be opened again.
-  std::function<Result<bool>(ResumeFile&)> adopt_offer;
+  // As in backend/directory/job_finder.h.
+  std::function<Result<FoundCheckpoint>(JobRecordsSource&, ResumeFile&)> find_checkpoint;
+  std::function<std::string(JobRecordsSource&, const ResumeFile&)> locate_current;
 };
 
-struct Takeover {
-  bool adopted = false;                     ///< the file must be opened again
-  std::vector<std::int64_t> replaced = {};  ///< jobs of this directory that start over
-};
+/// Each call of read() opens a connection.
+[[nodiscard]] std::unique_ptr<JobRecordsSource> cluster_job_records(KafkaBackend& backend);
 
-/// For a job without a resume file: gives it the checkpoint of a lost node, if there is one.
-/// Errc::kConflict if it is not clear whether the job is a new one.
-[[nodiscard]] Result<Takeover> take_over_job(KafkaBackend& backend, const BrokersFile& known,
-                                             ResumeFile& file);
-
-/// Repeats all later saves. A refusal is reported once, but an outage fails the save.
+/// Repeats all later saves. An outage fails the save. After a refusal, the run warns, and keeps a
+/// mirror in the node's directory instead.
 void replicate_job(KafkaBackend& backend, const ProducerOptions& options,
                    const BrokersFile& cluster, ResumeFile& file,
                    std::vector<std::int64_t> replaced);

@@ -67,6 +67,7 @@ class ResumingProducer final : public KafkaProducer {
                                               : remote::kTransactionTimeoutMs);
   }
   [[nodiscard]] std::string denied_id_hint() const;
+  Result<void> open_file(ResumeOptions options);
   Result<void> settle_pending();
   Result<void> take_first_epoch();
   Result<void> abort_leftovers();
@@ -81,7 +82,7 @@ class ResumingProducer final : public KafkaProducer {
   std::optional<TargetLog> tail_log_;  ///< has its own session, because it reads during sending
   std::optional<ResumeChecks> checks_;
   std::optional<BrokersFile> cluster_;  ///< if the checkpoints are replicated
-  Takeover takeover_;
+  FoundCheckpoint found_;
   Phase phase_ = Phase::kChecking;
   kafka::TxnProducer producer_;  ///< as far as it is known
   TimestampMs opened_;           ///< the last transaction; by a clock that runs during a suspend
@@ -93,29 +94,35 @@ class ResumingProducer final : public KafkaProducer {
   std::optional<std::int32_t> given_timeout_ms_;
 };
 
+Result<void> ResumingProducer::open_file(ResumeOptions options) {
+  const LocalNode* const node = options.is_users ? backend_.node.get() : nullptr;
+  if (node != nullptr)
+    options.locate_current = [this, node](const ResumeFile& file) {
+      return node->locate_current(*cluster_job_records(backend_), file);
+    };
+  TRY_ASSIGN(resume_, ResumeFile::open(options, true, options_.reporter));
+  if (node == nullptr) return {};
+  cluster_ = BrokersFile::read(node->options.fs, node->root);
+  TRY_ASSIGN(found_, node->find_checkpoint(*cluster_job_records(backend_), *resume_));
+  if (!found_.adopted) return {};
+  resume_.reset();
+  TRY_ASSIGN(resume_, ResumeFile::open(options, true, options_.reporter));
+  return {};
+}
+
 Result<void> ResumingProducer::open() {
   ResumeOptions options = *options_.resume;
   options.transactional_label = options_.transactional_label;
   options.transactional_prefix = transactional_prefix();
-  TRY_ASSIGN(resume_, ResumeFile::open(options, true, options_.reporter));
-  if (const auto& node = backend_.node; node && options.is_users) {
-    cluster_ = BrokersFile::read(node->options.fs, node->root);
-    TRY_ASSIGN(takeover_.adopted, node->adopt_offer(*resume_));
-  }
-  if (cluster_ && !takeover_.adopted && !resume_->loaded()) {
-    TRY_ASSIGN(takeover_, take_over_job(backend_, *cluster_, *resume_));
-  }
-  if (takeover_.adopted) {
-    resume_.reset();
-    TRY_ASSIGN(resume_, ResumeFile::open(options, true, options_.reporter));
-  }
+  TRY(open_file(options));
   const bool moves = !resume_->is_for_cluster();
   if (options.at_least_once && resume_->state().pending && !moves)
     return fail(Errc::kConflict, fmt::format("'{}' has an unfinished transaction", options.path),
                 {"run once without --at-least-once"});
   std::string id;
   if (transacts())
-    id = moves ? moved_transactional_id(*resume_) : resume_->state().transactional_id;
+    id = moves ? moved_transactional_id(options.transactional_prefix, resume_->state())
+               : resume_->state().transactional_id;
   TRY_ASSIGN(sender_, backend_.sender(options_, std::move(id)));
   const auto given = remote::number_property(backend_.options().settings, "transaction.timeout.ms");
   const std::int64_t timeout_ms = given && transacts() ? *given : remote::kTransactionTimeoutMs;
@@ -349,7 +356,7 @@ Result<void> ResumingProducer::save_checkpoint(const InputProgress& input, Save 
       taken.error().cause = Cause::kNoTransactions;
     }
     TRY(taken);
-    if (cluster_) replicate_job(backend_, options_, *cluster_, *resume_, takeover_.replaced);
+    if (cluster_) replicate_job(backend_, options_, *cluster_, *resume_, found_.replaced);
   }
   if (options_.transactional) TRY(send_and_drop_held());
   if (phase_ == Phase::kOpen) return commit(input, save);

@@ -570,12 +570,17 @@ Result<ResumeFile::Answer> ResumeFile::accept_loss(const TopicPartition& at, Off
 
 Result<void> ResumeFile::accept_outdated(const std::string& evidence) {
   if (outdated_) return {};
-  TRY(decide(fmt::format("the file is older than the target ({}), so it was restored, or a copy "
-                         "of it is in use and should be used instead",
-                         evidence),
-             "continue from this file, storing the later records a second time", ""));
-  outdated_ = true;
-  return {};
+  auto answer = decide(fmt::format("the file is older than the target ({}), so it was restored, or "
+                                   "a copy of it is in use and should be used instead",
+                                   evidence),
+                       "continue from this file, storing the later records a second time", "");
+  outdated_ = answer.has_value();
+  if (answer) return {};
+  Hints& hints = answer.error().hints;
+  if (std::string remedy = options.locate_current ? options.locate_current(*this) : "";
+      !remedy.empty())
+    hints.insert(hints.begin(), std::move(remedy));
+  return fail(answer.error());
 }
 
 }  // namespace spool

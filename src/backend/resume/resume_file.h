@@ -26,6 +26,7 @@
 namespace spool {
 
 class JobMirror;
+class ResumeFile;
 
 struct ResumeOptions {
   std::string path;
@@ -48,6 +49,8 @@ struct ResumeOptions {
   std::function<Result<void>(const InputProgress& from, const InputProgress& to,
                              const std::string& time)>
       before_going_back = {};
+  /// For the refusal of an outdated file: how to get the current checkpoint, or empty.
+  std::function<std::string(const ResumeFile&)> locate_current = {};
 };
 
 /// Of the file that is about to replace the resume file or its results.

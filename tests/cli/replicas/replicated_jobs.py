@@ -81,8 +81,8 @@ def test_from_one_directory_to_the_loss_of_its_machine():
         on.start(*NODES)
         said = on(1, "topics describe --cluster").stderr
         assert "'__consumer_offsets'" in said and "reassign -r 3" in said, said
-        equal(cluster.metric(1, "spool_single_replica_partitions"), 4)
-        cluster.wait_log("4 partitions have only one replica")
+        equal(cluster.metric(1, "spool_single_replica_partitions"), 5)
+        cluster.wait_log("5 partitions have only one replica")
         assert "has no replica" in on(2, "topics backup nightly", status=4).stderr
         assert "load.state" in on(1, re.search("spool -d /var/lib/spool (.*)", GROWTH)[1]).stderr
         equal(on.work(1), "")

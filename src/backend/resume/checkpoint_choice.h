@@ -1,0 +1,53 @@
+#pragma once
+/// Decides where a job without a resume file continues. It does no I/O.
+///
+/// The invariant: a job does not start from nothing in silence while its directory or cluster has
+/// a checkpoint for it that was restored, or last saved by another directory.
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "backend/resume/job_copies.h"
+#include "store/brokers_file.h"
+
+namespace spool {
+
+struct CheckpointSearch {
+  std::string resume_path;           ///< absolute
+  std::vector<JobCopy> copies = {};  ///< those with the job's target, under any path
+  /// nullopt for a standalone directory, whose former peers count as lost.
+  std::optional<BrokersFile> cluster = {};
+  bool has_quorum = true;              ///< so that `cluster` is current
+  std::set<std::int32_t> silent = {};  ///< nodes that do not answer
+
+  /// nullopt for a standalone directory.
+  [[nodiscard]] std::optional<Uuid> own_directory() const;
+  [[nodiscard]] bool is_own(const JobCopy& copy) const;
+  /// Whether the node of a record is down, replaced or removed.
+  [[nodiscard]] bool is_lost(const JobCopy& record) const;
+};
+
+struct CheckpointChoice {
+  enum class Action : std::uint8_t {
+    kUseOffer,
+    kStart,  ///< from the beginning: nobody has run the job, or this directory ran it last
+    kTakeOver,
+    kStartBeside,  ///< a job of the same name on a running node
+    // The others are refusals.
+    kNoQuorum,
+    kOfferElsewhere,
+    kSeveralLost,
+    kTakenOver,  ///< from this node, by a running one
+    kSilentNode,
+  };
+  Action action = Action::kStart;
+  /// Those that the action is about. They point into the search.
+  std::vector<const JobCopy*> copies = {};
+  /// Restored checkpoints under other paths. A job that starts from the beginning warns of them.
+  std::vector<const JobCopy*> unused = {};
+};
+
+[[nodiscard]] CheckpointChoice choose_checkpoint(const CheckpointSearch& search);
+
+}  // namespace spool

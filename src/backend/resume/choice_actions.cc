@@ -1,0 +1,126 @@
+#include "backend/resume/choice_actions.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "base/check.h"
+#include "base/encoding.h"
+#include "base/shell_words.h"
+#include "base/text_file.h"
+
+namespace spool {
+namespace {
+
+/// Undoes append_note_text().
+std::string unescaped_note(std::string_view word) {
+  std::string out(take_field(word, '\\'));
+  while (!word.empty()) {
+    const std::string_view piece = take_field(word, '\\');  // "xHH" and plain text
+    if (std::string byte; piece.size() >= 3 && decode_hex(piece.substr(1, 2), byte))
+      out.append(byte).append(piece.substr(3));
+  }
+  return out;
+}
+
+Result<bool> adopt_record(const JobCopy& record, ResumeFile& file) {
+  TRY_ASSIGN(ResumeState state,
+             parse_resume_state(record.file.checkpoint, kJobsTopic, file.options.kind));
+  const std::string text =
+      fmt::format("'{}' continues from the checkpoint of node {}, which is down or was replaced",
+                  file.options.path, record.node);
+  const auto& notes = state.done.input.notes;
+  // Files are checked against what was stored of them, but nothing ties a cursor to its source.
+  std::string_view note = notes.empty() ? std::string_view() : notes.front();
+  if (take_field(note) == kCursorNote) {
+    (void)take_field(note);  // the path
+    file.reporter().warning(
+        fmt::format("{}, at the cursor {}'", text, unescaped_note(take_field(note))),
+        {"if this machine reads another source, run once with --set-cursor ''"});
+  } else {
+    file.reporter().event(text);
+  }
+  TRY(file.adopt(std::move(state)));
+  return true;
+}
+
+Result<bool> start_only_if_told(ResumeFile& file, const std::string& doubt,
+                                const std::string& remedy) {
+  auto answer = file.decide("the file is missing, and " + doubt,
+                            "start a new job, which stores all its input", "");
+  if (answer) return false;
+  answer.error().hints.insert(answer.error().hints.begin(), remedy);
+  return fail(answer.error());
+}
+
+}  // namespace
+
+Result<bool> act_on_choice(const CheckpointChoice& choice, ResumeFile& file) {
+  using enum CheckpointChoice::Action;
+  CHECK(choice.action != kUseOffer);
+  const std::int32_t node = choice.copies.empty() ? -1 : choice.copies.front()->node;
+  switch (choice.action) {
+    case kUseOffer:
+    case kStart:
+      break;
+    case kTakeOver:
+      return adopt_record(*choice.copies.front(), file);
+    case kStartBeside:
+      file.reporter().warning(
+          fmt::format("node {} also has a job with '{}' and this target; starting a separate one",
+                      node, choice.copies.front()->file.resume_path),
+          {"a job that moves between running nodes needs its resume file"});
+      break;
+    case kNoQuorum:
+      return start_only_if_told(
+          file, fmt::format("this node cannot tell whether node {} still has that job", node),
+          "start this node, and run the command again");
+    case kOfferElsewhere:
+      return start_only_if_told(
+          file, fmt::format("node {} has the job's checkpoint from a backup", node),
+          fmt::format("run the job once on node {}, and then move its resume file here", node));
+    case kSeveralLost:
+      return start_only_if_told(
+          file,
+          fmt::format("{} lost nodes had a job with that path and target", choice.copies.size()),
+          "start the nodes that are only stopped, or bring the job's resume file");
+    case kTakenOver:
+      return start_only_if_told(file,
+                                fmt::format("node {} has taken the job over from this one", node),
+                                "stop the job there, and copy its resume file back");
+    case kSilentNode:
+      return start_only_if_told(
+          file, fmt::format("node {} has a job with that path, but does not answer", node),
+          "run the command again when the cluster shows that node as down");
+  }
+  return false;
+}
+
+void warn_of_unused_offers(const CheckpointChoice& choice, const ResumeFile& file) {
+  for (const JobCopy* offer : choice.unused)
+    file.reporter().warning(
+        fmt::format("'{}' starts from the beginning, but its target has an unused checkpoint from "
+                    "a backup, for '{}'",
+                    file.options.path, offer->file.resume_path),
+        {fmt::format("if that is the same job, this run repeats its records; --resume {} continues "
+                     "from the checkpoint",
+                     shell_word(offer->file.resume_path))});
+}
+
+std::string way_to_current_checkpoint(const CheckpointSearch& search, const ResumeFile& file) {
+  const JobCopy own = JobCopy::of_state(file.state());
+  const CheckpointChoice choice = choose_checkpoint(search);
+  if (choice.action == CheckpointChoice::Action::kTakeOver && choice.copies.front()->continues(own))
+    return fmt::format("delete '{}' to continue from the later checkpoint of node {}",
+                       file.options.path, choice.copies.front()->node);
+  const auto later =
+      std::ranges::find_if(search.copies, [&](const JobCopy& c) { return c.continues(own); });
+  if (later == search.copies.end()) return {};
+  if (search.is_own(*later))
+    return fmt::format("the current file was last saved on this node, as '{}'; put it back",
+                       later->file.resume_path);
+  return fmt::format("node {} has the current file, '{}'; stop the job there, and copy it here",
+                     later->node, later->file.resume_path);
+}
+
+}  // namespace spool
