@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "backend/directory/directory_admin.h"
+#include "backend/directory/node_view.h"
 #include "backup/opened_backup.h"
 #include "base/shell_words.h"
 #include "cli/console.h"
@@ -293,6 +294,7 @@ Result<std::vector<TopicInfo>> choose_damaged(Store& store, const DirectoryCheck
 int topics_verify(const TopicsCall& call) {
   const auto store = Store::open(store_options(call.common), call.common.dir);
   if (!store) return report_open_error(store.error(), call.common.dir);
+  warn_if_node_stopped((*store)->env());
   DirectoryCheck directory(**store);
   if (const auto read = directory.run(); !read) return report_error(read.error());
   int result = status::kOk;

@@ -1,6 +1,7 @@
 #include "backend/directory/node_view.h"
 
 #include <algorithm>
+#include <atomic>
 
 #include <fmt/format.h>
 
@@ -12,6 +13,7 @@
 #include "kafka/messages/configs.h"
 #include "kafka/messages/metadata.h"
 #include "kafka/txn_record.h"
+#include "log/cluster_member.h"
 #include "replication/quorum/vote_file.h"
 #include "store/brokers_file.h"
 #include "store/internal_topics.h"
@@ -141,6 +143,16 @@ std::optional<NodeView> view_stopped_node(Fs& fs, const std::string& root, const
       if (node.protocol == out.protocol) out.brokers.push_back({node.host, node.port});
     }
   return out;
+}
+
+void warn_if_node_stopped(const LogEnv& env) {
+  static std::atomic<bool> warned{false};
+  if (!is_cluster_node(env) || client::is_served(env.fs, env.root).value_or(true)) return;
+  const auto known = BrokersFile::read(env.fs, env.root);
+  if ((known && known->nodes.size() == 1) || warned.exchange(true)) return;
+  env.reporter.warning(
+      fmt::format("'{}' belongs to a stopped cluster node, and may be out of date", env.root),
+      {"start the node, or use -b to read from the cluster"});
 }
 
 Result<SyncedReplicas> ask_replicas(const LogEnv& env) {

@@ -36,6 +36,9 @@ struct NodeView {
 /// starting.
 [[nodiscard]] std::optional<NodeView> view_stopped_node(Fs& fs, const std::string& root,
                                                         const NodeNeeds& needs);
+/// For a command that reads the directory's files: warns if they belong to a stopped node, whose
+/// cluster may have moved on. At most once in a process.
+void warn_if_node_stopped(const LogEnv& env);
 /// Whether what the node knows of the others is current.
 [[nodiscard]] bool node_has_quorum(Fs& fs, const std::string& root);
 
