@@ -372,6 +372,7 @@ Result<std::unique_ptr<Backend>> Endpoint::open(Intent mode) const {
   if (!store && store.error().code == Errc::kNotFound && common.dry_run && mode == Intent::kCreate)
     return uncreated_directory();
   if (!store) return fail(explain_open_error(store.error(), common.dir));
+  if (mode == Intent::kRead) warn_if_node_stopped((*store)->env());
   return std::make_unique<DirectoryBackend>(std::move(*store), options, common.verbose);
 }
 
