@@ -12,6 +12,7 @@
 #include "endpoint/affected_stages.h"
 #include "format/escapes.h"
 #include "format/values.h"
+#include "log/cluster_member.h"
 #include "topics/reassignment.h"
 #include "topics/topics_actions.h"
 #include "topics/topics_retention.h"
@@ -149,6 +150,11 @@ void add_counts_to_moves(Table& moves, std::map<TopicPartition, RetentionChange:
   }
 }
 
+bool is_node_directory(const Common& common) {
+  const auto store = Store::open(store_options(common), common.dir);
+  return store && is_cluster_node((*store)->env());
+}
+
 /// Checks -r before anything is altered. False if there is no cluster and nothing to do.
 Result<bool> plan_resize(reassign::Reassignment& moves, const std::vector<TopicInfo>& topics,
                          const TopicChange& change) {
@@ -182,7 +188,7 @@ Result<int> topics_create(TopicsCall& call) {
   const std::string factor = call.args.value("replication-factor").value_or("-1");
   if (!call.endpoint.cluster) {
     TRY(config.validate());
-    if (factor != "1" && factor != "-1")
+    if (factor != "1" && factor != "-1" && !is_node_directory(call.common))
       return fail(Errc::kUsage, fmt::format("a directory holds one replica: {} must be 1, not {}",
                                             call.args.typed("replication-factor"), factor));
   }

@@ -10,6 +10,7 @@
 #include "backend/directory/tier_admin.h"
 #include "client/cluster_status.h"
 #include "kafka/messages/metadata.h"
+#include "log/cluster_member.h"
 #include "log/lookup.h"
 #include "replication/quorum/vote_file.h"
 #include "store/log_dir.h"
@@ -119,13 +120,21 @@ void DirectoryAdmin::load_ids_and_replicas(std::vector<TopicInfo>& topics) {
 Result<void> DirectoryAdmin::create_topic(const std::string& name, std::int32_t partitions,
                                           std::int32_t replicas, TopicConfig config,
                                           bool validate_only) {
-  if (replicas != 1 && replicas != -1)
+  const bool needs_cluster = replicas != 1 && replicas != -1;
+  if (needs_cluster && !is_cluster_node(store_.env()))
     return fail(Errc::kUsage, "a directory holds only one replica");
   TRY(check_tier_change(store_.env(), {}, config));
-  if (validate_only) return store_.may_create(name);
+  if (validate_only) {
+    TRY(store_.may_create(name));
+    const auto validate = [&](client::Connection& node) {
+      return client::TopicChanges::ask_create(node, name, partitions, replicas, config, true);
+    };
+    if (needs_cluster) TRY(ask(validate));
+    return {};
+  }
   // A topic that is created locally keeps its records by default.
   if (!config.is_set("retention.ms")) TRY(config.set("retention.ms", "-1"));
-  const auto made = changes_.create(name, partitions, config);
+  const auto made = changes_.create(name, partitions, replicas, config);
   if (made) return {};
   Error error = made.error();
   // The name collides with something that is not this topic.

@@ -39,7 +39,8 @@ constexpr std::int64_t kReplayUnsyncedMax = std::int64_t{64} << 20;
 
 Result<TopicInfo> create_target(Store& store, const std::string& name, TopicSpec spec) {
   if (!spec.config.is_set("retention.ms")) TRY(spec.config.set("retention.ms", "-1"));
-  return client::TopicChanges(store, server_options()).create(name, spec.partitions, spec.config);
+  return client::TopicChanges(store, server_options())
+      .create(name, spec.partitions, -1, spec.config);
 }
 
 Result<void> check_leads_all(Store& store, const TopicInfo& topic) {

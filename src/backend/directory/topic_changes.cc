@@ -67,7 +67,7 @@ auto TopicChanges::by_owner(Here here, There there) -> decltype(here()) {
 }
 
 Result<TopicInfo> TopicChanges::create(const std::string& name, std::int32_t partitions,
-                                       const TopicConfig& config) {
+                                       std::int32_t replicas, const TopicConfig& config) {
   bool asked = false;
   /// A server that went without a reply may have made it.
   const auto made_before = [&](const Error& error) {
@@ -83,7 +83,7 @@ Result<TopicInfo> TopicChanges::create(const std::string& name, std::int32_t par
         return made;
       },
       [&](Connection& server) -> Result<TopicInfo> {
-        const auto made = ask_create(server, name, partitions, config);
+        const auto made = ask_create(server, name, partitions, replicas, config, false);
         if (!made && !made_before(made.error())) {
           asked = true;
           return fail(made.error());
@@ -93,13 +93,15 @@ Result<TopicInfo> TopicChanges::create(const std::string& name, std::int32_t par
 }
 
 Result<void> TopicChanges::ask_create(Connection& server, const std::string& name,
-                                      std::int32_t partitions, const TopicConfig& config) {
+                                      std::int32_t partitions, std::int32_t replicas,
+                                      const TopicConfig& config, bool validate_only) {
   kafka::CreateTopicsRequest request;
+  request.validate_only = validate_only;
   request.timeout_ms = kChangeTimeoutMs;
   auto& topic = request.topics.emplace_back();
   topic.name = name;
   topic.num_partitions = partitions;
-  topic.replication_factor = -1;  // one, where the server is alone
+  topic.replication_factor = static_cast<std::int16_t>(replicas);
   for (const auto& [key, value] : config.values())
     topic.configs.push_back({key, value});
   TRY_ASSIGN(const auto reply, server.call<kafka::CreateTopicsResponse>(request));

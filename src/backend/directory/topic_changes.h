@@ -21,7 +21,11 @@ class TopicChanges {
       : store_(store), give_up_(options.give_up), line_(store.root(), options) {}
 
   [[nodiscard]] Result<TopicInfo> create(const std::string& name, std::int32_t partitions,
-                                         const TopicConfig& config);
+                                         std::int32_t replicas, const TopicConfig& config);
+  /// The broker's part of create(). With -1 for `replicas`, the broker chooses.
+  [[nodiscard]] static Result<void> ask_create(Connection& server, const std::string& name,
+                                               std::int32_t partitions, std::int32_t replicas,
+                                               const TopicConfig& config, bool validate_only);
   [[nodiscard]] Result<TopicInfo> alter(const std::string& name, const TopicChange& change);
   [[nodiscard]] Result<void> remove(const TopicInfo& topic);
   [[nodiscard]] Result<TrimResult> trim(const PartitionPlace& place, Offset target,
@@ -33,8 +37,6 @@ class TopicChanges {
  private:
   template <class Here, class There>
   [[nodiscard]] auto by_owner(Here here, There there) -> decltype(here());
-  [[nodiscard]] Result<void> ask_create(Connection& server, const std::string& name,
-                                        std::int32_t partitions, const TopicConfig& config);
   [[nodiscard]] Result<void> ask_configs(Connection& server, const std::string& name,
                                          const TopicConfig& before, const TopicConfig& after);
   [[nodiscard]] Result<void> ask_partitions(Connection& server, const std::string& name,
