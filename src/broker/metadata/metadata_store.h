@@ -39,7 +39,7 @@ class MetadataStore {
   virtual void run(std::function<void()> job) = 0;
   /// Skips topics that have an error already. With `lead_here`, this broker leads all partitions.
   virtual void create_topics(std::vector<NewTopic>& topics, bool validate_only, bool lead_here) = 0;
-  /// Creates an internal or auto-created topic with the default replication factor.
+  /// Creates an internal or auto-created topic with its default replication factor.
   virtual Result<TopicPtr> create_topic(const std::string& name, std::int32_t partitions,
                                         const TopicConfig& config) = 0;
   virtual void delete_topics(const TopicDeletions& topics) = 0;

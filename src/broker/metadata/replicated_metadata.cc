@@ -2,6 +2,7 @@
 
 #include "broker/broker.h"
 #include "broker/replication/cluster_node.h"
+#include "broker/replication/replica_status.h"
 #include "kafka/txn_record.h"
 #include "store/internal_topics.h"
 
@@ -52,6 +53,7 @@ class ReplicatedMetadata final : public MetadataStore {
       request.id = t.id = Uuid::random();
       request.now_ms = broker_.store().env().clock.now().value();
       request.partitions = t.partitions;
+      if (t.replicas == -1) t.replicas = static_cast<std::int16_t>(default_replicas(t.name));
       request.replication_factor = t.replicas;
       request.assignment = lead_here && t.assignment.empty() ? led_here(node_, t) : t.assignment;
       request.only_check = validate_only;
@@ -81,14 +83,8 @@ class ReplicatedMetadata final : public MetadataStore {
     request.id = Uuid::random();
     request.now_ms = broker_.store().env().clock.now().value();
     request.partitions = partitions;
-    const auto configured = [this](std::string_view key) {
-      if (!broker_.options().configs.contains(key)) return -1;
-      return static_cast<std::int32_t>(broker_.settings().number(key));
-    };
-    if (name == kOffsetsTopic)
-      request.replication_factor = configured("offsets.topic.replication.factor");
+    request.replication_factor = default_replicas(name);
     if (name == kafka::kTransactionTopic) {
-      request.replication_factor = configured("transaction.state.log.replication.factor");
       if (const std::int32_t min_isr = configured("transaction.state.log.min.isr"); min_isr > 0)
         request.configs["min.insync.replicas"] = std::to_string(min_isr);
     }
@@ -180,6 +176,23 @@ class ReplicatedMetadata final : public MetadataStore {
 
  private:
   static AdminStatus status(const ClusterNode::Answer& a) { return {a.error, a.message}; }
+
+  /// -1 if the broker config is not set.
+  std::int32_t configured(std::string_view key) const {
+    if (!broker_.options().configs.contains(key)) return -1;
+    return static_cast<std::int32_t>(broker_.settings().number(key));
+  }
+
+  /// -1 leaves the choice to the controller.
+  std::int32_t default_replicas(std::string_view topic) const {
+    if (!is_coordination_topic(topic)) return -1;
+    constexpr std::string_view kOffsetsFactor = "offsets.topic.replication.factor";
+    std::int32_t own = -1;
+    if (topic == kOffsetsTopic) own = configured(kOffsetsFactor);
+    if (topic == kafka::kTransactionTopic)
+      own = configured("transaction.state.log.replication.factor");
+    return own > 0 ? own : std::stoi(*default_of(kOffsetsFactor));  // all have the same default
+  }
 
   Broker& broker_;
   ClusterNode& node_;

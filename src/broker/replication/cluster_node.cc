@@ -11,6 +11,7 @@
 #include "broker/listeners.h"
 #include "broker/replication/directory_stamp.h"
 #include "broker/replication/leave_cluster.h"
+#include "broker/replication/replica_status.h"
 #include "broker/security/replicated_security.h"
 #include "broker/tier/tier_service.h"
 #include "io/atomic_file.h"
@@ -155,7 +156,11 @@ cluster::ControllerConfig ClusterNode::rules() const {
 
 std::optional<std::string> ClusterNode::default_of(std::string_view config) const {
   const std::size_t known = image()->nodes().size();
-  if (config.ends_with(".replication.factor")) return std::to_string(rules().replicas_among(known));
+  if (config.ends_with(".replication.factor")) {
+    const bool internal = config != "default.replication.factor";
+    const std::int32_t least = internal && known >= kFailoverReplicas ? kFailoverReplicas : 1;
+    return std::to_string(std::max(rules().replicas_among(known), least));
+  }
   if (config == "min.insync.replicas" || config == "transaction.state.log.min.isr")
     return std::to_string(rules().min_isr_among(known));
   return std::nullopt;
@@ -510,6 +515,7 @@ void ClusterNode::watch_cluster() {
       roles_.run([this] {
         compare_defaults();
         report_single_replicas();
+        report_two_replicas();
         if (up_to_date()) write_brokers_file(*image());  // after a failure
         if (serving()) served_ms_ = steady_ms();
         if (steady_ms() - served_ms_ > kNotServingMs) broker_.log(broker_.why_not_ready());

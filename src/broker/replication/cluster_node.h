@@ -153,6 +153,7 @@ class ClusterNode : private quorum::StateMachine {
   void apply_replica_records(const cluster::Image& image);
   void compare_defaults();
   void report_single_replicas();
+  void report_two_replicas();
   void write_brokers_file(const cluster::Image& image);
   void watch_cluster();
   void act_soon();
@@ -250,6 +251,7 @@ class ClusterNode : private quorum::StateMachine {
   std::set<std::tuple<Uuid, std::int32_t, std::int32_t, std::int64_t>> told_logs_;
   bool tells_again_ = false;
   bool told_single_replicas_ = false;
+  std::set<Uuid> told_two_replicas_;
   std::string brokers_text_;         ///< as it was written last
   std::string defaults_difference_;  ///< at the last comparison
   std::int64_t next_start_votes_ms_ = 0;

@@ -2,12 +2,20 @@
 
 #include <fmt/format.h>
 
+#include "base/shell_words.h"
 #include "broker/broker.h"
 #include "broker/replication/cluster_node.h"
+#include "group/offset_records.h"
 #include "io/atomic_file.h"
+#include "kafka/txn_record.h"
 #include "store/brokers_file.h"
+#include "store/job_records.h"
 
 namespace spool::broker {
+
+bool is_coordination_topic(std::string_view name) {
+  return name == kOffsetsTopic || name == kafka::kTransactionTopic || name == kJobsTopic;
+}
 
 std::string why_out_of_sync(const cluster::Image& image, NodeId node) {
   std::int64_t count = 0;
@@ -73,6 +81,23 @@ void ClusterNode::report_single_replicas() {
       fmt::format("{} only one replica; to add more, run: spool topics reassign -r {} --execute",
                   count == 1 ? "1 partition has" : fmt::format("{} partitions have", count),
                   std::min<std::size_t>(all_nodes(*now).size(), 3)));
+}
+
+void ClusterNode::report_two_replicas() {
+  const ImagePtr now = image();
+  if (!serving() || std::ssize(now->nodes()) < kFailoverReplicas) return;
+  const auto has_two = [](const cluster::PartitionState& p) { return p.replicas.size() == 2; };
+  for (const auto& [name, topic] : now->topics()) {
+    if (!is_coordination_topic(name) || std::ranges::none_of(topic->partitions, has_two) ||
+        !told_two_replicas_.insert(topic->id).second)
+      continue;
+    const std::string command =
+        fmt::format("topics reassign {} -r {} --execute", name, kFailoverReplicas);
+    broker_.log(
+        fmt::format("internal topic '{}' has only two replicas, so one stopped node can "
+                    "block all its clients; to add a third, run: {}",
+                    name, spool_command_in(broker_.store().root(), command)));
+  }
 }
 
 /// Not synced, because a failover waits for this, and each start writes the file anew.
