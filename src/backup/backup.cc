@@ -8,6 +8,7 @@
 #include <fmt/ranges.h>
 
 #include "backup/closing.h"
+#include "backup/existing_topic.h"
 #include "backup/expiring_records.h"
 #include "backup/jobs.h"
 #include "backup/kept_topics.h"
@@ -24,6 +25,7 @@
 #include "log/cluster_member.h"
 #include "log/deletion/remove_segments.h"
 #include "log/lookup.h"
+#include "store/internal_topics.h"
 #include "store/job_records.h"
 #include "store/log_dir.h"
 #include "store/restores.h"
@@ -37,6 +39,7 @@ namespace {
 constexpr int kCopyAttempts = 5;
 constexpr std::chrono::seconds kWritersWait{5};
 constexpr const char* kSecurityFile = "spool.security";
+constexpr const char* kSeeClusterRestore = "see \"Restoring a cluster\" in spool-backup(7)";
 
 Result<void> check_source(const LogEnv& source, const std::string& dir) {
   TRY(check_log_dir(source.fs, source.root));
@@ -78,6 +81,8 @@ class BackupUpdate {
   void take_source_owner();
   Result<void> open_staging(const Store::Options& options);
   [[nodiscard]] std::string evident_loss(const TopicInfo& saved) const;
+  [[nodiscard]] bool source_has(const std::string& topic) const;
+  [[nodiscard]] std::string restore_hint(const std::vector<std::string>& topics) const;
   void note_loss(const TopicInfo& saved, const std::string& loss, std::string remedy = {});
   void note_evident_losses();
   void report_kept(const std::string& loss, std::string remedy);
@@ -116,12 +121,15 @@ Result<void> BackupUpdate::check_owner() {
   };
   if (previous_->source == next_.source || std::ranges::any_of(snapshot_.topics, is_saved))
     return {};
-  return fail(Errc::kConflict,
-              fmt::format("'{}' is a backup of another directory, and shares no topic with '{}'",
-                          backup_.root(), source_.root()),
-              {"back up into an empty directory",
-               "or, if the source has lost its topics, run: " +
-                   spool_command("topics restore " + shell_word(backup_.root()))});
+  const std::string restore =
+      is_cluster_node(source_.env())
+          ? kSeeClusterRestore
+          : "run: " + spool_command("topics restore " + shell_word(backup_.root()));
+  return fail(
+      Errc::kConflict,
+      fmt::format("'{}' is a backup of another directory, and shares no topic with '{}'",
+                  backup_.root(), source_.root()),
+      {"back up into an empty directory", "or, if the source has lost its topics, " + restore});
 }
 
 void BackupUpdate::keep_intact_files() {
@@ -193,15 +201,38 @@ std::string BackupUpdate::evident_loss(const TopicInfo& saved) const {
   return {};
 }
 
+bool BackupUpdate::source_has(const std::string& topic) const {
+  return std::ranges::binary_search(snapshot_.topics, topic, {}, &TopicInfo::name);
+}
+
+/// For one topic, or several that were deleted. A node refuses `topics restore`, so it gets a
+/// replay, which must not append to a topic that may have some of the records.
+std::string BackupUpdate::restore_hint(const std::vector<std::string>& topics) const {
+  const std::string& first = topics.front();
+  const bool several = topics.size() > 1;
+  if (!is_cluster_node(source_.env()))
+    return fmt::format("to restore {}, run: {}", several ? "them" : "it",
+                       spool_command("topics restore " + shell_word(backup_.root()) +
+                                     (several ? "" : " " + shell_word(first))));
+  if (!check_not_state(first)) return fmt::format("to restore it, {}", kSeeClusterRestore);
+  std::string replay = fmt::format("replay {} --speed max --to-dir {}", fmt::join(topics, " "),
+                                   shell_word(source_.root()));
+  std::string where = "back";
+  if (source_has(first)) {
+    const std::string copy = restored_topic_name(source_, first);
+    replay += " --to-topic " + copy;
+    where = fmt::format("to '{}'", copy);
+  }
+  return fmt::format("for groups and jobs, {}; to copy only the records {}, run: {}",
+                     kSeeClusterRestore, where, spool_command_in(backup_.root(), replay));
+}
+
 void BackupUpdate::note_loss(const TopicInfo& saved, const std::string& loss, std::string remedy) {
   if (saved.name == kJobsTopic) return;  // the backup has its checkpoints as files
   // A backup has no open transactions, so its transaction log has nothing to lose.
   if (saved.name == kafka::kTransactionTopic || !lost_topics_.emplace(saved.name, saved).second)
     return;
-  if (remedy.empty())
-    remedy = "to restore it, run: " +
-             spool_command(fmt::format("topics restore {} {}", shell_word(backup_.root()),
-                                       shell_word(saved.name)));
+  if (remedy.empty()) remedy = restore_hint({saved.name});
   report_kept(fmt::format("topic '{}' {}", saved.name, loss), std::move(remedy));
 }
 
@@ -220,15 +251,12 @@ void BackupUpdate::report_kept(const std::string& loss, std::string remedy) {
 void BackupUpdate::note_evident_losses() {
   std::vector<std::string> deleted;
   for (const auto& [name, saved] : saved_topics_)
-    if (!is_internal_topic(name) &&
-        !std::ranges::binary_search(snapshot_.topics, name, {}, &TopicInfo::name))
-      deleted.push_back(name);
+    if (!is_internal_topic(name) && !source_has(name)) deleted.push_back(name);
   if (deleted.size() > 1) {
     for (const std::string& name : deleted)
       lost_topics_[name] = saved_topics_.at(name);
-    report_kept(
-        fmt::format("topics {} no longer exist in the source", topic_list(deleted)),
-        "to restore them, run: " + spool_command("topics restore " + shell_word(backup_.root())));
+    report_kept(fmt::format("topics {} no longer exist in the source", topic_list(deleted)),
+                restore_hint(deleted));
   }
   for (const auto& [name, saved] : saved_topics_)
     if (const std::string loss = evident_loss(saved); !loss.empty()) note_loss(saved, loss);

@@ -180,7 +180,7 @@ bool all_continue(const PartitionPairs& pairs) {
 
 std::string copy_hint(const OpenedBackup& backup, const std::string& topic, Store& target,
                       const MissingRanges& missing) {
-  const std::string copy = side_topic_names(target, topic, ".restored").second;
+  const std::string copy = restored_topic_name(target, topic);
   std::vector<std::string> commands;
   for (std::size_t round = 0;; ++round) {  // a command takes one range of each partition
     std::vector<std::int32_t> partitions;
@@ -234,6 +234,10 @@ Result<std::string> replacement_hint(const OpenedBackup& backup, const TopicInfo
 }
 
 }  // namespace
+
+std::string restored_topic_name(Store& target, const std::string& topic) {
+  return side_topic_names(target, topic, ".restored").second;
+}
 
 std::string copy_command(const OpenedBackup& backup, const std::string& topic,
                          const std::string& target, const std::string& to_topic,

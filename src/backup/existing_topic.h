@@ -25,6 +25,9 @@ enum class Comparison : std::uint8_t { kOffsets, kRecords };
 /// If they cannot: where they are, and whether the replaced topic had more partitions.
 [[nodiscard]] std::vector<Diagnostic> describe_saved_records(const TopicInfo& saved, Store& target);
 
+/// An unused name for a topic that gets the backup's records of `topic`.
+[[nodiscard]] std::string restored_topic_name(Store& target, const std::string& topic);
+
 /// The command that copies records of a topic from the backup to another topic of the target.
 [[nodiscard]] std::string copy_command(const OpenedBackup& backup, const std::string& topic,
                                        const std::string& target, const std::string& to_topic,
