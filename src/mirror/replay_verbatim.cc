@@ -169,6 +169,13 @@ Result<bool> VerbatimCopy::copy(PartitionReader& source, const TopicInfo& topic,
                                 const TopicInfo& to, Proof proof) {
   gap_.reset();
   TRY(open(source.at().partition, to));
+  auto copied = copy_opened(source, topic, to, proof);
+  appender_.reset();  // so that it can be parked while the source is idle
+  return copied;
+}
+
+Result<bool> VerbatimCopy::copy_opened(PartitionReader& source, const TopicInfo& topic,
+                                       const TopicInfo& to, Proof proof) {
   // It may not be as the last round has left it.
   if (target_was_replaced() || end_ > source.start) proof = Proof::kNeeded;
   const PartitionPlace place = appender_->place();

@@ -44,6 +44,8 @@ class VerbatimCopy {
 
  private:
   [[nodiscard]] Result<void> open(PartitionId partition, const TopicInfo& to);
+  [[nodiscard]] Result<bool> copy_opened(PartitionReader& source, const TopicInfo& topic,
+                                         const TopicInfo& to, Proof proof);
   [[nodiscard]] bool target_was_replaced();
   [[nodiscard]] Result<void> check_continues(PartitionReader& source, const TopicInfo& topic,
                                              const PartitionView& target, Proof proof);

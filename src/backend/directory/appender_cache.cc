@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <mutex>
 #include <pthread.h>
 #include <sys/resource.h>
@@ -9,6 +10,8 @@
 #include <fmt/format.h>
 
 #include "backend/directory/server_options.h"
+#include "base/clock.h"
+#include "base/signals_blocked.h"
 
 namespace spool {
 
@@ -22,6 +25,9 @@ constexpr std::size_t kOpenMax = 1024;
 
 /// Of one cache. A parked partition takes about two kilobytes.
 constexpr std::size_t kParkedMax = 4096;
+
+/// A partition is parked after one to two such intervals without use.
+constexpr std::chrono::seconds kIdleWriterInterval{1};
 
 std::atomic<bool> half_of_the_files{false};
 
@@ -58,20 +64,55 @@ AppenderCache::AppenderCache(Store& store)
 
 AppenderCache::~AppenderCache() {
   Budget& all = budget();
-  const std::lock_guard guard(all.mutex);
-  for (const auto& [name, entry] : entries_)
-    if (entry.open) all.open.erase(*entry.open);
+  {
+    const std::lock_guard guard(all.mutex);
+    stop_ = true;
+    for (const auto& [name, entry] : entries_)
+      if (entry.open) all.open.erase(*entry.open);
+  }
+  wake_parker_.notify_one();
+  if (parker_.joinable()) parker_.join();
 }
 
 /// Needs Budget::mutex, under which a pointer that nobody has cannot get a user.
+void AppenderCache::park_unless_held(Budget& all, Entry& entry) {
+  if (!entry.open || entry.writer.use_count() > 1) return;
+  entry.writer->park();
+  all.open.erase(*std::exchange(entry.open, std::nullopt));
+}
+
+/// After a partition was opened. Needs Budget::mutex.
+void AppenderCache::watch_idle() {
+  if (!std::exchange(any_open_, true)) wake_parker_.notify_one();
+  if (parker_.joinable() || time_is_simulated()) return;
+  try {
+    const SignalsBlocked blocked;
+    parker_ = std::thread([this] { park_idle(); });
+  } catch (const std::exception&) {  // appending does not depend on it
+    return;
+  }
+}
+
+/// The loop of `parker_`.
+void AppenderCache::park_idle() {
+  Budget& all = budget();
+  std::unique_lock guard(all.mutex);
+  for (;;) {
+    wake_parker_.wait(guard, [&] { return stop_ || any_open_; });
+    if (wake_parker_.wait_for(guard, kIdleWriterInterval, [&] { return stop_; })) return;
+    any_open_ = false;
+    for (auto& [name, entry] : entries_) {
+      if (!std::exchange(entry.used, false)) park_unless_held(all, entry);
+      any_open_ = any_open_ || entry.open.has_value();
+    }
+  }
+}
+
+/// Needs Budget::mutex.
 bool AppenderCache::make_room(Budget& all) {
   const std::size_t limit = by_file_limit();
-  for (auto at = all.open.begin(); at != all.open.end() && all.open.size() >= limit;) {
-    Entry& entry = **at++;
-    if (entry.writer.use_count() > 1) continue;
-    entry.writer->park();
-    all.open.erase(*std::exchange(entry.open, std::nullopt));
-  }
+  for (auto at = all.open.begin(); at != all.open.end() && all.open.size() >= limit;)
+    park_unless_held(all, **at++);
   // A cache may always have one, so that it never waits for the others.
   return all.open.size() < limit ||
          std::ranges::none_of(entries_, [](const auto& e) { return e.second.open.has_value(); });
@@ -103,6 +144,7 @@ Result<AppenderCache::Writer> AppenderCache::get(const TopicInfo& topic, Partiti
   auto found = entries_.find(name);
   if (found != entries_.end() && found->second.open) {
     all.open.splice(all.open.end(), all.open, *found->second.open);
+    found->second.used = true;
     return found->second.writer;
   }
   if (!make_room(all)) return Writer();
@@ -112,6 +154,8 @@ Result<AppenderCache::Writer> AppenderCache::get(const TopicInfo& topic, Partiti
     found = entries_.emplace(name, Entry{std::move(made), {}}).first;
   }
   found->second.open = all.open.insert(all.open.end(), &found->second);
+  found->second.used = true;
+  watch_idle();
   return found->second.writer;
 }
 

@@ -1,12 +1,15 @@
 #pragma once
 /// What a command appends with. Each open partition takes four descriptors, so all caches of a
-/// process share one budget, and park the partitions that were used longest ago.
+/// process share one budget, and park the partitions that were used longest ago. Each cache
+/// also parks its idle partitions, because a deleted segment keeps its space while it is open.
 
+#include <condition_variable>
 #include <cstdint>
 #include <list>
 #include <memory>
 #include <optional>
 #include <span>
+#include <thread>
 #include <unordered_map>
 #include <vector>
 
@@ -50,9 +53,13 @@ class AppenderCache {
   struct Entry {
     Writer writer;
     std::optional<std::list<Entry*>::iterator> open;  ///< its place in Budget::open
+    bool used = false;                                ///< since park_idle() last looked
   };
   struct Budget;
   [[nodiscard]] static Budget& budget();
+  static void park_unless_held(Budget& all, Entry& entry);
+  void watch_idle();
+  void park_idle();
   [[nodiscard]] bool make_room(Budget& all);
   [[nodiscard]] std::vector<Writer> take(bool parked_only);
   [[nodiscard]] Result<void> close(std::span<const Writer> writers);
@@ -60,7 +67,13 @@ class AppenderCache {
   Store& store_;
   client::DirServer server_;
   IoPool pool_;
-  std::unordered_map<std::string, Entry> entries_;  ///< guarded by Budget::mutex
+
+  // Guarded by Budget::mutex.
+  std::unordered_map<std::string, Entry> entries_;
+  std::condition_variable wake_parker_;
+  std::thread parker_;
+  bool any_open_ = false;  ///< false lets the parker sleep
+  bool stop_ = false;
 };
 
 }  // namespace spool

@@ -102,6 +102,7 @@ Result<void> PartitionWriter::append_anywhere(Run run) {
       auto here = append_here(run);
       if (here || !is_servers(here.error(), server_.appends.number() > 0)) return here;
       served_ = true;
+      TRY(release_files());
     }
     auto there = append_there(run);
     if (there) return there;
@@ -111,6 +112,14 @@ Result<void> PartitionWriter::append_anywhere(Run run) {
     served_ = false;
     TRY(turns.next(there.error()));
   }
+}
+
+/// The broker may delete the segment, and a busy writer is never parked as idle.
+Result<void> PartitionWriter::release_files() {
+  const std::lock_guard guard(server_.syncs_mutex);  // sync_there() may open and sync them
+  TRY(appender_.sync());
+  appender_.park();
+  return {};
 }
 
 Result<void> PartitionWriter::append_here(Run& run) {

@@ -69,6 +69,7 @@ class PartitionWriter {
 
   [[nodiscard]] bool is_servers(const Error& error, bool met) const;
   [[nodiscard]] Result<void> append_anywhere(Run run);
+  [[nodiscard]] Result<void> release_files();
   [[nodiscard]] Result<void> append_here(Run& run);
   [[nodiscard]] Result<void> append_there(Run& run);
   [[nodiscard]] Result<void> begin_line(Run& run);

@@ -87,7 +87,10 @@ Result<void> Transaction::commit(const Consumed* consumed) {
     if (consumed == nullptr || !consumed->by_server) done = commit_here(consumed);
     const bool ask =
         consumed != nullptr ? consumed->by_server : !done && done.error().code == Errc::kServed;
-    if (ask) done = commit_there(consumed);
+    if (ask) {
+      TRY(files_.sync());  // releases the partitions of an attempt that the broker interrupted
+      done = commit_there(consumed);
+    }
     if (done) {
       held_.clear();
       open_ = false;
