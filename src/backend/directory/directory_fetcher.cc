@@ -191,20 +191,28 @@ Result<void> DirectoryFetcher::tolerate(const Error& error) const {
   return {};
 }
 
+/// The check reads the whole transaction log, and a follower meets most transactions just before
+/// they commit. So after its first check, it gives each transaction time to end.
+bool DirectoryFetcher::suspects_abandoned() const {
+  return !options_.follow || reads_.next_abort_ms_ == 0 ||
+         steady_ms() - blocked_since_ms_ >= kAbandonedCheckMs;
+}
+
 Result<Fetcher::Batch> DirectoryFetcher::next(Offset end) {
   using Step = RecordStream::Step;
   while (position() < end) {
     const Offset before = position();
     const auto step = stream_->next();
     TRY(check_folder(step == Step::kRecord ? &stream_->batch() : nullptr));
-    blocked_ = step && *step == Step::kUndecided;
+    const bool was_blocked = std::exchange(blocked_, step == Step::kUndecided);
+    if (blocked_ && (!was_blocked || position() != before)) blocked_since_ms_ = steady_ms();
     if (stream_->take_gone() > 0) {
       // The stream may begin below its position, to see open transactions.
       TRY_ASSIGN(const auto now, view_partition(env_, place_));
       const Offset reached = step == Step::kRecord ? stream_->record().offset : position();
       TRY(options_.overtaken(name(), before, std::min({now.log_start, reached, end})));
     }
-    if (blocked_ && reads_.abort_abandoned()) continue;
+    if (blocked_ && suspects_abandoned() && reads_.abort_abandoned()) continue;
     if (!step) {
       TRY(tolerate(step.error()));
       const Offset damaged = position();

@@ -77,6 +77,7 @@ class DirectoryFetcher final : public Fetcher {
     kRoot,    ///< it has no folder yet; the watch on the directory reports its creation
   };
   void watch();
+  [[nodiscard]] bool suspects_abandoned() const;
   [[nodiscard]] Result<void> check_folder(const BatchHeader* batch);
   [[nodiscard]] std::optional<BatchHeader> header_at(Offset offset) const;
   [[nodiscard]] Result<void> compare_replica(bool at_end);
@@ -97,6 +98,7 @@ class DirectoryFetcher final : public Fetcher {
   std::size_t chunk_bytes_ = 0;
   Watch watch_ = Watch::kNone;
   bool blocked_ = false;  ///< by an open transaction
+  std::int64_t blocked_since_ms_ = 0;
   bool reported_end_ = false;
 };
 
