@@ -445,7 +445,8 @@ def test_local_commands(cluster):
     def run(node, *words, stdin=None):
         done = subprocess.run([serve.SPOOL, "-d", cluster.directory(node), *words], input=stdin,
                               capture_output=True, text=True, timeout=60 * SLOW)
-        equal((done.returncode, done.stderr), (0, ""))
+        equal(done.returncode, 0)
+        assert not done.stderr if node in cluster.servers else "out of date" in done.stderr, done.stderr
         return done.stdout
 
     for node in NODES:
