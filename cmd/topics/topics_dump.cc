@@ -5,7 +5,6 @@
 
 #include <fmt/format.h>
 
-#include "backend/directory/node_view.h"
 #include "base/shell_words.h"
 #include "cli/console.h"
 #include "io/atomic_file.h"
@@ -200,8 +199,8 @@ Result<std::vector<std::string>> files_of(const std::string& word, const Common&
                              shell_word(word))});
   if (word.find('/') != std::string::npos)
     return fail(Errc::kNotFound, fmt::format("file '{}' does not exist", word));
-  TRY_ASSIGN(const auto store, Store::open(store_options(common), common.dir));
-  warn_if_node_stopped(store->env());
+  TRY_ASSIGN(const auto backend, Endpoint{common}.open(Intent::kRead));
+  Store* const store = backend->store();
   auto topic = store->find_topic(word);
   std::optional<PartitionId> only;
   if (!topic && topic.error().code == Errc::kNotFound && is_partition_folder(word)) {
