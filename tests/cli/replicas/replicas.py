@@ -195,7 +195,8 @@ def test_describes_cluster(cluster):
         done = subprocess.run([serve.SPOOL, "-d", cluster.directory(node), "topics", "describe",
                                "--cluster", *more], capture_output=True, text=True, timeout=60)
         equal(done.returncode, 0)
-        assert not done.stderr or "only one copy of 'alone'" in done.stderr, done.stderr
+        expected = "only one copy of 'alone'" if node in cluster.servers else "out of date"
+        assert not done.stderr or expected in done.stderr, done.stderr
         return done.stdout
     def when_in_sync():
         told = json.loads(describe(2, "--format", "jsonl"))
