@@ -9,6 +9,7 @@
 #include "backup/history.h"
 #include "backup/lost_keys.h"
 #include "backup/staged_files.h"
+#include "backup/staged_merge.h"
 #include "base/crc32c.h"
 #include "base/text_file.h"
 #include "log/appender.h"
@@ -23,8 +24,6 @@
 namespace spool::backup {
 namespace {
 
-/// A smaller segment is copied again with its growth, so that frequent runs leave few files.
-constexpr std::int64_t kSmallSegmentBytes = std::int64_t{64} << 10;
 constexpr Offset kNoNextSegment{INT64_MAX};
 
 Result<bool> same_bytes(const LogEnv& env, File& a, std::int64_t a_at, File& b, std::int64_t b_at,
@@ -59,7 +58,8 @@ class PartitionStager {
   Result<StagedPartition> run();
 
  private:
-  /// The start of a source segment that the previous backup has.
+  /// The start of a source segment that the previous backup has, in pieces that need no merge.
+  /// The others are copied again with the growth, and find_loss() compares them with that copy.
   struct Prefix {
     Offset end;
     std::int64_t bytes = 0;
@@ -106,6 +106,7 @@ Result<PartitionStager::Prefix> PartitionStager::find_prefix(Offset base,
                                                              const SourceSegment& segment,
                                                              Offset next_base) {
   Prefix prefix{base};
+  std::vector<std::int64_t> sizes;
   while (prefix.bytes < segment.bytes && previous_.segments.contains(prefix.end)) {
     const SavedSegment& saved = previous_.segments.at(prefix.end);
     const std::int64_t rest = segment.bytes - prefix.bytes - saved.bytes;
@@ -114,7 +115,7 @@ Result<PartitionStager::Prefix> PartitionStager::find_prefix(Offset base,
         previous_bytes(prefix.end, kTimeIndexSuffix) < 0)
       break;
     // Where the source's segments overlap, the rest would take the name of another.
-    if (rest > 0 && (saved.bytes < kSmallSegmentBytes || saved.end >= next_base)) break;
+    if (rest > 0 && saved.end >= next_base) break;
     TRY_ASSIGN(const auto original, segment.open(env_.fs));
     TRY_ASSIGN(const auto copy, open_segment_log(env_.fs, previous_dir_, prefix.end));
     // A segment file is only appended to, so its last copied batch vouches for those before.
@@ -126,6 +127,13 @@ Result<PartitionStager::Prefix> PartitionStager::find_prefix(Offset base,
     if (!same) break;
     prefix.segments.push_back(std::exchange(prefix.end, saved.end));
     prefix.bytes += saved.bytes;
+    sizes.push_back(saved.bytes);
+  }
+  const std::size_t kept =
+      pieces_to_keep(sizes, segment.bytes - prefix.bytes, next_base != kNoNextSegment);
+  for (; prefix.segments.size() > kept; prefix.segments.pop_back()) {
+    prefix.end = prefix.segments.back();
+    prefix.bytes -= previous_.segments.at(prefix.end).bytes;
   }
   return prefix;
 }
