@@ -10,6 +10,7 @@
 #include "base/shell_words.h"
 #include "log/cluster_member.h"
 #include "log/find_batch.h"
+#include "log/header_reader.h"
 #include "log/index_file.h"
 #include "log/inventory.h"
 #include "log/old_format.h"
@@ -22,56 +23,6 @@ namespace spool {
 namespace {
 
 constexpr std::size_t kOpenMax = 4;
-/// Headers between two index entries come with one read, mostly.
-constexpr std::size_t kPeekBytes = 4096;
-constexpr std::size_t kPeekBytesMax = 32768;
-/// After a batch of this size, one read per header is cheaper than copying the records too.
-constexpr std::int64_t kPeekLargeBatch = 4096;
-
-/// Reads headers at ascending positions, many with one read where batches are small.
-class Headers {
- public:
-  Headers(const std::shared_ptr<File>& log, const SegmentLimits& limits)
-      : log_(log), limits_(limits) {}
-
-  /// nullopt at the limit, or where no batch begins.
-  Result<std::optional<BatchHeader>> at(std::int64_t position) {
-    constexpr auto kHeader = static_cast<std::int64_t>(kBatchHeaderBytes);
-    if (position + kHeader > limits_.bytes) return std::optional<BatchHeader>();
-    if (position < from_ || position + kHeader > from_ + static_cast<std::int64_t>(got_)) {
-      const std::size_t want =
-          large_ ? kBatchHeaderBytes : std::clamp(2 * got_, kPeekBytes, kPeekBytesMax);
-      bytes_.resize(want);
-      TRY_ASSIGN(got_, log_->read_at(bytes_.mutable_bytes(), position));
-      from_ = position;
-      if (got_ < kBatchHeaderBytes) return std::optional<BatchHeader>();
-    }
-    const BatchHeader h = BatchHeader::decode(bytes_.data() + (position - from_));
-    if (!h.plausible() || position + h.size() > limits_.bytes) return std::optional<BatchHeader>();
-    large_ = h.size() >= kPeekLargeBatch;
-    return std::optional(h);
-  }
-
-  /// Whether the base offset of `header`, just read at `position`, agrees with its neighbors.
-  /// `expected` is the offset after the previous batch.
-  [[nodiscard]] bool in_sequence(const BatchHeader& header, std::int64_t position, Offset expected,
-                                 bool dense) const {
-    if (header.base_offset == expected) return true;
-    if (!offset_fits(header, expected, dense) || header.next_offset() > limits_.end) return false;
-    const std::int64_t next = position + header.size();
-    const Bytes ahead =
-        bytes_.bytes().first(got_).subspan(std::min(got_, static_cast<std::size_t>(next - from_)));
-    return !offset_grown(log_, header, next, expected, ahead);
-  }
-
- private:
-  const std::shared_ptr<File>& log_;
-  const SegmentLimits limits_;
-  Buffer bytes_;
-  bool large_ = false;
-  std::int64_t from_ = 0;
-  std::size_t got_ = 0;
-};
 
 /// A cluster node repairs itself, and logs what to do if it cannot.
 std::string damage_advice(const LogEnv& env, const PartitionPlace& place) {
@@ -81,7 +32,7 @@ std::string damage_advice(const LogEnv& env, const PartitionPlace& place) {
 }  // namespace
 
 std::int64_t sendable_bytes(const Slice& slice, Offset* end) {
-  Headers headers(slice.file, slice.limits);
+  HeaderReader headers(slice.file, slice.limits);
   Offset expected = slice.checked_end;
   if (end != nullptr) *end = expected;
   for (std::int64_t bytes = slice.checked_bytes; bytes < slice.bytes;) {
@@ -243,7 +194,7 @@ Result<Slice> Slices::search(Offset offset, std::int64_t bytes_max, bool whole_f
     const bool unbounded = swapping_ || outer || *at == end.segment || at + 1 == bases_.end();
     const SegmentLimits limits{limit, unbounded ? end.next_offset : at[1],
                                place_.dense && !gaps_allowed_};
-    Headers headers(open->file, limits);
+    HeaderReader headers(open->file, limits);
     const std::int64_t start = position;
     Offset expected = *at;
     std::int64_t corrupt_at = -1;  // position of a corrupt batch that may hold `offset`

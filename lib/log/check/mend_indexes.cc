@@ -1,10 +1,11 @@
 #include "log/check/mend_indexes.h"
 
 #include <algorithm>
-#include <array>
 
 #include "log/check/repair_segment.h"
 #include "log/check/verify_index.h"
+#include "log/header_reader.h"
+#include "log/inventory.h"
 #include "log/segment.h"
 
 namespace spool {
@@ -14,16 +15,16 @@ namespace {
 Result<bool> find_wrong_indexes(const LogEnv& env, const PartitionPlace& place, Offset base,
                                 bool closed) {
   TRY_ASSIGN(IndexChecks checks, IndexChecks::open(env.fs, place.dir, base, place.ours));
-  TRY_ASSIGN(const auto log, open_segment_log(env.fs, place.dir, base));
+  TRY_ASSIGN(const std::shared_ptr<File> log, open_segment_log(env.fs, place.dir, base));
   TRY_ASSIGN(const FileStat st, log->stat());
   Offset end = base;
   bool offset_entry_due = false;
   bool time_entry_due = false;
-  std::array<std::byte, kBatchHeaderBytes> raw{};
+  HeaderReader headers(log, {.bytes = st.size, .end = kOffsetMax});
   for (std::int64_t position = 0; position < st.size;) {
-    TRY_ASSIGN(const std::size_t got, log->read_at(raw, position));
-    const BatchHeader header = BatchHeader::decode(raw.data());
-    if (got < raw.size() || !header.plausible()) return false;
+    TRY_ASSIGN(const auto found, headers.at(position));
+    if (!found) return false;
+    const BatchHeader& header = *found;
     TRY(checks.note({header, position, std::nullopt}));
     offset_entry_due = position > place.config.index_interval_bytes;
     time_entry_due = time_entry_due || header.max_timestamp > TimestampMs(0);
