@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Time and memory of topics backup and restore, compared with cp -r and a sync, and of a rerun after 1% growth.
+Also whether the CPU time of a small backup grows with the number of earlier ones.
 
     backup.py [--spool PROGRAM] [--quick] [--check] [--json] [--only NAME].. [--list]
 
@@ -8,11 +9,17 @@ Options and output are those of run.py. Needs a C compiler, and 6 GB of disk spa
 
 import itertools
 import os
+import resource
 import shutil
 import statistics
 import sys
 
 import run
+
+
+def children_cpu():
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
 
 
 class Backup(run.Bench):
@@ -58,7 +65,20 @@ class Backup(run.Bench):
     def small_batches(self, name):
         return self.measure(name, "--batch-bytes", "2k")
 
-    CASES = (("backup", measure), ("small-batches", small_batches))
+    def frequent(self, name):
+        """Backups 381 to 400 against 11 to 30, each after 70 kB of growth."""
+        source, copy, growth = self.fresh("source"), self.fresh("copy"), self.fresh("growth")
+        with open(growth, "w", encoding="ascii") as part:
+            part.writelines(f"{n:0699}\n" for n in range(100))
+        cpu = []
+        for _ in range(50 if self.quick else 400):
+            self.seconds([self.spool, "-d", source, "produce", "t", "-z", "none"], stdin=growth)
+            before = children_cpu()
+            self.seconds([self.spool, "-d", source, "topics", "backup", copy])
+            cpu.append(children_cpu() - before)
+        yield self.row(name, "ms", statistics.mean(cpu[-20:]) * 1e3, statistics.mean(cpu[10:30]) * 1e3, "ratio", 2)
+
+    CASES = (("backup", measure), ("small-batches", small_batches), ("frequent", frequent))
 
 
 if __name__ == "__main__":
