@@ -42,8 +42,7 @@ inline constexpr auto kRanges = option_set("position options", {
     {"during", '\0', kValue, "RANGE",
      "only records with timestamps in START..END, such as 2h..1h, or of a day, such as yesterday",
      {.hints = "today,yesterday",
-      .conflicts = "offset from until from-beginning tail follow group offsets-file verbatim "
-                   "groups",
+      .conflicts = "offset from until from-beginning tail follow offsets-file verbatim groups",
       .conflict_hint = "--during searches the stored records, and --last N takes its last ones; "
                        "for a position, use only --from and --until"}},
     {"from", '\0', kValue, "X", "start at an offset or a time; 1h means an hour ago",
@@ -364,7 +363,8 @@ inline constexpr auto kBadRecords = option_set("bad record options", {
     {"max-record-bytes", '\0', kValue, "N", "maximum record size (default 64M)", {.plain = true}}});
 
 inline constexpr auto kFollowing = option_set("follow options", {
-    {"follow", 'f', kFlag, "", "keep waiting for new records, like tail -f", {.conflicts = "exit"}},
+    {"follow", 'f', kFlag, "", "keep waiting for new records, like tail -f",
+     {.conflicts = "exit", .conflict_hint = "-f means --follow; for a format, use -F FMT"}},
     {"retry", '\0', kFlag, "", "with -f: wait for the topic to be created or recreated"},
     {"pid", '\0', kValue, "P", "with -f: exit when process P exits", {.needs = {"follow"}}},
     {"exit", 'e', kFlag, "", "exit at the end of the log (the default)"}});

@@ -14,6 +14,7 @@
 #include "backend/time_merge.h"
 #include "cli/progress.h"
 #include "commands.h"
+#include "consume/group_look.h"
 #include "endpoint/endpoint.h"
 #include "endpoint/offset_reset.h"
 #include "pipeline/command.h"
@@ -101,7 +102,7 @@ class ConsumeLoop {
   bool readable(const ConsumedPartition& p) const {
     return p.readable() && !context_.counted() && sink_->accepts(p);
   }
-  Result<void> look_at_group(Backend& backend);
+  Result<void> discover(Backend& backend);
   Result<void> first_pass();
   Result<void> merge_backlog(const std::vector<PartitionReader*>& readers);
   void make_way() {
@@ -161,21 +162,29 @@ class ConsumeLoop {
   bool blocked_ = false;
 };
 
-/// For a read that commits nothing, where a mistyped group would look like one that is far behind.
-Result<void> ConsumeLoop::look_at_group(Backend& backend) {
-  const auto& name = group_.peeked ? group_.peeked : group_.name;
-  if (!group_.peeked && (!name || group_.commit != CommitRule::kNever || group_.offsets_file ||
-                         !console().shows(Level::kRoutine)))
-    return {};
-  TRY_ASSIGN(const auto admin, backend.admin());
-  TRY_ASSIGN(const auto record, admin->fetch_offsets(*name));
-  if (!record || record->offsets.empty()) {
-    console().routine(fmt::format("group '{}' does not exist, or has committed nothing", *name),
-                      {"to see the groups, run: " + spool_command("groups list")});
-    return {};
+/// Finds the topics, and looks at the group's offsets if the read depends on them before it joins.
+Result<void> ConsumeLoop::discover(Backend& backend) {
+  const GroupLook look = group_look(group_, context_.filter.filters());
+  GroupRecord group;
+  if (look != GroupLook::kNone) {
+    TRY_ASSIGN(const auto admin, backend.admin());
+    auto fetched = admin->fetch_offsets(group_.peeked ? *group_.peeked : *group_.name);
+    // A search needs them only for its notice, and reports an outage when it joins.
+    if (look != GroupLook::kSearch) TRY(fetched);
+    if (fetched && *fetched) group = std::move(**fetched);
   }
-  for (const auto& [at, committed] : record->offsets)
+  for (const auto& [at, committed] : group.offsets)
     subscription_.peeked[at] = committed.offset;
+  TRY(subscription_.discover());
+  if (look == GroupLook::kSearch) {
+    std::set<TopicPartition> read;
+    for (const ConsumedPartition& p : subscription_.partitions())
+      read.insert(p.at());
+    std::erase_if(group.offsets, [&](const auto& entry) { return !read.contains(entry.first); });
+    subscription_.search.emplace(*group_.name, std::move(group.offsets), console());
+  } else if (look != GroupLook::kNone) {
+    report_missing_offsets(group_, look, group, subscription_.topic_names());
+  }
   return {};
 }
 
@@ -406,8 +415,7 @@ Result<void> ConsumeLoop::run(Backend& backend) {
     pool_.emplace(context_, *sink_, decoder_, [this] { make_way(); });
   if (group_.name && !group_.offsets_file && group_.commit != CommitRule::kNever)
     subscription_.undo.emplace(backend, *group_.name, console());
-  TRY(look_at_group(backend));
-  TRY(subscription_.discover());
+  TRY(discover(backend));
   if (!subscription_.partitions().empty()) TRY(sink_->settle());
   if (!group_.exec) output_.text() += context_.printer.heading();
   if (options_.last_per_key && (options_.until || options_.before)) {

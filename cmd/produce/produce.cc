@@ -24,7 +24,7 @@ void ProduceAttempt::on_column(const std::string& name) {
 
 void ProduceAttempt::inspect(const std::string& path, std::string_view start) {
   progress_.clear();
-  if (options_.unpacks) hint_if_packed(path, start);
+  if (options_.unpacks) hint_if_binary(options_, path, start);
   hint_at_start(options_, path, start);
 }
 

@@ -80,6 +80,13 @@ bool is_indented_json(std::string_view text) {
          json_error_position(two).value_or(two.size()) == two.size();
 }
 
+/// A log that was truncated under its writer begins with NUL bytes, and is text after them.
+bool has_early_nul(std::string_view start) {
+  constexpr std::size_t kEarlyBytes = 1024;
+  const std::string_view early = start.substr(0, kEarlyBytes);
+  return early.find('\0', early.find_first_not_of('\0')) != std::string_view::npos;
+}
+
 }  // namespace
 
 void hint_before_input(const ProduceOptions& options, const Args& args) {
@@ -144,13 +151,20 @@ void hint_at_start(const ProduceOptions& options, std::string_view name,
                     {"use --input json for one record per value"});
 }
 
-void hint_if_packed(std::string_view name, std::string_view first_bytes) {
+void hint_if_binary(const ProduceOptions& options, std::string_view name,
+                    std::string_view first_bytes) {
+  const std::string input = name.empty() ? "standard input" : fmt::format("'{}'", name);
   const std::string_view packing = packing_of(first_bytes);
-  if (packing.empty()) return;
+  if (packing.empty()) {
+    if (options.framing.mode == FramingOptions::Mode::kDelimiter && has_early_nul(first_bytes))
+      console().warning(fmt::format("{} looks like binary data, but is split into lines", input),
+                        {"use -w to store it as one record, or -0 if NUL bytes end its records",
+                         R"(if it does consist of lines, add -D '\n')"});
+    return;
+  }
   const bool known = name.empty() && (packing == "gzip" || packing == "zstd");
   console().warning(
-      fmt::format("{} looks like {} data, and is read as it is",
-                  name.empty() ? "standard input" : fmt::format("'{}'", name), packing),
+      fmt::format("{} looks like {} data, and is read as it is", input, packing),
       {known ? "name the file to have it unpacked" : "unpack it first, or store it whole with -w"});
 }
 

@@ -26,8 +26,9 @@ void hint_if_topic_differs(const ProduceOptions& options, const Args& args, cons
 void hint_at_start(const ProduceOptions& options, std::string_view name,
                    std::string_view first_bytes);
 
-/// Likewise: that it is compressed, and was not unpacked.
-void hint_if_packed(std::string_view name, std::string_view first_bytes);
+/// Likewise: that it is compressed and was not unpacked, or is otherwise not text.
+void hint_if_binary(const ProduceOptions& options, std::string_view name,
+                    std::string_view first_bytes);
 
 /// The running command, with these changes, for one pass over only this file.
 [[nodiscard]] std::string command_for_file(const ProduceOptions& options, const Args& args,

@@ -82,7 +82,7 @@ Result<void> read_span(const Args& args, TimestampMs now, ConsumeOptions& out) {
 }
 
 Result<void> read_order(const Args& args, ConsumeOptions& out) {
-  for (const OptionName name : OptionNames{"tail", "last", "by-time"})
+  for (const OptionName name : OptionNames{"tail", "last", "by-time", "during"})
     if (auto alone = exclusive(args, {name, "group"}); !alone && !args.has("peek"))
       return fail(alone.error().with_hint("to look at the group's unread records, add --peek"));
   out.by_time = args.has("by-time");
@@ -242,7 +242,7 @@ Result<ConsumeOptions> read_consume_options(const Args& args, TimestampMs now) {
     if (!legal && topic.find('%') != std::string::npos)
       return fail(Errc::kUsage, fmt::format("'{}' is not a topic name", topic),
                   {"for a format, use -F FMT"});
-    if (!legal && topic.starts_with('^'))
+    if (!legal && topic.find_first_of("^$*+?[(|") != std::string::npos)
       return fail(Errc::kUsage, fmt::format("'{}' is not a topic name", topic),
                   {"for a pattern, use --include REGEX"});
     TRY(legal);

@@ -398,6 +398,7 @@ int run_resets(Backend& backend, Admin& admin, const ResetOptions& options, Tabl
   const auto groups = groups_to_reset(admin, options, file);
   if (!groups) return report_error(groups.error());
   report_time(console(), options.bound, "the reset time");
+  warn_of_future_time(options.bound);
   LogEnds ends(admin, options.topics);
   std::vector<GroupPlan> plans;
   int result = status::kOk;

@@ -8,7 +8,10 @@
 #include <fmt/ranges.h>
 
 #include "backend/undo_point.h"
+#include "base/clock.h"
+#include "base/human_time.h"
 #include "base/shell_words.h"
+#include "cli/console.h"
 #include "cli/hints.h"
 #include "format/values.h"
 #include "group/commit_witness.h"
@@ -93,6 +96,16 @@ Result<void> read_mode_value(const Args& args, TimestampMs now, ResetOptions& ou
 }
 
 }  // namespace
+
+void warn_of_future_time(const std::optional<Bound>& bound) {
+  if (!bound || bound->kind != Bound::Kind::kTime) return;
+  const std::int64_t ahead_s = (bound->value - SystemClock().now().value()) / 1000;
+  if (ahead_s <= 0) return;
+  console().warning(
+      fmt::format("the reset time is {} in the future, so the reset skips the group's backlog",
+                  human_seconds(ahead_s)),
+      {"for a past time, give its day or its age, as in 'yesterday 22:00' or 2h"});
+}
 
 Result<ResetOptions> read_reset_options(const Args& args, TimestampMs now) {
   ResetOptions out;

@@ -82,4 +82,7 @@ struct ResetRow {
                                                        const FileOffsets& file,
                                                        const Admin::Groups& known = {});
 
+/// A time without a day is today's, so in the morning 22:00 means tonight.
+void warn_of_future_time(const std::optional<Bound>& bound);
+
 }  // namespace spool

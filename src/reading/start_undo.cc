@@ -46,17 +46,20 @@ void StartUndo::finish() {
   (void)point_->finish(moved);  // if it fails, the point is judged when it is next used
 }
 
-void report_unrecorded_undo(const Reporter& reporter, Level level, const std::string& group,
-                            const OffsetsBefore& before, const Error& error) {
-  Diagnostic out{level, unrecorded_undo_warning(group, before, error), error.hints};
-  if (out.text.empty()) return;
+std::string reset_back_hint(const std::string& group, const OffsetsBefore& before) {
   std::string rows;
   for (const auto& [at, entry] : before)
     if (entry.offset)
       rows += fmt::format(" {},{},{}", at.topic, at.partition.value(), entry.offset->value());
   const std::string reset = "reset-offsets -g " + shell_word(group) + " --from-file - --execute";
-  out.hints.push_back(
-      fmt::format(R"(to go back, run: printf '%s\n'{} | {})", rows, spool_command(reset)));
+  return fmt::format(R"(to go back, run: printf '%s\n'{} | {})", rows, spool_command(reset));
+}
+
+void report_unrecorded_undo(const Reporter& reporter, Level level, const std::string& group,
+                            const OffsetsBefore& before, const Error& error) {
+  Diagnostic out{level, unrecorded_undo_warning(group, before, error), error.hints};
+  if (out.text.empty()) return;
+  out.hints.push_back(reset_back_hint(group, before));
   reporter.report(out);
 }
 

@@ -212,7 +212,7 @@ Result<void> Subscription::resolve(const std::vector<ConsumedPartition*>& partit
 Result<void> Subscription::start_at_peeked(std::vector<ConsumedPartition*> partitions) {
   std::erase_if(partitions, [this](const ConsumedPartition* p) {
     return p->resolved || !p->fetcher->available || !p->original ||
-           start_is_given(options_, p->at().partition);
+           (start_is_given(options_, p->at().partition) && !options_.during);
   });
   PartitionOffsets at_reset_time;
   if (group_.reset_time && !partitions.empty()) {
@@ -221,9 +221,12 @@ Result<void> Subscription::start_at_peeked(std::vector<ConsumedPartition*> parti
   }
   for (ConsumedPartition* p : partitions) {
     const auto found = peeked.find(p->at());
+    const Offset range_start = p->start;
     p->explicit_start = false;
     TRY(choose_start(*p, found != peeked.end() ? std::optional(found->second) : std::nullopt,
                      at_reset_time));
+    // --during selects among the unread records.
+    if (options_.during) p->start = std::max(p->start, range_start);
     p->explicit_start = true;
   }
   return {};
@@ -494,6 +497,7 @@ Result<void> Subscription::commit(const std::vector<LaneCommit>& commits, Produc
     if (done) in_outage_ = false;
     if (done) note_commits(offsets);
     if (done && undo) undo->committed(offsets);
+    if (done && search) search->committed(offsets);
     if (done && observer != nullptr) observer->committed(offsets);
     if (!done && transaction == nullptr && outlasts(done.error()))
       return fail(Errc::kRebalancing, done.error().context);

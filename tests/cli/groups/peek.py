@@ -3,9 +3,11 @@
 
 import os
 import random
+import re
+import subprocess
 
 import search_path  # noqa: F401
-from harness import equal, eventually, main, on_terminal
+from harness import SPOOL, equal, eventually, main, on_terminal
 from shell import Shell
 
 
@@ -58,6 +60,60 @@ def test_notices_on_a_terminal(root):
     assert "again: 4; unread offsets skipped: 3" in shown("reset-offsets -g g -t t --to-offset 5")
     for look in "--peek", "--commit never":
         equal(["does not exist" in shown(f"consume t -g {group} {look}") for group in ("g", "typo")], [False, True])
+
+
+def test_a_peek_selects_a_time_range_among_the_unread_records(root):
+    for run in Shell(root), Shell(root, True):
+        run(r"produce t -F '%T %v\n' --config-topic retention.ms=-1",
+            text="".join(f"{1767225600000 + n * 1000} {n}\n" for n in range(10)))
+        for offset, selected in (1, ["3", "4", "5"]), (5, ["5"]), (8, []):
+            run(f"reset-offsets -g g -t t --to {offset} -y")
+            equal(run("consume t -g g --peek --during 2026-01-01T00:00:03Z..+3s"), selected)
+        run("consume t -g g --during 1h..", 2)
+        assert "--peek" in run.said, run.said
+
+
+def test_a_peek_at_the_wrong_group_says_so_in_a_script(root):
+    for run in Shell(root), Shell(root, True):
+        for topic in "tu":
+            run(f"produce {topic} --value x")
+        run("consume t -g g")
+        run("consume t -g g --peek")
+        equal(run.said, "")
+        run("consume t u -g g --peek")
+        assert "no offsets in topic 'u'" in run.said, run.said
+        run("consume t -g typo --peek")
+        assert "does not exist" in run.said, run.said
+
+
+def test_a_search_that_commits_gives_the_way_back(root):
+    for run in Shell(root), Shell(root, True):
+        run("produce t --partitions 2 --partitioner rr", text="".join(f"{n}\n" for n in range(20)))
+        plan = ["t,0,3", "t,1,4"]
+        run("reset-offsets -g g --from-file - -y", text="\n".join(plan))
+        for quiet in "--grep 15 --peek", "--grep 15 --pipe cat", "--grep 15 --to u", "":
+            run("groups delete g -y")
+            run("reset-offsets -g g --from-file - -y", text="\n".join(plan))
+            run(f"consume t -g g {quiet}")
+            assert "add --peek" not in run.said, run.said
+        run("groups delete g -y")
+        run("reset-offsets -g g --from-file - -y", text="\n".join(plan))
+        equal(run("consume t -g g --grep 15"), ["15"])
+        equal(run.said.count("add --peek"), 1)
+        back = re.search("to go back, run: (.*)", run.said)[1]
+        run("produce t --value 150")
+        equal((run("consume t -g g --grep 15"), run.said), (["150"], ""))
+        subprocess.run(["sh", "-c", f'spool() {{ "$0" "$@"; }}; {back}', SPOOL], cwd=run.folder, check=True,
+                       capture_output=True)
+        equal(run("groups export g"), plan)
+
+
+def test_a_reset_to_a_future_time_says_so(root):
+    run = Shell(root)
+    run("produce t --value x")
+    for time, warns in ("2999-01-01T00:00Z", True), ("'yesterday 22:00'", False), ("now", False):
+        run(f"reset-offsets -g g -t t --to {time} -y -q")
+        equal("in the future" in run.said, warns)
 
 
 if __name__ == "__main__":

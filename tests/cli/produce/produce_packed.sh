@@ -36,6 +36,15 @@ for pack in gzip zstd; do
 	expect_err_has "standard input looks like $pack data"
 done
 
+printf '\211PNG\r\n\032\n\0\0\0\rIHDR\n' >image.png
+run spool produce image image.png
+expect_status 0
+expect_err_has "'image.png' looks like binary data" ' -w '
+for framing in -w -0 '-D\n'; do
+	run spool produce image image.png "$framing"
+	expect_ok
+done
+
 echo '[{"a": 1}]' | gzip >values.gz
 spool produce values values.gz --input json --source-header
 run spool consume values -F '%h %v\n'

@@ -64,6 +64,11 @@ says 2 "use 'spool topics backup DIR'" backup nightly
 says 2 '-n (--tail) and -o (--offset) cannot' consume logins -n 1 -o 1
 says 2 "see 'spool consume -h'" consume logins --nothing
 # Options of kcat, rpk, journalctl and tail.
+says 2 'for a format, use -F FMT' consume -t logins -e -f '%k'
+says 2 'use --key GLOB' consume logins -k a
+says 2 'use --header NAME=GLOB' consume logins -H h=v
+says 2 'use --include REGEX' consume 'log.*'
+says 2 'use --last-per-key' consume logins --latest
 says 2 'use --null-marker NULL' consume logins -Z
 says 2 "use -F '%o %s" consume logins -O
 says 2 'which chooses the partitions' produce logins -p -1
