@@ -102,7 +102,6 @@ class ConsumeLoop {
   bool readable(const ConsumedPartition& p) const {
     return p.readable() && !context_.counted() && sink_->accepts(p);
   }
-  Result<void> discover(Backend& backend);
   Result<void> first_pass();
   Result<void> merge_backlog(const std::vector<PartitionReader*>& readers);
   void make_way() {
@@ -161,32 +160,6 @@ class ConsumeLoop {
   std::int64_t taken_ms_ = 0;
   bool blocked_ = false;
 };
-
-/// Finds the topics, and looks at the group's offsets if the read depends on them before it joins.
-Result<void> ConsumeLoop::discover(Backend& backend) {
-  const GroupLook look = group_look(group_, context_.filter.filters());
-  GroupRecord group;
-  if (look != GroupLook::kNone) {
-    TRY_ASSIGN(const auto admin, backend.admin());
-    auto fetched = admin->fetch_offsets(group_.peeked ? *group_.peeked : *group_.name);
-    // A search needs them only for its notice, and reports an outage when it joins.
-    if (look != GroupLook::kSearch) TRY(fetched);
-    if (fetched && *fetched) group = std::move(**fetched);
-  }
-  for (const auto& [at, committed] : group.offsets)
-    subscription_.peeked[at] = committed.offset;
-  TRY(subscription_.discover());
-  if (look == GroupLook::kSearch) {
-    std::set<TopicPartition> read;
-    for (const ConsumedPartition& p : subscription_.partitions())
-      read.insert(p.at());
-    std::erase_if(group.offsets, [&](const auto& entry) { return !read.contains(entry.first); });
-    subscription_.search.emplace(*group_.name, std::move(group.offsets), console());
-  } else if (look != GroupLook::kNone) {
-    report_missing_offsets(group_, look, group, subscription_.topic_names());
-  }
-  return {};
-}
 
 /// Finds where each topic starts, and prints what has to be merged by time.
 Result<void> ConsumeLoop::first_pass() {
@@ -415,7 +388,7 @@ Result<void> ConsumeLoop::run(Backend& backend) {
     pool_.emplace(context_, *sink_, decoder_, [this] { make_way(); });
   if (group_.name && !group_.offsets_file && group_.commit != CommitRule::kNever)
     subscription_.undo.emplace(backend, *group_.name, console());
-  TRY(discover(backend));
+  TRY(discover_with_group(backend, group_, context_.filter.filters(), subscription_));
   if (!subscription_.partitions().empty()) TRY(sink_->settle());
   if (!group_.exec) output_.text() += context_.printer.heading();
   if (options_.last_per_key && (options_.until || options_.before)) {

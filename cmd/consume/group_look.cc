@@ -3,10 +3,19 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "backend/admin.h"
 #include "base/shell_words.h"
 #include "cli/console.h"
 
 namespace spool {
+namespace {
+
+enum class GroupLook : std::uint8_t {
+  kNone,
+  kPeek,
+  kTrial,   ///< --dry-run or --commit never, which often have a new group
+  kSearch,  ///< a filtered read that commits, and has no target or program
+};
 
 GroupLook group_look(const GroupOptions& group, bool filters) {
   if (group.peeked) return group.to || group.dead_letter ? GroupLook::kTrial : GroupLook::kPeek;
@@ -18,6 +27,7 @@ GroupLook group_look(const GroupOptions& group, bool filters) {
                                                                   : GroupLook::kNone;
 }
 
+/// For a read that commits nothing, where a mistyped group would look like one that is far behind.
 void report_missing_offsets(const GroupOptions& group, GroupLook look, const GroupRecord& found,
                             const std::vector<std::string>& topics) {
   const std::string& name = group.peeked ? *group.peeked : *group.name;
@@ -38,6 +48,31 @@ void report_missing_offsets(const GroupOptions& group, GroupLook look, const Gro
        fmt::format("group '{}' has no offsets in topic{} '{}'", name,
                    missing.size() == 1 ? "" : "s", fmt::join(missing, "', '")),
        {"to see its topics, run: " + spool_command("groups describe " + shell_word(name))}});
+}
+
+}  // namespace
+
+Result<void> discover_with_group(Backend& backend, const GroupOptions& group, bool filters,
+                                 Subscription& subscription) {
+  const GroupLook look = group_look(group, filters);
+  if (look == GroupLook::kNone) return subscription.discover();
+  TRY_ASSIGN(const auto admin, backend.admin());
+  auto fetched = admin->fetch_offsets(group.peeked ? *group.peeked : *group.name);
+  // A search needs them only for its notice, and reports an outage when it joins.
+  if (look != GroupLook::kSearch) TRY(fetched);
+  GroupRecord found = fetched && *fetched ? std::move(**fetched) : GroupRecord();
+  for (const auto& [at, committed] : found.offsets)
+    subscription.peeked[at] = committed.offset;
+  TRY(subscription.discover());
+  if (look != GroupLook::kSearch) {
+    report_missing_offsets(group, look, found, subscription.topic_names());
+    return {};
+  }
+  std::map<TopicPartition, OffsetValue> read;
+  for (const ConsumedPartition& p : subscription.partitions())
+    read.insert(found.offsets.extract(p.at()));
+  subscription.search.emplace(*group.name, std::move(read), console());
+  return {};
 }
 
 }  // namespace spool

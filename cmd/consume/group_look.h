@@ -1,25 +1,13 @@
 #pragma once
-/// Why consume looks at a group's offsets before it reads, and what it says of missing ones.
+/// The look that consume takes at a group's offsets before it reads, for --peek and for notices.
 
-#include <string>
-#include <vector>
-
-#include "group/offset_store.h"
-#include "reading/group_options.h"
+#include "backend/backend.h"
+#include "reading/subscription.h"
 
 namespace spool {
 
-enum class GroupLook : std::uint8_t {
-  kNone,
-  kPeek,
-  kTrial,   ///< --dry-run or --commit never, which often have a new group
-  kSearch,  ///< a filtered read that commits, and has no target or program
-};
-
-[[nodiscard]] GroupLook group_look(const GroupOptions& group, bool filters);
-
-/// For a read that commits nothing, where a mistyped group would look like one that is far behind.
-void report_missing_offsets(const GroupOptions& group, GroupLook look, const GroupRecord& found,
-                            const std::vector<std::string>& topics);
+/// In place of Subscription::discover(). `filters`: the read leaves out records.
+[[nodiscard]] Result<void> discover_with_group(Backend& backend, const GroupOptions& group,
+                                               bool filters, Subscription& subscription);
 
 }  // namespace spool
