@@ -1,5 +1,7 @@
 #include "consume/group_look.h"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -60,7 +62,7 @@ Result<void> discover_with_group(Backend& backend, const GroupOptions& group, bo
   auto fetched = admin->fetch_offsets(group.peeked ? *group.peeked : *group.name);
   // A search needs them only for its notice, and reports an outage when it joins.
   if (look != GroupLook::kSearch) TRY(fetched);
-  GroupRecord found = fetched && *fetched ? std::move(**fetched) : GroupRecord();
+  const GroupRecord found = fetched && *fetched ? std::move(**fetched) : GroupRecord();
   for (const auto& [at, committed] : found.offsets)
     subscription.peeked[at] = committed.offset;
   TRY(subscription.discover());
@@ -68,10 +70,9 @@ Result<void> discover_with_group(Backend& backend, const GroupOptions& group, bo
     report_missing_offsets(group, look, found, subscription.topic_names());
     return {};
   }
-  std::map<TopicPartition, OffsetValue> read;
+  SearchNotice& notice = subscription.search.emplace(*group.name, console());
   for (const ConsumedPartition& p : subscription.partitions())
-    read.insert(found.offsets.extract(p.at()));
-  subscription.search.emplace(*group.name, std::move(read), console());
+    notice.add(p.at(), found, std::max(p.fetcher->log_start, Offset(0)));
   return {};
 }
 

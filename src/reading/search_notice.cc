@@ -9,22 +9,25 @@
 
 namespace spool {
 
+void SearchNotice::add(const TopicPartition& at, const GroupRecord& group, Offset log_start) {
+  const auto saved = group.offsets.find(at);
+  const bool has_offset = saved != group.offsets.end();
+  // A reset cannot remove an offset, and the log start skips nothing.
+  before_[at].offset = has_offset ? saved->second.offset : log_start;
+  if (has_offset && CommitNote::parse(saved->second.metadata).text().empty())
+    unnoted_[at] = saved->second.offset;
+}
+
 void SearchNotice::committed(const PartitionOffsets& offsets) {
   const auto passes_unnoted = [&](const auto& commit) {
-    const auto before = before_.find(commit.first);
-    return before != before_.end() && commit.second > before->second.offset &&
-           CommitNote::parse(before->second.metadata).text().empty();
+    return unnoted_.contains(commit.first) && commit.second > unnoted_.at(commit.first);
   };
-  if (reported_ || std::ranges::none_of(offsets, passes_unnoted) || reported_.exchange(true))
-    return;
-  OffsetsBefore back;
-  for (const auto& [at, value] : before_)
-    back[at].offset = value.offset;
+  if (std::ranges::none_of(offsets, passes_unnoted) || reported_.exchange(true)) return;
   reporter_.event(
       fmt::format("this search has moved group '{}' past the records that it read, also those that "
                   "did not match",
                   group_),
-      {"to search without committing, add --peek", reset_back_hint(group_, back)});
+      {"to search without committing, add --peek", reset_back_hint(group_, before_)});
 }
 
 }  // namespace spool

@@ -6,23 +6,26 @@
 #include <string>
 
 #include "backend/consumer.h"
+#include "backend/undo_point.h"
 #include "base/reporter.h"
 
 namespace spool {
 
 class SearchNotice {
  public:
-  /// `before` has the group's offsets in the partitions that the command reads.
-  SearchNotice(std::string group, std::map<TopicPartition, OffsetValue> before, Reporter reporter)
-      : group_(std::move(group)), before_(std::move(before)), reporter_(std::move(reporter)) {}
+  SearchNotice(std::string group, Reporter reporter)
+      : group_(std::move(group)), reporter_(std::move(reporter)) {}
 
+  /// For each partition of the command, before the first commit.
+  void add(const TopicPartition& at, const GroupRecord& group, Offset log_start);
   /// Reports the first commit that passes such an offset. Any thread.
   void committed(const PartitionOffsets& offsets);
 
  private:
   const std::string group_;
-  const std::map<TopicPartition, OffsetValue> before_;
   const Reporter reporter_;
+  OffsetsBefore before_;
+  PartitionOffsets unnoted_;  ///< those of `before_` whose commits lack the note of consume
   std::atomic<bool> reported_{false};
 };
 

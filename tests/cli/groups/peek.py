@@ -88,7 +88,7 @@ def test_a_peek_at_the_wrong_group_says_so_in_a_script(root):
 
 def test_a_search_that_commits_gives_the_way_back(root):
     for run in Shell(root), Shell(root, True):
-        run("produce t --partitions 2 --partitioner rr", text="".join(f"{n}\n" for n in range(20)))
+        run("produce t --partitions 3 --partitioner rr", text="".join(f"{n}\n" for n in range(20)))
         plan = ["t,0,3", "t,1,4"]
         run("reset-offsets -g g --from-file - -y", text="\n".join(plan))
         for quiet in "--grep 15 --peek", "--grep 15 --pipe cat", "--grep 15 --to u", "":
@@ -105,7 +105,7 @@ def test_a_search_that_commits_gives_the_way_back(root):
         equal((run("consume t -g g --grep 15"), run.said), (["150"], ""))
         subprocess.run(["sh", "-c", f'spool() {{ "$0" "$@"; }}; {back}', SPOOL], cwd=run.folder, check=True,
                        capture_output=True)
-        equal(run("groups export g"), plan)
+        equal(run("groups export g"), [*plan, "t,2,0"])
 
 
 def test_a_reset_to_a_future_time_says_so(root):
