@@ -297,11 +297,14 @@ LocalNode local_node(const Common& common) {
           std::bind_front(locate_current_on_node, options, common.dir)};
 }
 
-/// Such a job stays with its coordinator, which can tell an outdated resume file.
-bool has_committed_on_cluster(const ResumeOptions* job) {
+/// Such a job stays with its coordinator, which can tell an outdated resume file. So does one that
+/// has lost that file with its machine.
+bool has_committed_on_cluster(const Common& common, const ResumeOptions* job) {
   if (job == nullptr) return false;
-  const auto state = ResumeFile::read(posix_fs(), job->path, job->kind).value_or(std::nullopt);
-  return state && !state->transactional_id.empty() && has_used_transactional_id(*state);
+  if (const auto state = ResumeFile::read(posix_fs(), job->path, job->kind).value_or(std::nullopt))
+    return !state->transactional_id.empty() && has_used_transactional_id(*state);
+  const auto store = Store::open(store_options(common), common.dir);
+  return store && has_record_of_cluster_job(**store, *job);
 }
 
 /// A job without a resume file looks for its checkpoint in a topic that this node may lack.
@@ -333,7 +336,7 @@ Result<void> Endpoint::follow_leaders(const NodeNeeds& needs) {
   const auto node = view_node(posix_fs(), common.dir, with_checkpoint_search(needs));
   if (!node) return {};
   const bool alone = !node->shared || (needs.prefers_directory && node->obstacle.empty());
-  if (alone && !has_committed_on_cluster(needs.resume)) return {};
+  if (alone && !has_committed_on_cluster(common, needs.resume)) return {};
   auto settings = settings_for_node(*node, needs, common);
   if (!settings && node->obstacle.empty()) return {};
   if (!settings)

@@ -3,10 +3,11 @@
 #include <fmt/format.h>
 
 #include "backend/directory/node_view.h"
+#include "backend/resume/job_copies.h"
 #include "backup/topic_list.h"
 #include "base/shell_words.h"
 #include "store/brokers_file.h"
-#include "store/job_records.h"
+#include "store/jobs_topic.h"
 
 namespace spool::backup {
 
@@ -23,11 +24,17 @@ void report_single_copies(const Store::Options& options, const std::string& root
                       spool_command(fmt::format("topics reassign -r {} --execute",
                                                 std::min<std::size_t>(cluster->nodes.size(), 3)))});
   const LogEnv& env = (*store)->env();
-  for (const JobFileName& name : list_job_files(env).value_or(std::vector<JobFileName>()))
-    if (const auto job = JobFile::read(env.fs, name.path(env));
-        job && (name.is_offer || env.fs.stat(job->resume_path)))
+  std::vector<JobCopy> copies;
+  if (auto files = read_job_files(env))
+    for (auto& [name, file] : *files)
+      copies.push_back(JobCopy::of_file(name, std::move(file)));
+  for (auto& [job, record] : read_jobs_topic(**store).value_or(ReplicatedJobs()))
+    copies.push_back(JobCopy::of_record(job, std::move(record)));
+  for (const JobCopy* copy : latest_copies(copies, cluster->own_directory()))
+    if (copy->place == JobCopy::Place::kOffer ||
+        (copy->place == JobCopy::Place::kMirror && env.fs.stat(copy->file.resume_path)))
       reporter.warning(
-          fmt::format("the checkpoint of '{}' is only on this machine", job->resume_path),
+          fmt::format("the checkpoint of '{}' is only on this machine", copy->file.resume_path),
           {"when its topics have replicas, run it once, or restart it if it follows its input",
            fmt::format("on a secured cluster, the job needs rights on the topic '{}'",
                        kJobsTopic)});

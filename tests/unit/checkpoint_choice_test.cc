@@ -115,6 +115,7 @@ TEST(CheckpointChoice, Table) {
        kNode,
        {offer_of(1), record_of(1, kDownNode)},
        kTakeOver},
+      {"the same on a running node", kNode, {offer_of(1), record_of(1, kRunningNode)}, kTakenOver},
       {"the file was deleted", kStandalone, {mirror_of(1)}, kStart},
       {"the same on a node",
        kStoppedNode,

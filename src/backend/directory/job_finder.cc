@@ -171,6 +171,16 @@ std::string locate_current_checkpoint(Store& store, const std::string& target,
   return JobFinder(store, records, target).locate_current(file);
 }
 
+bool has_record_of_cluster_job(Store& store, const ResumeOptions& job) {
+  const std::string path = absolute_resume_path(job);
+  return std::ranges::any_of(read_jobs_topic(store).value_or(ReplicatedJobs()), [&](const auto& r) {
+    const JobFile& saved = r.second.file;
+    if (saved.resume_path != path) return false;
+    const auto state = parse_resume_state(saved.checkpoint, kJobsTopic, job.kind);
+    return state && !state->transactional_id.empty();
+  });
+}
+
 Result<FoundCheckpoint> find_checkpoint_on_node(const Store::Options& options,
                                                 const std::string& root, JobRecordsSource& records,
                                                 ResumeFile& file) {

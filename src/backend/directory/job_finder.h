@@ -17,7 +17,10 @@ namespace spool {
 [[nodiscard]] std::string locate_current_checkpoint(Store& store, const std::string& target,
                                                     const ResumeFile& file);
 
-// The same for a job that writes through the cluster of the node at `root`.
+/// Whether the directory has a record that a transactional job has saved under this one's path.
+[[nodiscard]] bool has_record_of_cluster_job(Store& store, const ResumeOptions& job);
+
+// As the first two, for a job that writes through the cluster of the node at `root`.
 
 /// Also removes the spent offers.
 [[nodiscard]] Result<FoundCheckpoint> find_checkpoint_on_node(const Store::Options& options,

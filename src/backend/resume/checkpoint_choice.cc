@@ -9,7 +9,7 @@ bool was_taken_over(const CheckpointSearch& search, const JobCopy& record) {
   const SavedFact ran_here{SavedFact::Kind::kRanOnNode,
                            static_cast<std::uint64_t>(search.cluster->self)};
   return record.facts.contains(ran_here) || std::ranges::any_of(search.copies, [&](const auto& c) {
-           return c.place == JobCopy::Place::kMirror && record.continues(c);
+           return search.is_own(c) && record.continues(c);
          });
 }
 

@@ -102,8 +102,8 @@ void warn_of_unused_offers(const CheckpointChoice& choice, const ResumeFile& fil
         fmt::format("'{}' starts from the beginning, but its target has an unused checkpoint from "
                     "a backup, for '{}'",
                     file.options.path, offer->file.resume_path),
-        {fmt::format("if that is the same job, this run repeats its records; --resume {} continues "
-                     "from the checkpoint",
+        {fmt::format("if that is the same job, its records are now stored twice: delete and "
+                     "restore the topic, and then use --resume {}",
                      shell_word(offer->file.resume_path))});
 }
 
@@ -113,6 +113,15 @@ std::string way_to_current_checkpoint(const CheckpointSearch& search, const Resu
   if (choice.action == CheckpointChoice::Action::kTakeOver && choice.copies.front()->continues(own))
     return fmt::format("delete '{}' to continue from the later checkpoint of node {}",
                        file.options.path, choice.copies.front()->node);
+  const auto is_its_offer = [&](const JobCopy* c) {
+    return c->job == own.job || c->job == own.moved_from;
+  };
+  if (choice.action == CheckpointChoice::Action::kOfferElsewhere &&
+      std::ranges::any_of(choice.copies, is_its_offer))
+    return fmt::format(
+        "node {} has the job's checkpoint from a backup; move this file there, and run the job "
+        "there once",
+        choice.copies.front()->node);
   const auto later =
       std::ranges::find_if(search.copies, [&](const JobCopy& c) { return c.continues(own); });
   if (later == search.copies.end()) return {};

@@ -13,7 +13,7 @@ namespace spool {
 /// For a job that starts from the beginning.
 void warn_of_unused_offers(const CheckpointChoice& choice, const ResumeFile& file);
 
-/// A hint for the refusal of an outdated file; empty if no later checkpoint was found.
+/// A hint for a file that does not match its target; empty if no better checkpoint was found.
 [[nodiscard]] std::string way_to_current_checkpoint(const CheckpointSearch& search,
                                                     const ResumeFile& file);
 

@@ -62,6 +62,14 @@ Hints start_over_hints() {
           "add --resume FILE, so that later runs can continue"};
 }
 
+/// The options that a refusal offers lose or repeat records, so a better way comes first.
+Error with_current_checkpoint(const ResumeFile& file, Error refusal) {
+  const auto& locate = file.options.locate_current;
+  if (std::string remedy = locate ? locate(file) : ""; !remedy.empty())
+    refusal.hints.insert(refusal.hints.begin(), std::move(remedy));
+  return refusal;
+}
+
 }  // namespace
 
 std::int64_t directory_job(const ResumeState& state) {
@@ -564,6 +572,7 @@ Result<ResumeFile::Answer> ResumeFile::accept_loss(const TopicPartition& at, Off
                          "checkpoint, but {}",
                          at.topic, at.partition.value(), end.value(), how),
              kStoreAgain, "continue without the lost records");
+  if (!answer) return fail(with_current_checkpoint(*this, answer.error()));
   if (answer == Answer::kSkip) shortened.insert(at);
   return answer;
 }
@@ -574,13 +583,9 @@ Result<void> ResumeFile::accept_outdated(const std::string& evidence) {
                                    "a copy of it is in use and should be used instead",
                                    evidence),
                        "continue from this file, storing the later records a second time", "");
-  outdated_ = answer.has_value();
-  if (answer) return {};
-  Hints& hints = answer.error().hints;
-  if (std::string remedy = options.locate_current ? options.locate_current(*this) : "";
-      !remedy.empty())
-    hints.insert(hints.begin(), std::move(remedy));
-  return fail(answer.error());
+  if (!answer) return fail(with_current_checkpoint(*this, answer.error()));
+  outdated_ = true;
+  return {};
 }
 
 }  // namespace spool

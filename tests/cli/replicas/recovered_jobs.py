@@ -64,6 +64,28 @@ def test_a_restored_checkpoint_is_known_on_every_node():
         equal(on.stored(), on.lines)
 
 
+def test_a_resume_file_survives_its_cluster():
+    for has_passed_the_backup in False, True:
+        with machines() as on:
+            load(on, 2)
+            on(2, "topics backup nightly")
+            if has_passed_the_backup:
+                load(on, 2)
+            destroy(on, *NODES)
+            on(1, "topics restore nightly")
+            on.start(*NODES)
+            on(1, "topics reassign -r 3 --execute")
+            if has_passed_the_backup:
+                assert "node 1 has the job's checkpoint from a backup" in load(on, 2, status=4)
+                load(on, 1)
+            else:
+                equal(load(on, 2), "")
+                equal(on(1, "topics describe --cluster").stderr, "")
+                os.remove("load.state")
+                assert "node 2 has taken the job over" in on(1, LOAD, status=4).stderr
+            equal(on.stored(), on.lines)
+
+
 def test_a_grown_cluster_knows_the_jobs_of_its_first_directory():
     with machines(start=False) as on:
         load(on, 1)
@@ -95,6 +117,7 @@ def test_a_lone_node_takes_over_from_its_former_peers():
         on.cluster.wait_ready(1)
         assert "checkpoint of node 2" in load(on, 1)
         equal(local(on, 1), on.lines)
+        assert not list(Path(on.cluster.directory(1)).glob("spool.job-*")), "it saves in the topic"
         os.remove("load.state")
         equal(on(1, LOAD).stderr, "")
         equal(local(on, 1), on.lines * 2)
@@ -128,7 +151,7 @@ def test_an_offer_under_another_path_is_named_and_kept():
         on("spare", "topics restore nightly")
         equal(on("spare", "produce other in.log --resume other.state").stderr, "")
         said = start_new_job(on, "spare", "new.state")
-        assert f"--resume {Path('load.state').absolute()} continues" in said, said
+        assert f"use --resume {Path('load.state').absolute()}" in said, said
         assert "went back to the checkpoint" in load(on, "spare")
         equal(local(on, "spare"), on.lines)
 
@@ -206,7 +229,9 @@ class Recoveries:
         if re.search("hint: delete '", said):
             del self.files[node]
             assert self.run(node)
-        elif other := re.search(r"run the job once on node (\d)", said):
+        elif other := re.search(r"node (\d) has the job's checkpoint from a backup", said):
+            if node in self.files:
+                self.files[int(other[1])] = self.files.pop(node)
             assert self.run(int(other[1]))
 
     def run_somewhere(self):
