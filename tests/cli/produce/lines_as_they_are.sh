@@ -14,7 +14,8 @@ expect_out 'a\n\nb\n'
 
 printf 'cr\r\n\377\376\n tab\t \n\0nul\n' >in
 run spool produce bytes <in
-expect_ok
+expect_status 0
+expect_err_has 'looks like binary data'
 run spool consume bytes
 expect_ok
 cmp in out || fail 'bytes were changed'
