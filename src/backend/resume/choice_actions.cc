@@ -102,8 +102,8 @@ void warn_of_unused_offers(const CheckpointChoice& choice, const ResumeFile& fil
         fmt::format("'{}' starts from the beginning, but its target has an unused checkpoint from "
                     "a backup, for '{}'",
                     file.options.path, offer->file.resume_path),
-        {fmt::format("if that is the same job, its records are now stored twice: delete and "
-                     "restore the topic, and then use --resume {}",
+        {fmt::format("if that is the same job, this run repeats its records; only a job that has "
+                     "stored nothing since the restore should use --resume {}",
                      shell_word(offer->file.resume_path))});
 }
 
