@@ -78,6 +78,10 @@ def peak_mb(processes):
                for process in processes) * 1024 / run.MB
 
 
+def piped(*commands):
+    return ["sh", "-c", " | ".join(map(shlex.join, commands))]
+
+
 def line_delay(file, reader):
     """Appends a line to the file, and returns the seconds until the process `reader` prints it."""
     began = time.perf_counter()
@@ -378,8 +382,8 @@ class Links(run.Bench):
             return self.ours("consume", source, "-g", self.new_name(), "--to", target, *how)
 
         def pipe(target):
-            commands = self.kcat(*KCAT_CONSUME, "-t", source), self.kcat(*KCAT_PRODUCE, "-z", codec, "-t", target)
-            return ["sh", "-c", " | cat | ".join(map(shlex.join, commands))]
+            return piped(self.kcat(*KCAT_CONSUME, "-t", source), ["cat"],
+                         self.kcat(*KCAT_PRODUCE, "-z", codec, "-t", target))
 
         def costs(argv):
             before = children_cpu()
@@ -492,18 +496,25 @@ class Links(run.Bench):
                           *how)]
 
     def kcat_pipes(self, file, first, second):
-        return [["sh", "-c", " | ".join(map(shlex.join, commands))] for commands in (
-            [["tail", "-f", "-n+1", file], self.kcat("-P", "-t", first)],
-            [self.kcat("-C", "-u", "-t", first, "-o", "beginning"), ["cat"], self.kcat("-P", "-t", second)])]
+        return [piped(["tail", "-f", "-n+1", file], self.kcat("-P", "-t", first)),
+                piped(self.kcat("-C", "-u", "-t", first, "-o", "beginning"), ["cat"], self.kcat("-P", "-t", second))]
 
-    def delay_rows(self, name, gap, ours, reference, limit):
+    def plain_pipes(self, file, first, second):
+        return [piped(["tail", "-f", "-n+1", file], self.ours("produce", first)),
+                piped(self.ours("consume", first, "-f", "-u"), ["cat"], self.ours("produce", second))]
+
+    def delay_rows(self, name, gap, ours, reference, limit, plain=None):
+        """`plain` does the work of `ours` without transactions, as the reference does."""
         delay, memory = self.pipeline_delay(ours, gap)
-        yield self.row(name, "ms", delay, self.pipeline_delay(reference, gap)[0], "ratio", limit)
+        other, _ = self.pipeline_delay(reference, gap)
+        yield self.row(name, "ms", delay, other, "ratio", limit)
+        if plain:
+            yield self.row(f"{name}-plain", "ms", self.pipeline_delay(plain, gap)[0], other, "ratio", limit)
         yield self.row(f"{name}-memory", "MB", memory, 0, "most", MEMORY_MB_MAX)
 
     @on_cluster
     def worker_delay(self, name):
-        yield from self.delay_rows(name, PAUSE, self.two_stages, self.kcat_pipes, 2)
+        yield from self.delay_rows(name, PAUSE, self.two_stages, self.kcat_pipes, 2, self.plain_pipes)
 
     @on_cluster
     def flow_stages(self, name):

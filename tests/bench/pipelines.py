@@ -212,19 +212,20 @@ class Pipelines(run.Bench):
 
         def prepare():
             self.clean(state)
-            return {"SPOOL_DIR": self.target, "STATE": state}
+            return {"SPOOL_DIR": self.target}
 
-        for mode in ("--stream --exec", "--pipe"):
-            case = name + mode.split()[0][1:]
-            # The floors are 2.2 to 3.1, and 1.3 to 1.7 in CPU: results are synced to STATE.results, then to the log.
-            yield from self.against_pipe(case, f'spool produce t "$IN" --resume "$STATE" -q {mode} cat',
-                                         'cat "$IN" | cat | spool produce t', prepare, (3.5, 1.9))
+        # The floors of --resume are 2.2 to 3.1, and 1.3 to 1.7 in CPU: results are synced to STATE.results, then to
+        # the log. The `plain` row has the guarantee of its reference.
+        for case, mode in ((f"{name}-stream", ["--resume", state, "--stream", "--exec"]),
+                           (f"{name}-pipe", ["--resume", state, "--pipe"]), (f"{name}-plain", ["--pipe"])):
+            ours = self.produce(self.lines(), "-q", *mode, "cat")
+            yield from self.against_pipe(case, shlex.join(ours), 'cat "$IN" | cat | spool produce t', prepare,
+                                         (3.5, 1.9))
             self.seconds([self.spool, "-d", self.target, "consume", "t"], stdout=self.out)
             self.same(self.out, self.lines())
             self.clean(self.out)
             prepare()
-            used = self.peak(self.produce(self.lines(), "--resume", state, "-q", *mode.split(), "cat"))
-            yield self.row(f"{case}-memory", "MB", used / run.MB, 0, "most", 64)
+            yield self.row(f"{case}-memory", "MB", self.peak(ours) / run.MB, 0, "most", 64)
 
     def consume_cat(self, name):
         def prepare():
