@@ -1,6 +1,7 @@
 #pragma once
 /// What a command uses of a cluster, so that it is known beforehand whether one node can serve it.
 
+#include <cstdint>
 #include <optional>
 #include <set>
 #include <string>
