@@ -14,6 +14,7 @@ from transactions import Producer
 
 OFFSET_COMMIT, OFFSET_FETCH, DESCRIBE_GROUPS, LIST_GROUPS = 8, 9, 15, 16
 GROUP_AUTHORIZATION_FAILED = 30
+OPERATIONS_NOT_REQUESTED = struct.pack(">i", -2**31)
 
 
 def both(log, proxy, *argv):
@@ -31,10 +32,10 @@ def describe_as_dead(group, error):
         if request.version >= 5:
             name = bytes([len(group) + 1]) + group.encode()
             return (request.correlation + struct.pack(">xiBh", 0, 2, error) + name +
-                    b"\5Dead\1\1\1" + bytes(6))
+                    b"\5Dead\1\1\1" + OPERATIONS_NOT_REQUESTED + bytes(2))
         return (request.correlation + bytes(4 * (request.version >= 1)) +
                 struct.pack(">ih", 1, error) + string(group) + string("Dead") +
-                bytes(12 if request.version >= 3 else 8))
+                bytes(8) + (OPERATIONS_NOT_REQUESTED if request.version >= 3 else b""))
     return fault
 
 
