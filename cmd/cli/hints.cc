@@ -95,7 +95,8 @@ constexpr auto kForeignWords = std::to_array<ForeignWord>({
     {"consume", "-k", "--key GLOB to filter by key, or -K S to print keys"},
     {"consume", "-H", "--header NAME=GLOB to filter by header, or -J to print headers"},
     {"consume", "--latest",
-     "--last-per-key for the newest record of each key, or -n N for the last records"},
+     "--last-per-key for the newest record of each key, -n N for the last records, or -o end -f "
+     "for new ones"},
     {"consume", "--lines", "-n N"},
     {"consume", "--reverse", "a pipe into tac"},
     {"consume", "--output", "-J for JSON, or -F FMT"},

@@ -69,6 +69,7 @@ says 2 'use --key GLOB' consume logins -k a
 says 2 'use --header NAME=GLOB' consume logins -H h=v
 says 2 'use --include REGEX' consume 'log.*'
 says 2 'use --last-per-key' consume logins --latest
+says 2 '-o end -f' consume logins --latest
 says 2 'use --null-marker NULL' consume logins -Z
 says 2 "use -F '%o %s" consume logins -O
 says 2 'which chooses the partitions' produce logins -p -1
