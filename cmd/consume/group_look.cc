@@ -1,7 +1,5 @@
 #include "consume/group_look.h"
 
-#include <algorithm>
-
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -72,7 +70,7 @@ Result<void> discover_with_group(Backend& backend, const GroupOptions& group, bo
   }
   SearchNotice& notice = subscription.search.emplace(*group.name, console());
   for (const ConsumedPartition& p : subscription.partitions())
-    notice.add(p.at(), found, std::max(p.fetcher->log_start, Offset(0)));
+    notice.add(p.at(), found);
   return {};
 }
 

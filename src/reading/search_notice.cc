@@ -9,13 +9,12 @@
 
 namespace spool {
 
-void SearchNotice::add(const TopicPartition& at, const GroupRecord& group, Offset log_start) {
+void SearchNotice::add(const TopicPartition& at, const GroupRecord& group) {
+  OffsetBefore& before = before_[at];
   const auto saved = group.offsets.find(at);
-  const bool has_offset = saved != group.offsets.end();
-  // A reset cannot remove an offset, and the log start skips nothing.
-  before_[at].offset = has_offset ? saved->second.offset : log_start;
-  if (has_offset && CommitNote::parse(saved->second.metadata).text().empty())
-    unnoted_[at] = saved->second.offset;
+  if (saved == group.offsets.end()) return;
+  before.offset = saved->second.offset;
+  if (CommitNote::parse(saved->second.metadata).text().empty()) unnoted_[at] = saved->second.offset;
 }
 
 void SearchNotice::committed(const PartitionOffsets& offsets) {

@@ -17,7 +17,7 @@ class SearchNotice {
       : group_(std::move(group)), reporter_(std::move(reporter)) {}
 
   /// For each partition of the command, before the first commit.
-  void add(const TopicPartition& at, const GroupRecord& group, Offset log_start);
+  void add(const TopicPartition& at, const GroupRecord& group);
   /// Reports the first commit that passes such an offset. Any thread.
   void committed(const PartitionOffsets& offsets);
 

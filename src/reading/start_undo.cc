@@ -1,8 +1,11 @@
 #include "reading/start_undo.h"
 
 #include <algorithm>
+#include <map>
+#include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "base/shell_words.h"
 
@@ -47,12 +50,22 @@ void StartUndo::finish() {
 }
 
 std::string reset_back_hint(const std::string& group, const OffsetsBefore& before) {
+  // A reset cannot remove an offset, so a partition that had none is rewound, and then its offset
+  // is deleted. The deletion always finds one, and if ACLs deny it, no record is skipped.
   std::string rows;
-  for (const auto& [at, entry] : before)
-    if (entry.offset)
-      rows += fmt::format(" {},{},{}", at.topic, at.partition.value(), entry.offset->value());
+  std::map<std::string, std::vector<std::int32_t>> unset;
+  for (const auto& [at, entry] : before) {
+    rows += fmt::format(" {},{},{}", at.topic, at.partition.value(),
+                        entry.offset.value_or(Offset(0)).value());
+    if (!entry.offset) unset[at.topic].push_back(at.partition.value());
+  }
   const std::string reset = "reset-offsets -g " + shell_word(group) + " --from-file - --execute";
-  return fmt::format(R"(to go back, run: printf '%s\n'{} | {})", rows, spool_command(reset));
+  const std::string hint =
+      fmt::format(R"(to go back, run: printf '%s\n'{} | {})", rows, spool_command(reset));
+  std::string deletion = "groups delete-offsets " + shell_word(group);
+  for (const auto& [topic, partitions] : unset)
+    deletion += fmt::format(" -t {}:{}", topic, fmt::join(partitions, ","));
+  return unset.empty() ? hint : hint + " && " + spool_command(deletion);
 }
 
 void report_unrecorded_undo(const Reporter& reporter, Level level, const std::string& group,

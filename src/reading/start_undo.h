@@ -37,7 +37,7 @@ class StartUndo {
   PartitionOffsets committed_;
 };
 
-/// The command that gives the group these offsets again.
+/// The command that gives the group these offsets again, and none where it had none.
 [[nodiscard]] std::string reset_back_hint(const std::string& group, const OffsetsBefore& before);
 /// For a change that goes ahead without an undo point: gives the command that reverses it.
 void report_unrecorded_undo(const Reporter& reporter, Level level, const std::string& group,

@@ -195,6 +195,12 @@ run env XDG_STATE_HOME="$T/file" spool consume t -b "$b" -g g -o start -c 1
 expect_status 0
 expect_out '1\n'
 expect_err_has 'cannot record an undo point' "$T/file" ' t,0,4'
+# The warning's command also removes the offsets that the group did not have.
+move partial 1 two:0
+run env -u HOME spool reset-offsets -b "$b" -g partial -t two --to-latest -qy
+expect_eq 'two,0,2 two,1,2 ' "$(offsets partial)"
+sh -c "$(sed -n 's/.*to go back, run: //p' err)" >/dev/null
+expect_eq 'two,0,1 ' "$(offsets partial)"
 
 # A damaged point changes nothing, and does not prevent the next reset.
 export XDG_STATE_HOME="$T/state"
