@@ -1,5 +1,7 @@
 #include "consume/group_look.h"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -68,9 +70,10 @@ Result<void> discover_with_group(Backend& backend, const GroupOptions& group, bo
     report_missing_offsets(group, look, found, subscription.topic_names());
     return {};
   }
-  SearchNotice& notice = subscription.search.emplace(*group.name, console());
+  PartitionOffsets log_starts;
   for (const ConsumedPartition& p : subscription.partitions())
-    notice.add(p.at(), found);
+    log_starts[p.at()] = std::max(p.fetcher->log_start, Offset(0));
+  subscription.search.emplace(*group.name, found, log_starts, console());
   return {};
 }
 

@@ -9,19 +9,32 @@
 
 namespace spool {
 
-void SearchNotice::add(const TopicPartition& at, const GroupRecord& group) {
-  OffsetBefore& before = before_[at];
-  const auto saved = group.offsets.find(at);
-  if (saved == group.offsets.end()) return;
-  before.offset = saved->second.offset;
-  if (CommitNote::parse(saved->second.metadata).text().empty()) unnoted_[at] = saved->second.offset;
+SearchNotice::SearchNotice(std::string group, const GroupRecord& found,
+                           const PartitionOffsets& log_starts, Reporter reporter)
+    : group_(std::move(group)), reporter_(std::move(reporter)) {
+  const auto lacks_note = [](const auto& entry) {
+    return CommitNote::parse(entry.second.metadata).text().empty();
+  };
+  // A consumer commits only where it has read, so its backlog may be in partitions without offsets.
+  const bool has_other_consumer = std::ranges::any_of(found.offsets, lacks_note);
+  for (const auto& [at, log_start] : log_starts) {
+    const auto saved = found.offsets.find(at);
+    if (saved == found.offsets.end()) {
+      before_[at].offset = std::nullopt;
+      if (has_other_consumer) backlog_starts_[at] = log_start;
+    } else {
+      before_[at].offset = saved->second.offset;
+      if (lacks_note(*saved)) backlog_starts_[at] = saved->second.offset;
+    }
+  }
 }
 
 void SearchNotice::committed(const PartitionOffsets& offsets) {
-  const auto passes_unnoted = [&](const auto& commit) {
-    return unnoted_.contains(commit.first) && commit.second > unnoted_.at(commit.first);
+  const auto skips_backlog = [&](const auto& commit) {
+    const auto start = backlog_starts_.find(commit.first);
+    return start != backlog_starts_.end() && commit.second > start->second;
   };
-  if (std::ranges::none_of(offsets, passes_unnoted) || reported_.exchange(true)) return;
+  if (std::ranges::none_of(offsets, skips_backlog) || reported_.exchange(true)) return;
   reporter_.event(
       fmt::format("this search has moved group '{}' past the records that it read, also those that "
                   "did not match",

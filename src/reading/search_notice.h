@@ -13,11 +13,10 @@ namespace spool {
 
 class SearchNotice {
  public:
-  SearchNotice(std::string group, Reporter reporter)
-      : group_(std::move(group)), reporter_(std::move(reporter)) {}
+  /// `found` is the group before the search, and `log_starts` has each partition that is searched.
+  SearchNotice(std::string group, const GroupRecord& found, const PartitionOffsets& log_starts,
+               Reporter reporter);
 
-  /// For each partition of the command, before the first commit.
-  void add(const TopicPartition& at, const GroupRecord& group);
   /// Reports the first commit that passes such an offset. Any thread.
   void committed(const PartitionOffsets& offsets);
 
@@ -25,7 +24,7 @@ class SearchNotice {
   const std::string group_;
   const Reporter reporter_;
   OffsetsBefore before_;
-  PartitionOffsets unnoted_;  ///< those of `before_` whose commits lack the note of consume
+  PartitionOffsets backlog_starts_;  ///< where another consumer may continue
   std::atomic<bool> reported_{false};
 };
 

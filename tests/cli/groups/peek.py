@@ -111,6 +111,20 @@ def test_a_search_that_commits_gives_the_way_back(root):
         equal(run("groups export g"), plan)
 
 
+def test_a_search_notices_a_backlog_in_partitions_without_offsets(root):
+    for run in Shell(root), Shell(root, True):
+        run("produce t --partitions 2 --partitioner rr", text="a\nb\n")
+        run("produce u --value a")
+        run("topics create empty")
+        for topic, notices in ("t", 1), ("u", 1), ("empty", 0):
+            run(f"reset-offsets -g {topic} --from-file - -y", text="t,0,1")
+            run(f"consume {topic} -g {topic} --grep a")
+            equal(run.said.count("add --peek"), notices)
+        for topic in "tu":
+            run(f"consume {topic} -g own --grep a")
+            equal(run.said, "")
+
+
 def test_a_reset_to_a_future_time_says_so(root):
     run = Shell(root)
     run("produce t --value x")
