@@ -22,14 +22,9 @@ ErrorCode fenced_before(const Context& context, std::int16_t version, ErrorCode 
   return old && error == ErrorCode::kProducerFenced ? ErrorCode::kInvalidProducerEpoch : error;
 }
 
-void init_idempotent(const Context& context, const kafka::InitProducerIdRequest& request) {
-  // A producer that asks again keeps its id under the next epoch, while there is one.
-  if (request.producer_id >= 0 && request.producer_epoch >= 0 && request.producer_epoch < 32766) {
-    kafka::InitProducerIdResponse out;
-    out.producer_id = request.producer_id;
-    out.producer_epoch = static_cast<std::int16_t>(request.producer_epoch + 1);
-    return context.reply(out);
-  }
+/// Ignores the request's producer ID, as Kafka does. Nothing proves that the ID belongs to this
+/// client, and two producers with one ID would have their batches dropped as duplicates.
+void init_idempotent(const Context& context) {
   context.broker.metadata().run([context] {
     kafka::InitProducerIdResponse out;
     const auto id = context.broker.metadata().next_producer_id();
@@ -124,7 +119,7 @@ Added wanted(std::string_view id, const Topics& topics) {
 }  // namespace
 
 void handle(const Context& context, const kafka::InitProducerIdRequest& request) {
-  if (!request.transactional_id) return init_idempotent(context, request);
+  if (!request.transactional_id) return init_idempotent(context);
   TxnInit event;
   event.id = *request.transactional_id;
   event.timeout_ms = request.transaction_timeout_ms;
