@@ -213,6 +213,66 @@ TEST(Transactions, ProducerThatIsKnownGetsTheNextEpochOnce) {
   EXPECT_EQ(c.init(second).producer, third.producer);
 }
 
+/// A coordinator that has loaded `record`, as after a restart.
+void load(Coordinator& c, const TxnRecord& record) {
+  TxnActions out;
+  c.transactions.load("t", record, c.now, out);
+  c.act(std::move(out));
+}
+
+TxnRecord idle_record(const Coordinator& c, std::int16_t epoch) {
+  TxnRecord r;
+  r.producer = {77, epoch};
+  r.timeout_ms = kTimeoutMs;
+  r.updated = c.now;
+  return r;
+}
+
+TEST(Transactions, ProducerThatMissedItsEndResponseGoesOn) {
+  for (const std::int16_t epoch : {std::int16_t{3}, kafka::kTxnEpochMax})
+    for (const bool commit : {true, false}) {
+      Coordinator c;
+      load(c, idle_record(c, epoch));
+      const TxnProducer stale{77, epoch};
+      EXPECT_EQ(c.add(stale, {at("a", 0)}), ErrorCode::kNone);
+      const TxnProducer next = c.end(stale, commit).producer;
+      Coordinator restarted;
+      load(restarted, c.log.at("t"));
+      for (Coordinator* const each : {&c, &restarted}) {
+        EXPECT_EQ(each->init(stale).producer, next);
+        EXPECT_EQ(each->init(stale).producer, next);
+        EXPECT_EQ(each->add(next, {at("a", 0)}), ErrorCode::kNone);
+        EXPECT_EQ(each->init(stale).error, ErrorCode::kProducerFenced);
+        EXPECT_EQ(each->state(), TxnState::kOngoing);
+      }
+    }
+}
+
+TEST(Transactions, ReplacedProducerStaysFenced) {
+  for (const std::int16_t epoch : {std::int16_t{3}, kafka::kTxnEpochMax})
+    for (const std::string_view state : {"idle", "open", "ended"}) {
+      SCOPED_TRACE(std::string(state) + " at epoch " + std::to_string(epoch));
+      Coordinator c;
+      load(c, idle_record(c, epoch));
+      const TxnProducer old{77, epoch};
+      if (state != "idle") (void)c.add(old, {at("a", 0)});
+      if (state == "ended") (void)c.end(old, true);
+      const TxnProducer successor = c.init().producer;
+      EXPECT_EQ(c.init(old).error, ErrorCode::kProducerFenced);
+      EXPECT_EQ(c.add(successor, {at("a", 0)}), ErrorCode::kNone);
+      EXPECT_EQ(c.init(old).error, ErrorCode::kProducerFenced);
+      EXPECT_EQ(c.end(successor, true).error, ErrorCode::kNone);
+      EXPECT_EQ(c.init(old).error, ErrorCode::kProducerFenced);
+    }
+}
+
+TEST(Transactions, InitThatRotatesTheIdCanBeRetried) {
+  Coordinator c;
+  load(c, idle_record(c, kafka::kTxnEpochMax));
+  for (int attempt = 0; attempt < 2; ++attempt)
+    EXPECT_EQ(c.init(TxnProducer{77, kafka::kTxnEpochMax}).producer, (TxnProducer{1, 0}));
+}
+
 TEST(Transactions, TimeOutAborts) {
   Coordinator c;
   const TxnProducer p = c.init().producer;

@@ -24,6 +24,20 @@ TxnToken token_of(const TxnEvent& event) {
   return std::visit([](const auto& e) { return e.token; }, event);
 }
 
+/// Whether the record's producer is the direct successor of `before`: the next epoch, or a new ID
+/// after the last epoch.
+bool succeeds(const TxnRecord& r, const TxnProducer& before) {
+  if (before.id == r.producer.id) return before.epoch + 1 == r.producer.epoch;
+  return before.id == r.previous_producer_id && before.epoch >= kafka::kTxnEpochMax &&
+         r.producer.epoch == 0;
+}
+
+/// Whether the last change of the record was an EndTxn of `producer` that raised its epoch. A
+/// replacement, a timeout and the next transaction all reset the client version.
+bool was_raised_by_end(const TxnRecord& r, const TxnProducer& producer) {
+  return r.client_version >= 2 && r.completed() && succeeds(r, producer);
+}
+
 }  // namespace
 
 void Transactions::load(const std::string& id, TxnRecord record, TxnTime now, TxnActions& out) {
@@ -96,12 +110,8 @@ void Transactions::handle(Entry& entry, const std::string& id, TxnInit& event, T
     return refuse(ErrorCode::kInvalidTransactionTimeout);
   const bool is_new = r.producer.epoch < 0;
   if (event.known && !is_new) {
-    const bool again = event.known->id == r.producer.id && entry.last_epoch >= 0 &&
-                       event.known->epoch == entry.last_epoch;
-    const bool rotated = event.known->id == r.previous_producer_id &&
-                         event.known->epoch >= kafka::kTxnEpochMax && r.producer.epoch == 0;
-    // The reply was lost: nobody else has asked since, or last_epoch were not there any more.
-    if (again || rotated) {
+    // The producer has missed the response that raised its epoch, and was not replaced since.
+    if (*event.known == entry.reinitialized || was_raised_by_end(r, *event.known)) {
       out.emplace_back(TxnReply{event.token, ErrorCode::kNone, r.producer, {}});
       return;
     }
@@ -109,18 +119,15 @@ void Transactions::handle(Entry& entry, const std::string& id, TxnInit& event, T
   }
   if (r.state == TxnState::kOngoing) {
     // Its transaction is aborted first, and this goes on when that is done.
-    if (event.known) event.fenced_epoch = event.known->epoch;
-    event.known.reset();
+    if (event.known) event.fenced = std::exchange(event.known, std::nullopt);
     entry.waiting.emplace_front(std::move(event));
     return fence(entry, id, now, out);
   }
   TxnRecord next = r;
-  std::int16_t last_epoch = event.known ? event.known->epoch : event.fenced_epoch;
   if (is_new || r.producer.epoch >= kafka::kTxnEpochMax) {
     if (!event.fresh_id) return refuse(ErrorCode::kCoordinatorNotAvailable);
     next.previous_producer_id = r.producer.id;
     next.producer = {*event.fresh_id, 0};
-    last_epoch = -1;
   } else {
     ++next.producer.epoch;
   }
@@ -130,7 +137,9 @@ void Transactions::handle(Entry& entry, const std::string& id, TxnInit& event, T
   next.client_version = 0;
   next.timeout_ms = event.timeout_ms;
   entry.reply = TxnReply{event.token, ErrorCode::kNone, next.producer, {}};
-  entry.next_last_epoch = last_epoch;
+  entry.next_reinitialized = event.known ? event.known : event.fenced;
+  if (is_new)
+    entry.next_reinitialized.reset();  // nothing shows that the claimed ID was ever its own
   store(entry, id, std::move(next), now, out);
 }
 
@@ -165,7 +174,7 @@ void Transactions::handle(Entry& entry, const std::string& id, TxnAdd& event, Tx
   entry.admit.insert(entry.admit.end(), reply.missing.begin(), reply.missing.end());
   reply.missing.clear();
   entry.reply = std::move(reply);
-  entry.next_last_epoch = -1;
+  entry.next_reinitialized.reset();
   store(entry, id, std::move(next), now, out);
 }
 
@@ -186,12 +195,8 @@ ErrorCode Transactions::end(Entry& entry, const std::string& id, const TxnEnd& e
       r.state == (event.commit ? TxnState::kCompleteCommit : TxnState::kCompleteAbort);
   // The reply was lost, or a client of the older way ends what one of the newer way began and
   // ended: the epoch tells that it is the same transaction.
-  const bool raised =
-      r.client_version >= 2 && r.completed() &&
-      ((event.producer.id == r.producer.id && event.producer.epoch + 1 == r.producer.epoch) ||
-       (event.producer.id == r.previous_producer_id &&
-        event.producer.epoch >= kafka::kTxnEpochMax && r.producer.epoch == 0));
-  if (raised) return done ? ErrorCode::kNone : ErrorCode::kInvalidTxnState;
+  if (was_raised_by_end(r, event.producer))
+    return done ? ErrorCode::kNone : ErrorCode::kInvalidTxnState;
   if (event.producer.id != r.producer.id) return ErrorCode::kInvalidProducerIdMapping;
   if (event.producer.epoch != r.producer.epoch) return ErrorCode::kProducerFenced;
   if (r.state != TxnState::kOngoing) {
@@ -211,7 +216,7 @@ ErrorCode Transactions::end(Entry& entry, const std::string& id, const TxnEnd& e
   next.state = event.commit ? TxnState::kPrepareCommit : TxnState::kPrepareAbort;
   entry.reply = TxnReply{event.token, ErrorCode::kNone, next.producer, {}};
   if (next.next_producer_id >= 0) entry.reply->producer = {next.next_producer_id, 0};
-  entry.next_last_epoch = -1;
+  entry.next_reinitialized.reset();
   store(entry, id, std::move(next), now, out);
   return ErrorCode::kNone;
 }
@@ -222,7 +227,7 @@ void Transactions::fence(Entry& entry, const std::string& id, TxnTime now, TxnAc
   next.state = TxnState::kPrepareAbort;
   next.client_version = 0;
   ++next.producer.epoch;
-  entry.next_last_epoch = -1;
+  entry.next_reinitialized.reset();
   store(entry, id, std::move(next), now, out);
 }
 
@@ -273,7 +278,7 @@ void Transactions::stored(TxnTicket ticket, bool ok, TxnTime now, TxnActions& ou
     return;
   }
   entry.record = std::move(*next);
-  entry.last_epoch = entry.next_last_epoch;
+  entry.reinitialized = entry.next_reinitialized;
   if (entry.record.prepared()) {
     begin_markers(entry, it->first, out);
     return settle(it, now, out);

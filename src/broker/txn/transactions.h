@@ -64,11 +64,12 @@ class Transactions {
   enum class Phase { kIdle, kStoring, kMarking, kPausing };
   struct Entry {
     TxnRecord record;
-    std::int16_t last_epoch = -1;  ///< the one before, when its producer asked for a new one
+    /// The previous ID and epoch, if their producer itself asked for the present ones.
+    std::optional<TxnProducer> reinitialized;
     Phase phase = Phase::kIdle;
     TxnTicket ticket = 0;           ///< that is awaited
     std::optional<TxnRecord> next;  ///< while storing; none: the id is being forgotten
-    std::int16_t next_last_epoch = -1;
+    std::optional<TxnProducer> next_reinitialized;
     std::optional<TxnReply> reply;      ///< when the step is done
     std::vector<TopicPartition> admit;  ///< when it is stored
     std::list<TxnEvent> waiting;        ///< an empty deque would allocate

@@ -38,7 +38,8 @@ struct TxnInit {
   std::string id;
   std::int32_t timeout_ms = 0;
   std::optional<TxnProducer> known;  ///< who the client was, when it goes on after an error
-  std::int16_t fenced_epoch = -1;    ///< for the coordinator: its transaction was ended for this
+  /// For the coordinator: `known`, once its open transaction is being aborted.
+  std::optional<TxnProducer> fenced = {};
   std::optional<std::int64_t> fresh_id = {};  ///< a producer id that was never given before
 };
 
