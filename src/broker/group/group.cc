@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "kafka/messages/consumer_protocol.h"
 
 namespace spool::broker {
 
@@ -234,6 +235,20 @@ GroupDescription Group::describe() const {
     to.assignment = member.assignment;
   }
   return told;
+}
+
+/// During a rebalance any of a member's protocols may be chosen, so all of them count.
+std::optional<TopicNameSet> Group::subscribed_topics() const {
+  TopicNameSet out;
+  for (const auto& [id, member] : members_)
+    for (const GroupProtocol& p : member.protocols) {
+      if (state_ == GroupState::kStable && protocol_ != p.name) continue;
+      const auto topics = kafka::read_subscribed_topics(as_bytes(p.metadata));
+      if (!topics) return std::nullopt;
+      for (const std::string_view topic : *topics)
+        out.emplace(topic);
+    }
+  return out;
 }
 
 void Group::check() const {

@@ -58,6 +58,8 @@ class Group {
   [[nodiscard]] GroupState state() const { return state_; }
   [[nodiscard]] const std::string& protocol_type() const { return protocol_type_; }
   [[nodiscard]] GroupDescription describe() const;
+  /// For the protocol type "consumer". nullopt if a subscription is malformed.
+  [[nodiscard]] std::optional<TopicNameSet> subscribed_topics() const;
   [[nodiscard]] GroupValue value() const;
   /// The protocols of a current member.
   [[nodiscard]] const std::vector<GroupProtocol>& protocols(const std::string& member_id) const {

@@ -321,6 +321,14 @@ std::optional<GroupDescription> Groups::describe(std::string_view group_id) cons
   return visit_group(it->second, [&](auto& group) { return group.describe(); });
 }
 
+std::optional<TopicNameSet> Groups::subscribed_topics(std::string_view group_id) const {
+  const auto it = groups_.find(group_id);
+  if (it == groups_.end()) return TopicNameSet();
+  const Entry& entry = it->second;
+  return entry.consumer ? entry.consumer->describe().consumer_topics
+                        : entry.group.subscribed_topics();
+}
+
 std::optional<ConsumerGroupDescription> Groups::describe_consumer(std::string_view group_id) const {
   const auto it = groups_.find(group_id);
   if (it == groups_.end() || !it->second.consumer) return std::nullopt;

@@ -74,6 +74,9 @@ class Groups {
 
   /// None: it is not there, and Dead to clients that do not know GROUP_ID_NOT_FOUND.
   [[nodiscard]] std::optional<GroupDescription> describe(std::string_view group_id) const;
+  /// The topics that the members subscribe to, also during a rebalance. nullopt if a classic
+  /// member's subscription is malformed.
+  [[nodiscard]] std::optional<TopicNameSet> subscribed_topics(std::string_view group_id) const;
   /// None if the group does not exist or is a classic group.
   [[nodiscard]] std::optional<ConsumerGroupDescription> describe_consumer(
       std::string_view group_id) const;

@@ -9,7 +9,6 @@
 #include "broker/handlers/handlers.h"
 #include "broker/security/access.h"
 #include "group/commit_witness.h"
-#include "kafka/messages/consumer_protocol.h"
 
 namespace spool::broker {
 
@@ -187,6 +186,7 @@ void answer(const Context& context, std::vector<WantedGroup> groups, bool stable
   std::vector<std::optional<GroupRecord>> keep;  // the response borrows from them
   keep.reserve(groups.size());
   const bool many = context.header.api_version >= 8;
+  const bool by_id = context.header.api_version >= 10;
   for (WantedGroup& g : groups) {
     authorize_offset_fetch(context, g);
     const auto found = read_group(context, g, stable);
@@ -210,7 +210,7 @@ void answer(const Context& context, std::vector<WantedGroup> groups, bool stable
       std::vector<FetchPartition> rows;
       for (const std::int32_t p : t.partitions) {
         rows.push_back(committed(keep.back(), t.name, p));
-        if (t.name.empty()) rows.back().error_code = ErrorCode::kUnknownTopicId;
+        if (by_id && t.name.empty()) rows.back().error_code = ErrorCode::kUnknownTopicId;
         if (t.denied || undecided.contains({t.name, PartitionId(p)})) {
           rows.back() = committed(std::nullopt, t.name, p);
           rows.back().error_code =
@@ -242,20 +242,6 @@ struct Deletion {
   std::vector<DeleteTopic> topics;
 };
 
-/// Whether a group that has members reads the topic. While it is being shared out anew nobody
-/// knows, and it counts as read.
-bool reads(const GroupDescription& group, std::string_view topic) {
-  if (group.consumer_topics) return group.consumer_topics->contains(topic);
-  if (group.state != GroupState::kStable) return true;
-  for (const auto& m : group.members) {
-    const auto subscription = kafka::read_subscription(as_bytes(m.metadata));
-    if (!subscription ||
-        std::ranges::find(subscription->topics, topic) != subscription->topics.end())
-      return true;
-  }
-  return false;
-}
-
 void refuse_deletion(const Context& context, ErrorCode error) {
   kafka::OffsetDeleteResponse out;
   out.error_code = error;
@@ -263,14 +249,15 @@ void refuse_deletion(const Context& context, ErrorCode error) {
 }
 
 /// Which offsets of the group may go. An error for all of them, or the rows say it.
-ErrorCode judge(const Context& context, const std::optional<GroupDescription>& group,
-                Deletion& deletion) {
+ErrorCode judge(const Context& context, const Groups& groups, Deletion& deletion) {
+  const auto group = groups.describe(deletion.group);
   if (!group) return ErrorCode::kGroupIdNotFound;
   const bool used = group->state != GroupState::kEmpty && group->state != GroupState::kDead;
   if (used && group->protocol_type != "consumer") return ErrorCode::kNonEmptyGroup;
+  const auto subscribed = groups.subscribed_topics(deletion.group);
   for (DeleteTopic& t : deletion.topics) {
     const TopicAccess topic = access_topic(context, right::kReadTopic, t.name);
-    const bool read = used && reads(*group, t.name);
+    const bool read = used && (!subscribed || subscribed->contains(t.name));
     for (auto& [partition, error] : t.partitions) {
       if (!topic.partition(partition)) {
         error = topic.missing;
@@ -320,7 +307,7 @@ void handle(const Context& context, const kafka::OffsetDeleteRequest& request) {
   context.broker.groups().run(
       [context, deletion = std::move(deletion)](Groups& groups, GroupTime, GroupActions&) mutable {
         if (deletion.group.empty()) return refuse_deletion(context, ErrorCode::kInvalidGroupId);
-        const ErrorCode no = judge(context, groups.describe(deletion.group), deletion);
+        const ErrorCode no = judge(context, groups, deletion);
         if (no != ErrorCode::kNone) return refuse_deletion(context, no);
         context.broker.groups().write(
             [context, deletion = std::move(deletion)] { remove(context, deletion); });

@@ -175,7 +175,7 @@ void handle(const Context& context, const kafka::MetadataRequest& request) {
   for (const auto& t : *request.topics) {
     MetadataTopic w;
     w.name = t.name.value_or("");
-    if (!t.name || w.name.empty()) w.id = t.topic_id;
+    if (!t.name || (w.name.empty() && t.topic_id != Uuid())) w.id = t.topic_id;
     if (!w.id && has_right(context, right::kDescribeTopic, w.name) &&
         !context.broker.topics().find(w.name))
       missing.push_back(w.name);

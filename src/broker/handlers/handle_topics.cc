@@ -125,6 +125,11 @@ bool authorize_deletion(const Context& context, OldTopic& t, const TopicPtr& top
 void delete_all(const Context& context, std::vector<OldTopic> topics) {
   TopicDeletions found;
   for (OldTopic& t : topics) {
+    // Going by the name would delete a successor of the topic that the ID means.
+    if (t.name && t.id != Uuid()) {
+      t.refuse(ErrorCode::kInvalidRequest, "give either the topic's name or its ID, not both");
+      continue;
+    }
     TopicPtr topic =
         t.name ? context.broker.topics().find(*t.name) : context.broker.topics().find(t.id);
     if (!authorize_deletion(context, t, topic)) {

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "base/crc32c.h"
 #include "broker/partition/replication.h"
 #include "log/lookup.h"
 #include "log/records_flaw.h"
@@ -40,6 +41,14 @@ bool is_portable_lz4(Bytes frame) {
     at += size + (has(kBlockChecksum) ? 4U : 0U);
   }
   return false;
+}
+
+/// Whether the batch is as the client built it, so that a retry would fail in the same way.
+bool arrived_intact(Bytes batch) {
+  if (batch.size() < kBatchHeaderBytes) return false;
+  const BatchHeader h = BatchHeader::decode(batch.data());
+  return h.magic == 2 && h.size() == std::ssize(batch) &&
+         h.crc == crc32c(batch.subspan(batch_field::kAttributes));
 }
 
 /// Like Kafka, lets a client claim LogAppendTime only where CreateTime can replace it.
@@ -149,8 +158,13 @@ BatchValidator::Verdict BatchValidator::validate(MutableBytes records, Rules rul
                                                  std::optional<std::int64_t> budget) const {
   Verdict out;
   if (check_batch(records, out.header) != BatchState::kWhole) {
-    out.rejection = refused(ErrorCode::kCorruptMessage,
-                            "the record batch is corrupt, incomplete or not in format version 2");
+    // Clients retry the second error.
+    out.rejection =
+        arrived_intact(records)
+            ? refused(ErrorCode::kInvalidRecord,
+                      "the batch has an invalid base offset, record count or compression type")
+            : refused(ErrorCode::kCorruptMessage,
+                      "the record batch is corrupt, incomplete or not in format version 2");
   } else if (out.header.size() != static_cast<std::int64_t>(records.size())) {
     out.rejection = refused(ErrorCode::kInvalidRecord,
                             "a produce request may have only one batch per partition");

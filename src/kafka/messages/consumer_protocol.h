@@ -54,6 +54,9 @@ struct ConsumerProtocolAssignment {
 /// From `bytes` with the version in front; borrowed from there. Errors: kInvalid.
 [[nodiscard]] Result<ConsumerProtocolSubscription> read_subscription(Bytes bytes);
 [[nodiscard]] Result<ConsumerProtocolAssignment> read_assignment(Bytes bytes);
+/// Reads only the fields of version 0, as Kafka's coordinator does: some clients write just those
+/// under a later version number.
+[[nodiscard]] Result<std::vector<std::string_view>> read_subscribed_topics(Bytes bytes);
 /// With the version in front.
 [[nodiscard]] Result<> write_subscription(const ConsumerProtocolSubscription& subscription,
                                           std::int16_t version, wire::Output& out);

@@ -28,11 +28,19 @@ def committed(client):
     return [struct.unpack_from(">q", reply, len(first_partition("a")))[0] for reply in replies]
 
 
-def join(client, protocol_type):
-    """Subscribes to topic a, and returns the generation and the member ID, both encoded."""
-    subscription = bytes(2) + ONE + string("a") + sized(b"")
-    reply = client.ask(11, 0, string("g") + struct.pack(">i", 600000) + string("") + string(protocol_type) +
-                       ONE + string("range") + sized(subscription))
+def subscription_to(topic, version=0):
+    """With the fields of version 0."""
+    return struct.pack(">h", version) + ONE + string(topic) + sized(b"")
+
+
+def join_request(protocol_type, subscription):
+    return (string("g") + struct.pack(">i", 600000) + string("") + string(protocol_type) + ONE + string("range") +
+            sized(subscription))
+
+
+def join(client, protocol_type, subscription=None):
+    """Subscribes to topic a by default, and returns the generation and the member ID, both encoded."""
+    reply = client.ask(11, 0, join_request(protocol_type, subscription or subscription_to("a")))
     equal(reply[:2], bytes(2))
     leader = reply[6 + len(string("range")):]
     return reply[2:6], leader[:2 + int.from_bytes(leader[:2], "big")]
@@ -42,7 +50,9 @@ def serve_group(root):
     for topic, records in ("a", b"1\n2\n"), ("b", b"1\n2\n3\n"):
         spool(root, "produce", topic, input=records)
         spool(root, "consume", topic, "-g", "g")
-    client = Client(Server(root, "-cgroup.initial.rebalance.delay.ms=0"))
+    server = Server(root, "-cgroup.initial.rebalance.delay.ms=0")
+    client = Client(server)
+    client.server = server
     eventually("the coordinator", lambda: committed(client) == [2, 3])
     return client
 
@@ -59,6 +69,24 @@ def test_subscribed_topics_keep_their_offsets(root):
     equal(client.ask(13, 0, string("g") + member), bytes(2))
     equal(delete(client, "a"), 0)
     equal(committed(client), [-1, -1])
+
+
+def test_a_rebalance_protects_only_subscribed_topics(root):
+    client = serve_group(root)
+    spool(root, "produce", "c", input=b"1\n")
+    join(client, "consumer", subscription_to("a", version=1))
+    equal([delete(client, topic) for topic in "ac"], [SUBSCRIBED, 0])
+    rival = Client(client.server)
+    rival.send(11, 0, join_request("consumer", subscription_to("c")))
+    eventually("the second member", lambda: delete(client, "c") == SUBSCRIBED)
+    equal([delete(client, topic) for topic in "ab"], [SUBSCRIBED, 0])
+    equal(committed(client), [2, -1])
+
+
+def test_a_malformed_subscription_protects_all_topics(root):
+    client = serve_group(root)
+    join(client, "consumer", bytes(3))
+    equal(delete(client, "b"), SUBSCRIBED)
 
 
 def test_refusals_delete_nothing(root):

@@ -4,8 +4,11 @@
 import struct
 
 import search_path  # noqa: F401
-from harness import Server, batch, equal, main, spool
+from harness import Server, batch, crc32c, equal, eventually, main, spool, string, varint
 from transactions import Producer, compact
+
+CORRUPT_MESSAGE, INVALID_TOPIC, INVALID_GROUP_ID, INVALID_REQUEST, INVALID_RECORD, FENCED = 2, 17, 24, 42, 87, 90
+ONE = struct.pack(">i", 1)
 
 
 def init_producer(client, known, transactional_id=None):
@@ -29,6 +32,60 @@ def test_idempotent_producers_never_share_an_id(root):
         ids.append(producer)
     equal(len(set(ids)), 6)
     equal(spool(root, "consume", "t"), b"0\n1\n2\n3\n4\n5\n")
+
+
+def test_a_producer_goes_on_after_a_lost_end_response(root):
+    client = serve(root)
+    equal((client.init(), client.write_new("t", [b"one"])[0]), (0, 0))
+    stale = client.producer, client.epoch
+    equal(client.end_new(True), 0)
+    equal(init_producer(client, stale, client.name), (0, client.producer, client.epoch))
+    equal((client.write_new("t", [b"two"])[0], client.end_new(True)), (0, 0))
+    equal(init_producer(client, stale, client.name)[0], FENCED)
+    eventually("both commits", lambda: spool(root, "consume", "t") == b"one\ntwo\n")
+
+
+def test_a_deletion_by_name_and_id_is_refused(root):
+    client = serve(root)
+
+    def delete(topic_id):
+        reply = client.flexible(20, 6, b"\2" + compact("t") + topic_id + b"\0" + struct.pack(">i", 60_000) + b"\0")
+        return struct.unpack_from(">h", reply, 23)[0]
+
+    equal(delete(b"\1" * 16), INVALID_REQUEST)
+    equal(client.metadata("t", make=False)[1], 0)
+    equal(delete(bytes(16)), 0)
+
+
+def test_malformed_batches_are_not_retriable(root):
+    client, good = serve(root), batch([b"a", b"b"])
+
+    def changed(at, data):
+        out = good[:at] + data + good[at + len(data):]
+        return out[:17] + struct.pack(">I", crc32c(out[21:])) + out[21:]
+
+    minus_one = b"\xff" * 8
+    for name, records in {"base offset": changed(0, minus_one), "codec": changed(22, b"\7"),
+                          "last offset delta": changed(23, minus_one[:4]), "count": changed(60, b"\3"),
+                          "offset delta": changed(len(good) - 5, varint(0)),
+                          "epoch": batch([b"a"], producer=5, sequence=0)}.items():
+        equal((name, client.produce("t", records)[0]), (name, INVALID_RECORD))
+    for damaged in good[:-1], good[:30], good[:-2] + b"x\0":
+        equal(client.produce("t", damaged)[0], CORRUPT_MESSAGE)
+    equal(client.produce("t", good), (0, 0))
+
+
+def test_empty_names(root):
+    client = serve(root)
+    for make in True, False:
+        equal(client.metadata("", make)[1], INVALID_TOPIC)
+
+    def fetch_offset(group, topic):
+        """The offset, and the errors of the partition and of the group."""
+        return struct.unpack(">q2xhh", client.ask(9, 3, string(group) + ONE + string(topic) + ONE + bytes(4))[-14:])
+
+    equal(fetch_offset("g", ""), (-1, 0, 0))
+    equal(fetch_offset("", "t")[2], INVALID_GROUP_ID)
 
 
 if __name__ == "__main__":
