@@ -26,7 +26,7 @@ struct Lz4DCtxFree {
   void operator()(LZ4F_dctx* ctx) const { LZ4F_freeDecompressionContext(ctx); }
 };
 struct FastDeflate {
-  isal_zstream stream;
+  isal_zstream stream{};  // before ISA-L 2.31, the stateless init does not set hist_bits
   alignas(std::max_align_t) std::array<std::uint8_t, ISAL_DEF_LVL1_DEFAULT> tables;
 };
 struct DeflateEnd {
