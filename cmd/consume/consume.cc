@@ -116,6 +116,12 @@ class ConsumeLoop {
   Result<void> start_assigned() {
     return subscription_.start_assigned([this] { return sink_->settle(); });
   }
+  /// The first settle() fences the previous owner of a static member's transactional ID.
+  Result<void> settle_if_due() {
+    if (!settle_due_ || consumer_.awaits_instance_id()) return {};
+    settle_due_ = false;
+    return sink_->settle();
+  }
   Result<void> step();
   void flush();
   void wait();
@@ -151,6 +157,7 @@ class ConsumeLoop {
   /// While -f -c --timeout waits for matches: how many it has, and since when.
   std::optional<std::pair<std::int64_t, std::int64_t>> search_;
   std::int64_t flushed_ms_ = steady_ms();  ///< by between_turns()
+  bool settle_due_ = false;
   bool stop_ = false;
   bool timed_out_ = false;
   bool stdout_closed_ = false;
@@ -323,6 +330,7 @@ Result<void> ConsumeLoop::step() {
   std::erase_if(skips_,
                 [&](const auto& skip) { return subscription_.readers(skip.first).empty(); });
   TRY(subscription_.poll());
+  TRY(settle_if_due());
   if (subscription_.has_assigned()) TRY(start_assigned());
   TRY(read_round());
   if (stopping()) return {};
@@ -389,7 +397,8 @@ Result<void> ConsumeLoop::run(Backend& backend) {
   if (group_.name && !group_.offsets_file && group_.commit != CommitRule::kNever)
     subscription_.undo.emplace(backend, *group_.name, console());
   TRY(discover_with_group(backend, group_, context_.filter.filters(), subscription_));
-  if (!subscription_.partitions().empty()) TRY(sink_->settle());
+  settle_due_ = !subscription_.partitions().empty();
+  TRY(settle_if_due());
   if (!group_.exec) output_.text() += context_.printer.heading();
   if (options_.last_per_key && (options_.until || options_.before)) {
     TRY_ASSIGN(const auto topics, subscription_.topics_with_configs());

@@ -236,6 +236,9 @@ class Consumer {
   virtual void release(const std::vector<TopicPartition>& partitions) = 0;
   /// Whether this member has its whole share.
   [[nodiscard]] virtual bool fully_assigned() const = 0;
+  /// Whether the coordinator has yet to confirm that no other member has this one's instance ID.
+  /// Until then, initializing the member's transactional ID could fence a live member.
+  [[nodiscard]] virtual bool awaits_instance_id() const { return false; }
   /// Whether a broker may abort a transaction that takes long, and then refuses its producer.
   [[nodiscard]] virtual bool transactions_expire() const { return false; }
   /// Tells `groups describe` how long the output has been stalled; 0: it is not. Any thread.

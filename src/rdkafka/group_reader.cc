@@ -162,9 +162,7 @@ Result<void> GroupReader::complete_rebalance() {
   const bool two_rounds =
       cooperative && !uses_consumer_protocol(client_->resolved(), rd_.version());
   stable_ = !std::exchange(shares_again_, false) && change.gains;
-  const std::string* const instance = client_->resolved().find("group.instance.id");
-  if (change.gains && instance != nullptr && !instance->empty() &&
-      !uses_consumer_protocol(client_->resolved(), rd_.version())) {
+  if (change.gains && is_static() && !uses_consumer_protocol(client_->resolved(), rd_.version())) {
     TRY_ASSIGN(const GroupIdentity member, identity());
     if (!member_id_ || !member.member_id.empty()) member_id_ = member.member_id;
   }
@@ -181,11 +179,30 @@ Result<void> GroupReader::complete_rebalance() {
                            : rd_.incremental_unassign(client_->handle(), none.get()));
 }
 
+bool GroupReader::is_static() const {
+  const std::string* const instance = client_->resolved().find("group.instance.id");
+  return instance != nullptr && !instance->empty();
+}
+
+rd_kafka_resp_err_t GroupReader::fatal_error() const {
+  char unused = 0;
+  return rd_.fatal_error(client_->handle(), &unused, 1);
+}
+
+/// A member that gets no partitions gets no rebalance callback either, but it has an epoch.
+InstanceClaim GroupReader::instance_claim() {
+  if (!is_static() || !uses_consumer_protocol(client_->resolved(), rd_.version()))
+    return InstanceClaim::kGranted;
+  if (static_cast<kafka::ErrorCode>(fatal_error()) == kafka::ErrorCode::kUnreleasedInstanceId)
+    return InstanceClaim::kRefused;
+  const bool joined = stable_ || pending_ || identity().value_or(GroupIdentity()).generation > 0;
+  return joined ? InstanceClaim::kGranted : InstanceClaim::kPending;
+}
+
 /// After its session has expired, librdkafka sends heartbeats without a member ID. A coordinator
 /// that still knows the member answers those as if there were a successor.
 bool GroupReader::is_fenced() const {
-  char unused = 0;
-  return rd_.fatal_error(client_->handle(), &unused, 1) == RD_KAFKA_RESP_ERR_FENCED_INSTANCE_ID;
+  return fatal_error() == RD_KAFKA_RESP_ERR_FENCED_INSTANCE_ID;
 }
 
 Result<void> GroupReader::poll(bool released) {

@@ -49,6 +49,7 @@ class GroupReader final : public GroupMembership {
   std::optional<std::string> expired() const override {
     return expired_ ? member_id_ : std::nullopt;
   }
+  InstanceClaim instance_claim() override;
   Result<GroupIdentity> identity() override;
   Result<std::map<TopicPartition, Offset>> committed(const std::vector<TopicPartition>& partitions,
                                                      std::string* metadata) override;
@@ -73,7 +74,9 @@ class GroupReader final : public GroupMembership {
   [[nodiscard]] Result<void> done(rd_kafka_error_t* error) const;
   [[nodiscard]] rd_kafka_resp_err_t try_commit(const rd_kafka_topic_partition_list_t& list,
                                                std::int64_t until_ms);
+  [[nodiscard]] rd_kafka_resp_err_t fatal_error() const;
   [[nodiscard]] bool is_fenced() const;
+  [[nodiscard]] bool is_static() const;
   [[nodiscard]] bool overdue();
   [[nodiscard]] const std::string& group() const { return *client_->resolved().find("group.id"); }
 

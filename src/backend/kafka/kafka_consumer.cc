@@ -27,6 +27,9 @@ constexpr std::int64_t kNewPartitionsMs = 5000;
 constexpr std::int64_t kUnknownTopicMs = 10'000;
 constexpr int kUnknownTopicPollMs = 50;
 constexpr int kRejoinPollMs = 500;
+/// Longer than the default of group.consumer.max.session.timeout.ms.
+constexpr std::int64_t kInstanceReleaseMs = 70'000;
+constexpr std::int64_t kInstanceRetryMs = 1000;
 
 Result<std::unique_ptr<remote::GroupMembership>> open_group_reader(KafkaBackend& backend,
                                                                    const ConsumerOptions& options,
@@ -46,6 +49,8 @@ Result<std::unique_ptr<remote::GroupMembership>> open_group_reader(KafkaBackend&
   return reader;
 }
 
+using remote::InstanceClaim;
+
 class KafkaConsumer final : public Consumer {
  public:
   KafkaConsumer(KafkaBackend& backend, ConsumerOptions given)
@@ -54,6 +59,7 @@ class KafkaConsumer final : public Consumer {
   Result<void> open() {
     if (options.group) {
       TRY_ASSIGN(group_, open_group_reader(backend_, options, foreign_));
+      if (!options.static_assignment) claim_ = group_->instance_claim();
     }
     TRY_ASSIGN(reads_, backend_.reads(options));
     // A commit would wait for ever: the group's client learns of this only while it is polled.
@@ -106,6 +112,8 @@ class KafkaConsumer final : public Consumer {
   void prepare_wait(WaitSet& wait) override {
     reads_->prepare_wait(wait);
     if (!group_) return;
+    if (awaits_instance_id()) wait.at_most(kRejoinPollMs);
+    if (claim_ == InstanceClaim::kRefused) return;
     wait.add(group_->wake_fd());
     if (group_->expired()) return wait.at_most(kRejoinPollMs);
     if (replace_group_ ? owned_.empty() : resubscribe_ || (owned_.empty() && group_->revoking()))
@@ -117,6 +125,7 @@ class KafkaConsumer final : public Consumer {
     for (const TopicPartition& at : partitions)
       owned_.erase(at);
   }
+  bool awaits_instance_id() const override { return claim_ != InstanceClaim::kGranted; }
   bool transactions_expire() const override { return true; }
   bool fully_assigned() const override {
     return !group_ || (!resubscribe_ && (options.static_assignment || group_->stable()));
@@ -163,6 +172,7 @@ class KafkaConsumer final : public Consumer {
   Result<void> query_offsets(const std::vector<Fetcher*>& fetchers);
   Result<void> note_commit(Result<void> done);
   Result<void> replace_group();
+  Result<void> poll_membership();
 
   KafkaBackend& backend_;
   std::unique_ptr<KafkaReads> reads_;
@@ -171,6 +181,10 @@ class KafkaConsumer final : public Consumer {
   std::unique_ptr<remote::GroupMembership> group_;
   std::map<std::string, std::vector<PartitionId>> topics_;  ///< the subscription
   std::set<TopicPartition> owned_;                          ///< assigned, and not yet released
+  /// Granted only once. A member that is refused later has been replaced, and must exit.
+  InstanceClaim claim_ = InstanceClaim::kGranted;
+  std::optional<std::int64_t> first_refusal_ms_;
+  std::int64_t next_claim_ms_ = 0;
   bool members_checked_ = false;
   bool resubscribe_ = false;
   bool replace_group_ = false;  ///< once all partitions are released
@@ -281,8 +295,33 @@ Result<void> KafkaConsumer::replace_group() {
   return {};
 }
 
+/// Under the consumer protocol a killed member keeps its instance ID until its session ends.
+Result<void> KafkaConsumer::poll_membership() {
+  auto polled = group_->poll(owned_.empty());
+  if (claim_ == InstanceClaim::kGranted) return polled;
+  claim_ = group_->instance_claim();
+  if (claim_ != InstanceClaim::kRefused) return polled;
+  const std::int64_t now = steady_ms();
+  if (!first_refusal_ms_) {
+    first_refusal_ms_ = now;
+    options.reporter.event(
+        fmt::format("group '{}': waiting up to {} seconds for the broker to release "
+                    "group.instance.id={}, which a killed or running member holds",
+                    *options.group, kInstanceReleaseMs / 1000,
+                    *backend_.options().settings.find("group.instance.id")),
+        {"give each running member an ID of its own"});
+  }
+  next_claim_ms_ = now + kInstanceRetryMs;
+  return now - *first_refusal_ms_ < kInstanceReleaseMs ? Result<void>() : polled;
+}
+
 Result<std::optional<Consumer::Rebalance>> KafkaConsumer::poll_group() {
   if (!group_) return std::nullopt;
+  if (claim_ == InstanceClaim::kRefused) {
+    if (steady_ms() < next_claim_ms_) return std::nullopt;
+    claim_ = InstanceClaim::kPending;
+    replace_group_ = resubscribe_ = true;
+  }
   if (replace_group_ && owned_.empty()) TRY(replace_group());
   std::set<TopicPartition> chosen;
   if (!replace_group_ && std::exchange(resubscribe_, false)) {
@@ -295,7 +334,7 @@ Result<std::optional<Consumer::Rebalance>> KafkaConsumer::poll_group() {
     if (!options.static_assignment) TRY(group_->subscribe(names));
   }
   if (!group_->revoking() && !replace_group_) fenced_ = false;
-  TRY(group_->poll(owned_.empty()));
+  TRY(poll_membership());
   if (group_->expired()) fenced_ = replace_group_ = resubscribe_ = true;
 
   Rebalance change;

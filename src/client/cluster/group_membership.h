@@ -32,6 +32,13 @@ struct GroupCommit {
   std::string metadata;
 };
 
+/// The coordinator's answer to the join of a static member under the consumer protocol.
+enum class InstanceClaim : std::uint8_t {
+  kPending,
+  kRefused,  ///< another member's session holds the instance ID; only a new member can try again
+  kGranted,  ///< or not needed
+};
+
 /// For one thread, but for commit(). The destructor leaves the group.
 class GroupMembership {
  public:
@@ -61,6 +68,7 @@ class GroupMembership {
   /// fenced. It does not rejoin, since that would fence a successor. It takes a new member to go
   /// on.
   [[nodiscard]] virtual std::optional<std::string> expired() const { return std::nullopt; }
+  [[nodiscard]] virtual InstanceClaim instance_claim() { return InstanceClaim::kGranted; }
   /// It changes with each rebalance, so each transaction asks for it.
   [[nodiscard]] virtual Result<GroupIdentity> identity() = 0;
 

@@ -12,7 +12,7 @@ from pathlib import Path
 import search_path  # noqa: F401
 from consumer_protocol import FAST
 from fault_proxy import FaultProxy
-from harness import SPOOL, Server, equal, eventually, main, spool
+from harness import SLOW, SPOOL, Client, Server, equal, eventually, main, spool
 from live_group import run
 from venv_packages import PACKAGES
 
@@ -79,6 +79,41 @@ def test_members_of_the_consumer_protocol_rebalance(root):
     check([2, 2], 24)
     first.terminate()
     check([4], 32)
+
+
+def test_a_static_member_waits_for_its_id(root):
+    fill(root, 0, 4)
+    session = [f"-cgroup.consumer.{name}.timeout.ms={3000 * min(SLOW, 3)}" for name in ("session", "min.session")]
+    server = Server(root, *FAST, *session)
+
+    def join():
+        Server.running.append(subprocess.Popen([SPOOL, "consume", "t", "-g", "g", "-f", "--to", "out", PROTOCOL,
+                                                "-b", server.address, "-Xgroup.instance.id=one"],
+                                               stderr=subprocess.PIPE))
+        return Server.running[-1]
+
+    def check(end):
+        fill(root, end - 4, end)
+        eventually("each record once", lambda: numbers(spool(root, "consume", "out")) == list(range(end)))
+
+    def transactional_producer():
+        """The ID and epoch of the last batch in the target."""
+        client = Client(server)
+        return client.fetch("out", client.fetch("out", 0)[1] - 1)[2][43:53]
+
+    spool(root, "topics", "create", "out")
+    first = join()
+    check(8)
+    before = transactional_producer()
+    second = join()
+    assert b"to release group.instance.id=one" in second.stderr.readline()
+    check(12)
+    equal(transactional_producer(), before)
+    first.kill()
+    check(16)
+    assert transactional_producer() != before
+    second.terminate()
+    assert b"rror" not in second.stderr.read()
 
 
 if __name__ == "__main__":
