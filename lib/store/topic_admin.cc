@@ -381,7 +381,8 @@ Result<TopicInfo> Store::alter_topic(const std::string& name, const TopicChange&
   CatalogueEntry& entry = catalogue.topics[place.at];
   const CatalogueEntry before = entry;
   for (const std::string& config : change.erase)
-    if (!entry.config.erase(config) && find_topic_config(config) == nullptr)
+    if (!entry.config.erase(config) && find_topic_config(config) == nullptr &&
+        !fixed_topic_config(config))
       return fail(Errc::kUsage, fmt::format("'{}' is not a topic config", config));
   for (const auto& [config, value] : change.set)
     TRY(entry.config.set(config, value));

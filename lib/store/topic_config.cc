@@ -197,6 +197,15 @@ constexpr bool by_name(const TopicConfigDef& a, const TopicConfigDef& b) {
 }
 static_assert(std::is_sorted(kDefs.begin(), kDefs.end(), by_name));
 
+/// Configs of Kafka 4.4 whose default is all that spool does. They are not stored, so that older
+/// nodes and clusters never meet them.
+constexpr auto kFixed = std::to_array<std::pair<std::string_view, std::string_view>>({
+    {"errors.deadletterqueue.group.enable", "false"},
+    {"max.decompressed.message.bytes", "2147483639"},
+    {"remote.copy.lag.bytes", "-1"},
+    {"remote.copy.lag.ms", "0"},
+});
+
 /// Configs that topics had before Kafka 4.0, and what to say about them.
 struct Removed {
   std::string_view name;
@@ -406,7 +415,18 @@ const TopicConfigDef* find_topic_config(std::string_view name) {
   return at != kDefs.end() && at->name == name ? &*at : nullptr;
 }
 
+std::optional<std::string_view> fixed_topic_config(std::string_view name) {
+  for (const auto& [fixed, preset] : kFixed)
+    if (fixed == name) return preset;
+  return std::nullopt;
+}
+
 Result<void> validate_topic_config(std::string_view name, std::string_view value) {
+  if (const auto preset = fixed_topic_config(name)) {
+    if (trim(value) == *preset || (*preset == "false" && parse_boolean(value) == false)) return {};
+    return refuse({.name = name}, value,
+                  fmt::format("is not supported; the value is fixed at {}", *preset));
+  }
   const TopicConfigDef* def = find_topic_config(name);
   if (def == nullptr) return unknown_name(name);
   return validate_value(*def, value);
@@ -414,7 +434,7 @@ Result<void> validate_topic_config(std::string_view name, std::string_view value
 
 Result<void> TopicConfig::set(std::string_view name, std::string_view value) {
   TRY(validate_topic_config(name, value));
-  keep(name, value);
+  if (!fixed_topic_config(name)) keep(name, value);
   return {};
 }
 

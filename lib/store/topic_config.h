@@ -53,6 +53,10 @@ struct TopicConfigDef {
 /// nullptr for an unknown name.
 [[nodiscard]] const TopicConfigDef* find_topic_config(std::string_view name);
 
+/// The only value of a config that is accepted at Kafka's default but not stored, or else nullopt.
+/// topic_config_defs() does not list these.
+[[nodiscard]] std::optional<std::string_view> fixed_topic_config(std::string_view name);
+
 /// Errc::kUsage with a message that names the config: unknown name (the message offers the nearest
 /// one, or the topic's name of a broker config), malformed value, or value out of bounds.
 [[nodiscard]] Result<void> validate_topic_config(std::string_view name, std::string_view value);

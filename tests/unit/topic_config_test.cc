@@ -327,5 +327,15 @@ TEST(TopicConfig, CompactionLagBoundsTheAgeOfASegment) {
   EXPECT_EQ(config.roll_ms(), 500);
 }
 
+TEST(TopicConfig, FixedConfigsAreTakenAtTheirDefaultsAndNotStored) {
+  TopicConfig config;
+  EXPECT_TRUE(config.set("remote.copy.lag.bytes", " -1"));
+  EXPECT_TRUE(config.set("errors.deadletterqueue.group.enable", "FALSE"));
+  EXPECT_EQ(config.set("remote.copy.lag.ms", "5").error().message(),
+            "topic config 'remote.copy.lag.ms': '5' is not supported; the value is fixed at 0");
+  EXPECT_FALSE(config.set("errors.deadletterqueue.group.enable", "true"));
+  EXPECT_TRUE(config.values().empty());
+}
+
 }  // namespace
 }  // namespace spool

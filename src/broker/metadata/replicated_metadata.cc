@@ -124,6 +124,8 @@ class ReplicatedMetadata final : public MetadataStore {
       request.configs[key] = std::nullopt;
     for (const auto& [key, value] : change.set)
       request.configs[key] = value;
+    std::erase_if(request.configs,
+                  [](const auto& c) { return fixed_topic_config(c.first).has_value(); });
     request.partitions = change.partitions.value_or(0);
     request.assignment = assignment;
     const auto answer = node_.agree(ControlOp::kAlterTopic, request);

@@ -33,13 +33,14 @@ constexpr std::string_view kJavaOnly =
     " ssl.keymanager.algorithm ssl.keystore.type ssl.protocol ssl.provider ssl.truststore.password"
     " ssl.secure.random.implementation ssl.trustmanager.algorithm ssl.truststore.type"
     " use.latest.version value. share. transaction.two.phase.commit.enable"
-    " internal.throw.on.fetch.stable.offset.unsupported ";
+    " internal.throw.on.fetch.stable.offset.unsupported bootstrap.resolve.timeout.ms"
+    " metadata.cluster.check.enable bootstrap.controllers ";
 
 /// Java has defaults for these, which librdkafka may not know.
 constexpr auto kJavaOauthPrefixes = std::to_array<std::string_view>(
     {"sasl.oauthbearer.assertion.", "sasl.oauthbearer.clock.", "sasl.oauthbearer.expected.",
      "sasl.oauthbearer.header.", "sasl.oauthbearer.jwks.", "sasl.oauthbearer.scope.",
-     "sasl.oauthbearer.sub."});
+     "sasl.oauthbearer.sub.", "sasl.oauthbearer.allow."});
 /// A limit that is lowered to this much, in bytes or milliseconds, is still as good as none.
 constexpr std::int64_t kNearlyUnlimited = 1'000'000;
 
@@ -239,6 +240,8 @@ class Translator {
     const bool store = name == "ssl.truststore.location" || name == "ssl.keystore.location";
     if (name == "sasl.jaas.config" || name == "ssl.keystore.password" ||
         name == "ssl.truststore.password" || (value.empty() && (store || target != name)))
+    if (name == "bootstrap.controllers" && !value.empty())
+      return fail(Errc::kUsage, "spool connects only to brokers", {"use bootstrap.servers"});
       return {};
     note_origin(name, target);
     if (store) return tls_ ? load_store(value, target != name) : Result<void>();

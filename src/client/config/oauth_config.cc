@@ -56,7 +56,7 @@ constexpr std::string_view kOauthNames =
     " assertion.private.key.pem assertion.template.file aws.region client.credentials. config env."
     " extensions grant.type header.urlencode jwt. metadata. method retry.backoff.max.ms"
     " retry.backoff.ms token.command token.command.timeout.ms clock. expected. jwks."
-    " scope.claim.name sub. ";
+    " scope.claim.name sub. allow. ";
 
 Result<void> check_oauth_names(const Settings& settings) {
   const auto listed = [](std::string_view n) {
