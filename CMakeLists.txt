@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-include(.packaging/compiler.cmake)
+include(src/cmake/compiler.cmake)
 project(spool VERSION 0.8.0 LANGUAGES C CXX)
 
 set(CMAKE_CXX_STANDARD 20)
@@ -32,10 +32,10 @@ set(SPOOL_SANITIZE "" CACHE STRING "Sanitizers, as -fsanitize takes them, or `co
 string(COMPARE EQUAL "${CMAKE_BUILD_TYPE}${SPOOL_SANITIZE}" Release is_release)
 option(SPOOL_STATIC_LIBS "Link the program with static libraries where they exist" ${is_release})
 
-include(.packaging/dependencies.cmake)
-include(.packaging/flags.cmake)
-include(.packaging/library.cmake)
-include(.packaging/manual.cmake)
+include(src/cmake/dependencies.cmake)
+include(src/cmake/flags.cmake)
+include(src/cmake/library.cmake)
+include(src/cmake/manual.cmake)
 
 # Each library depends only on those above it; tests/lint/includes.sh has the exact order.
 add_subdirectory(lib)                     # storage: no network and no command line
@@ -71,7 +71,7 @@ if(SPOOL_STATIC_LIBS)
 endif()
 add_subdirectory(cmd)                     # the program: options, wiring and reports
 
-include(.packaging/install.cmake)
+include(src/cmake/install.cmake)
 include(CTest)
 if(BUILD_TESTING)
   add_subdirectory(tests)

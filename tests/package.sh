@@ -77,7 +77,7 @@ cmp "$source/LICENSE" "$out/local/share/doc/spool/copyright"
 
 # Without what finds the libraries there is no package.
 cmake=$(command -v cmake)
-if PATH=$out/none "$cmake" -P "$source/.packaging/deb.cmake" >"$out/said" 2>&1; then
+if PATH=$out/none "$cmake" -P "$source/src/cmake/deb.cmake" >"$out/said" 2>&1; then
 	fail 'a package without dpkg-shlibdeps'
 fi
 grep -q 'install the packages dpkg-dev and file' "$out/said" || fail "it does not say what is missing: $(cat "$out/said")"

@@ -23,9 +23,10 @@ file(GLOB pages ${share}/man/man*/*.[1-8])
 if(NOT pages OR NOT EXISTS ${doc}/copyright)
   message(FATAL_ERROR "${share} has no manual pages or no copyright")
 endif()
-execute_process(COMMAND sh ${CMAKE_CURRENT_LIST_DIR}/changelog.sh debian
+set(packaging ${CMAKE_CURRENT_LIST_DIR}/../../.packaging)
+execute_process(COMMAND sh ${packaging}/changelog.sh debian
   OUTPUT_FILE ${doc}/changelog COMMAND_ERROR_IS_FATAL ANY)
-configure_file(${CMAKE_CURRENT_LIST_DIR}/copyright ${doc}/copyright COPYONLY)
+configure_file(${packaging}/copyright ${doc}/copyright COPYONLY)
 file(CHMOD ${doc}/changelog ${doc}/copyright
   PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
 configure_file(/usr/share/doc/libre2-dev/copyright ${doc}/copyright.re2

@@ -13,7 +13,7 @@ block()
   else()
     file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/man/*.[1-8].md)
   endif()
-  set(scripts ${CMAKE_CURRENT_LIST_DIR}/manual)
+  set(scripts ${PROJECT_SOURCE_DIR}/.packaging/manual)
   set(pages "")
   foreach(source IN LISTS sources)
     cmake_path(GET source STEM LAST_ONLY name)
@@ -22,7 +22,7 @@ block()
     add_custom_command(OUTPUT ${page}
       COMMAND env LOWDOWN=${SPOOL_LOWDOWN} sh ${scripts}/render.sh ${source} ${page}
       DEPENDS ${source} ${scripts}/render.sh ${scripts}/prepare.awk ${scripts}/layout.awk
-        ${CMAKE_CURRENT_LIST_DIR}/changelog.sh ${PROJECT_SOURCE_DIR}/CHANGELOG.md
+        ${PROJECT_SOURCE_DIR}/.packaging/changelog.sh ${PROJECT_SOURCE_DIR}/CHANGELOG.md
       VERBATIM)
     install(FILES ${page} DESTINATION ${CMAKE_INSTALL_MANDIR}/man${section})
     list(APPEND pages ${page})
