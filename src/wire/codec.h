@@ -1,5 +1,5 @@
 #pragma once
-/// Messages from bytes and to bytes. The three templates are compiled once for each message, in
+/// Messages from bytes and to bytes. The two templates are compiled once for each message, in
 /// the .cc beside the message's header (instantiate.h); whoever reads and writes messages includes
 /// only this.
 
@@ -56,10 +56,5 @@ template <class M>
 /// as above, kTooLarge for a string over kStringBytesMax (then `out` holds a part of the message).
 template <class M>
 [[nodiscard]] Result<> write(const M& message, std::int16_t version, Output& out);
-
-/// The message as one line of JSON, with the fields that the version has; of bytes only how many
-/// there are, so that no secret gets into a log.
-template <class M>
-[[nodiscard]] std::string dump(const M& message, std::int16_t version);
 
 }  // namespace spool::wire

@@ -4,7 +4,6 @@
 ///     SPOOL_WIRE_MESSAGE(FetchRequest)
 
 #include "wire/codec.h"
-#include "wire/dump.h"
 #include "wire/reader.h"
 #include "wire/writer.h"
 
@@ -30,18 +29,9 @@ Result<> write(const M& message, std::int16_t version, Output& out) {
   return {};
 }
 
-template <class M>
-std::string dump(const M& message, std::int16_t version) {
-  Dumper dumper(version);
-  dumper.structure(message);
-  return std::move(dumper).text();
-}
-
 }  // namespace spool::wire
 
 #define SPOOL_WIRE_MESSAGE(M)                                                    \
   template ::spool::Result<M> spool::wire::read<M>(::spool::Bytes, std::int16_t, \
                                                    ::spool::wire::Rest);         \
-  template ::spool::Result<> spool::wire::write<M>(const M&, std::int16_t,       \
-                                                   ::spool::wire::Output&);      \
-  template std::string spool::wire::dump<M>(const M&, std::int16_t);
+  template ::spool::Result<> spool::wire::write<M>(const M&, std::int16_t, ::spool::wire::Output&);

@@ -11,6 +11,7 @@
 #include "broker/handlers/handlers.h"
 #include "client/connection.h"
 #include "security/acl.h"
+#include "wire/support/dump.h"
 
 namespace spool::test {
 

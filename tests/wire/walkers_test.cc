@@ -16,6 +16,7 @@
 #include "kafka/messages/produce.h"
 #include "kafka/messages/sasl.h"
 #include "wire/codec.h"
+#include "wire/support/dump.h"
 
 namespace spool::wire {
 namespace {

@@ -1,6 +1,7 @@
 #include "cluster.h"
 
 #include "kafka/frame.h"
+#include "wire/support/dump.h"
 
 namespace spool::sim {
 

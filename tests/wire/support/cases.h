@@ -13,7 +13,8 @@
 #include "base/result.h"
 #include "wire/codec.h"
 #include "wire/fields.h"
-#include "wire/random.h"
+#include "wire/support/dump.h"
+#include "wire/support/random.h"
 
 namespace spool::wire {
 

@@ -1,4 +1,4 @@
-#include "wire/dump.h"
+#include "wire/support/dump.h"
 
 #include <iterator>
 

@@ -1,6 +1,5 @@
 #pragma once
 /// The walker that shows a message: one line of JSON with the names of the protocol's guide.
-/// Included where messages are instantiated; everybody else wants codec.h.
 
 #include <cstdint>
 #include <string>
@@ -88,5 +87,14 @@ class Dumper {
   bool first_ = true;
   std::string text_;
 };
+
+/// The message as one line of JSON, with the fields that the version has; of bytes only how many
+/// there are, so that no secret gets into a log.
+template <class M>
+std::string dump(const M& message, std::int16_t version) {
+  Dumper dumper(version);
+  dumper.structure(message);
+  return std::move(dumper).text();
+}
 
 }  // namespace spool::wire
