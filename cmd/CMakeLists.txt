@@ -7,6 +7,10 @@ spool_library(spool_cmd
   USES_BACKEND FEWER_CHECKS
   PUBLIC spool_cmd_headers spool_loading spool_mirror spool_backend spool_broker
   PRIVATE CLI11::CLI11 simdjson::simdjson PkgConfig::XXHASH)
+# Nothing else is left to compile by then, so one large batch would keep only one core busy.
+if(CMAKE_UNITY_BUILD_BATCH_SIZE GREATER 40)
+  set_target_properties(spool_cmd_cold PROPERTIES UNITY_BUILD_BATCH_SIZE 40)
+endif()
 set_source_files_properties(version.cc PROPERTIES
   COMPILE_DEFINITIONS SPOOL_VERSION="${PROJECT_VERSION}")
 if(SPOOL_SANITIZE)  # a parser, so it keeps all checks
