@@ -168,6 +168,14 @@ class Stress:
                                      "%p %o %v\n"], env=self.environ,
                                     stdin=subprocess.DEVNULL, stdout=out, stderr=err)
 
+    def await_printed(self, topic, values):
+        end = time.monotonic() + 60
+        while time.monotonic() < end:
+            with open(os.path.join(self.root, f"{topic}.seen"), encoding="ascii") as out:
+                if values <= set(re.findall(r" (last\.\S+)\.x\n", out.read())):
+                    return
+            time.sleep(0.1)
+
     def check_retrier(self, topic, child):
         if child.poll() is not None:
             self.fail(f"consume -f --retry {topic} ended with {child.returncode}")
@@ -203,10 +211,10 @@ class Stress:
                 offsets = [int(o) for p, o, _ in rows if int(p) == partition]
                 if offsets != list(range(start, ends[partition])):
                     self.fail(f"{topic}-{partition}: gaps between {start} and {ends[partition]}")
-        time.sleep(1)
         for topic, child in retriers.items():
-            seen = self.check_retrier(topic, child)
-            if not {f"last.{topic}.{i}" for i in range(100)} <= seen:
+            last = {f"last.{topic}.{i}" for i in range(100)}
+            self.await_printed(topic, last)
+            if not last <= self.check_retrier(topic, child):
                 self.fail(f"consume -f --retry {topic} did not print what was written last")
         for name in os.listdir(self.environ["SPOOL_DIR"]):
             path = os.path.join(self.environ["SPOOL_DIR"], name)
