@@ -49,7 +49,7 @@ std::string plan_excerpt(std::string_view text) {
 PlanColumn::PlanColumn(std::string_view column_name)
     : name(column_name), role(plan_column_role(column_name)) {}
 
-tl::unexpected<Error> PlanRows::invalid(const std::string& place, std::string_view why) const {
+Unexpected PlanRows::invalid(const std::string& place, std::string_view why) const {
   return fail(Errc::kInvalid, fmt::format("{}, {}: {}", file_name_, place, why));
 }
 

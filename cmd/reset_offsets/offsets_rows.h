@@ -46,7 +46,7 @@ class PlanRows {
   [[nodiscard]] Result<void> add(const PlanRow& row, const std::string& place);
   [[nodiscard]] Result<void> add_topic_id(const std::string& topic, const Uuid& id,
                                           const std::string& place);
-  [[nodiscard]] tl::unexpected<Error> invalid(const std::string& place, std::string_view why) const;
+  [[nodiscard]] Unexpected invalid(const std::string& place, std::string_view why) const;
   [[nodiscard]] FileOffsets offsets() const;
 
   struct Entry {

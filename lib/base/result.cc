@@ -1,9 +1,17 @@
 #include "base/result.h"
 
+#include <array>
 #include <cerrno>
+#include <cstddef>
+#include <new>
 #include <system_error>
 
 namespace spool {
+namespace {
+
+constexpr const char* kOutOfMemory = "out of memory";  // fits in a string without an allocation
+
+}  // namespace
 
 Recovery recovery_of(Errc code) {
   switch (code) {
@@ -48,8 +56,42 @@ Error Error::at(const std::string& place) const {
   return out;
 }
 
-tl::unexpected<Error> fail(Errc code, std::string context, Hints hints) {
+ErrorBox::ErrorBox(Error&& error) noexcept : error_(new(std::nothrow) Error(std::move(error))) {}
+
+ErrorBox::ErrorBox(const ErrorBox& other) noexcept : error_(nullptr) {
+  try {
+    error_ = new Error(*other);
+  } catch (const std::bad_alloc&) {
+    return;  // an empty box reports that
+  }
+}
+
+void ErrorBox::destroy(Error* error) noexcept {
+  delete error;
+}
+
+Error& ErrorBox::unbox(Error* error) noexcept {
+  if (error != nullptr) return *error;
+  // Raw storage, because registering a thread's destructor needs memory. A caller may have changed
+  // the previous one.
+  alignas(Error) thread_local std::array<std::byte, sizeof(Error)> storage;
+  return *new (storage.data()) Error{Errc::kIo, 0, kOutOfMemory};
+}
+
+Unexpected fail(Errc code, std::string context) {
+  return fail(Error{code, 0, std::move(context)});
+}
+
+Unexpected fail(Errc code, std::string context, Hints hints) {
   return fail(Error{.code = code, .context = std::move(context), .hints = std::move(hints)});
+}
+
+Unexpected fail(const Error& error) {
+  return fail(Error(error));
+}
+
+Unexpected fail(Error&& error) noexcept {
+  return Unexpected(ErrorBox(std::move(error)));
 }
 
 Error system_error(int sys_errno, std::string context) {
@@ -91,7 +133,7 @@ Error current_exception_error() noexcept {
       return {Errc::kIo, 0, e.what()};
     }
   } catch (const std::bad_alloc&) {
-    return {Errc::kIo, 0, "out of memory"};  // fits in the string itself
+    return {Errc::kIo, 0, kOutOfMemory};
   }
 }
 

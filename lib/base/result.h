@@ -83,21 +83,61 @@ struct Error {
 /// refused. Needs no memory itself.
 [[nodiscard]] Error current_exception_error() noexcept;
 
-template <class T = void>
-class [[nodiscard]] Result : public tl::expected<T, Error> {
+/// An Error on the heap. A Result therefore stays small, and TRY moves one pointer instead of
+/// three strings, which saves much code and compile time. Creating or copying a box never throws:
+/// without memory, or after a move, it holds "out of memory".
+class ErrorBox {
  public:
-  using tl::expected<T, Error>::expected;
-  /// Not defaulted: `return {}` would then first clear the space of an Error, once for each record.
-  Result() {}  // NOLINT(modernize-use-equals-default)
+  explicit ErrorBox(Error&& error) noexcept;
+  ErrorBox(const ErrorBox& other) noexcept;
+  ErrorBox(ErrorBox&& other) noexcept : error_(std::exchange(other.error_, nullptr)) {}
+  ErrorBox& operator=(ErrorBox other) noexcept {
+    std::swap(error_, other.error_);
+    return *this;
+  }
+  ~ErrorBox() {
+    if (error_ != nullptr) destroy(error_);
+  }
+
+  [[nodiscard]] Error& operator*() const noexcept { return unbox(error_); }
+
+ private:
+  // Static, so that the address of a Result does not escape and it can stay in registers.
+  static void destroy(Error* error) noexcept;
+  [[nodiscard]] static Error& unbox(Error* error) noexcept;
+
+  Error* error_;
 };
 
-[[nodiscard]] inline tl::unexpected<Error> fail(Errc code, std::string context) {
-  return tl::unexpected<Error>(Error{code, 0, std::move(context)});
-}
-[[nodiscard]] tl::unexpected<Error> fail(Errc code, std::string context, Hints hints);
-[[nodiscard]] inline tl::unexpected<Error> fail(Error error) {
-  return tl::unexpected<Error>(std::move(error));
-}
+/// What fail() returns. It converts to any Result.
+using Unexpected = tl::unexpected<ErrorBox>;
+
+template <class T = void>
+class [[nodiscard]] Result : public tl::expected<T, ErrorBox> {
+  using Base = tl::expected<T, ErrorBox>;
+
+ public:
+  using Base::Base;
+  Result() {}  // NOLINT(modernize-use-equals-default): `return {}` need not clear the storage first
+
+  [[nodiscard]] Error& error() & { return *Base::error(); }
+  [[nodiscard]] const Error& error() const& { return *Base::error(); }
+  [[nodiscard]] Error&& error() && { return std::move(*Base::error()); }
+
+  /// Replaces the error, if there is one, with what `change` returns for it.
+  template <class Change>
+  Result map_error(const Change& change) && {
+    if (!this->has_value()) error() = change(std::move(error()));
+    return std::move(*this);
+  }
+  /// For TRY: takes the error without unboxing it.
+  [[nodiscard]] Unexpected take_error() { return Unexpected(std::move(Base::error())); }
+};
+
+[[nodiscard]] Unexpected fail(Errc code, std::string context);
+[[nodiscard]] Unexpected fail(Errc code, std::string context, Hints hints);
+[[nodiscard]] Unexpected fail(const Error& error);
+[[nodiscard]] Unexpected fail(Error&& error) noexcept;
 
 }  // namespace spool
 
@@ -105,15 +145,14 @@ class [[nodiscard]] Result : public tl::expected<T, Error> {
 #define SPOOL_CONCAT(a, b) SPOOL_CONCAT_INNER(a, b)
 
 /// Returns the error of `expr` from the enclosing function, or goes on.
-#define TRY(expr)                                          \
-  do {                                                     \
-    if (auto try_result = (expr); !try_result)             \
-      return ::spool::fail(std::move(try_result).error()); \
+#define TRY(expr)                                                              \
+  do {                                                                         \
+    if (auto try_result = (expr); !try_result) return try_result.take_error(); \
   } while (false)
 
 /// `TRY_ASSIGN(auto x, f());` assigns the value, or returns the error.
 #define TRY_ASSIGN(lhs, expr) TRY_ASSIGN_INNER(SPOOL_CONCAT(try_value_, __LINE__), lhs, expr)
-#define TRY_ASSIGN_INNER(name, lhs, expr)                   \
-  auto name = (expr);                                       \
-  if (!name) return ::spool::fail(std::move(name).error()); \
+#define TRY_ASSIGN_INNER(name, lhs, expr) \
+  auto name = (expr);                     \
+  if (!name) return name.take_error();    \
   lhs = std::move(*name)

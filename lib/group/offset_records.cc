@@ -154,7 +154,7 @@ class FieldWriter {
   std::string out_;
 };
 
-tl::unexpected<Error> malformed(std::string_view what) {
+Unexpected malformed(std::string_view what) {
   return fail(Errc::kCorrupt,
               fmt::format("a record in {} contains {} that cannot be parsed", kOffsetsTopic, what));
 }

@@ -73,7 +73,7 @@ Result<void> DirLocks::wait_for_server() {
   }
 }
 
-tl::unexpected<Error> DirLocks::owned_by(const LockHolder& holder) const {
+Unexpected DirLocks::owned_by(const LockHolder& holder) const {
   if (holder.pid > 0)
     return fail(Errc::kConflict,
                 fmt::format("'{}' is owned by process {} (a Kafka broker?)", dir_, holder.pid),
@@ -155,7 +155,7 @@ Result<void> DirLocks::take_alone(std::chrono::milliseconds wait) {
     if (!directory_lock_) continue;
     TRY_ASSIGN(const auto owner, directory_lock_->lock_holder(LockKind::kShared, 0, 0));
     if (owner) {
-      Error taken = owned_by(*owner).value();
+      Error taken = *owned_by(*owner).value();
       taken.hints = {"stop that broker first, or choose another directory with -d"};
       return fail(std::move(taken));
     }

@@ -127,7 +127,7 @@ class DirLocks {
   [[nodiscard]] Result<bool> try_directory(LockKind kind, bool& fresh);
   [[nodiscard]] Result<void> take_alone(std::chrono::milliseconds wait);
   [[nodiscard]] Result<void> drop_clean_shutdown();
-  [[nodiscard]] tl::unexpected<Error> owned_by(const LockHolder& holder) const;
+  [[nodiscard]] Unexpected owned_by(const LockHolder& holder) const;
   [[nodiscard]] bool gives_up() const { return give_up_ && give_up_(); }
   void end();
   void release(File* file, std::int64_t at);

@@ -20,7 +20,7 @@ namespace spool {
 
 namespace {
 
-tl::unexpected<Error> sys_fail(const char* verb, const std::string& path) {
+Unexpected sys_fail(const char* verb, const std::string& path) {
   const int e = errno;
   std::string what = std::string("cannot ") + verb + " '" + path + "'";
   if (e == EACCES || e == EPERM) what += owner_note(path);

@@ -18,9 +18,7 @@ class ReadOnlyFile : public File {
   }
 
  private:
-  tl::unexpected<Error> refuse() const {
-    return fail(Errc::kUnsupported, "'" + path() + "' is read-only");
-  }
+  Unexpected refuse() const { return fail(Errc::kUnsupported, "'" + path() + "' is read-only"); }
 };
 
 }  // namespace spool

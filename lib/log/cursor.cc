@@ -478,7 +478,7 @@ Error unrecovered_end(const PartitionPlace& place, Offset end) {
       .with_hint(repair_hint(place, "to keep later intact batches"));
 }
 
-tl::unexpected<Error> content_error(const Cursor& cursor, const Error& why) {
+Unexpected content_error(const Cursor& cursor, const Error& why) {
   const BatchHeader& h = cursor.batch().header;
   return fail(Errc::kCorrupt,
               fmt::format("cannot decode '{}' at byte {}, the batch of offsets {} to {}: {}",

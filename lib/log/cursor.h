@@ -145,7 +145,7 @@ class Cursor {
 [[nodiscard]] Error unrecovered_end(const PartitionPlace& place, Offset end);
 
 /// Errc::kCorrupt for a batch that is whole by its CRC and cannot be taken apart.
-[[nodiscard]] tl::unexpected<Error> content_error(const Cursor& cursor, const Error& why);
+[[nodiscard]] Unexpected content_error(const Cursor& cursor, const Error& why);
 
 /// As next(), passing over local damage: for look-ups, where what does not read decides nothing.
 [[nodiscard]] Result<Cursor::Step> next_whole(Cursor& cursor);

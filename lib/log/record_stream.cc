@@ -78,7 +78,7 @@ Result<std::optional<RecordStream::Step>> RecordStream::open_batch() {
   return std::optional<Step>();
 }
 
-tl::unexpected<Error> RecordStream::bad_content(const Error& why) {
+Unexpected RecordStream::bad_content(const Error& why) {
   bad_content_ = true;
   return content_error(cursor_, why);
 }

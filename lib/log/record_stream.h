@@ -71,7 +71,7 @@ class RecordStream {
   [[nodiscard]] bool add_to_run(const BatchHeader& header, Offset end, BatchRun& run);
   void read_unverified(Offset end, BatchRun& run);
   [[nodiscard]] Result<std::optional<Step>> open_batch();
-  [[nodiscard]] tl::unexpected<Error> bad_content(const Error& why);
+  [[nodiscard]] Unexpected bad_content(const Error& why);
   [[nodiscard]] bool leave_batch();
 
   const Options options_;

@@ -86,10 +86,10 @@ const char* chars(Bytes in) {
   return reinterpret_cast<const char*>(in.data());
 }
 
-tl::unexpected<Error> corrupt(Codec codec, std::string_view what) {
+Unexpected corrupt(Codec codec, std::string_view what) {
   return fail(Errc::kCorrupt, std::string(codec_name(codec)).append(" block: ").append(what));
 }
-tl::unexpected<Error> too_large(std::size_t bytes_max) {
+Unexpected too_large(std::size_t bytes_max) {
   return fail(Errc::kTooLarge, "the records take more than " + std::to_string(bytes_max) +
                                    " bytes when decompressed");
 }

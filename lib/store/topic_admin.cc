@@ -219,7 +219,7 @@ void forget_jobs(const LogEnv& env, const Catalogue& catalogue, const std::strin
   });
 }
 
-tl::unexpected<Error> not_ours(const std::string& name, const char* what) {
+Unexpected not_ours(const std::string& name, const char* what) {
   return fail(Errc::kConflict,
               fmt::format("topic '{}' cannot be {}: its partition directories came from elsewhere "
                           "and are not in the catalogue of this directory",

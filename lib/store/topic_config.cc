@@ -309,8 +309,7 @@ std::string choice_list(const TopicConfigDef& def) {
   return out;
 }
 
-tl::unexpected<Error> refuse(const TopicConfigDef& def, std::string_view value,
-                             std::string_view reason) {
+Unexpected refuse(const TopicConfigDef& def, std::string_view value, std::string_view reason) {
   return fail(Errc::kUsage,
               "topic config " + shown(def.name) + ": " + shown(value) + " " + std::string(reason));
 }
@@ -367,7 +366,7 @@ Result<void> validate_value(const TopicConfigDef& def, std::string_view value) {
   CHECK(false);
 }
 
-tl::unexpected<Error> unknown_name(std::string_view name) {
+Unexpected unknown_name(std::string_view name) {
   const std::string about = "topic config " + shown(name);
   for (const Removed& removed : kRemoved)
     if (removed.name == name)

@@ -71,7 +71,7 @@ bool parse_manifest_line(std::string_view line, Manifest& out, SavedPartition*& 
          (line.empty() || (take_id(line, segment.stable) && number(line, segment.txn_index_bytes)));
 }
 
-tl::unexpected<Error> written_since(const LogEnv& env, const std::string& name) {
+Unexpected written_since(const LogEnv& env, const std::string& name) {
   return fail(
       Errc::kConflict,
       fmt::format("'{}' was written to since the last backup: '{}' has changed", env.root, name),

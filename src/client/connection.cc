@@ -186,7 +186,7 @@ Connection::~Connection() {
   if (fd_ >= 0) close_unforked(fd_);
 }
 
-tl::unexpected<Error> Connection::lost(int sys_errno) {
+Unexpected Connection::lost(int sys_errno) {
   if (fd_ >= 0) close_unforked(fd_);
   fd_ = -1;
   stream_.reset();
@@ -198,7 +198,7 @@ tl::unexpected<Error> Connection::lost(int sys_errno) {
 }
 
 /// Another try would end in the same way, as one at a port where nobody listens does.
-tl::unexpected<Error> Connection::bad_tls(const Error& why) {
+Unexpected Connection::bad_tls(const Error& why) {
   (void)lost(0);
   return fail({Errc::kUnreachable, 0, fmt::format("the server at {}: {}", described(), why.context),
                why.cause});

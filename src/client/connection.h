@@ -154,8 +154,8 @@ class Connection {
   [[nodiscard]] Result<void> read_upto(std::size_t size);
   [[nodiscard]] Result<void> wait(short events);
   [[nodiscard]] Result<void> wait_until(const std::function<bool(std::int64_t ms)>& ready);
-  [[nodiscard]] tl::unexpected<Error> lost(int sys_errno);
-  [[nodiscard]] tl::unexpected<Error> bad_tls(const Error& why);
+  [[nodiscard]] Unexpected lost(int sys_errno);
+  [[nodiscard]] Unexpected bad_tls(const Error& why);
 
   const net::Address address_;
   Options options_;

@@ -21,7 +21,7 @@ constexpr std::size_t kEs256NumberBytes = 32;
 /// The JSON text of each value, by the text of its name without the quotes.
 using JwtMembers = std::map<std::string, std::string>;
 
-tl::unexpected<Error> bad_assertion(std::string_view why, Hints hints = {}) {
+Unexpected bad_assertion(std::string_view why, Hints hints = {}) {
   return fail(Errc::kUsage, fmt::format("cannot create the JWT assertion: {}", why),
               std::move(hints));
 }

@@ -23,7 +23,7 @@ constexpr std::int64_t kArrivingMs = 60'000;
 constexpr std::int64_t kUnseenWriterMs = 86'400'000;
 
 /// Makes the next look check the file's content, even if its size and time are the same.
-tl::unexpected<Error> changed_since_look(TrackedFile& file) {
+Unexpected changed_since_look(TrackedFile& file) {
   file.version.modified_ns = 0;
   return fail(Errc::kDeleted, "changed since the look");
 }

@@ -32,7 +32,7 @@ constexpr std::size_t kIndexEntriesMax = 16;
 constexpr std::size_t kIndexFilesMax = 4096;
 constexpr std::int64_t kIndexSampleBytes = 256;
 
-tl::unexpected<Error> file_error(Errc missing, const std::string& path) {
+Unexpected file_error(Errc missing, const std::string& path) {
   const int e = errno;
   return fail(Error{e == ENOENT || e == ENOTDIR ? missing : Errc::kIo, e,
                     fmt::format("cannot open '{}'{}", path, e == EACCES ? owner_note(path) : "")});

@@ -31,7 +31,7 @@ void Input::close_current() {
 
 namespace {
 
-tl::unexpected<Error> cannot_open(int e, const std::string& path) {
+Unexpected cannot_open(int e, const std::string& path) {
   std::string what = "cannot open '" + path + "'";
   if (e == EACCES) what += owner_note(path);
   return fail(Error{Errc::kIo, e, std::move(what)});
@@ -142,7 +142,7 @@ void Input::give_back(std::size_t bytes) {
   if (gives_back() && bytes > 0) (void)::lseek(fd_, -static_cast<off_t>(bytes), SEEK_CUR);
 }
 
-tl::unexpected<Error> Input::read_error() const {
+Unexpected Input::read_error() const {
   const int e = errno;
   return fail(Error{Errc::kIo, e,
                     name_.empty() ? "cannot read standard input" : "cannot read '" + name_ + "'"});

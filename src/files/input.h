@@ -68,7 +68,7 @@ class Input {
  private:
   void close_current();
   [[nodiscard]] Result<Got> read_raw(Buffer& buffer, std::size_t bytes);
-  [[nodiscard]] tl::unexpected<Error> read_error() const;
+  [[nodiscard]] Unexpected read_error() const;
 
   std::vector<std::string> paths_;
   const bool unpack_;

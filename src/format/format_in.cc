@@ -22,7 +22,7 @@ constexpr std::size_t kHexDigitsMax = 16;
 constexpr std::size_t kTopicBytesMax = 249;
 constexpr std::size_t kSearchBytes = 4096;
 
-tl::unexpected<Error> misfit(std::size_t at, std::string what) {
+Unexpected misfit(std::size_t at, std::string what) {
   return fail(Errc::kInvalid, fmt::format("{} at byte {}", what, at + 1));
 }
 

@@ -32,7 +32,7 @@ char counterpart(char opener) {
   }
 }
 
-tl::unexpected<Error> unclosed(std::string_view format, std::size_t position, char verb) {
+Unexpected unclosed(std::string_view format, std::size_t position, char verb) {
   return fail(Errc::kUsage, fmt::format("format {}: the brace after %{} at position {} is not "
                                         "closed",
                                         in_quotes(format), verb, position));
@@ -260,7 +260,7 @@ Result<std::vector<FormatToken>> tokenize_format(std::string_view format,
   return out;
 }
 
-tl::unexpected<Error> format_error(const FormatToken& token, std::string_view what, Hints hints) {
+Unexpected format_error(const FormatToken& token, std::string_view what, Hints hints) {
   return fail(Errc::kUsage, fmt::format("format: {} at position {}", what, token.position),
               std::move(hints));
 }

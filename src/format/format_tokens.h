@@ -69,8 +69,8 @@ struct FormatToken {
 inline constexpr std::size_t kNestedFormatOffset = 3;
 
 /// The error for a token: "format: WHAT at position N".
-[[nodiscard]] tl::unexpected<Error> format_error(const FormatToken& token, std::string_view what,
-                                                 Hints hints = {});
+[[nodiscard]] Unexpected format_error(const FormatToken& token, std::string_view what,
+                                      Hints hints = {});
 
 /// The position of the first `end` in a jq expression that is outside its strings and brackets, or
 /// else the size.

@@ -120,8 +120,7 @@ struct JsonRecordParser::Impl {
 
 namespace {
 
-tl::unexpected<Error> bad_field(std::string_view field, std::string_view expected,
-                                Hints hints = {}) {
+Unexpected bad_field(std::string_view field, std::string_view expected, Hints hints = {}) {
   return fail(Errc::kInvalid, fmt::format("JSON field '{}' must be {}", field, expected),
               std::move(hints));
 }
@@ -146,13 +145,13 @@ Result<TimestampMs> json_date_time(std::string_view text, std::string_view field
                                       in_quotes(text)));
 }
 
-tl::unexpected<Error> lone_surrogate(std::size_t at) {
+Unexpected lone_surrogate(std::size_t at) {
   return fail(Errc::kInvalid,
               fmt::format("not a JSON record: unpaired surrogate at byte {}", at + 1));
 }
 
 /// simdjson says what, json_error_position where.
-tl::unexpected<Error> not_json(std::string_view line, simdjson::error_code code) {
+Unexpected not_json(std::string_view line, simdjson::error_code code) {
   if (line.find_first_not_of(" \t\r\n") == std::string_view::npos)
     return fail(Errc::kInvalid, "an empty line is not a JSON record");
   const std::optional<std::size_t> at = json_error_position(line);

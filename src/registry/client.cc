@@ -140,7 +140,7 @@ std::string context_of(std::string_view subject) {
   return std::string(end == std::string::npos ? "" : subject.substr(0, end + 1));
 }
 
-tl::unexpected<Error> Client::failure(Errc code, const std::string& cause) const {
+Unexpected Client::failure(Errc code, const std::string& cause) const {
   return fail(code, fmt::format("schema registry {}: {}", config_.servers[current_].url, cause));
 }
 

@@ -66,7 +66,7 @@ class Client {
   Result<net::HttpResponse> send(const std::string& path, const std::string& body);
   Result<Schema> fetch(const std::string& path, std::string_view subject,
                        const std::string& body = {});
-  [[nodiscard]] tl::unexpected<Error> failure(Errc code, const std::string& cause) const;
+  [[nodiscard]] Unexpected failure(Errc code, const std::string& cause) const;
 
   Config config_;
   net::HttpClient http_;

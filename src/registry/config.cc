@@ -110,7 +110,7 @@ class ConfigReader {
     return node.empty() ? std::string() : node.mapped();
   }
 
-  tl::unexpected<Error> refuse(const std::string& key, std::string_view why) const {
+  Unexpected refuse(const std::string& key, std::string_view why) const {
     const std::string name =
         spellings_.contains(key) ? spellings_.at(key) : std::string(kPropertyPrefix) + key;
     return fail(Errc::kUsage, fmt::format("property {}: {}", name, why));

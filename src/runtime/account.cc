@@ -50,7 +50,7 @@ Level level_of(Account::Cause cause) {
   return requested ? Level::kEvent : Level::kWarning;
 }
 
-tl::unexpected<Error> strictly(Error error, Hints way_past = {}) {
+Unexpected strictly(Error error, Hints way_past = {}) {
   error.context += "; stopping here (--strict)";
   if (way_past.empty()) way_past = {"to accept the loss, run the command once without --strict"};
   error.hints.insert(error.hints.end(), way_past.begin(), way_past.end());

@@ -132,7 +132,7 @@ class BinaryEncoder : public Conversion {
     return json.is_string() ? json.get_string().value_unsafe() : document_->number(json);
   }
 
-  [[nodiscard]] tl::unexpected<Error> mismatch(const Type& type, JsonElement json) const {
+  [[nodiscard]] Unexpected mismatch(const Type& type, JsonElement json) const {
     std::string got;
     if (json.is_object() || json.is_array())
       got = json.is_object() ? "an object" : "an array";

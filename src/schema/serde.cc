@@ -25,7 +25,7 @@ namespace {
 constexpr std::size_t kAvscFileBytesMax = std::size_t{16} << 20;
 constexpr std::size_t kCachedSchemaIdsMax = 10'000;
 
-tl::unexpected<Error> serde_failure(Errc code, std::string_view place, const Error& cause) {
+Unexpected serde_failure(Errc code, std::string_view place, const Error& cause) {
   return fail(code, fmt::format("{}: {}", place, cause.summary()), cause.hints);
 }
 

@@ -20,7 +20,7 @@ namespace {
 /// Longer logins would overflow the clock.
 constexpr std::int64_t kReauthMsMax = std::int64_t{100} * 365 * 24 * 3'600'000;
 
-tl::unexpected<Error> bad_property(const Property& property, std::string_view why) {
+Unexpected bad_property(const Property& property, std::string_view why) {
   return fail(Errc::kUsage,
               fmt::format("{}broker config '{}': {}", property.where, property.name, why));
 }
@@ -156,8 +156,7 @@ class SecurityReader {
     const auto at = std::ranges::find(out_.listeners, name, &ListenerConfig::name);
     return at == out_.listeners.end() ? nullptr : &*at;
   }
-  [[nodiscard]] tl::unexpected<Error> lacks(const ListenerConfig& listener,
-                                            std::string_view what) const {
+  [[nodiscard]] Unexpected lacks(const ListenerConfig& listener, std::string_view what) const {
     const Property* const list = peek({"listeners", "", ""});
     return fail(Errc::kUsage, fmt::format("{}listener {} needs {}",
                                           list != nullptr ? list->where : "", listener.name, what));

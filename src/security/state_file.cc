@@ -19,7 +19,7 @@ constexpr std::string_view kSecurityHeader = "spool security 1\n";
 constexpr std::string_view kReplicatedLine = "replicated\n";
 constexpr std::uint32_t kSecurityFileMode = 0600;
 
-tl::unexpected<Error> unusable_state(const LogEnv& env, const std::string& problem) {
+Unexpected unusable_state(const LogEnv& env, const std::string& problem) {
   const bool member = env.fs.stat(join_path(env.root, "spool.quorum")).has_value();
   return fail(Errc::kCorrupt, std::string(problem),
               {fmt::format("restore it from a backup, or delete both {} and {} to {}",

@@ -132,7 +132,7 @@ Result<void> check_store_of(const LogEnv& env, ObjectStore& store, const std::st
   return identity == file.identity ? check_upload(env, file, store, key) : Result<void>();
 }
 
-tl::unexpected<Error> wrong_store(const TierFile& file, ObjectStore& store, std::string_view why) {
+Unexpected wrong_store(const TierFile& file, ObjectStore& store, std::string_view why) {
   const std::string endpoint = store.endpoint();
   return fail(Errc::kUnreachable,
               fmt::format("'{}'{} is not this directory's store: it {}", file.url,

@@ -29,7 +29,7 @@ namespace spool::tier {
                                           const std::string& key);
 
 /// The error for a store that failed such a check. `why` completes the sentence "it ...".
-[[nodiscard]] tl::unexpected<Error> wrong_store(const TierFile& file, ObjectStore& store,
-                                                std::string_view why);
+[[nodiscard]] Unexpected wrong_store(const TierFile& file, ObjectStore& store,
+                                     std::string_view why);
 
 }  // namespace spool::tier

@@ -13,7 +13,7 @@ namespace spool::test {
 
 namespace {
 
-tl::unexpected<Error> refuse(int sys_errno, const char* verb, const std::string& path) {
+Unexpected refuse(int sys_errno, const char* verb, const std::string& path) {
   return fail(system_error(sys_errno, fmt::format("cannot {} '{}'", verb, path)));
 }
 

@@ -14,8 +14,7 @@ constexpr std::size_t kCompactChunk = std::size_t{1} << 18;
 
 }  // namespace
 
-tl::unexpected<Error> SegmentCompaction::damaged(Offset base, std::int64_t at,
-                                                 const std::string& what) const {
+Unexpected SegmentCompaction::damaged(Offset base, std::int64_t at, const std::string& what) const {
   return fail(Errc::kCorrupt,
               fmt::format("cannot compact '{}' at byte {}: {}",
                           segment_path(place_.dir, base, kLogSuffix), at, what),

@@ -51,8 +51,7 @@ class SegmentCompaction {
   [[nodiscard]] Result<void> write(Bytes batch);
   [[nodiscard]] Result<void> flush();
   [[nodiscard]] Result<void> finish();
-  [[nodiscard]] tl::unexpected<Error> damaged(Offset base, std::int64_t at,
-                                              const std::string& what) const;
+  [[nodiscard]] Unexpected damaged(Offset base, std::int64_t at, const std::string& what) const;
 
   const LogEnv& env_;
   const PartitionPlace& place_;

@@ -355,7 +355,7 @@ int GroupSeat::due_in_ms() const {
   return std::min(due, steady_ms() - between_since_ms_ < kHasteMs ? kHastyLookMs : kPatientLookMs);
 }
 
-tl::unexpected<Error> GroupSeat::not_now() {
+Unexpected GroupSeat::not_now() {
   look_now_ = true;
   return fail(Errc::kRebalancing, fmt::format("group '{}' is rebalancing", group_));
 }

@@ -117,7 +117,7 @@ class GroupSeat {
   [[nodiscard]] Result<void> refused(const Names& names, kafka::ErrorCode error,
                                      const TopicPartition& at,
                                      const std::function<Result<void>()>& still);
-  [[nodiscard]] tl::unexpected<Error> not_now();
+  [[nodiscard]] Unexpected not_now();
 
   Store& store_;
   OffsetStore& offsets_;

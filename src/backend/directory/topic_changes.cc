@@ -19,7 +19,7 @@ constexpr std::int8_t kSetConfig = 0;
 constexpr std::int8_t kDeleteConfig = 1;
 
 /// What the server refused, as it would have been refused here: in the server's words.
-tl::unexpected<Error> refused(ErrorCode code, const std::optional<std::string_view>& message) {
+Unexpected refused(ErrorCode code, const std::optional<std::string_view>& message) {
   Errc errc = kafka::local_errc_of(code);
   if (code == ErrorCode::kPolicyViolation || code == ErrorCode::kTopicAuthorizationFailed)
     errc = Errc::kConflict;

@@ -343,8 +343,7 @@ constexpr std::array kIdle = std::to_array<std::string_view>({
     "zookeeper.",
 });
 
-tl::unexpected<Error> refuse(const BrokerConfigDef& def, std::string_view value,
-                             std::string_view reason) {
+Unexpected refuse(const BrokerConfigDef& def, std::string_view value, std::string_view reason) {
   return fail(Errc::kUsage, fmt::format("broker config '{}': '{}' {}", def.name, value, reason));
 }
 

@@ -77,8 +77,7 @@ bool includes_text(std::string_view text, std::string_view part) {
   return text.find(part) != std::string_view::npos;
 }
 
-tl::unexpected<Error> unusable_store(const std::string& path, std::string_view why,
-                                     Hints hints = {}) {
+Unexpected unusable_store(const std::string& path, std::string_view why, Hints hints = {}) {
   return fail(Errc::kUsage, fmt::format("cannot use '{}': {}", path, why), std::move(hints));
 }
 
@@ -129,7 +128,7 @@ class Translator {
   void note_origin(const std::string& name, const std::string& target) {
     if (name == target) return;
     std::erase_if(origins_, [&](const auto& origin) { return origin.first == target; });
-    origins_.emplace_back(target, given_.locate(bad_property(name, name + ": ").value()).context);
+    origins_.emplace_back(target, given_.locate(*bad_property(name, name + ": ").value()).context);
   }
 
   /// Replaces a number that only Java allows with the nearest one that both clients take.
@@ -240,9 +239,9 @@ class Translator {
     const bool store = name == "ssl.truststore.location" || name == "ssl.keystore.location";
     if (name == "sasl.jaas.config" || name == "ssl.keystore.password" ||
         name == "ssl.truststore.password" || (value.empty() && (store || target != name)))
+      return {};
     if (name == "bootstrap.controllers" && !value.empty())
       return fail(Errc::kUsage, "spool connects only to brokers", {"use bootstrap.servers"});
-      return {};
     note_origin(name, target);
     if (store) return tls_ ? load_store(value, target != name) : Result<void>();
     if (target.ends_with(".pem") && tls_ && !value.empty()) {

@@ -97,7 +97,7 @@ class KerberosReader {
     return found ? found.mapped() : std::string();
   }
 
-  static tl::unexpected<Error> invalid(std::string_view why) {
+  static Unexpected invalid(std::string_view why) {
     return bad_property(kKerberosJaas, fmt::format("property {}: {}", kKerberosJaas, why));
   }
 

@@ -201,9 +201,9 @@ Result<void> expand_placeholders(Settings& settings,
     auto value = needed(name) ? expand_value(settings, aliases, text, substitute) : text;
     if (!value)
       return fail(settings.locate(
-          bad_property(name, fmt::format("property {}: {}", name, value.error().summary()),
-                       value.error().hints)
-              .value()));
+          *bad_property(name, fmt::format("property {}: {}", name, value.error().summary()),
+                        value.error().hints)
+               .value()));
     out.set(name, std::move(*value));
   }
   out.origins = std::move(settings.origins);

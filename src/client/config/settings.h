@@ -31,8 +31,8 @@ struct Settings {
 };
 
 /// Errc::kUsage with the property as its subject.
-[[nodiscard]] inline tl::unexpected<Error> bad_property(std::string name, std::string message,
-                                                        Hints hints = {}) {
+[[nodiscard]] inline Unexpected bad_property(std::string name, std::string message,
+                                             Hints hints = {}) {
   return fail(
       {Errc::kUsage, 0, std::move(message), Cause::kOther, std::move(name), std::move(hints)});
 }

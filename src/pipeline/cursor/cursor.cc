@@ -131,7 +131,7 @@ CursorRun::CursorRun(SavedCursor saved, const JsonQuery& query, bool has_cells)
   if (saved_.ties) known_ = {saved_.ties->begin(), saved_.ties->end()};
 }
 
-tl::unexpected<Error> CursorRun::refusal(const std::string& what, Hints hints) const {
+Unexpected CursorRun::refusal(const std::string& what, Hints hints) const {
   return fail(Errc::kInvalid, fmt::format("--cursor-from {}: {}", saved_.path, what),
               std::move(hints));
 }

@@ -66,7 +66,7 @@ class CursorRun {
   [[nodiscard]] bool goes_back(bool is_number);
   void note_fall();
   [[nodiscard]] Result<void> move(bool is_number);
-  [[nodiscard]] tl::unexpected<Error> refusal(const std::string& what, Hints hints) const;
+  [[nodiscard]] Unexpected refusal(const std::string& what, Hints hints) const;
 
   const JsonQuery& query_;
   const bool has_cells_;

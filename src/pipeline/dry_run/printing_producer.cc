@@ -125,9 +125,7 @@ class UncreatedDirectory final : public Backend {
   std::string scratch_dir() const override { return environment("TMPDIR").value_or("/tmp"); }
 
  private:
-  static tl::unexpected<Error> missing() {
-    return fail(Errc::kNotFound, "the directory does not exist");
-  }
+  static Unexpected missing() { return fail(Errc::kNotFound, "the directory does not exist"); }
 };
 
 }  // namespace

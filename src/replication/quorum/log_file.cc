@@ -88,7 +88,7 @@ Result<std::unique_ptr<LogFile>> LogFile::open(Fs& fs, const std::string& dir, s
   return log;
 }
 
-tl::unexpected<Error> LogFile::damage(const std::string& what) const {
+Unexpected LogFile::damage(const std::string& what) const {
   return fail(Errc::kCorrupt, fmt::format("'{}' {}", path_, what),
               {"remove all spool.quorum* files there and restart this node to rejoin the cluster"});
 }

@@ -80,7 +80,7 @@ class LogFile {
     std::uint64_t term = 0;
   };
   LogFile(Fs& fs, std::string path) : fs_(fs), path_(std::move(path)) {}
-  [[nodiscard]] tl::unexpected<Error> damage(const std::string& what) const;
+  [[nodiscard]] Unexpected damage(const std::string& what) const;
   [[nodiscard]] Result<void> replace(std::uint64_t before, std::uint64_t term, Bytes entries,
                                      Durability durability = Durability::kNamed);
   [[nodiscard]] Result<void> load(Bytes content);

@@ -70,7 +70,7 @@ Result<std::optional<Decoded>> newest_slot(File& file) {
   return out;
 }
 
-tl::unexpected<Error> damaged_vote(const std::string& path) {
+Unexpected damaged_vote(const std::string& path) {
   return fail(Errc::kCorrupt, "'" + path + "' is damaged, so this node's vote is unknown",
               {"remove all spool.quorum* files there and restart it to rejoin the cluster"});
 }

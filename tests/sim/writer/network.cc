@@ -11,7 +11,7 @@ namespace {
 constexpr std::int64_t kFailoverMs = 3 * kSecond;
 constexpr int kFreePolls = 64;
 
-tl::unexpected<Error> unreachable(int sys_errno) {
+Unexpected unreachable(int sys_errno) {
   return fail(Error{Errc::kUnreachable, sys_errno, "cannot reach the simulated broker"});
 }
 
