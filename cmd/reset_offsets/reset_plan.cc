@@ -22,8 +22,6 @@ using Mode = ResetOptions::Mode;
 
 namespace {
 
-constexpr std::int64_t kOffsetMax = std::numeric_limits<std::int64_t>::max();
-
 struct ModeOption {
   OptionName name;
   Mode mode;
@@ -74,11 +72,11 @@ void note_local_zone(const std::string& text, TimestampMs now, Bound& bound) {
 
 Result<void> read_mode_value(const Args& args, TimestampMs now, ResetOptions& out) {
   if (const auto n = args.value("to-offset")) {
-    TRY_ASSIGN(out.number, read_number("to-offset", *n, 0, kOffsetMax));
+    TRY_ASSIGN(out.number, read_number("to-offset", *n, 0, INT64_MAX));
   }
   if (const auto n = args.value("shift-by")) {
     const std::string_view digits = n->starts_with('+') ? std::string_view(*n).substr(1) : *n;
-    TRY_ASSIGN(out.number, read_number("shift-by", digits, -kOffsetMax, kOffsetMax));
+    TRY_ASSIGN(out.number, read_number("shift-by", digits, -INT64_MAX, INT64_MAX));
   }
   if (const auto t = args.value("to-datetime")) {
     TRY_ASSIGN(out.bound, args.named("to-datetime", parse_time_bound(*t, now)));
@@ -401,7 +399,7 @@ class Planner {
         if (!before) return ResetTarget{{}, true, "the group has no offset for it", false};
         std::int64_t moved = 0;
         if (__builtin_add_overflow(before->value(), options_.number, &moved))
-          moved = options_.number < 0 ? 0 : kOffsetMax;
+          moved = options_.number < 0 ? 0 : INT64_MAX;
         return ResetTarget{Offset(moved), false, "", false};
       }
       case Mode::kBound:
