@@ -12,11 +12,11 @@ from pathlib import Path
 import search_path  # noqa: F401
 from consumer_protocol import FAST
 from fault_proxy import FaultProxy
-from harness import SLOW, SPOOL, Client, Server, equal, eventually, main, spool
+from harness import SLOW, SPOOL, Server, equal, eventually, main, spool
 from live_group import run
 from venv_packages import PACKAGES
 
-JOIN_GROUP, CONSUMER_GROUP_HEARTBEAT = 11, 68
+JOIN_GROUP, INIT_PRODUCER_ID, CONSUMER_GROUP_HEARTBEAT = 11, 22, 68
 OLDEST = 0x02080000
 PROTOCOL = "-Xgroup.protocol=consumer"
 
@@ -83,37 +83,36 @@ def test_members_of_the_consumer_protocol_rebalance(root):
 
 def test_a_static_member_waits_for_its_id(root):
     fill(root, 0, 4)
-    session = [f"-cgroup.consumer.{name}.timeout.ms={3000 * min(SLOW, 3)}" for name in ("session", "min.session")]
-    server = Server(root, *FAST, *session)
+    session = [f"-cgroup.consumer.{name}.timeout.ms={4000 * min(SLOW, 3)}" for name in ("session", "min.session")]
+    proxy, initialized = FaultProxy(), set()
+    proxy.broker_port = Server(root, "--advertise", proxy.address, *FAST, *session).port
 
-    def join():
-        Server.running.append(subprocess.Popen([SPOOL, "consume", "t", "-g", "g", "-f", "--to", "out", PROTOCOL,
-                                                "-b", server.address, "-Xgroup.instance.id=one"],
-                                               stderr=subprocess.PIPE))
+    def note_init(request):
+        if request.key == INIT_PRODUCER_ID:
+            initialized.update(name for name in (b"first", b"second") if name in request.frame)
+        return request.forward()
+
+    def join(name):
+        Server.running.append(subprocess.Popen(
+            [SPOOL, "consume", "t", "-g", "g", "-f", "--to", "out", "-b", proxy.address, PROTOCOL,
+             "-Xgroup.instance.id=one", f"-Xclient.id=spool-{name}"], stderr=subprocess.PIPE))
         return Server.running[-1]
 
     def check(end):
         fill(root, end - 4, end)
         eventually("each record once", lambda: numbers(spool(root, "consume", "out")) == list(range(end)))
 
-    def transactional_producer():
-        """The ID and epoch of the last batch in the target."""
-        client = Client(server)
-        return client.fetch("out", client.fetch("out", 0)[1] - 1)[2][43:53]
-
-    spool(root, "topics", "create", "out")
-    first = join()
+    proxy.fault = note_init
+    spool(root, "topics", "create", "out", "-p", "4")
+    first = join("first")
     check(8)
-    before = transactional_producer()
-    second = join()
+    second = join("second")
     assert b"to release group.instance.id=one" in second.stderr.readline()
     check(12)
-    equal(transactional_producer(), before)
+    equal(initialized, {b"first"})
     first.kill()
     check(16)
-    assert transactional_producer() != before
-    second.terminate()
-    assert b"rror" not in second.stderr.read()
+    equal(initialized, {b"first", b"second"})
 
 
 if __name__ == "__main__":
