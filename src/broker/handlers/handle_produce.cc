@@ -298,7 +298,8 @@ TxnProducer producer_of(const kafka::ProduceRequest::Partition& data) {
 }
 
 Rules produce_rules(const Context& context) {
-  return context.broker.is_local(*context.connection) ? Rules::kLocal : Rules::kClients;
+  if (context.broker.is_local(*context.connection)) return Rules::kLocal;
+  return context.header.api_version >= 12 ? Rules::kEpochPerTransaction : Rules::kClients;
 }
 
 /// Appends what was not admitted, now that the coordinator was asked.

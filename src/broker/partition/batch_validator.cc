@@ -218,7 +218,7 @@ std::optional<Appended> BatchValidator::check_header(const BatchHeader& h, Rules
 
 RecordPolicy BatchValidator::policy(const BatchView& batch, Rules rules) const {
   RecordPolicy out;
-  if (rules != Rules::kClients) return out;
+  if (rules == Rules::kLocal) return out;
   out.correct_header = true;
   out.require_keys = config_.compacts();
   out.log_append_time = config_.log_append_time();

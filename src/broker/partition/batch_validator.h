@@ -43,7 +43,9 @@ struct Appended {
 /// What a batch has to fit.
 enum class Rules : std::uint8_t {
   kClients,  ///< all that Kafka's brokers ask of their clients
-  kLocal,    ///< what a local command asks of itself: the topic's own max.message.bytes
+  /// The same from Produce v12 on, where each transaction has its own epoch (KIP-890).
+  kEpochPerTransaction,
+  kLocal,  ///< what a local command asks of itself: the topic's own max.message.bytes
 };
 
 /// One that was not stored.

@@ -322,7 +322,7 @@ Appended Partition::append(MutableBytes records, Rules rules,
       no->takes_long = true;
     }
     if (!no && header.producer_id >= 0) {
-      no = producers_.check(header);
+      no = producers_.check(header, rules);
       if (sequences_await_repair())
         no = refused(ErrorCode::kNotLeaderOrFollower, "the log is being repaired");
     }

@@ -373,12 +373,17 @@ Result<Producers::Judged> ProducerState::check_sequence(const BatchHeader& heade
   return producers_->recent.judge(header);
 }
 
-std::optional<Appended> ProducerState::check(const BatchHeader& header) {
+std::optional<Appended> ProducerState::check(const BatchHeader& header, Rules rules) {
   const auto checked = check_sequence(header);
   if (!checked) return refused(kafka::error_code_of(checked.error()), checked.error().message());
   const Producers::Judged& judged = *checked;
   switch (judged.verdict) {
     case Producers::Verdict::kAppend:
+      // An unknown producer may have been forgotten, but not within a transaction. This batch has
+      // overtaken a refused one, whose retry it would make fail.
+      if (rules == Rules::kEpochPerTransaction && header.transactional() &&
+          header.base_sequence != 0 && !entries().contains(header.producer_id))
+        break;
       return check_transaction(header);
     case Producers::Verdict::kDuplicate: {
       Appended out;

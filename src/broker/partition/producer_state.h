@@ -37,7 +37,7 @@ class ProducerState {
   }
 
   /// For a batch with a producer id: the rejection, a duplicate's offsets, or nullopt to append it.
-  [[nodiscard]] std::optional<Appended> check(const BatchHeader& header);
+  [[nodiscard]] std::optional<Appended> check(const BatchHeader& header, Rules rules);
   /// Rejects the marker of a fenced producer; otherwise ends its transaction's verification.
   [[nodiscard]] std::optional<Appended> accept_marker(const TxnMarker& marker);
   /// For every batch, with or without a producer id.

@@ -8,6 +8,7 @@ from harness import Server, batch, crc32c, equal, eventually, main, spool, strin
 from transactions import Producer, compact
 
 CORRUPT_MESSAGE, INVALID_TOPIC, INVALID_GROUP_ID, INVALID_REQUEST, INVALID_RECORD, FENCED = 2, 17, 24, 42, 87, 90
+OUT_OF_ORDER = 45
 ONE = struct.pack(">i", 1)
 
 
@@ -43,6 +44,16 @@ def test_a_producer_goes_on_after_a_lost_end_response(root):
     equal((client.write_new("t", [b"two"])[0], client.end_new(True)), (0, 0))
     equal(init_producer(client, stale, client.name)[0], FENCED)
     eventually("both commits", lambda: spool(root, "consume", "t") == b"one\ntwo\n")
+
+
+def test_a_transaction_starts_at_sequence_0(root):
+    client = serve(root)
+    equal(client.init(), 0)
+    for sequence, value, error in (1, b"two", OUT_OF_ORDER), (0, b"one", 0), (1, b"two", 0):
+        client.sequence["t", 0] = sequence
+        equal(client.write_new("t", [value])[0], error)
+    equal(client.end_new(True), 0)
+    eventually("the commit", lambda: spool(root, "consume", "t") == b"one\ntwo\n")
 
 
 def test_a_deletion_by_name_and_id_is_refused(root):
