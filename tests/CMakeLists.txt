@@ -50,8 +50,21 @@ endfunction()
 spool_header_set(gtest HEADERS ${SPOOL_HEADERS} <random> <gmock/gmock.h> <gtest/gtest.h>
   OPTIONS -O0 -U_FORTIFY_SOURCE -DGTEST_HAS_PTHREAD=1)
 
-# Sets `out` to the words of a script's line `# ctest: WORD..`, which are labels of its test. `long`
-# starts it early, `threads` runs it under TSan too, and `sample` puts it in .ci/run's subsets.
+# spool_simulation(NAME COUNT PROGRAM [ARG]): the schedules of the seeds 1 to COUNT. The first tenth
+# is in the quick suite.
+function(spool_simulation name count program)
+  math(EXPR quick "${count} / 10")
+  math(EXPR next "${quick} + 1")
+  math(EXPR rest "${count} - ${quick}")
+  spool_test(sim.${name} COMMAND $<TARGET_FILE:${program}> ${ARGN} 1 ${quick}
+    LABELS sim COST 10 TIMEOUT 600)
+  spool_test(sim.${name}_rest COMMAND $<TARGET_FILE:${program}> ${ARGN} ${next} ${rest}
+    LABELS sim slow COST 60 TIMEOUT 1200)
+endfunction()
+
+# Sets `out` to the words of a script's line `# ctest: WORD..`, which are labels of its test. `slow`
+# takes it out of the quick suite, `long` starts it early, `threads` runs it under TSan too, and
+# `sample` puts it in .ci/run's subsets.
 # A script that reads SPOOL_SEED also gets the label `seeded`.
 function(spool_script_labels script out)
   file(STRINGS ${script} words REGEX "^# ctest: ")
@@ -181,15 +194,13 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
   if(SPOOL_SANITIZE)
     set(spool_schedules 100)
   endif()
-  spool_test(sim.cluster COMMAND $<TARGET_FILE:spool_sim> 1 ${spool_schedules}
-    LABELS sim COST 30 TIMEOUT 1200)
+  spool_simulation(cluster ${spool_schedules} spool_sim)
   # Rare schedules: a restored copy with the longest log, and damaged uncommitted batches.
   foreach(seed 4485 6236 11658)
     spool_test(sim.cluster.${seed} COMMAND $<TARGET_FILE:spool_sim> ${seed} 1
       LABELS sim COST 1 TIMEOUT 600)
   endforeach()
-  spool_test(sim.quorum COMMAND $<TARGET_FILE:spool_sim> --quorum 1 ${spool_schedules}
-    LABELS sim COST 10 TIMEOUT 1200)
+  spool_simulation(quorum ${spool_schedules} spool_sim --quorum)
 endif()
 
 # The commands that write exactly once, under seeded faults; its arguments are those of spool_sim.
@@ -209,8 +220,7 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
   if(SPOOL_SANITIZE)
     set(spool_schedules 300)
   endif()
-  spool_test(sim.writer COMMAND $<TARGET_FILE:spool_writer_sim> 1 ${spool_schedules}
-    LABELS sim COST 30 TIMEOUT 1200)
+  spool_simulation(writer ${spool_schedules} spool_writer_sim)
   # Rare schedules that a longer search has found.
   foreach(seed 8868 10475 11059 12675 19855)
     spool_test(sim.writer_${seed} COMMAND $<TARGET_FILE:spool_writer_sim> ${seed} 1
@@ -222,17 +232,14 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
     LABELS sim COST 1 TIMEOUT 60)
   math(EXPR spool_schedules "${spool_schedules} / 2")
   foreach(kind files sources targets refusals transactions stages markers)
-    spool_test(sim.${kind} COMMAND $<TARGET_FILE:spool_writer_sim> --${kind} 1 ${spool_schedules}
-      LABELS sim COST 30 TIMEOUT 1200)
+    spool_simulation(${kind} ${spool_schedules} spool_writer_sim --${kind})
   endforeach()
   foreach(seed 1517 3040 5207 8432)
     spool_test(sim.stages_${seed} COMMAND $<TARGET_FILE:spool_writer_sim> --stages ${seed} 1
       LABELS sim COST 1 TIMEOUT 60)
   endforeach()
   math(EXPR spool_backup_schedules "${spool_schedules} * 2 / 5")
-  spool_test(sim.backups
-    COMMAND $<TARGET_FILE:spool_writer_sim> --backups 1 ${spool_backup_schedules}
-    LABELS sim COST 10 TIMEOUT 1200)
+  spool_simulation(backups ${spool_backup_schedules} spool_writer_sim --backups)
   foreach(seed 1693 2273 3284 6105 10235)
     spool_test(sim.backups_${seed} COMMAND $<TARGET_FILE:spool_writer_sim> --backups ${seed} 1
       LABELS sim COST 1 TIMEOUT 60)
@@ -246,8 +253,7 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
       LABELS sim COST 1 TIMEOUT 60)
   endforeach()
   foreach(kind workers memories)
-    spool_test(sim.${kind} COMMAND $<TARGET_FILE:spool_writer_sim> --${kind} 1 ${spool_schedules}
-      LABELS sim COST 30 TIMEOUT 1200)
+    spool_simulation(${kind} ${spool_schedules} spool_writer_sim --${kind})
     math(EXPR spool_schedules "${spool_schedules} / 3")
   endforeach()
 endif()
@@ -328,7 +334,7 @@ add_executable(spool_quorum_node quorum/node.cc)
 spool_compile_as(storage_cold spool_quorum_node)
 target_link_libraries(spool_quorum_node PRIVATE spool_quorum spool_flags fmt::fmt)
 spool_test(quorum.soak COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/quorum/soak.py
-  LABELS quorum seeded threads COST 30 TIMEOUT 600 ENVIRONMENT QUORUM_NODE=$<TARGET_FILE:spool_quorum_node>)
+  LABELS quorum seeded threads slow COST 30 TIMEOUT 600 ENVIRONMENT QUORUM_NODE=$<TARGET_FILE:spool_quorum_node>)
 
 # Many processes on one partition or on the list of topics; many members of one group that come, go,
 # stop and die, swap all they have, and are reset; and transactions whose processes are killed.
@@ -336,7 +342,7 @@ spool_test(quorum.soak COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/quorum/soak.p
 foreach(name writers topics verify members swap force transactions dead_letters workers recipes
     node_files rotators)
   spool_test(stress.${name} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/stress/${name}.py
-    LABELS stress seeded threads COST 30 TIMEOUT 600)
+    LABELS stress seeded threads slow COST 30 TIMEOUT 600)
 endforeach()
 
 # Against a real Apache Kafka, where SPOOL_KAFKA says how to run one; otherwise skipped.
@@ -361,17 +367,17 @@ else()
   set_target_properties(spool_minimal PROPERTIES UNITY_BUILD OFF)
   target_link_libraries(spool_minimal PRIVATE spool_main spool_flags fmt::fmt)
   spool_test(package.minimal_build COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/minimal_build.sh
-    LABELS package COST 30 TIMEOUT 400
+    LABELS package slow COST 30 TIMEOUT 400
     ENVIRONMENT SPOOL=$<TARGET_FILE:spool_minimal> SPOOL_FULL=$<TARGET_FILE:spool>)
   spool_test(package.installer COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/installer.sh
-    LABELS package COST 5 TIMEOUT 200)
+    LABELS package slow COST 5 TIMEOUT 200)
   if(SPOOL_STATIC_LIBS AND SPOOL_LINKS_runtime)
     spool_test(package.static_libs COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/static_libs.sh
       LABELS package COST 5 TIMEOUT 200)
   endif()
   # That the bench works; whether spool is fast, `bench/run.py --check` says on a quiet machine.
   spool_test(bench.quick COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/bench/run.py --quick
-    LABELS bench COST 30 TIMEOUT 300)
+    LABELS bench slow COST 30 TIMEOUT 300)
 endif()
 
 # The house style as tests; once is enough, so not in the sanitizer builds.
@@ -385,7 +391,7 @@ if(NOT SPOOL_SANITIZE)
   add_test(NAME package.deb COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/package.sh)
   add_test(NAME package.library COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/api/installed.sh)
   set_tests_properties(package.deb package.library PROPERTIES
-    LABELS package
+    LABELS "package;slow"
     COST 30
     TIMEOUT 300
     SKIP_RETURN_CODE 77

@@ -1,7 +1,9 @@
 #!/bin/sh
 # Usage: ci.sh [STEP...]
 # Installs what the steps need, builds, and runs them:
-#   release       the tests, on the build of quickstart.sh (the default)
+#   quick         the tests that are not labelled `slow`, on the build of quickstart.sh (the default)
+#   slow          the other tests of that build
+#   all           both
 #   seeds         the randomized tests with a new seed, or with $SPOOL_SEED
 #   lint          the linters
 #   asan          all tests under ASan and UBSan
@@ -16,18 +18,18 @@
 # Stops at a failed build, but not at a failed test. The summary is also in build/summary.txt.
 set -eu
 cd "$(dirname "$0")/.."
-[ $# -gt 0 ] || set -- release
+[ $# -gt 0 ] || set -- quick
 groups=tests
 for step; do
 	case $step in
-	release | seeds | tsan | archive) ;;
+	quick | slow | all | seeds | tsan | archive) ;;
 	lint) groups="$groups lint" ;;
 	asan | asan-sample | fuzz | coverage) groups="$groups sanitizers" ;;
 	kafka) groups="$groups kafka kerberos node" ;;
 	kafka-sample) groups="$groups kafka" ;;
 	*)
-		echo "ci.sh: unknown step '$step'; use release, seeds, lint, asan, asan-sample, tsan, fuzz," \
-			"coverage, kafka, kafka-sample or archive" >&2
+		echo "ci.sh: unknown step '$step'; use quick, slow, all, seeds, lint, asan, asan-sample, tsan," \
+			"fuzz, coverage, kafka, kafka-sample or archive" >&2
 		exit 2
 		;;
 	esac
@@ -102,7 +104,9 @@ phase set-up sh tests/setup.sh $groups
 # Most tests wait for timers or other processes, and for less of their time under a sanitizer.
 for step; do
 	case $step in
-	release) run release all $((cores * 4)) -LE 'lint|kafka' ;;
+	quick) run release all $((cores * 4)) -LE 'lint|kafka|slow' ;;
+	slow) run release all $((cores * 4)) -L slow -LE kafka ;;
+	all) run release all $((cores * 4)) -LE 'lint|kafka' ;;
 	seeds)
 		given=${SPOOL_SEED:-}
 		export SPOOL_SEED="${given:-$(shuf -i 2-1000000 -n 1)}"

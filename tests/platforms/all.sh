@@ -8,7 +8,7 @@ root=$(dirname "$0")/root.sh
 for release in bookworm trixie; do
 	sh "$root" "$release" "$dir/$release" sh -euc '
 		sh tests/quickstart.sh
-		CI=true sh tests/ci.sh release lint asan tsan kafka
+		CI=true sh tests/ci.sh all lint asan tsan kafka
 		cd build/release
 		cpack'
 	sh "$root" "$release" "$dir/$release-package" true

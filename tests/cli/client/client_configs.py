@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Properties files as Kafka's Java client, kcat and hosted services write them, against a local
 broker, through librdkafka and through the native client."""
 

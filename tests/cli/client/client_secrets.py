@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Client properties from pipes and config providers, SPOOL_PROFILE, and secrets in messages."""
 
 import os

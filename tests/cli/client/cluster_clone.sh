@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # replay --verbatim from a cluster: the same bytes at the same offsets; a copy goes on where it
 # ended, also after kill -9, after compaction of the source, and when that got partitions; offsets
 # of groups come along. The cluster is a served directory, so that its files can be compared.

@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # consume -f from a cluster, and a topic that is deleted, and made again at once: as in a directory.
 . "$(dirname "$0")/../common.sh"
 need_librdkafka

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: long
+# ctest: long slow
 """Every -b command gives the right result through a slow, throttling or disconnecting broker."""
 
 import concurrent.futures

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads long
+# ctest: threads long slow
 """consume --to, produce --resume and replay --resume store each record once and in order through librdkafka, while
 requests and replies are lost, delayed and repeated, ids expire, other producers write and the command is killed.
 

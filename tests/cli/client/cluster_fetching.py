@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: long
+# ctest: long slow
 """A reader of a cluster advances only on evidence, keeps its client, and honours the fetch properties."""
 
 import concurrent.futures

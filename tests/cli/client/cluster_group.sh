@@ -1,5 +1,5 @@
 #!/bin/sh
-# ctest: threads long
+# ctest: threads long slow
 # consume with offsets that are kept, on a cluster: as in a directory.
 . "$(dirname "$0")/../common.sh"
 need_librdkafka

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads long
+# ctest: threads long slow
 """Commands with -b meet silent brokers, a distant cluster, an old one, and what a killed run has left behind."""
 
 import concurrent.futures

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """A cluster confirms a commit without writing its marker, as in KAFKA-20734. The native client ends the transaction
 again. If librdkafka sends, the job's next run aborts those records by taking an epoch, and must report their loss."""
 

@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # Ignored properties are advice, an idle close is no outage, and an outage that lasts is a warning.
 . "$(dirname "$0")/../common.sh"
 need_librdkafka

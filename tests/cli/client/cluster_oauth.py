@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: long sample
+# ctest: long sample slow
 """OAUTHBEARER, MSK IAM and --connect-to against an issuer and a broker that enforces short sessions."""
 
 import base64

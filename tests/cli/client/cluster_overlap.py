@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads long
+# ctest: threads long slow
 """consume --stream --to sends one window while the next fills, and stores each result once and in order whatever
 happens in between.
 

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Reading from a cluster that is no quiet one: a new leader does not know all of its log yet, a topic
 is made again under its name, a transaction is open."""
 

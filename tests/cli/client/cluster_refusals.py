@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: threads slow
 """What a cluster refuses: a record, a batch size, a codec, or transactions."""
 
 import base64

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: threads slow
 """Many partitions share their requests, and reading them gives what the directory has."""
 
 import base64

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: threads slow
 """replay --resume to a cluster goes on without gap or double however often it is killed, while
 another process appends to the same topic: for those who read committed records.
 

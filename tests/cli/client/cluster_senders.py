@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """The choice of a client, and what the native client makes of everyday producer properties."""
 
 import itertools

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads long
+# ctest: threads long slow
 """What hosted services and unsteady clusters do: missing APIs, passing errors, late acknowledgements,
 and a node that has just left."""
 

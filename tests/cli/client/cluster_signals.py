@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: long
+# ctest: long slow
 """What produce and replay to a cluster do by a signal while its answers are late, or never come: what
 was read is stored, nothing is said to be lost that is there, and a resumed replay lacks nothing."""
 

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Clusters with TLS and logins, by librdkafka and by connections of our own. The server here stands in
 front of `spool serve`, which has neither: it ends TLS, and lets in who knows the password."""
 

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """The commands work on a broker that is neither spool's nor Apache's.
 
 Usage: other_brokers.py [SERVERS]

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Walks librdkafka's table of properties and Java's ranges with both clients: wrong values, valid
 values, defaults, and the choice of a client. LD_LIBRARY_PATH selects another librdkafka."""
 

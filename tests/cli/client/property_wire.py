@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Each property that the native client honours has the same effect on the wire as in librdkafka.
 
 cluster_links.py does that for socket.keepalive.enable, and client_configs.py for TLS and logins.

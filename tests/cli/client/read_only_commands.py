@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Read-only commands and dry runs send no request that changes a cluster, with either client."""
 
 import os

@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # A resume file follows its topic's ID between a directory and a cluster, also after a kill.
 . "$(dirname "$0")/../common.sh"
 need_librdkafka

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads sample
+# ctest: threads sample slow
 """What the writing commands leave on a cluster that others share: codecs, topics and transactions."""
 
 import base64

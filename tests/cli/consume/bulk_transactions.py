@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: threads slow
 """consume reads and searches a large log of interleaved transactions by whole batches. It must
 print and count what a plain filter finds in the committed records.
 

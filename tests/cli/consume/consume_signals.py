@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: threads slow
 """consume ends soon by a signal whatever the reader of its output does: one that takes nothing is
 given up, one that goes on gets whole lines. An output that somebody made non-blocking is waited
 for.

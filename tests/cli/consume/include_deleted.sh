@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # --include -f continues when a transaction finds that its input topic was deleted.
 # shellcheck disable=SC2016  # expanded by the command
 . "$(dirname "$0")/../common.sh"

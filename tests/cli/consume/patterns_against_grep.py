@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """--grep and --record-start select the lines that `grep -aE` does, in the C and a UTF-8 locale.
 
 SPOOL_SEED is the first of SPOOL_ROUNDS seeds. Each has a text and patterns of its own, made of so

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: threads slow
 """--last, --by-time, --during and searches on 1, 2 and 8 threads agree with a plain model, locally and with -b.
 
 $SPOOL_SEED chooses the records and the queries."""

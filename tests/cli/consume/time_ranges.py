@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """--during, its limit on a cluster, and the notice of --from and --until. search_model.py has the seeded model."""
 
 import os

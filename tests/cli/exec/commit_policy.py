@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: threads long slow
 """Every follower commits at once after a pause, up to four times a second in a flow, and whenever work waits."""
 
 import collections

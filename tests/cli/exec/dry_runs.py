@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """--dry-run prints what a first run on finished input stores, clock times aside, and changes no file."""
 
 import gzip

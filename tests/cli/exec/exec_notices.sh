@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # The released modes say what they do to results, and following each hint gives the right ones.
 # shellcheck disable=SC2016  # the commands are for another shell
 # shellcheck disable=SC2016  # the commands expand them

@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # --state, --commit each and --offsets-from, on a directory and with -b.
 # shellcheck disable=SC2016  # the commands expand them
 . "$(dirname "$0")/../common.sh"

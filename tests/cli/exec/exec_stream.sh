@@ -1,5 +1,5 @@
 #!/bin/sh
-# ctest: threads long
+# ctest: threads long slow
 # --exec --stream, on a directory and with -b.
 # shellcheck source=../common.sh disable=SC2016  # the commands expand their own variables
 . "$(dirname "$0")/../common.sh"

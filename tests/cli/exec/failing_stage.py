@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """A stage whose program fails warns, and shows as lag. A healthy one is silent."""
 
 import contextlib

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: threads slow
 """What the next owner of a queue's partition inherits, after a rebalance or a kill."""
 
 import os

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: threads slow
 """A stored --jq gives the same records, messages and counts on eight threads as on one."""
 
 import json

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """With -J and a target, each result of --jq is a whole record."""
 
 import json

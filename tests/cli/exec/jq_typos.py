@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """A job that stores warns once of an expression that looks mistyped, and --after keeps its files."""
 
 import os

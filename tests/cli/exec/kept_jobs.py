@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: threads slow
 """consume -g -j keeps finished jobs. $SPOOL_SEED chooses the jobs, the stops and what happens between runs.
 
 Invariants: each record has one outcome, in order; a finished job does not run again while its file counts; no result

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: long
+# ctest: long slow
 """--pipe stores what bash's own pipe prints: for unchanged filters, in all three commands, in a
 directory and on a broker, undisturbed and with kills. Without --to, consume prints the same bytes.
 

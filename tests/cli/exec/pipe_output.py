@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """What the command of --pipe reads, what is printed of its output, and which of its stages are checked."""
 
 import os

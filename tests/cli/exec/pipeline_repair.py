@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """The recipes of spool-troubleshooting(7) repair four stages, with state and a SQLite sink, exactly."""
 
 import collections

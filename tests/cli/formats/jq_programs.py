@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """--jq agrees with jq on generated programs, and differs from it where spool-json(7) says so.
 
 $JQ names another jq. From version 1.8 on, the forms in NEWER are compared too."""

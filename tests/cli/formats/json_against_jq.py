@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Random --where expressions and %v{.path} formats agree with jq on random values.
 
 $SPOOL names the program; $SPOOL_SEED selects other input."""

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """The schema registry client against Confluent's serializers and a stand-in registry.
 
 With SPOOL_TEST_REGISTRY=URL, runs only the interoperability tests, against that empty registry.

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Random records come out as they went in: through JSON, through a second topic, and through -F
 with lengths, with numbers of several widths, and with encodings and a null marker.
 

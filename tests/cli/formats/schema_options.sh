@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # How --key-schema and --value-schema combine with the other options, on a directory, a served
 # directory and a cluster.
 . "$(dirname "$0")/../common.sh"

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: sample
+# ctest: sample slow
 """Protobuf records against Python's protobuf and Confluent's serializers."""
 
 import itertools

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Filters and paths on decoded records, against fastavro and Python's protobuf; and schema input forms."""
 
 import datetime as dt

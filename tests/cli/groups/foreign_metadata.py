@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """A plain consumer and a reset leave no commit metadata that the group's own application cannot decode."""
 
 import base64

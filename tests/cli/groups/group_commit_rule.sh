@@ -1,5 +1,5 @@
 #!/bin/bash
-# ctest: long
+# ctest: long slow
 # What a reader has not taken is not committed: exact counts for pipes, files, full disks and
 # signals.
 # shellcheck source=tests/cli/common.sh

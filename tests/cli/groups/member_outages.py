@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: threads long slow
 """A member of a cluster's group survives what Kafka calls transient, but gives way to its successor."""
 
 import os

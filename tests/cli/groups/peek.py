@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Looking at a group: --peek prints what a member would read next, and changes nothing."""
 
 import os

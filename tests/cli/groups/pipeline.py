@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """groups list -l shows a pipeline, and resets, deletions, trims and restores name its stages."""
 
 import json

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """--reset at a committed offset that was deleted, and in a partition that is added under a running group."""
 
 import os

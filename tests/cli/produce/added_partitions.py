@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads long
+# ctest: threads long slow
 """Every running writer uses the partitions that its topic gains, and stores each record once."""
 
 import concurrent.futures

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """--cursor-from. Invariant: whatever is killed or fails, the topic ends with each row of the source once.
 
 $SPOOL_SEED chooses the rows and the moments of the kills."""

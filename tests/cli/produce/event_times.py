@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """--timestamp-format, and the times that records inherit. $SPOOL_SEED chooses times, cuts and rotations."""
 
 import os

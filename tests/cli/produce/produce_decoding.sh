@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # --encoding: how far a bad character reaches, when UTF-8 is suspected, and what an append costs.
 . "$(dirname "$0")/../common.sh"
 cd "$T"

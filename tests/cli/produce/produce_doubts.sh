@@ -1,6 +1,6 @@
 #!/bin/sh
 # With --after or --strict a delivery is judged before its commit, and each hint's command works.
-# ctest: sample
+# ctest: sample slow
 . "$(dirname "$0")/../common.sh"
 
 scene=0

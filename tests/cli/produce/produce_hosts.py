@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """produce --resume syncs its sources, knows them after a remount, and keeps rotations in order."""
 
 import os

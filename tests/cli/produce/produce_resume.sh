@@ -1,5 +1,5 @@
 #!/bin/sh
-# ctest: threads long sample
+# ctest: threads long sample slow
 # produce --resume stores each record of each file once, whatever happens to the files between runs.
 # shellcheck source=../common.sh
 . "$(dirname "$0")/../common.sh"

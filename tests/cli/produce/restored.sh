@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # Jobs whose resume files, groups or offsets files are newer than a restored directory.
 . "$(dirname "$0")/../common.sh"
 

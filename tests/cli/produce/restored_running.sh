@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # A restore under a running load, and resume files that are older than a run on the other backend.
 . "$(dirname "$0")/../common.sh"
 need_librdkafka

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: long
+# ctest: long slow
 """--resume establishes what was stored, or stops with status 4 and offers a way on.
 
 The simulator in ../sim/writer searches these faults at random; here the real broker and both clients meet them.

@@ -1,5 +1,5 @@
 #!/bin/sh
-# ctest: threads long
+# ctest: threads long slow
 # replay -f: new topics and partitions, backups, the backlog, and errors that waiting cannot cure.
 . "$(dirname "$0")/../common.sh"
 

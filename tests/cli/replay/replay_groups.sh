@@ -1,5 +1,5 @@
 #!/bin/sh
-# ctest: long sample
+# ctest: long sample slow
 # replay --groups: on the target a group reads exactly what it had not read on the source.
 . "$(dirname "$0")/../common.sh"
 need_librdkafka

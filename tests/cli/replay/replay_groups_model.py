@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: long
+# ctest: long slow
 """Random copies, filters, other writers, compaction and trimming: a group that --groups has moved skips nothing,
 and reads a record again only after a message.
 

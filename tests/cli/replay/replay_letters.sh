@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # A plain replay stores each dead letter once, without a commit for it, and explains why it ends.
 . "$(dirname "$0")/../common.sh"
 need_librdkafka

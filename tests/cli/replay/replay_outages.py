@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads long
+# ctest: threads long slow
 """replay -f forwards each record once and in order while it is killed and either end restarts.
 
 $SPOOL_KILLS and $SPOOL_OUTAGE (seconds) scale it up. With $SPOOL_KAFKA_TOOLS, the folder of Kafka's `start` and

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """replay merges partitions and topics by time and emits no record early; its output is visible
 while it waits; signals, a reader that leaves and --timeout end a wait.
 

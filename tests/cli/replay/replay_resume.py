@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads long
+# ctest: threads long slow
 """replay --resume goes on without gap or double however often it is killed, while another process
 appends to the same topic: with the source's partitions, by key into fewer ones, of two topics into
 one, at full speed and at a pace; and a count is exact over all runs.

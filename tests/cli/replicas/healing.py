@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads long
+# ctest: threads long slow
 """Three nodes under an acks=all load. Each round damages a segment of one replica and then moves
 leadership. Nothing acknowledged is lost, and the replicas end up identical by themselves.
 

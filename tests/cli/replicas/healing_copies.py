@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: long
+# ctest: long slow
 """A copy is compared before it joins the ISR, and a log is replaced only once the replacement is on disk."""
 
 import shutil

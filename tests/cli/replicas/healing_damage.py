@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: long
+# ctest: long slow
 """Damage on a replica never reaches a reader, another replica or a reassignment."""
 
 import shutil

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: long
+# ctest: long slow
 """No side file overrules the log, nothing is deleted without agreement, and a stalled disk is a failure."""
 
 import os

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Nodes that move, are restored, are removed or leave: they join, or nothing is lost in silence."""
 
 import os

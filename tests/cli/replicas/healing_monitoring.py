@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Health, metrics, logs and commands tell the truth about a node."""
 
 import json

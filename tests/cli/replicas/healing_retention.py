@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Records are deleted only when a majority of their replicas finds them expired, also on full disks."""
 
 import contextlib

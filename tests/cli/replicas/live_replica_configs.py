@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: long
+# ctest: long slow
 """The rows of topics/live_configs.py that need a cluster: each change unblocks a topic, both on
 nodes that ran through it and on nodes that were restarted."""
 

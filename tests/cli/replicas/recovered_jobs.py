@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: long
+# ctest: long slow
 """A job finds its checkpoint after restores, growth, lost nodes and moves.
 
 $SPOOL_SEED chooses the events of the last test, and $SPOOL_ROUNDS their number."""

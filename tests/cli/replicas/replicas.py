@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads long
+# ctest: threads long slow
 """Three servers with the same topics: one is killed while somebody writes, and nothing that was
 acknowledged is lost; it comes back and has everything again, also from an empty directory; with two
 of three gone for good the third begins a new cluster with all records."""

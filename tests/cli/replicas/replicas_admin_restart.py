@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Admin commands succeed when a node dies after applying their request and before answering it."""
 
 import functools

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """All servers of a cluster die, and the disk of one has lost records that were acknowledged: those
 of the others win, whoever comes first. What was acknowledged is read again with too few replicas in
 sync."""

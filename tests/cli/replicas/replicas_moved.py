@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads long sample
+# ctest: threads long sample slow
 """Partitions that have few replicas, or get others: one that was away begins where its leader's log
 does, over a slow link too, what was agreed on is read without the other one, a leader that could
 not begin is tried again or leaves it to another one, and nothing is left where a partition is no

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """topics alter -r and topics reassign on a cluster of three nodes."""
 
 import collections

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Commands on a node's directory go on working when other nodes lead, or say what they lack."""
 
 import contextlib

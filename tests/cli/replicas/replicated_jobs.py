@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads long
+# ctest: threads long slow
 """Jobs, backups and scripts on the directories of a cluster's nodes.
 
 $SPOOL_SEED chooses the moments of the kills."""

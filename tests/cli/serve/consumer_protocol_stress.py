@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: long
+# ctest: long slow
 """50 members of a KIP-848 group join, leave and are killed while records arrive. No partition has
 two owners, and no record is skipped. Usage: consumer_protocol_stress.py [ROUNDS [SEED]]
 

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """The image's entry script, with the settings of usual single-node compose files.
 
 In the script and in the settings, hosts become loopback, ports become free ones, and paths move into a directory.

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Producer snapshots spare a broker the replay of its logs, and change none of its answers."""
 
 import shutil

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """With -b, commands need only the documented ACLs, and report denials and failed logins without retrying."""
 
 import contextlib

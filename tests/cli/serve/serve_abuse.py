@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads long
+# ctest: threads long slow
 """`spool serve` under abuse. Each time somebody else goes on meanwhile, memory stays within limits,
 and the server is well afterwards."""
 

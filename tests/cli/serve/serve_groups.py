@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: threads slow
 """Groups on a directory that `spool serve` has: the commands do what they do without a server, and
 a member goes on when a server comes, ends or is killed. No record is skipped, and none is printed
 twice that was committed."""

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: threads slow
 """Named listeners: their configs and flags, advertised addresses and certificate reload."""
 
 import os

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads long
+# ctest: threads long slow
 """Local commands on a directory that `spool serve` has: they print and return what they do without a
 server, and go on when one comes, ends or is killed."""
 

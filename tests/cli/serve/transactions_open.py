@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: threads slow
 """Transactions that are open: describe shows them, abort ends them, with a server and without. Those
 of a server's clients stay open without it, and end when it is back and their time is up."""
 

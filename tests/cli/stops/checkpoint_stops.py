@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """The hints of produce and replay when a resume file or its target is in the wrong state, and those of replay."""
 
 from pathlib import Path

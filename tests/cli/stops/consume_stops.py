@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Each hint with which consume stops on its input, its offsets or its --state leads to the right topic."""
 
 from pathlib import Path

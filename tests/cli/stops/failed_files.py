@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """produce with a program: a failure holds back only its own log, and runs end only between records."""
 
 import contextlib

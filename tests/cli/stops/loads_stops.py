@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Each way in which produce stops on its input: following the hint gives the right topic."""
 
 import bz2

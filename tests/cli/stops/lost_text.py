@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """produce --resume reports the loss of text that it could not load, and no loss where there is none."""
 
 import os

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Losses in a target, overlapping runs, a full disk and a missing login are counted or explained."""
 
 import json

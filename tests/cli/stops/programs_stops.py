@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: long slow
 """Each hint after a program's failure leads to the right topic, in produce, consume and replay."""
 
 import itertools

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """A result that its target refuses is a bad record, and the hints of that stop lead past it."""
 
 import itertools

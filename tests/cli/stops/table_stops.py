@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """The hints of a refused table or export work when typed, and exports keep their figures."""
 
 import csv

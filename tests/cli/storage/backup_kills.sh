@@ -1,5 +1,5 @@
 #!/bin/sh
-# ctest: long
+# ctest: long slow
 # Kills at each step: of a backup, which leaves the previous state or the new one, and of a
 # pipeline's transaction, which both kinds of backup then have in full or not at all.
 . "$(dirname "$0")/../common.sh"

@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # topics backup: what it keeps after damage, replaces in itself, and names as left out.
 . "$(dirname "$0")/../common.sh"
 

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Frequent backups merge the pieces of a segment into new files, and leave the previous backup's files alone."""
 
 import itertools

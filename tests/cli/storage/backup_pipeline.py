@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: long
+# ctest: long slow
 """Backups of a running --state pipeline, with and without a broker. Some backups are killed, and so is the pipeline.
 Each is restored and continued, and must then have the results that Python computes from its input.
 

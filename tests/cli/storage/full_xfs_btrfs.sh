@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # trim and delete work on a full XFS, which refuses even empty files, and on a full btrfs.
 . "$(dirname "$0")/../common.sh"
 

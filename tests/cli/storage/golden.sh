@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # A directory that Apache Kafka wrote reads as Kafka's own consumer reads it, and reading changes
 # nothing in it.
 . "$(dirname "$0")/../common.sh"

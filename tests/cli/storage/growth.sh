@@ -1,5 +1,5 @@
 #!/bin/sh
-# ctest: long
+# ctest: long slow
 # The system calls that bench/growth.py counts stay within their limits.
 # shellcheck source=../common.sh
 . "$(dirname "$0")/../common.sh"

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """A directory that was copied over older copies of itself reads like the original, by a model of compaction."""
 
 import os

@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # Few files for many partitions: produce and consume work within a small limit of open files.
 . "$(dirname "$0")/../common.sh"
 

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Memory does not grow with what is asked for: the newest half million records, JSON lines of many
 lengths and one long one, three hundred partitions.
 

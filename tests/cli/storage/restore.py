@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """topics restore from a backup, and the commands in its hints."""
 
 import itertools

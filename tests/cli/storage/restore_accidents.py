@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: long
+# ctest: long slow
 """A load, a pipeline and nightly backups meet an accident. The operator runs topics restore, and from there on only
 what the hints say. Both topics must end with every record of the last good backup, and a record may come twice only
 where the operator has accepted that.

@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # Jobs that are idle during a restore must not go on, or wait, in silence.
 . "$(dirname "$0")/../common.sh"
 need_librdkafka

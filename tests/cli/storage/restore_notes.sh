@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # A job notices a restore, and only one that has lost its records, after other writers have taken
 # their offsets and compaction or retention has removed those too.
 . "$(dirname "$0")/../common.sh"

@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # A topic is deleted and restored while its readers are too busy to see it missing.
 . "$(dirname "$0")/../common.sh"
 

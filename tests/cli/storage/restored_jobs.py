@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """After `topics restore`, a job continues from the checkpoint in the backup."""
 
 import glob

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: threads slow
 """The AWS credential chain, through S3: the config file, credential_process, web identity and renewal."""
 
 import json

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: threads slow
 """Tiered storage on three nodes: failover, a deposed leader, a new replica and a copied cluster."""
 
 import os

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: threads slow
 """A server that has the store's bucket name, but not the store, never gets segments or makes them count as lost."""
 
 import shutil

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads long
+# ctest: threads long slow
 """Tiered storage on S3, against moto behind a proxy: faults and transfer sizes."""
 
 import search_path  # noqa: F401

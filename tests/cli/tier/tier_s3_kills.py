@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: long
+# ctest: long slow
 """Killing an upload or a deletion after each of its S3 requests loses nothing and leaves no objects behind."""
 
 import itertools

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: threads slow
 """S3 servers that check signatures, throttle, are slow, fail for single objects or list strangely."""
 
 import itertools

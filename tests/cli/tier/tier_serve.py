@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads long
+# ctest: threads long slow
 """Tiered storage under a broker: Kafka clients see one log, and local commands go through the broker."""
 
 import os

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Whatever a change of any topic config deletes, its dry run has counted: in a directory and with -b."""
 
 import json

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: long slow
 """Each dry run of trim, alter and compact equals its run, and both equal what left the disk.
 
 The test writes and decodes the segment files itself. SPOOL_SEED and SPOOL_ROUNDS choose the logs.

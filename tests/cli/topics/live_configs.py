@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: long
+# ctest: long slow
 """After a change of any topic config, a writer that kept running behaves like a restarted one.
 
 Each row also names an effect, which must appear with the change and must not appear without it.

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: threads slow
 """The account of a run: --summary, --strict, and the reports of skipped and lost records."""
 
 import json

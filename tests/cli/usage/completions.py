@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """What bash, zsh and fish offer on a line, asked of the shells themselves on a terminal of their
 own, and what becomes of the line when TAB is pressed: the same in all three."""
 

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: long slow
 """The recipes of spool-connectors(7), with small pages: twice in a row, through kills, and sinks after a reset.
 
 The advice in their prose is tested too. The recipe for DuckDB runs only where duckdb is on the PATH."""

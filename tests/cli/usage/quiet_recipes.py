@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """The documented recipes are silent from their third run on, as cron jobs must be.
 
 Each block is run as written, and its jobs nine more times, with and without new input. -q and

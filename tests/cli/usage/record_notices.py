@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """A surprising result gets one notice, and a similar command without the surprise gets none."""
 
 import itertools

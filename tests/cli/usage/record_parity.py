@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: long slow
 """A record ends the same way in produce, consume --to and replay, with and without --jq, on both backends.
 
 To cover an option, add a row to SITUATIONS. A path that ends differently needs an entry in DOCUMENTED."""

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Options work in every command that shares them, and an edited --resume job says what has changed."""
 
 import os

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """On a terminal messages have colours and long commands show how far they are; elsewhere neither,
 and nothing of it ever reaches stdout.
 

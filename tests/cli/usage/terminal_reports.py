@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Terminals get whole names, local times and counts, and slips get the right spelling."""
 
 import json
