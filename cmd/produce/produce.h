@@ -10,6 +10,7 @@
 #include "loading/load.h"
 #include "produce/delivery_reporter.h"
 #include "runtime/child.h"
+#include "runtime/status.h"
 
 namespace spool {
 
