@@ -25,25 +25,11 @@ import sys
 import tempfile
 import time
 
+from checksums import crc32c
+
 SPOOL = os.environ["SPOOL"]
 SLOW = 10 if os.environ.get("SPOOL_SANITIZE") else 1
 PATIENCE = 60 * SLOW  # seconds
-
-
-def crc32c(data):
-    table = crc32c.table
-    if not table:
-        for n in range(256):
-            for _ in range(8):
-                n = (n >> 1) ^ 0x82F63B78 if n & 1 else n >> 1
-            table.append(n)
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc = table[(crc ^ byte) & 0xFF] ^ (crc >> 8)
-    return crc ^ 0xFFFFFFFF
-
-
-crc32c.table = []
 
 
 def varint(n):

@@ -14,17 +14,10 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import search_path  # noqa: F401
+from checksums import crc32c
+
 SPOOL = os.environ["SPOOL"]
-TABLE = list(range(256))
-for _ in range(8):
-    TABLE = [crc >> 1 ^ (0x82F63B78 if crc & 1 else 0) for crc in TABLE]
-
-
-def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc = TABLE[crc & 0xFF ^ byte] ^ crc >> 8
-    return crc ^ 0xFFFFFFFF
 
 
 def varint(number):

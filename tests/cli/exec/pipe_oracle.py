@@ -31,6 +31,7 @@ FILTERS = (
     "python3 -c 'import csv, sys; [print(len(row)) for row in csv.DictReader(sys.stdin)]'",
 )
 WAYS = list(itertools.product(("produce", "consume", "replay"), ("directory", "broker"), ("calm", "killed")))
+LINES = [json.dumps({"n": n, "country": country}) + "\n" for n in range(100) for country in ("DE", "US", "FR")]
 BATCH = 4000
 PRINTING = ("", "--retries 1", f"--batch {BATCH}", f"--batch {BATCH} -j 3", f"--batch {BATCH} --dead-letter dead")
 
@@ -52,8 +53,7 @@ def shell_prints(command, text):
 
 
 def rows(rng):
-    return "".join(json.dumps({"n": rng.randrange(100), "country": rng.choice(("DE", "US", "FR"))}) + "\n"
-                   for _ in range(rng.choice((1, 40, 9000)))).encode()
+    return "".join(rng.choices(LINES, k=rng.choice((1, 40, 9000)))).encode()
 
 
 def check(rng, name, command, way, address):

@@ -6,7 +6,8 @@ import search_path  # noqa: F401
 from s3 import SECRET_KEY, FaultProxy, Moto, Request
 from tiered import Directory, files_in, lines, run_tests
 
-LARGE = lines(0, 20_000, 1000)  # more than one part of a multipart upload
+LARGE_COUNT = 9000  # 9 MB, which takes two parts of a multipart upload
+LARGE = lines(0, LARGE_COUNT, 1000)
 
 
 class Bucket:
@@ -32,10 +33,11 @@ class Bucket:
 
 def test_round_trip(root, s3, proxy):
     bucket = Bucket(root, s3, proxy, "odd+ prefix%ä&=")
-    bucket.log.run("produce", "t", stdin=LARGE)
+    three_parts = lines(0, 20_000, 1000)
+    bucket.log.run("produce", "t", stdin=three_parts)
     bucket.log.run("topics", "offload", "--roll")
     bucket.log.add_segments(20_000, 2).run("topics", "verify")
-    bucket.check(LARGE + lines(20_000, 20_200))
+    bucket.check(three_parts + lines(20_000, 20_200))
     assert not any(SECRET_KEY.encode() in data for data in files_in(bucket.log.path).values())
 
     proxy.bytes_down = 0
@@ -87,7 +89,7 @@ def test_each_request_fails_once(root, s3, proxy):
         bucket.log.run("produce", "t", stdin=LARGE)
         proxy.fault = once
         bucket.log.run("topics", "offload", "--roll")
-        assert bucket.log.run("consume", "t", "-o", 19_000) == lines(19_000, 20_000, 1000)
+        assert bucket.log.run("consume", "t", "-o", LARGE_COUNT - 1000) == lines(LARGE_COUNT - 1000, LARGE_COUNT, 1000)
         proxy.fault = None
         bucket.log.run("topics", "verify")
         assert not bucket.uploads()

@@ -8,7 +8,7 @@ import signal
 import subprocess
 
 import search_path  # noqa: F401
-from tier_s3 import LARGE, Bucket
+from tier_s3 import LARGE, LARGE_COUNT, Bucket
 
 # isort: split
 from s3 import FaultProxy, Moto
@@ -38,8 +38,8 @@ def test_killed_during_upload(root, s3, proxy):
         start = bucket.log.describe()["end_offset"]
         bucket.log.run("produce", "t", stdin=LARGE)
         killed = killed_after(step, proxy, bucket.log, "topics", "offload", "--roll")
-        last = ["consume", "t", "-o", start + 19_999]
-        assert bucket.log.run(*last) == lines(19_999, 20_000, 1000)
+        last = ["consume", "t", "-o", start + LARGE_COUNT - 1]
+        assert bucket.log.run(*last) == lines(LARGE_COUNT - 1, LARGE_COUNT, 1000)
         bucket.log.run("topics", "offload")
         bucket.log.run("topics", "trim", "t", "-o", start, "-y")
         bucket.check(LARGE)

@@ -17,6 +17,7 @@ import sys
 import time
 
 import search_path  # noqa: F401
+from checksums import crc32c
 from serve import SPOOL, Server, equal, main
 
 HOUR = 3_600_000
@@ -27,15 +28,6 @@ NOW = int(time.time() * 1000) - 2 * HOUR
 TRANSACTIONAL, CONTROL = 0x10, 0x20
 HEADER = struct.Struct(">qiibIhiqqqhii")
 Record = collections.namedtuple("Record", "offset time key tombstone")
-
-
-def crc_of_byte(crc):
-    for _ in range(8):
-        crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
-    return crc
-
-
-CRC_TABLE = [crc_of_byte(n) for n in range(256)]
 
 
 def varint(n):
@@ -63,10 +55,7 @@ def batch(base, records, attributes=0, producer=-1):
     data = HEADER.pack(base, 49 + len(body), 0, 2, 0, attributes, len(records) - 1, first,
                        max(r[0] for r in records), producer, min(producer, 0),
                        0 if attributes == TRANSACTIONAL else -1, len(records)) + body
-    crc = 0xFFFFFFFF
-    for byte in data[21:]:
-        crc = CRC_TABLE[(crc ^ byte) & 255] ^ crc >> 8
-    return data[:17] + struct.pack(">I", crc ^ 0xFFFFFFFF) + data[21:]
+    return data[:17] + struct.pack(">I", crc32c(data[21:])) + data[21:]
 
 
 def deletion_report(stderr):
