@@ -19,7 +19,7 @@ for group; do
 		packages="$packages jq python3 procps util-linux bsdutils mount dpkg-dev file openssl bash
 			bash-completion zsh fish mandoc python3-venv ca-certificates protobuf-compiler tzdata
 			libsqlite3-dev strace logrotate zstd postgresql restic rsync xfsprogs btrfs-progs curl sqlite3
-			systemd-journal-remote pgbouncer"
+			systemd-journal-remote pgbouncer lld-19"
 		;;
 	lint)
 		packages="$packages clang-format-19 clang-tidy-19 shellcheck mandoc python3-venv ca-certificates"

@@ -93,6 +93,12 @@ elseif(CMAKE_BUILD_TYPE STREQUAL "Release")
 endif()
 if(CMAKE_BUILD_TYPE STREQUAL "Debug")
   target_compile_definitions(spool_flags INTERFACE _GLIBCXX_ASSERTIONS)
+  # GNU ld takes ten times as long for the unoptimized program, which would be most of an edit.
+  include(CheckLinkerFlag)
+  check_linker_flag(CXX -fuse-ld=lld SPOOL_HAS_LLD)
+  if(SPOOL_HAS_LLD)
+    target_link_options(spool_flags INTERFACE -fuse-ld=lld)
+  endif()
 endif()
 
 # Drops the UBSan checks that are slowest to compile, most of whose faults ASan also finds. Not for
