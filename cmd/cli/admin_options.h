@@ -124,7 +124,7 @@ inline constexpr auto kTopics = joined_sets(
 inline constexpr auto kGroups = joined_sets(
   option_set("selection options", {
     {"group", 'g', kList, "G", "a group, as an argument would name it; repeatable",
-     {.actions = "describe delete delete-offsets export", .means = "ARGUMENT"}},
+     {.actions = "describe history delete delete-offsets export", .means = "ARGUMENT"}},
     {"topic", 't', kList, "T[:P]", "only this topic, or these partitions of it; repeatable",
      {.actions = "list describe delete-offsets export copy"}},
     {"all-groups", '\0', kFlag, "", "describe all groups (the default if none is named)",
@@ -152,8 +152,8 @@ inline constexpr auto kGroups = joined_sets(
      {.actions = "describe"}},
     {"long", 'l', kFlag, "", "list: show the pipeline; describe: add the lag's age",
      {.actions = "list describe"}},
-    table_format_option("list describe"),
-    json_table_option("list describe")}));
+    table_format_option("list describe history"),
+    json_table_option("list describe history")}));
 
 inline constexpr auto kResetOffsets = joined_sets(
   option_set("selection options", {
@@ -173,7 +173,8 @@ inline constexpr auto kResetOffsets = joined_sets(
      "the offsets in a file (CSV, JSON, or T P O lines); - is stdin"},
     {"to-group", '\0', kValue, "G", "the committed offsets of group G"},
     {"to", '\0', kValue, "SPEC", "an offset or a time, as for consume --from"},
-    {"undo", '\0', kFlag, "", "the offsets from before the last reset, or consume -g -o"}}),
+    {"undo", '\0', kOptional, "N",
+     "the offsets from before move N of 'groups history', or the last reset"}}),
   option_set("execution options", {
     {"execute", 'y', kFlag, "", "apply the reset instead of only showing the plan",
      {.aliases = "yes"}},

@@ -17,7 +17,9 @@ constexpr auto kCommands = std::to_array<CommandDef>({
      "verify [T...] | repair [T...] | compact T... | abort T | reassign [T...] | dump FILE|T... "
      "| backup DIR | tier [URL] | offload [T...] | restore DIR|URL [T...] [OPTIONS]",
      "create, list, configure, trim, repair and delete topics", declared::kTopics},
-    {"groups", "list | describe [G...] | delete G... | delete-offsets G | export G | copy G G",
+    {"groups",
+     "list | describe [G...] | history G | delete G... | delete-offsets G "
+     "| export G | copy G G",
      "show, copy and delete consumer groups", declared::kGroups},
     {"reset-offsets", "-g G (-t T | --all-topics) [OPTIONS]",
      "reset a consumer group's committed offsets", declared::kResetOffsets},

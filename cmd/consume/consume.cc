@@ -395,8 +395,8 @@ Result<void> ConsumeLoop::run(Backend& backend) {
   if (sink_->takes_text() && (backend.store() != nullptr || !context_.plain()))
     pool_.emplace(context_, *sink_, decoder_, [this] { make_way(); });
   if (group_.name && !group_.offsets_file && group_.commit != CommitRule::kNever)
-    subscription_.undo.emplace(backend, *group_.name, console());
-  TRY(discover_with_group(backend, group_, context_.filter.filters(), subscription_));
+    subscription_.undo.emplace(backend, group_, console());
+  TRY(discover_with_group(backend, group_, subscription_));
   settle_due_ = !subscription_.partitions().empty();
   TRY(settle_if_due());
   if (!group_.exec) output_.text() += context_.printer.heading();
@@ -608,7 +608,7 @@ ConsumeEnding ConsumeLoop::shut_down(Result<void> done) {
   committer_.stop();
   if (subscription_.observer != nullptr) subscription_.observer->finish();
   if (end.committed) explain_early_exit(end.reader_gone && delivery_.taken() > 0);
-  if (end.committed && subscription_.undo) subscription_.undo->finish();
+  if (subscription_.undo) subscription_.undo->finish();
   // The last records may have come from a new topic of the same name.
   if (end.done && end.committed)
     for (const std::string& topic : consumer_.deleted_topics(!plan.interrupted && !timed_out_)) {

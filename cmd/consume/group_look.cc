@@ -1,7 +1,5 @@
 #include "consume/group_look.h"
 
-#include <algorithm>
-
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -15,18 +13,14 @@ namespace {
 enum class GroupLook : std::uint8_t {
   kNone,
   kPeek,
-  kTrial,   ///< --dry-run or --commit never, which often have a new group
-  kSearch,  ///< a filtered read that commits, and has no target or program
+  kTrial,  ///< --dry-run or --commit never, which often have a new group
 };
 
-GroupLook group_look(const GroupOptions& group, bool filters) {
+GroupLook group_look(const GroupOptions& group) {
   if (group.peeked) return group.to || group.dead_letter ? GroupLook::kTrial : GroupLook::kPeek;
   if (!group.name || group.offsets_file) return GroupLook::kNone;
-  if (group.commit == CommitRule::kNever)
-    return console().shows(Level::kRoutine) ? GroupLook::kTrial : GroupLook::kNone;
-  const bool only_prints = !group.to && !group.dead_letter && !group.exec && !group.ack_fd;
-  return filters && only_prints && console().shows(Level::kEvent) ? GroupLook::kSearch
-                                                                  : GroupLook::kNone;
+  const bool is_trial = group.commit == CommitRule::kNever && console().shows(Level::kRoutine);
+  return is_trial ? GroupLook::kTrial : GroupLook::kNone;
 }
 
 /// For a read that commits nothing, where a mistyped group would look like one that is far behind.
@@ -54,26 +48,17 @@ void report_missing_offsets(const GroupOptions& group, GroupLook look, const Gro
 
 }  // namespace
 
-Result<void> discover_with_group(Backend& backend, const GroupOptions& group, bool filters,
+Result<void> discover_with_group(Backend& backend, const GroupOptions& group,
                                  Subscription& subscription) {
-  const GroupLook look = group_look(group, filters);
+  const GroupLook look = group_look(group);
   if (look == GroupLook::kNone) return subscription.discover();
   TRY_ASSIGN(const auto admin, backend.admin());
-  auto fetched = admin->fetch_offsets(group.peeked ? *group.peeked : *group.name);
-  // A search needs them only for its notice, and reports an outage when it joins.
-  if (look != GroupLook::kSearch) TRY(fetched);
-  const GroupRecord found = fetched && *fetched ? std::move(**fetched) : GroupRecord();
+  TRY_ASSIGN(const auto fetched, admin->fetch_offsets(group.peeked ? *group.peeked : *group.name));
+  const GroupRecord found = fetched.value_or(GroupRecord());
   for (const auto& [at, committed] : found.offsets)
     subscription.peeked[at] = committed.offset;
   TRY(subscription.discover());
-  if (look != GroupLook::kSearch) {
-    report_missing_offsets(group, look, found, subscription.topic_names());
-    return {};
-  }
-  PartitionOffsets log_starts;
-  for (const ConsumedPartition& p : subscription.partitions())
-    log_starts[p.at()] = std::max(p.fetcher->log_start, Offset(0));
-  subscription.search.emplace(*group.name, found, log_starts, console());
+  report_missing_offsets(group, look, found, subscription.topic_names());
   return {};
 }
 

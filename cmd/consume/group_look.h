@@ -6,8 +6,8 @@
 
 namespace spool {
 
-/// In place of Subscription::discover(). `filters`: the read leaves out records.
+/// In place of Subscription::discover().
 [[nodiscard]] Result<void> discover_with_group(Backend& backend, const GroupOptions& group,
-                                               bool filters, Subscription& subscription);
+                                               Subscription& subscription);
 
 }  // namespace spool

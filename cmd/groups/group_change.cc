@@ -1,10 +1,14 @@
 #include "groups/group_change.h"
 
 #include <algorithm>
+#include <functional>
 
 #include <fmt/format.h>
 
+#include "backend/commit_note.h"
+#include "backend/planned_move.h"
 #include "base/csv.h"
+#include "cli/console.h"
 #include "cli/context.h"
 
 namespace spool {
@@ -25,12 +29,55 @@ Result<std::map<TopicPartition, OffsetValue>> chosen_offsets(
   return std::move(group->offsets);
 }
 
+/// Runs `change`, which gives the group these offsets, as a move that can be undone. Without
+/// `changes` it deletes all offsets.
+Result<void> change_undoably(Admin& admin, const std::string& group, std::string command,
+                             const std::vector<OffsetChange>* changes,
+                             const std::function<Result<void>()>& change) {
+  const auto fetched = admin.fetch_offsets(group);
+  // ACLs may allow the change but not this look. After any other error the old offsets would be
+  // lost.
+  if (!fetched && fetched.error().code != Errc::kDenied) return fail(fetched.error());
+  const GroupRecord record = fetched.value_or(std::nullopt).value_or(GroupRecord());
+  OffsetsAfter after;
+  if (changes == nullptr) {
+    for (const auto& [at, value] : record.offsets)
+      after[at] = std::nullopt;
+  } else {
+    for (const OffsetChange& c : *changes)
+      after[c.at] = c.offset;
+  }
+  std::set<std::string> topics;
+  for (const auto& [at, offset] : after)
+    topics.insert(at.topic);
+  LogEnds ends(admin);
+  ends.load(topics);
+  OffsetsBefore before;
+  for (const auto& [at, offset] : after) {
+    OffsetBefore& entry = before[at];
+    if (ends.topic(at.topic).value_or(nullptr) != nullptr) entry.topic_id = ends.id_of(at.topic);
+    if (!record.offsets.contains(at)) continue;
+    entry.offset = record.offsets.at(at).offset;
+    entry.metadata = restorable_metadata(record.offsets.at(at).metadata);
+  }
+  PlannedMove move(admin, group, std::move(command), console());
+  if (fetched)
+    TRY(move.prepare(std::move(before), std::move(after), PlannedMove::Point::kOptional));
+  auto done = change();
+  move.finish(done);
+  if (done && !fetched)
+    console().warning(fmt::format("the change of group '{}' cannot be undone: {}", group,
+                                  fetched.error().summary()));
+  return done;
+}
+
 }  // namespace
 
 int delete_groups(Admin& admin, const std::vector<std::string>& names, bool if_exists) {
   const auto delete_one = [&](const std::string& name) -> Result<void> {
     TRY_ASSIGN(const auto lock, admin.lock_idle_group(name));
-    return admin.delete_group(name);
+    return change_undoably(admin, name, "groups delete", nullptr,
+                           [&] { return admin.delete_group(name); });
   };
   int result = status::kOk;
   for (const std::string& name : names)
@@ -50,7 +97,8 @@ Result<int> delete_offsets(Admin& admin, const std::string& name,
   OffsetUpdate update;
   for (const auto& [at, value] : offsets)
     update.changes.push_back({at, std::nullopt, ""});
-  TRY(admin.alter_offsets(name, update));
+  TRY(change_undoably(admin, name, "groups delete-offsets", &update.changes,
+                      [&] { return admin.alter_offsets(name, update); }));
   return status::kOk;
 }
 
@@ -80,7 +128,8 @@ Result<int> copy_group(Admin& admin, const std::string& from, const std::string&
     copied.insert(at.topic);
   }
   std::erase_if(update.topics, [&](const TopicInfo& t) { return !copied.contains(t.name); });
-  TRY(admin.alter_offsets(to, update));
+  TRY(change_undoably(admin, to, "groups copy", &update.changes,
+                      [&] { return admin.alter_offsets(to, update); }));
   return status::kOk;
 }
 

@@ -9,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/undo_point.h"
 #include "base/human_time.h"
 #include "base/printable.h"
 #include "base/shell_words.h"
@@ -21,6 +22,7 @@
 #include "format/pattern.h"
 #include "format/values.h"
 #include "groups/group_change.h"
+#include "groups/history_page.h"
 #include "groups/offsets_page.h"
 #include "groups/pipeline_page.h"
 
@@ -28,8 +30,8 @@ namespace spool {
 
 namespace {
 
-constexpr std::array<std::string_view, 6> kActions{"list",           "describe", "delete",
-                                                   "delete-offsets", "export",   "copy"};
+constexpr std::array<std::string_view, 7> kActions{
+    "list", "describe", "history", "delete", "delete-offsets", "export", "copy"};
 constexpr std::int64_t kWatchSecondsMax = 86400;
 constexpr int kCatchUpMs = 100;
 
@@ -46,7 +48,7 @@ Result<GroupsCommand> read_groups_command(const Args& args) {
   GroupsCommand out;
   if (args.words().empty() && !args.has("topic"))
     return fail(Errc::kUsage, "no action given",
-                {"use list, describe, delete, delete-offsets, export or copy"});
+                {"use list, describe, history, delete, delete-offsets, export or copy"});
   out.action = args.words().empty() ? "describe" : args.words().front();
   if (out.action == "ls") out.action = "list";
   if (!args.words().empty()) out.names.assign(args.words().begin() + 1, args.words().end());
@@ -66,10 +68,9 @@ Result<GroupsCommand> read_groups_command(const Args& args) {
   if (const auto text = args.value("max-lag-time")) {
     TRY_ASSIGN(out.max_lag_ms, args.named("max-lag-time", parse_duration_ms(*text)));
   }
-  const std::size_t wanted = out.action == "copy"             ? 2
-                             : out.action == "export"         ? 1
-                             : out.action == "delete-offsets" ? 1
-                                                              : 0;
+  const bool takes_one =
+      out.action == "export" || out.action == "delete-offsets" || out.action == "history";
+  const std::size_t wanted = out.action == "copy" ? 2 : takes_one ? 1 : 0;
   if (wanted > 0 && out.names.size() != wanted)
     return fail(Errc::kUsage,
                 out.action == "copy"
@@ -422,12 +423,20 @@ Result<int> list_groups(Admin& admin, const Args& args, const GroupsCommand& com
   return print_out(format_table(table, format));
 }
 
+Result<int> show_history(Admin& admin, const Args& args, const std::string& group) {
+  TRY_ASSIGN(const auto moves, read_moves(admin, group, console()));
+  if (moves.empty())
+    console().routine(fmt::format("group '{}' has no recorded moves", group), {kUndoPlaceHint});
+  return print_out(history_page(moves, table_format(args.value("format").value_or("text"))));
+}
+
 Result<int> run_groups_action(const Args& args) {
   TRY_ASSIGN(Endpoint endpoint, read_endpoint("groups", args));
   TRY_ASSIGN(const GroupsCommand command, read_groups_command(args));
   const std::string& action = command.action;
   const std::vector<std::string>& names = command.names;
-  const bool reads = action == "list" || action == "describe" || action == "export";
+  const bool reads =
+      action == "list" || action == "describe" || action == "export" || action == "history";
   if (excuses_missing_directory(args, endpoint)) return status::kOk;
   // Without a login, the node's files may still have the answer.
   if (const auto routed = endpoint.follow_leaders({.reads_any = true, .groups = true});
@@ -438,6 +447,7 @@ Result<int> run_groups_action(const Args& args) {
   if (reads) TRY(admin->check_location());
   if (action == "list" && args.has("long")) return list_pipeline(*backend, *admin, args, command);
   if (action == "list") return list_groups(*admin, args, command);
+  if (action == "history") return show_history(*admin, args, names[0]);
   if (action == "delete") return delete_groups(*admin, names, args.has("if-exists"));
   if (action == "delete-offsets") return delete_offsets(*admin, names[0], command.topics);
   if (action == "export") return export_group(*admin, names[0], command.topics);

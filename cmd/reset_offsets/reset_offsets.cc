@@ -11,7 +11,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "backend/undo_point.h"
+#include "backend/planned_move.h"
 #include "base/csv.h"
 #include "base/nearest.h"
 #include "cli/console.h"
@@ -20,7 +20,6 @@
 #include "endpoint/endpoint.h"
 #include "format/human_numbers.h"
 #include "io/posix_fs.h"
-#include "reading/start_undo.h"
 #include "reset_offsets/reset_plan.h"
 #include "runtime/state_hint.h"
 
@@ -179,39 +178,30 @@ Result<void> report_later_stages(AffectedStages& affected, const GroupPlan& plan
   return affected.report_reset(plan.group, std::move(outputs), rewinds);
 }
 
-Result<void> prepare_undo(Admin& admin, LogEnds& ends, const GroupPlan& plan, UndoPoint& undo) {
+Result<void> prepare_move(Admin& admin, LogEnds& ends, const ResetOptions& options,
+                          const GroupPlan& plan, PlannedMove& move) {
   OffsetsBefore before;
+  OffsetsAfter after;
   for (const ResetRow& row : plan.rows) {
     if (row.skipped) continue;
-    before[row.at].offset = row.before;
-    before[row.at].topic_id = ends.id_of(row.at.topic);
+    before[row.at] = {row.before, ends.id_of(row.at.topic), restorable_metadata(row.metadata)};
+    after[row.at] = row.after;
   }
-  auto prepared = undo.prepare(before, UndoPoint::Change::kReset);
-  if (prepared || prepared.error().code == Errc::kCancelled || admin.features().stores_undo)
-    return prepared;
+  using Point = PlannedMove::Point;
   // A cluster can be administered without a writable home, as from a container.
-  report_unrecorded_undo(console(), Level::kWarning, plan.group, before, prepared.error());
-  return {};
-}
-
-/// Whether a reset that failed has moved an offset all the same; unset if that cannot be known.
-std::optional<bool> moved_despite(const Error& error, Admin& admin, const GroupPlan& plan) {
-  // The broker may still apply a request that it has not answered.
-  if (error.code == Errc::kUnreachable || error.code == Errc::kTimeout ||
-      error.code == Errc::kCancelled)
-    return std::nullopt;
-  const auto stored = admin.fetch_offsets(plan.group);
-  if (!stored) return std::nullopt;
-  return std::ranges::any_of(plan.rows, [&](const ResetRow& row) {
-    return moves_offset(row) && committed_offset(*stored, row.at) == row.after;
-  });
+  Point point = admin.features().stores_undo ? Point::kRequired : Point::kOptional;
+  if (options.mode == ResetOptions::Mode::kUndo && !options.move && !options.topics.empty()) {
+    TRY_ASSIGN(const auto whole, UndoPoint(admin, plan.group).read());
+    if (plan.rows.size() < whole.offsets.size()) point = Point::kKept;
+  }
+  return move.prepare(std::move(before), std::move(after), point);
 }
 
 struct GroupReset {
   GroupPlan plan;
   Result<void> done;
   DirLocks::ByteLock lock;
-  std::optional<UndoPoint> undo;  ///< if an offset moves
+  std::optional<PlannedMove> move;  ///< if an offset moves
 };
 
 /// Resets some groups together, so that a cluster gets their requests at once.
@@ -241,8 +231,9 @@ class Resets {
     }
     const auto altered = admin_.alter_offsets_of(updates);
     for (GroupReset& reset : out) {
-      if (altered.contains(reset.plan.group)) finish(reset, altered.at(reset.plan.group));
-      reset.undo.reset();
+      if (altered.contains(reset.plan.group)) reset.done = altered.at(reset.plan.group);
+      if (reset.move) reset.move->finish(reset.done);
+      reset.move.reset();
       reset.lock = {};
     }
     return out;
@@ -309,30 +300,17 @@ class Resets {
       // Other metadata describes the old position, as the stream time of Kafka Streams does.
       std::string note = CommitNote::parse(row.metadata).text();
       if (is_only_a_time(note)) note.clear();  // the group's application may be unable to decode it
+      if (row.restored_metadata) note = *row.restored_metadata;
       if (row.before || row.after) update.changes.push_back({row.at, row.after, std::move(note)});
       if (update.topics.empty() || update.topics.back().name != topic->name)
         update.topics.push_back(*topic);
     }
     if (update.changes.empty() && !options_.force) return {};
-    if (std::ranges::any_of(plan.rows, moves_offset)) {
-      UndoPoint& undo = reset.undo.emplace(admin_, plan.group);
-      bool partial_undo = false;  // keeps the point, which the other partitions still need
-      if (options_.mode == ResetOptions::Mode::kUndo && !options_.topics.empty()) {
-        TRY_ASSIGN(const auto point, undo.read());
-        partial_undo = plan.rows.size() < point.offsets.size();
-      }
-      if (!partial_undo) TRY(prepare_undo(admin_, ends_, plan, undo));
-    }
+    if (std::ranges::any_of(plan.rows, moves_offset))
+      TRY(prepare_move(admin_, ends_, options_, plan,
+                       reset.move.emplace(admin_, plan.group, "reset-offsets", console())));
     updates.emplace(plan.group, std::move(update));
     return {};
-  }
-
-  void finish(GroupReset& reset, const Result<void>& done) {
-    reset.done = done;
-    if (!reset.undo) return;
-    if (const auto moved =
-            done ? std::optional(true) : moved_despite(done.error(), admin_, reset.plan))
-      (void)reset.undo->finish(*moved);  // if it fails, the point is judged when it is next used
   }
 
   Admin& admin_;
@@ -361,9 +339,12 @@ Result<std::vector<std::string>> groups_to_reset(Admin& admin, const ResetOption
 }
 
 /// One time can move some partitions back and others forward. As in the lag, a partition without an
-/// offset counts from its start.
-void report_effect(const std::vector<GroupPlan>& plans, LogEnds& ends) {
-  if (plans.empty() || !console().shows(Level::kRoutine)) return;
+/// offset counts from its start. A time is usually meant to rewind, so a script is told of a skip
+/// too.
+void report_effect(const ResetOptions& options, const std::vector<GroupPlan>& plans,
+                   LogEnds& ends) {
+  const bool to_time = options.bound && options.bound->kind == Bound::Kind::kTime;
+  if (plans.empty() || !console().shows(to_time ? Level::kEvent : Level::kRoutine)) return;
   std::int64_t repeated = 0;
   std::int64_t skipped = 0;
   for (const GroupPlan& plan : plans)
@@ -376,8 +357,9 @@ void report_effect(const std::vector<GroupPlan>& plans, LogEnds& ends) {
       const std::int64_t step = in_log(row.after) - in_log(row.before);
       (step > 0 ? skipped : repeated) += std::abs(step);
     }
-  console().routine(fmt::format("offsets to be read again: {}; unread offsets skipped: {}",
-                                human_count(repeated), human_count(skipped)));
+  console().report({to_time && skipped > 0 ? Level::kEvent : Level::kRoutine,
+                    fmt::format("offsets to be read again: {}; unread offsets skipped: {}",
+                                human_count(repeated), human_count(skipped))});
 }
 
 int run_resets(Backend& backend, Admin& admin, const ResetOptions& options, TableFormat format) {
@@ -429,7 +411,7 @@ int run_resets(Backend& backend, Admin& admin, const ResetOptions& options, Tabl
     for (const GroupPlan& plan : plans)
       if (const auto told = report_later_stages(affected, plan); !told)
         return report_error(told.error());
-  report_effect(plans, ends);
+  report_effect(options, plans, ends);
   // Only for people: programs ask for another format, and know what they do.
   if (!options.execute && !options.export_csv && format == TableFormat::kText && !plans.empty())
     console().report({options.dry_run ? Level::kRoutine : Level::kAdvice,
@@ -459,10 +441,11 @@ int run_reset_offsets(const Args& args) {
     // Another client may have reset the group since, so the age of an undo point matters.
     const bool previewing = !options.execute && format == TableFormat::kText;
     if (previewing || !admin->features().stores_undo)
-      options.on_undo_point = [](const std::string& group, TimestampMs time) {
+      options.on_undo_point = [move = options.move](const std::string& group, TimestampMs time) {
         report_time(Reporter::to([](const Diagnostic& said) { console().event(said.text); }),
                     Bound{Bound::Kind::kTime, time.value()},
-                    fmt::format("group '{}': the time of the undo point", group));
+                    fmt::format("group '{}': the time of {}", group,
+                                move ? fmt::format("move {}", *move) : "the undo point"));
       };
     options.reporter = console();
     return run_resets(*backend, *admin, options, format);

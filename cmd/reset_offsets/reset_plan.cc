@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "backend/undo_point.h"
 #include "base/clock.h"
 #include "base/human_time.h"
 #include "base/shell_words.h"
@@ -15,6 +14,7 @@
 #include "cli/hints.h"
 #include "format/values.h"
 #include "group/commit_witness.h"
+#include "reset_offsets/undo_plan.h"
 
 namespace spool {
 
@@ -87,6 +87,12 @@ Result<void> read_mode_value(const Args& args, TimestampMs now, ResetOptions& ou
   if (const auto spec = args.value("to")) {
     TRY_ASSIGN(out.bound, args.named("to", parse_position(*spec, now)));
   }
+  if (const auto n = args.value("undo")) {
+    TRY_ASSIGN(out.move, read_number("undo", *n, 1, INT64_MAX));
+    if (out.groups.size() != 1)
+      return fail(Errc::kUsage,
+                  "--undo=N takes one group, because each group numbers its own moves");
+  }
   for (const OptionName option : OptionNames{"to-datetime", "by-duration", "to"})
     if (const auto text = args.value(option)) note_local_zone(*text, now, *out.bound);
   out.source = args.value("from-file").value_or(args.value("to-group").value_or(""));
@@ -109,7 +115,8 @@ Result<ResetOptions> read_reset_options(const Args& args, TimestampMs now) {
   ResetOptions out;
   if (!args.words().empty())
     return fail(Errc::kUsage, fmt::format("unexpected argument '{}'", args.words().front()),
-                {"name groups with -g and topics with -t"});
+                {args.has("undo") ? "to undo a numbered move, write --undo=N"
+                                  : "name groups with -g and topics with -t"});
   std::set<std::string> seen;
   for (const std::string& group : args.list("group"))
     if (seen.insert(group).second) out.groups.push_back(group);
@@ -182,9 +189,7 @@ class Planner {
     if (known) before_ = known->offsets;
     if (options_.all_topics && !known) return fail(unknown_group(group_));
     if (options_.mode == Mode::kUndo) {
-      TRY_ASSIGN(auto point, UndoPoint(admin_, group_).read());
-      undo_ = std::move(point.offsets);
-      if (options_.on_undo_point) options_.on_undo_point(group_, point.time);
+      TRY_ASSIGN(undo_, plan_undo(admin_, options_, group_));
     }
     if (options_.mode == Mode::kGroup) {
       TRY_ASSIGN(const auto other, offsets_of(options_.source));
@@ -198,7 +203,8 @@ class Planner {
                                                group_, of_topics()));
     if (partitions.empty() && options_.mode == Mode::kUndo && !options_.topics.empty())
       return fail(Errc::kNotFound,
-                  fmt::format("the undo point of group '{}' has no offset{}", group_, of_topics()));
+                  fmt::format("the move of group '{}' that is to be undone has no offset{}", group_,
+                              of_topics()));
     if (partitions.empty() && options_.mode == Mode::kGroup)
       return fail(Errc::kNotFound,
                   fmt::format("group '{}' has no offset{} to copy", options_.source, of_topics()));
@@ -209,6 +215,7 @@ class Planner {
       out.push_back(std::move(row));
     }
     advise_of_markers(out);
+    report_moved_on(options_, group_, undo_, out);
     return out;
   }
 
@@ -296,7 +303,7 @@ class Planner {
       };
       if (options_.mode == Mode::kUndo) {
         out.clear();
-        for (const auto& [at, offset] : undo_)
+        for (const auto& [at, offset] : undo_.offsets)
           add(at);
       } else {
         for (const auto& [at, offset] : wanted_)
@@ -364,6 +371,7 @@ class Planner {
     row.unverified = target.unverified;
     if (target.skip) return row;
     row.after = target.offset;
+    if (options_.mode == Mode::kUndo) complete_undo_row(row);
     if (!row.after || target.exact) return row;
     const Offset inside = std::clamp(*row.after, log->start, log->end);
     if (inside == *row.after) return row;
@@ -381,6 +389,15 @@ class Planner {
     row.clamped = true;
     row.note = fmt::format("{}: {} instead", what, inside.value());
     return row;
+  }
+
+  void complete_undo_row(ResetRow& row) const {
+    row.restored_metadata = undo_.offsets.at(row.at).metadata;
+    const auto left = undo_.left.find(row.at);
+    row.moved_on =
+        left != undo_.left.end() && left->second != row.before && row.after != row.before;
+    if (row.moved_on && options_.move)
+      row.note += row.note.empty() ? "has moved on since" : "; has moved on since";
   }
 
   Result<ResetTarget> target_of(const TopicPartition& at, const LogRange& log,
@@ -415,11 +432,11 @@ class Planner {
             {}, true, fmt::format("group '{}' has no offset for it", options_.source), false};
       }
       case Mode::kUndo: {
-        const auto known = undo_.find(at);
-        if (known == undo_.end())
+        const auto known = undo_.offsets.find(at);
+        if (known == undo_.offsets.end())
           return ResetTarget{{}, true, "the last reset left it alone", false};
         const auto id = ends_.id_of(at.topic);
-        const auto& [offset, topic_id] = known->second;
+        const auto& [offset, topic_id, metadata] = known->second;
         if (topic_id && id && *id != *topic_id)
           return ResetTarget{{}, true, "the last reset was of another topic of this name", false};
         // Deleting a topic deletes its offsets, which is the only sign left without an ID.
@@ -467,7 +484,7 @@ class Planner {
   const Admin::Groups& known_;
   std::map<TopicPartition, Offset> wanted_;
   std::map<TopicPartition, OffsetValue> before_;
-  OffsetsBefore undo_;
+  UndoPlan undo_;
 };
 
 }  // namespace

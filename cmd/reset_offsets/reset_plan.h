@@ -36,7 +36,8 @@ struct ResetOptions {
   Mode mode = Mode::kCurrent;
   std::int64_t number = 0;  ///< offset or shift
   std::optional<Bound> bound;
-  std::string source;  ///< file, or group
+  std::optional<std::int64_t> move;  ///< of --undo=N
+  std::string source;                ///< file, or group
   bool execute = false;
   bool dry_run = false;  ///< was asked for, and is not just the default
   bool export_csv = false;
@@ -71,6 +72,8 @@ struct ResetRow {
   std::optional<Offset> like_time = {};  ///< was asked for beyond the log, and looks like a time
   bool clamped = false;
   bool unverified = false;  ///< the offset may be of an earlier topic of this name
+  bool moved_on = false;    ///< since the move that is undone
+  std::optional<std::string> restored_metadata = {};  ///< for `after`, if an undo knows it
 };
 
 /// The plan for one group. `file` is for Mode::kFile. Errc::kNotFound for a topic or partition that

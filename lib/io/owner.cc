@@ -10,9 +10,7 @@
 
 namespace spool {
 
-namespace {
-
-std::string user_name(uid_t id) {
+std::string user_name(std::uint32_t id) {
   passwd entry{};
   passwd* found = nullptr;
   std::array<char, 4096> text{};
@@ -20,8 +18,6 @@ std::string user_name(uid_t id) {
     return entry.pw_name;
   return std::to_string(id);
 }
-
-}  // namespace
 
 std::string owner_note(const std::string& path) {
   std::string at = path;

@@ -47,6 +47,10 @@ std::string without_kept_token(std::string metadata) {
   return metadata;
 }
 
+std::string restorable_metadata(std::string metadata) {
+  return without_kept_token(without_witness(std::move(metadata)));
+}
+
 CommitNote CommitNote::parse(std::string_view metadata) {
   CommitNote out{.dead_letter = noted_topic(metadata_value(metadata, kDeadLetterWord)),
                  .state = noted_topic(metadata_value(metadata, kStateWord))};

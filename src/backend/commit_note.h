@@ -26,6 +26,9 @@ inline constexpr std::string_view kTranslated = "spool replay";
 
 [[nodiscard]] std::string without_kept_token(std::string metadata);
 
+/// What an undo commits again: without the words that hold only for the commit that had them.
+[[nodiscard]] std::string restorable_metadata(std::string metadata);
+
 struct CommitNote {
   std::set<std::string> targets = {};
   std::optional<std::string> dead_letter = {};

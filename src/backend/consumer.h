@@ -250,6 +250,8 @@ class Consumer {
       const std::vector<TopicPartition>& partitions, bool stable) = 0;
   /// What was committed together with the partition's offset; see CommitTarget::metadata.
   [[nodiscard]] virtual Result<std::string> committed_metadata(const TopicPartition& at) = 0;
+  /// The same as of the last committed() that returned the partition, without a request.
+  [[nodiscard]] virtual std::string fetched_metadata(const TopicPartition& /*at*/) { return {}; }
   /// A word that describes a record below an offset that is being committed, so that a later run
   /// can tell whether the log still has it. Empty if there is none. For the thread of commit().
   [[nodiscard]] virtual std::string witness(const TopicPartition& /*at*/, Offset /*committed*/) {

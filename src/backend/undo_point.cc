@@ -1,10 +1,15 @@
 #include "backend/undo_point.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <xxhash.h>
+
+#include "base/shell_words.h"
 
 namespace spool {
 namespace {
@@ -15,15 +20,6 @@ UndoFile pending_undo(UndoFile file) {
 }
 
 }  // namespace
-
-Result<void> make_private_dirs(Fs& fs, const std::string& path) {
-  const auto there = fs.stat(path);
-  if (there) return {};
-  if (there.error().code != Errc::kNotFound) return fail(there.error());
-  TRY(make_private_dirs(fs, parent_path(path)));
-  if (auto made = fs.make_dir(path, 0700); !made && made.error().code != Errc::kExists) return made;
-  return fs.sync_dir(parent_path(path));
-}
 
 Result<bool> UndoPoint::differs_from_group(const OffsetsBefore& offsets) {
   TRY_ASSIGN(const auto record, admin_.fetch_offsets(group_));
@@ -43,11 +39,10 @@ Result<UndoPoint::Recorded> UndoPoint::read() {
                each.path == file.path ? Result<bool>(true) : differs_from_group(*offsets));
     if (counts) return Recorded{std::move(*offsets), stat->modified};
   }
-  return fail(
-      Errc::kNotFound,
-      fmt::format("group '{}' was never reset here: '{}' has no undo point for it", group_,
-                  parent_path(file.path)),
-      {"a reset with -b is recorded for its user and machine, and any other in the log directory"});
+  return fail(Errc::kNotFound,
+              fmt::format("group '{}' was never reset here: '{}' has no undo point for it", group_,
+                          parent_path(file.path)),
+              {kUndoPlaceHint});
 }
 
 Result<void> UndoPoint::open_lock() {
@@ -107,11 +102,34 @@ Result<void> UndoPoint::settle(bool moved) {
   return file_->fs.sync_dir(parent_path(pending));
 }
 
-std::string unrecorded_undo_warning(const std::string& group, const OffsetsBefore& before,
-                                    const Error& error) {
+std::string reset_back_hint(const std::string& group, const OffsetsBefore& before) {
+  // A reset cannot remove an offset, so a partition that had none is rewound, and then its offset
+  // is deleted. The deletion always finds one, and if ACLs deny it, no record is skipped.
+  std::string rows;
+  std::map<std::string, std::vector<std::int32_t>> unset;
+  for (const auto& [at, entry] : before) {
+    rows += fmt::format(" {},{},{}", at.topic, at.partition.value(),
+                        entry.offset.value_or(Offset(0)).value());
+    if (!entry.offset) unset[at.topic].push_back(at.partition.value());
+  }
+  const std::string reset = "reset-offsets -g " + shell_word(group) + " --from-file - --execute";
+  const std::string hint =
+      fmt::format(R"(to go back, run: printf '%s\n'{} | {})", rows, spool_command(reset));
+  std::string deletion = "groups delete-offsets " + shell_word(group);
+  for (const auto& [topic, partitions] : unset)
+    deletion += fmt::format(" -t {}:{}", topic, fmt::join(partitions, ","));
+  return unset.empty() ? hint : hint + " && " + spool_command(deletion);
+}
+
+void report_unrecorded_undo(const Reporter& reporter, Level level, const std::string& group,
+                            const OffsetsBefore& before, const Error& error) {
   if (std::ranges::none_of(before, [](const auto& row) { return row.second.offset.has_value(); }))
-    return {};
-  return fmt::format("cannot record an undo point for group '{}': {}", group, error.summary());
+    return;
+  Diagnostic out{
+      level, fmt::format("cannot record an undo point for group '{}': {}", group, error.summary()),
+      error.hints};
+  out.hints.push_back(reset_back_hint(group, before));
+  reporter.report(out);
 }
 
 }  // namespace spool

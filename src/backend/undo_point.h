@@ -1,5 +1,7 @@
 #pragma once
-/// A group's undo point: its offsets from before the last change that moved them.
+/// A group's undo point: its offsets from before the last change that moved them, plain runs of
+/// consume apart. It is synced and has a file of its own, so a bare --undo never depends on the
+/// group's MoveHistory, to which runs append without a sync.
 ///
 /// A change writes the offsets that it is about to replace to `FILE.new`, and renames that over the
 /// undo file once they have moved. So neither a change that moves nothing nor one that fails costs
@@ -14,8 +16,12 @@
 #include <string>
 
 #include "backend/admin.h"
+#include "base/reporter.h"
 
 namespace spool {
+
+inline constexpr const char* kUndoPlaceHint =
+    "a move with -b is recorded for its user and machine, and any other in the log directory";
 
 class UndoPoint {
  public:
@@ -54,12 +60,11 @@ class UndoPoint {
   OffsetsBefore prepared_;
 };
 
-/// The warning for a change that goes ahead although prepare() failed. Empty if the group had no
-/// offsets to lose.
-[[nodiscard]] std::string unrecorded_undo_warning(const std::string& group,
-                                                  const OffsetsBefore& before, const Error& error);
-
-/// Creates the folder of undo points, and its parents, for this user alone.
-[[nodiscard]] Result<void> make_private_dirs(Fs& fs, const std::string& path);
+/// The command that gives the group these offsets again, and none where it had none.
+[[nodiscard]] std::string reset_back_hint(const std::string& group, const OffsetsBefore& before);
+/// For a change that goes ahead although prepare() failed: gives the command that reverses it.
+/// Silent if the group had no offsets to lose.
+void report_unrecorded_undo(const Reporter& reporter, Level level, const std::string& group,
+                            const OffsetsBefore& before, const Error& error);
 
 }  // namespace spool

@@ -271,10 +271,11 @@ Result<std::map<TopicPartition, Offset>> GroupReader::committed(
       return fail(error_of(rd_, p.err, fmt::format("{}-{}", p.topic, p.partition), {},
                            {on_group("READ", group()), on_topic("READ", p.topic)}));
     if (p.offset >= 0) out[{p.topic, PartitionId(p.partition)}] = Offset(p.offset);
-    if (p.metadata == nullptr) continue;
-    const std::string text(static_cast<const char*>(p.metadata), p.metadata_size);
-    if (metadata != nullptr) *metadata = text;
-    if (on_metadata_) on_metadata_(text);
+    const std::string text =
+        p.metadata == nullptr ? ""
+                              : std::string(static_cast<const char*>(p.metadata), p.metadata_size);
+    if (metadata != nullptr && p.metadata != nullptr) *metadata = text;
+    if (on_metadata_) on_metadata_({p.topic, PartitionId(p.partition)}, text);
   }
   return out;
 }

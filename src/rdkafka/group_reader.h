@@ -21,12 +21,13 @@ namespace spool::remote {
 
 class GroupReader final : public GroupMembership {
  public:
+  using OnMetadata = std::function<void(const TopicPartition&, const std::string&)>;
   struct Options {
     Client::Options client;
     std::string group;
     bool read_committed = true;
     /// Gets the metadata of each offset that committed() fetches.
-    std::function<void(const std::string&)> on_metadata = {};
+    OnMetadata on_metadata = {};
     std::optional<std::int64_t> commit_timeout_ms = {};
   };
   [[nodiscard]] static Result<std::unique_ptr<GroupReader>> open(Options options);
@@ -83,7 +84,7 @@ class GroupReader final : public GroupMembership {
   std::unique_ptr<GroupReader*> self_;  ///< where the callback finds this; null at the end
   std::unique_ptr<Client> client_;
   const Rdkafka& rd_;
-  std::function<void(const std::string&)> on_metadata_;
+  OnMetadata on_metadata_;
   std::set<TopicPartition> share_;  ///< what the group has given us
   std::optional<Change> pending_;
   std::set<std::string> topics_;

@@ -48,18 +48,6 @@ std::optional<Bound> time_bound(std::string_view text, TimestampMs now) {
   return time ? std::optional(*time) : std::nullopt;
 }
 
-std::string instant_text(std::int64_t ms, bool local = false) {
-  const std::time_t seconds = ms / 1000;
-  std::tm tm{};
-  if ((local ? ::localtime_r(&seconds, &tm) : ::gmtime_r(&seconds, &tm)) == nullptr)
-    return fmt::format("{} ms", ms);
-  std::array<char, 64> clock{};
-  std::array<char, 64> zone{};
-  (void)std::strftime(clock.data(), clock.size(), "%Y-%m-%d %H:%M:%S", &tm);
-  (void)std::strftime(zone.data(), zone.size(), "%z %Z", &tm);
-  return fmt::format("{}.{:03} {}", clock.data(), ms % 1000, local ? zone.data() : "UTC");
-}
-
 /// A Unix time. Values near 1970 or millennia away usually have the wrong unit or are dates.
 Bound epoch_bound(std::string_view text, std::int64_t ms, bool suspect, std::string_view advice) {
   Bound out{Kind::kTime, ms};
@@ -278,6 +266,18 @@ Result<Bound> parse_time_bound(std::string_view text, TimestampMs now) {
                   "write a date as 2026-01-31, a time of day as 10:30 and a duration as 30m");
   out.is_local = time_spelling(text).is_local();
   return out;
+}
+
+std::string instant_text(std::int64_t ms, bool local) {
+  const std::time_t seconds = ms / 1000;
+  std::tm tm{};
+  if ((local ? ::localtime_r(&seconds, &tm) : ::gmtime_r(&seconds, &tm)) == nullptr)
+    return fmt::format("{} ms", ms);
+  std::array<char, 64> clock{};
+  std::array<char, 64> zone{};
+  (void)std::strftime(clock.data(), clock.size(), "%Y-%m-%d %H:%M:%S", &tm);
+  (void)std::strftime(zone.data(), zone.size(), "%z %Z", &tm);
+  return fmt::format("{}.{:03} {}", clock.data(), ms % 1000, local ? zone.data() : "UTC");
 }
 
 void report_time(const Reporter& reporter, const std::optional<Bound>& bound,

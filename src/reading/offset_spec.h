@@ -68,4 +68,7 @@ void report_time(const Reporter& reporter, const std::optional<Bound>& bound,
 /// For an offset that looks like a time in seconds or milliseconds since 1970.
 [[nodiscard]] std::string time_hint(std::int64_t offset);
 
+/// As in "2026-01-31 12:00:00.000 UTC".
+[[nodiscard]] std::string instant_text(std::int64_t ms, bool local = false);
+
 }  // namespace spool

@@ -493,11 +493,11 @@ Result<void> Subscription::commit(const std::vector<LaneCommit>& commits, Produc
     target.store_lock = "offsets-file " + file;
   }
   while (!offsets.empty()) {
+    if (undo) undo->will_commit(offsets);
     auto done = consumer_.commit(offsets, target);
     if (done) in_outage_ = false;
     if (done) note_commits(offsets);
     if (done && undo) undo->committed(offsets);
-    if (done && search) search->committed(offsets);
     if (done && observer != nullptr) observer->committed(offsets);
     if (!done && transaction == nullptr && outlasts(done.error()))
       return fail(Errc::kRebalancing, done.error().context);

@@ -15,8 +15,7 @@
 #include "reading/commit_rule.h"
 #include "reading/consume_options.h"
 #include "reading/offsets_file.h"
-#include "reading/search_notice.h"
-#include "reading/start_undo.h"
+#include "reading/run_move.h"
 #include "reading/topic_finder.h"
 #include "store/restores.h"
 
@@ -92,8 +91,7 @@ class Subscription {
   Subscription(Consumer& consumer, const ConsumeOptions& options, Committer& committer);
 
   /// Set if commits move a group, before any partition is started.
-  std::optional<StartUndo> undo;
-  std::optional<SearchNotice> search;  ///< likewise, for a filtered read that only prints
+  std::optional<RunMove> undo;
   CommitObserver* observer = nullptr;  ///< set before any partition is started
   /// The offsets of the group of --peek; set before discover().
   PartitionOffsets peeked;

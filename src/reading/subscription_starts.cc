@@ -171,14 +171,15 @@ void Subscription::report_uncommitted(const Starts& starts, const PartitionOffse
 Result<void> Subscription::record_undo(const Starts& starts, const PartitionOffsets& committed) {
   OffsetsBefore before;
   PartitionOffsets chosen;
+  for (const auto& [at, offset] : committed)
+    before[at] = {offset, {}, restorable_metadata(consumer_.fetched_metadata(at))};
   for (const auto& [p, reason] : starts) {
-    if (!p->explicit_start || reason != Start::Reason::kChosen) continue;
-    chosen[p->at()] = p->start;
-    OffsetBefore& entry = before[p->at()];
-    if (committed.contains(p->at())) entry.offset = committed.at(p->at());
-    if (topic_ids_.contains(p->at().topic)) entry.topic_id = topic_ids_.at(p->at().topic);
+    before.try_emplace(p->at());
+    if (p->explicit_start && reason == Start::Reason::kChosen) chosen[p->at()] = p->start;
   }
-  return undo->record(before, chosen);
+  for (auto& [at, entry] : before)
+    if (topic_ids_.contains(at.topic)) entry.topic_id = topic_ids_.at(at.topic);
+  return undo->assigned(before, chosen);
 }
 
 bool Subscription::has_assigned() const {
@@ -306,7 +307,7 @@ Result<void> Subscription::try_start_assigned() {
       started.push_back(p);
     TRY(observer->assigned(started));
   }
-  if (undo) TRY(record_undo(starts, offsets));
+  if (undo) TRY(record_undo(starts, own_offsets ? of_group : offsets));
   if (group_.rule() != CommitRule::kNever) report_move(starts, offsets);
   report_uncommitted(starts, offsets);
   report_created_outputs(starts);

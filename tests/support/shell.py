@@ -17,7 +17,7 @@ class Shell:
     def __call__(self, line, status=0, text=""):
         done = subprocess.run([SPOOL, *self.where, *shlex.split(line)], cwd=self.folder, input=text, encoding="utf-8",
                               capture_output=True, check=False)
-        assert done.returncode == status, (line, done)
+        assert status in (None, done.returncode), (line, done)
         self.said = done.stderr
         return done.stdout.splitlines()
 

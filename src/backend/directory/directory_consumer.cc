@@ -157,6 +157,10 @@ class DirectoryConsumer final : public Consumer {
                                                 : "";
   }
 
+  std::string fetched_metadata(const TopicPartition& at) override {
+    return group_commits_.contains(at) ? group_commits_.at(at).metadata : "";
+  }
+
   std::string witness(const TopicPartition& at, Offset committed) override;
   bool has_diverged(const TopicPartition& at, Offset committed, std::string_view witness) override;
 

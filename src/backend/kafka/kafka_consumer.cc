@@ -31,9 +31,9 @@ constexpr int kRejoinPollMs = 500;
 constexpr std::int64_t kInstanceReleaseMs = 70'000;
 constexpr std::int64_t kInstanceRetryMs = 1000;
 
-Result<std::unique_ptr<remote::GroupMembership>> open_group_reader(KafkaBackend& backend,
-                                                                   const ConsumerOptions& options,
-                                                                   ForeignMetadata& foreign) {
+Result<std::unique_ptr<remote::GroupMembership>> open_group_reader(
+    KafkaBackend& backend, const ConsumerOptions& options,
+    remote::GroupReader::OnMetadata on_metadata) {
   auto client = backend.options();
   if (auto* const simulated = dynamic_cast<remote::MembershipSource*>(client.transport))
     return simulated->membership(*options.group);
@@ -43,9 +43,9 @@ Result<std::unique_ptr<remote::GroupMembership>> open_group_reader(KafkaBackend&
                                 "a rebalance must wait for running commands"});
   std::optional<std::int64_t> commit_ms;
   if (options.timeout_ms) commit_ms = std::max(*options.timeout_ms, remote::kSilenceMinMs);
-  TRY_ASSIGN(auto reader, remote::GroupReader::open(
-                              {std::move(client), *options.group, options.read_committed,
-                               std::bind_front(&ForeignMetadata::observe, &foreign), commit_ms}));
+  TRY_ASSIGN(auto reader,
+             remote::GroupReader::open({std::move(client), *options.group, options.read_committed,
+                                        std::move(on_metadata), commit_ms}));
   return reader;
 }
 
@@ -58,7 +58,7 @@ class KafkaConsumer final : public Consumer {
 
   Result<void> open() {
     if (options.group) {
-      TRY_ASSIGN(group_, open_group_reader(backend_, options, foreign_));
+      TRY_ASSIGN(group_, open_group());
       if (!options.static_assignment) claim_ = group_->instance_claim();
     }
     TRY_ASSIGN(reads_, backend_.reads(options));
@@ -141,6 +141,7 @@ class KafkaConsumer final : public Consumer {
     TRY(await_committed({at}, &metadata));
     return without_witness(std::move(metadata));
   }
+  std::string fetched_metadata(const TopicPartition& at) override { return fetched_metadata_[at]; }
   Result<void> commit(const PartitionOffsets& offsets, const CommitTarget& target) override;
   Result<void> close() override {
     group_.reset();
@@ -151,6 +152,13 @@ class KafkaConsumer final : public Consumer {
   }
 
  private:
+  Result<std::unique_ptr<remote::GroupMembership>> open_group() {
+    return open_group_reader(backend_, options,
+                             [this](const TopicPartition& at, const std::string& metadata) {
+                               foreign_.observe(metadata);
+                               fetched_metadata_[at] = metadata;
+                             });
+  }
   /// A follower without --timeout outlasts a coordinator that is lost just after a rebalance.
   Result<PartitionOffsets> await_committed(const std::vector<TopicPartition>& partitions,
                                            std::string* metadata) {
@@ -177,6 +185,7 @@ class KafkaConsumer final : public Consumer {
   KafkaBackend& backend_;
   std::unique_ptr<KafkaReads> reads_;
   ForeignMetadata foreign_;
+  std::map<TopicPartition, std::string> fetched_metadata_;
   std::mutex committing_;  ///< keeps the next from being replaced
   std::unique_ptr<remote::GroupMembership> group_;
   std::map<std::string, std::vector<PartitionId>> topics_;  ///< the subscription
@@ -290,7 +299,7 @@ Result<void> KafkaConsumer::replace_group() {
                   {"give each running member an ID of its own"});
   }
   group_.reset();
-  TRY_ASSIGN(group_, open_group_reader(backend_, options, foreign_));
+  TRY_ASSIGN(group_, open_group());
   replace_group_ = false;
   return {};
 }

@@ -4,11 +4,9 @@
 
 import os
 import random
-import re
-import subprocess
 
 import search_path  # noqa: F401
-from harness import SPOOL, equal, eventually, main, on_terminal
+from harness import equal, eventually, main, on_terminal
 from shell import Shell
 
 
@@ -85,45 +83,6 @@ def test_a_peek_at_the_wrong_group_says_so_in_a_script(root):
         assert "no offsets in topic 'u'" in run.said, run.said
         run("consume t -g typo --peek")
         assert "does not exist" in run.said, run.said
-
-
-def test_a_search_that_commits_gives_the_way_back(root):
-    for run in Shell(root), Shell(root, True):
-        run("produce t --partitions 3 --partitioner rr", text="".join(f"{n}\n" for n in range(20)))
-        # The group has no offset in partition 2, whose log start is not 0, nor in the empty topic.
-        run("topics trim t -p 2 --offset 1 --yes")
-        run("topics create empty --partitions 2")
-        plan = ["t,0,3", "t,1,4"]
-        run("reset-offsets -g g --from-file - -y", text="\n".join(plan))
-        for quiet in "--grep 15 --peek", "--grep 15 --pipe cat", "--grep 15 --to u", "":
-            run("groups delete g -y")
-            run("reset-offsets -g g --from-file - -y", text="\n".join(plan))
-            run(f"consume t -g g {quiet}")
-            assert "add --peek" not in run.said, run.said
-        run("groups delete g -y")
-        run("reset-offsets -g g --from-file - -y", text="\n".join(plan))
-        equal(run("consume t empty -g g --grep 15"), ["15"])
-        equal(run.said.count("add --peek"), 1)
-        back = re.search("to go back, run: (.*)", run.said)[1]
-        run("produce t --value 150")
-        equal((run("consume t -g g --grep 15"), run.said), (["150"], ""))
-        subprocess.run(["sh", "-c", f'spool() {{ "$0" "$@"; }}; {back}', SPOOL], cwd=run.folder, check=True,
-                       capture_output=True)
-        equal(run("groups export g"), plan)
-
-
-def test_a_search_notices_a_backlog_in_partitions_without_offsets(root):
-    for run in Shell(root), Shell(root, True):
-        run("produce t --partitions 2 --partitioner rr", text="a\nb\n")
-        run("produce u --value a")
-        run("topics create empty")
-        for topic, notices in ("t", 1), ("u", 1), ("empty", 0):
-            run(f"reset-offsets -g {topic} --from-file - -y", text="t,0,1")
-            run(f"consume {topic} -g {topic} --grep a")
-            equal(run.said.count("add --peek"), notices)
-        for topic in "tu":
-            run(f"consume {topic} -g own --grep a")
-            equal(run.said, "")
 
 
 def test_a_reset_to_a_future_time_says_so(root):

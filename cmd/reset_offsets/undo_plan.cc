@@ -1,0 +1,119 @@
+#include "reset_offsets/undo_plan.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "backend/undo_point.h"
+#include "base/shell_words.h"
+#include "groups/history_page.h"
+
+namespace spool {
+namespace {
+
+std::string history_hint(const std::string& group) {
+  return "to list the group's moves, run: " + spool_command("groups history " + shell_word(group));
+}
+
+using MoveIterator = std::vector<Move>::const_iterator;
+
+void add_positions_left(MoveIterator move, MoveIterator end, UndoPlan& plan) {
+  plan.move = move->number;
+  plan.left = move->after;
+  // A killed move has left each partition where the next move found it.
+  for (auto later = move + 1; later != end; ++later)
+    for (const auto& [at, entry] : later->before)
+      if (move->before.contains(at)) plan.left.try_emplace(at, entry.offset);
+}
+
+/// The partitions that only later moves have changed stay where they are now.
+void report_other_partitions(MoveIterator move, MoveIterator end, const std::string& group,
+                             const Reporter& reporter) {
+  const auto is_other = [&](const auto& entry) { return !move->before.contains(entry.first); };
+  if (std::any_of(move + 1, end,
+                  [&](const Move& m) { return std::ranges::any_of(m.before, is_other); }))
+    reporter.event(
+        fmt::format("later moves of group '{}' have changed other partitions than move {}, and "
+                    "this undo leaves those as they are",
+                    group, move->number),
+        {"to revert several moves, undo each of them, the newest first", history_hint(group)});
+}
+
+/// Needs no history, so a damaged or unreadable one only costs the notice.
+Result<UndoPlan> plan_bare_undo(Admin& admin, const ResetOptions& options,
+                                const std::string& group) {
+  auto point = UndoPoint(admin, group).read();
+  const std::vector<Move> moves = read_moves(admin, group, {}).value_or(std::vector<Move>());
+  if (!point && point.error().code == Errc::kNotFound && !moves.empty())
+    point.error().hints = {"a run of consume is undone with --undo=N", history_hint(group)};
+  if (!point) return point.take_error();
+  if (options.on_undo_point) options.on_undo_point(group, point->time);
+  if (!moves.empty() && !moves.back().sets_undo_point)
+    options.reporter.event(
+        fmt::format("group '{}' has later moves than the one that --undo reverts", group),
+        {"to revert one of them instead, use --undo=N", history_hint(group)});
+  UndoPlan out{std::move(point->offsets)};
+  const auto last = std::ranges::find(moves.rbegin(), moves.rend(), true, &Move::sets_undo_point);
+  // An older release may have set the undo point since.
+  if (last != moves.rend() && std::ranges::all_of(last->before, [&](const auto& entry) {
+        return !out.offsets.contains(entry.first) || out.offsets.at(entry.first) == entry.second;
+      }))
+    add_positions_left(std::prev(last.base()), moves.end(), out);
+  return out;
+}
+
+}  // namespace
+
+Result<UndoPlan> plan_undo(Admin& admin, const ResetOptions& options, const std::string& group) {
+  if (!options.move) return plan_bare_undo(admin, options, group);
+  TRY_ASSIGN(const auto moves, read_moves(admin, group, options.reporter));
+  const auto move = std::ranges::find(moves, *options.move, &Move::number);
+  if (move == moves.end())
+    return fail(Errc::kNotFound,
+                fmt::format("the history of group '{}' has no move {}", group, *options.move),
+                {moves.empty() ? kUndoPlaceHint : history_hint(group)});
+  if (options.on_undo_point) options.on_undo_point(group, move->time);
+  report_other_partitions(move, moves.end(), group, options.reporter);
+  UndoPlan out{move->before};
+  add_positions_left(move, moves.end(), out);
+  return out;
+}
+
+void report_moved_on(const ResetOptions& options, const std::string& group, const UndoPlan& undo,
+                     const std::vector<ResetRow>& rows) {
+  const auto is_unknown = [&](const ResetRow& row) {
+    return !row.skipped && row.after != row.before && !undo.left.contains(row.at);
+  };
+  if (options.move && std::ranges::any_of(rows, is_unknown))
+    options.reporter.event(
+        fmt::format("move {} of group '{}' is unfinished, so its end is unknown; this undo also "
+                    "takes back what the group has read since",
+                    undo.move, group));
+  if (std::ranges::none_of(rows, &ResetRow::moved_on)) return;
+  struct Ranges {
+    std::vector<std::int32_t> partitions;
+    std::string options;
+  };
+  std::map<std::string, Ranges> skipped;
+  for (const ResetRow& row : rows) {
+    const auto left = undo.left.find(row.at);
+    if (row.skipped || left == undo.left.end() || left->second <= row.after) continue;
+    Ranges& ranges = skipped[row.at.topic];
+    ranges.partitions.push_back(row.at.partition.value());
+    ranges.options += fmt::format(" -o {}={}:{}", row.at.partition.value(),
+                                  row.after ? std::to_string(row.after->value()) : "start",
+                                  left->second->value());
+  }
+  Hints hints;
+  for (const auto& [topic, ranges] : skipped)
+    hints.push_back("to read only the records that the move passed, run: " +
+                    spool_command(fmt::format("consume {} -p {}{}", shell_word(topic),
+                                              fmt::join(ranges.partitions, ","), ranges.options)));
+  options.reporter.event(fmt::format("group '{}' has moved on since move {}, and this undo takes "
+                                     "that back too in the move's partitions",
+                                     group, undo.move),
+                         hints);
+}
+
+}  // namespace spool
