@@ -13,6 +13,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from pathlib import Path
 
 ATTEMPTS = 3
 USAGE_STATUS = 2
@@ -33,6 +34,7 @@ WORKLOADS = {
     "produce a line x20": "for i in $(seq 20); do spool produce out --value v; done",
     "consume": "spool consume large",
     "consume -g": "spool consume large -g $GROUP",
+    "consume -g -c 1": "spool consume large -g long-lived -c 1",
     "consume -J": "spool consume keyed -J",
     "consume -n": "spool consume keyed -n 20000",
     "consume --grep": "spool consume large --grep '77[0-4]7:'",
@@ -86,6 +88,15 @@ class Installation:
             times.append(self.time(command))
             self.time("spool topics delete out --if-exists -y -q")
         return sum(times) / len(times)
+
+    def fill_history(self):
+        """Gives the group "long-lived" 1.8 MB of history, by repeating its first run, if spool keeps one."""
+        for _ in range(2):
+            self.time("spool consume large -g long-lived -c 1")
+        for folder, _, names in os.walk(self.environment["HOME"]):
+            for path in (Path(folder, name) for name in names if name.startswith("spool.history.")):
+                head, run = path.read_bytes().split(b"\n", 1)
+                path.write_bytes(head + b"\n" + run * (1_800_000 // len(run)))
 
     def lacks(self, command):
         try:
@@ -154,6 +165,9 @@ def main():
             for workload, command in workloads.items():
                 if options.only not in (name := workload + suffix):
                     continue
+                if "long-lived" in command:
+                    old.fill_history()
+                    new.fill_history()
                 new.sample(command, 0)  # warms up, and shows that the command is valid
                 if old.lacks(command):
                     print(f"{name:28}{'skipped':>12}")

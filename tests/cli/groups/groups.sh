@@ -162,7 +162,8 @@ g-all,codec-zstd,0,100,0,109,9
 g-half,codec-zstd,0,50,0,109,59
 '
 run spool consume -d golden codec-zstd -g g-half -c 7 -F '%o '
-expect_ok
+expect_status 0
+expect_err_has 'another application'
 expect_out '50 51 52 53 54 55 56 '
 run spool groups export -d golden g-half
 expect_out 'codec-zstd,0,57\n'

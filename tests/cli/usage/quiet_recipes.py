@@ -194,7 +194,9 @@ def check_compacted_topic(place):
         done = threading.Event()
         writer = pool.submit(write)
         try:
-            said = [recipe + shell.stderr_of(recipe) for recipe in reading_recipes() * 3]
+            # Different pages use one group name for different jobs.
+            recipes = [re.sub(r" -g (\S+)", rf" -g \1-{n}", text) for n, text in enumerate(reading_recipes())]
+            said = [recipe + shell.stderr_of(recipe) for recipe in recipes * 3]
         finally:
             done.set()
         writer.result()
