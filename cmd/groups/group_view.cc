@@ -179,6 +179,18 @@ std::set<std::string> topics_of(const GroupView& group, const std::vector<TopicC
   return out;
 }
 
+Result<std::vector<Move>> read_moves(Admin& admin, const std::string& group,
+                                     const Reporter& reporter) {
+  TRY_ASSIGN(UndoFile file, admin.undo_file(group));
+  const MoveHistory history(std::move(file));
+  TRY_ASSIGN(auto contents, history.read());
+  if (contents.damaged_lines > 0)
+    reporter.event(fmt::format("'{}' has {} damaged line{}, so a move may be missing or incomplete",
+                               history.path(), contents.damaged_lines,
+                               contents.damaged_lines == 1 ? "" : "s"));
+  return std::move(contents.moves);
+}
+
 bool has_joining_members(const GroupView& group) {
   if (!group.broker_state.empty()) return group.broker_state != "Stable";
   return group.active() &&

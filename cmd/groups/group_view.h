@@ -10,6 +10,8 @@
 #include <vector>
 
 #include "backend/admin.h"
+#include "base/reporter.h"
+#include "group/move_history.h"
 
 namespace spool {
 
@@ -74,6 +76,10 @@ class LogEnds {
 /// The topics that a group reads or has offsets of, and those in `choices`.
 [[nodiscard]] std::set<std::string> topics_of(const GroupView& group,
                                               const std::vector<TopicChoice>& choices);
+
+/// The group's history, oldest first. Reports damaged entries, which are left out.
+[[nodiscard]] Result<std::vector<Move>> read_moves(Admin& admin, const std::string& group,
+                                                   const Reporter& reporter);
 
 /// Whether members still await their assignment, so that the group's topics may be incomplete.
 [[nodiscard]] bool has_joining_members(const GroupView& group);

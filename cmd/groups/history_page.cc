@@ -35,18 +35,6 @@ Cell offset_or_null(const std::optional<Offset>& offset) {
 
 }  // namespace
 
-Result<std::vector<Move>> read_moves(Admin& admin, const std::string& group,
-                                     const Reporter& reporter) {
-  TRY_ASSIGN(UndoFile file, admin.undo_file(group));
-  const MoveHistory history(std::move(file));
-  TRY_ASSIGN(auto contents, history.read());
-  if (contents.damaged_lines > 0)
-    reporter.event(fmt::format("'{}' has {} damaged line{}, so a move may be missing or incomplete",
-                               history.path(), contents.damaged_lines,
-                               contents.damaged_lines == 1 ? "" : "s"));
-  return std::move(contents.moves);
-}
-
 std::string history_page(const std::vector<Move>& moves, TableFormat format) {
   const bool text = format == TableFormat::kText;
   if (text && moves.empty()) return {};

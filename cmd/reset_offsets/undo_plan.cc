@@ -7,7 +7,6 @@
 
 #include "backend/undo_point.h"
 #include "base/shell_words.h"
-#include "groups/history_page.h"
 
 namespace spool {
 namespace {
