@@ -194,8 +194,9 @@ def check_compacted_topic(place):
         done = threading.Event()
         writer = pool.submit(write)
         try:
-            # Different pages use one group name for different jobs.
-            recipes = [re.sub(r" -g (\S+)", rf" -g \1-{n}", text) for n, text in enumerate(reading_recipes())]
+            # Different pages use one group name for different jobs, but a stage needs its group for itself.
+            recipes = [re.sub(r" -g (\S+)", rf" -g \1-{n}", text) if " --to " in text else text
+                       for n, text in enumerate(reading_recipes())]
             said = [recipe + shell.stderr_of(recipe) for recipe in recipes * 3]
         finally:
             done.set()
