@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# ctest: sample threads
 """What groups history shows, which runs warn, and what --undo=N restores, on both backends."""
 
 import json
