@@ -45,7 +45,7 @@ constexpr auto kSummaries = std::to_array<Summary>({
     {"topics", "restore", "restore topics from a backup or remote storage"},
     {"groups", "list", "print the names of all groups, or with -l the pipeline"},
     {"groups", "describe", "show offsets and lag, members or states"},
-    {"groups", "history", "list a group's moves, for reset-offsets --undo=N"},
+    {"groups", "history", "list a group's moves, which reset-offsets can undo"},
     {"groups", "delete", "delete groups that have no active members"},
     {"groups", "delete-offsets", "delete a group's committed offsets for a topic"},
     {"groups", "export", "print offsets as CSV for reset-offsets --from-file"},
