@@ -130,19 +130,23 @@ void LagProbe::probe(LogEnds& ends, std::span<const OffsetRow> rows) {
 }
 
 void LagProbe::add_ages(LogEnds& ends, std::span<OffsetRow> rows) {
+  constexpr std::int64_t kClockSkewMs = 60'000;
   probe(ends, rows);
   for (OffsetRow& row : rows) {
     if (row.lag == 0) row.lag_ms = 0;
     if (row.lag.value_or(0) == 0) continue;
     const auto& time = known_.at(row.at).second;
+    const auto unknown_because = [&](std::string_view why) {
+      return Error{Errc::kIo, 0,
+                   fmt::format("{}-{}: the age of the lag is unknown, because the next record {}",
+                               row.at.topic, row.at.partition.value(), why)};
+    };
     if (!time) {
       row.unknown = time.error();
     } else if (*time && **time < TimestampMs(0)) {
-      row.unknown = Error{
-          Errc::kIo, 0,
-          fmt::format(
-              "{}-{}: the age of the lag is unknown, because the next record has no timestamp",
-              row.at.topic, row.at.partition.value())};
+      row.unknown = unknown_because("has no timestamp");
+    } else if (*time && **time - SystemClock().now() > kClockSkewMs) {
+      row.unknown = unknown_because("has a timestamp in the future");
     } else {
       row.lag_ms = *time ? std::max<std::int64_t>(SystemClock().now() - **time, 0) : 0;
     }

@@ -12,6 +12,7 @@
 #include "backend/admin.h"
 #include "base/reporter.h"
 #include "group/move_history.h"
+#include "group/unread_loss.h"
 
 namespace spool {
 
@@ -35,6 +36,10 @@ struct OffsetRow {
   std::optional<std::int64_t> lag_ms;  ///< the age of the first unread record, if it was asked for
   std::optional<Error> unknown;        ///< why nobody can say where the log ends
   const LiveMember* member = nullptr;
+
+  [[nodiscard]] std::int64_t lost() const {
+    return log_start ? offsets_deleted_unread(committed, *log_start) : 0;
+  }
 };
 
 /// "CLIENT-PID", and of those that came over the network what the group calls them.

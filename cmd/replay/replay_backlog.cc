@@ -62,8 +62,9 @@ Result<std::vector<Backlog>> read_backlog(const SourceTopics& ends, const Replay
           fmt::format("{} was copied up to offset {}, but now ends at offset {}", r.fetcher->name(),
                       position.value(), r.fetcher->high_watermark.value()),
           {"if the source was restored or truncated, the backlog omits its new records"});
+    // What follows an open transaction waits too, although it cannot be read yet.
     out.push_back(
-        {r.at(), position, r.fetcher->log_start, std::min(r.until, r.fetcher->last_stable)});
+        {r.at(), position, r.fetcher->log_start, std::min(r.until, r.fetcher->high_watermark)});
   }
   return out;
 }

@@ -6,7 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "base/printable.h"
 #include "broker/broker.h"
 #include "broker/group/group_lag.h"
 #include "broker/listeners.h"
@@ -69,38 +68,6 @@ void RequestTimes::note(kafka::ApiKey key, std::int64_t us) {
 const RequestTimes::Api* RequestTimes::find(kafka::ApiKey key) const {
   const auto at = static_cast<std::size_t>(key);
   return at < apis_.size() ? &apis_[at] : nullptr;
-}
-
-void MetricsText::family(std::string_view name, std::string_view type, std::string_view help) {
-  name_ = name;
-  out_ += fmt::format("# HELP {} {}\n# TYPE {} {}\n", name, help, name, type);
-}
-
-void MetricsText::head(const Labels& labels, std::string_view suffix) {
-  out_ += name_;
-  out_ += suffix;
-  char next = '{';
-  for (const auto& [name, text] : labels) {
-    out_ += std::exchange(next, ',');
-    out_ += name;
-    out_ += "=\"";
-    for (const char c : printable(text, "\n\t")) {
-      if (c == '"' || c == '\\') out_ += '\\';
-      c == '\n' ? out_ += "\\n" : out_ += c;
-    }
-    out_ += '"';
-  }
-  if (next == ',') out_ += '}';
-}
-
-void MetricsText::value(const Labels& labels, double number, std::string_view suffix) {
-  head(labels, suffix);
-  out_ += fmt::format(" {}\n", number);
-}
-
-void MetricsText::value(const Labels& labels, std::int64_t number, std::string_view suffix) {
-  head(labels, suffix);
-  out_ += fmt::format(" {}\n", number);
 }
 
 std::string MetricsReader::read() {
@@ -202,6 +169,10 @@ void MetricsReader::write_groups(MetricsText& out) const {
   out.family("kafka_consumergroup_lag", "gauge", "Records that the group has not read yet.");
   for (const GroupLag& row : *rows)
     if (row.lag) write(row, *row.lag);
+  out.family("spool_consumergroup_lost_offsets", "gauge",
+             "Offsets that were deleted before the group read them.");
+  for (const GroupLag& row : *rows)
+    if (row.lag) write(row, row.lost);
 }
 
 void MetricsReader::write_requests(MetricsText& out) const {

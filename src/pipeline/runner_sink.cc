@@ -168,8 +168,7 @@ Result<void> RunnerSink::noting_failure(Result<void> done) {
 /// Committer ignores the start of a partition that has got further.
 void RunnerSink::commit_first_starts() {
   const GroupOptions& o = rules_.options;
-  // Only for a stage. Scripts rely on a plain program's failure leaving no group behind.
-  if (!o.name || !o.has_program() || !(o.to || o.dead_letter || o.offsets_from)) return;
+  if (!o.name || !o.has_program()) return;
   // After a transaction in doubt, this commit could rewind the group.
   if (output_.state() != ProgramOutput::State::kReady) return;
   for (const ConsumedPartition& p : context_.subscription.partitions())

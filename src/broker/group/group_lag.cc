@@ -6,6 +6,7 @@
 #include "broker/broker.h"
 #include "broker/group/consumer_records.h"
 #include "broker/replication/cluster_node.h"
+#include "group/unread_loss.h"
 #include "replication/controller/pack.h"
 
 namespace spool::broker {
@@ -140,9 +141,11 @@ Result<std::vector<GroupLag>> read_group_lags(Broker& broker, const StoredOffset
 
   std::vector<GroupLag> out;
   for (auto& [row, shown_if_empty] : candidates) {
-    if (const auto& log = offsets.at(row.at))
+    if (const auto& log = offsets.at(row.at)) {
       row.lag = std::max<std::int64_t>(
           log->end - std::max(row.committed.value_or(log->start), log->start), 0);
+      row.lost = offsets_deleted_unread(row.committed, log->start);
+    }
     if (shown_if_empty || row.lag > 0) out.push_back(std::move(row));
   }
   return out;

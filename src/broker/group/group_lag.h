@@ -26,6 +26,7 @@ struct GroupLag {
   TopicPartition at;
   std::optional<Offset> committed;
   std::optional<std::int64_t> lag;  ///< unknown if neither the leader nor a local replica tells it
+  std::int64_t lost = 0;            ///< see offsets_deleted_unread(); known with `lag`
 };
 
 using StoredOffsets = std::function<std::optional<ReadableOffsets>(const TopicPartition&)>;

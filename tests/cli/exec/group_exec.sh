@@ -44,7 +44,7 @@ expect_ok
 run spool consume t -g killed --exec 'kill -9 $$'
 expect_status 1
 expect_err_has 'status 137'
-expect_eq '' "$(committed killed)" committed
+expect_eq 0 "$(committed killed)" committed
 
 # Without a group nothing is committed, and the order is that of the partition.
 run spool consume t --exec cat -F '%o '
