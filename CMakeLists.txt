@@ -64,6 +64,7 @@ add_subdirectory(src/reading)             # subscriptions, filters and commits
 add_subdirectory(src/files)               # input files: identity, rotation and disposal
 add_subdirectory(src/pipeline)            # programs that process records
 add_subdirectory(src/loading)             # the engine of produce
+add_subdirectory(src/health)              # the reports and states of named jobs
 add_subdirectory(src/backup)              # backups of a live log directory
 add_subdirectory(src/mirror)              # the engine of replay
 if(SPOOL_STATIC_LIBS)

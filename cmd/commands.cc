@@ -14,6 +14,7 @@
 #include "cli/upkeep_process.h"
 #include "endpoint/complete.h"
 #include "endpoint/endpoint.h"
+#include "endpoint/named_job.h"
 #include "reader/storing.h"
 #include "runtime/child.h"
 #include "runtime/job_guard.h"
@@ -117,14 +118,20 @@ std::optional<Error> unknown_action(const CommandDef& command,
   return misuse(fmt::format("unknown action '{}'", words[at]), std::move(hint));
 }
 
+void end_command(int exit_status) {
+  end_named_job(exit_status);
+  Account::end();
+  compact_what_was_kept();
+}
+
 }  // namespace
 
 int run_program(int argc, char** argv) {
   keep_standard_descriptors();
   raise_file_limit();
+  // The only signal that die_of() gets without having caught it is SIGPIPE.
   before_signal_exit = [] {
-    Account::end();
-    compact_what_was_kept();
+    end_command(status::kSignal + (pending_signal() != 0 ? pending_signal() : SIGPIPE));
   };
   std::signal(SIGXFSZ, SIG_IGN);  // a file that may grow no more is an error like a full disk
   const std::vector<std::string> args(argv + 1, argv + argc);
@@ -166,7 +173,7 @@ int run_program(int argc, char** argv) {
   if (result == status::kNotFound)
     if (const std::string hint = format_word_hint(*parsed); !hint.empty())
       console().error(hint, {"use -J for JSON"});
-  before_signal_exit();
+  end_command(result);
   return result;
 }
 

@@ -103,6 +103,14 @@ inline constexpr auto kTopics = joined_sets(
      {.actions = "restore"}},
     {"take-over", '\0', kFlag, "", "own the objects of the original directory, which must be gone",
      {.actions = "tier restore"}}}),
+  option_set("monitoring options", {
+    {"name", '\0', kValue, "NAME", "report to the topic spool-status, for 'spool groups status'",
+     {.actions = "backup"}},
+    {"expect-run", '\0', kValue, "DUR", "with --name: the job is LATE after DUR without a run",
+     {.actions = "backup", .needs = {"name"}}},
+    {"expect-result", '\0', kValue, "DUR",
+     "with --name: the job has NO_RESULTS after DUR without a backup",
+     {.actions = "backup", .needs = {"name"}}}}),
   option_set("execution options", {
     {"execute", '\0', kFlag, "", "apply the plan and wait until it is done",
      {.actions = "reassign"}},
@@ -133,11 +141,11 @@ inline constexpr auto kGroups = joined_sets(
      {.actions = "list describe"}}}),
   option_set("monitoring options", {
     {"watch", 'w', kOptional, "SECS", "refresh every SECS seconds (default 2); describe adds rates",
-     {.actions = "list describe"}},
+     {.actions = "list describe status"}},
     {"max-lag", '\0', kValue, "N", "exit with status 1 if a group's lag exceeds N records",
-     {.actions = "describe"}},
+     {.actions = "describe status"}},
     {"max-lag-time", '\0', kValue, "DUR",
-     "exit with status 1 if an unread record is older than DUR", {.actions = "describe"}},
+     "exit with status 1 if an unread record is older than DUR", {.actions = "describe status"}},
     {"until-caught-up", '\0', kFlag, "", "wait until the lag is zero", {.actions = "describe"}}}),
   option_set("execution options", {
     {"if-exists", '\0', kFlag, "", "succeed if the group does not exist", {.actions = "delete"}},
@@ -152,8 +160,9 @@ inline constexpr auto kGroups = joined_sets(
      {.actions = "describe"}},
     {"long", 'l', kFlag, "", "list: show the pipeline; describe: add the lag's age",
      {.actions = "list describe"}},
-    table_format_option("list describe history"),
-    json_table_option("list describe history")}));
+    {"format", '\0', kValue, "F", "text (default), json, jsonl, tsv, csv; status: prometheus",
+     {.choices = "text,json,jsonl,tsv,csv,prometheus", .actions = "list describe status history"}},
+    json_table_option("list describe status history")}));
 
 inline constexpr auto kResetOffsets = joined_sets(
   option_set("selection options", {

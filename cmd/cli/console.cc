@@ -12,6 +12,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "base/job_pulse.h"
 #include "base/shell_words.h"
 #include "runtime/child.h"
 #include "runtime/output.h"
@@ -42,6 +43,7 @@ std::string message_line(std::string_view prefix, int color, std::string_view te
 
 void print_diagnostic(const Diagnostic& diagnostic) {
   constexpr int kRed = 31, kYellow = 33, kCyan = 36;
+  if (diagnostic.level == Level::kError) job_pulse::note_error(diagnostic.text);
   std::string lines =
       message_line("spool:", diagnostic.level == Level::kError ? kRed : kYellow,
                    (diagnostic.level == Level::kWarning ? "warning: " : "") + diagnostic.text);
@@ -146,7 +148,8 @@ std::string command_without_program(std::string_view command, const std::vector<
   for (const OptionDef& o : find_command(command)->options) {
     if (!args.has(o) || o.heading == declared::kPrograms[0].heading ||
         o.heading == declared::kRetries[0].heading ||
-        is_among(o, {"linger", "rate", "dead-letter", "follow"}) || is_among(o, dropped))
+        is_among(o, {"linger", "rate", "dead-letter", "follow"}) ||
+        is_among(o, {"name", "expect-run", "expect-result"}) || is_among(o, dropped))
       continue;
     if (o.kind == OptionKind::kPairs) {
       out += pairs_as_typed(args, o);

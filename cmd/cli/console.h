@@ -31,7 +31,7 @@ void show_status(std::string_view text);
 [[nodiscard]] std::string other_properties_for_hint(const Args& args);
 
 /// For a hint: the command with these `words` and its own options, except for those of its program,
-/// for -f, and for `dropped`.
+/// for -f, for those of a named job, and for `dropped`.
 [[nodiscard]] std::string command_without_program(std::string_view command,
                                                   const std::vector<std::string>& words,
                                                   const Args& args, OptionNames dropped = {});

@@ -18,7 +18,7 @@ constexpr auto kCommands = std::to_array<CommandDef>({
      "| backup DIR | tier [URL] | offload [T...] | restore DIR|URL [T...] [OPTIONS]",
      "create, list, configure, trim, repair and delete topics", declared::kTopics},
     {"groups",
-     "list | describe [G...] | history G | delete G... | delete-offsets G "
+     "list | describe [G...] | status [NAME...] | history G | delete G... | delete-offsets G "
      "| export G | copy G G",
      "show, copy and delete consumer groups", declared::kGroups},
     {"reset-offsets", "-g G (-t T | --all-topics) [OPTIONS]",

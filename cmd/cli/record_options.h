@@ -251,7 +251,14 @@ inline constexpr auto kReporting = option_set("error and reporting options", {
     {"report", '\0', kOptional, "FMT", "print a line for each stored record (default '%p %o')",
      {.only = kInProduce, .plain = true}},
     {"summary", '\0', kFlag, "", "print the counts of records as JSON at exit and on SIGUSR1",
-     {.plain = true}}});
+     {.plain = true}},
+    {"name", '\0', kValue, "NAME", "report to the topic spool-status, for 'spool groups status'",
+     {.plain = true}},
+    {"expect-run", '\0', kValue, "DUR", "with --name: the job is LATE after DUR without a run",
+     {.needs = {"name"}, .plain = true}},
+    {"expect-result", '\0', kValue, "DUR",
+     "with --name: the job has NO_RESULTS after DUR without a result",
+     {.needs = {"name"}, .plain = true}}});
 
 inline constexpr auto kNewTopic = option_set("topic options", {
     {"topic", 't', kValue, "T", "topic to write to (default: the first argument)", {.plain = true}},

@@ -12,10 +12,12 @@
 
 #include "backend/admin.h"
 #include "backend/time_merge.h"
+#include "base/job_pulse.h"
 #include "cli/progress.h"
 #include "commands.h"
 #include "consume/group_look.h"
 #include "endpoint/endpoint.h"
+#include "endpoint/named_job.h"
 #include "endpoint/offset_reset.h"
 #include "pipeline/command.h"
 #include "pipeline/runner.h"
@@ -354,6 +356,7 @@ Result<void> ConsumeLoop::step() {
   if (!stop_ && group_.commits() && committer_.due()) TRY(committer_.commit_now());
   if (!stop_ && sink_->idle()) {
     TRY_ASSIGN(stop_, subscription_.exhausted());
+    if (subscription_.is_caught_up()) job_pulse::note_caught_up();
   }
   if (!stopping()) wait();
   return {};
@@ -727,6 +730,7 @@ int consume_at(const Endpoint& given, const Args& args) {
   Endpoint endpoint = given;
   auto options = read_consume_options(args, SystemClock().now());
   if (!options) return usage_error("consume", options.error());
+  describe_named_job(reading_job(*options));
   if (const auto routed = follow_group_leaders(endpoint, *options, args); !routed)
     return report_failure("consume", routed.error());
   begin_account(*endpoint.common.account, args, options->group.has_program());
@@ -779,6 +783,8 @@ int consume_at(const Endpoint& given, const Args& args) {
 int run_consume(const Args& args) {
   const auto endpoint = read_endpoint("consume", args);
   if (!endpoint) return usage_error("consume", endpoint.error());
+  if (const auto named = begin_named_job("consume", args, *endpoint); !named)
+    return usage_error("consume", named.error());
   return consume_at(*endpoint, args);
 }
 

@@ -1,4 +1,4 @@
-/// `spool groups`: its options, and the actions list and describe.
+/// `spool groups`: its options, and the actions list, describe and status.
 
 #include <algorithm>
 #include <array>
@@ -25,15 +25,18 @@
 #include "groups/history_page.h"
 #include "groups/offsets_page.h"
 #include "groups/pipeline_page.h"
+#include "groups/status_page.h"
 
 namespace spool {
 
 namespace {
 
-constexpr std::array<std::string_view, 7> kActions{
-    "list", "describe", "history", "delete", "delete-offsets", "export", "copy"};
+constexpr std::array<std::string_view, 8> kActions{"list",   "describe",       "status", "history",
+                                                   "delete", "delete-offsets", "export", "copy"};
 constexpr std::int64_t kWatchSecondsMax = 86400;
 constexpr int kCatchUpMs = 100;
+constexpr const char* kAcceptLossHint =
+    "that is reported until the group consumes again, or its offsets are reset or deleted";
 
 struct GroupsCommand {
   std::string action;
@@ -48,7 +51,7 @@ Result<GroupsCommand> read_groups_command(const Args& args) {
   GroupsCommand out;
   if (args.words().empty() && !args.has("topic"))
     return fail(Errc::kUsage, "no action given",
-                {"use list, describe, history, delete, delete-offsets, export or copy"});
+                {"use list, describe, status, history, delete, delete-offsets, export or copy"});
   out.action = args.words().empty() ? "describe" : args.words().front();
   if (out.action == "ls") out.action = "list";
   if (!args.words().empty()) out.names.assign(args.words().begin() + 1, args.words().end());
@@ -63,8 +66,12 @@ Result<GroupsCommand> read_groups_command(const Args& args) {
   }
   TRY(exclusive(args, {"members", "state", "offsets"}));
   TRY(exclusive(args, {"members", "state", "long"}));
-  for (const OptionName limit : OptionNames{"max-lag", "max-lag-time"})
-    TRY(exclusive(args, {"watch", "until-caught-up", limit}));
+  if (out.action != "status") {
+    for (const OptionName limit : OptionNames{"max-lag", "max-lag-time"})
+      TRY(exclusive(args, {"watch", "until-caught-up", limit}));
+    if (args.value("format") == "prometheus")
+      return fail(Errc::kUsage, "--format prometheus is only for status");
+  }
   if (const auto text = args.value("max-lag-time")) {
     TRY_ASSIGN(out.max_lag_ms, args.named("max-lag-time", parse_duration_ms(*text)));
   }
@@ -205,14 +212,15 @@ std::string format_members(const std::vector<GroupView>& groups,
 /// What one look shows, and whether any group is further behind than `max_lag`.
 struct Look {
   std::string text;
-  std::int64_t lag = 0;        ///< the greatest of a group that exceeds the limit
-  std::string group;           ///< which has it
-  std::int64_t lag_ms = 0;     ///< the greatest
-  std::string oldest;          ///< the group and the partition that have it
-  std::vector<Error> failed;   ///< missing and forbidden groups
-  std::vector<Error> unknown;  ///< partitions whose end nobody knows now
-  std::size_t partitions = 0;  ///< of which offsets are shown
-  std::string not_started;     ///< why --until-caught-up cannot judge the lag yet
+  std::int64_t lag = 0;             ///< the greatest of a group that exceeds the limit
+  std::string group;                ///< which has it
+  std::int64_t lag_ms = 0;          ///< the greatest
+  std::string oldest;               ///< the group and the partition that have it
+  std::vector<Error> failed;        ///< missing and forbidden groups
+  std::vector<Error> unknown;       ///< partitions whose end nobody knows now
+  std::vector<std::string> losses;  ///< a message for each group whose backlog was deleted
+  std::size_t partitions = 0;       ///< of which offsets are shown
+  std::string not_started;          ///< why --until-caught-up cannot judge the lag yet
   Watched watched;
 };
 
@@ -296,8 +304,10 @@ Result<Look> look(Admin& admin, LagProbe& probe, const Args& args, const GroupsC
     TRY_ASSIGN(auto rows, offset_rows(ends, g, command.topics));
     if (ages) probe.add_ages(ends, rows);
     std::int64_t lag = 0;
+    std::int64_t lost = 0;
     for (const OffsetRow& row : rows) {
       lag += row.lag.value_or(0);
+      lost += row.lost();
       if (row.lag_ms > out.lag_ms) {
         out.lag_ms = *row.lag_ms;
         out.oldest = fmt::format("group '{}' has not read a record of {}-{}", g.name, row.at.topic,
@@ -306,6 +316,7 @@ Result<Look> look(Admin& admin, LagProbe& probe, const Args& args, const GroupsC
       if (row.unknown) out.unknown.push_back(*row.unknown);
     }
     out.partitions += rows.size();
+    if (lost > 0) out.losses.push_back(describe_unread_loss(g.name, lost));
     if (checks_lag && lag > std::max(limit, out.lag) && probe.exceeds(ends, rows, limit)) {
       out.group = g.name;
       out.lag = lag;
@@ -340,6 +351,7 @@ Result<int> describe_groups(Admin& admin, const Args& args, const GroupsCommand&
   if (command.watch_ms || waits) install_signals();
   const std::int64_t begin = steady_ms();
   std::optional<Watched> before;
+  std::set<std::string> said_losses;
   LagProbe probe(admin);
   for (;;) {
     TRY_ASSIGN(Look seen, look(admin, probe, args, command, before ? &*before : nullptr));
@@ -358,6 +370,12 @@ Result<int> describe_groups(Admin& admin, const Args& args, const GroupsCommand&
       result = of_several(report_error(error), command.names.size());
     for (const Error& error : seen.unknown)
       result = of_several(report_error(error), seen.partitions);
+    // The deletion has lowered the lag, which must not make a limit pass.
+    const bool has_limit = command.max_lag || command.max_lag_ms;
+    for (const std::string& loss : seen.losses)
+      if (said_losses.insert(loss).second)
+        console().report({has_limit ? Level::kError : Level::kWarning, loss, {kAcceptLossHint}});
+    if (has_limit && !seen.losses.empty()) result = status::kFailure;
     if (command.max_lag && seen.lag > *command.max_lag) {
       console().error(fmt::format("group '{}' has a lag of {}, more than {}", seen.group, seen.lag,
                                   *command.max_lag));
@@ -388,6 +406,30 @@ Result<int> list_pipeline(Backend& backend, Admin& admin, const Args& args,
                pipeline_page(backend, admin, groups, command.topics, format));
     const int printed = print_out((first || format != TableFormat::kText ? "" : "\n") + page);
     if (printed != status::kOk || !command.watch_ms) return printed;
+    if (!pause_for(*command.watch_ms)) die_of(pending_signal());
+  }
+}
+
+Result<int> show_status_of_jobs(Backend& backend, Admin& admin, const Args& args,
+                                const GroupsCommand& command, const Endpoint& endpoint) {
+  const std::string format = args.value("format").value_or("text");
+  if (command.watch_ms) install_signals();
+  warn_unless_status_is_compacted(admin);
+  for (bool first = true;; first = false) {
+    TRY_ASSIGN(const StatusPage page, status_page(backend, admin, command.names,
+                                                  {command.max_lag, command.max_lag_ms}, format));
+    const int printed = print_out((first || format != "text" ? "" : "\n") + page.text);
+    if (printed != status::kOk) return printed;
+    for (const Error& error : page.errors)
+      if (first) console().report(Level::kError, error);
+    if (first && page.rows == 0 && page.errors.empty())
+      console().error(
+          "found no named job and no group " +
+              (endpoint.cluster ? "on the cluster at " + endpoint.cluster->servers
+                                : fmt::format("in the directory '{}'", endpoint.common.dir)),
+          {"a job reports its health if it has --name NAME"});
+    if (!command.watch_ms)
+      return page.all_ok && page.rows > 0 && page.errors.empty() ? status::kOk : status::kFailure;
     if (!pause_for(*command.watch_ms)) die_of(pending_signal());
   }
 }
@@ -435,18 +477,24 @@ Result<int> run_groups_action(const Args& args) {
   TRY_ASSIGN(const GroupsCommand command, read_groups_command(args));
   const std::string& action = command.action;
   const std::vector<std::string>& names = command.names;
-  const bool reads =
-      action == "list" || action == "describe" || action == "export" || action == "history";
+  const bool reads = action == "list" || action == "describe" || action == "status" ||
+                     action == "export" || action == "history";
   if (excuses_missing_directory(args, endpoint)) return status::kOk;
   // Without a login, the node's files may still have the answer.
   if (const auto routed = endpoint.follow_leaders({.reads_any = true, .groups = true});
       (action != "list" && action != "export") || args.has("long"))
     TRY(routed);
-  TRY_ASSIGN(const auto backend, endpoint.open(reads ? Intent::kRead : Intent::kWrite));
+  auto opened = endpoint.open(reads ? Intent::kRead : Intent::kWrite);
+  if (!opened && opened.error().code == Errc::kNotFound && action == "status") {
+    (void)report_error(opened.error());
+    return status::kFailure;  // as whenever there is nothing to show
+  }
+  TRY_ASSIGN(const auto backend, std::move(opened));
   TRY_ASSIGN(const auto admin, backend->admin());
   if (reads) TRY(admin->check_location());
   if (action == "list" && args.has("long")) return list_pipeline(*backend, *admin, args, command);
   if (action == "list") return list_groups(*admin, args, command);
+  if (action == "status") return show_status_of_jobs(*backend, *admin, args, command, endpoint);
   if (action == "history") return show_history(*admin, args, names[0]);
   if (action == "delete") return delete_groups(*admin, names, args.has("if-exists"));
   if (action == "delete-offsets") return delete_offsets(*admin, names[0], command.topics);

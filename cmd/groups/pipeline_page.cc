@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "backend/commit_note.h"
 #include "backend/deletion/record_counter.h"
 #include "base/human_time.h"
 #include "base/printable.h"
@@ -18,18 +17,8 @@
 namespace spool {
 namespace {
 
-using KnownCount = std::optional<std::int64_t>;
-
-struct StageRow {
-  const GroupView* group;
-  std::string topic = {};  ///< empty if the group has none yet
-  CommitNote note = {};
-  KnownCount lag = {};
-  KnownCount dead_letters = {};
-};
-
-KnownCount count_dead_letters(RecordCounter& counter, bool on_cluster, LogEnds& ends,
-                              const std::string& name) {
+KnownCount count_letters_in(RecordCounter& counter, bool on_cluster, LogEnds& ends,
+                            const std::string& name) {
   // A cluster has to send what is counted. The other offsets count as one record each.
   constexpr std::int64_t kFetchedOffsetsMax = 1000;
   const auto topic = ends.topic(name);
@@ -50,48 +39,6 @@ KnownCount count_dead_letters(RecordCounter& counter, bool on_cluster, LogEnds& 
   return sum;
 }
 
-Result<std::vector<StageRow>> stage_rows(Backend& backend, Admin& admin,
-                                         const std::vector<GroupView>& groups,
-                                         const std::vector<TopicChoice>& choices) {
-  std::vector<StageRow> out;
-  std::set<std::string> topics;
-  for (const GroupView& group : groups) {
-    const auto inputs = topics_of(group, {});
-    if (inputs.empty()) out.push_back({&group});
-    for (const std::string& topic : inputs) {
-      if (!choices.empty() && std::ranges::count(choices, topic, &TopicChoice::topic) == 0)
-        continue;
-      out.push_back({&group, topic, CommitNote::newest(group.record, topic)});
-      topics.insert({topic, out.back().note.dead_letter.value_or(topic)});
-    }
-  }
-  LogEnds ends(admin);
-  ends.load(topics);
-  LagProbe probe(admin);
-  RecordCounter counter(backend, CountEffort::kBounded);
-  const bool on_cluster = backend.store() == nullptr;
-  std::map<std::string, KnownCount> counted;
-  std::vector<OffsetRow> partitions;
-  const GroupView* last = nullptr;
-  for (StageRow& row : out) {
-    if (std::exchange(last, row.group) != row.group) {
-      TRY_ASSIGN(partitions, offset_rows(ends, *row.group, choices));
-    }
-    if (!row.topic.empty()) row.lag = 0;
-    for (const OffsetRow& p : partitions) {
-      if (p.at.topic != row.topic) continue;
-      if (!p.lag) row.lag.reset();
-      if (row.lag && (on_cluster || probe.exceeds(ends, {p}, 0))) *row.lag += *p.lag;
-    }
-    if (const auto& topic = row.note.dead_letter) {
-      if (!counted.contains(*topic))
-        counted[*topic] = count_dead_letters(counter, on_cluster, ends, *topic);
-      row.dead_letters = counted.at(*topic);
-    }
-  }
-  return out;
-}
-
 std::string stage_table(const std::vector<StageRow>& rows, TableFormat format) {
   Table table{.columns = {"group", "topic", "targets", "members", "lag", "last_commit",
                           "dead_letter_topic", "dead_letters"},
@@ -99,16 +46,15 @@ std::string stage_table(const std::vector<StageRow>& rows, TableFormat format) {
               .json_columns = {"targets"}};
   const Cell unknown = std::monostate();
   const auto known = [&](const auto& value) { return value ? Cell(*value) : unknown; };
-  for (const auto& [group, topic, note, lag, dead_letters] : rows) {
+  for (const auto& [name, topic, note, members, lag, dead_letters, state] : rows) {
     std::string targets = fmt::to_string(fmt::join(note.targets, ","));
     // Valid topic names need no escapes.
     if (format == TableFormat::kJson || format == TableFormat::kJsonLines)
       targets =
           targets.empty() ? "[]" : fmt::format(R"(["{}"])", fmt::join(note.targets, R"(",")"));
-    table.rows.push_back({group->name, topic.empty() ? unknown : Cell(topic), targets,
-                          known(group->member_count()), known(lag),
-                          note.time ? Cell(note.time->value()) : unknown, known(note.dead_letter),
-                          known(dead_letters)});
+    table.rows.push_back({name, topic.empty() ? unknown : Cell(topic), targets, known(members),
+                          known(lag), note.time ? Cell(note.time->value()) : unknown,
+                          known(note.dead_letter), known(dead_letters)});
   }
   return format_table(table, format);
 }
@@ -117,6 +63,9 @@ std::string stage_table(const std::vector<StageRow>& rows, TableFormat format) {
 class StageTree {
  public:
   explicit StageTree(const std::vector<StageRow>& rows) {
+    if (!rows.empty() && !rows.front().state.empty())
+      lines_.front() = {"",     "", "TOPIC / JOB", "MEMBERS", "LAG", "LAST-RESULT", "DEAD-LETTERS",
+                        "STATE"};
     std::set<std::string> written;
     for (const StageRow& row : rows) {
       readers_[row.topic].push_back(&row);
@@ -134,12 +83,15 @@ class StageTree {
   /// What does not fit continues on the next line. A name is never shortened.
   [[nodiscard]] std::string text(std::size_t width) const {
     std::size_t lag_width = 0;
-    for (const Line& line : lines_)
+    std::size_t state_width = 0;  // with its gap
+    for (const Line& line : lines_) {
       lag_width = std::max(lag_width, line.lag.size());
+      if (!line.state.empty()) state_width = std::max(state_width, line.state.size() + 2);
+    }
     std::size_t label_width = columns(lines_.front().label);
     for (const Line& line : lines_) {
       const std::size_t whole = columns(line.branch + line.label);
-      const bool fits = whole + lag_width + kOtherColumns <= width;
+      const bool fits = whole + state_width + lag_width + kOtherColumns <= width;
       label_width = std::max(label_width, fits ? whole : columns(line.indent) + 2);
     }
     std::string out;
@@ -158,8 +110,8 @@ class StageTree {
       };
       add_words(line.label);
       if (!line.lag.empty() && columns(part) > label_width) wrap();
-      part = fmt::format("{:{}}  {:>7}  {:>{}}  {:11}  ", part, label_width, line.members, line.lag,
-                         lag_width, line.age);
+      part = fmt::format("{:{}}  {:{}}{:>7}  {:>{}}  {:11}  ", part, label_width, line.state,
+                         state_width, line.members, line.lag, lag_width, line.age);
       if (!line.dead_letters.empty() && columns(part + line.dead_letters) > width) {
         wrap();
         if (&line != &lines_.front()) part += "dead letters: ";
@@ -182,6 +134,7 @@ class StageTree {
     std::string lag = {};
     std::string age = {};
     std::string dead_letters = {};
+    std::string state = {};
   };
 
   static std::size_t columns(std::string_view utf8) {
@@ -211,28 +164,31 @@ class StageTree {
     } else {
       shown_.insert(topic);
       for (const StageRow* row : readers_.at(topic))
-        add_stage(
-            add_child(parent.indent, row == readers_.at(topic).back(), printable(row->group->name)),
-            *row);
+        add_stage(add_child(parent.indent, row == readers_.at(topic).back(), printable(row->name)),
+                  *row);
     }
   }
 
   void add_stage(Line& line, const StageRow& row) {
     const auto count = [](KnownCount n) { return n ? std::to_string(*n) : "-"; };
     const CommitNote& note = row.note;
-    if (!note.targets.empty()) line.label += fmt::format(" -> {}", fmt::join(note.targets, ", "));
-    line.members = count(row.group->member_count());
+    if (!note.targets.empty())
+      line.label += printable(fmt::format(" -> {}", fmt::join(note.targets, ", ")));
+    line.state = row.state;
+    line.members = count(row.members);
     line.lag = count(row.lag);
     line.age = note.time
                    ? human_seconds(std::max<std::int64_t>(now_ - *note.time, 0) / 1000) + " ago"
                    : "unknown";
-    if (note.dead_letter) line.dead_letters = count(row.dead_letters) + " in " + *note.dead_letter;
+    if (note.dead_letter)
+      line.dead_letters = count(row.dead_letters) + " in " + printable(*note.dead_letter);
     auto read = note.outputs();
     std::erase_if(read, [this](const std::string& topic) { return !readers_.contains(topic); });
     const bool only_target = read.size() == 1 && read == note.targets;
     for (const std::string& topic : read)
-      add_readers(only_target ? line : add_child(line.indent, topic == *read.rbegin(), topic),
-                  topic);
+      add_readers(
+          only_target ? line : add_child(line.indent, topic == *read.rbegin(), printable(topic)),
+          topic);
   }
 
   const TimestampMs now_ = SystemClock().now();
@@ -245,12 +201,67 @@ class StageTree {
 
 }  // namespace
 
+Result<std::vector<StageRow>> stage_rows(Backend& backend, Admin& admin, LogEnds& ends,
+                                         const std::vector<GroupView>& groups,
+                                         const std::vector<TopicChoice>& choices) {
+  const auto is_shown = [&](const std::string& topic) {
+    return choices.empty() || std::ranges::count(choices, topic, &TopicChoice::topic) > 0;
+  };
+  std::set<std::string> topics;
+  for (const GroupView& group : groups)
+    topics.merge(topics_of(group, {}));
+  std::erase_if(topics, std::not_fn(is_shown));
+  ends.load(topics);
+  LagProbe probe(admin);
+  const bool on_cluster = backend.store() == nullptr;
+  std::vector<StageRow> out;
+  for (const GroupView& group : groups) {
+    const auto inputs = topics_of(group, {});
+    if (inputs.empty()) out.push_back({.name = group.name, .members = group.member_count()});
+    TRY_ASSIGN(const auto partitions, offset_rows(ends, group, choices));
+    for (const std::string& topic : inputs) {
+      if (!is_shown(topic)) continue;
+      StageRow row{group.name, topic, CommitNote::newest(group.record, topic), group.member_count(),
+                   0};
+      for (const OffsetRow& p : partitions) {
+        if (p.at.topic != topic) continue;
+        if (!p.lag) row.lag.reset();
+        if (row.lag && (on_cluster || probe.exceeds(ends, {p}, 0))) *row.lag += *p.lag;
+      }
+      out.push_back(std::move(row));
+    }
+  }
+  return out;
+}
+
+void count_dead_letters(Backend& backend, LogEnds& ends, std::vector<StageRow>& rows) {
+  std::set<std::string> topics;
+  for (const StageRow& row : rows)
+    if (row.note.dead_letter) topics.insert(*row.note.dead_letter);
+  if (topics.empty()) return;
+  ends.load(topics);
+  RecordCounter counter(backend, CountEffort::kBounded);
+  std::map<std::string, KnownCount> counted;
+  for (StageRow& row : rows) {
+    const auto& topic = row.note.dead_letter;
+    if (!topic) continue;
+    if (!counted.contains(*topic))
+      counted[*topic] = count_letters_in(counter, backend.store() == nullptr, ends, *topic);
+    row.dead_letters = counted.at(*topic);
+  }
+}
+
+std::string stage_tree(const std::vector<StageRow>& rows) {
+  return StageTree(rows).text(terminal_columns(STDOUT_FILENO).value_or(SIZE_MAX));
+}
+
 Result<std::string> pipeline_page(Backend& backend, Admin& admin,
                                   const std::vector<GroupView>& groups,
                                   const std::vector<TopicChoice>& choices, TableFormat format) {
-  TRY_ASSIGN(const auto rows, stage_rows(backend, admin, groups, choices));
-  if (format != TableFormat::kText) return stage_table(rows, format);
-  return StageTree(rows).text(terminal_columns(STDOUT_FILENO).value_or(SIZE_MAX));
+  LogEnds ends(admin);
+  TRY_ASSIGN(auto rows, stage_rows(backend, admin, ends, groups, choices));
+  count_dead_letters(backend, ends, rows);
+  return format == TableFormat::kText ? stage_tree(rows) : stage_table(rows, format);
 }
 
 }  // namespace spool

@@ -6,8 +6,10 @@
 
 #include <fmt/format.h>
 
+#include "base/job_pulse.h"
 #include "cli/console.h"
 #include "endpoint/endpoint.h"
+#include "endpoint/named_job.h"
 #include "pipeline/dead_letter.h"
 #include "produce/produce_hints.h"
 
@@ -154,8 +156,10 @@ void ProduceAttempt::finish(const Result<void>& pumped) {
                     unended == 1 ? "" : "s", unended == 1 ? "is" : "are")};
     if (!account_.skip_file(lost)) console().report(lost);  // the command fails anyway
   }
-  if (stuck) Account::end();
-  if (stuck) _exit(status::kSignal + pending_signal());
+  if (!stuck) return;
+  end_named_job(status::kSignal + pending_signal());
+  Account::end();
+  _exit(status::kSignal + pending_signal());
 }
 
 /// Commits only if the whole input was read and its command, if any, succeeded.
@@ -216,6 +220,7 @@ int ProduceAttempt::run() {
   if (output_problem() != 0) return report_unwritten(output_problem());
   if (!load_.timed_out()) account_.check_settled();
   if (!load_.timed_out()) return status::kOk;
+  job_pulse::note_idle_timeout();
   console().error(fmt::format("no input for {} ms", *common_.timeout_ms));
   return status::kTimeout;
 }

@@ -170,8 +170,9 @@ void hint_if_binary(const ProduceOptions& options, std::string_view name,
 
 std::string command_for_file(const ProduceOptions& options, const Args& args,
                              const std::string& file, TextTaker::OptionChanges changes) {
-  for (const OptionName name : OptionNames{"topic", "follow", "skip-existing", "exclude",
-                                           "resend-doubtful", "skip-doubtful"})
+  for (const OptionName name :
+       OptionNames{"topic", "follow", "skip-existing", "exclude", "resend-doubtful",
+                   "skip-doubtful", "name", "expect-run", "expect-result"})
     changes[name] = std::nullopt;
   const std::string& topic = *options.topic;
   std::string words =

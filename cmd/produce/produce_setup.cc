@@ -7,6 +7,7 @@
 #include "cli/console.h"
 #include "commands.h"
 #include "endpoint/endpoint.h"
+#include "endpoint/named_job.h"
 #include "endpoint/resuming.h"
 #include "pipeline/dry_run/printing_producer.h"
 #include "produce/produce.h"
@@ -25,6 +26,19 @@ NodeNeeds node_needs_of(const ProduceOptions& options) {
   if (options.producer.partition && !options.dead_letter)
     out.partition = options.producer.partition->value();
   if (options.producer.resume) out.resume = &*options.producer.resume;
+  return out;
+}
+
+JobDescription loading_job(const ProduceOptions& options) {
+  // A shell's pattern can give thousands.
+  constexpr std::size_t kReportedFilesMax = 10;
+  JobDescription out{.follow = options.follow, .dead_letter_topic = options.dead_letter};
+  for (const std::string& file : options.files)
+    if (out.sources.size() < kReportedFilesMax)
+      out.sources.push_back(file == "-" ? "(stdin)" : reported_path(file));
+  if (out.sources.empty())
+    out.sources = {options.cursor || !options.command.empty() ? "(command)" : "(stdin)"};
+  if (options.topic) out.targets = {*options.topic};
   return out;
 }
 
@@ -48,6 +62,7 @@ int produce_at(const Endpoint& given, const Args& args) {
   if (options->topic)
     if (const auto legal = check_topic_name(*options->topic); !legal)
       return usage_error("produce", legal.error());
+  describe_named_job(loading_job(*options));
   std::optional<Error> unsaved;
   const auto note_unloaded = [&] {
     const bool is_told = unsaved.has_value();
@@ -169,6 +184,9 @@ int produce_at(const Endpoint& given, const Args& args) {
 int run_produce(const Args& args) {
   const auto endpoint = read_endpoint("produce", args);
   if (!endpoint) return usage_error("produce", endpoint.error());
+  const Intent intent = args.has("no-create") ? Intent::kWrite : Intent::kCreate;
+  if (const auto named = begin_named_job("produce", args, *endpoint, intent); !named)
+    return usage_error("produce", named.error());
   return produce_at(*endpoint, args);
 }
 

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "base/job_pulse.h"
 #include "base/shell_words.h"
 #include "cli/progress.h"
 
@@ -88,6 +89,7 @@ int read_status(const ConsumeOptions& options, const Common& common, std::int64_
   }
 
   if (timed_out) {
+    job_pulse::note_idle_timeout();
     console().error(fmt::format("no {} for {} ms", awaited, common.timeout_ms.value_or(0)));
     return status::kTimeout;
   }

@@ -11,6 +11,7 @@
 #include "cli/progress.h"
 #include "commands.h"
 #include "endpoint/endpoint.h"
+#include "endpoint/named_job.h"
 #include "endpoint/resuming.h"
 #include "io/posix_fs.h"
 #include "mirror/print_sink.h"
@@ -78,6 +79,20 @@ std::string target_location(const Args& args) {
   add("--profile", has_own ? args.value("to-profile") : args.value("profile"));
   add("--command-config", args.has("to-command-config") ? args.value("to-command-config")
                                                         : args.value("command-config"));
+  return out;
+}
+
+JobDescription replaying_job(const ReplayOptions& options, const Args& args) {
+  JobDescription out = reading_job(options.read);
+  if (options.to_dir) {
+    out.targets = {reported_path(*options.to_dir)};
+  } else if (options.to_cluster) {
+    const auto name =
+        args.has("to-profile") ? args.value("to-profile") : args.value("to-bootstrap-server");
+    out.targets = {name ? fmt::format("(cluster {})", *name) : "(cluster)"};
+  } else if (options.to_topic) {
+    out.targets = {*options.to_topic};
+  }
   return out;
 }
 
@@ -496,6 +511,7 @@ int ReplayCommand::run() {
 int replay_at(const Endpoint& from, const Args& args) {
   auto options = read_replay_options(args, SystemClock().now());
   if (!options) return usage_error("replay", options.error());
+  describe_named_job(replaying_job(*options, args));
   begin_account(*from.common.account, args, options->read.group.has_program());
   // A clone of a cluster ends before an open transaction, which may still be aborted. The offsets
   // of groups may cover results after it, so with them the copy goes on and ends the transaction.
@@ -515,6 +531,8 @@ int replay_at(const Endpoint& from, const Args& args) {
 int run_replay(const Args& args) {
   const auto from = read_endpoint("replay", args);
   if (!from) return usage_error("replay", from.error());
+  if (const auto named = begin_named_job("replay", args, *from); !named)
+    return usage_error("replay", named.error());
   return replay_at(*from, args);
 }
 

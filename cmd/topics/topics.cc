@@ -14,6 +14,7 @@
 #include "commands.h"
 #include "endpoint/if_exists.h"
 #include "format/pattern.h"
+#include "store/internal_topics.h"
 #include "topics/topics_actions.h"
 
 namespace spool {
@@ -69,7 +70,8 @@ Result<bool> mark_matches(const std::vector<TopicInfo>& all, const std::string& 
   TRY_ASSIGN(const Regex pattern, Regex::compile_whole(text, "--regex"));
   bool any = false;
   for (std::size_t i = 0; i < all.size(); ++i) {
-    if ((!internal && is_internal_topic(all[i].name)) || !pattern.matches(all[i].name)) continue;
+    const bool skipped = is_internal_topic(all[i].name) || all[i].name == kStatusTopic;
+    if ((!internal && skipped) || !pattern.matches(all[i].name)) continue;
     any = chosen[i] = true;
   }
   return any;

@@ -4,6 +4,7 @@
 
 #include "backup/backup.h"
 #include "cli/console.h"
+#include "endpoint/named_job.h"
 #include "format/human_numbers.h"
 #include "topics/topics_actions.h"
 
@@ -27,6 +28,8 @@ Result<int> topics_backup(TopicsCall& call) {
                       {"spool-backup(7) shows how to keep a copy on a second machine"});
   while (dir.size() > 1 && dir.ends_with('/'))
     dir.pop_back();
+  TRY(begin_named_job("backup", call.args, call.endpoint));
+  describe_named_job({.sources = {"(all topics)"}, .targets = {reported_path(dir)}});
   const Store::Options options = store_options(call.common);
   const auto source = Store::open(options, call.common.dir);
   if (!source) return fail(explain_open_error(source.error(), call.common.dir));

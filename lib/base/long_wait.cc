@@ -13,7 +13,7 @@
 namespace spool {
 namespace {
 
-constexpr std::chrono::seconds kLongWait{10};
+constexpr std::chrono::milliseconds kLongWait{LongWait::kReportedAfterMs};
 
 std::atomic<bool> reports_long_waits{false};
 

@@ -17,6 +17,8 @@ inline constexpr std::int64_t kStalledMs = 30'000;
 /// Lives as long as the wait. Thread-safe.
 class LongWait {
  public:
+  static constexpr std::int64_t kReportedAfterMs = 10'000;
+
   /// `what` completes the sentence "waiting for". By default the job counts as stuck; a wait that a
   /// healthy run can have takes a lower level.
   explicit LongWait(const std::string& what, Level level = Level::kWarning);

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "base/host_name.h"
 
 namespace spool {
 
@@ -24,12 +25,6 @@ constexpr int kFileToken = 0;
 /// With many topics a look takes long, and may take only a small part of the time.
 constexpr std::int64_t kRestPerLookMs = 20;
 constexpr std::int64_t kRestingTopicsMin = 64;
-
-std::string host_name() {
-  std::array<char, 256> name{};
-  if (::gethostname(name.data(), name.size() - 1) != 0) return "localhost";
-  return name.data();
-}
 
 /// When this process began, in clock ticks since boot: with the pid it names the process for good.
 std::int64_t start_ticks(Fs& fs) {

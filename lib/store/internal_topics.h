@@ -8,6 +8,8 @@
 namespace spool {
 
 inline constexpr std::string_view kMetadataTopic = "__cluster_metadata";
+/// Has the reports of named jobs. It is an ordinary topic, except that patterns skip it.
+inline constexpr std::string_view kStatusTopic = "spool-status";
 
 /// Errc::kConflict for the logs that only brokers and groups write, as brokers refuse them too: a
 /// record that somebody puts there, or takes away, changes offsets, transactions or topics.

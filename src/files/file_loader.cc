@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/job_pulse.h"
 #include "files/file_kinship.h"
 #include "files/file_names.h"
 
@@ -601,6 +602,7 @@ bool FileLoader::wait(Written& written) {
   if (!timers_.empty()) until = std::min(until, timers_.begin()->first);
   if (dirty_ && notes_) until = std::min(until, now + checkpoint_wait_ms(true));
   if (!dirty_) taker_.note_working();
+  if (!dirty_ || !notes_) job_pulse::note_caught_up();
   const std::int64_t look_ms = pass_ms_ + std::min(kLookRestMs, policy_.interval_ms());
   if (!taker_.pause(std::max({now + 1, look_ms, rested_ms_}), -1) ||
       !taker_.pause(std::max<std::int64_t>(until, 1), watch_.fd()))

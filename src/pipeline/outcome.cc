@@ -9,6 +9,7 @@
 #include "backend/signals.h"
 #include "base/backoff.h"
 #include "base/check.h"
+#include "base/job_pulse.h"
 #include "base/long_wait.h"
 #include "runtime/status.h"
 
@@ -66,6 +67,7 @@ std::int64_t RetryWatch::plan(Attempts& attempts, Outcome outcome, const GroupOp
                               std::string text) {
   const std::int64_t delay_ms = attempts.delay_ms(outcome, options);
   reporter_.event(fmt::format("{}; retrying in {} ms", text, delay_ms));
+  job_pulse::note_retry(job_pulse::Retry::kProgram, text, delay_ms);
   note_failure(attempts, std::move(text), steady_ms());
   return delay_ms;
 }

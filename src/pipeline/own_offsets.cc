@@ -4,6 +4,7 @@
 
 #include "backend/signals.h"
 #include "base/clock.h"
+#include "base/job_pulse.h"
 #include "base/long_wait.h"
 #include "base/text_file.h"
 #include "format/escapes.h"
@@ -74,6 +75,7 @@ Result<std::optional<PartitionOffsets>> OwnOffsets::ask() {
   ++attempts_.waits;
   const std::int64_t delay_ms = attempts_.delay_ms(outcome, options_);
   reporter_.event(fmt::format("{}; retrying in {} ms", why, delay_ms));
+  job_pulse::note_retry(job_pulse::Retry::kProgram, why, delay_ms);
   due_ms_ = steady_ms() + delay_ms;
   return std::nullopt;
 }

@@ -9,6 +9,7 @@
 #include "backend/commit_note.h"
 #include "backend/signals.h"
 #include "base/clock.h"
+#include "base/job_pulse.h"
 #include "format/human_numbers.h"
 #include "io/posix_fs.h"
 #include "reading/read_range.h"
@@ -98,6 +99,7 @@ bool Subscription::outlasts(const Error& error, bool in_transaction) {
       in_transaction && consumer_.transactions_expire() &&
       (recovery_of(error.code) == Recovery::kNewEpoch || error.code == Errc::kConflict);
   if (!(outage || aborted) || !options_.follow || pending_signal() != 0) return false;
+  job_pulse::note_retry(job_pulse::Retry::kConnection, error.summary());
   if (!in_outage_.exchange(true)) reporter().event(error.summary() + "; trying again", error.hints);
   return true;
 }
@@ -127,6 +129,12 @@ Result<void> Subscription::open(ConsumedPartition& p, Offset from) {
   return p.open(from, turns ? Access::kInterleaved : Access::kSequential, p.topic_partitions);
 }
 
+bool Subscription::is_caught_up() const {
+  return !expects_partitions() && std::ranges::none_of(partitions_, [](const auto& p) {
+    return p.state == State::kAssigned || p.has_records();
+  });
+}
+
 /// A member that has nothing to do, although there are records.
 void Subscription::note_waiting() {
   const bool owns = std::ranges::any_of(partitions_, [](const auto& p) {
@@ -142,9 +150,17 @@ void Subscription::note_waiting() {
   }
   if (std::exchange(waiting_for_, what) == what) return;
   waiting_.reset();
-  if (what != nullptr)
-    waiting_.emplace(fmt::format("group '{}' {}", *group_.name, what),
-                     consumer_.fully_assigned() ? Level::kRoutine : Level::kWarning);
+  if (steady_ms() - std::exchange(idle_since_ms_, INT64_MAX) >= LongWait::kReportedAfterMs)
+    told_idle_ = true;
+  if (what == nullptr) return;
+  Level level = consumer_.fully_assigned() ? Level::kRoutine : Level::kWarning;
+  // A worker that was added to speed up a queue would stay idle for ever, without a word.
+  if (level == Level::kRoutine && options_.follow) {
+    if (told_idle_) return;
+    level = Level::kEvent;
+    idle_since_ms_ = steady_ms();
+  }
+  waiting_.emplace(fmt::format("group '{}' {}", *group_.name, what), level);
 }
 
 Result<void> Subscription::add_partitions(const TopicInfo& topic,

@@ -127,6 +127,8 @@ class Subscription {
     return group_.name && revoking_.empty() && !consumer_.fully_assigned();
   }
   [[nodiscard]] bool all_finished() const;
+  /// Whether this member has its share, and has read all that is known to be there.
+  [[nodiscard]] bool is_caught_up() const;
   [[nodiscard]] bool has_deleted() { return !consumer_.deleted_topics(false).empty(); }
   [[nodiscard]] Result<std::vector<TopicInfo>> topics_with_configs();
   [[nodiscard]] Result<std::string> committed_metadata(const ConsumedPartition& p) {
@@ -232,6 +234,8 @@ class Subscription {
   std::int64_t next_others_ms_ = 0;
   std::optional<LongWait> waiting_;
   const char* waiting_for_ = nullptr;
+  std::int64_t idle_since_ms_ = INT64_MAX;  ///< while a follower waits for a spare partition
+  bool told_idle_ = false;
   std::atomic<bool> in_outage_{false};
 
   std::mutex mutex_;  ///< guards changes of the members below, which commit() reads

@@ -6,6 +6,7 @@
 
 #include "format/pattern.h"
 #include "reading/read_range.h"
+#include "store/internal_topics.h"
 
 namespace spool {
 namespace {
@@ -66,7 +67,8 @@ Result<void> TopicFinder::discover_matching(bool last) {
     const bool written = topic.name == options_.group.to ||
                          topic.name == options_.group.dead_letter ||
                          options_.group.other_outputs.contains(topic.name);
-    if (written || is_internal_topic(topic.name) || !pattern.matches(topic.name)) continue;
+    const bool skipped = is_internal_topic(topic.name) || topic.name == kStatusTopic;
+    if (written || skipped || !pattern.matches(topic.name)) continue;
     const auto known = topics_.find(topic.name);
     if (known == topics_.end() || topic.partitions.size() > known->second.partitions.size())
       TRY(discover_topic(topic.name, true));

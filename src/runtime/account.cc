@@ -181,14 +181,16 @@ void Account::check_settled() const {
   CHECK(totals().pending == 0);
 }
 
+std::string summary_json(const Account::Totals& t) {
+  return fmt::format(R"({{"read":{},"written":{},"filtered":{},"skipped":{},)"
+                     R"("dead_lettered":{},"lost":{},"processed":{},"pending":{},)"
+                     R"("files_skipped":{}}})",
+                     t.read, t.written, t.filtered, t.skipped, t.dead_lettered, t.lost, t.processed,
+                     std::max<std::int64_t>(t.pending, 0), t.files_skipped);
+}
+
 void Account::print_summary() const {
-  const Totals t = totals();
-  options_.print_summary(fmt::format(R"({{"read":{},"written":{},"filtered":{},"skipped":{},)"
-                                     R"("dead_lettered":{},"lost":{},"processed":{},"pending":{},)"
-                                     "\"files_skipped\":{}}}\n",
-                                     t.read, t.written, t.filtered, t.skipped, t.dead_lettered,
-                                     t.lost, t.processed, std::max<std::int64_t>(t.pending, 0),
-                                     t.files_skipped));
+  options_.print_summary(summary_json(totals()) + '\n');
 }
 
 void Account::start_thread() {

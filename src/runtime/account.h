@@ -158,4 +158,7 @@ class Account : public std::enable_shared_from_this<Account> {
   int stop_fd_ = -1;
 };
 
+/// The object of --summary.
+[[nodiscard]] std::string summary_json(const Account::Totals& totals);
+
 }  // namespace spool

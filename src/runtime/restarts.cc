@@ -10,6 +10,7 @@
 #include "base/backoff.h"
 #include "base/clock.h"
 #include "base/human_time.h"
+#include "base/job_pulse.h"
 #include "base/long_wait.h"
 #include "runtime/status.h"
 
@@ -43,6 +44,7 @@ bool Restarts::absorb(const Error& error) {
     const std::string retrying = error.summary() + "; trying again";
     if (error.code == Errc::kNoSpace) {  // waiting alone rarely cures it
       if (!in_outage()) outage_since_ms_ = steady_ms();
+      if (follows_) job_pulse::note_retry(job_pulse::Retry::kRestart, retrying);
       if (!std::exchange(stalled_, true)) reporter_.warning(retrying, error.hints);
     } else if (recovery == Recovery::kRetry || failures_ >= kQuietEpochs) {
       begin_outage(retrying);
@@ -108,6 +110,7 @@ int Restarts::run(const std::function<int()>& attempt, const std::function<void(
 }
 
 void Restarts::begin_outage(const std::string& message) {
+  if (follows_) job_pulse::note_retry(job_pulse::Retry::kRestart, message);
   std::int64_t none = -1;
   if (outage_since_ms_.compare_exchange_strong(none, steady_ms())) reporter_.event(message);
 }
@@ -115,6 +118,7 @@ void Restarts::begin_outage(const std::string& message) {
 void Restarts::note_working() {
   worked_ = true;
   failures_ = 0;
+  job_pulse::note_restarts_over();
   const std::int64_t since = outage_since_ms_.exchange(-1);
   if (since < 0) return;
   stalled_ = false;

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""gzip, CSV, stored transforms and tails, each beside a simpler job on the same records.
+"""gzip, CSV, stored transforms, tails and groups status, each beside a simpler job on the same records.
 
     everyday.py [--spool PROGRAM] [--quick] [--check] [--json] [--only NAME].. [--list]
 
@@ -94,8 +94,20 @@ class Everyday(search.Search):
         return self.beside(f"{name}-time", load + " --resume state", load, 1.5,
                            "spool consume t | sort -t: -k2n | cmp - part.json")
 
+    def status(self, name):
+        """1,000 named jobs with a group each, in a topic as large as it gets before it is compacted."""
+        self.shell_seconds("""export SPOOL_DIR=site; echo v | spool produce t && spool consume t -g g0 --name j0 &&
+            seq -f g%g,t,0,1 0 999 | spool reset-offsets --all-groups --from-file - --execute -q >plan &&
+            report=$(spool consume spool-status) && for round in 1 2; do
+              for n in $(seq 0 999); do echo "j$n ${report%%g0*}g$n${report#*g0}"; done
+            done | spool produce spool-status -K ' '""")
+        ours, reference = ([self.spool, "-d", "site", "groups", *words] for words in (["status"], ["list", "-l"]))
+        times = self.turns(self.pairs, partial(self.cpu_ms, ours), partial(self.cpu_ms, reference))
+        yield self.row(f"{name}-cpu", "ms", *times, "ratio", 2)
+        self.shell_seconds('test "$(spool -d site groups status | grep -c " OK ")" = 1000')
+
     CASES = (("gzip-write", gzip_write), ("gzip-read", gzip_read), ("typed-csv", csv), ("stored-jq", jq),
-             ("tail", tail), ("pipe", pipe), ("resume-wide", resume))
+             ("tail", tail), ("pipe", pipe), ("resume-wide", resume), ("status", status))
 
 
 if __name__ == "__main__":

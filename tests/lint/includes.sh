@@ -72,10 +72,11 @@ BEGIN {
 	may["src/pipeline"] = may["src/reading"] "src/reading "
 	may["src/files"] = may["src/format"] "src/format "
 	may["src/loading"] = may["src/pipeline"] "src/pipeline src/files "
+	may["src/health"] = may["src/format"] "src/format "
 	may["src/linking"] = lib "src/format "
 	may["src/backup"] = lib "src/security src/backend src/backend/directory src/tier "
 	may["src/mirror"] = may["src/pipeline"] "src/pipeline src/backend/directory src/backup "
-	cmd = may["src/pipeline"] "src/pipeline src/files src/loading src/backup src/mirror cmd cmd/endpoint cmd/files "
+	cmd = may["src/pipeline"] "src/pipeline src/files src/loading src/backup src/mirror src/health cmd cmd/endpoint cmd/files "
 	may["cmd"] = cmd
 	may["cmd/files"] = cmd "src/backend/directory src/tier "
 	may["cmd/endpoint"] = cmd quorum "src/backend/directory src/backend/kafka src/client src/rdkafka src/net "

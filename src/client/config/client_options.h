@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/job_pulse.h"
 #include "base/long_wait.h"
 #include "base/reporter.h"
 #include "client/config/settings.h"
@@ -44,6 +45,7 @@ struct ClientOptions {
 class Outage {
  public:
   void note_failure(const ClientOptions& options, const std::string& text) {
+    job_pulse::note_retry(job_pulse::Retry::kConnection, text);
     if (!has_begun()) {
       since_ms_ = steady_ms();
       options.tell_outage(text);

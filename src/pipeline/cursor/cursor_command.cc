@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/job_pulse.h"
 #include "format/escapes.h"
 #include "pipeline/command_output.h"
 #include "runtime/commit_policy.h"
@@ -177,6 +178,7 @@ Result<std::int64_t> CursorCommand::plan_retry(CommandEnd end, Backoff& backoff)
   attempts_ = {};
   const std::int64_t pause_ms = std::max(options_.linger_ms.value_or(0), backoff.next_ms());
   common_.reporter.warning(fmt::format("{}; trying again in {} s", why, pause_ms / 1000));
+  job_pulse::note_retry(job_pulse::Retry::kProgram, why, pause_ms);
   return pause_ms;
 }
 
@@ -203,6 +205,8 @@ Result<void> CursorCommand::repeat(const Taker& taker) {
       pause_ms = empty_pages > 1 ? kEmptyPagePauses.after(empty_pages - 2) : 0;
     } else if (!options_.follow) {
       break;
+    } else {
+      job_pulse::note_caught_up();
     }
     for (const std::int64_t since = steady_ms(); steady_ms() - since < pause_ms;)
       if (!wait(taker.downstream, pause_ms - (steady_ms() - since))) return {};

@@ -16,6 +16,8 @@ OPTIONS = {
     "consume t -g g --exec cat --retries 1": f"--reset {PROGRAM}",
     "replay t": f"--timeout {POSITIONS}",
     "replay t --to-topic u --resume copy --exec cat --retries 1": PROGRAM,
+    **{f"{job} --name j": "--expect-run --expect-result"
+       for job in ("produce t rows", "consume t", "replay t", "topics backup nightly")},
     "topics list": "--timeout",
     "topics offsets t": "--at",
     "topics describe t --histogram": "--from --until",

@@ -1,0 +1,119 @@
+#include "endpoint/named_job.h"
+
+#include <algorithm>
+#include <csignal>
+#include <filesystem>
+
+#include <fmt/format.h>
+
+#include "base/host_name.h"
+#include "base/long_wait.h"
+#include "base/printable.h"
+#include "cli/upkeep_process.h"
+#include "format/values.h"
+#include "health/job_reporter.h"
+#include "health/status_topic.h"
+#include "store/internal_topics.h"
+
+namespace spool {
+namespace {
+
+constexpr std::size_t kJobNameBytesMax = 255;
+/// Below kFinalReportMs, so that the warning can say why a cluster was not reached.
+constexpr std::int64_t kReportReachMs = 3000;
+
+/// Not destroyed by exit(), which may run on any thread.
+JobReporter* named_job = nullptr;
+
+/// The job's directory or cluster, without what belongs to the job itself.
+Endpoint endpoint_for_reports(const Endpoint& of_job) {
+  Endpoint out{.common = Common(Reporter()), .cluster = of_job.cluster};
+  out.common.dir = of_job.common.dir;
+  out.common.timeout_ms = kReportReachMs;
+  if (!out.cluster) return out;
+  // These would fence the job, or let a report be lost or wait.
+  constexpr auto kOfJob = std::to_array<std::string_view>(
+      {"transactional.id", "group.id", "group.instance.id", "acks", "request.required.acks",
+       "linger.ms", "queue.buffering.max.ms"});
+  std::erase_if(out.cluster->properties, [&](const auto& property) {
+    return std::ranges::count(kOfJob, property.first) > 0;
+  });
+  return out;
+}
+
+/// Runs in the ReportProcess. It connects anew each time, and holds no lock in between.
+Result<void> store_at(Endpoint endpoint, Intent intent, const std::string& name,
+                      const std::string& json, std::optional<JobReport>& earlier) {
+  LongWait::report_by(Reporter());
+  TRY_ASSIGN(JobReport report, JobReport::parse(json));
+  const std::string topic(kStatusTopic);
+  TRY(endpoint.follow_leaders({.written = {topic}, .read = {topic}}));
+  TRY_ASSIGN(const auto backend, endpoint.open(intent));
+  return store_job_report(*backend, name, std::move(report), earlier);
+}
+
+Result<std::optional<std::int64_t>> read_expected_gap(const Args& args, OptionName option) {
+  const auto text = args.value(option);
+  if (!text) return std::nullopt;
+  TRY_ASSIGN(const std::int64_t ms, args.named(option, parse_duration_ms(*text)));
+  if (ms < 1000)
+    return fail(Errc::kUsage, fmt::format("--{} must be at least 1s, not '{}'", option, *text),
+                {"give a unit, as in 15m or 25h"});
+  return std::optional(ms);
+}
+
+}  // namespace
+
+Result<void> begin_named_job(std::string_view command, const Args& args, const Endpoint& endpoint,
+                             Intent intent) {
+  const auto name = args.value("name");
+  if (!name) return {};
+  if (name->empty() || name->size() > kJobNameBytesMax || printable(*name) != *name)
+    return fail(Errc::kUsage, fmt::format("--name needs 1 to {} bytes of printable text, not '{}'",
+                                          kJobNameBytesMax, *name));
+  JobReport report{.command = std::string(command), .host = host_name()};
+  report.job.follow = args.has("follow");
+  TRY_ASSIGN(report.expect_run_ms, read_expected_gap(args, "expect-run"));
+  TRY_ASSIGN(report.expect_result_ms, read_expected_gap(args, "expect-result"));
+  // None of these is a run of the job.
+  if (args.has("dry-run") || args.has("backlog") || args.has("set-cursor") || args.has("peek"))
+    return {};
+  // So that a closed pipe ends the command through die_of(), with a report.
+  std::signal(SIGPIPE, SIG_IGN);
+  std::optional<JobReport> earlier;
+  const auto store = [&](const std::string& json) {
+    return store_at(endpoint_for_reports(endpoint), intent, *name, json, earlier);
+  };
+  named_job = new JobReporter(*name, std::move(report), endpoint.common.account, console(),
+                              {store, compact_what_was_kept});
+  return {};
+}
+
+void describe_named_job(JobDescription job) {
+  if (named_job != nullptr) named_job->describe(std::move(job));
+}
+
+void end_named_job(int exit_status) {
+  const std::unique_ptr<JobReporter> job(std::exchange(named_job, nullptr));
+  if (job) job->finish(exit_status);
+}
+
+JobDescription reading_job(const ConsumeOptions& options) {
+  const GroupOptions& group = options.group;
+  JobDescription out{.follow = options.follow,
+                     .group = group.name,
+                     .sources = options.topics,
+                     .targets = {group.other_outputs.begin(), group.other_outputs.end()},
+                     .dead_letter_topic = group.dead_letter};
+  if (options.include) out.sources.push_back(fmt::format("(topics like {})", *options.include));
+  if (group.to) out.targets.push_back(*group.to);
+  return out;
+}
+
+std::string reported_path(const std::string& path) {
+  std::error_code failed;
+  const auto absolute = std::filesystem::absolute(path, failed);
+  return failed ? "./" + path : absolute.lexically_normal().string();
+}
+
+}  // namespace spool

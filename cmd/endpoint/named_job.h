@@ -1,0 +1,30 @@
+#pragma once
+/// Wires --name, --expect-run and --expect-result to the reports of src/health. Without --name
+/// these functions do nothing.
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "endpoint/endpoint.h"
+#include "health/job_report.h"
+#include "reading/consume_options.h"
+
+namespace spool {
+
+/// Call it before any thread is started. `intent` says whether a report may create the directory.
+/// Errc::kUsage.
+[[nodiscard]] Result<void> begin_named_job(std::string_view command, const Args& args,
+                                           const Endpoint& endpoint,
+                                           Intent intent = Intent::kWrite);
+/// Once the options are read.
+void describe_named_job(JobDescription job);
+/// Sends the last report. Further calls do nothing.
+void end_named_job(int exit_status);
+
+/// For consume and replay.
+[[nodiscard]] JobDescription reading_job(const ConsumeOptions& options);
+/// A file or a directory as a source or a target.
+[[nodiscard]] std::string reported_path(const std::string& path);
+
+}  // namespace spool

@@ -1,0 +1,231 @@
+#include "groups/status_page.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "base/metrics_text.h"
+#include "base/printable.h"
+#include "base/shell_words.h"
+#include "cli/console.h"
+#include "groups/pipeline_page.h"
+#include "health/status_topic.h"
+#include "store/internal_topics.h"
+
+namespace spool {
+namespace {
+
+/// A named job, or a group that has none.
+struct StatusRow {
+  std::string name;
+  std::optional<JobReport> report = {};
+  bool is_job = true;
+  JobVerdict verdict = {};
+  std::vector<StageRow> stages = {};  ///< of its group
+
+  [[nodiscard]] std::optional<std::string> group() const {
+    if (!is_job) return name;
+    return report ? report->job.group : std::nullopt;
+  }
+  [[nodiscard]] std::string kind() const { return is_job ? "job" : "group"; }
+  [[nodiscard]] KnownCount lag() const {
+    KnownCount sum;
+    for (const StageRow& stage : stages) {
+      if (!stage.lag) return std::nullopt;
+      sum = sum.value_or(0) + *stage.lag;
+    }
+    return sum;
+  }
+};
+
+Result<std::vector<StatusRow>> read_job_rows(Backend& backend, const std::set<std::string>& names) {
+  TRY_ASSIGN(const auto values, read_status_topic(backend, console()));
+  std::vector<StatusRow> out;
+  for (const auto& [name, value] : values) {
+    StatusRow row{name};
+    if (auto report = JobReport::parse(value)) {
+      row.report = std::move(*report);
+    } else {
+      row.verdict = {JobState::kFailing, report.error().summary()};
+    }
+    if (names.empty() || names.contains(name) || (row.group() && names.contains(*row.group())))
+      out.push_back(std::move(row));
+  }
+  return out;
+}
+
+/// Returns the groups of the rows, and adds a row for each chosen group that no job has.
+Result<std::vector<GroupView>> add_group_rows(Admin& admin, const std::set<std::string>& names,
+                                              std::vector<StatusRow>& rows, StatusPage& page) {
+  std::set<std::string> of_jobs;
+  std::set<std::string> unmatched = names;
+  for (const StatusRow& row : rows) {
+    unmatched.erase(row.name);
+    if (row.group()) unmatched.erase(*of_jobs.insert(*row.group()).first);
+  }
+  std::set<std::string> wanted = of_jobs;
+  wanted.insert(unmatched.begin(), unmatched.end());
+  TRY_ASSIGN(auto described, names.empty() ? admin.describe_groups([](const auto&) { return true; })
+                                           : admin.describe_named_groups(wanted));
+  std::vector<GroupView> out;
+  for (auto& [name, group] : described) {
+    unmatched.erase(name);
+    if (!group) page.errors.push_back(group.error());
+    if (!group) continue;
+    if (!of_jobs.contains(name)) rows.push_back({.name = name, .is_job = false});
+    out.push_back(std::move(*group));
+  }
+  for (const std::string& name : unmatched)
+    page.errors.push_back(
+        Error{Errc::kNotFound, 0, fmt::format("no job or group '{}'", name)}.with_hint(
+            "a job appears with its first report"));
+  return out;
+}
+
+Result<GroupFacts> facts_of(const GroupView& group, const LagLimits& limits, LogEnds& ends,
+                            LagProbe& probe) {
+  TRY_ASSIGN(auto rows, offset_rows(ends, group, {}));
+  if (limits.ms) probe.add_ages(ends, rows);
+  GroupFacts out{group.name};
+  for (const OffsetRow& row : rows) {
+    out.lost += row.lost();
+    out.lag += row.lag.value_or(0);
+    out.lag_ms = std::max(out.lag_ms, row.lag_ms.value_or(0));
+    if (row.unknown) out.unknown_lag = row.unknown->summary();
+  }
+  if (limits.records && out.lag > *limits.records && !probe.exceeds(ends, rows, *limits.records))
+    out.lag = 0;
+  return out;
+}
+
+/// A job without committed offsets is drawn by its report.
+std::vector<StageRow> stages_by_report(const StatusRow& row) {
+  if (!row.report) return {StageRow{}};
+  const JobDescription& job = row.report->job;
+  const CommitNote note{{job.targets.begin(), job.targets.end()}, job.dead_letter_topic};
+  std::vector<StageRow> out;
+  // A shell's pattern gives many files, and the first stands for all.
+  for (const std::string& source : job.sources)
+    if (out.empty() || check_topic_name(source)) out.push_back({.topic = source, .note = note});
+  if (out.empty()) out.push_back({.note = note});
+  return out;
+}
+
+std::string status_tree(Backend& backend, LogEnds& ends, const std::vector<StatusRow>& rows) {
+  std::vector<StageRow> stages;
+  std::string problems;
+  for (const StatusRow& row : rows) {
+    const bool by_report = row.is_job && (row.stages.empty() || row.stages.front().topic.empty());
+    for (StageRow stage : by_report ? stages_by_report(row) : row.stages) {
+      stage.name = row.name;
+      stage.state = name_of(row.verdict.state);
+      if (row.report) stage.note.time = row.report->last_result;
+      stages.push_back(std::move(stage));
+    }
+    if (row.verdict.state != JobState::kOk)
+      problems += printable(fmt::format("{}: {}: {}", row.name, name_of(row.verdict.state),
+                                        row.verdict.reason)) +
+                  '\n';
+  }
+  count_dead_letters(backend, ends, stages);
+  return stage_tree(stages) + (problems.empty() ? "" : '\n' + problems);
+}
+
+std::string status_table(const std::vector<StatusRow>& rows, TableFormat format) {
+  Table table{
+      {"name", "state", "reason", "kind", "group", "lag", "host", "last_report", "last_result"},
+      {}};
+  const Cell unknown = std::monostate();
+  const auto known = [&](const auto& value) { return value ? Cell(*value) : unknown; };
+  for (const StatusRow& row : rows) {
+    const auto& r = row.report;
+    table.rows.push_back({row.name, std::string(name_of(row.verdict.state)), row.verdict.reason,
+                          row.kind(), known(row.group()), known(row.lag()),
+                          r ? Cell(r->host) : unknown, r ? Cell(r->time.value()) : unknown,
+                          r && r->last_result ? Cell(r->last_result->value()) : unknown});
+  }
+  return format_table(table, format);
+}
+
+std::string status_metrics(const std::vector<StatusRow>& rows, TimestampMs now) {
+  MetricsText out;
+  out.family("spool_job_state", "gauge", "1 for the state that a job or group is in, else 0.");
+  for (const StatusRow& row : rows)
+    for (const std::string_view state : kJobStateNames)
+      out.value({{"name", row.name}, {"kind", row.kind()}, {"state", state}},
+                std::int64_t{state == name_of(row.verdict.state) ? 1 : 0});
+  const auto family = [&](std::string_view name, std::string_view help, auto value_of) {
+    out.family(name, "gauge", help);
+    for (const StatusRow& row : rows)
+      if (const KnownCount value = value_of(row))
+        out.value({{"name", row.name}, {"kind", row.kind()}}, *value);
+  };
+  const auto seconds = [](const std::optional<TimestampMs>& time) {
+    return time ? KnownCount(time->value() / 1000) : std::nullopt;
+  };
+  family("spool_job_lag", "Offsets that the group has not read yet.",
+         [](const StatusRow& row) { return row.lag(); });
+  family(
+      "spool_job_last_report_timestamp_seconds", "When the job last reported.",
+      [&](const StatusRow& row) { return row.report ? seconds(row.report->time) : std::nullopt; });
+  family("spool_job_last_result_timestamp_seconds", "When the job last had a result.",
+         [&](const StatusRow& row) {
+           return row.report ? seconds(row.report->last_result) : std::nullopt;
+         });
+  out.family("spool_status_timestamp_seconds", "gauge", "When these states were determined.");
+  // Without it, an alert on this metric also fires for a check of the wrong place.
+  if (!rows.empty()) out.value({}, now.value() / 1000);
+  return out.take();
+}
+
+}  // namespace
+
+Result<StatusPage> status_page(Backend& backend, Admin& admin,
+                               const std::vector<std::string>& names, const LagLimits& limits,
+                               std::string_view format) {
+  StatusPage page;
+  const std::set<std::string> chosen(names.begin(), names.end());
+  TRY_ASSIGN(std::vector<StatusRow> rows, read_job_rows(backend, chosen));
+  TRY_ASSIGN(const auto groups, add_group_rows(admin, chosen, rows, page));
+  LogEnds ends(admin);
+  TRY_ASSIGN(auto all_stages, stage_rows(backend, admin, ends, groups, {}));
+  std::map<std::string, std::vector<StageRow>> stages;
+  for (StageRow& stage : all_stages)
+    stages[stage.name].push_back(std::move(stage));
+  LagProbe probe(admin);
+  std::map<std::string, GroupFacts> facts;
+  for (const GroupView& group : groups) {
+    TRY_ASSIGN(facts[group.name], facts_of(group, limits, ends, probe));
+  }
+  const TimestampMs now = SystemClock().now();
+  for (StatusRow& row : rows) {
+    const auto group = row.group() ? facts.find(*row.group()) : facts.end();
+    const GroupFacts* const known = group != facts.end() ? &group->second : nullptr;
+    if (known != nullptr) row.stages = stages[known->name];
+    if (row.verdict.state == JobState::kOk)
+      row.verdict = job_state(row.report ? &*row.report : nullptr, known, limits, now);
+    page.all_ok = page.all_ok && row.verdict.state == JobState::kOk;
+  }
+  page.rows = rows.size();
+  if (format == "prometheus") {
+    page.text = status_metrics(rows, now);
+  } else if (format != "text") {
+    page.text = status_table(rows, table_format(format));
+  } else if (!rows.empty()) {
+    page.text = status_tree(backend, ends, rows);
+  }
+  return page;
+}
+
+void warn_unless_status_is_compacted(Admin& admin) {
+  auto topic = admin.find_topic(std::string(kStatusTopic));
+  if (!topic || !admin.load_config(*topic) || !topic->config_known) return;
+  if (topic->config.compacts() && !topic->config.deletes()) return;
+  console().warning(
+      fmt::format("topic '{}' is not only compacted, so retention can delete a job's last report",
+                  kStatusTopic),
+      {"run: " +
+       spool_command(fmt::format("topics alter {} -c cleanup.policy=compact", kStatusTopic))});
+}
+
+}  // namespace spool

@@ -1,0 +1,4 @@
+spool_library(spool_health
+  USES_BACKEND FEWER_CHECKS
+  PUBLIC spool_format spool_runtime
+  PRIVATE simdjson::simdjson)

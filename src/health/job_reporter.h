@@ -1,0 +1,51 @@
+#pragma once
+/// Sends the reports of a named job, from a thread of its own and at the exit.
+
+#include <condition_variable>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <thread>
+
+#include "health/report_process.h"
+#include "health/run_watch.h"
+
+namespace spool {
+
+/// The last report delays the exit by at most this.
+inline constexpr std::int64_t kFinalReportMs = 4000;
+
+/// A failed report is a warning, and has no other effect on the job.
+class JobReporter {
+ public:
+  /// Call it before any thread is started. `report` has what follows from the command line.
+  JobReporter(std::string name, JobReport report, std::shared_ptr<const Account> account,
+              Reporter reporter, const ReportProcess::Work& work);
+  ~JobReporter() { stop_thread(); }
+  JobReporter(const JobReporter&) = delete;
+  JobReporter& operator=(const JobReporter&) = delete;
+
+  void describe(JobDescription job);
+  /// Sends the last report.
+  void finish(int exit_status);
+
+ private:
+  void observe();
+  void tick();
+  void note_answer(const Result<void>& answer);
+  void stop_thread();
+
+  const std::string name_;
+  const std::shared_ptr<const Account> account_;
+  const Reporter reporter_;
+  ReportProcess process_;
+  std::mutex mutex_;  ///< guards `watch_` and `stopping_`, while the thread runs
+  std::condition_variable stop_;
+  RunWatch watch_;
+  bool stopping_ = false;
+  bool warned_ = false;  ///< since a report was last stored
+  std::int64_t sent_ms_ = 0;
+  std::thread thread_;
+};
+
+}  // namespace spool

@@ -1,0 +1,40 @@
+#pragma once
+/// Follows one run of a named job: what its report says, and when one is due. No I/O, and no clock.
+
+#include <cstdint>
+#include <optional>
+
+#include "base/job_pulse.h"
+#include "health/job_report.h"
+#include "runtime/account.h"
+
+namespace spool {
+
+class RunWatch {
+ public:
+  /// `report` has what follows from the command line. Times in `_ms` are of the steady clock.
+  RunWatch(JobReport report, std::int64_t now_ms);
+
+  void describe(JobDescription job) { report_.job = std::move(job); }
+  /// Whether records were settled since the last observe().
+  [[nodiscard]] bool has_progress(const Account::Totals& totals) const;
+  /// Call it often: a result gets the time of the first call that sees it.
+  void observe(const Account::Totals& totals, const job_pulse::Reading& pulse, TimestampMs now);
+
+  /// The report of a running job, if one is due. It then counts as sent.
+  [[nodiscard]] std::optional<JobReport> take_due(std::int64_t now_ms);
+  /// After a last observe(). A status above status::kSignal stands for a signal.
+  [[nodiscard]] JobReport final_report(int exit_status) const;
+
+ private:
+  JobReport report_;
+  Account::Totals totals_;
+  job_pulse::Reading pulse_;
+  std::int64_t results_ = 0;       ///< the greatest count that `last_result` stands for
+  bool error_is_outdated_ = true;  ///< a result has followed it, so the next error replaces it
+  std::int64_t due_ms_;
+  bool reported_catch_up_ = false;
+  bool reported_failing_ = false;
+};
+
+}  // namespace spool

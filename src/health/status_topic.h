@@ -1,0 +1,24 @@
+#pragma once
+/// Reads and writes the topic that has the reports of named jobs.
+
+#include <map>
+#include <optional>
+#include <string>
+
+#include "backend/backend.h"
+#include "base/reporter.h"
+#include "health/job_report.h"
+
+namespace spool {
+
+/// The last value of each key that has no tombstone; empty if the topic does not exist. With
+/// `only`, of that key alone.
+[[nodiscard]] Result<std::map<std::string, std::string>> read_status_topic(
+    Backend& backend, const Reporter& reporter, const std::optional<std::string>& only = {});
+
+/// Completes the report from `earlier`, which it reads if it needs one and has none, and stores it.
+/// Then `earlier` is that report. Creates the topic if it is missing.
+[[nodiscard]] Result<void> store_job_report(Backend& backend, const std::string& name,
+                                            JobReport report, std::optional<JobReport>& earlier);
+
+}  // namespace spool
