@@ -159,8 +159,12 @@ int run_program(int argc, char** argv) {
   const CommandDef* command = find_command(line.command);
   if (command == nullptr) return usage_error("", unknown_command(line));
   const auto parsed = parse_options(*command, line.rest);
-  if (!parsed)
-    return usage_error(command->name, unknown_action(*command, line.rest).value_or(parsed.error()));
+  if (!parsed) {
+    const int result =
+        usage_error(command->name, unknown_action(*command, line.rest).value_or(parsed.error()));
+    report_misused_job(*command, line.rest);
+    return result;
+  }
   set_color(parsed->value("color").value_or("auto"));
   if (parsed->has("--help")) return print_out(help_text(*command, parsed->words()));
   if (parsed->has("help")) return print_out(brief_help(*command, parsed->words()));
@@ -173,6 +177,7 @@ int run_program(int argc, char** argv) {
   if (result == status::kNotFound)
     if (const std::string hint = format_word_hint(*parsed); !hint.empty())
       console().error(hint, {"use -J for JSON"});
+  if (result == status::kUsage) report_misused_job(*command, line.rest);
   end_command(result);
   return result;
 }

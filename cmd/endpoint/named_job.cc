@@ -24,6 +24,38 @@ constexpr std::int64_t kReportReachMs = 3000;
 
 /// Not destroyed by exit(), which may run on any thread.
 JobReporter* named_job = nullptr;
+bool job_has_begun = false;
+
+/// An error can quote a program that could not be started, and a mistake in the quoting can put a
+/// whole command or an assignment there.
+void hide_command_words(const Args& args, std::optional<std::string>& error) {
+  for (const auto& words : {args.list("run"), args.list("--")})
+    for (const std::string& word : words)
+      if (const std::size_t at = error ? error->find(word.substr(0, kJobNameBytesMax)) : word.npos;
+          at != word.npos && word.find_first_of(" =") != word.npos)
+        error->replace(at, word.size(), "...");
+}
+
+/// The words that say how and where a job reports, and nothing else.
+std::vector<std::string> reporting_words(const CommandDef& command,
+                                         const std::vector<std::string>& words, bool with_gaps) {
+  constexpr auto kKept = std::to_array<std::string_view>(
+      {"name", "dir", "bootstrap-server", "property", "command-config", "connect-to", "profile",
+       "follow", "dry-run", "backlog", "set-cursor", "peek"});
+  std::vector<std::string> out;
+  for (std::size_t at = 0; at < words.size() && words[at] != "--";) {
+    const OptionWord seen =
+        is_option(words[at]) ? read_option_word(&command, words[at]) : OptionWord();
+    const OptionDef* const option = seen.defs.empty() ? nullptr : seen.defs.back();
+    if (option != nullptr && option->kind == OptionKind::kRest) break;
+    const bool is_kept = option != nullptr && seen.unknown.empty() &&
+                         (std::ranges::count(kKept, option->name) > 0 ||
+                          (with_gaps && option->name.starts_with("expect-")));
+    for (const std::size_t end = std::min(at + seen.takes, words.size()); at < end; ++at)
+      if (is_kept) out.push_back(words[at]);
+  }
+  return out;
+}
 
 /// The job's directory or cluster, without what belongs to the job itself.
 Endpoint endpoint_for_reports(const Endpoint& of_job) {
@@ -42,14 +74,15 @@ Endpoint endpoint_for_reports(const Endpoint& of_job) {
 }
 
 /// Runs in the ReportProcess. It connects anew each time, and holds no lock in between.
-Result<void> store_at(Endpoint endpoint, Intent intent, const std::string& name,
-                      const std::string& json, std::optional<JobReport>& earlier) {
+Result<void> store_at(Endpoint endpoint, Intent intent, const Args& args, const std::string& json,
+                      std::optional<JobReport>& earlier) {
   LongWait::report_by(Reporter());
   TRY_ASSIGN(JobReport report, JobReport::parse(json));
+  hide_command_words(args, report.error);
   const std::string topic(kStatusTopic);
   TRY(endpoint.follow_leaders({.written = {topic}, .read = {topic}}));
   TRY_ASSIGN(const auto backend, endpoint.open(intent));
-  return store_job_report(*backend, name, std::move(report), earlier);
+  return store_job_report(*backend, args.value("name").value_or(""), std::move(report), earlier);
 }
 
 Result<std::optional<std::int64_t>> read_expected_gap(const Args& args, OptionName option) {
@@ -71,10 +104,13 @@ Result<void> begin_named_job(std::string_view command, const Args& args, const E
   if (name->empty() || name->size() > kJobNameBytesMax || printable(*name) != *name)
     return fail(Errc::kUsage, fmt::format("--name needs 1 to {} bytes of printable text, not '{}'",
                                           kJobNameBytesMax, *name));
+  if (name->starts_with("--"))
+    return fail(Errc::kUsage, fmt::format("--name needs a name, not the option '{}'", *name));
   JobReport report{.command = std::string(command), .host = host_name()};
   report.job.follow = args.has("follow");
   TRY_ASSIGN(report.expect_run_ms, read_expected_gap(args, "expect-run"));
   TRY_ASSIGN(report.expect_result_ms, read_expected_gap(args, "expect-result"));
+  job_has_begun = true;
   // None of these is a run of the job.
   if (args.has("dry-run") || args.has("backlog") || args.has("set-cursor") || args.has("peek"))
     return {};
@@ -82,11 +118,25 @@ Result<void> begin_named_job(std::string_view command, const Args& args, const E
   std::signal(SIGPIPE, SIG_IGN);
   std::optional<JobReport> earlier;
   const auto store = [&](const std::string& json) {
-    return store_at(endpoint_for_reports(endpoint), intent, *name, json, earlier);
+    return store_at(endpoint_for_reports(endpoint), intent, args, json, earlier);
   };
   named_job = new JobReporter(*name, std::move(report), endpoint.common.account, console(),
                               {store, compact_what_was_kept});
   return {};
+}
+
+void report_misused_job(const CommandDef& command, const std::vector<std::string>& words) {
+  const bool is_backup = command.name == "topics" && std::ranges::count(words, "backup") > 0;
+  if (!is_backup && command.name != "produce" && command.name != "consume" &&
+      command.name != "replay")
+    return;
+  for (const bool with_gaps : {true, false}) {
+    const auto args = parse_options(command, reporting_words(command, words, with_gaps));
+    if (job_has_begun || !args || !args->has("name")) continue;
+    if (const auto endpoint = read_endpoint(command.name, *args);
+        endpoint && begin_named_job(is_backup ? "backup" : command.name, *args, *endpoint))
+      end_named_job(status::kUsage);
+  }
 }
 
 void describe_named_job(JobDescription job) {

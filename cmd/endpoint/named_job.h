@@ -17,6 +17,9 @@ namespace spool {
 [[nodiscard]] Result<void> begin_named_job(std::string_view command, const Args& args,
                                            const Endpoint& endpoint,
                                            Intent intent = Intent::kWrite);
+/// After a usage error: reports that as a failed run, unless begin_named_job() has got so far, or
+/// the mistake is in the options that say where. `words` follow the command's name.
+void report_misused_job(const CommandDef& command, const std::vector<std::string>& words);
 /// Once the options are read.
 void describe_named_job(JobDescription job);
 /// Sends the last report. Further calls do nothing.

@@ -1,6 +1,7 @@
 /// `spool produce`: opens what the options name, and runs its attempts.
 
 #include <csignal>
+#include <unistd.h>
 
 #include "backend/deletion/broker_defaults.h"
 #include "base/clock.h"
@@ -33,9 +34,14 @@ JobDescription loading_job(const ProduceOptions& options) {
   // A shell's pattern can give thousands.
   constexpr std::size_t kReportedFilesMax = 10;
   JobDescription out{.follow = options.follow, .dead_letter_topic = options.dead_letter};
-  for (const std::string& file : options.files)
-    if (out.sources.size() < kReportedFilesMax)
-      out.sources.push_back(file == "-" ? "(stdin)" : reported_path(file));
+  for (const std::string& file : options.files) {
+    if (out.sources.size() == kReportedFilesMax) break;
+    // Any other word may be part of a command that lacks its `--`.
+    const bool is_file = file.find('*') != file.npos || ::access(file.c_str(), F_OK) == 0;
+    out.sources.push_back(file == "-" ? "(stdin)"
+                          : is_file   ? reported_path(file)
+                                      : "(missing file)");
+  }
   if (out.sources.empty())
     out.sources = {options.cursor || !options.command.empty() ? "(command)" : "(stdin)"};
   if (options.topic) out.targets = {*options.topic};

@@ -24,15 +24,18 @@ std::string why_failing(const JobReport& r, TimestampMs now) {
   if (is_running(r) && r.retrying_ms >= kFailingRetryMs)
     return fmt::format("has retried for {} without progress{}", span_text(r.retrying_ms), error);
   if (!r.failed_at) return {};
-  return fmt::format("failed with status {} on {}, {} ago{}", r.failed_status.value_or(0), r.host,
-                     span_text(now - *r.failed_at), error);
+  return fmt::format("failed with status {} on {}, {} ago{}{}", r.failed_status.value_or(0), r.host,
+                     span_text(now - *r.failed_at),
+                     is_running(r) ? ", and has had no result since its restart" : "", error);
 }
 
 std::string why_lost(const JobReport* r, const GroupFacts* group) {
   if (group != nullptr && group->lost > 0) return describe_unread_loss(group->name, group->lost);
   if (r == nullptr || r->lost == 0) return {};
-  return fmt::format("its {} run has counted {} lost offset{}", is_running(*r) ? "present" : "last",
-                     r->lost, r->lost == 1 ? "" : "s");
+  const std::string count = fmt::format("{} lost offset{}", r->lost, r->lost == 1 ? "" : "s");
+  return is_running(*r)
+             ? fmt::format("has counted {} since its start; a restart clears this", count)
+             : "its last run has counted " + count;
 }
 
 std::string why_late(const JobReport& r, TimestampMs now) {

@@ -71,6 +71,8 @@ JobReport RunWatch::final_report(int exit_status) const {
   if (out.run != Run::kFailed) out.error.reset();
   if (out.run == Run::kFailed && pulse_.idle_timeout && pulse_.retrying_ms)
     out.error = reportable_error(pulse_.retry_cause);
+  // Such an error quotes the command line, which may have secrets.
+  if (exit_status == status::kUsage) out.error = "the command line has a mistake";
   if (out.run == Run::kSucceeded && out.command == "backup") out.last_result = out.time;
   return out;
 }

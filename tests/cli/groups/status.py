@@ -53,11 +53,25 @@ def test_what_is_no_run_sends_nothing(root):
     run("consume t -g g --to out --dry-run --name j")
     run("replay t --to-topic out --resume state --backlog --name j")
     equal(run("topics list"), ["t"])
-    for options in "--expect-run 1h", "--name ''", "--name j --expect-result 5", "--name j --expect-run soon":
+    for options in "--expect-run 1h", "--name ''", "--name --expect-run 1h", "-g g --to out --dry-run --name j --bogus":
         run(f"consume t {options}", 2)
     run("topics list --name j", 2)
     run("groups describe --format prometheus", 2)
     equal(run("topics list"), ["t"])
+
+
+def test_a_mistake_in_the_command_fails_the_job_and_is_not_quoted(root):
+    run = Shell(root)
+    run("produce t", text="1\n")
+    for line in ("consume t --name j --bogus", "consume t -c x --name=j", "consume t --retries 2 --name j",
+                 "produce t --name j --expect-run 5", "consume t --name j --jq '\"secret\" | nosuch'",
+                 "topics backup --name j", "consume t --name j --run PASSWORD=secret true",
+                 "produce t --name j --transaction -- 'nosuch -p secret'", "produce t --name j nosuch a:secret"):
+        run("consume t --name j")
+        sent = len(reports(run))
+        run(line, None)
+        equal((line, states(run), len(reports(run))), (line, {"j": "FAILING"}, sent + 1))
+        assert "secret" not in json.dumps(reports(run)), line
 
 
 def test_a_signal_neither_fails_nor_clears(root):
