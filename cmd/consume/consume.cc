@@ -12,7 +12,6 @@
 
 #include "backend/admin.h"
 #include "backend/time_merge.h"
-#include "base/job_pulse.h"
 #include "cli/progress.h"
 #include "commands.h"
 #include "consume/group_look.h"
@@ -29,6 +28,7 @@
 #include "reading/batch_search.h"
 #include "reading/compacted_meanwhile.h"
 #include "reading/consume_ending.h"
+#include "reading/field_notice.h"
 #include "reading/last_per_key.h"
 #include "reading/print_pool.h"
 #include "reading/read_range.h"
@@ -189,14 +189,14 @@ Result<void> ConsumeLoop::first_pass() {
   return {};
 }
 
-/// Moves each start past what it has read. Commands get their records partition by partition, so
-/// for them it only counts off those that are left out.
+/// Moves each start past what it has read. Commands and targets get their records partition by
+/// partition, so for them it only counts off those that are left out.
 Result<void> ConsumeLoop::merge_backlog(const std::vector<PartitionReader*>& readers) {
   for (PartitionReader* reader : readers)
     reader->end = reader->fetcher->last_stable;
   TimeMerge merge(readers, matches_of_last(options_, decoder_));
   for (std::int64_t read = 1; !stopping(); ++read) {
-    if (group_.exec && !skips_.contains(readers.front()->at().topic)) break;
+    if ((group_.exec || group_.to) && !skips_.contains(readers.front()->at().topic)) break;
     TRY_ASSIGN(PartitionReader* const reader, merge.next());
     if (reader == nullptr) break;
     reader->start = reader->record().offset + 1;
@@ -356,7 +356,7 @@ Result<void> ConsumeLoop::step() {
   if (!stop_ && group_.commits() && committer_.due()) TRY(committer_.commit_now());
   if (!stop_ && sink_->idle()) {
     TRY_ASSIGN(stop_, subscription_.exhausted());
-    if (subscription_.is_caught_up()) job_pulse::note_caught_up();
+    if (options_.follow && subscription_.is_caught_up()) note_caught_up(group_);
   }
   if (!stopping()) wait();
   return {};
@@ -747,7 +747,7 @@ int consume_at(const Endpoint& given, const Args& args) {
   if (const auto ready = prepare_dry_run(args, endpoint); !ready)
     return report_failure("consume", ready.error());
   if (options->group.to)
-    watch_expressions("consume", args, &*filter, options->group, options->group.shape);
+    watch_expressions("consume", args, &*filter, options->group, options->group.shape, nullptr);
   auto serdes = schema::open_serdes(endpoint.schemas, console());
   if (!serdes) return report_failure("consume", serdes.error());
 

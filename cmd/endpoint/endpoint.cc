@@ -21,6 +21,7 @@
 #include "format/values.h"
 #include "io/posix_fs.h"
 #include "pipeline/dry_run/printing_producer.h"
+#include "schema/avro.h"
 #include "schema/protobuf.h"
 
 namespace spool {
@@ -242,6 +243,8 @@ Result<> read_protobuf_options(const Args& args) {
     if (std::error_code ignored; !std::filesystem::is_directory(dir, ignored))
       return fail(Errc::kUsage, fmt::format("--proto-path: '{}' is not a directory", dir));
   }
+  if (args.has("to-value-schema") && may_be_protobuf("value-schema"))
+    schema::accept_quoted_avro_longs();
   schema::configure_protobuf({.import_dirs = import_dirs,
                               .print_defaults = args.has("proto-defaults"),
                               .declared_names = args.has("proto-names"),

@@ -328,7 +328,7 @@ Result<void> read_tracking(const Args& args, ProduceOptions& out) {
   if (!out.resume) return {};
   out.producer.resume->side_target = out.dead_letter.value_or("");
   for (const OptionName name : OptionNames{"count", "at-least-once"})
-    if (out.deliveries && args.has(name))
+    if (out.deliveries && args.has(name) && !(name == "count" && args.has("dry-run")))
       return fail(Errc::kUsage, fmt::format("--{} cannot be used with --resume --transaction, "
                                             "which stores each file whole or not at all",
                                             name));
@@ -418,7 +418,7 @@ Result<void> read_program(const Args& args, ProduceOptions& out) {
   if (out.program.pipe) return read_piped(out);
   if (!args.has("whole"))
     out.program_delimiter = args.has("null") ? std::string(1, '\0') : out.framing.delimiter;
-  if (out.count && out.resume)
+  if (out.count && out.resume && !args.has("dry-run"))
     return fail(Errc::kUsage,
                 fmt::format("-c cannot be used with both {} and --resume", out.program.flag()));
   if (out.program.jq) return {};

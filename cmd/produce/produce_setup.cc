@@ -102,7 +102,9 @@ int produce_at(const Endpoint& given, const Args& args) {
   if (const auto ready = prepare_dry_run(args, endpoint); !ready)
     return report_failure("produce", ready.error());
   watch_expressions("produce", args, options->filter ? &*options->filter : nullptr,
-                    options->program, options->shape);
+                    options->program, options->shape,
+                    options->producer.resume ? &*options->producer.resume : nullptr);
+  if (options->cursor) options->cursor->program.notice = options->program.notice;
   auto serdes = schema::open_serdes(endpoint.schemas, console());
   if (!serdes) return report_failure("produce", serdes.error());
   std::unique_ptr<DeliveryReporter> reporter;

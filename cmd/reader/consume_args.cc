@@ -83,7 +83,8 @@ Result<void> read_span(const Args& args, TimestampMs now, ConsumeOptions& out) {
 
 Result<void> read_order(const Args& args, ConsumeOptions& out) {
   for (const OptionName name : OptionNames{"tail", "last", "by-time", "during"})
-    if (auto alone = exclusive(args, {name, "group"}); !alone && !args.has("peek"))
+    if (auto alone = exclusive(args, {name, "group"});
+        !alone && !args.has("peek") && !(args.has("dry-run") && name != "by-time"))
       return fail(alone.error().with_hint("to look at the group's unread records, add --peek"));
   out.by_time = args.has("by-time");
   if (const auto n = args.value("last")) {

@@ -69,7 +69,8 @@ Result<void> read_to(const Args& args, GroupOptions& out) {
   if (out.exec) return {};
   for (const OptionName name : OptionNames{"format", "json", "embed-json", "delimiter", "null",
                                            "key-delimiter", "null-marker", "control"})
-    if (args.has(name) && !(name == "json" && out.jq))
+    if (args.has(name) && !(name == "json" && out.jq) &&
+        !(name == "embed-json" && args.has("dry-run")))
       return fail(Errc::kUsage,
                   fmt::format("--to {}, so {} does not apply",
                               out.has_program() ? "prints nothing"

@@ -1,5 +1,6 @@
 #include "reader/read_end.h"
 
+#include <algorithm>
 #include <unistd.h>
 
 #include <fmt/format.h>
@@ -13,6 +14,14 @@ namespace spool {
 void explain_empty(const ConsumeOptions& options, const Common& common, const RecordFilter& filter,
                    const std::vector<const Fetcher*>& logs) {
   const Account::Totals t = common.account->totals();
+  const auto has_records = [](const Fetcher* log) { return log->high_watermark > log->log_start; };
+  // Otherwise the preview looks like a program that gives nothing.
+  if (common.dry_run && options.group.peeked && t.read + t.pending == 0 && !options.follow &&
+      !options.from && !options.until && options.count != 0 && options.tail != 0 &&
+      options.last != 0 && std::ranges::any_of(logs, has_records))
+    return console().event(
+        fmt::format("group '{}' has no unread records to preview", *options.group.peeked),
+        {"to preview records that it has read, add -o start -c 10"});
   if (!console().shows(Level::kRoutine) || t.read > t.filtered + t.skipped || t.pending > 0 ||
       options.count == 0 || options.tail == 0 || options.last == 0)
     return;

@@ -1,12 +1,14 @@
 #include "reader/storing.h"
 
 #include <algorithm>
+#include <unistd.h>
 
 #include <fmt/ranges.h>
 
 #include "base/shell_words.h"
 #include "format/escapes.h"
 #include "pipeline/dry_run/dry_run.h"
+#include "reading/field_notice.h"
 
 namespace spool {
 namespace {
@@ -72,14 +74,19 @@ Result<void> configure_expressions(const Args& args) {
 }
 
 void watch_expressions(std::string_view command, const Args& args, const RecordFilter* filter,
-                       const GroupOptions& program, const ShapeOptions& shape) {
-  const JsonQuery::Job job{args.has("follow"),
-                           std::bind_front(redo_hint, command, std::cref(args))};
-  if (filter != nullptr)
-    for (const JsonQuery& query : filter->where())
-      query.watch(job);
+                       GroupOptions& program, const ShapeOptions& shape, ResumeOptions* resume) {
+  std::vector<JsonQuery> queries = filter != nullptr ? filter->where() : std::vector<JsonQuery>();
   for (const auto& query : {program.jq, shape.key_from, shape.timestamp_from})
-    if (query) query->watch(job);
+    if (query) queries.push_back(*query);
+  if (queries.empty()) return;
+  program.notice = std::make_shared<FieldNotice>(
+      std::move(queries),
+      FieldNotice::Options{.is_attended = args.has("dry-run") || ::isatty(STDERR_FILENO) == 1,
+                           .saves_position = resume != nullptr || program.name.has_value(),
+                           .follows = args.has("follow"),
+                           .redo_hint = std::bind_front(redo_hint, command, std::cref(args))});
+  if (resume != nullptr)
+    resume->update_advised = std::bind_front(&FieldNotice::update_advised, program.notice);
 }
 
 Result<void> prepare_dry_run(const Args& args, Endpoint& endpoint) {
@@ -95,7 +102,8 @@ Result<void> prepare_dry_run(const Args& args, Endpoint& endpoint) {
     TRY_ASSIGN(schema::Serdes results, schema::open_serdes(endpoint.result_schemas, Reporter()));
     stored.value = std::move(results.value);
   }
-  endpoint.common.dry_run = std::make_shared<DryRun>(std::move(stored), args.value("dead-letter"));
+  endpoint.common.dry_run = std::make_shared<DryRun>(std::move(stored), args.value("dead-letter"),
+                                                     args.has("embed-json"));
   return {};
 }
 

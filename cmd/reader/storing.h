@@ -1,6 +1,7 @@
 #pragma once
 /// What produce, consume and replay prepare for their expressions, and for --dry-run.
 
+#include "backend/resume/resume_file.h"
 #include "cli/options.h"
 #include "endpoint/endpoint.h"
 #include "reading/group_options.h"
@@ -10,9 +11,10 @@ namespace spool {
 
 /// --arg and --argjson. Before any expression is compiled. Errc::kUsage.
 [[nodiscard]] Result<void> configure_expressions(const Args& args);
-/// For a command that stores: has its expressions warn of likely typos. `filter` may be null.
+/// For a command that stores: sets GroupOptions::notice, and has `resume` save its hash. `filter`
+/// and `resume` may be null.
 void watch_expressions(std::string_view command, const Args& args, const RecordFilter* filter,
-                       const GroupOptions& program, const ShapeOptions& shape);
+                       GroupOptions& program, const ShapeOptions& shape, ResumeOptions* resume);
 /// With --dry-run, sets Common::dry_run. After the endpoint has its final schemas.
 [[nodiscard]] Result<void> prepare_dry_run(const Args& args, Endpoint& endpoint);
 

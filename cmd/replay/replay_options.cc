@@ -59,6 +59,7 @@ Result<void> check_target(const Args& args, const ReplayOptions& options) {
   for (const OptionName name : OptionNames{"format", "json", "embed-json", "delimiter", "null",
                                            "key-delimiter", "null-marker", "unbuffered", "raw"})
     if (args.has(name) && !(name == "json" && args.has("jq")) &&
+        !(name == "embed-json" && args.has("dry-run")) &&
         (!args.has("exec") || name == "unbuffered" || name == "raw"))
       return fail(Errc::kUsage,
                   fmt::format("{} formats printed records and cannot be used with a replay target",
@@ -122,6 +123,10 @@ Result<void> read_groups(const Args& args, ReplayOptions& out) {
 
 Result<ReplayOptions> read_replay_options(const Args& args, TimestampMs now) {
   ReplayOptions out;
+  for (const OptionName name : OptionNames{"tail", "last"})
+    if (const auto alone = exclusive(args, {"resume", name}); !alone && !args.has("dry-run"))
+      return fail(alone.error().with_hint(
+          "to begin a job near the end, use --from with a time, such as 1h"));
   TRY_ASSIGN(out.read, read_consume_options(args, now));
   if (out.read.group.has_program())
     out.read.group.bare_command = command_without_program(

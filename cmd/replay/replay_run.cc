@@ -196,7 +196,8 @@ Result<void> ReplayCommand::prepare(const Args& args) {
   TRY(prepare_dry_run(args, from_));
   if (to_) to_->common.dry_run = from_.common.dry_run;
   if (options_.to_target() && !options_.backlog)
-    watch_expressions("replay", args, &filter_, options_.read.group, options_.read.group.shape);
+    watch_expressions("replay", args, &filter_, options_.read.group, options_.read.group.shape,
+                      options_.resume ? &*options_.resume : nullptr);
   options_.damage_hint = way_past_damage(options_.read, from_.common);
   options_.result_schemas = from_.result_schemas;
   target_location_ = target_location(args);

@@ -14,6 +14,9 @@ namespace {
 constexpr std::string_view kStateWord = "spool.state=";
 constexpr std::string_view kTargetsWord = "spool.to=";
 constexpr std::string_view kDeadLetterWord = "spool.dlq=";
+constexpr std::string_view kExpressionsWord = "spool.expr=";
+constexpr std::string_view kToldWord = "spool.told=";
+constexpr std::string_view kUnlisted = "topic";
 constexpr std::string_view kTimeWord = "spool.at=";
 /// Metadata is stored with a 16-bit length, whatever a broker's limit is.
 constexpr std::size_t kNoteBytesMax = 32'000;
@@ -58,6 +61,8 @@ CommitNote CommitNote::parse(std::string_view metadata) {
     if (const auto topic = noted_topic(take_field(rest, ','))) out.targets.insert(*topic);
   if (std::int64_t ms = 0; number(metadata_value(metadata, kTimeWord), ms) && ms >= 0)
     out.time = TimestampMs(ms);
+  out.expressions = metadata_value(metadata, kExpressionsWord);
+  out.told_unlisted = metadata_value(metadata, kToldWord) == kUnlisted;
   return out;
 }
 
@@ -76,6 +81,8 @@ std::string CommitNote::text(std::string_view mark) const {
   if (!mark.empty()) words.emplace_back(mark);
   if (!targets.empty()) words.push_back(fmt::format("{}{}", kTargetsWord, fmt::join(targets, ",")));
   if (dead_letter) words.push_back(fmt::format("{}{}", kDeadLetterWord, *dead_letter));
+  if (!expressions.empty()) words.push_back(fmt::format("{}{}", kExpressionsWord, expressions));
+  if (told_unlisted) words.push_back(fmt::format("{}{}", kToldWord, kUnlisted));
   if (time) words.push_back(fmt::format("{}{}", kTimeWord, time->value()));
   const std::string out = fmt::to_string(fmt::join(words, " "));
   return out.size() > kNoteBytesMax ? essential_metadata(out) : out;

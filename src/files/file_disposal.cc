@@ -132,41 +132,12 @@ bool FileDisposal::applies_to(const TrackedFile& file) {
          (file.place == TrackedFile::Place::kRotated && is_hidden(file));
 }
 
-std::string_view FileDisposal::missing_proof(const TrackedFile& file) {
-  switch (file.doubt) {
-    case Doubt::kNone:
-      return file.accounted == file.stored.bytes ? "" : "some of its text is in no record";
-    case Doubt::kHeaderOnly:
-      return "its text was skipped as a header, and no row was stored";
-    case Doubt::kSkippedRecord:
-      return "a bad record was skipped";
-    case Doubt::kPartialDeadLetter:
-      return "a dead letter does not have all of a bad record, or a JSON array has no end";
-    case Doubt::kGuessedForm:
-      return "of a warning about its header or its quotes";
-    case Doubt::kDroppedField:
-      return "-J has left out a field of it";
-    case Doubt::kEncoding:
-      return "of a warning about its encoding";
-    case Doubt::kExpired:
-      return "a record of it is older than the topic's retention";
-    case Doubt::kUnreadByProgram:
-      return "the program did not read all of it";
-    case Doubt::kSkippedDoubtful:
-      return "--skip-doubtful may have left out records of it";
-    case Doubt::kSplitRecord:
-      return "a record of it was stored in two parts";
-    case Doubt::kVanishedFailure:
-      return "a stage or a batch of the command failed on it, and no record was set aside";
-    case Doubt::kMistypedFilter:
-      return "--where or --jq looked mistyped when it was loaded: a field or variable was missing, "
-             "capture() did not match, or text was compared with a number";
-    case Doubt::kOversized:
-      return "its load exceeded the topic's retention.bytes, so its records may be deleted";
-    case Doubt::kOlderRelease:
-      return "an older release of spool loaded it, and kept no proof that all of it is stored";
-  }
-  return "its state is unknown";
+std::string_view FileDisposal::missing_proof(const TrackedFile& file, bool moved) {
+  const Doubt doubt = file.hardest_doubt();
+  if (doubt != Doubt::kNone && !(moved && allows_move(doubt))) return row_of(doubt).reason;
+  // A skipped record is such text.
+  const bool is_explained = file.accounted == file.stored.bytes || allows_move(file.doubt);
+  return is_explained ? "" : "some of its text is in no record";
 }
 
 std::string_view FileDisposal::protection(const TrackedFile& file, const OpenFile& open) {
@@ -207,7 +178,7 @@ Result<void> FileDisposal::remove_hidden(TrackedFile& file, const std::string& n
 
 Result<void> FileDisposal::dispose_of(TrackedFile& file, const FileText::Decoding& decoding) {
   CHECK(file.progress == TrackedFile::Progress::kLeaving && applies_to(file) &&
-        missing_proof(file).empty());
+        missing_proof(file, !folder_.empty()).empty());
   TRY_ASSIGN(const auto open, OpenFile::open(file.path, file.version.id));
   const std::string folder = folder_name(file.path);
   const std::string name = name_before_leaving(file);

@@ -25,8 +25,9 @@ class FileDisposal {
 
   /// Whether its present name matches an argument, or did until this job hid it.
   [[nodiscard]] static bool applies_to(const TrackedFile& file);
-  /// For a file that is all stored: empty if there is proof for each of its bytes.
-  [[nodiscard]] static std::string_view missing_proof(const TrackedFile& file);
+  /// For a file that is all stored: empty if there is proof for each of its bytes, or if it is only
+  /// `moved` and its doubt allows that.
+  [[nodiscard]] static std::string_view missing_proof(const TrackedFile& file, bool moved);
   /// Empty unless it is a file that must never be disposed of.
   [[nodiscard]] static std::string_view protection(const TrackedFile& file, const OpenFile& open);
 

@@ -9,7 +9,6 @@
 
 #include "base/check.h"
 #include "base/clock.h"
-#include "base/job_pulse.h"
 #include "files/file_kinship.h"
 #include "files/file_names.h"
 
@@ -43,6 +42,12 @@ bool had_sound_proof(const FileOptions& options, const ResumeFile& file) {
   return options.framing.mode < FramingOptions::Mode::kJson && !file.options.has_program;
 }
 
+bool has_text(const TrackedFile& f, std::int64_t now_ms) {
+  using Progress = TrackedFile::Progress;
+  const bool unread = f.progress == Progress::kUnread || f.progress == Progress::kHeldBack;
+  return (unread || (f.done() && f.gone())) && f.due_ms <= now_ms;
+}
+
 }  // namespace
 
 FileLoader::FileLoader(const Parts& parts, LoadNotes::Saved saved)
@@ -67,11 +72,9 @@ FileLoader::FileLoader(const Parts& parts, LoadNotes::Saved saved)
                 options_.after.has_value()},
                std::move(saved.files), saved.times),
       watch_(tracker_.finder(), options_.follow),
-      delivery_notes_(std::move(saved.deliveries)) {
+      judge_(options_, parts.account.strict(), std::move(saved.deliveries), tracker_.files(),
+             memory_.judge, std::bind_front(&TextTaker::rerun_hint, &taker_)) {
   taker_.log_times() = std::move(saved.log_times);
-  if (options_.deliveries) recall_headers();
-  for (const auto& [version, doubt] : memory_.doubted)
-    delivery_notes_.set_review(version, {.refused_for = static_cast<int>(doubt)});
   if (options_.after) disposal_.emplace(*options_.after, tracker_.finder());
 }
 
@@ -117,22 +120,37 @@ void FileLoader::touch(const TrackedFile& file) {
   if (notes_) notes_->touch(file);
 }
 
-/// The doubt is saved with the file's position, so no later run takes the file away either.
-void FileLoader::doubt_expressions(bool waits) {
-  const std::set<std::int32_t> sources = taker_.mistyped_sources(waits);
-  if (sources.empty()) return;
-  for (TrackedFile& f : tracker_.files())
-    if (f.doubt == Doubt::kNone && f.begun() && sources.contains(f.source)) {
-      f.cast_doubt(Doubt::kMistypedFilter);
-      notes_->touch(f);
-    }
+/// Before a file is read. Also without --after, which a later run may have.
+void FileLoader::begin_evidence(TrackedFile& f) {
+  if (!notes_ || f.evidence) return;
+  using Earlier = FieldEvidence::Earlier;
+  const TextTaker::Expressions expressions = taker_.expressions();
+  // What corrected expressions make of the rest does not bring back the records before it.
+  if (expressions.lacks_variable || (expressions.are_new && f.lacks_data))
+    f.cast_doubt(Doubt::kMistypedFilter);
+  if (expressions.needed == 0) return;
+  const bool has_no_record = f.stored.bytes == 0 || f.doubt == Doubt::kHeaderOnly;
+  f.evidence =
+      std::make_shared<FieldEvidence>(FieldEvidence{.earlier = f.lacks_data ? Earlier::kLackedData
+                                                               : has_no_record ? Earlier::kNoText
+                                                                               : Earlier::kClear,
+                                                    .needed = expressions.needed});
+}
+
+/// The outcome is saved with the file's position, so no later run takes the file away either.
+void FileLoader::weigh_results(TrackedFile& f, bool waits) {
+  if (!f.evidence) return;
+  const bool is_complete = f.evidence->is_settled() || taker_.has_all_evidence(waits);
+  const bool lacks_data = f.evidence->lacks_data(is_complete);
+  if (std::exchange(f.lacks_data, lacks_data) != lacks_data) touch(f);
 }
 
 Result<void> FileLoader::checkpoint(Save save) {
-  CHECK(!in_delivery_);
+  CHECK(!in_delivery());
   if (!notes_ || skipped_) return {};
   ResumeFile& file = *producer_.resume_file();
-  doubt_expressions(save != Save::kBeside);
+  for (TrackedFile& f : tracker_.files())
+    weigh_results(f, save != Save::kBeside);
   // Which files have lost records is not known.
   if (std::exchange(file.skipped_doubtful, false)) {
     for (TrackedFile& f : tracker_.files())
@@ -140,7 +158,7 @@ Result<void> FileLoader::checkpoint(Save save) {
     notes_->touch_all();
   }
   if (disposal_) notes_->set_used_folders(tracker_.finder().used_folders());
-  notes_->set_deliveries(delivery_notes_);
+  notes_->set_deliveries(judge_.notes());
   notes_->set_log_times(taker_.log_times());
   const std::int64_t began = steady_ms();
   const bool changed = notes_->update(tracker_.files());
@@ -166,7 +184,7 @@ std::int64_t FileLoader::checkpoint_wait_ms(bool caught_up) {
 }
 
 Result<void> FileLoader::checkpoint_if_due(bool caught_up) {
-  if (!notes_ || !dirty_ || in_delivery_) return {};
+  if (!notes_ || !dirty_ || in_delivery()) return {};
   policy_.note_work(steady_ms());
   if (checkpoint_wait_ms(caught_up) > 0 && !producer_.checkpoint_due(false)) return {};
   TRY(checkpoint(Save::kBeside));
@@ -354,7 +372,7 @@ Result<bool> FileLoader::is_deliverable(TrackedFile& f) {
       if (memory_.stop && memory_.stop->first == f.version.id) return fail(memory_.stop->second);
       return false;
     }
-    memory_.doubted.erase(rejected->second);
+    memory_.judge.doubted.erase(rejected->second);
     memory_.rejected.erase(rejected);
   }
   TRY_ASSIGN(const auto open, open_file(f));
@@ -395,9 +413,7 @@ Result<std::vector<TrackedFile*>> FileLoader::look_at_all() {
   TRY_ASSIGN(std::vector<TrackedFile*> files, tracker_.look());
   watch_.looked(began);
   if (seen_) TRY(seen_->review(tracker_));
-  delivery_notes_.keep_only(tracker_.files());
-  for (TrackedFile* f : files)
-    confirm_stored_header(*f);
+  judge_.note_look(tracker_.files(), files);
   for (const Error& error : tracker_.take_unreadable())
     TRY(set_aside(error));
   if (disposal_) TRY(disposal_->prepare(files));
@@ -442,7 +458,7 @@ bool FileLoader::is_ending_rotation(const TrackedFile& f) const {
   const bool joins = framer_.joins_lines() || options_.pipes_records;
   if (!f.rotated() && (!joins || tracker_.log_of(f) == f.path)) return false;
   return options_.follow ? f.due_ms <= steady_ms() + kRecordIdleMs
-                         : needs_last_pass_ && !last_pass_;
+                         : last_pass_ == LastPass::kNeeded;
 }
 
 /// For the successor of such a rotation. The wait has a limit, since the rotation may keep growing.
@@ -454,38 +470,35 @@ bool FileLoader::waits_for_rotation(TrackedFile& f, std::int64_t now_ms) {
   return now_ms < f.wait_ends_ms;
 }
 
-/// Errc::kDeleted if a file changed since the look.
-Result<FileLoader::Next> FileLoader::read_all(const Written& written) {
-  TRY_ASSIGN(std::vector<TrackedFile*> files, look(written));
-  TRY(hold_back_failed(files));
-  needs_last_pass_ = false;
+/// Of the files that are about to be read. A delivery gets its own when its turn comes.
+Result<void> FileLoader::take_fingerprints(const std::vector<TrackedFile*>& files,
+                                           std::int64_t now_ms) {
   bytes_total_ = bytes_done_;
-  const std::int64_t now = steady_ms();
-  const auto has_text = [&](const TrackedFile* f) {
-    const bool unread = f->progress == Progress::kUnread || f->progress == Progress::kHeldBack;
-    return (unread || (f->done() && f->gone())) && f->due_ms <= now;
-  };
-  const auto needs_sync = [&](const TrackedFile* f) { return has_text(f) && !f->synced; };
+  const auto needs_sync = [&](const TrackedFile* f) { return has_text(*f, now_ms) && !f->synced; };
   synced_devices_.reset();
   if (std::ranges::count_if(files, needs_sync) >= kSyncTogetherFiles) synced_devices_.emplace();
   for (TrackedFile* f : files) {
-    if (f->progress == Progress::kWaiting && f->due_ms <= now)
+    if (f->progress == Progress::kWaiting && f->due_ms <= now_ms)
       if (const auto open = open_file(*f)) await_finish(*f, judge(*f, **open));
-    if (!has_text(f)) continue;
+    if (!has_text(*f, now_ms)) continue;
     touch(*f);
     bytes_total_ += f->version.size;
     if (options_.deliveries) continue;
     TRY_ASSIGN(const bool changed, fingerprint(*f));
     unsaved_start_ = plan_cut(*f) || changed || unsaved_start_;
   }
-  if (std::exchange(sampled_late_, false) && !skipped_ && ++late_looks_ <= kLateLooksMax)
-    return Next::kLookAgain;
-  late_looks_ = 0;
-  // A file leaves `seen_` only once a checkpoint has it.
-  if (!skipped_ && (std::exchange(unsaved_start_, false) || (seen_ && seen_->changed()))) {
-    TRY(checkpoint(Save::kNow));
-    if (seen_) TRY(seen_->save());
-  }
+  return {};
+}
+
+bool FileLoader::follows_unfinished_rotation(const TrackedFile& f,
+                                             const TrackedFile& previous) const {
+  return previous.finishing && previous.progress == Progress::kUnread && !previous.gone() &&
+         tracker_.log_of(previous) == tracker_.log_of(f) && !is_older_generation(f, previous);
+}
+
+/// Gives each file that has text a turn, in the order of its log.
+Result<FileLoader::Next> FileLoader::read_files(const std::vector<TrackedFile*>& files,
+                                                std::int64_t now_ms) {
   std::set<std::string_view> behind;  // the logs with a backlog
   std::set<std::string_view> ending;  // the logs with a rotation whose last record is held back
   const TrackedFile* previous = nullptr;
@@ -494,73 +507,106 @@ Result<FileLoader::Next> FileLoader::read_all(const Written& written) {
       ending.insert(tracker_.log_of(*previous));
       rotating_ = true;
     }
-    if (previous != nullptr && previous->finishing && previous->progress == Progress::kUnread &&
-        !previous->gone() && tracker_.log_of(*previous) == tracker_.log_of(*f) &&
-        !is_older_generation(*f, *previous)) {
+    if (previous != nullptr && follows_unfinished_rotation(*f, *previous)) {
       rotating_ = true;  // a look at only one of them would lose their order
       continue;
     }
     previous = f;
-    if (!has_text(f) || (skipped_ && !skipped_->contains(f->source)) ||
+    if (!has_text(*f, now_ms) || (skipped_ && !skipped_->contains(f->source)) ||
         behind.contains(tracker_.log_of(*f)))
       continue;
-    if (ending.contains(tracker_.log_of(*f)) && waits_for_rotation(*f, now)) continue;
+    if (ending.contains(tracker_.log_of(*f)) && waits_for_rotation(*f, now_ms)) continue;
     if (options_.deliveries && skipped_) TRY(fingerprint(*f));
     const auto next = options_.deliveries && !skipped_ ? deliver(*f) : read_growing(*f);
     touch(*f);
-    if (next != Next::kBacklog) f->wait_ends_ms = 0;
-    if (next == Next::kBacklog) behind.insert(tracker_.log_of(*f));
-    if (next != Next::kOn && next != Next::kBacklog) return next;
+    if (next == Next::kBacklog) {
+      behind.insert(tracker_.log_of(*f));
+    } else {
+      f->wait_ends_ms = 0;
+      if (next != Next::kOn) return next;
+    }
     if (skipped_) skipped_->erase(f->source);
   }
+  return behind.empty() ? Next::kOn : Next::kBacklog;
+}
+
+/// Errc::kDeleted if a file changed since the look.
+Result<FileLoader::Next> FileLoader::read_all(const Written& written) {
+  TRY_ASSIGN(std::vector<TrackedFile*> files, look(written));
+  TRY(hold_back_failed(files));
+  if (last_pass_ == LastPass::kNeeded) last_pass_ = LastPass::kNotNeeded;
+  const std::int64_t now_ms = steady_ms();
+  TRY(take_fingerprints(files, now_ms));
+  if (std::exchange(sampled_late_, false) && !skipped_ && ++late_looks_ <= kLateLooksMax)
+    return Next::kLookAgain;
+  late_looks_ = 0;
+  // A file leaves `seen_` only once a checkpoint has it.
+  if (!skipped_ && (std::exchange(unsaved_start_, false) || (seen_ && seen_->changed()))) {
+    TRY(checkpoint(Save::kNow));
+    if (seen_) TRY(seen_->save());
+  }
+  TRY_ASSIGN(const Next next, read_files(files, now_ms));
+  if (next != Next::kOn && next != Next::kBacklog) return next;
   if (memory_.stop) return fail(memory_.stop->second);
   if (std::exchange(skipped_, std::nullopt)) return Next::kLookAgain;
-  if (!behind.empty()) return Next::kBacklog;
-  if (disposal_) TRY(dispose(files));
-  return Next::kOn;
+  if (next == Next::kOn && disposal_) TRY(dispose(files));
+  return next;
+}
+
+/// If not, sees to it that it is looked at again.
+Result<bool> FileLoader::is_finished(TrackedFile& f) {
+  TRY_ASSIGN(const auto open, open_file(f));
+  const Finish finish = judge(f, *open);
+  if (finish.finished()) return true;
+  await_finish(f, finish);
+  if (!options_.follow)
+    report_once(f, "held",
+                {Level::kRoutine,
+                 fmt::format("--after: '{}' stays until a run finds it finished", f.path)});
+  return false;
 }
 
 /// For a file that is all stored. If it stays, says why, or sees to it that it is looked at again.
 Result<bool> FileLoader::may_leave(TrackedFile& f) {
-  Hints remedies = review_doubt(f);
-  Level level = f.doubt == Doubt::kSkippedRecord ? Level::kEvent : Level::kWarning;
-  if (f.doubt == Doubt::kHeaderOnly)
-    level = memory_.header_only.erase(f.version.id) > 0 ? Level::kEvent : Level::kRoutine;
-  const auto stays = [&](std::string_view why, const Hints& hints = {}) -> Result<bool> {
+  auto review = judge_.review(f, std::bind_front(&TextTaker::retention_risk, &taker_));
+  f.doubt = review.doubt;
+  if (review.has_changed) touch(f);
+  const auto stays = [&](const Diagnostic& why) -> Result<bool> {
     if (const auto kept = FileDisposal::keep(f); !kept && kept.error().code != Errc::kDeleted)
       TRY(set_aside(kept.error(), &f));
-    if (!why.empty())
-      report_once(f, why,
-                  {level, fmt::format("--after: '{}' stays, because {}", f.path, why), hints});
+    if (!why.text.empty()) report_once(f, why.text, why);
     return false;
   };
+  const auto because = [&](std::string_view why, const std::string& hint) {
+    return Diagnostic{
+        Level::kWarning, fmt::format("--after: '{}' stays, because {}", f.path, why), {hint}};
+  };
   if (!FileDisposal::applies_to(f)) return stays({});
-  if (remedies.empty())
-    remedies = {"once the topic has all that you need of the file, move or delete it yourself"};
-  if (f.doubt == Doubt::kMistypedFilter)
-    remedies.insert(remedies.begin(),
-                    "to process all of it again, load it with a new --resume file");
-  if (const std::string_view why = FileDisposal::missing_proof(f); !why.empty())
-    return stays(why, remedies);
-  if (tracker_.has_named_copy(f))
-    return stays("its compressed or rotated copy would then be loaded as a new file",
-                 {"remove the copy"});
-  TRY_ASSIGN(const auto open, open_file(f));
-  if (const Finish finish = judge(f, *open); !finish.finished()) {
-    await_finish(f, finish);
-    if (!options_.follow)
-      report_once(f, "held",
-                  {Level::kRoutine,
-                   fmt::format("--after: '{}' stays until a run finds it finished", f.path)});
-    return false;
+  weigh_results(f, false);
+  if (f.lacks_data) {  // so far
+    TRY_ASSIGN(const bool finished, is_finished(f));
+    if (!finished) return false;
+    weigh_results(f, true);
   }
+  if (!judge_.missing_proof(f).empty())
+    return stays(judge_.explain_stay(f, std::move(review.remedies)));
+  if (tracker_.has_named_copy(f))
+    return stays(because("its compressed or rotated copy would then be loaded as a new file",
+                         "remove the copy"));
+  TRY_ASSIGN(const bool finished, is_finished(f));
+  if (!finished) return false;
+  TRY_ASSIGN(const auto open, open_file(f));
   const std::string_view why = FileDisposal::protection(f, *open);
-  return why.empty() ? true : stays(why, {"leave it out with --exclude"});
+  return why.empty() ? true : stays(because(why, "leave it out with --exclude"));
 }
 
 /// --after
 Result<void> FileLoader::dispose(const std::vector<TrackedFile*>& files) {
-  judge_backlog(files);
+  for (const auto& [f, doubt] : judge_.review_backlog(files)) {
+    f->doubt = doubt;
+    touch(*f);
+    dirty_ = true;
+  }
   std::vector<TrackedFile*> leaving;
   const std::int64_t now = steady_ms();
   for (TrackedFile* f : files) {
@@ -575,10 +621,11 @@ Result<void> FileLoader::dispose(const std::vector<TrackedFile*>& files) {
   TRY(checkpoint(Save::kNow));
   notes_->take_doubts(tracker_.files());  // a program has only now finished with them
   for (TrackedFile* f : leaving) {
-    if (!FileDisposal::missing_proof(*f).empty()) {
+    if (!judge_.missing_proof(*f).empty()) {
       TRY(may_leave(*f));
       continue;
     }
+    const std::string path = f->path;
     auto done = check_encoding(*f);
     if (done) done = disposal_->dispose_of(*f, tracker_.decoding(*f));
     if (!done && done.error().code == Errc::kCancelled) return done;
@@ -586,6 +633,9 @@ Result<void> FileLoader::dispose(const std::vector<TrackedFile*>& files) {
       TRY(set_aside(done.error(), f));
       f->due_ms = TrackedFile::kNever;
     }
+    if (const Doubt doubt = f->hardest_doubt(); done && f->gone() && doubt != Doubt::kNone)
+      reporter_.warning(fmt::format("--after: moved '{}' to '{}', although {}", path,
+                                    options_.after.value_or(""), row_of(doubt).reason));
   }
   TRY(disposal_->sync());
   tracker_.forget(
@@ -602,7 +652,7 @@ bool FileLoader::wait(Written& written) {
   if (!timers_.empty()) until = std::min(until, timers_.begin()->first);
   if (dirty_ && notes_) until = std::min(until, now + checkpoint_wait_ms(true));
   if (!dirty_) taker_.note_working();
-  if (!dirty_ || !notes_) job_pulse::note_caught_up();
+  if (!dirty_ || !notes_) taker_.note_caught_up();
   const std::int64_t look_ms = pass_ms_ + std::min(kLookRestMs, policy_.interval_ms());
   if (!taker_.pause(std::max({now + 1, look_ms, rested_ms_}), -1) ||
       !taker_.pause(std::max<std::int64_t>(until, 1), watch_.fd()))
@@ -619,16 +669,16 @@ Result<void> FileLoader::load() {
   for (Written written;;) {
     pass_ms_ = steady_ms();
     const auto next = read_all(std::exchange(written, std::nullopt));
-    if (!next && (next.error().code != Errc::kDeleted || producer_.failed() || in_delivery_))
+    if (!next && (next.error().code != Errc::kDeleted || producer_.failed() || in_delivery()))
       return fail(next.error());
     if (next == Next::kStop) return {};
     TRY(checkpoint_if_due(next == Next::kOn && options_.follow));
     if (next != Next::kOn) {
       if (!taker_.pause(steady_ms() + 1, -1)) return {};
     } else if (options_.follow) {
-      memory_.counted_run = false;  // all waiting files are loaded, as at the end of a run
+      memory_.judge.counted_run = false;  // all waiting files are loaded, as at the end of a run
       if (!wait(written)) return {};
-    } else if (!needs_last_pass_ || std::exchange(last_pass_, true) ||
+    } else if (std::exchange(last_pass_, LastPass::kBegun) != LastPass::kNeeded ||
                !taker_.pause(steady_ms() + kRecordIdleMs, -1)) {
       if (!memory_.failure) return {};
       return fail(*memory_.failure, options_.after
@@ -676,9 +726,9 @@ Result<void> FileLoader::run(const LoadSettings& settings, RecordNumbers* number
   unsaved_start_ = true;
   auto loaded = load();
   // This waits for the results, so that the last checkpoint has their times.
-  if (options_.times_results && !producer_.failed() && !in_delivery_) (void)checkpoint(Save::kNow);
+  if (options_.times_results && !producer_.failed() && !in_delivery()) (void)checkpoint(Save::kNow);
   notes_->touch_all();
-  if (!producer_.failed() && !in_delivery_)
+  if (!producer_.failed() && !in_delivery())
     (void)checkpoint(Save::kLast);  // finish() has its error
   return producer_.failed() ? Result<void>() : loaded;
 }

@@ -7,12 +7,18 @@
 /// the command starts over from its last checkpoint, as after a kill, and leaves out a bad file.
 /// From then on small files are deferred, so that further bad ones need no restart.
 /// The command also starts over when a program fails on a log, and then holds that log back.
+///
+///   Delivery:  kNone -> kReading -> kNone, after its commit
+///                                -> kAbandoned -> kNone, if it is rolled back; else the attempt
+///                                ends
+///   LastPass:  kNotNeeded <-> kNeeded -> kBegun
 
 #include <map>
 #include <memory>
 #include <string>
 
 #include "backend/producer.h"
+#include "files/delivery_judge.h"
 #include "files/file_disposal.h"
 #include "files/file_options.h"
 #include "files/file_watch.h"
@@ -21,7 +27,6 @@
 #include "files/seen_files.h"
 #include "files/text_ending.h"
 #include "files/text_taker.h"
-#include "format/readers/header_check.h"
 #include "runtime/commit_policy.h"
 
 namespace spool {
@@ -45,14 +50,10 @@ class FileLoader {
     std::map<std::int32_t, std::shared_ptr<OpenFile>> handles;
     std::map<FileId, FileVersion> rejected;  ///< deliveries
     std::map<std::int32_t, Failed> failed;   ///< by TrackedFile::source
-    std::map<FileVersion, Doubt> doubted;    ///< those of `rejected` that were refused for a doubt
     /// With --strict: the bad delivery at which to stop, once those before it are stored.
     std::optional<std::pair<FileId, Error>> stop;
     std::set<std::string> told;
-    bool counted_run = false;      ///< in DeliveryNotes::Routine
-    std::set<FileId> header_only;  ///< with --after: read by this command, and without a row so far
-    /// The deliveries of this pass, if the topic has retention.bytes.
-    std::map<FileVersion, TextTaker::Yield> backlog;
+    DeliveryJudge::Memory judge;
     std::optional<Errc> failure;  ///< of a file or folder that did not stop the others
   };
   /// Borrows all of it.
@@ -78,7 +79,7 @@ class FileLoader {
   [[nodiscard]] bool note_failure(std::int32_t source, const Error& why);
   /// For whatever parses the header of a delivery; null if the files are no deliveries.
   [[nodiscard]] HeaderCheck* header_check() {
-    return options_.deliveries ? &header_check_ : nullptr;
+    return options_.deliveries ? &judge_.header_check() : nullptr;
   }
   /// Before a restart.
   void remember_handles();
@@ -101,10 +102,17 @@ class FileLoader {
     kLookAgain,
     kStop,
   };
+  /// No checkpoint may be saved unless it is kNone.
+  enum class Delivery : std::uint8_t { kNone, kReading, kAbandoned };
+  /// Without -f, a record that will be complete in a moment gets one more pass.
+  enum class LastPass : std::uint8_t { kNotNeeded, kNeeded, kBegun };
   using Progress = TrackedFile::Progress;
   using Written = std::optional<std::set<std::string>>;  ///< as FileWatch::take_written()
 
   FileLoader(const Parts& parts, LoadNotes::Saved saved);
+  [[nodiscard]] bool in_delivery() const { return delivery_ != Delivery::kNone; }
+  void begin_evidence(TrackedFile& file);
+  void weigh_results(TrackedFile& file, bool waits);
   [[nodiscard]] Result<void> checkpoint(Producer::Save save);
   [[nodiscard]] std::int64_t checkpoint_wait_ms(bool caught_up);
   [[nodiscard]] Result<void> checkpoint_if_due(bool caught_up = false);
@@ -147,8 +155,9 @@ class FileLoader {
   void hold_back(Reading& r, const std::optional<Finish>& finish, bool joins);
   /// Whether the file that is being read was finished before that began.
   [[nodiscard]] bool reads_finished() const {
-    return in_delivery_ || (options_.piped && options_.settle_ms && !skipped_);
+    return in_delivery() || (options_.piped && options_.settle_ms && !skipped_);
   }
+  [[nodiscard]] Result<void> check_encoding(TrackedFile& f);
   [[nodiscard]] Result<Next> read_text(TrackedFile& file);
   [[nodiscard]] Result<Next> read(TrackedFile& file);
   [[nodiscard]] bool is_its_own(const Error& error);
@@ -156,22 +165,9 @@ class FileLoader {
   [[nodiscard]] Result<bool> is_deliverable(TrackedFile& file);
 
   // In file_deliveries.cc.
-  void recall_headers();
-  [[nodiscard]] bool refuses_doubts() const { return disposal_ || tracker_.account().strict(); }
-  [[nodiscard]] Result<void> raise_doubt(TrackedFile& file, Doubt doubt, Diagnostic what);
-  [[nodiscard]] Result<void> check_encoding(TrackedFile& f);
+  [[nodiscard]] Result<void> apply(TrackedFile& file, const DeliveryJudge::Verdict& verdict);
   [[nodiscard]] Result<void> doubt_encoding(Reading& r);
-  [[nodiscard]] std::int64_t lines_above_header() const;
-  [[nodiscard]] bool has_routine() const;
-  [[nodiscard]] bool confirms_header(const TrackedFile& file, std::int64_t lines_above) const;
-  [[nodiscard]] bool has_foreign_header(const TrackedFile& file) const;
-  void learn_header(const TrackedFile& file, std::uint32_t header);
-  void confirm_stored_header(TrackedFile& file);
-  [[nodiscard]] Result<void> judge_header(TrackedFile& file);
-  [[nodiscard]] Result<void> judge_delivery(TrackedFile& file);
-  void doubt_expressions(bool waits);
-  [[nodiscard]] Hints review_doubt(TrackedFile& file);
-  void judge_backlog(const std::vector<TrackedFile*>& files);
+  [[nodiscard]] Result<Next> commit_delivery(TrackedFile& file);
   void refuse(const TrackedFile& file, const Error& why);
   [[nodiscard]] Result<Next> deliver(TrackedFile& file);
 
@@ -179,7 +175,14 @@ class FileLoader {
   [[nodiscard]] Result<std::vector<TrackedFile*>> look(const Written& written);
   [[nodiscard]] bool is_ending_rotation(const TrackedFile& file) const;
   [[nodiscard]] bool waits_for_rotation(TrackedFile& file, std::int64_t now_ms);
+  [[nodiscard]] Result<void> take_fingerprints(const std::vector<TrackedFile*>& files,
+                                               std::int64_t now_ms);
+  [[nodiscard]] bool follows_unfinished_rotation(const TrackedFile& file,
+                                                 const TrackedFile& previous) const;
+  [[nodiscard]] Result<Next> read_files(const std::vector<TrackedFile*>& files,
+                                        std::int64_t now_ms);
   [[nodiscard]] Result<Next> read_all(const Written& written);
+  [[nodiscard]] Result<bool> is_finished(TrackedFile& file);
   [[nodiscard]] Result<bool> may_leave(TrackedFile& file);
   [[nodiscard]] Result<void> dispose(const std::vector<TrackedFile*>& files);
   [[nodiscard]] bool wait(Written& written);
@@ -206,19 +209,15 @@ class FileLoader {
   std::optional<SeenFiles> seen_;
   CommitPolicy policy_ = CommitPolicy::for_checkpoints(options_.follow, options_.commit_linger_ms);
 
-  DeliveryNotes delivery_notes_;
-  // Of the present delivery.
-  HeaderCheck header_check_;
-  bool is_appended_ = false;  ///< earlier text of its file is stored
-  Doubt refused_for_ = Doubt::kNone;
+  DeliveryJudge judge_;
+  Delivery delivery_ = Delivery::kNone;
 
   Buffer buffer_;
   /// In a pass over many files: the file systems that were synced since its look.
   std::optional<std::set<std::uint64_t>> synced_devices_;
   /// With -f: the files for which something is due without any change to them, by that time.
   std::multimap<std::int64_t, std::string> timers_;
-  bool needs_last_pass_ = false;  ///< without -f: a record will be complete in a moment
-  bool last_pass_ = false;
+  LastPass last_pass_ = LastPass::kNotNeeded;
   bool has_record_ = false;  ///< the present reading of a table has found one
   bool looked_ = false;
   bool rotating_ = false;  ///< a rotated file is still open
@@ -227,7 +226,6 @@ class FileLoader {
   int late_looks_ = 0;  ///< consecutive looks for that reason
   bool dirty_ = false;
   bool unsaved_start_ = false;  ///< a checkpoint must precede the next record
-  bool in_delivery_ = false;    ///< so no checkpoint may be saved
   std::optional<std::int32_t> dropped_;
   std::int64_t checkpointed_ms_ = 0;
   std::int64_t pass_ms_ = 0;    ///< when the present pass began

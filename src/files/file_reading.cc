@@ -109,11 +109,7 @@ void FileLoader::advance(Reading& r, const TextTaker::Taken& taken) {
   };
   TrackedFile& f = r.file;
   has_record_ = has_record_ || taken.has_record;
-  if (taken.has_header) f.cast_doubt(Doubt::kHeaderOnly);
-  if (taken.has_record && f.doubt == Doubt::kHeaderOnly) f.doubt = Doubt::kNone;
-  f.cast_doubt(taken.doubt);
-  if (disposal_ && taken.has_header) memory_.header_only.insert(f.version.id);
-  if (f.doubt != Doubt::kHeaderOnly) memory_.header_only.erase(f.version.id);
+  f.doubt = judge_.advance(f, taken);
   pass(buffer_.text().substr(0, taken.settled));
   if (taken.mark) {
     touch(f);
@@ -140,8 +136,8 @@ Result<bool> FileLoader::take(Reading& r, std::size_t bytes, bool eof) {
     if (!more || !*more) return more;
     // The wait for the next record must not keep a transaction open.
     const bool waits_long = taken.partial && numbers_ != nullptr && options_.rate.value_or(1) < 1;
-    TRY((taken.passed_refusal || waits_long) && !in_delivery_ ? checkpoint(Producer::Save::kNow)
-                                                              : checkpoint_if_due());
+    TRY((taken.passed_refusal || waits_long) && !in_delivery() ? checkpoint(Producer::Save::kNow)
+                                                               : checkpoint_if_due());
     if (!taken.partial) return true;
     bytes -= taken.used;
   }
@@ -198,7 +194,7 @@ Result<FileLoader::Next> FileLoader::await_packed_rest(Reading& r, const Error& 
 /// Decides about the rest of the buffer, which is not a record unless the text ends here.
 Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
   TrackedFile& f = r.file;
-  if (in_delivery_ && !r.open.version().value_or(f.version).has_same_text(f.version))
+  if (in_delivery() && !r.open.version().value_or(f.version).has_same_text(f.version))
     return changed_since_look(f);
   if (const auto ended = r.text.end(); !ended) return await_packed_rest(r, ended.error());
   const TextEnding end{.follow = options_.follow,
@@ -256,7 +252,7 @@ Result<FileLoader::Next> FileLoader::load_tail(Reading& r, const TextEnding& end
     if (!more) f.cut = 0;
     TRY(more);
     if (!*more) return Next::kStop;
-    if (end.resumed && !in_delivery_ && !(r.text.plain() && f.cut == f.version.size))
+    if (end.resumed && !in_delivery() && !(r.text.plain() && f.cut == f.version.size))
       return Next::kLookAgain;
   }
   return update_progress(r, state, finish, !idle && lines > 0);
@@ -297,8 +293,8 @@ void FileLoader::hold_back(Reading& r, const std::optional<Finish>& finish, bool
     return look_again(f, joins ? std::min(idle_in_ms, kLookTimedMs) : kLookTimedMs);
   if (options_.follow && idle_in_ms > 0 && (joins || !finish)) return look_again(f, idle_in_ms);
   if (options_.follow && finish) return await_finish(f, *finish);
-  if (!options_.follow && !last_pass_ && (joins || f.rotated())) {
-    needs_last_pass_ = true;
+  if (!options_.follow && last_pass_ != LastPass::kBegun && (joins || f.rotated())) {
+    last_pass_ = LastPass::kNeeded;
     return;
   }
   if (options_.follow) f.due_ms = TrackedFile::kNever;
@@ -386,7 +382,7 @@ Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
     f.open.reset();
     return Next::kOn;
   }
-  if (in_delivery_) text.set_finished();
+  if (in_delivery()) text.set_finished();
   const Sample guard = f.stored.bytes > 0 ? f.tail : f.head;
   Reading r{
       f, *open, std::move(text), f.stored, std::move(recent), f.stored.bytes - f.tail.bytes, guard};
@@ -400,7 +396,8 @@ Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
   bool in_hole = before != nullptr && (!r.text.packed() || f.rotated()) && unpacks_;
   TRY_ASSIGN(const TextTaker::Purpose purpose, purpose_of(f, *open));
   framer_.csv().check =
-      in_delivery_ && (!options_.piped || options_.pipes_table) ? &header_check_ : nullptr;
+      in_delivery() && (!options_.piped || options_.pipes_table) ? &judge_.header_check() : nullptr;
+  if (purpose != TextTaker::Purpose::kSkip) begin_evidence(f);
   taker_.begin_file(f, purpose);
   if (options_.piped) taker_.begin_run(f.dialect.empty() ? framer_.csv().inherited : f.dialect);
   // Reaching the position in a compressed file again costs as much as the turn.
@@ -433,7 +430,7 @@ Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
     TRY_ASSIGN(const bool more, take(r, buffer_.size(), false));
     if (!more) return Next::kStop;
     taker_.show_progress(bytes_done_, bytes_total_);
-    if (options_.follow && !skipped_ && !in_delivery_ && !options_.piped &&
+    if (options_.follow && !skipped_ && !in_delivery() && !options_.piped &&
         f.stored.bytes >= turn_end && f.stored == r.used)
       return Next::kBacklog;
   }
@@ -442,14 +439,14 @@ Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
 Result<FileLoader::Next> FileLoader::read(TrackedFile& f) {
   const std::int64_t before = f.stored.bytes;
   auto next = read_text(f);
-  if (!options_.piped || next == Next::kStop || (!next && in_delivery_)) return next;
+  if (!options_.piped || next == Next::kStop || (!next && in_delivery())) return next;
   // What was read of a file before it was truncated is all that there will be.
   const bool whole = next || next.error().code == Errc::kDeleted;
   if (whole && f.stored.bytes > before) {
     rested_ms_ = pass_ms_ + options_.rest_ms;
     touch(f);
     // It waits for the command, and is saved with its output.
-    if (!in_delivery_) TRY(checkpoint(Producer::Save::kBeside));
+    if (!in_delivery()) TRY(checkpoint(Producer::Save::kBeside));
   }
   const bool goes_on = taker_.end_run(whole ? Result<void>() : fail(next.error()), f.dialect);
   return goes_on || !whole ? next : Next::kStop;

@@ -52,7 +52,7 @@ TrackedFile* apply_late_note(std::string_view note, std::vector<TrackedFile>& fi
   const auto file = std::ranges::find(files, source, &TrackedFile::source);
   if (file == files.end()) return nullptr;
   if (int why = 0; is_doubt && number(note, why))
-    file->cast_doubt(static_cast<Doubt>(std::clamp(why, 2, static_cast<int>(Doubt::kLast))));
+    file->cast_doubt(static_cast<Doubt>(std::clamp(why, 2, static_cast<int>(Doubt::kSeveral))));
   if (is_resend) file->rewind();
   if (!is_doubt && !is_resend) file->dialect = unescape(note).value_or("");
   return &*file;

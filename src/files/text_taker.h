@@ -83,9 +83,16 @@ class TextTaker {
   /// The end of a hint: "run: ", and this command for only that file.
   [[nodiscard]] virtual std::string rerun_hint(const TrackedFile& file, OptionChanges changes) = 0;
 
-  /// If --jq or --where looks mistyped: the TrackedFile::source of each file that they have read.
-  /// `waits`: for the records that are still on their way.
-  [[nodiscard]] virtual std::set<std::int32_t> mistyped_sources(bool waits) = 0;
+  /// What a FieldEvidence of the job starts with.
+  struct Expressions {
+    std::uint64_t needed = 0;
+    bool lacks_variable = false;
+    bool are_new = false;  ///< no earlier run has read records with them
+  };
+  [[nodiscard]] virtual Expressions expressions() = 0;
+  /// Whether the FieldEvidence of each file has all the records that were taken. With `waits`,
+  /// makes it so if it can.
+  [[nodiscard]] virtual bool has_all_evidence(bool waits) = 0;
   /// Why the program of --exec has failed, if it has and the target has not.
   [[nodiscard]] virtual std::optional<Error> program_failure() = 0;
   /// Waits until that time of the steady clock, or until `fd` is readable. False to stop.
@@ -93,6 +100,8 @@ class TextTaker {
   virtual void show_progress(std::int64_t done, std::int64_t total) = 0;
   /// A checkpoint has new records, or there are none to store.
   virtual void note_working() = 0;
+  /// With -f: all the text that there is has been taken.
+  virtual void note_caught_up() = 0;
 };
 
 }  // namespace spool

@@ -121,18 +121,14 @@ void TrackedFile::observe(const FileVersion& now, const std::string& now_path) {
   path = now_path;
 }
 
-void TrackedFile::cast_doubt(Doubt why) {
-  static constexpr std::array kClearable{Doubt::kNone, Doubt::kHeaderOnly, Doubt::kExpired,
-                                         Doubt::kOversized, Doubt::kGuessedForm};
-  if (std::ranges::find(kClearable, why) > std::ranges::find(kClearable, doubt)) doubt = why;
-}
-
 void TrackedFile::rewind() {
   stored = tail = {};
   accounted = cut = 0;
   mark = {};
   dialect.clear();
   doubt = Doubt::kNone;
+  lacks_data = false;
+  evidence.reset();
   progress = Progress::kUnread;
   rewound = true;
 }
@@ -151,6 +147,7 @@ std::string TrackedFile::note() const {
                                           : Progress::kUnread;
   each_common_field(*this, place, saved, std::ref(writer));
   each_later_field(*this, std::ref(writer));
+  if (lacks_data) writer(lacks_data);  // so other notes are as older releases write them
   writer.out.shrink_to_fit();
   return std::move(writer.out);
 }
@@ -165,12 +162,13 @@ std::optional<TrackedFile> TrackedFile::from_note(const std::string& note, bool 
   } else if (kind == kInputNote) {
     each_common_field(out, out.place, out.progress, std::ref(reader));
     each_later_field(out, std::ref(reader));
+    if (!reader.ended()) reader(out.lacks_data);
   } else {
     return std::nullopt;
   }
   if (!reader.good || !reader.ended() || out.source > kSourceIdBits || out.place > Place::kGone ||
       out.progress > Progress::kAbandoned || out.checked > Checked::kSamples ||
-      out.doubt > Doubt::kLast || out.accounted > out.stored.bytes ||
+      out.doubt >= Doubt::kNoData || out.accounted > out.stored.bytes ||
       out.tail.bytes > out.stored.bytes || (out.place == Place::kHome && out.path != out.home))
     return std::nullopt;
   return out;

@@ -10,29 +10,11 @@
 #include "files/file_finish.h"
 #include "files/file_text.h"
 #include "files/line_sketch.h"
+#include "format/field_evidence.h"
 #include "format/framing.h"
+#include "runtime/doubt.h"
 
 namespace spool {
-
-/// Why a file's records may not have all that its text says. The numbers are saved.
-enum class Doubt : std::uint8_t {
-  kNone = 0,
-  kHeaderOnly = 1,  ///< the only one that later text can clear
-  kSkippedRecord = 2,
-  kPartialDeadLetter = 3,
-  kGuessedForm = 4,
-  kDroppedField = 5,
-  kEncoding = 6,
-  kExpired = 7,
-  kUnreadByProgram = 8,
-  kSkippedDoubtful = 9,
-  kSplitRecord = 10,
-  kOlderRelease = 11,
-  kVanishedFailure = 12,
-  kMistypedFilter = 13,
-  kOversized = 14,
-  kLast = kOversized,
-};
 
 /// The numbers of its enums are saved.
 struct TrackedFile {
@@ -69,11 +51,12 @@ struct TrackedFile {
   Progress progress = Progress::kUnread;
   Checked checked = Checked::kAllText;
   Doubt doubt = Doubt::kNone;
-  std::string name;     ///< as the user gave it
-  std::string origin;   ///< its absolute form
-  std::string home;     ///< where that name led; rotation moves the file away from there
-  std::string path;     ///< where it was last seen
-  FileVersion version;  ///< as it was last seen; no id once its content was overwritten
+  bool lacks_data = false;  ///< Doubt::kNoData
+  std::string name;         ///< as the user gave it
+  std::string origin;       ///< its absolute form
+  std::string home;         ///< where that name led; rotation moves the file away from there
+  std::string path;         ///< where it was last seen
+  FileVersion version;      ///< as it was last seen; no id once its content was overwritten
   LastChange last_change;
   /// Rotated files of its home that are older than this predate the job, and are not loaded.
   std::int64_t since_ns = 0;
@@ -96,6 +79,7 @@ struct TrackedFile {
   // Not saved.
   std::shared_ptr<OpenFile> open;  ///< with -f, so that it can be finished wherever it is moved
   std::optional<std::string> encoding;  ///< an earlier one of the job, in which all of it is stored
+  std::shared_ptr<FieldEvidence> evidence;  ///< once this attempt reads it with --where or --jq
   bool fits_encoding = false;  ///< its stored text is known to be the same in the command's
   Scope scope = Scope::kDormant;
   /// A delivery that was refused under a matching name. It is saved as Progress::kAbandoned, which
@@ -123,8 +107,10 @@ struct TrackedFile {
   [[nodiscard]] bool is_changed(const FileVersion& now, const std::string& now_path) const;
   /// Takes the version and the path that a look has found.
   void observe(const FileVersion& now, const std::string& now_path);
-  /// Keeps the doubt that is hardest to clear, and of equal ones the first.
-  void cast_doubt(Doubt why);
+  void cast_doubt(Doubt why) { doubt = harder(doubt, why); }
+  [[nodiscard]] Doubt hardest_doubt() const {
+    return lacks_data ? harder(doubt, Doubt::kNoData) : doubt;
+  }
   void refuse_delivery() {
     progress = Progress::kRefused;
     refused = scope == Scope::kNamed;

@@ -11,72 +11,78 @@ bool calls_any(const Node& node, std::initializer_list<std::string_view> names) 
          std::ranges::count(names, node.name) > 0;
 }
 
-/// Whether the node expects that this operand may give null. `outer`: that holds for the node.
-bool expects_null(const Node& node, std::size_t operand, bool outer) {
+/// Whether a `?` or `//` applies to this operand. `outer`: one applies to the node.
+bool is_marked_optional(const Node& node, std::size_t operand, bool outer) {
   switch (node.op) {
-    case Op::kAnd:
-    case Op::kOr:
     case Op::kTry:
       return true;
     case Op::kOtherwise:
-    case Op::kIf:
       return operand == 0 || outer;
     case Op::kAssign:
-      return operand == 0;
+      return operand == 0 && node.name == "//=";
     case Op::kIndex:
     case Op::kIterate:
       return operand == 0 && (outer || node.optional);
-    case Op::kComma:
-    case Op::kAs:
-    case Op::kDefine:
-    case Op::kBinding:
-      return outer;
-    case Op::kCompare: {
-      const Node& other = *node.operands[1 - operand];
-      return other.op == Op::kLiteral && other.literal.kind <= Kind::kTrue;
-    }
     default:
-      return calls_any(node, {"select", "del", "any", "all"});
+      return outer;
   }
 }
 
-/// Collects what a program expects to be null at times.
-struct NullTests {
-  std::set<std::string_view> paths;
-  std::set<const Node*> declarations;  ///< of variables and functions
+/// A variable may be a switch, as in `if env.DEBUG`.
+bool tests_truth(const Node& node, std::size_t operand) {
+  if (node.op == Op::kCompare) {
+    const Node& other = *node.operands[1 - operand];
+    return other.op == Op::kLiteral && other.literal.kind <= Kind::kTrue;
+  }
+  return node.op == Op::kAnd || node.op == Op::kOr || calls_any(node, {"select"}) ||
+         (operand == 0 && node.op == Op::kIf) ||
+         (operand == 0 && node.op == Op::kPipe && calls_any(*node.operands[1], {"not"}));
+}
 
-  /// `expected`: a null result is. Returns the same for the node's input.
-  bool visit(const Node& node, bool expected, int depth) {
+struct PathUses {
+  std::set<std::string_view> optional;  ///< by their text, so one mark counts for each use
+  std::set<const Node*> declarations;   ///< of the variables and functions that are optional
+  std::set<const Node*> assigned;
+
+  void visit(const Node& node, bool is_optional, bool is_assigned, int depth) {
     constexpr int kDepthMax = 1000;
-    if (depth > kDepthMax) return true;
-    if (node.op == Op::kBinding) expected = declarations.contains(&node);
-    if (expected && node.watched != nullptr) paths.insert(node.watched->text);
-    if (expected && node.declaration != nullptr) declarations.insert(node.declaration);
-    if (node.op == Op::kFields) return expected;
-    if (node.op == Op::kPipe)
-      return visit(*node.operands[0], visit(*node.operands[1], expected, depth + 1), depth + 1);
-    bool of_input = node.op == Op::kTry || calls_any(node, {"not", "values", "nulls", "type"});
+    if (depth > kDepthMax) return;
+    if (node.op == Op::kBinding) is_optional = declarations.contains(&node);
+    if (node.watched != nullptr && (is_optional || node.optional))
+      optional.insert(node.watched->text);
+    if (is_assigned) assigned.insert(&node);
+    if (is_optional && node.declaration != nullptr) declarations.insert(node.declaration);
     // Backwards, so that the uses of a name come before its declaration.
-    for (std::size_t i = node.operands.size(); i-- > 0;)
-      of_input |= visit(*node.operands[i],
-                        expects_null(node, i, expected || declarations.contains(&node)), depth + 1);
-    return of_input;
+    for (std::size_t i = node.operands.size(); i-- > 0;) {
+      const Node& operand = *node.operands[i];
+      const bool is_body = node.op == Op::kDefine && i + 2 == node.operands.size();
+      visit(operand,
+            is_marked_optional(node, i, is_optional || (is_body && declarations.contains(&node))) ||
+                (environment_name(operand) && tests_truth(node, i)),
+            (is_assigned && !calls_any(node, {"select"})) ||
+                (node.op == Op::kAssign && node.name == "=" && i == 0),
+            depth + 1);
+    }
   }
 };
 
 }  // namespace
 
-std::vector<const Node*> needed_paths(const Program& program) {
-  NullTests tests;
-  tests.visit(*program.root, program.role == JsonQuery::Role::kFilter, 0);
-  std::vector<const Node*> out;
+std::vector<NamedPath> named_paths(const Program& program) {
+  PathUses uses;
+  uses.visit(*program.root,
+             program.role == JsonQuery::Role::kFilter && environment_name(*program.root), false, 0);
+  std::vector<NamedPath> out;
   for (const Node& node : program.nodes)
-    if (node.watched != nullptr && !tests.paths.contains(node.watched->text)) out.push_back(&node);
+    if (node.watched != nullptr && !uses.assigned.contains(&node))
+      out.push_back({&node, uses.optional.contains(node.watched->text)});
   return out;
 }
 
 std::optional<std::string_view> environment_name(const Node& path) {
-  if (path.op != Op::kIndex || !calls_any(*path.operands[0], {"env", "$ENV"})) return std::nullopt;
+  if (path.op != Op::kIndex || !calls_any(*path.operands[0], {"env", "$ENV"}) ||
+      !path.operands[1]->literal.is(Kind::kString))
+    return std::nullopt;
   return path.operands[1]->literal.text();
 }
 

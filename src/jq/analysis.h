@@ -8,9 +8,12 @@
 
 namespace spool::jq {
 
-/// The watched paths that the program expects to exist. It does not expect one that it anywhere
-/// tests for truth or null, follows by `//` or `?`, assigns to, or deletes.
-[[nodiscard]] std::vector<const Node*> needed_paths(const Program& program);
+struct NamedPath {
+  const Node* node;
+  bool is_optional;  ///< the program follows it by `?` or `//` somewhere
+};
+/// The nodes with a WatchedPath, except for those that `=` only assigns to.
+[[nodiscard]] std::vector<NamedPath> named_paths(const Program& program);
 /// For `env.NAME` and `$ENV.NAME`.
 [[nodiscard]] std::optional<std::string_view> environment_name(const Node& path);
 /// Whether each result is the input; with `in_record`, as the field `value` of an object.

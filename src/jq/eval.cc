@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "jq/field_watch.h"
 #include "jq/operators.h"
 #include "jq/typed_numbers.h"
 
@@ -22,10 +23,14 @@ const Scope* declaring_scope(const Call& c) {
   return scope;
 }
 
-void note_path(const Node& node, const Value& result) {
-  if (node.watched == nullptr) return;
-  std::atomic<bool>& seen = result.is_absent() ? node.watched->missed : node.watched->found;
-  if (!seen.load(std::memory_order_relaxed)) seen = true;
+void note_path(const Call& c, const Value& result) {
+  if (c.node.watched != nullptr) note_presence(c.run, *c.node.watched, !result.is_absent());
+}
+
+/// After `parent[key]` has turned out to be absent.
+[[gnu::cold]] void note_miss(const Call& c, const Value& parent, const Value& key) {
+  if (c.node.watched != nullptr && c.run.program->watch && key.is(Kind::kString))
+    c.run.program->watch->note_miss(*c.node.watched, parent, key.text());
 }
 
 bool eval_fields(const Call& c) {
@@ -36,17 +41,21 @@ bool eval_fields(const Call& c) {
     // The commonest step of all: a field of plain JSON.
     const bool plain = item.path == nullptr && item.value.type == nullptr &&
                        item.value.is(Kind::kObject) && key->literal.is(Kind::kString);
-    if (const Member* const member = plain ? c.run.find(item.value, key->literal.text()) : nullptr)
+    if (const Member* const member =
+            plain ? c.run.find(item.value, key->literal.text()) : nullptr) {
       item.value = member->value;
-    else
+    } else {
+      const Value parent = item.value;
       item = c.descend(item, key->literal);
+      if (item.value.is_absent()) note_miss(c, parent, key->literal);
+    }
   }
   if (c.run.error) return false;
-  note_path(c.node, item.value);
+  note_path(c, item.value);
   const bool is_null = item.value.is(Kind::kNull);
-  if (const Value& first = c.node.operands[0]->literal; is_null && item.path == nullptr &&
-                                                        whole.is(Kind::kObject) &&
-                                                        c.run.find(whole, first.text()) == nullptr)
+  if (is_null && item.path == nullptr && whole.is(Kind::kObject) &&
+      (c.node.watched == nullptr || !c.node.watched->is_optional) &&
+      c.run.find(whole, c.node.operands[0]->literal.text()) == nullptr)
     ++c.run.doubts.missing_fields;
   if (c.node.watched != nullptr && item.path == nullptr && c.run.is_root(whole)) {
     const auto met = is_null ? WatchedPath::Met::kOnlyNull : WatchedPath::Met::kValue;
@@ -60,7 +69,8 @@ bool eval_index(const Call& c) {
   return c.values(1, [&](const Value& key) {
     return c.items(0, c.in, [&](const Item& parent) {
       const Item child = c.descend(parent, key);
-      note_path(c.node, child.value);
+      if (!c.run.error) note_path(c, child.value);
+      if (child.value.is_absent()) note_miss(c, parent.value, key);
       if (!c.run.error) return c.emit(child);
       if (c.node.optional) c.run.error.reset();
       return c.node.optional;
@@ -98,7 +108,10 @@ void note_comparison(Run& run, const Value& a, const Value& b) {
   if (!a.is(Kind::kNumber) && !b.is(Kind::kNumber)) return;
   if (a.type != nullptr && b.type != nullptr) check_units(run, unit_of(a), unit_of(b));
   const Value& other = a.is(Kind::kNumber) ? b : a;
-  if (other.is(Kind::kString) && other.type == nullptr) ++run.doubts.mixed_comparisons;
+  if (other.is(Kind::kString) && other.type == nullptr) {
+    ++run.doubts.mixed_comparisons;
+    check_time_with_text(run, a.is(Kind::kNumber) ? a : b, other.text());
+  }
   if (run.program->compared_numbers.load(std::memory_order_relaxed)) return;
   if (other.is(Kind::kNumber) || other.type != nullptr) {
     run.program->compared_numbers = true;

@@ -7,9 +7,10 @@
 #include "format/parsed_record.h"
 #include "jq/analysis.h"
 #include "jq/eval.h"
+#include "jq/field_watch.h"
 #include "jq/json_text.h"
 #include "jq/record_result.h"
-#include "jq/typo_watch.h"
+#include "jq/tombstone.h"
 #include "jq/variables.h"
 
 namespace spool {
@@ -30,9 +31,9 @@ ThreadState& thread_state() {
 }
 
 /// Calls `use` with the Run and a function that evaluates the program. That returns whether it has
-/// found what it wants.
+/// found what it wants. Unless it `parses`, the input is parsed only when it is used.
 template <class Use>
-Match run_program(Program& program, const JsonInput& input, const Use& use) {
+Match run_program(Program& program, const JsonInput& input, const Use& use, bool parses = true) {
   constexpr std::size_t kProblemBytesMax = 1024;
   ThreadState& state = thread_state();
   Run& run = state.run;
@@ -40,10 +41,12 @@ Match run_program(Program& program, const JsonInput& input, const Use& use) {
   std::string problem;
   try {
     const Value unparsed = Value::of(Kind::kUnparsed);
-    const Item whole{program.sees_record ? unparsed : run.parsed(unparsed)};
+    const Item whole{program.sees_record || !parses ? unparsed : run.parsed(unparsed)};
     const bool found =
         use(run, [&](Emit each) { (void)evaluate(run, *program.root, whole, nullptr, each); });
-    if (!run.error && program.watch && program.role <= JsonQuery::Role::kFilter)
+    // A tombstone has no fields.
+    if (!run.error && program.watch && program.role <= JsonQuery::Role::kFilter &&
+        (input.record == nullptr || input.record->value))
       program.watch->note_record(run);
     if (!run.error) return found;
     append_raw(run, command_settings().discreet ? run.discreet_error() : *run.error,
@@ -93,6 +96,10 @@ Result<JsonQuery> JsonQuery::compile(std::string_view text, std::string_view opt
   query.program_->role = role;
   TRY(jq::parse(*query.program_));
   return query;
+}
+
+std::string_view JsonQuery::text() const {
+  return program_->text;
 }
 
 bool JsonQuery::uses(std::string_view name) const {
@@ -147,7 +154,8 @@ JsonQuery::Match JsonQuery::match(const JsonInput& input) const {
       passes = run.parsed(item.value).truthy();
       return !passes && !run.error;
     });
-    if (passes && run.program->watch) run.program->watch->note_result(jq::Value::boolean(true));
+    if (passes && run.program->watch)
+      run.program->watch->note_result(run, jq::Value::boolean(true));
     return passes;
   });
 }
@@ -168,7 +176,7 @@ JsonQuery::Match JsonQuery::transform(const JsonInput& input, JsonResults& out) 
       if (makes_records())
         value = jq::split_record(run, value, out.text).value_or(jq::Value::string(""));
       if (run.error) return false;
-      if (program_->watch) program_->watch->note_result(value);
+      if (program_->watch) program_->watch->note_result(run, value);
       const std::size_t begin = out.text.size();
       jq::append_raw(run, value, jq::Spelling::kAll, out.text);
       out.entries.push_back({begin, out.text.size() - begin, !value.is(jq::Kind::kString),
@@ -180,6 +188,36 @@ JsonQuery::Match JsonQuery::transform(const JsonInput& input, JsonResults& out) 
   });
   if (outcome != true) out.entries.clear();
   if (outcome == true && !program_->gave_results) program_->gave_results = true;
+  return outcome;
+}
+
+JsonQuery::Match JsonQuery::transform_tombstone(const JsonInput& input,
+                                                std::span<const std::string> targets,
+                                                JsonResults& out, bool& keeps_key) const {
+  using jq::Value;
+  std::vector<std::string> lines;
+  const auto add = [&](jq::Run& run, std::vector<jq::Member> fields, const std::string* topic) {
+    if (topic != nullptr) fields.push_back({Value::string("topic"), Value::string(*topic)});
+    fields.push_back({Value::string("value"), Value()});
+    std::string line;
+    (void)jq::split_record(run, Value::object(fields), line);
+    if (std::ranges::count(lines, line) == 0) lines.push_back(std::move(line));
+  };
+  const auto follow = [&](jq::Run& run, const auto& /*results*/) {
+    for (const jq::TombstoneResult& result : jq::follow_tombstone(run, *program_)) {
+      keeps_key = keeps_key || result.has_unknown_key;
+      if (!result.has_unknown_topic || targets.empty()) add(run, result.fields, nullptr);
+      for (const std::string& topic : result.has_unknown_topic ? targets : targets.first(0))
+        add(run, result.fields, &topic);
+    }
+    return !lines.empty();
+  };
+  const Match outcome = jq::run_program(*program_, input, follow, false);
+  out = {};
+  for (const std::string& line : outcome ? lines : std::vector<std::string>()) {
+    out.text += line;
+    out.entries.push_back({.begin = out.text.size(), .fields_size = line.size()});
+  }
   return outcome;
 }
 
@@ -266,16 +304,21 @@ Result<std::optional<bool>> JsonQuery::extract_optional(const JsonInput& input, 
                     : "the JSON value is nested too deeply");
 }
 
-void JsonQuery::watch(const Job& job) const {
-  program_->watch = std::make_shared<jq::TypoWatch>(*program_, job);
+void JsonQuery::watch(const std::shared_ptr<Job>& job) const {
+  program_->job = job;
+  program_->watch = std::make_shared<jq::FieldWatch>(*program_, *job);
 }
 
-bool JsonQuery::looks_mistyped() const {
-  return program_->watch && program_->watch->suspects();
+void JsonQuery::report_absent_fields() const {
+  if (program_->watch) program_->watch->report();
 }
 
-bool JsonQuery::is_unproven() const {
-  return program_->watch && program_->watch->is_open();
+JsonQuery::Witness::Witness(FieldEvidence* evidence) {
+  jq::thread_state().run.evidence = evidence;
+}
+
+JsonQuery::Witness::~Witness() {
+  jq::thread_state().run.evidence = nullptr;
 }
 
 JsonQuery::Doubts JsonQuery::doubts_in_thread() {
@@ -301,9 +344,11 @@ void JsonQuery::report_mistakes(const Reporter& reporter) const {
         fmt::format("{} compared a number with strings of digits, which always count as greater",
                     p.option),
         {"use (.field | tonumber) if the field is the string, or else drop the quotes"});
-  const bool warned = p.watch && p.watch->report();
-  if (!warned && p.role < Role::kFilter && p.missed_capture && !p.gave_results)
-    reporter.report(jq::missed_pattern(p, "gave no results"));
+  report_absent_fields();
+  if (!p.watch && p.role < Role::kFilter && p.missed_capture && !p.gave_results)
+    reporter.warning(
+        fmt::format("{} gave no results, and met text that its pattern does not match", p.option),
+        {R"(to treat such a record as an error, write capture("...") // error("no match"))"});
 }
 
 }  // namespace spool

@@ -2,11 +2,13 @@
 /// Applies a program of spool-json(7) to JSON text. Text that a codec has decoded keeps the types
 /// of its schema while it stays in the codec's output buffer: see json_type.h.
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,6 +20,7 @@
 namespace spool {
 
 class JsonType;
+struct FieldEvidence;
 namespace jq {
 struct Program;
 }
@@ -79,6 +82,7 @@ class JsonQuery {
   /// Errc::kUsage. `option` names the query in messages.
   [[nodiscard]] static Result<JsonQuery> compile(std::string_view text, std::string_view option,
                                                  Role role);
+  [[nodiscard]] std::string_view text() const;
   /// Whether it has that function or variable of the library, such as "now" or "$key".
   [[nodiscard]] bool uses(std::string_view name) const;
   /// Whether it drops records, and looks only at their keys or headers for that.
@@ -104,6 +108,12 @@ class JsonQuery {
   [[nodiscard]] Match match(const JsonInput& input) const;
   /// Replaces `out`, and returns whether that has results. After a failure it has none.
   [[nodiscard]] Match transform(const JsonInput& input, JsonResults& out) const;
+  /// For Role::kRecords and an input without a value: a tombstone for each result that the record
+  /// may have had. One whose topic depends on the value goes to all `targets`. Sets `keeps_key` if
+  /// one has the old key only because its new key depends on the value.
+  [[nodiscard]] Match transform_tombstone(const JsonInput& input,
+                                          std::span<const std::string> targets, JsonResults& out,
+                                          bool& keeps_key) const;
   /// A path of the expression that has led to null in every value so far, with a similar name from
   /// `sample` if it has one; or empty.
   [[nodiscard]] std::string absent_path(std::string_view sample) const;
@@ -132,19 +142,36 @@ class JsonQuery {
   /// Reports what is probably a mistake in the expression, given the values so far.
   void report_mistakes(const Reporter& reporter) const;
 
-  /// A command that stores what the query selects or makes.
+  /// What the queries of a command that stores have in common.
   struct Job {
     using Starts =
         std::map<std::pair<std::string, std::int32_t>, Offset>;  ///< by topic and partition
-    bool follows = false;
     /// How to process the records from those offsets again. Without offsets, none is read yet.
-    std::function<std::string(const Starts&)> redo_hint;
+    using RedoHint = std::function<std::string(const Starts&)>;
+    /// Who gets the notice about absent fields. A script gets it only if no result has data.
+    enum class Audience : std::uint8_t { kUser, kScript, kNobody };
+    static constexpr std::uint64_t kSharedBit = std::uint64_t{1} << 63;
+
+    bool follows = false;
+    RedoHint redo_hint;
+    std::atomic<Audience> audience = Audience::kUser;
+    // Set by the queries.
+    std::uint64_t needed = 0;  ///< as in a FieldEvidence
+    bool lacks_variable = false;
+    std::atomic<bool> has_read = false;
   };
-  /// Before the first record: makes it warn of likely typos, at the latest in report_mistakes().
-  void watch(const Job& job) const;
-  [[nodiscard]] bool looks_mistyped() const;
-  /// Whether further records can make it look so.
-  [[nodiscard]] bool is_unproven() const;
+  /// Before the first record: makes it note the fields that it names and no record has.
+  void watch(const std::shared_ptr<Job>& job) const;
+  /// Gives the notice about those, at most once. report_mistakes() does that too.
+  void report_absent_fields() const;
+  /// While it lives, the watched queries of this thread add to `evidence`, unless that is null.
+  class Witness {
+   public:
+    explicit Witness(FieldEvidence* evidence);
+    ~Witness();
+    Witness(const Witness&) = delete;
+    Witness& operator=(const Witness&) = delete;
+  };
 
   /// What all queries in one thread have met.
   struct Doubts {

@@ -24,6 +24,15 @@ template <long double (*F)(long double)>
 constexpr Builtin::Function kExact = [](Run& run, const Value& in, Arguments none) {
   return with_unit(math<long double, F>(run, in, none), unit_of(in));
 };
+template <long double (*F)(long double), Rounding How>
+Value rounded(Run& run, const Value& in, Arguments none) {
+  const auto exact = is_decimal(in) ? rounded_decimal(in, How, run.arena) : std::nullopt;
+  return exact ? *exact : kExact<F>(run, in, none);
+}
+Value magnitude(Run& run, const Value& in, Arguments none) {
+  if (!is_decimal(in)) return kExact<::fabsl>(run, in, none);
+  return arithmetic(run, in.text().starts_with('-') ? '-' : '+', Value::number(0), in);
+}
 template <double (*F)(double)>
 constexpr Builtin::Function kReal = math<double, F>;
 
@@ -143,8 +152,11 @@ constexpr auto kNumberFunctions = std::to_array<Builtin>({
        if (is_decimal(in)) return arithmetic(run, '-', Value::number(0), in);
        return Value::number(0 - run.number_of(in));
      }},
-    {"floor", 0, kExact<::floorl>}, {"ceil", 0, kExact<::ceill>}, {"round", 0, kExact<::roundl>},
-    {"trunc", 0, kExact<::truncl>}, {"rint", 0, kExact<::rintl>}, {"fabs", 0, kExact<::fabsl>},
+    {"floor", 0, rounded<::floorl, Rounding::kFloor>},
+    {"ceil", 0, rounded<::ceill, Rounding::kCeiling>},
+    {"round", 0, rounded<::roundl, Rounding::kNearest>},
+    {"trunc", 0, rounded<::truncl, Rounding::kTowardsZero>},
+    {"rint", 0, kExact<::rintl>}, {"fabs", 0, magnitude},
     {"abs", 0, "select(. < 0) |= -."},
     {"sqrt", 0, kReal<::sqrt>}, {"cbrt", 0, kReal<::cbrt>},
     {"exp", 0, kReal<::exp>}, {"exp2", 0, kReal<::exp2>}, {"exp10", 0, "pow(10; .)"},

@@ -293,7 +293,7 @@ class Parser {
     if (key == nullptr || key->op != Op::kLiteral || node->op != Op::kFields || optional) {
       node = key == nullptr ? make(Op::kIterate, {node}) : make(Op::kIndex, {node, key});
       node->optional = optional;
-      if (optional || key == nullptr || !key->literal.is(Kind::kString)) return node;
+      if (key == nullptr || !key->literal.is(Kind::kString)) return node;
     } else {
       node->operands.push_back(key);
     }
@@ -476,6 +476,10 @@ class Parser {
         if (!function.definition.empty()) return reference(Op::kCall, defined(function), arguments);
         Node* const node = make(Op::kBuiltin, arguments, name);
         node->builtin = &function;
+        if (name == "capture" || name == "match")
+          watched(node, arguments[0]->literal.is(Kind::kString)
+                            ? fmt::format("{}({})", name, in_quotes(arguments[0]->literal.text()))
+                            : fmt::format("the pattern of {}()", name));
         node->raises_input = is_users_ && name == "error";
         if (const auto loaded = name == "sha256" ? load_sha256() : Result<void>(); !loaded) {
           in_.refuse(name, loaded.error().message());

@@ -6,6 +6,7 @@
 
 #include "base/perl_regex.h"
 #include "jq/eval.h"
+#include "jq/field_watch.h"
 #include "jq/json_text.h"
 
 namespace spool::jq {
@@ -154,10 +155,11 @@ bool give_test(const Call& c, Matches& m) {
 bool give_matches(const Call& c, Matches& m) {
   bool missed = !m.text.empty();
   for (; m.next(); missed = false) {
-    if (!c.run.program->matched_capture) c.run.program->matched_capture = true;
+    if (c.node.watched != nullptr) note_presence(c.run, *c.node.watched, true);
     if (!c.give(c.node.name == "match" ? m.details() : m.named_groups())) return false;
   }
   if (missed) {
+    if (c.node.watched != nullptr) note_presence(c.run, *c.node.watched, false);
     ++c.run.doubts.missed_captures;
     if (!c.run.program->missed_capture) c.run.program->missed_capture = true;
   }

@@ -71,6 +71,7 @@ const Value* Run::root() {
 }
 
 Value Run::parse_input() {
+  used_value = true;
   return root() != nullptr ? *root_ : raise(Value::string(kNotJson));
 }
 

@@ -5,6 +5,7 @@
 #include <string>
 #include <unordered_map>
 
+#include "format/field_evidence.h"
 #include "jq/json_query.h"
 #include "jq/value.h"
 
@@ -70,8 +71,10 @@ class Run {
   const JsonInput* input = nullptr;
   Arena arena;
   std::optional<Value> error;
-  std::string_view function;  ///< the one that is being called, for messages
-  JsonQuery::Doubts doubts;   ///< of all evaluations so far
+  std::string_view function;          ///< the one that is being called, for messages
+  FieldEvidence* evidence = nullptr;  ///< see JsonQuery::Witness
+  bool used_value = false;            ///< set whenever the input is parsed; for follow_tombstone()
+  JsonQuery::Doubts doubts;           ///< of all evaluations so far
 
  private:
   static constexpr std::string_view kNotJson = "the value is not JSON";

@@ -13,7 +13,7 @@
 namespace spool::jq {
 
 struct Builtin;
-class TypoWatch;
+class FieldWatch;
 
 /// The comments list the operands.
 enum class Op : std::uint8_t {
@@ -46,7 +46,7 @@ enum class Op : std::uint8_t {
   kBuiltin,  ///< arguments
 };
 
-/// What evaluation has found at a path, for hints.
+/// What evaluation has found at a path, or with the pattern of a capture() or match().
 struct WatchedPath {
   enum class Met : std::uint8_t { kNothing, kOnlyNull, kValue };
   std::string text;
@@ -54,6 +54,11 @@ struct WatchedPath {
   // From any value. A field that is null is found.
   std::atomic<bool> found = false;
   std::atomic<bool> missed = false;
+  // For FieldWatch.
+  bool is_optional = false;
+  std::uint64_t bit = 0;  ///< in a FieldEvidence, if it is needed
+  std::string nearest;    ///< a similar name in an object that lacks it
+  int searched_objects = 0;
 };
 
 struct Node {
@@ -65,7 +70,7 @@ struct Node {
   bool raises_input = false;          ///< a bare `error`, whose message may be a part of the record
   const Node* declaration = nullptr;  ///< kVariable, kBreak and kCall
   const Builtin* builtin = nullptr;
-  WatchedPath* watched = nullptr;  ///< kFields, and kIndex with a name
+  WatchedPath* watched = nullptr;  ///< kFields, kIndex with a name, and patterns
 };
 
 /// Threads share it.
@@ -81,9 +86,11 @@ struct Program {
   mutable std::atomic<bool> compared_numbers = false;
   mutable std::atomic<bool> compared_digits = false;  ///< a number with a string of digits
   mutable std::atomic<bool> missed_capture = false;
-  mutable std::atomic<bool> matched_capture = false;
   mutable std::atomic<bool> mixed_units = false;
-  std::shared_ptr<TypoWatch> watch;  ///< in a job that stores
+  // In a job that stores.
+  std::shared_ptr<JsonQuery::Job> job;
+  std::shared_ptr<FieldWatch> watch;
+
   std::atomic<bool> gave_results = false;
   std::atomic<std::int64_t> not_json = 0;
   std::atomic<std::int64_t> failed = 0;

@@ -90,6 +90,14 @@ Decimal decimal_product(const Decimal& a, const Decimal& b) {
   return decimal_of_columns(columns, scale, a.negative != b.negative);
 }
 
+Value value_of_decimal(const Decimal& decimal, Arena& arena) {
+  std::string text;
+  decimal.append_to(text);
+  Value out = Value::of(Kind::kNumber, arena.copy(text), Form::kWritten);
+  out.type = &decimal_type;
+  return out;
+}
+
 }  // namespace
 
 bool is_decimal(const Value& value) {
@@ -103,11 +111,24 @@ std::optional<Value> exact_result(char op, const Value& a, const Value& b, Arena
   if (op == '-') y->negative = !y->negative;
   // A product takes quadratic time, so this also bounds the work for one record.
   if (op == '*') arena.charge(x->digits.size() * y->digits.size() / 16);
-  std::string text;
-  (op == '*' ? decimal_product(*x, *y) : decimal_sum(*x, *y)).append_to(text);
-  Value out = Value::of(Kind::kNumber, arena.copy(text), Form::kWritten);
-  out.type = &decimal_type;
-  return out;
+  return value_of_decimal(op == '*' ? decimal_product(*x, *y) : decimal_sum(*x, *y), arena);
+}
+
+std::optional<Value> rounded_decimal(const Value& decimal, Rounding how, Arena& arena) {
+  auto whole = exact_value(decimal);
+  if (!whole) return std::nullopt;
+  const auto places = static_cast<std::size_t>(std::max<std::int64_t>(whole->scale, 0));
+  const std::size_t kept = whole->digits.size() - std::min(places, whole->digits.size());
+  const std::string fraction = whole->digits.substr(kept);
+  const bool has_fraction = fraction.find_first_not_of('0') != std::string::npos;
+  const bool has_half = has_fraction && fraction.size() == places && fraction.front() >= '5';
+  const bool grows =
+      how == Rounding::kNearest
+          ? has_half
+          : has_fraction && how == (whole->negative ? Rounding::kFloor : Rounding::kCeiling);
+  whole->digits.resize(kept);
+  whole->scale = std::min<std::int64_t>(whole->scale, 0);
+  return value_of_decimal(decimal_sum(*whole, {whole->negative, grows ? "1" : "", 0}), arena);
 }
 
 std::optional<std::strong_ordering> exact_order(const Value& a, const Value& b) {
@@ -139,6 +160,17 @@ void check_units(const Run& run, std::optional<TimeUnit> a, std::optional<TimeUn
                   kUnitNames.at(static_cast<std::size_t>(*b))),
       {"now and the date functions count seconds: write $timestamp / 1000, or (.field | fromdate) "
        "for a schema's time"});
+}
+
+void check_time_with_text(const Run& run, const Value& number, std::string_view text) {
+  if (run.program->mixed_units.load(std::memory_order_relaxed)) return;
+  const bool is_date =
+      text.size() >= 10 && text[4] == '-' && schema::avro::seconds_from_text(text, true);
+  if ((!unit_of(number) && !is_date) || run.program->mixed_units.exchange(true)) return;
+  command_settings().reporter.warning(
+      fmt::format("{} compares a numeric time with text, which always counts as greater",
+                  run.program->option),
+      {R"(convert the text with fromdate, which gives seconds: $timestamp / 1000 > ("2026-01-31" | fromdate))"});
 }
 
 }  // namespace spool::jq

@@ -14,6 +14,11 @@ namespace spool::jq {
 /// `a op b`, if `op` is one of + - * and neither side is a double. The result is a decimal.
 [[nodiscard]] std::optional<Value> exact_result(char op, const Value& a, const Value& b,
                                                 Arena& arena);
+enum class Rounding : std::uint8_t { kFloor, kCeiling, kNearest, kTowardsZero };
+/// A decimal as a whole one; kNearest takes a half away from zero. nullopt beyond the limit for
+/// decimals.
+[[nodiscard]] std::optional<Value> rounded_decimal(const Value& decimal, Rounding how,
+                                                   Arena& arena);
 /// nullopt if a side is a double.
 [[nodiscard]] std::optional<std::strong_ordering> exact_order(const Value& a, const Value& b);
 
@@ -23,5 +28,7 @@ enum class TimeUnit : std::uint8_t { kDays, kSeconds, kMilliseconds, kMicrosecon
 [[nodiscard]] Value with_unit(Value number, std::optional<TimeUnit> unit);
 /// Warns once for each program if both units are known, and differ.
 void check_units(const Run& run, std::optional<TimeUnit> a, std::optional<TimeUnit> b);
+/// The same for a number that is compared with text, if either is known to be a time.
+void check_time_with_text(const Run& run, const Value& number, std::string_view text);
 
 }  // namespace spool::jq

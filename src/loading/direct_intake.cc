@@ -99,7 +99,7 @@ Result<bool> DirectIntake::has_dead_letter(const ProducerRecord& record, std::st
 
 bool DirectIntake::send(const ParsedRecord& /*parsed*/, ProducerRecord& record, TimestampMs now) {
   if (target_.retention)
-    rejects_.doubt.cast(
+    rejects_.cast_doubt(
         target_.retention->add({1, record.bytes(), record.timestamp, partition_}, now));
   record.origin.offset = Offset(taken());
   count(1);
@@ -146,7 +146,7 @@ std::optional<LineSpan> DirectIntake::send_lines(std::string_view text, Timestam
   count(sent->records);
   if (const TimestampMs given = options_.shape.timestamp.value_or(kNoTimestamp);
       target_.retention && sent->records > 0)
-    rejects_.doubt.cast(target_.retention->add(
+    rejects_.cast_doubt(target_.retention->add(
         {sent->records, sent->bytes, given == kNoTimestamp ? now : given, {}}, now));
   return LineSpan{sent->bytes, sent->records};
 }

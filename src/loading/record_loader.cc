@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "files/file_text.h"
 #include "loading/feed_run.h"
+#include "reading/field_notice.h"
 #include "store/internal_topics.h"
 
 namespace spool {
@@ -35,13 +36,15 @@ RecordLoader::RecordLoader(const Parts& parts)
       observer_(parts.observer),
       common_(parts.common) {
   if (options_.filter)
-    filter_.emplace(*options_.filter, options_.framing.mode == FramingOptions::Mode::kCsv);
+    filter_.emplace(*options_.filter, options_.framing.mode == FramingOptions::Mode::kCsv,
+                    options_.program.jq.has_value());
   target_.shaper()->times().place = std::bind_front(&Framer::place, &framer_);
 }
 
 void RecordLoader::begin_input(const std::string& path, const InputFile& file, Purpose purpose) {
   purpose_ = purpose;
   file_name_ = file.name;
+  evidence_ = file.evidence;
   rejects_.begin_file(purpose == Purpose::kSkip);
   framer_.begin_file(path);
   intake_.begin_file(file, purpose);
@@ -54,11 +57,14 @@ void RecordLoader::begin_file(const TrackedFile& file, Purpose purpose) {
     return present_name(id, name, path, open.lock().get());
   };
   begin_input(file.path,
-              {file.name, {}, file.home, locate, TimestampMs(file.version.modified_ns / 1'000'000)},
+              {file.name,
+               {},
+               file.home,
+               locate,
+               TimestampMs(file.version.modified_ns / 1'000'000),
+               file.evidence},
               purpose);
   if (!target_.retention) return;
-  if (purpose != Purpose::kSkip && (filter_ || options_.program.jq))
-    read_sources_.insert(file.source);
   target_.producer().follow_partitions();
   target_.retention->begin();
 }
@@ -68,7 +74,7 @@ void RecordLoader::warn_about(const ParsedRecord& parsed) {
   if (const auto* json = framer_.json(); json != nullptr && !json->warning().empty())
     common_.reporter.report(json->diagnostic(framer_.place()));
   if (framer_.json() != nullptr && !options_.program.exec && framer_.json()->drops_field())
-    rejects_.doubt.cast(Doubt::kDroppedField);
+    rejects_.cast_doubt(Doubt::kDroppedField);
   if (options_.shape.timestamp_from || options_.shape.timestamp_format) return;
   const std::int64_t ms =
       parsed.timestamp && !options_.shape.timestamp ? parsed.timestamp->value() : 0;
@@ -95,10 +101,11 @@ Result<bool> RecordLoader::send_letter(Rejects::Letter letter) {
 Result<bool> RecordLoader::passes_filter(const ParsedRecord& parsed, ProducerRecord record) {
   target_.shaper()->apply_given(record, file_name_);
   TRY_ASSIGN(const auto verdict,
-             filter_->test(record, options_.topic ? *options_.topic : parsed.topic.value_or("")));
+             filter_->test(record, options_.topic ? *options_.topic : parsed.topic.value_or(""),
+                           evidence_.get()));
   if (verdict == InputFilter::Verdict::kWanted) return true;
   if (verdict == InputFilter::Verdict::kFilteredInDoubt)
-    rejects_.doubt.cast(Doubt::kMistypedFilter);
+    rejects_.cast_doubt(Doubt::kMistypedFilter);
   ++filtered_;
   common_.account->take();
   common_.account->filter();
@@ -259,8 +266,8 @@ Result<bool> RecordLoader::take(std::string_view text, bool eof, Taken& taken) {
       stops_for_partitions())
     return false;
   const auto goes_on = take_text(text, eof, taken);
-  if (framer_.take_risky_guess()) rejects_.doubt.cast(Doubt::kGuessedForm);
-  taken.doubt = rejects_.doubt.take();
+  if (framer_.take_risky_guess()) rejects_.cast_doubt(Doubt::kGuessedForm);
+  taken.doubt = std::exchange(rejects_.doubt, Doubt::kNone);
   TRY(goes_on);
   if (taken.used > 0) waiter_.note_input();
   waiter_.downstream().poll();
@@ -314,14 +321,21 @@ Result<TextTaker::Yield> RecordLoader::end_delivery() {
   return target_.retention->yield();
 }
 
-std::set<std::int32_t> RecordLoader::mistyped_sources(bool waits) {
-  if (read_sources_.empty()) return {};
-  const auto& jq = options_.program.jq;
-  if (waits && jq && jq->is_unproven()) (void)intake_.drain();  // the checkpoint has its error
-  const bool mistyped =
-      (jq && jq->looks_mistyped()) ||
-      (filter_ && std::ranges::any_of(options_.filter->where(), &JsonQuery::looks_mistyped));
-  return mistyped ? read_sources_ : std::set<std::int32_t>();
+TextTaker::Expressions RecordLoader::expressions() {
+  const FieldNotice* const notice = options_.program.notice.get();
+  if (notice == nullptr) return {.are_new = true};
+  return {notice->needed(), notice->lacks_variable() && (options_.filter || options_.program.jq),
+          !notice->is_known()};
+}
+
+bool RecordLoader::has_all_evidence(bool waits) {
+  // A filter in front of the program has seen all records.
+  if (!options_.program.jq && !options_.piped) return true;
+  return waits && intake_.drain();  // the checkpoint has its error
+}
+
+void RecordLoader::note_caught_up() {
+  spool::note_caught_up(options_.program);
 }
 
 bool RecordLoader::roll_back(const TrackedFile& file) {

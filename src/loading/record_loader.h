@@ -66,7 +66,8 @@ class RecordLoader : public TextTaker {
   std::string rerun_hint(const TrackedFile& file, OptionChanges changes) override {
     return observer_.rerun_hint(file, changes);
   }
-  std::set<std::int32_t> mistyped_sources(bool waits) override;
+  Expressions expressions() override;
+  bool has_all_evidence(bool waits) override;
   std::optional<Error> program_failure() override { return intake_.program_failure(); }
   bool pause(std::int64_t until_ms, int fd) override {
     return !restarts_.wanted() && waiter_.wait(until_ms, fd) &&
@@ -76,6 +77,7 @@ class RecordLoader : public TextTaker {
     observer_.progress().update(done, intake_.taken(), {done, total});
   }
   void note_working() override { restarts_.note_working(); }
+  void note_caught_up() override;
 
  protected:
   /// The work of take_text().
@@ -126,7 +128,7 @@ class RecordLoader : public TextTaker {
   const Common& common_;
   std::optional<InputFilter> filter_;
   std::string file_name_;
-  std::set<std::int32_t> read_sources_;  ///< with --resume and an expression
+  std::shared_ptr<FieldEvidence> evidence_;  ///< of the present file, if that has one
   std::int64_t count_max_ = options_.count.value_or(INT64_MAX);
   std::int64_t filtered_ = 0;
   struct {

@@ -114,7 +114,7 @@ Result<void> Rejects::pass_over(Error why) {
     letter_->why = std::move(why);
     return {};
   }
-  if (!account_.strict()) doubt.cast(Doubt::kSkippedRecord);
+  if (!account_.strict()) cast_doubt(Doubt::kSkippedRecord);
   if (!is_new()) return {};
   account_.take();
   return account_.skip(Account::Cause::kBadInput, std::move(why));
@@ -148,7 +148,7 @@ Result<void> Rejects::finish_letter(Letter& letter) {
                      value.size() < without_framing(letter.text, options_.framing).size();
   // An empty letter in JSON is for an array that has lost its end.
   if (letter.truncated || (value.empty() && framer_.transcodes()))
-    doubt.cast(Doubt::kPartialDeadLetter);
+    cast_doubt(Doubt::kPartialDeadLetter);
   letter.text.assign(value);
   return {};
 }

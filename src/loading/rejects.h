@@ -15,18 +15,6 @@
 
 namespace spool {
 
-/// The first reason for --after to keep the text that is being taken.
-class FirstDoubt {
- public:
-  void cast(Doubt why) {
-    if (first_ == Doubt::kNone) first_ = why;
-  }
-  [[nodiscard]] Doubt take() { return std::exchange(first_, Doubt::kNone); }
-
- private:
-  Doubt first_ = Doubt::kNone;
-};
-
 /// For one thread. Borrows everything. Each call is about the framer's last record.
 class Rejects {
  public:
@@ -35,7 +23,10 @@ class Rejects {
           const ProduceOptions& options, Account& account);
 
   std::function<void()> on_bad;  ///< may be empty
-  FirstDoubt doubt;
+  Doubt doubt = Doubt::kNone;    ///< about the text that is being taken
+  void cast_doubt(Doubt why) {
+    if (why != Doubt::kNone) doubt = harder(doubt, why);
+  }
 
   /// With --resume, once the records are numbered.
   void begin_attempt();

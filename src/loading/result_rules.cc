@@ -120,7 +120,7 @@ Result<bool> ResultRules::select_result(Offset offset, ProducerRecord& record, b
   record.timestamp = time.value_or(record.timestamp);
   if (filter_) {
     target_.shaper()->apply_given(record, file.name);
-    TRY_ASSIGN(const auto verdict, filter_->test(record, *options_.topic));
+    TRY_ASSIGN(const auto verdict, filter_->test(record, *options_.topic, file.evidence.get()));
     if (verdict == InputFilter::Verdict::kFilteredInDoubt)
       doubt_input(offset, Doubt::kMistypedFilter);
     if (verdict != InputFilter::Verdict::kWanted) return false;
@@ -131,7 +131,7 @@ Result<bool> ResultRules::select_result(Offset offset, ProducerRecord& record, b
 
 void ResultRules::add_shaping(ProgramRules& rules) {
   const bool filters = options_.piped && options_.filter;
-  if (filters) filter_.emplace(*options_.filter, rules.reads_table);
+  if (filters) filter_.emplace(*options_.filter, rules.reads_table, false);
   const bool counts_results = options_.after && (options_.filter || options_.follow ||
                                                  target_.topic().config().retention_bytes() >= 0);
   rules.shaper = target_.shaper();
@@ -153,18 +153,15 @@ void ResultRules::add_shaping(ProgramRules& rules) {
 }
 
 ProgramRules ResultRules::make() {
-  using Gap = ProgramRules::Gap;
   ProgramRules rules = fixed_rules(options_);
   target_.attach(rules.framing.csv, true);
   rules.chooses_singly = options_.chooses_singly();
-  rules.on_gap = [this](Gap gap, Offset from, Offset to) {
+  rules.on_doubt = [this](Doubt doubt, Offset from, Offset to) {
     for (Offset offset = from; offset < to; offset = offset + 1)
-      doubt_input(offset, gap == Gap::kUnread            ? Doubt::kUnreadByProgram
-                          : gap == Gap::kVanishedFailure ? Doubt::kVanishedFailure
-                          : gap == Gap::kMistypedFilter  ? Doubt::kMistypedFilter
-                          : gap == Gap::kGuessedForm     ? Doubt::kGuessedForm
-                                                         : Doubt::kDroppedField);
+      doubt_input(offset, doubt);
   };
+  if (options_.resume)
+    rules.evidence = [this](Offset offset) { return file_at(offset).evidence.get(); };
   add_shaping(rules);
   rules.on_skip = [this](Offset offset, Error why) {
     if (!common_.account->strict()) doubt_input(offset, Doubt::kSkippedRecord);

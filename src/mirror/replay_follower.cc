@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/job_pulse.h"
+#include "reading/field_notice.h"
 
 namespace spool {
 namespace {
@@ -56,7 +56,7 @@ Result<void> ReplayFollower::commit(bool caught_up) {
   const bool target_works = checkpoints_.take_stored_some() || (caught_up && !sources_.changed());
   if (target_works && restarts_.in_outage()) TRY(sources_.load_ends());
   if (target_works) restarts_.note_working();
-  if (caught_up && !sources_.changed()) job_pulse::note_caught_up();
+  if (caught_up && !sources_.changed()) note_caught_up(options_.read.group);
   return {};
 }
 

@@ -42,13 +42,15 @@ Result<void> CommandOutput::begin() {
   return {};
 }
 
-void CommandOutput::note_gap(ProgramRules::Gap gap) const {
-  if (rules_.on_gap && rules_.options.pipe && pass_ == ResultRecords::Pass::kAdd)
-    rules_.on_gap(gap, origin_.offset, origin_.offset + 1);
+void CommandOutput::note_doubt(Doubt doubt) const {
+  if (rules_.on_doubt && rules_.options.pipe && pass_ == ResultRecords::Pass::kAdd)
+    rules_.on_doubt(doubt, origin_.offset, origin_.offset + 1);
 }
 
 Result<void> CommandOutput::take(Buffer& text, bool eof) {
-  if (!framer_ && text.empty()) return {};  // no output is not an empty record
+  // No output is not an empty record.
+  if (!framer_ && text.empty())
+    return eof ? records_.add_no_output(origin_, pass_) : Result<void>();
   if (!framer_) TRY(begin());
   std::string_view rest = text.text();
   // A command may print its own header in every run.
@@ -70,7 +72,7 @@ Result<void> CommandOutput::take(Buffer& text, bool eof) {
     if (step.got == Framer::Got::kRecord) {
       TRY(records_.add(record, *framer_, origin_, pass_));
       if (framer_->json() != nullptr && framer_->json()->drops_field())
-        note_gap(ProgramRules::Gap::kDroppedField);
+        note_doubt(Doubt::kDroppedField);
     }
     rest.remove_prefix(step.consumed);
     mid_record_ = step.got == Framer::Got::kNeedMore;
@@ -78,7 +80,7 @@ Result<void> CommandOutput::take(Buffer& text, bool eof) {
   }
   text.consume_front(text.size() - rest.size());
   if (!eof) return {};
-  if (framer_->take_risky_guess()) note_gap(ProgramRules::Gap::kGuessedForm);
+  if (framer_->take_risky_guess()) note_doubt(Doubt::kGuessedForm);
   if (rules_.keep_dialect && pass_ == ResultRecords::Pass::kAdd)
     rules_.keep_dialect(origin_.offset, framer_->dialect());
   return {};

@@ -21,7 +21,7 @@ class CommandOutput {
 
  private:
   [[nodiscard]] Result<void> begin();
-  void note_gap(ProgramRules::Gap gap) const;
+  void note_doubt(Doubt doubt) const;
 
   const ProgramRules& rules_;
   ResultRecords& records_;

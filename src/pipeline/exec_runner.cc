@@ -345,8 +345,8 @@ Result<void> ExecRunner::check_input_was_read(Job& job) {
   }
   if (options_.pipe || (count > 1 && (read + 1 < count || exactly)))
     TRY(context_.skip_unread(what, job.at, job.first()));
-  if (context_.rules.on_gap)
-    context_.rules.on_gap(ProgramRules::Gap::kUnread, job.first() + read, job.next());
+  if (context_.rules.on_doubt)
+    context_.rules.on_doubt(Doubt::kUnreadByProgram, job.first() + read, job.next());
   return {};
 }
 
@@ -489,8 +489,8 @@ void ExecRunner::warn_of_vanished_failure(const Job& job) {
                   "and are committed",
                   context_.place(job.at, job.next() - 1)),
       {"if the command needs a header or earlier lines, their results are wrong"});
-  if (context_.rules.on_gap)
-    context_.rules.on_gap(ProgramRules::Gap::kVanishedFailure, job.next() - 1, job.next());
+  if (context_.rules.on_doubt)
+    context_.rules.on_doubt(Doubt::kVanishedFailure, job.next() - 1, job.next());
 }
 
 Result<void> ExecRunner::complete_front(int id, JobLane& lane) {

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "format/field_evidence.h"
 #include "pipeline/queued_record.h"
 #include "pipeline/runner.h"
 
@@ -22,6 +23,7 @@ struct InputFile {
   std::string log = name;                    ///< the same for a file and its rotations
   std::function<std::string()> locate = {};  ///< for InputPlace::path
   std::optional<TimestampMs> modified = {};  ///< for times without a year
+  std::shared_ptr<FieldEvidence> evidence = {};
 };
 
 /// Where a record or a block is from.

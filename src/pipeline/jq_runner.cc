@@ -71,14 +71,21 @@ class JqRunner final : public Runner {
 
  private:
   using Prepared = ResultRecords::Prepared;
+  /// What the results of -J have done with the keys of their records so far.
+  enum class Keys : std::uint8_t { kNoResult, kKept, kChanged };
 
   bool caught_up() const { return !context_.input.has_records(); }
   InputPlace place_of(const InputRecord& record) const {
     return context_.input.place(record.at, record.stored.offset);
   }
-  /// A tombstone is its own result, for each target.
+  /// Without -J, a tombstone is its own result.
   bool transforms(const InputRecord& record) const {
-    return rules_.options.jq && record.stored.value;
+    return rules_.options.jq && (record.stored.value || makes_records_);
+  }
+  /// Null unless it is still needed.
+  FieldEvidence* evidence_for(const InputRecord& record) const {
+    FieldEvidence* const all = rules_.evidence ? rules_.evidence(record.stored.offset) : nullptr;
+    return all != nullptr && !all->is_settled() ? all : nullptr;
   }
 
   bool has_pooled() const { return pool_ && !pool_->empty(); }
@@ -115,6 +122,26 @@ class JqRunner final : public Runner {
           "--jq stores every tombstone, also one whose key or headers it does not select");
   }
 
+  /// With -J. Returns the number of results.
+  Result<std::size_t> follow_tombstone(const InputRecord& record) {
+    std::vector<std::string> targets(rules_.options.other_outputs.begin(),
+                                     rules_.options.other_outputs.end());
+    if (!targets.empty()) targets.push_back(rules_.options.to.value_or(""));
+    bool keeps_key = false;
+    const auto outcome =
+        rules_.options.jq->transform_tombstone(input_, targets, values_, keeps_key);
+    if (!outcome) return fail(outcome.error().error());
+    // A key that is taken from the value may well be the one that the record has.
+    if (keeps_key && keys_ != Keys::kKept && !std::exchange(warned_of_old_key_, true))
+      context_.reporter().warning(
+          fmt::format("{}: a tombstone keeps its old key, because --jq makes the new one from the "
+                      "value; it deletes no result that has another key",
+                      place_of(record).text()),
+          {"make the key from $key, which a tombstone has too"});
+    evaluated_ = {&values_, values_.entries};
+    return values_.entries.size();
+  }
+
   /// Returns the number of results.
   Result<std::size_t> evaluate(const InputRecord& record) {
     shown_ = record.stored;
@@ -122,14 +149,18 @@ class JqRunner final : public Runner {
     if (shown_.value && rules_.decodes_values) shown_.value = record.text;
     input_ = {shown_.value.value_or(""), &shown_, record.at.topic, record.at.partition.value(),
               record.type.get()};
+    if (!record.stored.value && makes_records_) return follow_tombstone(record);
     if (!record.stored.value && selects_by_metadata_ && !advised_of_where_) check_tombstone();
-    if (!transforms(record)) return 1 + rules_.options.other_outputs.size();
-    if (evaluated_.results != nullptr) return evaluated_.entries.size();
+    if (!transforms(record)) return 1;
+    FieldEvidence* const evidence = evidence_for(record);
+    // The pool collects no evidence.
+    if (evaluated_.results != nullptr && evidence == nullptr) return evaluated_.entries.size();
+    const JsonQuery::Witness witness(evidence);
     const JsonQuery::Doubts before = JsonQuery::doubts_in_thread();
     const auto outcome = rules_.options.jq->transform(input_, values_);
-    if (outcome == false && rules_.on_gap &&
+    if (outcome == false && rules_.on_doubt &&
         JsonQuery::doubts_in_thread().suggest_typo(before, rules_.reads_table))
-      rules_.on_gap(ProgramRules::Gap::kMistypedFilter, shown_.offset, shown_.offset + 1);
+      rules_.on_doubt(Doubt::kMistypedFilter, shown_.offset, shown_.offset + 1);
     evaluated_ = {&values_, values_.entries};
     if (outcome) return values_.entries.size();
     if (!outcome.error().is_not_json) return fail(outcome.error().error());
@@ -142,14 +173,7 @@ class JqRunner final : public Runner {
   }
 
   Result<Prepared> prepare(const InputRecord& record, std::size_t result) {
-    if (!transforms(record) && result == 0)
-      return results_.records.prepare(record, record.stored.value, input_);
-    if (!transforms(record)) {
-      changes_.clear();
-      changes_.topic =
-          *std::next(rules_.options.other_outputs.begin(), static_cast<std::ptrdiff_t>(result - 1));
-      return results_.records.prepare(record, std::nullopt, input_, &changes_);
-    }
+    if (!transforms(record)) return results_.records.prepare(record, record.stored.value, input_);
     if (std::exchange(decodes_copies_, false))
       context_.reporter().warning(
           "--jq only selects records, but stores them as JSON, and not in the format of their "
@@ -177,6 +201,8 @@ class JqRunner final : public Runner {
     }
     input_.json = shown_.value.value_or("");
     shown_.key = changes_.key_given ? changes_.key : record.shown_key;
+    if (record.stored.value && keys_ != Keys::kChanged)
+      keys_ = shown_.key == record.shown_key ? Keys::kKept : Keys::kChanged;
     shown_.headers = changes_.headers_given ? &changes_.headers : record.stored.headers;
     shown_.timestamp = changes_.timestamp.value_or(record.stored.timestamp);
     return {};
@@ -255,6 +281,8 @@ class JqRunner final : public Runner {
   bool decodes_copies_ = rules_.decodes_values && !rules_.options.encoder && rules_.options.jq &&
                          rules_.options.jq->only_selects();
   bool advised_of_where_ = false;
+  Keys keys_ = Keys::kNoResult;
+  bool warned_of_old_key_ = false;
   std::int64_t taken_ = 0;
   std::optional<JqPool> pool_;
   // Of the current record, and then of each of its results.

@@ -308,7 +308,7 @@ Result<void> PipeRunner::complete() {
                                          context_.place(first.at, first.first),
                                          human_bytes(run.bytes - unread), human_bytes(run.bytes)),
                              first.at, first.first));
-    if (rules_.on_gap) rules_.on_gap(ProgramRules::Gap::kUnread, first.first, first.first + 1);
+    if (rules_.on_doubt) rules_.on_doubt(Doubt::kUnreadByProgram, first.first, first.first + 1);
   }
   if (run.keys.overflowed() && !std::exchange(told_of_keys_, true))
     context_.reporter().event(

@@ -97,6 +97,8 @@ class ProgramInput {
   [[nodiscard]] virtual InputPlace place(const TopicPartition& at, Offset offset) const = 0;
   /// Whether a result that names this topic may just repeat its input.
   [[nodiscard]] virtual bool has_topic(const std::string& name) const = 0;
+  /// True only the first time that the job has a result for a topic which is not among its targets.
+  [[nodiscard]] virtual bool is_first_unlisted() { return true; }
 };
 
 }  // namespace spool

@@ -14,7 +14,10 @@ namespace spool {
 struct RecordCopy {
   RecordCopy(Offset at, TimestampMs time) : offset(at), timestamp(time) {}
   RecordCopy(const RecordView& record, bool with_value)
-      : offset(record.offset), timestamp(record.timestamp), key(record.key) {
+      : offset(record.offset),
+        timestamp(record.timestamp),
+        key(record.key),
+        is_tombstone(!record.value) {
     if (with_value) value = record.value;
     for (const HeaderView& header : *record.headers)
       headers.emplace_back(header.name, header.value);
@@ -40,6 +43,7 @@ struct RecordCopy {
   std::optional<std::string> key;
   std::optional<std::string> value;
   std::vector<std::pair<std::string, std::optional<std::string>>> headers;
+  bool is_tombstone = false;
 };
 
 }  // namespace spool

@@ -51,18 +51,48 @@ Result<void> ResultRecords::send(TopicProducer& topic, PartitionId partition,
   return output_.add(topic, partition, record);
 }
 
-ResultRoute ResultRecords::route_for(const ParsedRecord& parsed, int id) {
+Result<ResultRoute> ResultRecords::route_for(const ParsedRecord& parsed, int id) {
   const ResultRoute& usual = route_of(id);
   if (!parsed.topic || *parsed.topic == checked_topic_) return usual;
   if (const auto named = output_.route_to(*parsed.topic, id)) return *named;
-  checked_topic_ = *parsed.topic;
-  if (checked_topic_ != usual.topic->name() && !context_.input.has_topic(checked_topic_) &&
-      is_first(Warning::kTopic))
-    context_.reporter().event(
-        fmt::format("a result names the topic {}, but goes to '{}'", in_quotes(checked_topic_),
-                    usual.topic->name()),
-        {"consume -g writes to both if it has --to for each, or --state for a state topic"});
+  const std::string name(*parsed.topic);
+  const bool is_unlisted = name != usual.topic->name() && !context_.input.has_topic(name);
+  const bool routes = !rules_.options.other_outputs.empty();
+  if (is_unlisted && routes && context_.account().strict())
+    return fail(Errc::kInvalid,
+                fmt::format("a result names the topic {}, which has no --to", in_quotes(name)),
+                {"add --to for it; without --strict, it goes to the last target"});
+  checked_topic_ = name;
+  if (is_unlisted && is_first(Warning::kTopic) && (!routes || context_.input.is_first_unlisted()))
+    context_.reporter().report(
+        {routes ? Level::kWarning : Level::kEvent,
+         fmt::format("a result names the topic {}, but goes to '{}'", in_quotes(name),
+                     usual.topic->name()),
+         {"consume -g writes to both if it has --to for each, or --state for a state topic",
+          routes ? "--strict makes such a result a bad record" : ""}});
   return usual;
+}
+
+/// Whether the command has got a tombstone as an empty value, and so cannot print one.
+bool ResultRecords::hides_tombstone(const ResultOrigin& origin) const {
+  return rules_.options.keep_metadata && !rules_.options.stream && origin.kept != nullptr &&
+         origin.kept->is_tombstone && !rules_.json && !framing_.null_marker;
+}
+
+Result<void> ResultRecords::add_no_output(const ResultOrigin& origin, Pass pass) {
+  if (!hides_tombstone(origin)) return {};
+  if (rules_.reads_one_topic) {
+    TRY_ASSIGN(Framer unused, framer());
+    ParsedRecord tombstone;
+    tombstone.value_given = true;
+    return add(tombstone, unused, origin, pass);
+  }
+  // The command may be dropping this topic, whose keys could delete those of another.
+  if (pass == Pass::kAdd && is_first(Warning::kDroppedTombstone))
+    context_.reporter().warning(
+        "the command printed nothing for a tombstone, so its key is not deleted in the target",
+        {"with several input topics, print an empty line to keep a tombstone"});
+  return {};
 }
 
 Result<void> ResultRecords::update_state(const ParsedRecord& parsed, Framer& framer,
@@ -168,7 +198,8 @@ Result<ResultRecords::Prepared> ResultRecords::prepare(const InputRecord& input,
                                                        const JsonInput& fields,
                                                        const ParsedRecord* changes) {
   const RecordView& r = input.stored;
-  const ResultRoute route = changes != nullptr ? route_for(*changes, input.id) : route_of(input.id);
+  TRY_ASSIGN(const ResultRoute route,
+             changes != nullptr ? route_for(*changes, input.id) : route_of(input.id));
   ProducerRecord record{r.timestamp, r.key, value, *r.headers, {input.id, r.offset}};
   std::optional<PartitionId> named;
   if (changes != nullptr) {
@@ -209,7 +240,9 @@ Result<void> ResultRecords::add(const ParsedRecord& parsed, Framer& framer,
   }
   if (options.state && parsed.topic == *options.state)
     return update_state(parsed, framer, origin, pass);
-  const ResultRoute route = route_for(parsed, origin.id);
+  const auto routed = route_for(parsed, origin.id);
+  if (!routed) return bad(routed.error());
+  const ResultRoute& route = *routed;
   TopicProducer& topic = *route.topic;
   ProducerRecord record{parsed.timestamp.value_or(kNoTimestamp),
                         parsed.key,
@@ -220,6 +253,7 @@ Result<void> ResultRecords::add(const ParsedRecord& parsed, Framer& framer,
     if (!parsed.timestamp) record.timestamp = kept->timestamp;
     if (!parsed.key_given) record.key = kept->key;
     if (!parsed.headers_given) record.headers = kept->view(headers_).headers;
+    if (record.value == "" && hides_tombstone(origin)) record.value.reset();
   }
   const auto shaped = shape(record, topic, nullptr, pass);
   if (!shaped) return bad(shaped.error());
@@ -318,7 +352,8 @@ void ResultRecords::warn_of_nulls(const InputRecord& record) {
          fmt::format("{}: -K turns {}", context_.place(record.at, record.stored.offset), what),
          {"with --null-marker NULL, the command reads and prints a null as that word"}});
   };
-  if (!record.stored.value && is_first(Warning::kTombstone))
+  if (!record.stored.value && (!rules_.options.keep_metadata || rules_.options.stream) &&
+      is_first(Warning::kTombstone))
     report(Level::kWarning, "a tombstone into an empty value, which does not delete its key");
   if (!record.stored.key && is_first(Warning::kNullKey))
     report(Level::kAdvice, "a null key into an empty key");

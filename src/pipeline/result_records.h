@@ -43,6 +43,8 @@ class ResultRecords {
   /// For the record that `framer` has just returned.
   [[nodiscard]] Result<void> add(const ParsedRecord& parsed, Framer& framer,
                                  const ResultOrigin& origin, Pass pass = Pass::kAdd);
+  /// For a command of --exec that has printed nothing.
+  [[nodiscard]] Result<void> add_no_output(const ResultOrigin& origin, Pass pass);
   /// What add() does with a line that is only the value for `origin.kept`. False if it needs more.
   [[nodiscard]] Result<bool> add_value(std::string_view value, const ResultOrigin& origin);
   /// The same for up to `most` lines at the front of `text`, as one block. It may take none.
@@ -89,6 +91,7 @@ class ResultRecords {
     kLostKey,
     kNullKey,
     kTombstone,
+    kDroppedTombstone,
     kSpreadKey,
     kKeySchema,
     kStateKey,
@@ -103,7 +106,7 @@ class ResultRecords {
     if (route_.first != id) route_ = {id, output_.route(id)};
     return route_.second;
   }
-  [[nodiscard]] ResultRoute route_for(const ParsedRecord& parsed, int id);
+  [[nodiscard]] Result<ResultRoute> route_for(const ParsedRecord& parsed, int id);
   [[nodiscard]] Result<void> update_state(const ParsedRecord& parsed, Framer& framer,
                                           const ResultOrigin& origin, Pass pass);
   [[nodiscard]] Result<void> refuse(Error why, Framer& framer, Offset offset, Pass pass);
@@ -111,6 +114,7 @@ class ResultRecords {
                                                                   const TopicProducer& topic,
                                                                   const JsonInput* fields,
                                                                   Pass pass);
+  [[nodiscard]] bool hides_tombstone(const ResultOrigin& origin) const;
   void warn_about(const ParsedRecord& parsed, const Framer& framer);
   void warn_of_text_key(std::string_view hint);
   void warn_of_lost_key();

@@ -35,6 +35,7 @@ ProgramRules rules_for_topics(const ConsumeOptions& options, const Reporter& rep
   out.decodes_keys = options.schemas.key;
   out.decodes_values = options.schemas.value;
   out.raw = options.raw;
+  out.reads_one_topic = options.topics.size() == 1 && !options.include;
   if (options.json) {
     out.framing.mode = FramingOptions::Mode::kJson;
     out.framing.schemas.value = options.group.encoder != nullptr;
@@ -81,7 +82,7 @@ void RunnerContext::report_ignored_failure(const CommandEnd& end, const TopicPar
             : end.hints);
   reporter().warning(text + ", but the run counts as successful",
                      end.hints.empty() ? Hints{kPipefailHint} : end.hints);
-  if (rules.on_gap) rules.on_gap(ProgramRules::Gap::kVanishedFailure, first, first + 1);
+  if (rules.on_doubt) rules.on_doubt(Doubt::kVanishedFailure, first, first + 1);
 }
 
 Result<void> RunnerContext::skip_unread(const std::string& what, const TopicPartition& at,

@@ -11,6 +11,7 @@
 
 #include "backend/signals.h"
 #include "base/check.h"
+#include "format/field_evidence.h"
 #include "format/framing.h"
 #include "pipeline/outcome.h"
 #include "pipeline/program_input.h"
@@ -20,6 +21,7 @@
 #include "reading/consume_options.h"
 #include "runtime/commit_policy.h"
 #include "runtime/common.h"
+#include "runtime/doubt.h"
 #include "runtime/job_advice.h"
 
 namespace spool {
@@ -61,7 +63,8 @@ struct ProgramRules {
 
   // Its results. The offsets are those of their input, and each function may be empty.
   FramingOptions framing = {};
-  bool raw = false;             ///< printed ones are not escaped on a terminal
+  bool raw = false;  ///< printed ones are not escaped on a terminal
+  bool reads_one_topic = false;
   bool chooses_singly = false;  ///< the partitioner must be asked for each result
   /// As produce did up to 0.7.0: a key that --key-from has not changed stays in its partition.
   bool keeps_unchanged_keys = false;
@@ -85,15 +88,10 @@ struct ProgramRules {
   std::function<void(Offset)> on_start = {};
   /// A run of --pipe without --batch has succeeded without a result. An error keeps it uncommitted.
   std::function<Result<void>()> on_no_results = {};
-  enum class Gap : std::uint8_t {
-    kUnread,
-    kGuessedForm,
-    kDroppedField,
-    kVanishedFailure,
-    kMistypedFilter
-  };
   /// The results of the records [from, to) may not have all that those say.
-  std::function<void(Gap, Offset from, Offset to)> on_gap = {};
+  std::function<void(Doubt, Offset from, Offset to)> on_doubt = {};
+  /// Of the record's file; null if that has none.
+  std::function<FieldEvidence*(Offset)> evidence = {};
 };
 
 /// Sets `out.encoder` if there is a schema. Contacts the registry, so that a missing subject fails

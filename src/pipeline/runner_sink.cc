@@ -58,6 +58,7 @@ class SubscribedInput final : public ProgramInput {
   bool has_topic(const std::string& name) const override {
     return !subscription_.readers(name).empty();
   }
+  bool is_first_unlisted() override { return !subscription_.told_unlisted.exchange(true); }
 
  private:
   SinkContext& context_;
@@ -169,6 +170,8 @@ Result<void> RunnerSink::noting_failure(Result<void> done) {
 void RunnerSink::commit_first_starts() {
   const GroupOptions& o = rules_.options;
   if (!o.name || !o.has_program()) return;
+  // A plain program with -c is a trial, and scripts rely on its failure leaving no group behind.
+  if (!o.counted_by.empty() && !(o.to || o.dead_letter || o.offsets_from)) return;
   // After a transaction in doubt, this commit could rewind the group.
   if (output_.state() != ProgramOutput::State::kReady) return;
   for (const ConsumedPartition& p : context_.subscription.partitions())

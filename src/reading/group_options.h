@@ -19,6 +19,8 @@
 
 namespace spool {
 
+class FieldNotice;
+
 struct GroupOptions {
   std::optional<std::string> name;
   /// The group of --peek. `name` is then unset, so nothing can join it or commit.
@@ -67,6 +69,7 @@ struct GroupOptions {
   std::optional<std::string> dead_letter;
   BadRecordPolicy bad_records;
   std::shared_ptr<RecordEncoder> encoder;  ///< of the results, with --to-value-schema
+  std::shared_ptr<FieldNotice> notice;     ///< if the job stores, and has expressions
 
   /// Whether a Runner makes results of the records, and does not just copy them.
   [[nodiscard]] bool has_program() const { return exec || jq || shape.reads_value(); }

@@ -12,6 +12,7 @@
 #include "base/job_pulse.h"
 #include "format/human_numbers.h"
 #include "io/posix_fs.h"
+#include "reading/field_notice.h"
 #include "reading/read_range.h"
 #include "runtime/common.h"
 
@@ -490,6 +491,8 @@ Result<void> Subscription::commit(const std::vector<LaneCommit>& commits, Produc
   Consumer::CommitTarget target{transaction};
   CommitNote note{group_.other_outputs, group_.dead_letter, group_.state, SystemClock().now()};
   if (group_.to) note.targets.insert(*group_.to);
+  if (group_.notice) note.expressions = group_.notice->hash_to_save();
+  note.told_unlisted = told_unlisted;
   target.metadata = note.text(metadata);
   if (observer != nullptr && !observer->word().empty()) target.metadata += " " + observer->word();
   {

@@ -122,6 +122,8 @@ class Subscription {
   /// After the last record that an earlier assignment of the partition delivered.
   [[nodiscard]] Offset delivered_before(const TopicPartition& at) { return delivered_before_[at]; }
 
+  std::atomic<bool> told_unlisted = false;  ///< as in CommitNote, by this run or an earlier one
+
   /// Whether the group is about to assign further partitions, and takes none away.
   [[nodiscard]] bool expects_partitions() const {
     return group_.name && revoking_.empty() && !consumer_.fully_assigned();

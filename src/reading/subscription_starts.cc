@@ -11,6 +11,7 @@
 #include "base/shell_words.h"
 #include "format/human_numbers.h"
 #include "io/posix_fs.h"
+#include "reading/field_notice.h"
 #include "reading/read_range.h"
 #include "reading/subscription.h"
 #include "runtime/common.h"
@@ -263,6 +264,12 @@ Result<void> Subscription::try_start_assigned() {
       if (!offsets.contains(p->at())) missing.push_back(p->at());
     TRY(check_without_offsets(missing));
   }
+  if (group_.to && group_.name)
+    for (const auto& [at, offset] : offsets) {
+      const CommitNote note = CommitNote::parse(consumer_.fetched_metadata(at));
+      if (group_.notice) group_.notice->note_saved_hash(note.expressions);
+      if (note.told_unlisted) told_unlisted = true;
+    }
   const PartitionOffsets of_group = own_offsets ? offsets : PartitionOffsets();
   for (const auto& [at, offset] : *own)
     offsets[at] = offset;

@@ -10,6 +10,10 @@
 
 namespace spool::schema {
 
+/// For the whole process, before the first record: a long may also be given as a string of digits,
+/// which is how a Protobuf int64 is printed.
+void accept_quoted_avro_longs();
+
 /// `references` define the named types that `schema` uses, dependencies first.
 Result<std::unique_ptr<Codec>> open_avro(const Source& schema, std::span<const Source> references,
                                          const Reporter& reporter);

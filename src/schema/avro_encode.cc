@@ -11,6 +11,7 @@
 #include "base/nearest.h"
 #include "format/avro_logical.h"
 #include "format/json_record.h"
+#include "schema/avro.h"
 #include "schema/avro_convert.h"
 
 namespace spool::schema::avro {
@@ -96,6 +97,8 @@ bool may_be_omitted(const Member& field) {
   return field.default_value ||
          (field.type->base == Base::kUnion && field.type->member("null") != nullptr);
 }
+
+bool accepts_quoted_longs = false;
 
 class BinaryEncoder : public Conversion {
  public:
@@ -218,6 +221,9 @@ class BinaryEncoder : public Conversion {
       n = time_from_text(text, type.places);
     else if (form != Logical::kNone)
       n = timestamp_from_text(text, type.places, form == Logical::kTimestamp);
+    if (!n && accepts_quoted_longs && type.base == Base::kLong && json.is_string() &&
+        text.find_first_not_of("-0123456789") == text.npos)
+      n = exact_integer(text);
     if (!n || (type.base == Base::kInt && !std::in_range<std::int32_t>(*n))) return false;
     append_binary(*n, out_);
     return type.logical != Logical::kTime || is_time_of_day(*n, type.places);
@@ -484,3 +490,7 @@ Result<bool> json_to_binary(const Type& type, const ExactJson& document, JsonEle
 }
 
 }  // namespace spool::schema::avro
+
+void spool::schema::accept_quoted_avro_longs() {
+  avro::accepts_quoted_longs = true;
+}

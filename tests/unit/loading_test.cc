@@ -46,9 +46,9 @@ TEST(InputFilter, DoubtsAMissingColumnAndPassesOverBlankLines) {
   FilterOptions options;
   options.where = {".n > 1"};
   const RecordFilter where = must(RecordFilter::make(options));
-  InputFilter filter(where, /*reads_table=*/true);
+  InputFilter filter(where, /*reads_table=*/true, /*has_jq=*/false);
   const auto test = [&](std::string_view value) {
-    return filter.test({kStart, std::nullopt, value, {}}, "t");
+    return filter.test({kStart, std::nullopt, value, {}}, "t", nullptr);
   };
   using enum InputFilter::Verdict;
   EXPECT_EQ(must(test(R"({"n":2})")), kWanted);

@@ -149,6 +149,7 @@ Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool
   out->loaded_ = saved.has_value();
   if (saved) state = std::move(*saved);
   out->advised_.swap(state.advised);
+  if (out->options.update_advised) out->options.update_advised(out->advised_);
   out->facts_ = state.facts;
   if (!saved) out->facts_.insert(kRecordRulesFact);
   out->skipped_doubtful = out->facts_.erase({SavedFact::Kind::kForgotTarget}) > 0;
@@ -323,6 +324,7 @@ void ResumeFile::replicate_to(std::unique_ptr<CheckpointReplica> replica) {
 
 std::string ResumeFile::formatted(const ResumeState& saved, const ResumeDigest* base) {
   const std::lock_guard guard(advice_mutex_);
+  if (options.update_advised) options.update_advised(advised_);
   return format_resume_state(saved, base, advised_, facts_);
 }
 

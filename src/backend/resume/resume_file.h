@@ -51,6 +51,9 @@ struct ResumeOptions {
       before_going_back = {};
   /// For the refusal of an outdated file: how to get the current checkpoint, or empty.
   std::function<std::string(const ResumeFile&)> locate_current = {};
+  /// Sees the keys of ResumeFile::advise_once() when the file is opened, and may change them before
+  /// each save. Any thread.
+  std::function<void(std::set<std::string>&)> update_advised = {};
 };
 
 /// Of the file that is about to replace the resume file or its results.

@@ -5,6 +5,7 @@
 #include "base/job_pulse.h"
 #include "format/escapes.h"
 #include "pipeline/command_output.h"
+#include "reading/field_notice.h"
 #include "runtime/commit_policy.h"
 
 namespace spool {
@@ -206,7 +207,7 @@ Result<void> CursorCommand::repeat(const Taker& taker) {
     } else if (!options_.follow) {
       break;
     } else {
-      job_pulse::note_caught_up();
+      note_caught_up(options_.program);
     }
     for (const std::int64_t since = steady_ms(); steady_ms() - since < pause_ms;)
       if (!wait(taker.downstream, pause_ms - (steady_ms() - since))) return {};

@@ -6,12 +6,15 @@
 
 #include "backend/signals.h"
 #include "format/json_record.h"
+#include "reading/record_views.h"
 
 namespace spool {
 
-DryRun::DryRun(schema::Serdes stored, std::optional<std::string> dead_letter_topic)
+DryRun::DryRun(schema::Serdes stored, std::optional<std::string> dead_letter_topic,
+               bool embeds_json)
     : stored_(std::move(stored)),
       dead_letter_topic_(std::move(dead_letter_topic)),
+      embeds_json_(embeds_json),
       output_(::isatty(STDOUT_FILENO) == 1) {
   output_.write_directly();
 }
@@ -37,7 +40,13 @@ Result<void> DryRun::print(const std::string& topic, const ProducerRecord& recor
   out += R"(,"key":)";
   append_part(stored_.key.get(), topic, record, record.key);
   out += R"(,"value":)";
-  append_part(stored_.value.get(), topic, record, record.value);
+  decoded_.clear();
+  if (embeds_json_ && !stored_.value && record.value &&
+      append_embeddable_json(*record.value, decoded_)) {
+    out += decoded_;
+  } else {
+    append_part(stored_.value.get(), topic, record, record.value);
+  }
   out += R"(,"headers":[)";
   for (const HeaderView& header : record.headers) {
     out += &header == record.headers.data() ? "[" : ",[";

@@ -14,7 +14,7 @@ namespace spool {
 class DryRun {
  public:
   /// `stored` decodes what the targets would get. Dead letters are printed as they are.
-  DryRun(schema::Serdes stored, std::optional<std::string> dead_letter_topic);
+  DryRun(schema::Serdes stored, std::optional<std::string> dead_letter_topic, bool embeds_json);
 
   [[nodiscard]] Result<void> print(const std::string& topic, const ProducerRecord& record);
   [[nodiscard]] Result<void> flush();
@@ -26,6 +26,7 @@ class DryRun {
 
   const schema::Serdes stored_;
   const std::optional<std::string> dead_letter_topic_;
+  const bool embeds_json_;
   Output output_;
   std::string decoded_;
 };

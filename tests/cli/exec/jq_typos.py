@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 # ctest: slow
-"""A job that stores warns once of an expression that looks mistyped, and --after keeps its files."""
+"""A job that stores lists the fields that no record has, and --after keeps the files that gave no data."""
 
 import os
 import re
 import shlex
 import subprocess
+import tempfile
 
 import search_path  # noqa: F401
 from harness import SPOOL, Server, equal, eventually, main
@@ -15,13 +16,15 @@ AFTER = "--settle 0 --after delete"
 FILTERS = {"""--jq 'select(.stauts == "paid")'""": ".stauts (did you mean .status?)",
            "--where '.detail.di > 0'": ".detail.di"}
 TYPOS = {"--jq .detial": ".detial (did you mean .detail?)", "--jq '{a: .detial.id, b: .nil}'": ".detial.id",
-         "--jq '{stauts}'": ".stauts", "--jq '.detail | .di'": ".di",
-         """--jq '.status | capture("(?<n>[0-9])")'""": "does not match",
+         "--jq '{stauts}'": ".stauts", "--jq '.detail | .di'": ".di", "--where .rare": ".rare",
+         "--jq 'select(.rare != null)'": ".rare",
+         """--jq '.status | capture("(?<n>[0-9])")'""": "no text matches capture(",
          "--jq 'select(.status == env.NOT_SET)'": "NOT_SET", "--jq '.tenant = $ENV.NOT_SET'": "NOT_SET"}
-HEALTHY = [".nil", "{nil}", ".nil.id", "{status, rare}", ".rare?", ".rare // null", ".rare // empty", ".rare[]?",
-           "select(.rare)", "select(.rare != null)", "select(.rare | not | not)", "select(.rare and .status)",
-           "if .rare then . else empty end", 'select(.status == "open")', 'select(.status | test("x"))', "empty",
-           'select(.status == "open") | .rare', "select(.rare) | .rare.id", 'env.NOT_SET // "x"', "env.NOT_SET?",
+# These give data, or say that the field is optional.
+ABSENT = ["{status, rare}", "del(.rare)", ".rare?", ".rare // null", ".rare // empty", ".rare[]?", "select(.rare?)",
+          'select(.rare != "debug")', ". as {$rare} | $rare // null", "select((.rare // 0) > 1)"]
+HEALTHY = [".nil", "{nil}", ".nil.id", 'select(.status == "open")', 'select(.status | test("x"))', "empty",
+           'select(.status == "open") | .rare', ".rare = 1", ".a.b = .status", 'env.NOT_SET // "x"', "env.NOT_SET?",
            "select(env.NOT_SET)", "select(env.NOT_SET == null)", "select(.status == env.PATH)"]
 
 
@@ -54,19 +57,75 @@ def check(run, count, cases):
 
 def test_typos(root):
     run = Shell(root)
-    check(run, 3, TYPOS)
-    check(run, 999, dict.fromkeys(FILTERS))
-    check(run, 1000, FILTERS)
+    check(run, 1, TYPOS | FILTERS)
     check(Shell(root, True), 5000, FILTERS | {"--jq .detial": ".detial"})
+    check(run, 3, {"--jq '. as {$detial} | $detial'": ".detial"})
 
 
-def test_destructuring(root):
-    check(Shell(root), 3, {"--jq '. as {$rare} | $rare // null'": None, "--jq '. as {$detial} | $detial'": ".detial"})
+def test_the_notice_comes_once_for_each_expression(root):
+    for run in Shell(root), Shell(root, True):
+        for n, program in enumerate(ABSENT):
+            def says(options, count, n=n, run=run):
+                run(f"produce in{n}", text=orders(count))
+                run.append(f"{n}.json", orders(count))
+                said = []
+                for job in jobs(n, f"in{n}"):
+                    run(f"{job} {options}")
+                    said.append(re.findall(r"^spool: --jq: no record has (\S+)$", run.said, re.M) or run.said)
+                assert not (run.folder / f"{n}.json").exists(), options
+                return said
+
+            equal(says(f"--jq '{program}'", 0), [""] * 3)
+            equal(says(f"--jq '{program}'", 2), [[".rare"]] * 3)
+            equal(says(f"--jq '{program}'", 3), [""] * 3)
+            if n == 0:
+                equal(says("--jq '{status, rarer}'", 0), [""] * 3)
+                equal(says("--jq '{status, rarer}'", 4), [[".rarer"]] * 3)
+                run("consume in0 -g c0 --to c0 --jq '{status, rarer}' --dry-run -o start")
+                assert ".rarer" in run.said
+
+
+def test_a_script_is_told_only_if_no_result_has_data(root):
+    run = Shell(root)
+    for program, told in ("{status, rare}", False), (".rare?", False), (".rare", True):
+        run(f"produce t --jq '{program}'", text=orders(1))
+        equal((program, ".rare" in run.said), (program, told))
+
+
+def test_each_file_is_judged_alone(root):
+    for n, mode in enumerate(["--jq .detail", "--jq .detail --transaction", "--where .detail",
+                              "--where .detail --pipe cat"]):
+        run = Shell(tempfile.mkdtemp(dir=root))
+        run.append("a.json", orders(1))
+        run.append("b.json", '{"Detail":1}\n' * 3000)
+        run.append("c.json", '{"Detail":1}\n' * 3000 + orders(1))
+        job = f"produce t{n} *.json --resume state {mode} {AFTER}"
+        for _ in range(2):
+            run(job)
+            equal((mode, [file.name for file in run.folder.glob("*.json")]), (mode, ["b.json"]))
+        run(re.search("to release it.*run: spool (.*)", run.said)[1])
+        equal((run.said.count("warning: --after: moved"), (run.folder / "kept/b.json").exists()), (1, True))
+        run(job)
+        equal(run.said, "")
+
+
+def test_a_file_is_judged_over_all_its_runs(root):
+    run = Shell(root)
+    other = '{"level":"info"}\n'
+    for n, (first, second, edit, stays) in enumerate([(other, orders(1), "", False), (orders(1), other, "", False),
+                                                      (other, other, "", True), (other, orders(1), ".id", True)]):
+        job = f"{jobs(n)[2]} --where .detail"
+        run.append(f"{n}.json", first)
+        run(job.replace("--settle 0", "--settle 1h"))
+        assert "stays" not in run.said
+        run.append(f"{n}.json", second)
+        run(job + (edit and f"{edit}\\>=0"))
+        equal((n, (run.folder / f"{n}.json").exists()), (n, stays))
 
 
 def test_healthy_jobs_are_silent(root):
     run = Shell(root)
-    filters = ["--where .rare", "--where '.rare != null'", "--where '.detail.id < 0'", "--where '(.rare // 0) > 1'"]
+    filters = ["--where '.detail.id < 0'"]
     check(run, 1100, dict.fromkeys([f"--jq '{program}'" for program in HEALTHY] + filters))
     for n, options in enumerate(["--jq .rare", "--where '.rare == 2'", "--jq 'select(.rare == 2)'"]):
         run.append(f"{n}.json", orders(3000) + '{"rare":1}\n')
@@ -78,15 +137,15 @@ def test_healthy_jobs_are_silent(root):
 
 def test_a_service_warns_while_it_runs(root):
     run = Shell(root)
-    run("produce in", text=orders(1000))
+    run("produce in", text=orders(3))
     for n, (options, warning) in enumerate((FILTERS | TYPOS).items()):
-        run.append(f"{n}.json", orders(1000))
+        run.append(f"{n}.json", orders(3))
         for job in jobs(n):
             log = run.start(f"{job} {options} -f", "said")
             eventually((job, options), lambda log=log, warning=warning: warning in log.read_text())
             Server.running[-1].terminate()
             Server.running[-1].wait()
-            equal(len(re.findall(f"warning: .*{re.escape(warning)}", log.read_text())), 1)
+            equal(len(re.findall(f"warning: --[jw].*{re.escape(warning)}", log.read_text())), 1)
         assert (run.folder / f"{n}.json").exists(), options
 
 

@@ -206,6 +206,8 @@ def test_a_record_from_the_future_has_no_age(root):
 def test_a_worker_that_fails_at_once_has_lag(root):
     for run in both(root):
         run("produce t", text="1\n2\n")
+        run("consume t -g trial -c 1 --exec false", 1)
+        equal(run("reset-offsets --all-groups --all-topics --to-current --export", None), [])
         run("consume t -g g --exec false", 1)
         run("groups describe --max-lag 1", 1)
         equal(run("consume t -g g"), ["1", "2"])
