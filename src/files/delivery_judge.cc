@@ -206,7 +206,7 @@ void DeliveryJudge::judge_expressions(const TrackedFile& f, Verdict& v) {
                      ? "check the names of the fields; write ? after one that is optional"
                      : "check the name of the column; give it a type with --columns, or compare "
                        "(.field | tonumber)",
-                 R"(to drop what capture() cannot match, put select(test("...")) before it)",
+                 R"(if there is a capture(), drop what it cannot match with select(test("...")))",
                  move_hint(f)}});
 }
 

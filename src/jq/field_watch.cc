@@ -28,13 +28,16 @@ bool has_path(Run& run, Value value, const Node& path) {
   return !value.is_absent();
 }
 
-/// A null, or an object of nulls.
+/// A null, or an object or array with nothing but nulls.
 bool is_blank(const Value& result, int depth = 0) {
   constexpr int kDepthMax = 3;
-  if (!result.is(Kind::kObject) || result.size == 0 || depth == kDepthMax)
-    return result.is(Kind::kNull);
-  return std::ranges::all_of(result.members(),
-                             [&](const Member& m) { return is_blank(m.value, depth + 1); });
+  if (depth < kDepthMax && result.is(Kind::kArray))
+    return std::ranges::all_of(result.items(),
+                               [&](const Value& item) { return is_blank(item, depth + 1); });
+  if (depth < kDepthMax && result.is(Kind::kObject))
+    return std::ranges::all_of(result.members(),
+                               [&](const Member& m) { return is_blank(m.value, depth + 1); });
+  return result.is(Kind::kNull);
 }
 
 /// Empty if none of them is similar.
@@ -109,7 +112,8 @@ void FieldWatch::find_unvisited(Run& run) const {
   for (const Node* const node : named_) {
     WatchedPath& path = *node->watched;
     const bool for_file = run.evidence != nullptr && (path.bit & ~run.evidence->found) != 0;
-    if (path.found && !for_file) continue;
+    // A path that was missed in this record applies to something else, such as a renamed copy.
+    if ((path.found && !for_file) || (run.missed_paths & path.bit) != 0) continue;
     if (const Value* const root = run.root(); root != nullptr && has_path(run, *root, *node))
       note_presence(run, path, true);
   }

@@ -46,6 +46,7 @@ class FieldWatch {
 inline void note_presence(Run& run, WatchedPath& path, bool is_present) {
   std::atomic<bool>& seen = is_present ? path.found : path.missed;
   if (!seen.load(std::memory_order_relaxed)) seen = true;
+  if (!is_present) run.missed_paths |= path.bit;
   if (run.evidence == nullptr) return;
   // Paths beyond the last bit share it, so one that is found must not answer for the others.
   if (is_present && path.bit != JsonQuery::Job::kSharedBit) run.evidence->found |= path.bit;

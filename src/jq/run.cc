@@ -28,6 +28,7 @@ void Run::begin(const Program& its_program, const JsonInput& its_input, Document
   document_ = &document;
   root_ = nullptr;
   error.reset();
+  missed_paths = 0;
   if (!indexes_.empty()) indexes_.clear();
   arena.reset(std::min(kMemory + kMemoryPerByte * input->json.size(), kMemoryMax));
   steps_left_ = static_cast<std::int64_t>(kSteps + kStepsPerByte * input->json.size());

@@ -73,6 +73,7 @@ class Run {
   std::optional<Value> error;
   std::string_view function;          ///< the one that is being called, for messages
   FieldEvidence* evidence = nullptr;  ///< see JsonQuery::Witness
+  std::uint64_t missed_paths = 0;     ///< in this record, by WatchedPath::bit
   bool used_value = false;            ///< set whenever the input is parsed; for follow_tombstone()
   JsonQuery::Doubts doubts;           ///< of all evaluations so far
 

@@ -40,6 +40,30 @@ Partial known_partial(const Value& value, int conditions) {
   return out;
 }
 
+/// Adds the fields of its input below which a path expression leads. False if they are not known.
+bool add_first_fields(const Node& path, std::vector<std::string_view>& names) {
+  if (path.operands.empty()) return false;
+  const Node& first = *path.operands[0];
+  switch (path.op) {
+    case Op::kFields:
+      if (first.literal.is(Kind::kString)) names.push_back(first.literal.text());
+      return first.literal.is(Kind::kString);
+    case Op::kComma:
+      return add_first_fields(first, names) && add_first_fields(*path.operands[1], names);
+    case Op::kIndex:
+    case Op::kIterate:
+    case Op::kPipe:
+    case Op::kTry:
+      return add_first_fields(first, names);
+    default:
+      return false;
+  }
+}
+
+bool is_one_field(const Node& path) {
+  return path.op == Op::kFields && path.operands.size() == 1;
+}
+
 class TombstoneFollower {
  public:
   explicit TombstoneFollower(Run& run) : run_(run) {}
@@ -52,16 +76,10 @@ class TombstoneFollower {
     return out.size() <= kFollowedResultsMax ? out : unknown(in);
   }
 
-  /// Whether the program has a field `key` whose result was lost track of.
-  bool lost_key = false;
-
  private:
   using Members = std::map<std::string_view, Value>;
 
-  Partials unknown(const Partial& in) {
-    if (in.members && in.members->contains("key")) lost_key = true;
-    return {{.conditions = in.conditions}};
-  }
+  static Partials unknown(const Partial& in) { return {{.conditions = in.conditions}}; }
 
   /// nullopt if the node uses the value.
   std::optional<Partials> evaluated(const Node& node, const Partial& in, const Scope* scope) {
@@ -94,7 +112,7 @@ class TombstoneFollower {
     const auto& parts = node.operands;
     switch (node.op) {
       case Op::kFields:
-        return parts.empty() ? Partials{in} : unknown(in);
+        return parts.empty() ? Partials{in} : field(node, in);
       case Op::kPipe: {
         Partials out;
         for (const Partial& left : follow(*parts[0], in, scope))
@@ -111,9 +129,13 @@ class TombstoneFollower {
         return logic(node, in, scope);
       case Op::kIf:
         return branches(node, in, scope);
+      case Op::kTry:
+      case Op::kOtherwise:
+        return with_fallback(node, in, scope);
       case Op::kObject:
         return object(node, in, scope);
       case Op::kArithmetic:
+        return node.name == "+" ? merged_objects(node, in, scope) : unknown(in);
       case Op::kAssign:
         return changed_object(node, in, scope);
       case Op::kAs:
@@ -125,10 +147,26 @@ class TombstoneFollower {
       case Op::kCall:
         return call(node, in, scope);
       case Op::kBuiltin:
+        if (node.name == "del") return changed_object(node, in, scope);
         return node.name == "select" ? selected(*parts[0], in, scope) : unknown(in);
       default:
         return unknown(in);
     }
+  }
+
+  /// Of an object that the program has built.
+  Partials field(const Node& path, Partial in) {
+    const Value& name = path.operands[0]->literal;
+    if (!in.members || !name.is(Kind::kString)) return unknown(in);
+    const Value* const member = in.member(name.text());
+    Value value = member != nullptr ? *member : Value();
+    if (value.is(Kind::kUnparsed)) return unknown(in);
+    for (std::size_t i = 1; i < path.operands.size(); ++i) {
+      if (!value.is(Kind::kObject) || !path.operands[i]->literal.is(Kind::kString))
+        return unknown(in);
+      value = index(run_, value, path.operands[i]->literal);
+    }
+    return {known_partial(value, in.conditions)};
   }
 
   /// One side may decide alone.
@@ -153,7 +191,27 @@ class TombstoneFollower {
       return follow(*node.operands[*holds ? 1 : 2], in, scope);
     ++in.conditions;
     Partials out = follow(*node.operands[1], in, scope);
-    Partials others = follow(*node.operands[2], in, scope);
+    return either(std::move(out), follow(*node.operands[2], in, scope), in);
+  }
+
+  /// `try A catch B`, `A?` and `A // B`.
+  Partials with_fallback(const Node& node, Partial in, const Scope* scope) {
+    ++in.conditions;
+    Partials out = follow(*node.operands[0], in, scope);
+    const auto is_certain = [&](const Partial& p) {
+      return p.members && p.conditions == in.conditions;
+    };
+    Partials others;
+    if (node.op == Op::kTry && node.operands.size() > 1) {
+      others = follow(*node.operands[1], unknown(in).front(), scope);
+    } else if (node.op == Op::kOtherwise && std::ranges::none_of(out, is_certain)) {
+      others = follow(*node.operands[1], in, scope);
+    }
+    return either(std::move(out), std::move(others), in);
+  }
+
+  /// The results of two branches, between which the value chooses.
+  Partials either(Partials out, Partials others, const Partial& in) {
     for (Partial& a : out)
       for (Partial& b : others)
         forget_differences(a, b);
@@ -204,21 +262,30 @@ class TombstoneFollower {
     return out;
   }
 
-  /// `OBJECT + OBJECT`, and `.name = VALUE`.
+  /// An assignment or del(), which leaves the other members as they are.
   Partials changed_object(const Node& node, const Partial& in, const Scope* scope) {
-    const Node& left = *node.operands[0];
-    if (node.name == "=" && in.members && left.op == Op::kFields && left.operands.size() == 1 &&
-        left.operands[0]->literal.is(Kind::kString)) {
-      Partial out{unknown_value(), in.members, in.conditions};
-      (*out.members)[left.operands[0]->literal.text()] = only_result(*node.operands[1], in, scope);
-      return {out};
+    const Node& path = *node.operands[0];
+    std::vector<std::string_view> names;
+    if (!in.members || !add_first_fields(path, names)) return unknown(in);
+    Members members = *in.members;
+    for (const std::string_view name : names)
+      members[name] = unknown_value();
+    if (is_one_field(path) && node.op == Op::kBuiltin) {
+      members.erase(names[0]);
+    } else if (is_one_field(path) && (node.name == "=" || node.name == "|=")) {
+      members[names[0]] =
+          only_result(*node.operands[1], node.name == "=" ? in : field(path, in).front(), scope);
     }
-    if (node.name != "+") return unknown(in);
+    return {{unknown_value(), std::move(members), in.conditions}};
+  }
+
+  /// `OBJECT + OBJECT`
+  Partials merged_objects(const Node& node, const Partial& in, const Scope* scope) {
     Partials out;
     const Partials seconds = follow(*node.operands[1], in, scope);
-    for (const Partial& first : follow(left, in, scope))
+    for (const Partial& first : follow(*node.operands[0], in, scope))
       for (const Partial& second : seconds) {
-        if (!first.members || !second.members) return unknown(first.members ? first : second);
+        if (!first.members || !second.members) return unknown(in);
         out.push_back(
             {unknown_value(), second.members, std::max(first.conditions, second.conditions)});
         out.back().members->insert(first.members->begin(), first.members->end());
@@ -263,13 +330,11 @@ class TombstoneFollower {
 }  // namespace
 
 std::vector<TombstoneResult> follow_tombstone(Run& run, const Program& program) {
-  TombstoneFollower follower(run);
   std::vector<TombstoneResult> out;
-  for (const Partial& result : follower.follow(*program.root, {}, nullptr)) {
+  for (const Partial& result : TombstoneFollower(run).follow(*program.root, {}, nullptr)) {
     TombstoneResult& one = out.emplace_back();
     if (!result.members) {
-      one.has_unknown_topic = true;
-      one.has_unknown_key = follower.lost_key;
+      one.has_unknown_topic = one.has_unknown_key = true;
       continue;
     }
     for (const auto& [name, value] : *result.members) {

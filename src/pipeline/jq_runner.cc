@@ -134,10 +134,10 @@ class JqRunner final : public Runner {
     // A key that is taken from the value may well be the one that the record has.
     if (keeps_key && keys_ != Keys::kKept && !std::exchange(warned_of_old_key_, true))
       context_.reporter().warning(
-          fmt::format("{}: a tombstone keeps its old key, because --jq makes the new one from the "
-                      "value; it deletes no result that has another key",
+          fmt::format("{}: a tombstone keeps its old key, because spool cannot tell the new one "
+                      "without a value; it deletes no result that has another key",
                       place_of(record).text()),
-          {"make the key from $key, which a tombstone has too"});
+          {"end the program with {key: ..., value: ...}, and make the key from $key"});
     evaluated_ = {&values_, values_.entries};
     return values_.entries.size();
   }

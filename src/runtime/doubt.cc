@@ -42,11 +42,10 @@ constexpr auto kDoubtRows = std::to_array<DoubtRow>({
      "its load exceeded the topic's retention.bytes, so its records may be deleted"},
     {Doubt::kSeveral, DoubtRank::kForGood, Level::kWarning,
      "a record of it was skipped or filtered in doubt, and there was a warning about its header, "
-     "its "
-     "quotes or the topic's retention"},
+     "its quotes or the topic's retention"},
     {Doubt::kNoData, DoubtRank::kUntilMoved, Level::kWarning,
-     "it gave no result but nulls, if any, and none of its records has a field or a pattern that "
-     "--where or --jq needs",
+     "it gave no data when it was loaded, and none of its records had a field or a pattern that "
+     "--where or --jq needed",
      kLoadAnew},
 });
 

@@ -32,6 +32,12 @@ ROUTES = {
         lambda topic, key: [("a", f"{topic}/{key}")],
     '{value: .} + {topic: "a"} | .key = $topic + $key | select($key != "1")':
         lambda topic, key: [("a", topic + key)] if key != "1" else [],
+    'try {topic: "a", key: ($topic + $key | sha256), value: .} catch empty | del(.value.kind)':
+        lambda topic, key: [("a", hashed(topic + key))],
+    '{topic: $topic, key: $key, value: .} | select(.topic == "users") | .topic = "b" | .key |= sha256':
+        lambda topic, key: [("b", hashed(key))] if topic == "users" else [],
+    '({topic: "a", key: ($topic + $key), value: .}? // {topic: "b", value: .}) | .value.kind = 1':
+        lambda topic, key: [("a", topic + key)],
     # The value chooses the target, and a key always has the same kind of value.
     '{topic: .kind, key: ($topic + $key), value: {n}}':
         lambda topic, key: [("ab"[int(key) % 2], topic + key)],

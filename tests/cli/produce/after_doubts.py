@@ -26,6 +26,8 @@ CASES = [
     ("id,eur\n1,5\n", "--input csv --where '.note // false'", 0, False, False),
     (GOOD, "--jq env.NOT_SET", 1, True, False),
     (GOOD, "--jq .paylaod", 1, True, False),
+    (GOOD, "--jq '[.paylaod]'", 1, True, False),
+    (GOOD, "--jq '{p: .payload} | select(.payload)'", 0, True, False),
     (GOOD, "--where .paylaod", 0, True, False),
 ]
 
