@@ -22,6 +22,7 @@ from postgres import pgbouncer, postgres
 
 PAGE = (Path(__file__).resolve().parents[3] / "man/spool-connectors.7.md").read_text()
 AWKWARD = "007 O'Neil \"é\" \\ $x&y=%"
+BIG = 1795292668348461001  # A double cannot tell it from its neighbours.
 CHANGED_ID = '.change | capture(":(?<n>[0-9]+) ").n'
 # Runs its arguments, and then kills spool from the call with the number $KILL on.
 KILLER = """spool=$1; shift; "$@" || exit
@@ -156,6 +157,29 @@ def test_null_and_zoneless_times(root):
             equal(list(stored()), [1, 1])
 
 
+def test_date_styles(root):
+    enter(root)
+    script, changes = recipe("Load a PostgreSQL table"), recipe("Capture changes from PostgreSQL")
+    with postgres():
+        sql(f"create table orders (id int, updated_at timestamptz); {advice('select pg_create')}")
+        for style, zone in (("ISO", "Asia/Kolkata"), ("German", "Asia/Kolkata"), ("SQL, DMY", "Europe/Berlin"),
+                            ("SQL, MDY", "Asia/Shanghai"), ("Postgres, DMY", "Asia/Jakarta")):
+            output("rm", "-rf", "log", "orders.state", "changes.state")
+            sql(f"""alter database postgres set datestyle = '{style}'; alter database postgres set timezone = '{zone}';
+                truncate orders; insert into orders
+                select n, '2020-02-01 00:00:00.5Z'::timestamptz + n * interval '1 min' from generate_series(1, 20) n""")
+            run(script)
+            equal(list(topic("orders", ".id")()), list(range(1, 21)))
+            # An earlier recipe saved its cursor in the server's style.
+            cursor = sql("select updated_at || '/' || id from orders where id = 18")[0]
+            output("spool", "produce", "orders", "--resume", "orders.state", "--cursor-from", ".cursor",
+                   "--set-cursor", cursor)
+            run(script)
+            equal(list(topic("orders", ".id")())[20:], [19, 20])
+            run(changes)
+            assert "'2020-02-01 " in output("spool", "consume", "changes")[-1]
+
+
 def test_slot_of_quiet_database(root):
     def write_elsewhere():
         return sql("\\c template1\ncreate table t as select generate_series(1, 5000); drop table t;"
@@ -195,15 +219,29 @@ def test_from_sqlite(root):
         check(recipe("Load an SQLite table"), add, topic("events", ".n"))
 
 
+def test_sqlite_blobs(root):
+    enter(root)
+    script = recipe("Load an SQLite table")
+    output("sqlite3", "app.db", "create table other (id)")
+    assert "no such table: events" in run(script, fails=True)
+    name = "a \"b\" @ $c's"
+    output("sqlite3", "app.db", f"""create table events (id integer primary key, [{name}], copy as ([{name}]));
+        insert into events ([{name}]) values (x'ff0010'), (x'41'), (x''), (null), ('é'), (1.5), ({BIG}), (x'00')""")
+    run(script)
+    equal([json.loads(line) for line in output("spool", "consume", "events")],
+          [{"id": n, name: value, "copy": value}
+           for n, value in enumerate(["FF0010", "41", "", None, "é", 1.5, BIG, "00"], 1)])
+
+
 def serve_api(answer):
-    """`answer` gets the parameters of a request, and returns its page, or a status without a body."""
+    """`answer` gets the parameters of a request, and returns its page, a raw body, or a status without a body."""
     class Api(BaseHTTPRequestHandler):
         def do_GET(self):
             page = answer(dict(parse_qsl(urlparse(self.path).query)))
-            self.send_response_only(200 if isinstance(page, dict) else page)
+            self.send_response_only(page if isinstance(page, int) else 200)
             self.end_headers()
-            if isinstance(page, dict):
-                self.wfile.write(json.dumps(page).encode())
+            if not isinstance(page, int):
+                self.wfile.write(page if isinstance(page, bytes) else json.dumps(page).encode())
 
     api = HTTPServer(("127.0.0.1", 0), Api)
     threading.Thread(target=api.serve_forever, daemon=True).start()
@@ -245,6 +283,49 @@ def test_from_oldest_first_api(root):
     enter(root)
     serve_api(answer)
     check(recipe("Load an HTTP API that lists the oldest items first"), items.extend, topic("items", ".id"))
+
+
+def test_api_keeps_64_bit_ids(root):
+    def answer(query):
+        n = ids.index(int(query.get("page", ids[0])))
+        if "starting_after" in query:
+            n = ids.index(int(query["starting_after"])) + 1
+        page, more = [{"id": ids[n], "created": 5}], n + 1 < len(ids)
+        return {"data": page, "has_more": more, "items": page, "next": ids[n + 1] if more else None}
+
+    ids = [-2**63, BIG, BIG + 1, 2**64 - 1]
+    enter(root)
+    serve_api(answer)
+    for order, name in ("newest", "charges"), ("oldest", "items"):
+        for _ in range(2):
+            run(recipe(f"Load an HTTP API that lists the {order} items first"))
+            equal(sorted(topic(name, ".id")()), ids)
+
+
+def test_api_answer_without_page(root):
+    answers = []
+    enter(root)
+    serve_api(lambda _: answers.pop())
+    for order in "newest", "oldest":
+        script = recipe(f"Load an HTTP API that lists the {order} items first")
+        for answer in 200, 204, 302, b" \r\n", b"null", b"[]", b"{}", b"<html>", b'{"data": [], "items": [':
+            answers.append(answer)
+            assert "exited with status" in run(script, fails=True), answer
+        for mark in b"", "\ufeff".encode():
+            answers.append(mark + b'{"data": [], "items": []}')
+            equal(run(script), "")
+
+
+def test_api_items_known_from_external_jq(root):
+    """An earlier recipe printed the items with jq -c, and spool knows them by that text."""
+    items = [{"id": 1, "created": 5, "note": AWKWARD, "views": 3}]
+    enter(root)
+    serve_api(lambda _: {"data": items, "items": items, "next": None})
+    for order, name in ("newest", "charges"), ("oldest", "items"):
+        script = recipe(f"Load an HTTP API that lists the {order} items first")
+        run(re.sub(r"pick\(\) \{.*?\n\}", 'pick() { jq -r "$1"; }', script, count=1, flags=re.S))
+        run(script)
+        equal(list(topic(name, ".id")()), [1])
 
 
 def test_from_journal(root):
