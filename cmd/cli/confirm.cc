@@ -3,6 +3,7 @@
 #include <cerrno>
 #include <unistd.h>
 
+#include "base/printable.h"
 #include "cli/context.h"
 
 namespace spool {
@@ -14,9 +15,11 @@ Result<void> may_ask(const Args& args, const std::string& what) {
               {"preview it with --dry-run"});
 }
 
-bool confirmed(const Args& args, const std::string& question) {
+bool confirmed(const Args& args, const PlaceName& place, const std::string& question) {
   if (args.has("yes")) return true;
-  if (!write_all(STDERR_FILENO, "spool: " + question + " [y/N] ")) return false;
+  if (!write_all(STDERR_FILENO,
+                 "spool: " + printable(place.within()) + ", " + question + " [y/N] "))
+    return false;
   std::string answer;
   for (char c = 0;;) {
     const ssize_t n = ::read(STDIN_FILENO, &c, 1);

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "base/place_name.h"
 #include "base/result.h"
 #include "cli/options.h"
 
@@ -13,6 +14,6 @@ namespace spool {
 [[nodiscard]] Result<void> may_ask(const Args& args, const std::string& what);
 
 /// True with --yes; else asks, and only y or yes is a yes.
-[[nodiscard]] bool confirmed(const Args& args, const std::string& question);
+[[nodiscard]] bool confirmed(const Args& args, const PlaceName& place, const std::string& question);
 
 }  // namespace spool

@@ -24,15 +24,14 @@ GroupLook group_look(const GroupOptions& group) {
 }
 
 /// For a read that commits nothing, where a mistyped group would look like one that is far behind.
-void report_missing_offsets(const GroupOptions& group, GroupLook look, const GroupRecord& found,
-                            const std::vector<std::string>& topics) {
+void report_missing_offsets(const Admin& admin, const GroupOptions& group, GroupLook look,
+                            const GroupRecord& found, const std::vector<std::string>& topics) {
   const std::string& name = group.peeked ? *group.peeked : *group.name;
   const Level level = look == GroupLook::kPeek ? Level::kEvent : Level::kRoutine;
   if (found.offsets.empty())
-    return console().report(
-        {level,
-         fmt::format("group '{}' does not exist, or has committed nothing", name),
-         {"to see the groups, run: " + spool_command("groups list")}});
+    return console().report({level,
+                             admin.unknown_group(name).context + ", or has committed nothing",
+                             {"to see the groups, run: " + spool_command("groups list")}});
   std::vector<std::string> missing;
   for (const std::string& topic : topics)
     if (const auto first = found.offsets.lower_bound({topic, PartitionId(0)});
@@ -58,7 +57,7 @@ Result<void> discover_with_group(Backend& backend, const GroupOptions& group,
   for (const auto& [at, committed] : found.offsets)
     subscription.peeked[at] = committed.offset;
   TRY(subscription.discover());
-  report_missing_offsets(group, look, found, subscription.topic_names());
+  report_missing_offsets(*admin, group, look, found, subscription.topic_names());
   return {};
 }
 

@@ -9,6 +9,7 @@
 
 #include "backend/backend.h"
 #include "backend/node_needs.h"
+#include "base/place_name.h"
 #include "cli/console.h"
 #include "cli/context.h"
 #include "client/config/settings.h"
@@ -38,6 +39,9 @@ struct Endpoint {
   /// nodes. Fails if the node cannot do the work alone, and the cluster does not admit this user.
   [[nodiscard]] Result<void> follow_leaders(const NodeNeeds& needs);
   [[nodiscard]] Result<std::unique_ptr<Backend>> open(Intent mode) const;
+  [[nodiscard]] PlaceName place() const {
+    return cluster ? PlaceName::of_cluster(cluster->servers) : PlaceName::of_directory(common.dir);
+  }
 };
 
 /// Whether the options or the environment name a cluster. Errc::kUsage if that is ambiguous.

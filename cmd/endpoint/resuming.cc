@@ -1,6 +1,32 @@
 #include "endpoint/resuming.h"
 
+#include <xxhash.h>
+
 namespace spool {
+namespace {
+
+SavedFact hashed_options(SavedFact::Kind kind, const Args& args, OptionNames names,
+                         std::string text = {}) {
+  for (const OptionName name : names)
+    for (const std::string& value : args.list(name))
+      text.append(name).append("=").append(value) += '\0';
+  return {kind, XXH3_64bits(text.data(), text.size())};
+}
+
+std::vector<SavedFact> identity_of(const Args& args, ResumeKind kind) {
+  std::vector<SavedFact> out{hashed_options(SavedFact::Kind::kProgram, args,
+                                            {"exec", "pipe", "jq", "arg", "argjson", "--"})};
+  if (kind != ResumeKind::kReplay) return out;
+  std::string filters;
+  for (const OptionDef* const option : options_with_role("replay", kSelectsCopies, {}))
+    filters += option_text(args, *option);
+  out.push_back(hashed_options(SavedFact::Kind::kSelection, args,
+                               {"partition", "offset", "from", "until", "during", "last", "tail"},
+                               std::move(filters)));
+  return out;
+}
+
+}  // namespace
 
 Result<std::optional<ResumeOptions>> read_resume(const Args& args, ResumeKind kind) {
   const auto path = args.value("resume");
@@ -12,7 +38,8 @@ Result<std::optional<ResumeOptions>> read_resume(const Args& args, ResumeKind ki
                                      .resend_doubtful = args.has("resend-doubtful"),
                                      .skip_doubtful = args.has("skip-doubtful"),
                                      .at_least_once = args.has("at-least-once"),
-                                     .has_program = args.has("exec") || args.has("jq")});
+                                     .has_program = args.has("exec") || args.has("jq"),
+                                     .identity = identity_of(args, kind)});
 }
 
 void attach(Restarts& restarts, Endpoint& endpoint) {

@@ -18,7 +18,7 @@ namespace {
 Result<std::map<TopicPartition, OffsetValue>> chosen_offsets(
     Admin& admin, const std::string& name, const std::vector<TopicChoice>& topics) {
   TRY_ASSIGN(auto group, admin.fetch_offsets(name));
-  if (!group || !has_begun(*group)) return fail(unknown_group(name));
+  if (!group || !has_begun(*group)) return fail(admin.unknown_group(name));
   for (const TopicChoice& one : topics)
     if (std::ranges::none_of(group->offsets,
                              [&](const auto& o) { return is_chosen({one}, o.first); }))

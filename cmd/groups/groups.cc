@@ -142,7 +142,7 @@ Result<std::vector<GroupView>> choose_groups(Admin& admin, const Args& args,
     TRY_ASSIGN(const auto known, admin.describe_named_groups({names.begin(), names.end()}));
     for (const std::string& name : names) {
       const Result<GroupView> group =
-          known.contains(name) ? known.at(name) : fail(unknown_group(name));
+          known.contains(name) ? known.at(name) : fail(admin.unknown_group(name));
       if (!group) failed.emplace(name, group.error());
       if (group) out.push_back(*group);
     }

@@ -499,6 +499,7 @@ void derive_shape(const Args& args, ProduceOptions& out) {
   out.times_results = shape.inherits_times && out.program.has_program() &&
                       (shape.timestamp_from || out.piped || out.program.batch > 1 ||
                        (out.program.exec && args.has("json")));
+  out.reads_times = shape.timestamp_from || shape.timestamp_format;
   if (out.times_results) shape.timed_program = out.program.flag();
   shape.times_tombstones = !out.program.jq;
   shape.record_bytes_max = out.framing.record_bytes_max;

@@ -10,6 +10,7 @@
 #include "endpoint/endpoint.h"
 #include "endpoint/named_job.h"
 #include "endpoint/resuming.h"
+#include "files/load_likeness.h"
 #include "pipeline/dry_run/printing_producer.h"
 #include "produce/produce.h"
 #include "produce/produce_hints.h"
@@ -60,6 +61,17 @@ Result<void> note_input_to_reload(const ProduceOptions& options, const InputProg
 }
 
 }  // namespace
+
+void prepare_resume(ProduceOptions& options, const Args& args, const Endpoint& endpoint,
+                    const Framer& framer) {
+  ResumeOptions& resume = *options.producer.resume;
+  resume.fs = endpoint.common.fs;
+  resume.place = endpoint.place();
+  if (options.cursor) return;
+  resume.before_going_back = std::bind_front(note_input_to_reload, std::cref(options));
+  resume.likeness = std::bind_front(likeness_of_load, options.of_input(), load_settings(args),
+                                    options.file_decoding(framer));
+}
 
 int produce_at(const Endpoint& given, const Args& args) {
   Endpoint endpoint = given;
@@ -139,12 +151,10 @@ int produce_at(const Endpoint& given, const Args& args) {
     if (!args.has("partitions") && topic != options->dead_letter)
       partition_default.note_created(*backend, topic);
   };
+  options->producer.place = endpoint.place();
   if (options->resume) {
     attach(restarts, endpoint);
-    options->producer.resume->fs = endpoint.common.fs;
-    if (!options->cursor)
-      options->producer.resume->before_going_back =
-          std::bind_front(note_input_to_reload, std::cref(*options));
+    prepare_resume(*options, args, endpoint, *framer);
   }
   options->producer.reporter = restarts.reporter();
   options->producer.outlasts_outages = options->follow || options->live_pipe;

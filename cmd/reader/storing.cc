@@ -1,7 +1,6 @@
 #include "reader/storing.h"
 
 #include <algorithm>
-#include <unistd.h>
 
 #include <fmt/ranges.h>
 
@@ -81,7 +80,7 @@ void watch_expressions(std::string_view command, const Args& args, const RecordF
   if (queries.empty()) return;
   program.notice = std::make_shared<FieldNotice>(
       std::move(queries),
-      FieldNotice::Options{.is_attended = args.has("dry-run") || ::isatty(STDERR_FILENO) == 1,
+      FieldNotice::Options{.is_attended = args.has("dry-run") || console().shows(Level::kRoutine),
                            .saves_position = resume != nullptr || program.name.has_value(),
                            .follows = args.has("follow"),
                            .redo_hint = std::bind_front(redo_hint, command, std::cref(args))});

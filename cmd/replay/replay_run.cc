@@ -222,6 +222,7 @@ Result<void> ReplayCommand::prepare(const Args& args) {
                               options_.read.group.flag()));
     options_.resume->has_program = options_.read.group.has_program();
     options_.resume->fs = from_.common.fs;
+    options_.resume->place = (to_ ? *to_ : from_).place();
     options_.resume->accepts_new_topics = options_.read.include.has_value();
   }
   if (!follow && !options_.resume) return {};
@@ -377,6 +378,9 @@ Result<Replayer::Outcome> ReplayCommand::store(ReplaySources& sources, RecordDec
   ProducerOptions writing;
   restarts_.prepare(options_.resume);
   writing.resume = options_.resume;
+  if (writing.resume && !options_.verbatim)
+    writing.resume->likeness =
+        std::bind_front(likeness_of_replay, ends.topics, writing.resume->identity);
   writing.crc32_hint = "to match librdkafka, pipe consume -J into produce -J --partitioner crc32";
   if (!ends.topics.empty())
     writing.transactional_label = options_.to_topic.value_or(ends.topics.front().name);

@@ -158,7 +158,7 @@ void report_new_group(Admin& admin, const ResetOptions& options, const GroupPlan
     for (const std::string& name : *others)
       nearest.offer(name);
   }
-  console().event(fmt::format("group '{}' does not exist; {} it{}", plan.group,
+  console().event(fmt::format("{}; {} it{}", admin.unknown_group(plan.group).context,
                               options.execute ? "creating" : "--execute would create",
                               nearest.question()));
 }

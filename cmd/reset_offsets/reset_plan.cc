@@ -187,13 +187,13 @@ class Planner {
   Result<std::vector<ResetRow>> plan() {
     TRY_ASSIGN(const auto known, offsets_of(group_));
     if (known) before_ = known->offsets;
-    if (options_.all_topics && !known) return fail(unknown_group(group_));
+    if (options_.all_topics && !known) return fail(admin_.unknown_group(group_));
     if (options_.mode == Mode::kUndo) {
       TRY_ASSIGN(undo_, plan_undo(admin_, options_, group_));
     }
     if (options_.mode == Mode::kGroup) {
       TRY_ASSIGN(const auto other, offsets_of(options_.source));
-      if (!other) return fail(unknown_group(options_.source));
+      if (!other) return fail(admin_.unknown_group(options_.source));
       for (const auto& [at, value] : other->offsets)
         wanted_.emplace(at, value.offset);
     }

@@ -62,7 +62,7 @@ int SecurityCall::print(Table table) const {
 Result<void> SecurityCall::confirm_delete(Table table, std::string_view what) const {
   if (args.has("yes") || table.rows.empty()) return {};
   if (write_all(STDERR_FILENO, text_with_headings(std::move(table))) &&
-      confirmed(args, fmt::format("delete these {}?", what)))
+      confirmed(args, endpoint.place(), fmt::format("delete these {}?", what)))
     return {};
   return fail(Errc::kCancelled, "nothing was deleted");
 }

@@ -49,7 +49,7 @@ Result<int> topics_abort(TopicsCall& call) {
   if (open.empty() && as_text) return status::kOk;
   const int printed = print_out(format_table(open_transactions_table(open, as_text), call.format));
   if (printed != status::kOk || call.args.has("dry-run") || open.empty()) return printed;
-  if (!confirmed(call.args,
+  if (!confirmed(call.args, call.endpoint.place(),
                  fmt::format("abort {} transaction{}?", open.size(), open.size() == 1 ? "" : "s")))
     return status::kFailure;
   for (const OpenTransaction& t : open)

@@ -297,7 +297,7 @@ Result<int> topics_delete(TopicsCall& call) {
   }
   if (!topics.empty() && !call.args.has("yes")) {
     TRY_ASSIGN(const std::string question, delete_question(call, topics));
-    if (!confirmed(call.args, question)) {
+    if (!confirmed(call.args, call.endpoint.place(), question)) {
       console().error("nothing was deleted");
       return status::kFailure;
     }

@@ -101,7 +101,7 @@ class Trimmer {
     const std::string question =
         fmt::format("remove {} of {} partition{}{}?", records_text(records_), count,
                     count == 1 ? "" : "s", sizes_ ? fmt::format(", {} bytes", bytes_) : "");
-    if (count > 0 && !confirmed(call_.args, question)) {
+    if (count > 0 && !confirmed(call_.args, call_.endpoint.place(), question)) {
       console().error("nothing was trimmed");
       return status::kFailure;
     }

@@ -284,10 +284,7 @@ Result<std::vector<TopicInfo>> choose_damaged(Store& store, const DirectoryCheck
   if (all) return out;
   for (const std::string& name : wanted)
     missing =
-        of_several(report_error({Errc::kNotFound, 0,
-                                 fmt::format("topic '{}' does not exist in the directory '{}'",
-                                             name, call.common.dir)}),
-                   call.words.size());
+        of_several(report_error(call.endpoint.place().lacks("topic", name)), call.words.size());
   return out;
 }
 

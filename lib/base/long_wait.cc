@@ -1,5 +1,6 @@
 #include "base/long_wait.h"
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <condition_variable>
@@ -13,31 +14,30 @@
 namespace spool {
 namespace {
 
-constexpr std::chrono::milliseconds kLongWait{LongWait::kReportedAfterMs};
-
 std::atomic<bool> reports_long_waits{false};
 
 struct LongWaits {
   std::mutex mutex;
   std::condition_variable added;
-  /// Oldest first; those that were reported are removed.
+  /// Those that were reported are removed.
   std::map<std::uint64_t, std::pair<std::chrono::steady_clock::time_point, Diagnostic>> pending;
   Reporter reporter;
   std::uint64_t count = 0;
   bool watched = false;
-  bool asleep = false;  ///< without a deadline
+  std::chrono::steady_clock::time_point wakes = std::chrono::steady_clock::time_point::max();
 
   [[noreturn]] void watch() {
     for (std::unique_lock guard(mutex);;) {
-      asleep = pending.empty();
-      if (asleep) {
+      const auto next =
+          std::ranges::min_element(pending, {}, [](const auto& p) { return p.second.first; });
+      wakes = pending.empty() ? std::chrono::steady_clock::time_point::max() : next->second.first;
+      if (pending.empty()) {
         added.wait(guard);
-      } else if (const auto due = pending.begin()->second.first;
-                 std::chrono::steady_clock::now() < due) {
-        added.wait_until(guard, due);
+      } else if (std::chrono::steady_clock::now() < wakes) {
+        added.wait_until(guard, wakes);
       } else {
         const Reporter to = reporter;
-        const Diagnostic what = std::move(pending.extract(pending.begin()).mapped().second);
+        const Diagnostic what = std::move(pending.extract(next).mapped().second);
         guard.unlock();
         to.report(what);
         guard.lock();
@@ -60,14 +60,14 @@ void LongWait::report_by(Reporter reporter) {
   reports_long_waits = true;
 }
 
-LongWait::LongWait(const std::string& what, Level level) {
+LongWait::LongWait(const std::string& what, Level level, std::int64_t after_ms) {
   if (!reports_long_waits) return;
   LongWaits& all = long_waits();
   const std::lock_guard guard(all.mutex);
   id_ = ++all.count;
-  all.pending[id_] = {std::chrono::steady_clock::now() + kLongWait,
-                      Diagnostic{level, "waiting for " + what}};
-  if (all.asleep) all.added.notify_one();
+  const auto due = std::chrono::steady_clock::now() + std::chrono::milliseconds(after_ms);
+  all.pending[id_] = {due, Diagnostic{level, "waiting for " + what}};
+  if (due < all.wakes) all.added.notify_one();
   if (all.watched) return;
   try {
     const SignalsBlocked blocked;

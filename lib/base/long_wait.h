@@ -21,7 +21,8 @@ class LongWait {
 
   /// `what` completes the sentence "waiting for". By default the job counts as stuck; a wait that a
   /// healthy run can have takes a lower level.
-  explicit LongWait(const std::string& what, Level level = Level::kWarning);
+  explicit LongWait(const std::string& what, Level level = Level::kWarning,
+                    std::int64_t after_ms = kReportedAfterMs);
   ~LongWait();
   LongWait(const LongWait&) = delete;
   LongWait& operator=(const LongWait&) = delete;

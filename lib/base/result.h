@@ -49,6 +49,7 @@ enum class Cause {
   kNameMismatch,    ///< the peer's certificate is for another host
   kRewound,         ///< the checkpoint was moved back, so the command must open its file again
   kNoTransactions,  ///< a cluster refuses to give this user transactions
+  kProgramFailed,   ///< of Errc::kCancelled: the user's program has failed, or was stopped
 };
 
 /// Remedies, each printed on a `hint:` line; empty ones are left out. A command to paste ends its

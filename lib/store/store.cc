@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/nearest.h"
+#include "base/place_name.h"
 #include "base/shell_words.h"
 #include "log/appender.h"
 #include "log/checkpoint.h"
@@ -305,13 +306,9 @@ std::vector<std::string> topic_names(const std::vector<TopicInfo>& topics) {
   return names;
 }
 
-std::string missing_topic(const std::string& name, const std::string& root) {
-  return fmt::format("topic '{}' does not exist in the directory '{}'", name, root);
-}
-
 /// Says more where it is easily told: a name that is nearly the same, or the wrong directory.
 Error no_topic(const LogEnv& env, const std::string& name, const Catalogue& catalogue) {
-  const std::string what = missing_topic(name, env.root);
+  const std::string what = PlaceName::of_directory(env.root).lacks("topic", name).context;
   Nearest nearest(name);
   for (const CatalogueEntry& e : catalogue.topics)
     nearest.offer(e.name);
@@ -368,7 +365,7 @@ Result<TopicInfo> Store::find_topic(const std::string& name) {
       recent && std::ranges::count(*recent, name) == 0) {
     TRY_ASSIGN(const auto catalogue, current_catalogue(env_));
     if (!find_entry(*catalogue, name).found)
-      return fail(Errc::kNotFound, missing_topic(name, env_.root));
+      return fail(PlaceName::of_directory(env_.root).lacks("topic", name));
   }
   TRY_ASSIGN(Seen seen, look(&name));
   const Catalogue& catalogue = *seen.catalogue;

@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "base/place_name.h"
 #include "log/appender.h"
 #include "log/checkpoint.h"
 #include "log/cluster_member.h"
@@ -376,7 +377,7 @@ Result<TopicInfo> Store::alter_topic(const std::string& name, const TopicChange&
   if (!place.found) {
     TRY_ASSIGN(const auto foreign, foreign_topics(&name, catalogue));
     if (!foreign.empty()) return not_ours(name, "altered");
-    return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", name));
+    return fail(PlaceName::of_directory(env_.root).lacks("topic", name));
   }
   CatalogueEntry& entry = catalogue.topics[place.at];
   const CatalogueEntry before = entry;

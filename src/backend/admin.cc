@@ -166,10 +166,6 @@ Result<DirLocks::ByteLock> Admin::lock_idle_group(const std::string& group,
                           view->member_names()));
 }
 
-Error unknown_group(const std::string& group) {
-  return {Errc::kNotFound, 0, fmt::format("group '{}' does not exist", group)};
-}
-
 std::optional<Offset> committed_offset(const std::optional<GroupRecord>& record,
                                        const TopicPartition& at) {
   if (!record || !record->offsets.contains(at)) return std::nullopt;

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/place_name.h"
 #include "client/open_transaction.h"
 #include "group/membership.h"
 #include "group/undo_file.h"
@@ -113,6 +114,10 @@ class Admin {
 
   virtual ~Admin() = default;
   [[nodiscard]] virtual Features features() const = 0;
+  [[nodiscard]] virtual PlaceName place() const = 0;
+  [[nodiscard]] Error unknown_group(const std::string& group) const {
+    return place().lacks("group", group);
+  }
   /// Fails if the location holds something other than logs, so that it is not shown as empty.
   [[nodiscard]] virtual Result<void> check_location() { return {}; }
   [[nodiscard]] virtual Result<ClusterDescription> describe_cluster() = 0;
@@ -212,7 +217,6 @@ class Admin {
   [[nodiscard]] virtual Result<DirLocks::ByteLock> lock_group(const std::string&) { return {}; }
 };
 
-[[nodiscard]] Error unknown_group(const std::string& group);
 [[nodiscard]] std::optional<Offset> committed_offset(const std::optional<GroupRecord>& record,
                                                      const TopicPartition& at);
 /// Errc::kIo unless `stored` reflects every change.

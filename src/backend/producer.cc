@@ -257,10 +257,11 @@ Result<TopicInfo> Producer::find_or_create(const std::string& name, TopicSpec sp
   if (resume_) TRY(resume_->check_target(name, found ? &*found : nullptr));
   if (found || !options_.create) return found;
   if (options_.partition && *options_.partition >= PartitionId(spec.partitions))
-    return fail(Errc::kNotFound,
-                fmt::format("topic '{}' does not exist, and would have no partition {}", name,
-                            options_.partition->value()),
-                {fmt::format("use --partitions to create more than {}", spec.partitions)});
+    return fail(
+        Errc::kNotFound,
+        fmt::format("{}, and would have no partition {}",
+                    options_.place.lacks("topic", name).context, options_.partition->value()),
+        {fmt::format("use --partitions to create more than {}", spec.partitions)});
   auto created = create_as_allowed(name, std::move(spec));
   if (created) created_.insert(name);
   if (created && options_.on_created) options_.on_created(name);

@@ -95,6 +95,7 @@ struct ProducerOptions {
   Reporter reporter;
   /// For hints: the options that select the target, unless spool_command() has them.
   std::string location;
+  PlaceName place;  ///< set by produce, which alone may ask for a partition
   /// For hints: the spool command with these arguments, on the target.
   [[nodiscard]] std::string command(const std::string& arguments) const {
     return location.empty() ? spool_command(arguments) : "spool " + arguments + " " + location;

@@ -73,6 +73,7 @@ class PartitionStager {
   [[nodiscard]] Offset deleted_below(const RemoteLog& remote) const;
   [[nodiscard]] bool fills_size_limit(const RemoteLog& remote) const;
   [[nodiscard]] bool has_records(Offset from, Offset to) const;
+  [[nodiscard]] bool has_expired(const PartitionPlace& older, Offset base) const;
   void note_dropped(const PartitionPlace& older, Offset base, Offset from, Offset to);
   void note_dropped_end(Offset from, Offset vanished, Offset to);
   [[nodiscard]] bool follows_untouched_segment(Offset offset) const;
@@ -242,6 +243,12 @@ bool PartitionStager::has_records(Offset from, Offset to) const {
   }
 }
 
+/// For a segment of the previous backup.
+bool PartitionStager::has_expired(const PartitionPlace& older, Offset base) const {
+  const auto cutoff = expiry_cutoff(env_, place_);
+  return cutoff && segment_older(backup_, older, base, *cutoff).value_or(false);
+}
+
 /// Lists the offsets [from, to) of the previous backup's segment `base` if the source has none of
 /// them and they have not expired. A trim, a size limit and compaction leave no proof of that.
 void PartitionStager::note_dropped(const PartitionPlace& older, Offset base, Offset from,
@@ -250,9 +257,7 @@ void PartitionStager::note_dropped(const PartitionPlace& older, Offset base, Off
   if (from >= to || is_internal_topic(place_.topic) ||
       (to > first && (place_.dense || has_records(std::max(from, first), to))))
     return;
-  if (const auto cutoff = expiry_cutoff(env_, place_);
-      cutoff && segment_older(backup_, older, base, *cutoff).value_or(false))
-    return;
+  if (has_expired(older, base)) return;
   if (out_.dropped.empty() || out_.dropped.back().second != from)
     out_.dropped.emplace_back(from, to);
   out_.dropped.back().second = to;
@@ -324,7 +329,8 @@ Result<void> PartitionStager::find_loss() {
     const Offset end = next == previous_.segments.end() ? previous_.end : next->first;
     const Offset from = std::max(base, start);
     note_dropped(older, base, std::max(base, explained), saved.end);
-    if (from >= end) continue;
+    // Retention moves the first leader epoch only after it has removed the segments.
+    if (from >= end || (end <= first && has_expired(older, base))) continue;
     if (!first_changed) first_changed = std::max(from, first);
     if (from < saved.end && (from < first || follows_untouched_segment(from))) {
       out_.lost = from;

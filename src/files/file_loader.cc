@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "files/file_kinship.h"
 #include "files/file_names.h"
+#include "format/local_zone.h"
 
 namespace spool {
 namespace {
@@ -72,8 +73,11 @@ FileLoader::FileLoader(const Parts& parts, LoadNotes::Saved saved)
                 options_.after.has_value()},
                std::move(saved.files), saved.times),
       watch_(tracker_.finder(), options_.follow),
+      removed_(std::move(saved.removed)),
       judge_(options_, parts.account.strict(), std::move(saved.deliveries), tracker_.files(),
              memory_.judge, std::bind_front(&TextTaker::rerun_hint, &taker_)) {
+  for (TrackedFile& f : tracker_.files())
+    f.has_records = f.stored.bytes > 0 && f.doubt != Doubt::kHeaderOnly;
   taker_.log_times() = std::move(saved.log_times);
   if (options_.after) disposal_.emplace(*options_.after, tracker_.finder());
 }
@@ -638,8 +642,13 @@ Result<void> FileLoader::dispose(const std::vector<TrackedFile*>& files) {
                                     options_.after.value_or(""), row_of(doubt).reason));
   }
   TRY(disposal_->sync());
-  tracker_.forget(
-      [](const TrackedFile& f) { return f.gone() && !f.open && f.progress == Progress::kLeaving; });
+  const auto has_left = [](const TrackedFile& f) {
+    return f.gone() && !f.open && f.progress == Progress::kLeaving;
+  };
+  for (const TrackedFile& f : tracker_.files())
+    if (has_left(f) && f.has_records) removed_.add(f.as_removed());
+  notes_->set_removed(removed_);
+  tracker_.forget(has_left);
   notes_->touch_all();
   dirty_ = true;
   return {};
@@ -721,6 +730,8 @@ Result<void> FileLoader::run(const LoadSettings& settings, RecordNumbers* number
   if (numbers_ == nullptr) return load();
   notes_.emplace(producer_.resume_file()->input().notes, settings, tracker_.times());
   TRY(check_settings(settings));
+  notes_->set_removed(removed_);
+  if (options_.reads_times) keep_job_zone(taker_.log_times().zone, *options_.resume, reporter_);
   tracker_.evidence().earlier_encodings = notes_->earlier_encodings();
   // Marks the run as unfinished before its first record.
   unsaved_start_ = true;

@@ -203,6 +203,7 @@ class FileLoader {
   FileTracker tracker_;
   FileWatch watch_;
   std::optional<FileDisposal> disposal_;
+  RemovedFiles removed_;
   // With --resume.
   RecordNumbers* numbers_ = nullptr;
   std::optional<LoadNotes> notes_;

@@ -32,6 +32,7 @@ struct FileOptions {
   bool pipes_records = false;   ///< with `piped`: a run ends only between records of --record-start
   bool pipes_archives = false;  ///< the command gets a delivery that spool cannot unpack, whole
   bool pipes_table = false;     ///< the output of the command has a header
+  bool reads_times = false;     ///< by --timestamp-from or --timestamp-format
   bool skip_lines_given = false;
   /// With -f and `piped`: between the starts of two passes that find new text. Without `piped`:
   /// after a transaction that has caught up, so that the next one does not stay open for long.

@@ -109,6 +109,9 @@ void FileLoader::advance(Reading& r, const TextTaker::Taken& taken) {
   };
   TrackedFile& f = r.file;
   has_record_ = has_record_ || taken.has_record;
+  // Only a table has text that is no record.
+  f.has_records = f.has_records || taken.has_record ||
+                  (taken.used > 0 && options_.framing.mode != FramingOptions::Mode::kCsv);
   f.doubt = judge_.advance(f, taken);
   pass(buffer_.text().substr(0, taken.settled));
   if (taken.mark) {
@@ -275,6 +278,14 @@ Result<FileLoader::Next> FileLoader::update_progress(Reading& r, TextState state
   if (state != TextState::kOpen && f.rotated()) f.open.reset();
   dirty_ = true;
   if (!has_tail(r) && (state == TextState::kComplete || !whole_)) {
+    if (!f.done() && removed_.contains(f.as_removed()))
+      report_once(
+          f, "again",
+          {Level::kWarning,
+           fmt::format("'{}' has the same name and text as a file that --after has removed; "
+                       "its records are stored again",
+                       f.path),
+           {"a sender that retries, or a sync that keeps its source, delivers files again"}});
     if (!f.done()) f.progress = Progress::kStored;
     if (f.gone() && f.open && options_.settle_ms && tracker_.is_closed(f, r.open)) f.open.reset();
   } else {

@@ -97,6 +97,7 @@ std::optional<LoadNotes::Saved> LoadNotes::parse(const std::vector<std::string>&
       for (const std::string_view word : split(note, ' ')) {
         out.deliveries.parse_word(word);
         out.log_times.parse_word(word);
+        out.removed.parse_word(word);
       }
       out.used_folders = folders_of_note(note);
     } else {
@@ -184,7 +185,7 @@ bool LoadNotes::update(std::vector<TrackedFile>& files) {
   take_doubts(files);
   bool changed = notes_.size() != files.size() + kNotesBeforeFiles;
   notes_.resize(files.size() + kNotesBeforeFiles);
-  notes_[0] = records_ + used_folders_ + deliveries_ + log_times_ + given_ + contents_;
+  notes_[0] = records_ + used_folders_ + deliveries_ + log_times_ + removed_ + given_ + contents_;
   notes_[1] = times_;
   const auto write = [&](const TrackedFile& f) {
     std::string& note = notes_[static_cast<std::size_t>(&f - files.data()) + kNotesBeforeFiles];

@@ -11,6 +11,7 @@
 #include "files/delivery_notes.h"
 #include "files/file_tracker.h"
 #include "runtime/log_times.h"
+#include "runtime/removed_files.h"
 
 namespace spool {
 
@@ -38,6 +39,7 @@ class LoadNotes {
     std::vector<std::uint32_t> used_folders;  ///< of the FileFinder
     DeliveryNotes deliveries;
     LogTimes log_times;
+    RemovedFiles removed;
     bool misses_files = false;  ///< files that are to be stored again have been forgotten
   };
   /// nullopt if a note is unknown. For `old_proof` see TrackedFile::from_note().
@@ -72,6 +74,7 @@ class LoadNotes {
   void set_used_folders(const std::vector<std::uint32_t>& sums);
   void set_deliveries(const DeliveryNotes& notes) { deliveries_ = notes.words(); }
   void set_log_times(const LogTimes& times) { log_times_ = times.words(); }
+  void set_removed(const RemovedFiles& files) { removed_ = files.words(); }
   /// The file's note may be out of date.
   void touch(const TrackedFile& file) {
     if (touched_) touched_->insert(&file);
@@ -95,6 +98,7 @@ class LoadNotes {
   std::string used_folders_;
   std::string deliveries_;
   std::string log_times_;
+  std::string removed_;
   std::optional<std::set<const TrackedFile*>> touched_;  ///< nullopt for all
 };
 

@@ -13,6 +13,7 @@
 #include "format/field_evidence.h"
 #include "format/framing.h"
 #include "runtime/doubt.h"
+#include "runtime/removed_files.h"
 
 namespace spool {
 
@@ -85,9 +86,10 @@ struct TrackedFile {
   /// A delivery that was refused under a matching name. It is saved as Progress::kAbandoned, which
   /// ends when an argument matches the file.
   bool refused = false;
-  bool finishing = false;  ///< it was not read, but should soon be finished
-  bool rewound = false;    ///< until the next look
-  bool synced = false;     ///< this version is durable, or cannot be made so
+  bool has_records = false;  ///< by this run's reading; otherwise any stored text counts
+  bool finishing = false;    ///< it was not read, but should soon be finished
+  bool rewound = false;      ///< until the next look
+  bool synced = false;       ///< this version is durable, or cannot be made so
   /// By the steady clock: until then, a follower has nothing to do for this version.
   std::int64_t due_ms = 0;
   /// By the steady clock: when it stops waiting for the last record of its rotation; 0 if it is not
@@ -117,6 +119,9 @@ struct TrackedFile {
   }
   [[nodiscard]] bool is_set_aside() const {
     return progress == Progress::kAbandoned || (refused && !done());
+  }
+  [[nodiscard]] RemovedFiles::File as_removed() const {
+    return {Sample::of(origin).crc, stored.bytes, stored.crc};
   }
   /// Forgets what was stored, but not how the text begins.
   void rewind();

@@ -67,7 +67,8 @@ void Framer::resume(Mark mark, std::string_view dialect) {
   if (parser_) parser_->forget();
   splitter_ = JsonSplitter(input_max);
   if (json_) splitter_.restore({mark.number, mark.context});
-  if (record_start_) reader_ = read_joined_lines(record_start_, input_max, mark);
+  if (record_start_)
+    reader_ = read_joined_lines(record_start_, input_max, mark, mark.number <= options_.skip_lines);
   if (options_.mode == Mode::kCsv) reader_ = read_csv_objects(options_.csv, mark, dialect);
   if (options_.mode == Mode::kJsonValues)
     reader_ = read_json_values(options_.record_bytes_max, input_max, mark);

@@ -6,6 +6,8 @@
 #include <cstdlib>
 #include <ctime>
 #include <filesystem>
+#include <unistd.h>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -15,6 +17,28 @@
 
 namespace spool {
 namespace {
+
+struct ZoneAbbreviation {
+  std::string_view name;
+  int minutes;  ///< its customary offset, east of UTC
+};
+/// A name with two meanings has two rows.
+constexpr auto kAbbreviations = std::to_array<ZoneAbbreviation>(
+    {{"ACDT", 630},  {"ACST", 570},  {"ADT", -180}, {"AEDT", 660}, {"AEST", 600}, {"AKDT", -480},
+     {"AKST", -540}, {"ALMT", 300},  {"ALMT", 360}, {"AMT", -240}, {"AMT", 240},  {"ART", -180},
+     {"AST", -240},  {"AST", 180},   {"AWST", 480}, {"AZT", 240},  {"BDT", 360},  {"BRST", -120},
+     {"BRT", -180},  {"BST", 60},    {"BST", 360},  {"CAT", 120},  {"CDT", -300}, {"CEST", 120},
+     {"CET", 60},    {"CLST", -180}, {"CLT", -240}, {"COT", -300}, {"CST", -360}, {"CST", 480},
+     {"ChST", 600},  {"EAT", 180},   {"ECT", -300}, {"EDT", -240}, {"EEST", 180}, {"EET", 120},
+     {"EST", -300},  {"GMT", 0},     {"GST", 240},  {"HDT", -540}, {"HKT", 480},  {"HST", -600},
+     {"ICT", 420},   {"IDT", 180},   {"IRST", 210}, {"IST", 330},  {"JST", 540},  {"KRAT", 420},
+     {"KST", 540},   {"MDT", -360},  {"MEST", 120}, {"MET", 60},   {"MSK", 180},  {"MST", -420},
+     {"MYT", 480},   {"NDT", -150},  {"NOVT", 420}, {"NPT", 345},  {"NST", -210}, {"NZDT", 780},
+     {"NZST", 720},  {"PDT", -420},  {"PET", -300}, {"PHT", 480},  {"PKT", 300},  {"PST", -480},
+     {"SAMT", 240},  {"SAST", 120},  {"SGT", 480},  {"SST", -660}, {"TRT", 180},  {"UTC", 0},
+     {"UYT", -180},  {"UZT", 300},   {"VET", -240}, {"VLAT", 600}, {"WAT", 60},   {"WEST", 60},
+     {"WET", 0},     {"WIB", 420},   {"WIT", 540},  {"WITA", 480}, {"YEKT", 300}});
+static_assert(std::ranges::is_sorted(kAbbreviations, {}, &ZoneAbbreviation::name));
 
 /// `list` has a blank on both sides of each word.
 bool lists_zone_word(std::string_view list, std::string_view word) {
@@ -54,8 +78,11 @@ std::tm local_parts(std::int64_t ms) {
 
 std::optional<std::int64_t> shift_for_abbreviation(std::string_view name, TimestampMs time) {
   const auto has_name = [&](std::int64_t shift) {
-    const char* const local = local_parts(time.value() + shift).tm_zone;
-    return local != nullptr && name == local;
+    const std::tm local = local_parts(time.value() + shift);
+    return (local.tm_zone != nullptr && name == local.tm_zone) ||
+           std::ranges::any_of(kAbbreviations, [&](const ZoneAbbreviation& a) {
+             return a.name == name && a.minutes * std::int64_t{60} == local.tm_gmtoff;
+           });
   };
   if (has_name(0)) return 0;
   const std::int64_t repeated =
@@ -63,18 +90,46 @@ std::optional<std::int64_t> shift_for_abbreviation(std::string_view name, Timest
   return has_name(repeated) ? std::optional(repeated) : std::nullopt;
 }
 
+/// setenv() may free the array that another thread is searching, so this leaves the old one alone.
+void add_zone_variable(const std::string& name) {
+  static auto* const variables = new std::vector<char*>;
+  static auto* const entry = new std::string("TZ=" + name);
+  for (char** variable = environ; *variable != nullptr; ++variable)
+    variables->push_back(*variable);
+  variables->insert(variables->end(), {entry->data(), nullptr});
+  environ = variables->data();
+  ::tzset();
+}
+
 }  // namespace
+
+void keep_job_zone(JobZone& saved, const std::string& job, const Reporter& reporter) {
+  const char* const given = std::getenv("TZ");
+  if (given == nullptr && saved.name) add_zone_variable(*saved.name);
+  if (given == nullptr || saved.name == given) return;
+  if (saved.name && saved.has_read_local)
+    reporter.warning(
+        fmt::format("the job with '{}' has read local times with TZ={}, and now uses TZ={}", job,
+                    in_quotes(*saved.name), in_quotes(given)),
+        {"stored records keep their times; a run without TZ uses the job's latest zone"});
+  saved.name = given;
+}
 
 void warn_of_unknown_zone(const Reporter& reporter) {
   static std::atomic<bool> checked = false;
   if (checked || !reporter.shows(Level::kWarning) || checked.exchange(true)) return;
   const std::string_view name = zone_setting();
+  constexpr const char* kNameHint = "use a name from the tzdata package, as in TZ=Asia/Singapore";
+  if (const std::int64_t east = local_offset_ms(TimestampMs(0));
+      east != 0 && (name.starts_with("UTC") || name.starts_with("GMT")))
+    reporter.warning(fmt::format("TZ={} is {} of UTC, because POSIX counts its offset westwards",
+                                 in_quotes(name), east > 0 ? "east" : "west"),
+                     {kNameHint});
   if (std::error_code ignored;
       !needs_no_zone_file(name) && !std::filesystem::is_regular_file(zone_file(name), ignored))
     reporter.warning(
         "TZ=" + in_quotes(name) + " names no installed time zone, so local times are read as UTC",
-        {"use a name from the tzdata package, as in TZ=America/Los_Angeles, or an offset, as in "
-         "TZ=PST8"});
+        {kNameHint});
 }
 
 std::int64_t local_offset_ms(TimestampMs at) {
@@ -92,22 +147,14 @@ std::string iso_text(TimestampMs time) {
 }
 
 std::string_view leading_zone_name(std::string_view text) {
-  static constexpr auto kAbbreviations = std::to_array<std::string_view>(
-      {"ACDT", "ACST", "ADT",  "AEDT", "AEST", "AKDT", "AKST", "ALMT", "AMT", "ART",
-       "AST",  "AWST", "AZT",  "BDT",  "BRST", "BRT",  "BST",  "CAT",  "CDT", "CEST",
-       "CET",  "CLST", "CLT",  "COT",  "CST",  "ChST", "EAT",  "ECT",  "EDT", "EEST",
-       "EET",  "EST",  "GMT",  "GST",  "HDT",  "HKT",  "HST",  "ICT",  "IDT", "IRST",
-       "IST",  "JST",  "KRAT", "KST",  "MDT",  "MEST", "MET",  "MSK",  "MST", "MYT",
-       "NDT",  "NOVT", "NPT",  "NST",  "NZDT", "NZST", "PDT",  "PET",  "PHT", "PKT",
-       "PST",  "SAMT", "SAST", "SGT",  "SST",  "TRT",  "UTC",  "UYT",  "UZT", "VET",
-       "VLAT", "WAT",  "WEST", "WET",  "WIB",  "WIT",  "WITA", "YEKT"});
-  static_assert(std::ranges::is_sorted(kAbbreviations));
   if (text.empty() || text[0] < 'A' || text[0] > 'Z') return {};
   const std::string_view word(text.begin(), std::ranges::find_if_not(text, is_letter));
   if (!text.substr(word.size()).starts_with('/')) {
     // The last letter spares the usual log levels the search.
     const bool may_be = std::ranges::count("TABCK", word.back()) > 0;
-    return may_be && std::ranges::binary_search(kAbbreviations, word) ? word : "";
+    return may_be && std::ranges::binary_search(kAbbreviations, word, {}, &ZoneAbbreviation::name)
+               ? word
+               : "";
   }
   if (!lists_zone_word(" Africa America Antarctica Arctic Asia Atlantic Australia Canada Etc "
                        "Europe Indian Pacific US ",

@@ -8,11 +8,16 @@
 
 #include "base/ids.h"
 #include "base/reporter.h"
+#include "runtime/log_times.h"
 
 namespace spool {
 
-/// Call it where a local time was read: the C library takes an unknown zone for UTC in silence.
-/// Only a process's first call does any work. Any thread.
+/// Before a job with the resume file `job` reads times. Without TZ, the process takes the saved
+/// zone. Otherwise TZ replaces that.
+void keep_job_zone(JobZone& saved, const std::string& job, const Reporter& reporter);
+
+/// Call it where a local time was read: the C library takes an unknown zone for UTC in silence, and
+/// UTC+8 for a zone in America. Only a process's first call does any work. Any thread.
 void warn_of_unknown_zone(const Reporter& reporter);
 
 /// East of UTC.
@@ -24,11 +29,11 @@ void warn_of_unknown_zone(const Reporter& reporter);
 /// The name such as PST or Europe/Berlin that `text` begins with; empty for any other word.
 [[nodiscard]] std::string_view leading_zone_name(std::string_view text);
 
-/// Abbreviations are ambiguous, so only the local zone's names are applied. Not thread-safe.
+/// Abbreviations are ambiguous, so only those that fit the local zone are applied. Not thread-safe.
 class LocalZoneNames {
  public:
   /// `time` was read as a local time, and `name` followed it, which decides a repeated hour.
-  /// nullopt if the local zone did not have that name then.
+  /// nullopt if the local zone had neither that name then, nor its customary offset.
   [[nodiscard]] std::optional<TimestampMs> apply(std::string_view name, TimestampMs time);
 
  private:

@@ -390,6 +390,8 @@ Result<std::optional<TimestampMs>> TimeFormat::find(std::string_view text, Times
   }
   if (match.zone_minutes || match.zone_name.empty()) return time;
   const auto named = zone_names_.apply(match.zone_name, *time);
+  // An abbreviation has decided a repeated hour, unlike the name of a region.
+  if (named && match.zone_name.find('/') == std::string_view::npos) (void)take_repeat_ms();
   if (!named && foreign_zone_.empty()) foreign_zone_ = match.zone_name;
   return named ? named : time;
 }

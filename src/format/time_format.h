@@ -35,6 +35,8 @@ class TimeFormat {
   /// Whether there is a match anywhere in the text.
   [[nodiscard]] bool occurs_in(std::string_view text) const;
   [[nodiscard]] bool has_read_local() const { return zone_.has_read_local(); }
+  /// As that of CivilTimeParser, unless the name of a zone has decided.
+  [[nodiscard]] std::int64_t take_repeat_ms() { return zone_.take_repeat_ms(); }
   /// The match in the last field, if that has other text too; else empty. It points into the field.
   [[nodiscard]] std::string_view partial_match() const { return partial_match_; }
   /// The first name of a zone, such as PDT, that has followed a time and is not that of $TZ.

@@ -13,6 +13,7 @@
 
 #include "base/units.h"
 #include "format/escapes.h"
+#include "format/local_zone.h"
 
 namespace spool {
 namespace {
@@ -138,6 +139,13 @@ std::optional<std::int64_t> epoch_ms(const CivilTime& t) {
   if (!t.zone) return local_ms(t);
   const auto at = date::sys_days{t.day} + t.of_day - *t.zone;
   return std::chrono::duration_cast<std::chrono::milliseconds>(at.time_since_epoch()).count();
+}
+
+/// How much later the clocks show the same time again; 0 if they do not.
+std::int64_t repeat_after_ms(std::int64_t ms) {
+  const std::int64_t later = local_offset_ms(TimestampMs(ms + kDayMs));
+  const std::int64_t back = local_offset_ms(TimestampMs(ms)) - later;
+  return back > 0 && local_offset_ms(TimestampMs(ms + back)) == later ? back : 0;
 }
 
 /// The local zone's offset, if it is the same at noon of the day before and of the day after.
@@ -282,6 +290,7 @@ std::optional<TimestampMs> CivilTimeParser::local(std::int64_t day, std::int64_t
   if (is_new) known->second = steady_offset_ms(midnight);
   const auto ms = known->second ? day * kDayMs + ms_of_day - *known->second
                                 : local_ms({midnight, std::chrono::milliseconds{ms_of_day}, {}});
+  repeat_ms_ = ms && !known->second ? repeat_after_ms(*ms) : 0;
   return ms && *ms >= 0 ? std::optional(TimestampMs(*ms)) : std::nullopt;
 }
 

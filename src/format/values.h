@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "base/ids.h"
@@ -68,10 +69,14 @@ class CivilTimeParser {
   /// A local time, by its day since 1970. nullopt before 1970.
   [[nodiscard]] std::optional<TimestampMs> local(std::int64_t day, std::int64_t ms_of_day);
   [[nodiscard]] bool has_read_local() const { return !offsets_.empty(); }
+  /// If the last local time was in a repeated hour: how much later it came again. Else 0, as for
+  /// a second call.
+  [[nodiscard]] std::int64_t take_repeat_ms() { return std::exchange(repeat_ms_, 0); }
 
  private:
   /// By days since 1970, the milliseconds east of UTC; nullopt around a change of the clocks.
   std::unordered_map<std::int64_t, std::optional<std::int64_t>> offsets_;
+  std::int64_t repeat_ms_ = 0;
 };
 
 /// The bytes that a delimiter option means; escapes as in escapes.h. May be empty: what that means

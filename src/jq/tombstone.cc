@@ -1,5 +1,6 @@
 #include "jq/tombstone.h"
 
+#include <deque>
 #include <map>
 
 #include "jq/eval.h"
@@ -134,7 +135,10 @@ class TombstoneFollower {
         return with_fallback(node, in, scope);
       case Op::kObject:
         return object(node, in, scope);
+      case Op::kCompare:
+      case Op::kText:
       case Op::kArithmetic:
+        if (auto known = of_known_operands(node, in, scope)) return *known;
         return node.name == "+" ? merged_objects(node, in, scope) : unknown(in);
       case Op::kAssign:
         return changed_object(node, in, scope);
@@ -167,6 +171,18 @@ class TombstoneFollower {
       value = index(run_, value, path.operands[i]->literal);
     }
     return {known_partial(value, in.conditions)};
+  }
+
+  /// For an operator on the fields of an object that the program has built.
+  std::optional<Partials> of_known_operands(Node node, const Partial& in, const Scope* scope) {
+    if (!in.members) return std::nullopt;
+    std::deque<Node> literals;
+    for (Node*& operand : node.operands) {
+      const Value value = only_result(*operand, in, scope);
+      if (value.is(Kind::kUnparsed)) return std::nullopt;
+      operand = &literals.emplace_back(Node{.op = Op::kLiteral, .literal = value});
+    }
+    return evaluated(node, in, scope);
   }
 
   /// One side may decide alone.

@@ -39,8 +39,7 @@ Load::Load(const Destination& to, Framer framer, schema::Serdes serdes, Memory& 
 Result<void> Load::open_input() {
   if (!options_.read_input || !options_.command.empty()) return {};
   if (!options_.tracks_files()) return input_.open_next();
-  const FileText::Decoding decoding{options_.unpacks, options_.decoding(framer_, true),
-                                    options_.pipes_archives};
+  const FileText::Decoding decoding = options_.file_decoding(framer_);
   TRY_ASSIGN(files_,
              FileLoader::open({input_options_, decoding, framer_, *loader_, waiter_.downstream(),
                                *common_.account, memory_.files, common_.reporter}));

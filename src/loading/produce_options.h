@@ -8,6 +8,7 @@
 
 #include "backend/producer.h"
 #include "files/file_options.h"
+#include "files/file_text.h"
 #include "format/text_decoder.h"
 #include "pipeline/cursor/cursor_command.h"
 #include "reading/group_options.h"
@@ -59,6 +60,9 @@ struct ProduceOptions : FileOptions {
                         : unpacks && named  ? Utf16::kByMark
                                             : Utf16::kNever;
     return {utf16, encoding};
+  }
+  [[nodiscard]] FileText::Decoding file_decoding(const Framer& framer) const {
+    return {unpacks, decoding(framer, true), pipes_archives};
   }
   /// With --pipe the input is lines, and `framing` is for the command's output.
   [[nodiscard]] FileOptions of_input() const {

@@ -44,7 +44,7 @@ Result<std::vector<Error>> missing_groups(Backend& source, const std::vector<Top
     if (group && std::ranges::any_of(group->offsets, selected)) continue;
     const std::string none =
         group ? fmt::format("group '{}' has no offsets in the replayed topics", name)
-              : unknown_group(name).context + " on the source";
+              : admin->unknown_group(name).context;
     if (options.read.follow) {
       reading.reporter.event(none + "; waiting for its first commit");
     } else {

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "mirror/restored_letters.h"
 #include "pipeline/dry_run/printing_producer.h"
 
 namespace spool {
@@ -28,8 +29,33 @@ Result<void> ReplayLetters::open(const SourceTopics& from, const Common& common)
   TRY_ASSIGN(TopicSpec spec, topic_like(from.topics, {}));
   TRY_ASSIGN(producer_, open_producer(*from.backend, producing, common));
   TRY_ASSIGN(topic_, open_dead_letter_topic(*producer_, *options_.dead_letter, std::move(spec)));
-  checkpoints_.before_save = [this] { return store_held(); };
+  if (file_ != nullptr && file_->options.is_users) {
+    noted_letters_ = account_.totals().dead_lettered;
+    // Without it, the checkpoint claims less than the topic has.
+    const auto end = dead_letters_end(*from.backend, *options_.dead_letter);
+    end_ = end.value_or(0);
+    // The user may have deleted the topic since.
+    if (end && end_ < file_->value_of(SavedFact::Kind::kLettersEnd))
+      file_->set_value(SavedFact::Kind::kLettersEnd, end_);
+  }
+  checkpoints_.before_save = [this] {
+    auto stored = store_held();
+    note_end();
+    return stored;
+  };
   return {};
+}
+
+bool ReplayLetters::has_unnoted() const {
+  return end_ && account_.totals().dead_lettered > noted_letters_;
+}
+
+/// Lets the next checkpoint say how far the topic has come, for check_dead_letters().
+void ReplayLetters::note_end() {
+  if (!has_unnoted()) return;
+  const std::int64_t letters = account_.totals().dead_lettered;
+  *end_ += static_cast<std::uint64_t>(letters - std::exchange(noted_letters_, letters));
+  file_->set_value(SavedFact::Kind::kLettersEnd, end_);
 }
 
 Result<void> ReplayLetters::set_aside(ReplaySource& source, const BadRecord& bad) {

@@ -54,6 +54,8 @@ class ReplayLetters {
   [[nodiscard]] Result<void> hold(const ReplaySource& source, const BadRecord& bad);
   [[nodiscard]] Result<void> send_held();
   [[nodiscard]] Result<void> store_held();
+  [[nodiscard]] bool has_unnoted() const;
+  void note_end();
 
   ReplayCheckpoints& checkpoints_;
   ResumeFile* const file_;  ///< set if there is a topic, if only to a temporary file
@@ -67,6 +69,8 @@ class ReplayLetters {
   std::vector<Held> held_;
   std::size_t held_bytes_ = 0;
   Result<void> status_;
+  std::optional<std::uint64_t> end_;  ///< at most dead_letters_end(); unset without --resume
+  std::int64_t noted_letters_ = 0;    ///< of the account, which `end_` includes
 };
 
 }  // namespace spool

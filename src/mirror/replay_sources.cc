@@ -7,6 +7,7 @@
 
 #include "backend/deletion/broker_defaults.h"
 #include "backend/source_restores.h"
+#include "mirror/restored_letters.h"
 #include "reading/read_range.h"
 
 namespace spool {
@@ -128,10 +129,13 @@ Result<void> ReplaySources::open(ResumeFile* file, bool numbered) {
                   fmt::format("cannot forward {} from offset {}: it ends at {}", s->name(),
                               s->start.value(), s->fetcher->high_watermark.value()));
   }
+  bool copies_again = false;
   if (file_ != nullptr) {
     TRY_ASSIGN(RestoresByTopic restores, restores_of(*from_.backend, from_.topics));
     for (const TopicInfo& topic : from_.topics)
       source_restores_[topic.name] = {*file_, std::move(restores[topic.name])};
+    TRY_ASSIGN(copies_again, check_dead_letters(*file_, *from_.backend, options_.group.dead_letter,
+                                                has_unseen_restore()));
   }
   for (ReplaySource& s : sources_) {
     if (numbered) s.number = static_cast<std::int32_t>(s.index);
@@ -140,7 +144,7 @@ Result<void> ReplaySources::open(ResumeFile* file, bool numbered) {
     if (file_ != nullptr) {
       TRY_ASSIGN(s.number, file_->add_source(s.at(), s.info->id, s.start));
     }
-    if (s.resumed) TRY(resume_source(s));
+    if (s.resumed) TRY(resume_source(s, copies_again));
     s.done = s.synced = s.start;
   }
   return {};
@@ -167,24 +171,28 @@ Result<std::string> ReplaySources::change_in(ReplaySource& s, const InputProgres
 }
 
 /// Sets the start of a source that the file knows.
-Result<void> ReplaySources::resume_source(ReplaySource& s) {
+Result<void> ReplaySources::resume_source(ReplaySource& s, bool copies_again) {
   InputProgress::Source& saved = file_->source(s.number);
   TRY_ASSIGN(const std::string change, change_in(s, saved));
   if (!change.empty()) {
     const Offset later = std::min(saved.next, s.fetcher->high_watermark);
-    TRY_ASSIGN(const ResumeFile::Answer answer,
-               file_->decide(
-                   fmt::format("the source has lost records: {} was copied up to offset "
-                               "{}, but {}",
-                               s.name(), saved.next.value(), change),
-                   "copy that partition again from its first offset",
-                   fmt::format("continue at offset {}, although the copy may lack records below it",
-                               later.value())));
+    const auto answer = file_->decide(
+        fmt::format("the source has lost records: {} was copied up to offset "
+                    "{}, but {}",
+                    s.name(), saved.next.value(), change),
+        "copy that partition again from its first offset",
+        fmt::format("continue at offset {}, although the copy may lack records below it",
+                    later.value()));
+    if (!answer) return fail(file_->with_current_checkpoint(answer.error()));
     file_->restart_source(s.number,
                           answer == ResumeFile::Answer::kSkip ? later : s.fetcher->log_start);
     if (saved.next > s.fetcher->log_start) {
       TRY_ASSIGN(saved.last, witness_at(s, saved.next - 1));
     }
+    s.resumed = false;
+  }
+  if (copies_again) {
+    file_->restart_source(s.number, s.fetcher->log_start);
     s.resumed = false;
   }
   TRY_ASSIGN(s.start, retained_from(consumer_, *s.fetcher, saved.next));
@@ -195,6 +203,10 @@ Result<void> ReplaySources::resume_source(ReplaySource& s) {
 bool ReplaySources::note_restores_seen() {
   for (const auto& [topic, restores] : source_restores_)
     restores.note_seen(*file_);
+  return has_unseen_restore();
+}
+
+bool ReplaySources::has_unseen_restore() const {
   return std::ranges::any_of(source_restores_, [](const auto& r) { return !r.second.empty(); });
 }
 
@@ -295,6 +307,24 @@ std::int64_t ReplaySources::time_span_ms() {
     }
   }
   return first ? *last - *first : 0;
+}
+
+JobLikeness likeness_of_replay(const std::vector<TopicInfo>& topics,
+                               const std::vector<SavedFact>& identity, const ResumeState& saved) {
+  const ResumePoint& point = saved.pending ? *saved.pending : saved.done;
+  const auto is_read = [&](const InputProgress::Source& s) {
+    return s.id && std::ranges::count(topics, s.id, &TopicInfo::id) > 0;
+  };
+  // A killed run may have stored records beyond its checkpoint.
+  if (std::ranges::none_of(point.input.sources, is_read) ||
+      (point.target.count == 0 && !point.target.unfinished()))
+    return JobLikeness::kOtherInput;
+  // The selection has the partitions. Older releases saved none.
+  const auto selection =
+      std::ranges::find(saved.facts, SavedFact::Kind::kSelection, &SavedFact::kind);
+  const bool is_same =
+      selection == saved.facts.end() || std::ranges::count(identity, *selection) > 0;
+  return is_same ? JobLikeness::kSameOptions : JobLikeness::kSameInput;
 }
 
 }  // namespace spool

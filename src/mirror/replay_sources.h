@@ -143,7 +143,8 @@ class ReplaySources {
   [[nodiscard]] Result<Starts> add_partitions();
   [[nodiscard]] Result<std::string> change_in(ReplaySource& source,
                                               const InputProgress::Source& saved);
-  [[nodiscard]] Result<void> resume_source(ReplaySource& source);
+  [[nodiscard]] Result<void> resume_source(ReplaySource& source, bool copies_again);
+  [[nodiscard]] bool has_unseen_restore() const;
 
   SourceTopics& from_;
   Consumer& consumer_;
@@ -155,5 +156,10 @@ class ReplaySources {
   std::map<std::string, UnseenRestores> source_restores_;
   bool changed_ = false;
 };
+
+/// For ResumeOptions::likeness, with the topics and the ResumeOptions::identity of a new replay.
+[[nodiscard]] JobLikeness likeness_of_replay(const std::vector<TopicInfo>& topics,
+                                             const std::vector<SavedFact>& identity,
+                                             const ResumeState& saved);
 
 }  // namespace spool

@@ -30,8 +30,8 @@ Result<TopicInfo> ReplayTargets::grow(TopicInfo topic, std::int32_t partitions) 
   bool follows_source = options_.verbatim;
   if (file_ != nullptr && file_->target().targets.contains(topic.name))
     if (const TargetProgress::Target& t = file_->target().targets.at(topic.name); t.keep)
-      follows_source =
-          follows_source || options_.read.follow || !options_.groups.empty() || t.partitions != 0;
+      follows_source = follows_source || options_.read.follow || t.partitions != 0 ||
+                       options_.partitions != ReplayOptions::Partitions::kHash;
   if (const auto& chosen = options_.read.partitions; chosen && !options_.verbatim)
     partitions = std::min(partitions, chosen->back().value() + 1);
   if (!follows_source || std::ssize(topic.partitions) >= partitions ||

@@ -143,6 +143,9 @@ Replayer::Outcome Replayer::run(const Printer& printer) {
     done = move_groups();
   if (done && options_.read.group.pipe && (phase_ == Phase::kDone || options_.read.follow))
     to_.program->end_run(false);
+  // A program stores its dead letters during a checkpoint, and only the next one can count them.
+  if (done && phase_ == Phase::kDone && to_.program != nullptr && letters_.topic() != nullptr)
+    (void)checkpoints_.save(Downstream::Save::kNow);  // if it fails, so does the last one
   const auto stored = store_rest();
   if (!stored && restarts_.absorb_refusal(downstream, stored.error())) return {};
   // The start of a program stores the results that an interrupted run has held.

@@ -380,12 +380,11 @@ Result<void> ExecRunner::on_failure(Job& job, Outcome outcome, const CommandEnd&
   }
   job.schedule(Stage::kFailed);
   job.fails_alone = job.count() == 1 && outcome == Outcome::kBadRecord;
-  return stops_[job.serial] =
-             fail(Errc::kCancelled,
-                  fmt::format("{}: {}; {}", options_.flag(), why,
-                              context_.uncommitted(job.at, job.first())),
-                  hints_for_failure(context_.rules, context_.input.place(job.at, job.first()),
-                                    outcome, end));
+  return stops_[job.serial] = fail(program_failure(
+             fmt::format("{}: {}; {}", options_.flag(), why,
+                         context_.uncommitted(job.at, job.first())),
+             hints_for_failure(context_.rules, context_.input.place(job.at, job.first()), outcome,
+                               end)));
 }
 
 Result<void> ExecRunner::poll_command(int id, JobLane& lane, Job& job) {

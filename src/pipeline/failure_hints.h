@@ -19,4 +19,9 @@ namespace spool {
 /// The same for produce and replay with a resume file, unless `hints` has a way to skip it.
 void add_resumed_skip_hint(const ProgramRules& rules, const InputPlace& record, Hints& hints);
 
+/// Errc::kCancelled for a run that a program has ended. It is reported even after a signal.
+[[nodiscard]] inline Error program_failure(std::string what, Hints hints = {}) {
+  return {Errc::kCancelled, 0, std::move(what), Cause::kProgramFailed, {}, std::move(hints)};
+}
+
 }  // namespace spool

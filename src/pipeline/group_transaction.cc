@@ -64,11 +64,12 @@ Result<void> GroupTransaction::open() {
   producing.reporter = context_.reporter();
   producing.crc32_hint = "to match librdkafka, use -b with -X partitioner=crc32";
   PartitionDefault partition_default(context_.reporter(), {});
-  producing.on_created = [this, &group, keeps_partition,
-                          partition_default](const std::string& topic) mutable {
+  producing.on_created = [this, &group, keeps_partition, partition_default,
+                          opened = SystemClock().now()](const std::string& topic) mutable {
     if (context_.common.on_created) context_.common.on_created(topic);
     if (topic == group.dead_letter || topic == group.state) return;
     subscription_.created_outputs.push_back(topic);
+    subscription_.outputs_missed = opened;
     if (!keeps_partition) partition_default.note_created(backend_, topic);
   };
   TRY_ASSIGN(auto producer, open_producer(backend_, producing, context_.common));
@@ -84,7 +85,8 @@ Result<void> GroupTransaction::open() {
                           .default_keeps_all = backend_.store() != nullptr};
   const auto open_like = [&](const std::string& name, TopicSpec spec) -> Result<TopicProducer*> {
     TRY_ASSIGN(const TopicInfo topic, producer->find_or_create(name, std::move(spec)));
-    if (likeness.timestamps) advise_of_mixed_times(context_, sources, topic);
+    if (likeness.timestamps && !producer->has_created(name))
+      advise_of_mixed_times(context_, sources, topic);
     return producer->open_topic(topic);
   };
   // Results are validated against the old producer's topics until all the new ones are open.

@@ -9,6 +9,7 @@
 #include "base/text_file.h"
 #include "format/escapes.h"
 #include "format/values.h"
+#include "pipeline/failure_hints.h"
 #include "reading/offsets_file.h"
 #include "runtime/common.h"
 
@@ -71,7 +72,7 @@ Result<std::optional<PartitionOffsets>> OwnOffsets::ask() {
     return parse_own_offsets(output.text());
   }
   const std::string why = "--offsets-from: " + describe_failure(end, options_, 0, false);
-  if (outcome != Outcome::kTryLater) return fail(Errc::kCancelled, why);
+  if (outcome != Outcome::kTryLater) return fail(program_failure(why));
   ++attempts_.waits;
   const std::int64_t delay_ms = attempts_.delay_ms(outcome, options_);
   reporter_.event(fmt::format("{}; retrying in {} ms", why, delay_ms));

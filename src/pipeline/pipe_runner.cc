@@ -285,8 +285,8 @@ Result<void> PipeRunner::on_end(CommandEnd end) {
     const InputPlace first = context_.input.place(run.first().at, run.first().first);
     if (run.records == 1 && phase_ == Phase::kClosed && outcome == Outcome::kBadRecord)
       context_.failed_record = first;
-    return fail(Errc::kCancelled, fmt::format("--pipe: {}; {}", why, uncommitted()),
-                hints_for_failure(rules_, first, outcome, end));
+    return fail(program_failure(fmt::format("--pipe: {}; {}", why, uncommitted()),
+                                hints_for_failure(rules_, first, outcome, end)));
   }
   const std::int64_t delay_ms = context_.plan_retry(
       run.attempts, outcome, context_.place(run.first().at, run.first().first), why);

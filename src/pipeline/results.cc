@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "pipeline/failure_hints.h"
 #include "pipeline/kept/kept_jobs.h"
 
 namespace spool {
@@ -53,15 +54,14 @@ Result<void> Results::set_aside(Failed letter) {
     return {};
   }
   const auto held = std::exchange(held_, {});
-  return fail(
-      Errc::kCancelled,
+  return fail(program_failure(
       fmt::format("--max-failures: {} record{} in a row failed, and none of them is committed "
                   "or dead-lettered; the first is {}: {}",
                   failures_, failures_ == 1 ? "" : "s",
                   context_.place(held.front().at, held.front().record.offset),
                   held.front().failure.text),
       {"fix the command or what made it fail, and run again",
-       "if those records are bad, run once without --max-failures"});
+       "if those records are bad, run once without --max-failures"}));
 }
 
 /// It neither ends nor extends a row of failures, but must not be committed before them.

@@ -84,11 +84,12 @@ rd_kafka_resp_err_t note_offset_fetch(rd_kafka_t* /*handle*/, int /*socket*/,
   return RD_KAFKA_RESP_ERR_NO_ERROR;
 }
 
-Result<Configs> read_configs(const Rdkafka& rd, const rd_kafka_ConfigResource_t& resource,
+Result<Configs> read_configs(Client& client, const rd_kafka_ConfigResource_t& resource,
                              const std::string& topic, const Permissions& needs) {
+  const Rdkafka& rd = client.rd();
   const auto code = rd.ConfigResource_error(&resource);
   if (code == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART)
-    return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", topic));
+    return fail(client.options().missing_topic(topic));
   if (code != RD_KAFKA_RESP_ERR_NO_ERROR) {
     const char* const text = rd.ConfigResource_error_string(&resource);
     return fail(error_of(rd, code, topic_name(topic), text == nullptr ? "" : text, needs));
@@ -221,7 +222,7 @@ Result<void> Admin::topic_result(const rd_kafka_topic_result_t** results, std::s
     const auto code = rd_.topic_result_error(results[i]);
     if (code == RD_KAFKA_RESP_ERR_NO_ERROR) continue;
     if (code == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART)
-      return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", topic));
+      return fail(client_.options().missing_topic(topic));
     if (code == RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS)
       return fail(Errc::kExists, fmt::format("topic '{}' already exists", topic));
     const char* const text = rd_.topic_result_error_string(results[i]);
@@ -238,7 +239,7 @@ Result<void> Admin::group_result(const rd_kafka_group_result_t** results, std::s
         error != nullptr && rd_.error_code(error) != RD_KAFKA_RESP_ERR_NO_ERROR) {
       const auto code = rd_.error_code(error);
       if (code == RD_KAFKA_RESP_ERR_GROUP_ID_NOT_FOUND)
-        return fail(Errc::kNotFound, fmt::format("group '{}' does not exist", group));
+        return fail(client_.options().place().lacks("group", group));
       return fail(error_of(rd_, code, group_name(group), rd_.error_string(error), needs));
     }
     const auto* const partitions = rd_.group_result_partitions(results[i]);
@@ -273,7 +274,7 @@ Result<Admin::Each<Configs>> Admin::topic_configs(const Names& topics) {
     std::size_t count = 0;
     const auto* const all = rd_.DescribeConfigs_result_resources(
         rd_.event_DescribeConfigs_result(reply.event.get()), &count);
-    return count == 0 ? Configs() : read_configs(rd_, *all[0], topic, reply.needs);
+    return count == 0 ? Configs() : read_configs(client_, *all[0], topic, reply.needs);
   };
   Each<Configs> out;
   TRY(admin_request(client_, [&]() -> Result<void> {

@@ -19,7 +19,8 @@ ConsumeExit decide_exit(const ConsumeEnding& end, const GroupOptions& group) {
     const Error error = ending_error(end, group);
     const bool cancelled = end.signal != 0 && error.code == Errc::kCancelled;
     // A look-up that a signal ended needs no message; uncommitted work does.
-    if (cancelled && end.committed && !group.exec && !group.ack_fd) return ConsumeExit::kSignal;
+    if (cancelled && end.committed && error.cause != Cause::kProgramFailed && !group.ack_fd)
+      return ConsumeExit::kSignal;
     // A connection to a broker can fail with EPIPE too.
     if (end.committed && error.sys_errno == EPIPE && error.cause != Cause::kDisconnected)
       return ConsumeExit::kBrokenPipe;

@@ -161,7 +161,11 @@ void Subscription::note_waiting() {
     level = Level::kEvent;
     idle_since_ms_ = steady_ms();
   }
-  waiting_.emplace(fmt::format("group '{}' {}", *group_.name, what), level);
+  // In a deploy, the old members first finish their jobs, or their sessions time out.
+  constexpr std::int64_t kDeployMs = 60'000;
+  waiting_.emplace(
+      fmt::format("group '{}' {}", *group_.name, what), level,
+      level == Level::kWarning && options_.follow ? kDeployMs : LongWait::kReportedAfterMs);
 }
 
 Result<void> Subscription::add_partitions(const TopicInfo& topic,
@@ -354,7 +358,8 @@ void Subscription::drop_lost(const std::vector<TopicPartition>& lost) {
     if (p.owned() && !committer_.settled(p.id)) uncommitted.push_back(p.name());
     unassign(p);
   }
-  if (!uncommitted.empty())
+  // A stage's results are committed with the offsets, so nobody sees any twice.
+  if (!uncommitted.empty() && !group_.to)
     reporter().warning(
         fmt::format("group '{}' rebalanced and reassigned {}; the last records printed are not "
                     "committed and will be delivered again",

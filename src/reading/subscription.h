@@ -97,6 +97,7 @@ class Subscription {
   PartitionOffsets peeked;
   /// The topics of --to that this run had to create, until its first partitions start.
   std::vector<std::string> created_outputs;
+  TimestampMs outputs_missed;  ///< just before they were found missing
   /// --offsets-from: positions that win over the committed ones; nullopt to be asked again later.
   std::function<Result<std::optional<PartitionOffsets>>()> own_offsets;
   /// With that: the restores of a topic, which the program's store knows nothing of.

@@ -93,6 +93,8 @@ void Subscription::report_created_outputs(const Starts& starts) {
     const ConsumedPartition& p = *s.first;
     if (s.second != Start::Reason::kCommitted || p.start == Offset(0) || !has_own_commit(p))
       return false;
+    // A worker that has started with this one has stored its results in the new topic.
+    if (CommitNote::parse(committed_metadata(p).value_or("")).time >= outputs_missed) return false;
     // At the log start, the user may have chosen to compute all that can still be computed.
     return p.start > p.fetcher->log_start || !undo || !undo->was_reset_to(p.at(), p.start);
   };

@@ -5,12 +5,14 @@
 #include <fmt/format.h>
 
 #include "base/crc32c.h"
+#include "base/encoding.h"
 #include "base/text_file.h"
 
 namespace spool {
 namespace {
 
 constexpr std::string_view kTimeField = "time=";
+constexpr std::string_view kZoneField = "zone=";
 /// Logs with dated names never end, so those that have been idle longest are forgotten.
 constexpr std::size_t kLogsMax = 1000;
 
@@ -43,10 +45,20 @@ std::string LogTimes::words() const {
   std::string out;
   for (const auto& [log, time] : times_)
     out += fmt::format(" {}{},{}", kTimeField, log, time.value());
+  if (!zone.name) return out;
+  out += fmt::format(" {}{:d},", kZoneField, zone.has_read_local);
+  for (const char c : *zone.name)
+    out += fmt::format("{:02x}", static_cast<unsigned char>(c));
   return out;
 }
 
 void LogTimes::parse_word(std::string_view word) {
+  if (word.starts_with(kZoneField)) {
+    word.remove_prefix(kZoneField.size());
+    zone.has_read_local = take_field(word, ',') == "1";
+    if (std::string name; decode_hex(word, name)) zone.name = name;
+    return;
+  }
   if (!word.starts_with(kTimeField)) return;
   word.remove_prefix(kTimeField.size());
   const std::size_t comma = word.find(',');

@@ -12,8 +12,16 @@
 
 namespace spool {
 
+/// The value of TZ with which a job reads times. Saved as `zone=READ,TZ`.
+struct JobZone {
+  std::optional<std::string> name;
+  bool has_read_local = false;
+};
+
 class LogTimes {
  public:
+  JobZone zone;
+
   /// The key of the log with this name, which a file shares with its rotations.
   [[nodiscard]] static std::uint32_t key_of(std::string_view log);
 

@@ -86,6 +86,19 @@ JobCopy under_other_path(JobCopy copy) {
   return copy;
 }
 
+JobCopy with_same_input(JobCopy copy) {
+  copy.likeness = JobLikeness::kSameInput;
+  return copy;
+}
+
+JobCopy as_twin(JobCopy copy, bool has_same_program = true, bool was_file_deleted = false) {
+  copy.file.resume_path = "/other/state";
+  copy.likeness = JobLikeness::kSameOptions;
+  copy.has_same_program = has_same_program;
+  copy.was_file_deleted = was_file_deleted;
+  return copy;
+}
+
 TEST(CheckpointChoice, Table) {
   using enum Choice;
   using enum Where;
@@ -178,6 +191,19 @@ TEST(CheckpointChoice, Table) {
        {under_other_path(offer_of(1)), under_other_path(as_restored(record_of(1, kThisNode)))},
        kStart,
        1},
+      {"the same input again", kStandalone, {with_same_input(mirror_of(1))}, kStartAgain},
+      {"other options", kStandalone, {with_same_input(under_other_path(mirror_of(1)))}, kStart},
+      {"a twin", kStandalone, {as_twin(mirror_of(1))}, kTwin},
+      {"a twin and a namesake", kStandalone, {as_twin(mirror_of(1)), mirror_of(2)}, kStart},
+      {"a twin with another program",
+       kStandalone,
+       {as_twin(mirror_of(1), false)},
+       kStartBesideTwin},
+      {"a deleted twin", kStandalone, {as_twin(mirror_of(1), true, true)}, kStartBesideTwin},
+      {"a restored twin", kStandalone, {as_twin(offer_of(1), true, true)}, kTwin},
+      {"a twin on a lost node", kNode, {as_twin(record_of(1, kDownNode), true, true)}, kTwin},
+      {"a twin on a running node", kNode, {as_twin(record_of(1, kRunningNode))}, kStartBesideTwin},
+      {"a twin, and no quorum", kStoppedNode, {as_twin(record_of(1, kRunningNode))}, kTwin},
       {"it was deleted", kNode, {under_other_path(as_restored(record_of(1, kThisNode)))}, kStart},
   };
   for (const Row& row : rows) {

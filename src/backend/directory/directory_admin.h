@@ -14,6 +14,7 @@ class DirectoryAdmin final : public Admin {
   explicit DirectoryAdmin(Store& store);
 
   Features features() const override { return {true, true, true}; }
+  PlaceName place() const override { return PlaceName::of_directory(store_.root()); }
   Result<void> check_location() override;
   Result<ClusterDescription> describe_cluster() override;
   Result<TopicInfo> find_topic(const std::string& name) override { return store_.find_topic(name); }

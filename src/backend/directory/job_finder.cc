@@ -1,6 +1,7 @@
 #include "backend/directory/job_finder.h"
 
 #include <algorithm>
+#include <filesystem>
 
 #include <fmt/format.h>
 
@@ -87,6 +88,23 @@ void JobFinder::look_at_cluster(CheckpointSearch& search) {
       search.silent.insert(copy.node);
 }
 
+/// Fills in what choose_checkpoint() needs to recognize the job of `file`, which is missing.
+void compare_with_job(JobCopy& copy, const ResumeFile& file) {
+  const ResumeOptions& job = file.options;
+  const std::string& path = copy.file.resume_path;
+  if (!job.likeness ||
+      std::filesystem::path(path).filename() != std::filesystem::path(job.path).filename())
+    return;
+  const auto state = parse_resume_state(copy.file.checkpoint, path, job.kind);
+  if (!state) return;
+  copy.likeness = job.likeness(*state);
+  copy.has_same_program =
+      std::ranges::all_of(job.identity, [&](const SavedFact& f) { return copy.facts.contains(f); });
+  // An empty file has no checkpoint. It may be this job's new one, behind a link.
+  const auto found = file.fs().stat(path);
+  copy.was_file_deleted = found ? found->size == 0 : found.error().code == Errc::kNotFound;
+}
+
 Result<CheckpointSearch> JobFinder::search(const ResumeFile& file, const Reporter& reporter) {
   CheckpointSearch out{absolute_resume_path(file.options)};
   auto records = records_.read();
@@ -109,6 +127,7 @@ Result<CheckpointSearch> JobFinder::search(const ResumeFile& file, const Reporte
     if (applies && copy.place != JobCopy::Place::kOffer) {
       TRY_ASSIGN(applies, has_current_target(copy.file, file.options));
     }
+    if (applies && !file.loaded()) compare_with_job(copy, file);
     if (applies) out.copies.push_back(std::move(copy));
   }
   look_at_cluster(out);

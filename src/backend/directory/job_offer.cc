@@ -238,6 +238,8 @@ Result<void> adopt_offer(const LogEnv& env, ResumeFile& file, JobOffer offer) {
   for (const auto& [topic, id] : offer.file.targets)
     for (const RestoredEnds& restore : read_restores(env, topic))
       offer.state.facts.insert({SavedFact::Kind::kSeenRestore, restore.id});
+  if (file.options.kind == ResumeKind::kReplay)
+    offer.state.facts.insert({SavedFact::Kind::kWentBack});
   return file.adopt(std::move(offer.state));
 }
 

@@ -34,6 +34,7 @@ class KafkaAdmin final : public Admin {
       : backend_(backend), client_(client), requests_(client) {}
 
   Features features() const override { return {.coordinated = true}; }
+  PlaceName place() const override { return backend_.options().place(); }
 
   Result<ClusterDescription> describe_cluster() override {
     if (const auto session = remote::Session::create(backend_.options(), std::nullopt);

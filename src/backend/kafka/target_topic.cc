@@ -48,7 +48,7 @@ Result<void> create_target_topic(KafkaBackend& backend, const ProducerOptions& o
   if (!backend.may_create_targets)
     return fail(
         Errc::kNotFound,
-        fmt::format("topic '{}' does not exist, and allow.auto.create.topics is false", name),
+        backend.options().missing_topic(name).context + ", and allow.auto.create.topics is false",
         {"to create it, run: " + options.command(create + listed_configs(spec, " -c "))});
   TRY_ASSIGN(remote::Client* const client, backend.client());
   const auto& configs = spec.config.values();

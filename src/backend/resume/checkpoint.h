@@ -129,6 +129,13 @@ struct ResumeState {
   std::optional<ResumePoint> pending;
 };
 
+/// How a checkpoint that another resume file has saved compares with a job that is about to start.
+enum class JobLikeness : std::uint8_t {
+  kOtherInput,
+  kSameInput,    ///< it has stored some of that job's input
+  kSameOptions,  ///< and had that job's options, apart from the program
+};
+
 /// "replay" or "load", for messages.
 [[nodiscard]] std::string_view job_of(ResumeKind kind);
 /// Whether a topic may be the one that was noted, as far as both ids are known. One that is known

@@ -13,6 +13,26 @@ bool was_taken_over(const CheckpointSearch& search, const JobCopy& record) {
          });
 }
 
+/// Whether the twin's job can go on, or may have to, so that a new one would double its records.
+bool is_live_twin(const CheckpointSearch& search, const JobCopy& twin) {
+  if (!twin.has_same_program) return false;
+  if (twin.is_restored()) return true;
+  if (search.is_own(twin)) return !twin.was_file_deleted;
+  return !search.has_quorum || search.is_lost(twin);
+}
+
+/// For a job whose path has no checkpoint.
+void choose_among_twins(const CheckpointSearch& search, const std::vector<const JobCopy*>& twins,
+                        CheckpointChoice& out) {
+  std::ranges::copy_if(twins, std::back_inserter(out.copies),
+                       [&](const JobCopy* twin) { return is_live_twin(search, *twin); });
+  if (twins.empty()) return;
+  using enum CheckpointChoice::Action;
+  out.action = out.copies.empty() ? kStartBesideTwin : kTwin;
+  if (out.copies.empty()) out.copies = twins;
+  std::erase(out.unused, out.copies.front());
+}
+
 }  // namespace
 
 std::optional<Uuid> CheckpointSearch::own_directory() const {
@@ -34,14 +54,21 @@ CheckpointChoice choose_checkpoint(const CheckpointSearch& search) {
   using enum CheckpointChoice::Action;
   CheckpointChoice out;
   std::vector<const JobCopy*> namesakes;
+  std::vector<const JobCopy*> twins;
   for (const JobCopy* copy : latest_copies(search.copies, search.own_directory())) {
     if (copy->file.resume_path == search.resume_path) {
       namesakes.push_back(copy);
-    } else if (copy->is_restored() &&
-               (copy->place != JobCopy::Place::kRecord || !search.is_own(*copy))) {
-      // This directory's own record of an offer is among the latest only once that offer is gone.
-      out.unused.push_back(copy);
+      continue;
     }
+    // This directory's own record of an offer is among the latest only once that offer is gone.
+    if (copy->is_restored() && copy->place == JobCopy::Place::kRecord && search.is_own(*copy))
+      continue;
+    if (copy->is_restored()) out.unused.push_back(copy);
+    if (copy->likeness == JobLikeness::kSameOptions) twins.push_back(copy);
+  }
+  if (namesakes.empty()) {
+    choose_among_twins(search, twins, out);
+    return out;
   }
   // True, and the choice is made, if `fits` accepts a copy.
   const auto rule = [&](CheckpointChoice::Action action, const auto& fits) {
@@ -51,6 +78,10 @@ CheckpointChoice choose_checkpoint(const CheckpointSearch& search) {
     return !out.copies.empty();
   };
   if (rule(kUseOffer, [](const JobCopy& c) { return c.place == JobCopy::Place::kOffer; }) ||
+      rule(kStartAgain,
+           [&](const JobCopy& c) {
+             return search.is_own(c) && c.likeness != JobLikeness::kOtherInput;
+           }) ||
       rule(kStart, [&](const JobCopy& c) { return search.is_own(c); }) ||
       rule(kNoQuorum, [&](const JobCopy&) { return !search.has_quorum; }) ||
       rule(kOfferElsewhere,

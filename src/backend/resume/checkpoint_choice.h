@@ -2,7 +2,9 @@
 /// Decides where a job without a resume file continues. It does no I/O.
 ///
 /// The invariant: a job does not start from nothing in silence while its directory or cluster has
-/// a checkpoint for it that was restored, or last saved by another directory.
+/// a checkpoint for it that was restored, or last saved by another directory, nor while a twin has
+/// stored its input. A twin is a checkpoint under another path with the job's file name, target and
+/// options.
 
 #include <set>
 #include <string>
@@ -34,12 +36,15 @@ struct CheckpointChoice {
     kStart,  ///< from the beginning: nobody has run the job, or this directory ran it last
     kTakeOver,
     kStartBeside,  ///< a job of the same name on a running node
+    kStartAgain,   ///< its resume file was deleted, and it had stored the same input
+    kStartBesideTwin,
     // The others are refusals.
     kNoQuorum,
     kOfferElsewhere,
     kSeveralLost,
     kTakenOver,  ///< from this node, by a running one
     kSilentNode,
+    kTwin,
   };
   Action action = Action::kStart;
   /// Those that the action is about. They point into the search.

@@ -53,6 +53,33 @@ Result<bool> start_only_if_told(ResumeFile& file, const std::string& doubt,
   return fail(answer.error());
 }
 
+/// Names a twin, and says what it has done.
+std::string twin_text(const JobCopy& twin) {
+  const std::string place = twin.is_restored() ? " in a backup"
+                            : twin.place == JobCopy::Place::kRecord
+                                ? fmt::format(" on node {}", twin.node)
+                                : "";
+  return fmt::format("the job with '{}'{} has stored the same input in this target",
+                     twin.file.resume_path, place);
+}
+
+Result<bool> refuse_twin(const JobCopy& twin, ResumeFile& file) {
+  return start_only_if_told(
+      file, twin_text(twin),
+      fmt::format("to continue that job, use --resume {}", shell_word(twin.file.resume_path)));
+}
+
+void warn_of_twin(const JobCopy& twin, const ResumeFile& file) {
+  const bool can_continue = !twin.was_file_deleted || twin.is_restored();
+  file.reporter().warning(
+      fmt::format("'{}' starts from the beginning, although {}", file.options.path,
+                  twin_text(twin)),
+      {can_continue ? fmt::format("if that is the same job, this run repeats its records; its "
+                                  "checkpoint is used with --resume {}",
+                                  shell_word(twin.file.resume_path))
+                    : "give --resume an absolute path that outlasts the job's folder"});
+}
+
 }  // namespace
 
 Result<bool> act_on_choice(const CheckpointChoice& choice, ResumeFile& file) {
@@ -63,6 +90,18 @@ Result<bool> act_on_choice(const CheckpointChoice& choice, ResumeFile& file) {
     case kUseOffer:
     case kStart:
       break;
+    case kStartAgain:
+      file.reporter().warning(
+          fmt::format(
+              "'{}' was deleted, so this run stores again the input that its job had stored",
+              file.options.path),
+          {"to continue a job instead, keep its resume file"});
+      break;
+    case kStartBesideTwin:
+      warn_of_twin(*choice.copies.front(), file);
+      break;
+    case kTwin:
+      return refuse_twin(*choice.copies.front(), file);
     case kTakeOver:
       return adopt_record(*choice.copies.front(), file);
     case kStartBeside:

@@ -23,6 +23,10 @@ struct JobCopy {
   std::optional<std::int64_t> moved_from = {};  ///< the job's ID before it moved to a cluster
   std::int64_t stored = 0;                      ///< records
   std::set<SavedFact> facts = {};
+  // For a job without a resume file, if this copy has the same file name.
+  JobLikeness likeness = JobLikeness::kOtherInput;
+  bool has_same_program = false;
+  bool was_file_deleted = false;  ///< as seen from this machine
 
   [[nodiscard]] static JobCopy of_file(const JobFileName& name, JobFile file);
   [[nodiscard]] static JobCopy of_record(std::int64_t job, ReplicatedJob record);

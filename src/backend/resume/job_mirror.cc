@@ -65,7 +65,7 @@ void JobMirror::replace(const ResumeState& state, std::string_view text) {
 }
 
 bool JobMirror::can_append(const ResumeState& state) {
-  if (!file_) return true;
+  if (!file_) return is_denied_;
   const auto held = file_->stat();
   return held && held->named && held->size == bytes_ &&
          job_file_of(resume_.options, state).header() == header_;
@@ -117,15 +117,16 @@ void JobMirror::give_up(const std::string& path, const Error& why) {
   // A directory that has become read-only still lets the checkpoint be emptied.
   if (!unlink_if_there(env_.fs, path) && path == name_.path(env_))
     (void)env_.fs.open(path, OpenMode::kReplace, env_.file_mode);
+  is_denied_ = why.sys_errno == EACCES || why.sys_errno == EPERM || why.sys_errno == EROFS;
   if (reported_.exchange(true)) return;
   std::string text = fmt::format("backups of '{}' will lack the checkpoint of '{}': {}", env_.root,
                                  resume_.options.path, why.summary());
-  if (why.sys_errno == EACCES || why.sys_errno == EPERM || why.sys_errno == EROFS) {
+  if (is_denied_) {
     resume_.advise_once(
         "unmirrored", std::move(text),
         {"let this user write to that directory, or copy the file before each backup"});
   } else {
-    resume_.reporter().warning(std::move(text), {"the next run tries again"});
+    resume_.reporter().warning(std::move(text), {"each later checkpoint tries again"});
   }
 }
 

@@ -27,7 +27,7 @@ class JobMirror {
   /// one with its path and target.
   void remove_predecessors(const ResumeState& state);
   void replace(const ResumeState& state, std::string_view text);
-  /// False if the header is out of date, or the mirror was removed.
+  /// False if the header is out of date, or the mirror was removed or has to be tried again.
   [[nodiscard]] bool can_append(const ResumeState& state);
   void append(std::string_view update);
   /// Before a transaction commits. Its batches do not name their source, so a run from an older
@@ -50,6 +50,7 @@ class JobMirror {
   std::string header_;
   std::int64_t bytes_ = 0;
   bool name_is_synced_ = false;
+  std::atomic<bool> is_denied_ = false;  ///< the last failure will not pass, as a full disk does
   std::atomic<bool> reported_ = false;
 };
 

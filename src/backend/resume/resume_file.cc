@@ -62,14 +62,6 @@ Hints start_over_hints() {
           "add --resume FILE, so that later runs can continue"};
 }
 
-/// The options that a refusal offers lose or repeat records, so a better way comes first.
-Error with_current_checkpoint(const ResumeFile& file, Error refusal) {
-  const auto& locate = file.options.locate_current;
-  if (std::string remedy = locate ? locate(file) : ""; !remedy.empty())
-    refusal.hints.insert(refusal.hints.begin(), std::move(remedy));
-  return refusal;
-}
-
 }  // namespace
 
 std::int64_t directory_job(const ResumeState& state) {
@@ -152,6 +144,8 @@ Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool
   if (out->options.update_advised) out->options.update_advised(out->advised_);
   out->facts_ = state.facts;
   if (!saved) out->facts_.insert(kRecordRulesFact);
+  for (const SavedFact& fact : out->options.identity)
+    out->set_value(fact.kind, fact.value);
   out->skipped_doubtful = out->facts_.erase({SavedFact::Kind::kForgotTarget}) > 0;
   const auto has_moved = [](const InputProgress::Source& s) { return s.next > Offset(0); };
   if (state.pending || state.done.target.count > 0 ||
@@ -201,6 +195,18 @@ bool ResumeFile::remember(SavedFact fact) {
 bool ResumeFile::remembers(SavedFact fact) {
   const std::lock_guard guard(advice_mutex_);
   return facts_.contains(fact);
+}
+
+std::optional<std::uint64_t> ResumeFile::value_of(SavedFact::Kind kind) {
+  const std::lock_guard guard(advice_mutex_);
+  const auto found = std::ranges::find(facts_, kind, &SavedFact::kind);
+  return found != facts_.end() ? std::optional(found->value) : std::nullopt;
+}
+
+void ResumeFile::set_value(SavedFact::Kind kind, std::optional<std::uint64_t> value) {
+  const std::lock_guard guard(advice_mutex_);
+  std::erase_if(facts_, [&](const SavedFact& fact) { return fact.kind == kind; });
+  if (value) facts_.insert({kind, *value});
 }
 
 bool ResumeFile::keeps_old_rules(bool affected) {
@@ -444,8 +450,9 @@ Result<void> ResumeFile::check_target(const std::string& name, const TopicInfo* 
   if (!target->second.id && std::ranges::none_of(target_.ends, is_its_end)) return {};
   if (!options.is_users && !options.resend_doubtful)
     return fail(Errc::kConflict, fmt::format("topic '{}' was deleted", name), start_over_hints());
-  const std::string doubt = fmt::format("topic '{}' was deleted{} after '{}' was saved", name,
-                                        found == nullptr ? "" : " and created again", options.path);
+  const std::string doubt = fmt::format(
+      "topic '{}' was deleted{} after '{}' was saved, or the job's topic was never {}", name,
+      found == nullptr ? "" : " and created again", options.path, options.place.within());
   if (options.resend_doubtful) {
     reporter_.warning(doubt, {fmt::format("spool will {}", kStoreAgain)});
     return rewind_job(*this, {.topic = name, .extent = TargetLoss::Extent::kTopic});
@@ -454,13 +461,11 @@ Result<void> ResumeFile::check_target(const std::string& name, const TopicInfo* 
     reporter_.warning(doubt, {fmt::format("spool will {}", kKeepPosition)});
     return forget_target(name);
   }
-  Hints hints{
-      "if it was not, check the directory or cluster: the file is for a different topic "
-      "of that name",
-      is_for_cluster()
-          ? "if you have a backup, see \"Restoring a cluster\" in spool-backup(7)"
-          : "if you have a backup, first bring the topic back with 'spool topics restore'",
-      "run once with --resend-doubtful to store its records again"};
+  Hints hints{"if that is the wrong directory or cluster, check -d, -b and SPOOL_DIR",
+              is_for_cluster()
+                  ? "if you have a backup, see \"Restoring a cluster\" in spool-backup(7)"
+                  : "if you have a backup, first bring the topic back with 'spool topics restore'",
+              "run once with --resend-doubtful to store its records again"};
   if (found != nullptr)
     hints.push_back(fmt::format("or run once with --skip-doubtful to {}", kKeepPosition));
   return fail(Errc::kConflict, doubt, std::move(hints));
@@ -567,6 +572,13 @@ Result<ResumeFile::Answer> ResumeFile::decide(const std::string& doubt, std::str
               std::move(ways));
 }
 
+Error ResumeFile::with_current_checkpoint(Error refusal) const {
+  const auto& locate = options.locate_current;
+  if (std::string remedy = locate ? locate(*this) : ""; !remedy.empty())
+    refusal.hints.insert(refusal.hints.begin(), std::move(remedy));
+  return refusal;
+}
+
 Result<ResumeFile::Answer> ResumeFile::accept_loss(const TopicPartition& at, Offset end,
                                                    const std::string& how) {
   auto answer =
@@ -574,7 +586,7 @@ Result<ResumeFile::Answer> ResumeFile::accept_loss(const TopicPartition& at, Off
                          "checkpoint, but {}",
                          at.topic, at.partition.value(), end.value(), how),
              kStoreAgain, "continue without the lost records");
-  if (!answer) return fail(with_current_checkpoint(*this, answer.error()));
+  if (!answer) return fail(with_current_checkpoint(answer.error()));
   if (answer == Answer::kSkip) shortened.insert(at);
   return answer;
 }
@@ -585,7 +597,7 @@ Result<void> ResumeFile::accept_outdated(const std::string& evidence) {
                                    "a copy of it is in use and should be used instead",
                                    evidence),
                        "continue from this file, storing the later records a second time", "");
-  if (!answer) return fail(with_current_checkpoint(*this, answer.error()));
+  if (!answer) return fail(with_current_checkpoint(answer.error()));
   outdated_ = true;
   return {};
 }

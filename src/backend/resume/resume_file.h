@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "backend/resume/checkpoint.h"
+#include "base/place_name.h"
 #include "base/reporter.h"
 #include "io/fs.h"
 #include "store/job_files.h"
@@ -45,6 +46,11 @@ struct ResumeOptions {
   bool traces_refusal = false;            ///< an earlier attempt met RecordOrigin::kUntraced
   bool has_program = false;
   std::optional<std::int64_t> timeout_ms = {};  ///< of the wait for another run with the file
+  PlaceName place = {};                         ///< of the target
+  /// Each replaces the saved fact of its kind.
+  std::vector<SavedFact> identity = {};
+  /// For a job without a file. If it is empty, the job is not recognized under another path.
+  std::function<JobLikeness(const ResumeState&)> likeness = {};
   /// Called before the file goes back to the checkpoint of a backup, which was taken at `time`.
   std::function<Result<void>(const InputProgress& from, const InputProgress& to,
                              const std::string& time)>
@@ -162,6 +168,8 @@ class ResumeFile {
   /// each option that has a text for its effect.
   [[nodiscard]] Result<Answer> decide(const std::string& doubt, std::string_view if_resent,
                                       std::string_view if_skipped);
+  /// The options that a refusal offers lose or repeat records, so this puts a better way first.
+  [[nodiscard]] Error with_current_checkpoint(Error refusal) const;
   /// A partition of the target no longer has all that it had below `end`; `how` is the evidence.
   /// After Answer::kResend the caller must call rewind_job().
   [[nodiscard]] Result<Answer> accept_loss(const TopicPartition& at, Offset end,
@@ -177,6 +185,10 @@ class ResumeFile {
   /// Keeps a fact about the job, from the next save on. True if it is new.
   bool remember(SavedFact fact);
   [[nodiscard]] bool remembers(SavedFact fact);
+  /// For a kind of which there is at most one fact.
+  [[nodiscard]] std::optional<std::uint64_t> value_of(SavedFact::Kind kind);
+  /// Replaces the facts of that kind, or only forgets them.
+  void set_value(SavedFact::Kind kind, std::optional<std::uint64_t> value);
   /// Whether a release up to 0.7.0 began the job, and its options are `affected` by the rules that
   /// have changed since. It must then place and number its records as before. Any other job takes
   /// today's rules for good.

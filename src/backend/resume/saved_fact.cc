@@ -26,6 +26,10 @@ constexpr auto kFactSpellings = std::to_array<FactSpelling>({
     {SavedFact::Kind::kToldOfTies, "told-of-ties"},
     {SavedFact::Kind::kRanOnNode, "node:"},
     {SavedFact::Kind::kRecordRules, "record-rules:"},
+    {SavedFact::Kind::kProgram, "program:"},
+    {SavedFact::Kind::kSelection, "selection:"},
+    {SavedFact::Kind::kLettersEnd, "letters-end:"},
+    {SavedFact::Kind::kWentBack, "went-back"},
 });
 
 }  // namespace

@@ -25,6 +25,10 @@ struct SavedFact {
     kToldOfTies,   ///< and the user was warned that the command may skip such records
     kRanOnNode,    ///< the job has replicated its checkpoints from the node with the ID `value`
     kRecordRules,  ///< the version of the rules that place and number the job's records
+    kProgram,      ///< a hash of the job's latest program, or of having none
+    kSelection,    ///< a hash of the options that choose what a replay copies
+    kLettersEnd,   ///< the log ends of a replay's dead-letter topic add up to at least `value`
+    kWentBack,     ///< a replay has taken a backup's checkpoint, and has yet to check its letters
   };
   Kind kind;
   std::uint64_t value = 0;

@@ -33,7 +33,7 @@ Result<void> alter_topic_configs(AdminChannel& channel, const std::string& topic
     for (const auto& r : reply.responses) {
       if (r.error_code == kafka::ErrorCode::kNone) continue;
       if (r.error_code == kafka::ErrorCode::kUnknownTopicOrPartition)
-        return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", topic));
+        return fail(channel.options().missing_topic(topic));
       const std::string subject = fmt::format("topic '{}'", topic);
       return fail(denial_of(r.error_code, subject, {on_topic("ALTER_CONFIGS", topic)})
                       .value_or(kafka::error_of(r.error_code, subject,

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/job_pulse.h"
 #include "base/long_wait.h"
+#include "base/place_name.h"
 #include "base/reporter.h"
 #include "client/config/settings.h"
 #include "client/transport.h"
@@ -32,9 +33,9 @@ struct ClientOptions {
   std::int64_t write_patience_ms = 300'000;
   client::Transport* transport = nullptr;  ///< instead of sockets; librdkafka cannot use it
 
+  [[nodiscard]] PlaceName place() const { return PlaceName::of_cluster(settings.servers); }
   [[nodiscard]] Error missing_topic(const std::string& name) const {
-    return {Errc::kNotFound, 0,
-            "topic '" + name + "' does not exist on the cluster at " + settings.servers};
+    return place().lacks("topic", name);
   }
   void tell_outage(const std::string& text) const {
     on_outage ? on_outage(text) : reporter.event(text);

@@ -143,8 +143,14 @@ class CsvObjectReader final : public RecordReader {
     searched_ = piece.kind == Kind::kNeedMore ? buffer.size() : 0;
     if (piece.kind != Kind::kNeedMore || !over) return piece;
     if (header_.empty()) line = lines_ + 1 + count_csv_lines(buffer.substr(0, unfinished_at_));
-    return fatal(fmt::format("the row exceeds the limit of {} bytes, or a quote is not closed",
-                             kCsvInputBytesMax));
+    problem_ = fmt::format("the row exceeds the limit of {} bytes, or a quote is not closed",
+                           kCsvInputBytesMax);
+    const std::size_t end = buffer.find_first_of("\r\n");
+    if (header_.empty() || options_.escaped || end == buffer.npos)
+      return {Kind::kFatal, 0, problem_};
+    // As after any other stray quote, only the first line is dropped.
+    header_line_ = 0;
+    return consume(Kind::kBad, buffer, end, 0);
   }
 
  private:

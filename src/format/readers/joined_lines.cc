@@ -8,8 +8,9 @@ namespace {
 
 class JoinedLineReader final : public RecordReader {
  public:
-  JoinedLineReader(std::shared_ptr<const Regex> start, std::size_t bytes_max, InputMark from)
-      : start_(std::move(start)), bytes_max_(bytes_max), lines_(from.number) {}
+  JoinedLineReader(std::shared_ptr<const Regex> start, std::size_t bytes_max, InputMark from,
+                   bool is_first)
+      : start_(std::move(start)), bytes_max_(bytes_max), lines_(from.number), is_first_(is_first) {}
 
   [[nodiscard]] InputMark mark() const override { return {lines_, 0}; }
 
@@ -26,6 +27,8 @@ class JoinedLineReader final : public RecordReader {
     if (discarding) kind = Kind::kSkipped;
     if (buffer.empty() && eof) kind = Kind::kEnd;
     if (!complete && (kind == Kind::kRecord || at_ == 0)) return {};
+    if (kind == Kind::kRecord && std::exchange(is_first_, false) && at_ == buffer.size())
+      check_matched(text);
     discarding = !complete;
     if (complete) in_line_ = true;
     lines_ += std::exchange(scanned_lines_, 0);
@@ -33,6 +36,15 @@ class JoinedLineReader final : public RecordReader {
   }
 
  private:
+  /// For a record that is all of the input so far.
+  void check_matched(std::string_view text) {
+    const std::size_t end = text.find('\n');
+    if (end != std::string_view::npos && !starts_record(*start_, text.substr(0, end)))
+      guess = Diagnostic{Level::kWarning,
+                         "--record-start matches no line, so all lines have become one record",
+                         {"try the pattern with grep -E"}};
+  }
+
   /// Advances `at_`. True if the next record starts there.
   bool find_end(std::string_view buffer, bool eof) {
     while (at_ < buffer.size()) {
@@ -52,6 +64,7 @@ class JoinedLineReader final : public RecordReader {
   const std::shared_ptr<const Regex> start_;
   const std::size_t bytes_max_;
   std::int64_t lines_;
+  bool is_first_;
   std::int64_t scanned_lines_ = 0;
   std::size_t at_ = 0;
   bool in_line_ = true;  ///< the line at `at_` is known to belong to this record
@@ -60,8 +73,9 @@ class JoinedLineReader final : public RecordReader {
 }  // namespace
 
 std::unique_ptr<RecordReader> read_joined_lines(std::shared_ptr<const Regex> start,
-                                                std::size_t bytes_max, InputMark from) {
-  return std::make_unique<JoinedLineReader>(std::move(start), bytes_max, from);
+                                                std::size_t bytes_max, InputMark from,
+                                                bool is_first) {
+  return std::make_unique<JoinedLineReader>(std::move(start), bytes_max, from, is_first);
 }
 
 }  // namespace spool

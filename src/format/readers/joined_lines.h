@@ -18,9 +18,9 @@ inline constexpr std::size_t kRecordStartBytesMax = std::size_t{64} << 10;
   return start.matches(line);
 }
 
-/// More input may follow `eof`; it starts a new record.
+/// More input may follow `eof`; it starts a new record. `is_first`: no record precedes `from`.
 [[nodiscard]] std::unique_ptr<RecordReader> read_joined_lines(std::shared_ptr<const Regex> start,
-                                                              std::size_t bytes_max,
-                                                              InputMark from);
+                                                              std::size_t bytes_max, InputMark from,
+                                                              bool is_first);
 
 }  // namespace spool

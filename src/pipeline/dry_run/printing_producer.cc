@@ -20,7 +20,7 @@ class PrintingProducer final : public Producer {
       : Producer(std::move(options)), backend_(backend), admin_(std::move(admin)), out_(out) {}
 
   Result<TopicInfo> find_topic(const std::string& name) override {
-    if (!admin_) return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", name));
+    if (!admin_) return fail(options().place.lacks("topic", name));
     TRY_ASSIGN(TopicInfo topic, admin_->find_topic(name));
     TRY(admin_->load_config(topic));
     return with_defaults(std::move(topic), /*exists=*/true);

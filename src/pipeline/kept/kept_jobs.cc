@@ -145,8 +145,7 @@ Result<void> KeptJobs::assigned(const std::vector<ConsumedPartition*>& partition
   for (const ConsumedPartition* p : partitions)
     TRY(inherit(*p, names, tally));
   if (tally.reused > 0)
-    context_.reporter().event("-j: reusing the results of " + finished_jobs(tally.reused),
-                              {"after a reset of the group's offsets, such jobs run again"});
+    context_.reporter().event("-j: reusing the results of " + finished_jobs(tally.reused));
   report_discarded(tally.changed, keeps_ ? "the command, --batch or a filter has changed"
                                          : "only a run with -j 2 or more reuses them");
   report_discarded(tally.moved, "a reset, -o or another consumer has set the group's offset",
@@ -298,10 +297,10 @@ void KeptJobs::finish() {
     if (!p.handed_over) jobs += p.file.jobs();
   }
   if (jobs > 0)
-    context_.reporter().event(
-        fmt::format("-j: {} {} kept for the next run", finished_jobs(jobs),
-                    jobs == 1 ? "is" : "are"),
-        {"a reset, -o, a run without -j, or a change of the command or the filters discards them"});
+    context_.reporter().warning(
+        fmt::format("-j: {} will run again if a member on another machine takes {}",
+                    finished_jobs(jobs), jobs == 1 ? "its partition" : "their partition"),
+        {"the next run on this machine reuses the results"});
 }
 
 }  // namespace spool

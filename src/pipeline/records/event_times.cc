@@ -40,11 +40,25 @@ void EventTimes::select(const std::string& log, std::optional<TimestampMs> modif
   is_trial_ = is_trial;
 }
 
+/// Chooses between the two meanings of a time in the hour that the end of summer time repeats.
+TimestampMs EventTimes::in_order(TimestampMs first, std::int64_t repeat_ms) const {
+  constexpr std::int64_t kDisorderMs = 300'000;  // as between the threads of a server
+  const auto previous = repeat_ms != 0 ? logs.of(log_) : std::nullopt;
+  return previous && first.value() < previous->value() - kDisorderMs
+             ? TimestampMs(first.value() + repeat_ms)
+             : first;
+}
+
 Result<std::optional<TimestampMs>> EventTimes::find(std::string_view text,
                                                     TimeFormat::Scope scope) {
   const bool was_told = !format_->foreign_zone().empty();
   auto found = format_->find(text, modified_ ? *modified_ : SystemClock().now(), scope);
-  if (format_->has_read_local()) warn_of_unknown_zone(reporter_);
+  if (format_->has_read_local()) {
+    warn_of_unknown_zone(reporter_);
+    logs.zone.has_read_local = true;
+  }
+  if (const std::int64_t repeat_ms = format_->take_repeat_ms(); found && *found)
+    **found = in_order(**found, repeat_ms);
   if (!was_told && !format_->foreign_zone().empty())
     reporter_.warning(fmt::format("--timestamp-format reads times in {} as local times, although "
                                   "that is not the local zone",
@@ -149,6 +163,9 @@ Result<TimestampMs> EventTimes::read_field(const JsonInput& input) {
   auto time = fields_.read(query, input, reporter_, [&] {
     return place ? place() : fmt::format("offset {}", input.record->offset.value());
   });
+  if (fields_.civil().has_read_local()) logs.zone.has_read_local = true;
+  if (const std::int64_t repeat_ms = fields_.civil().take_repeat_ms(); time)
+    *time = in_order(*time, repeat_ms);
   if (!time && query.extract(input, field_text_))
     time.error().hints.push_back(
         format_ ? std::string("or ") + kFormatHint

@@ -41,6 +41,7 @@ class EventTimes {
  private:
   [[nodiscard]] Result<std::optional<TimestampMs>> find(std::string_view text,
                                                         TimeFormat::Scope scope);
+  [[nodiscard]] TimestampMs in_order(TimestampMs first, std::int64_t repeat_ms) const;
   [[nodiscard]] Result<TimestampMs> read_field(const JsonInput& input);
   [[nodiscard]] bool is_refused(TimestampMs time) const {
     return check_target && !check_target(time);

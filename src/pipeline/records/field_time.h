@@ -17,6 +17,7 @@ class FieldTimes {
   [[nodiscard]] Result<TimestampMs> read(const JsonQuery& query, const JsonInput& input,
                                          const Reporter& reporter,
                                          const std::function<std::string()>& place);
+  [[nodiscard]] CivilTimeParser& civil() { return civil_; }
 
  private:
   CivilTimeParser civil_;

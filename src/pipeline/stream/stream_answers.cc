@@ -1,6 +1,7 @@
 #include "pipeline/stream/stream_answers.h"
 
 #include "base/json_splitter.h"
+#include "pipeline/failure_hints.h"
 
 namespace spool {
 namespace {
@@ -131,7 +132,7 @@ Result<bool> StreamAnswers::delivered(bool ended) {
   if (gone) return fail(system_error(EPIPE, "cannot write to stdout"));
   // One that has not begun may be waiting for spool to exit.
   if (signal_overdue() || (blocked_ && taken <= 0 && ended))
-    return fail(Errc::kCancelled, "the downstream process does not read the results");
+    return fail(program_failure("the downstream process does not read the results"));
   return false;
 }
 

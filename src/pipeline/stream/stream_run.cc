@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "pipeline/failure_hints.h"
 #include "runtime/write_all.h"
 
 namespace spool {
@@ -161,9 +162,9 @@ Result<void> StreamRun::take_tagged(Worker& worker, std::string_view line,
   const auto ahead = static_cast<std::size_t>(tag - passed_ - 1);
   const bool repeated = tag > 0 && (tag <= passed_ || early_.contains(tag));
   if (repeated || ahead >= unanswered() || &workers_[sent_[answered_ + ahead].worker] != &worker)
-    return fail(Errc::kCancelled, fmt::format("--tagged: the command has printed number {}{}",
-                                              line.substr(0, std::min<std::size_t>(digits, 20)),
-                                              repeated ? " twice" : ", which it was not given"));
+    return fail(program_failure(fmt::format("--tagged: the command has printed number {}{}",
+                                            line.substr(0, std::min<std::size_t>(digits, 20)),
+                                            repeated ? " twice" : ", which it was not given")));
   ++worker.answered;
   ++answers_;
   line.remove_prefix(digits + 1);

@@ -198,7 +198,7 @@ std::string StreamRunner::uncommitted() const {
 }
 
 Error StreamRunner::miscounted(const std::string& what) const {
-  const Error error{Errc::kCancelled, 0, fmt::format("--stream: {}; {}", what, uncommitted())};
+  const Error error = program_failure(fmt::format("--stream: {}; {}", what, uncommitted()));
   if (options_.tagged)
     return error.with_hint("for each record, print its number and a tab, then the result if any");
   return error.with_hint("print one line for each record, and an empty one for no result")
@@ -312,8 +312,8 @@ Result<void> StreamRunner::on_failure(const CommandEnd& end) {
     const auto place =
         is_bad ? context_.input.place(lanes_.at(first_->lane).at, retry.offset) : InputPlace();
     if (is_bad && results_.empty()) context_.failed_record = place;
-    return fail(Errc::kCancelled, fmt::format("--stream: {}; {}", why, uncommitted()),
-                hints_for_failure(context_.rules, place, outcome, end));
+    return fail(program_failure(fmt::format("--stream: {}; {}", why, uncommitted()),
+                                hints_for_failure(context_.rules, place, outcome, end)));
   }
   if (!alone) {
     if (!trials_.searching()) context_.reporter().event(why + "; starting it again");

@@ -106,14 +106,14 @@ def test_finished_jobs_stay_on_their_machine(root):
     eventually("the warning", lambda: "another member without 3 finished jobs" in first.said())
     first.end()
     equal(["warning" in line for line in first.said().splitlines() if "another member" in line], [True])
-    assert "3 finished jobs are kept" in first.said() and second.jobs() >= 4, first.said()
+    assert "3 finished jobs will run again if" in first.said() and second.jobs() >= 4, first.said()
 
 
 def test_finished_jobs_are_taken_over(root):
     first, second = hand_over_finished_jobs(root, "one")
     equal(second.jobs(), 1)
     first.end()
-    assert "another member" not in first.said() and "3 finished jobs are kept" in first.said(), first.said()
+    assert "another member" not in first.said() and "3 finished jobs will run again if" in first.said(), first.said()
 
 
 if __name__ == "__main__":

@@ -112,7 +112,7 @@ def test_guards_and_notices(root):
         run.append(f"{pattern}.log", "a\n\nb\n")
         program = f"""--jq '$value | capture("(?<c>{pattern})")'"""
         run(f"produce t {pattern}.log --resume {pattern}.state --settle 0 --after delete {program}")
-        equal(((run.folder / f"{pattern}.log").exists(), "no results" in run.said), (stays, pattern == "x"))
+        equal(((run.folder / f"{pattern}.log").exists(), "no text matches" in run.said), (stays, pattern == "x"))
     for options in ["--where 'now > 0'", "--key-from '$ENV.A'", "--timestamp-from '$timestamp'", "--jq '$offset'"]:
         run(f"produce t 0.csv --resume s {options}", 2)
         assert "cannot use" in run.said, run.said

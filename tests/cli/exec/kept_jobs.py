@@ -154,7 +154,7 @@ def test_no_discard_is_silent(root):
     command = "sh job.sh || false"  # status 127 gets no hint to skip the record
     for cause, warns in causes:
         gated(run, stop="1 2", command=command)
-        assert "spool: -j: 2 finished jobs are kept" in run.said, run.said
+        assert "warning: -j: 2 finished jobs will run again if" in run.said, run.said
         if cause == "hint":
             run(run.said.split("and repeat the 2 finished jobs after it, run: spool ")[1].splitlines()[0])
         if cause == "reset":

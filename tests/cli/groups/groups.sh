@@ -74,7 +74,7 @@ lines out 2 || fail 'one topic'
 run spool groups describe half missing g -t u --format csv
 expect_status 1
 lines out 3 || fail 'the groups that are there'
-expect_err "spool: group 'missing' does not exist\n"
+expect_err_has "spool: group 'missing' does not exist " " the "
 run spool groups describe missing
 expect_status 3
 expect_out ''

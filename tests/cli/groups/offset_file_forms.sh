@@ -53,7 +53,7 @@ expect_out 'g,t,0,3\nh,t,0,6\n'
 spool groups delete h
 run spool reset-offsets --all-groups --from-file saved -y
 expect_status 0
-expect_err "spool: group 'h' does not exist; creating it\n"
+expect_err_has "spool: group 'h' does not exist " "; creating it"
 run spool reset-offsets --all-groups --all-topics --export
 expect_out 'g,t,0,2\nh,t,0,5\n'
 run spool reset-offsets --all-groups -g g -t t --to-earliest

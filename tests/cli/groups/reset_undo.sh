@@ -92,10 +92,10 @@ scenarios() {
 new_groups() {
 	move billing 1
 	run on reset-offsets -g biling -t t --to-latest --format csv
-	expect_err "spool: group 'biling' does not exist; --execute would create it (did you mean 'billing'?)\n"
+	expect_err_has "spool: group 'biling' does not exist " "; --execute would create it (did you mean 'billing'?)"
 	run on reset-offsets -g biling -t t --to-latest -y
 	expect_status 0
-	expect_err "spool: group 'biling' does not exist; creating it (did you mean 'billing'?)\n"
+	expect_err_has "spool: group 'biling' does not exist " "; creating it (did you mean 'billing'?)"
 	run on reset-offsets -g billing -t two --to-latest -y
 	expect_ok
 	run on reset-offsets -g unheard-of -t t --to-latest -qy

@@ -93,7 +93,7 @@ expect_ok
 drop 'id,eur\n3,7\n' -v
 expect_err_has "in topic '$t'; columns: 'id', 'eur'"
 drop 'id,eur\n4,8\nbad\n' --on-bad skip
-expect_err_has 'stays, because' 'move or delete it yourself'
+expect_err_has 'stays, because' '--after move=kept'
 
 # The fixture has had three runs with the confirmed header region,2025.
 fresh

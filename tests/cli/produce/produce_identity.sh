@@ -27,9 +27,9 @@ echo a >in/f
 loaded a "$@"
 expect_err_has f.4711
 echo y >in/f.4712
-echo a >in/f
+echo b >in/f
 for _ in 1 2; do
-	loaded 'a a' "$@"
+	loaded 'a b' "$@"
 	expect_err ''
 done
 load "$@" in/mistyped

@@ -36,8 +36,13 @@ def test_times(root):
         for k, (given, spellings) in enumerate((
                 ("auto", ("%F %T", "%F %T %Z", "%a %b %e %T %Z %Y", "%F %I:%M:%S%p%z", f"[%d-%b-%Y %T {name}]")),
                 ("%a %e %B %Y %T.%f", ("%A %e %B %Y %T.%f", "%a %e %b %Y %I:%M:%S.%f %p %Z")))):
-            cases = [(m.strftime(s), ms(m if "%z" in s.lower() else m.replace(fold=0)))
-                     for m in moments(ZoneInfo(name), rng) for s in spellings]
+            cases = []
+            for m in moments(ZoneInfo(name), rng):
+                for s in spellings:
+                    first = m.replace(fold=0)
+                    goes_back = cases and int(ms(first)) < int(cases[-1][1]) - 300_000
+                    meant = m if "%z" in s.lower() else m.replace(fold=1) if goes_back else first
+                    cases.append((m.strftime(s), ms(meant)))
             run(f"produce t{n}{k} --timestamp-format '{given}' --config-topic retention.ms=-1",
                 text="".join(text + "\n" for text, _ in cases))
             equal(run.said, "")

@@ -170,6 +170,6 @@ expect_err_has "topic 'new' has no partition 1; it has 1" 'spool topics alter ne
 # A partition that a new topic would not have makes no topic.
 run spool produce never-made -p 3 --value x
 expect_status 3
-expect_err_has "'never-made' does not exist, and would have no partition 3"
+expect_err_has "'never-made' does not exist " ", and would have no partition 3"
 run spool topics describe never-made
 expect_status 3

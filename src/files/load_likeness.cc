@@ -1,0 +1,40 @@
+#include "files/load_likeness.h"
+
+#include <algorithm>
+
+#include "files/file_finder.h"
+
+namespace spool {
+namespace {
+
+Result<bool> has_beginning(const std::string& path, const FileText::Decoding& decoding,
+                           const Sample& head) {
+  TRY_ASSIGN(const FileVersion version, version_of(path));
+  TRY_ASSIGN(const auto open, OpenFile::open(path, version.id));
+  TRY_ASSIGN(FileText text, FileText::open(*open, decoding));
+  TRY_ASSIGN(const std::string start, text.start(TrackedFile::kHeadBytes));
+  return head.begins(start);
+}
+
+}  // namespace
+
+JobLikeness likeness_of_load(const FileOptions& options, const LoadSettings& settings,
+                             const FileText::Decoding& decoding, const ResumeState& saved) {
+  std::vector<std::string> notes = saved.pending.value_or(saved.done).input.notes;
+  const auto load = LoadNotes::parse(notes, false);
+  if (!load) return JobLikeness::kOtherInput;
+  const FileFinder finder({options.files, options.excluded, "", false, Reporter()});
+  const auto is_input = [&](const TrackedFile& f) {
+    const auto is_at = [&](const std::string& path) {
+      return finder.covers(path) && has_beginning(path, decoding, f.head).value_or(false);
+    };
+    return f.head.bytes > 0 && (is_at(f.origin) || is_at(f.path));
+  };
+  if (std::ranges::none_of(load->files, is_input)) return JobLikeness::kOtherInput;
+  const LoadNotes compared(notes, settings, {});
+  return compared.has_same_framing() && compared.has_same_records() && compared.has_same_contents()
+             ? JobLikeness::kSameOptions
+             : JobLikeness::kSameInput;
+}
+
+}  // namespace spool
