@@ -9,7 +9,8 @@
 
 namespace spool {
 
-/// For ResumeOptions::likeness. A file is the same if it has the same path and the same beginning.
+/// For ResumeOptions::likeness. A file is the same if it has the same beginning,
+/// and the same path or that of a rotation.
 [[nodiscard]] JobLikeness likeness_of_load(const FileOptions& options, const LoadSettings& settings,
                                            const FileText::Decoding& decoding,
                                            const ResumeState& saved);

@@ -129,13 +129,10 @@ Result<void> ReplaySources::open(ResumeFile* file, bool numbered) {
                   fmt::format("cannot forward {} from offset {}: it ends at {}", s->name(),
                               s->start.value(), s->fetcher->high_watermark.value()));
   }
-  bool copies_again = false;
   if (file_ != nullptr) {
     TRY_ASSIGN(RestoresByTopic restores, restores_of(*from_.backend, from_.topics));
     for (const TopicInfo& topic : from_.topics)
       source_restores_[topic.name] = {*file_, std::move(restores[topic.name])};
-    TRY_ASSIGN(copies_again, check_dead_letters(*file_, *from_.backend, options_.group.dead_letter,
-                                                has_unseen_restore()));
   }
   for (ReplaySource& s : sources_) {
     if (numbered) s.number = static_cast<std::int32_t>(s.index);
@@ -144,8 +141,23 @@ Result<void> ReplaySources::open(ResumeFile* file, bool numbered) {
     if (file_ != nullptr) {
       TRY_ASSIGN(s.number, file_->add_source(s.at(), s.info->id, s.start));
     }
-    if (s.resumed) TRY(resume_source(s, copies_again));
+    if (s.resumed) TRY(resume_source(s));
     s.done = s.synced = s.start;
+  }
+  return file_ != nullptr ? recover_dead_letters() : Result<void>();
+}
+
+/// After the sources were checked: one option settles all doubts, so the graver must be told first.
+Result<void> ReplaySources::recover_dead_letters() {
+  TRY_ASSIGN(
+      const bool copies_again,
+      check_dead_letters(*file_, *from_.backend, options_.group.dead_letter, has_unseen_restore()));
+  for (ReplaySource& s : sources_) {
+    if (!copies_again || !s.resumed) continue;
+    s.start = s.done = s.synced = s.fetcher->log_start;
+    s.resumed = false;
+    s.last.reset();
+    file_->restart_source(s.number, s.start);
   }
   return {};
 }
@@ -171,7 +183,7 @@ Result<std::string> ReplaySources::change_in(ReplaySource& s, const InputProgres
 }
 
 /// Sets the start of a source that the file knows.
-Result<void> ReplaySources::resume_source(ReplaySource& s, bool copies_again) {
+Result<void> ReplaySources::resume_source(ReplaySource& s) {
   InputProgress::Source& saved = file_->source(s.number);
   TRY_ASSIGN(const std::string change, change_in(s, saved));
   if (!change.empty()) {
@@ -189,10 +201,6 @@ Result<void> ReplaySources::resume_source(ReplaySource& s, bool copies_again) {
     if (saved.next > s.fetcher->log_start) {
       TRY_ASSIGN(saved.last, witness_at(s, saved.next - 1));
     }
-    s.resumed = false;
-  }
-  if (copies_again) {
-    file_->restart_source(s.number, s.fetcher->log_start);
     s.resumed = false;
   }
   TRY_ASSIGN(s.start, retained_from(consumer_, *s.fetcher, saved.next));

@@ -143,7 +143,8 @@ class ReplaySources {
   [[nodiscard]] Result<Starts> add_partitions();
   [[nodiscard]] Result<std::string> change_in(ReplaySource& source,
                                               const InputProgress::Source& saved);
-  [[nodiscard]] Result<void> resume_source(ReplaySource& source, bool copies_again);
+  [[nodiscard]] Result<void> resume_source(ReplaySource& source);
+  [[nodiscard]] Result<void> recover_dead_letters();
   [[nodiscard]] bool has_unseen_restore() const;
 
   SourceTopics& from_;

@@ -92,9 +92,8 @@ Result<bool> act_on_choice(const CheckpointChoice& choice, ResumeFile& file) {
       break;
     case kStartAgain:
       file.reporter().warning(
-          fmt::format(
-              "'{}' was deleted, so this run stores again the input that its job had stored",
-              file.options.path),
+          fmt::format("'{}' is missing, so this run stores again the input that its job had stored",
+                      file.options.path),
           {"to continue a job instead, keep its resume file"});
       break;
     case kStartBesideTwin:

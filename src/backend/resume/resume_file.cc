@@ -461,7 +461,7 @@ Result<void> ResumeFile::check_target(const std::string& name, const TopicInfo* 
     reporter_.warning(doubt, {fmt::format("spool will {}", kKeepPosition)});
     return forget_target(name);
   }
-  Hints hints{"if that is the wrong directory or cluster, check -d, -b and SPOOL_DIR",
+  Hints hints{"if that is the wrong directory or cluster, check the options and SPOOL_DIR",
               is_for_cluster()
                   ? "if you have a backup, see \"Restoring a cluster\" in spool-backup(7)"
                   : "if you have a backup, first bring the topic back with 'spool topics restore'",

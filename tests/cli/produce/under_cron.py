@@ -2,6 +2,7 @@
 # ctest: seeded
 """A job that runs in another folder, without its variables, or after one of its ends was restored."""
 
+import gzip
 import os
 import random
 import shlex
@@ -67,6 +68,16 @@ def test_what_makes_a_twin(root):
         assert says in second.said and ("state" in second.said) == bool(says), (options, second.said)
 
 
+def test_a_twin_is_found_after_a_rotation(root):
+    first, second = shell_in(root, "first"), shell_in(root, "second")
+    job = f"produce t {root}/app.log* --resume state"
+    Path(root, "app.log").write_text("1\n", encoding="utf-8")
+    first(job)
+    Path(root, "app.log.1.gz").write_bytes(gzip.compress(b"1\n2\n"))
+    Path(root, "app.log").write_text("3\n", encoding="utf-8")
+    second(job, 4)
+
+
 def test_a_job_keeps_its_zone(root):
     run = Shell(root)
     for n, (zone, hour, warns) in enumerate([(BERLIN, "08", False), (None, "08", False), ("JST-9", "01", True),
@@ -75,7 +86,8 @@ def test_a_job_keeps_its_zone(root):
         os.environ.update({"TZ": zone} if zone else {})
         run.append("app.log", f"2026-07-01 10:00:0{n} line\n")
         run("produce t app.log --resume state --timestamp-format auto")
-        equal((n, "TZ=" in run.said, run("consume t -n 1 -F '%d{iso}'")), (n, warns, [f"2026-07-01T{hour}:00:0{n}.000Z"]))
+        equal((n, "TZ=" in run.said), (n, warns))
+        equal(run("consume t -n 1 -F '%d{iso}'"), [f"2026-07-01T{hour}:00:0{n}.000Z"])
 
 
 def test_the_repeated_hour_across_runs(root):
@@ -109,7 +121,8 @@ def test_errors_name_the_place(root):
 def test_a_file_that_comes_again(root):
     for served, mode in (False, ""), (True, "--transaction"):
         run = Shell(root, served)
-        for name, text, warns in ("a", "1\n", 0), ("b", "1\n", 0), ("a", "2\n", 0), ("a", "1\n", 1), ("e", "", 0), ("e", "", 0):
+        for name, text, warns in [("a", "1\n", 0), ("b", "1\n", 0), ("a", "2\n", 0), ("a", "1\n", 1),
+                                  ("e", "", 0), ("e", "", 0)]:
             run.append(f"{name}.txt", text)
             run(f"produce t *.txt --resume state --settle 0 --after delete {mode}")
             equal((mode, name, text, run.said.count("stored again")), (mode, name, text, warns))
