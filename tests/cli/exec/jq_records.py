@@ -42,7 +42,9 @@ def test_fields_of_a_result(root):
     }.items()):
         for target, job in jobs(n):
             run(f"{job} --jq '{program}'")
-            equal((program, run.said, run(f"consume {target} {SHOWN}")), (program, "", want))
+            # That replay saves no position, so it tells only of a field that it needs.
+            notice = "spool: --jq: no record has .absent\n" if ".absent" in program and " -g " in job else ""
+            equal((program, run.said, run(f"consume {target} {SHOWN}")), (program, notice, want))
 
 
 def test_a_bad_result_fails_its_whole_record(root):

@@ -140,7 +140,7 @@ def test_batches_end_where_they_did(root):
     run = shell(root)
     run("produce t", text="1\n2\n3\n4\n5\n")
     gated(run, "--batch 2", "1 2")
-    assert "will run again" not in run.said, run.said
+    assert "will run again, because" not in run.said, run.said
     equal([path.stat().st_mode & 0o777 for path in kept_files(run)], [0o600])
     run("produce t", text="6\n7\n")
     equal(gated(run, "--batch 2"), (["1,2", "3,4", "5", "6,7"], ["1,2", "6,7"]))
@@ -160,7 +160,7 @@ def test_no_discard_is_silent(root):
         if cause == "reset":
             run("reset-offsets -g g -t t --shift-by 0 --execute")
         ran = gated(run, cause * cause.startswith("-"), command=command + " edited" * (cause == "command"))[1]
-        told = ["warning" in line for line in run.said.splitlines() if "2 finished jobs will run again" in line]
+        told = ["warning" in line for line in run.said.splitlines() if "2 finished jobs will run again," in line]
         assert told == [warns] and ran[-1].strip() == "3" and not kept_files(run), (cause, run.said, ran)
         run("reset-offsets -g g -t t --to-earliest --execute")
 
@@ -179,7 +179,7 @@ def test_what_is_not_kept(root):
     command = ('[ $SPOOL_KEY != b ] || yes | head -c 2000000; n=$(cat); { echo $n; [ $n != 2 ] || exit 22; } | '
                'sh job.sh')
     gated(run, stop="1 4", command=command)
-    assert "3 finished jobs will run again" in run.said, run.said
+    assert "3 finished jobs will run again," in run.said, run.said
     equal(gated(run, command=command)[1], ["1", "2", "3", "4"])
 
 

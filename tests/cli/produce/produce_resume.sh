@@ -56,7 +56,7 @@ common_scenes() {
 	spool topics create target >/dev/null
 	load f
 	expect_status 4
-	expect_err_has 'a different topic'
+	expect_err_has "the job's topic was never"
 
 	scene bad
 	printf 'a:1\nb\nc:3\n' >f

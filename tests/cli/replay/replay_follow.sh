@@ -191,7 +191,7 @@ eventually 30 has 5,2000 big -b "$b" -F '%S\n'
 spool topics delete -y big -b "$b"
 run spool replay big -d "$D" -f --resume big.state --to-bootstrap-server "$b"
 expect_status 4
-expect_err_has 'different topic'
+expect_err_has "the job's topic was never"
 
 # --timeout also limits an outage, and without -f none is waited for at the start.
 echo 1 >input

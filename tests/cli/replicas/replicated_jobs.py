@@ -166,7 +166,7 @@ def test_jobs_with_the_same_path():
             return on(node, f"{LOAD} {options}", status=status).stderr
 
         on.write(1)
-        equal([without_file(1), without_file(1), len(on.stored())], ["", "", 2])
+        equal([without_file(1), "stores again" in without_file(1), len(on.stored())], ["", True, 2])
         on.cluster.stop(1)
         on.await_state(1, "fenced")
         assert "checkpoint of node 1" in without_file(2)

@@ -123,7 +123,7 @@ SITUATIONS = [
     Situation("dry run, too large", [A, LARGE, B], "--dry-run -z none", ends([], status=5, printed=1), target=SMALL),
     Situation("whole records", SPREAD, "-J --jq '{value: .}'", ends(SPREAD, says=""), "-p 4", "-p 4", f"({READERS}) "),
     Situation("whole records, new key", [*SPREAD, TOMBSTONE], "-J --jq '{key: .user, value: .}'",
-              ends([*murmur2(rekeyed(*SPREAD)), TOMBSTONE], says=""), "-p 4", "-p 4", f"({READERS}) "),
+              ends([*murmur2(rekeyed(*SPREAD)), TOMBSTONE], says="keeps its old key"), "-p 4", "-p 4", f"({READERS}) "),
 
     Situation("same partitions", SPREAD, "", ends(SPREAD), "-p 4", "-p 4"),
     Situation("more partitions", SPREAD, "", ends(murmur2(SPREAD)), "-p 3", "-p 4"),

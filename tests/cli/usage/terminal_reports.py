@@ -123,7 +123,8 @@ def test_an_option_taken_for_a_name_is_reported(root):
 def test_a_stage_into_fewer_partitions_advises_exact_times(root):
     for at in locations(root):
         piped(*at, "produce", "t", "--partitions", "3", "-p", "0", stdin="a\n")
-        for group, options, advised in (("a", "--stream --exec cat --to one", True), ("b", "--to one", True),
+        for group, options, advised in (("new", "--stream --exec cat --to one", False),
+                                        ("a", "--stream --exec cat --to one", True), ("b", "--to one", True),
                                         ("b", "--to one", False), ("c", "--to three", False),
                                         ("d", "--exec cat --to one", False), ("e", "-p 0 --to one", False)):
             said = piped(*at, "consume", "t", "-g", group, *options.split()).stderr
