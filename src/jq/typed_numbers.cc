@@ -170,7 +170,8 @@ void check_time_with_text(const Run& run, const Value& number, std::string_view 
   command_settings().reporter.warning(
       fmt::format("{} compares a numeric time with text, which always counts as greater",
                   run.program->option),
-      {R"(convert the text with fromdate, which gives seconds: $timestamp / 1000 > ("2026-01-31" | fromdate))"});
+      {"convert the text with fromdate, which gives seconds: "
+       R"($timestamp / 1000 > ("2026-01-31" | fromdate))"});
 }
 
 }  // namespace spool::jq

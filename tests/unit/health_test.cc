@@ -21,7 +21,8 @@ TimestampMs at_minute(std::int64_t minute) {
 
 TEST(JobReport, ReadsVersion1) {
   const std::string fixture =
-      R"({"version":1,"command":"consume","host":"h","follow":true,"group":"g","sources":["a","b"],)"
+      R"({"version":1,"command":"consume","host":"h","follow":true,"group":"g",)"
+      R"("sources":["a","b"],)"
       R"("targets":[],"dead_letter_topic":null,"expect_run_ms":900000,"expect_result_ms":null,)"
       R"("time":7,"run":"failed","exit_status":5,"retrying_ms":0,"last_result":3,"failed_at":7,)"
       R"("failed_status":5,"error":"a \"b\"","summary":{"read":1,"lost":2}})";
