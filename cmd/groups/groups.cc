@@ -423,11 +423,8 @@ Result<int> show_status_of_jobs(Backend& backend, Admin& admin, const Args& args
     for (const Error& error : page.errors)
       if (first) console().report(Level::kError, error);
     if (first && page.rows == 0 && page.errors.empty())
-      console().error(
-          "found no named job and no group " +
-              (endpoint.cluster ? "on the cluster at " + endpoint.cluster->servers
-                                : fmt::format("in the directory '{}'", endpoint.common.dir)),
-          {"a job reports its health if it has --name NAME"});
+      console().error("found no named job and no group " + endpoint.place().within(),
+                      {"a job reports its health if it has --name NAME"});
     if (!command.watch_ms)
       return page.all_ok && page.rows > 0 && page.errors.empty() ? status::kOk : status::kFailure;
     if (!pause_for(*command.watch_ms)) die_of(pending_signal());
