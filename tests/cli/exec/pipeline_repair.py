@@ -1,38 +1,36 @@
 #!/usr/bin/env python3
 # ctest: slow
-"""The recipes of spool-troubleshooting(7) repair four stages, with state and a SQLite sink, exactly."""
+"""New names, as spool-troubleshooting(7) advises, repair four stages with state and a SQLite sink exactly."""
 
 import collections
 import contextlib
 import os
 import random
 import re
-import shutil
 import sqlite3
 import subprocess
 import sys
 from pathlib import Path
 
 import search_path  # noqa: F401
-from harness import PATIENCE, SPOOL, Server, equal, eventually, main
+from harness import PATIENCE, SPOOL, Server, equal, main
 
 MANUAL = Path(__file__).resolve().parents[3] / "man"
-FROM_START, FROM_BACKUP = re.findall(r"```sh\n(set -e\n.*?)```", (MANUAL / "spool-troubleshooting.7.md").read_text(),
-                                     re.S)
 LOAD = re.search(r"cat >to-sqlite.py <<'EOF'\n(.*?)EOF", (MANUAL / "spool-connectors.7.md").read_text(), re.S)[1]
 TOTAL = """
 import json, os, sys
 sums = {s["key"]: int(s["value"]) for s in map(json.loads, open(os.environ["SPOOL_STATE"]))}
 for order in map(json.loads, sys.stdin):
     n = sums[order["key"]] = sums.get(order["key"], 0) + int(order["value"])
-    print(json.dumps([{"topic": "totals.state", "value": n}, {"value": n}]), flush=True)
+    print(json.dumps([{"topic": sys.argv[1], "value": n}, {"value": n}]), flush=True)
 """
 STAGES = """set -e
 spool consume raw -g clean --grep '^[0-9]' --to orders
-spool consume orders -g price -K: --pipe "sed s/$/$ZEROS/" --to priced
-spool consume priced -g total -J --stream --exec '"$PYTHON" total.py' --to totals --state totals.state
-spool consume totals -g load -K: --batch 1000 --commit each \\
-  --offsets-from '"$PYTHON" load.py records positions' --exec '"$PYTHON" load.py records'
+spool consume orders -g price$NEW -K: --pipe "sed s/$/$ZEROS/" --to priced$NEW
+spool consume priced$NEW -g total$NEW -J --stream --to totals$NEW --state totals$NEW.state \\
+  --run "$PYTHON" total.py totals$NEW.state
+spool consume totals$NEW -g load$NEW -K: --batch 1000 --commit each \\
+  --offsets-from '"$PYTHON" load.py records$NEW positions' --exec '"$PYTHON" load.py records$NEW'
 """
 
 
@@ -47,107 +45,52 @@ class Shop:
         (self.root / "load.py").write_text(LOAD)
         self.sh("spool topics create raw orders priced totals --partitions 2 -c retention.ms=30d")
 
-    def sh(self, script, stdin="", fails=False):
+    def sh(self, script, stdin=""):
         done = subprocess.run(["sh", "-c", script], input=stdin, text=True, capture_output=True, cwd=self.root,
                               env=self.env, timeout=2 * PATIENCE, check=False)
-        assert (done.returncode != 0) == fails, (script, done.stderr)
-        return done.stderr if fails else done.stdout
+        assert done.returncode == 0, (script, done.stderr)
+        return done.stdout
 
-    def day(self, bug=False, users=9):
-        new = [(f"u{self.rng.randrange(users)}", self.rng.randrange(1, 99)) for _ in range(40)]
+    def day(self, bug=False, suffix=""):
+        new = [(f"u{self.rng.randrange(9)}", self.rng.randrange(1, 99)) for _ in range(40)]
         self.orders += new
         self.sh("spool produce raw -K:", "u0:junk\n" + "".join(f"{user}:{eur}\n" for user, eur in new))
-        self.sh(f"ZEROS={'0' if bug else '00'}; {STAGES}")
+        self.sh(f"export ZEROS={'0' if bug else '00'} NEW={suffix}; {STAGES}")
 
-    def repair(self, recipe):
-        wrong = self.sh("spool consume priced totals totals.state | sort")
-        shape = "spool topics describe priced totals totals.state -J | jq 'map([.partition, .configs])'"
-        before = self.sh(shape)
-        self.sh(recipe)
-        equal(self.sh(shape), before)
-        equal(self.sh("spool consume priced totals totals.state -d before-repair/log | sort"), wrong)
-        self.rerun()
-
-    def rerun(self):
-        self.day()
+    def rerun(self, suffix):
+        self.day(suffix=suffix)
         sums, rows = collections.Counter(), []
         for user, eur in self.orders:
             sums[user] += eur * 100
             rows.append((f"{user}:{sums[user]}\n",))
         with contextlib.closing(sqlite3.connect(self.root / "shop.db")) as db:
-            equal(sorted(db.execute("select record from records")), sorted(rows))
-
-    def refuses(self, recipe, why="lost records"):
-        look = "spool consume priced totals totals.state; spool groups export price; ls"
-        before = self.sh(look)
-        assert why in self.sh(recipe, fails=True)
-        equal(self.sh(look), before)
+            equal(sorted(db.execute(f"select record from records{suffix}")), sorted(rows))
 
 
-def test_from_the_start(root, served=False):
+def test_new_names(root, served=False):
     shop = Shop(root, served)
     shop.day()
     shop.day(bug=True)
-    shop.repair(FROM_START)
+    listed = shop.sh("spool topics delete priced --dry-run 2>&1")
+    for name in "'total'", "totals.state", "'load'":
+        assert name in listed, listed
+    shop.rerun("2")
+    shop.sh("spool topics delete priced totals totals.state -y")
+    shop.rerun("2")
 
 
-def test_from_the_start_on_a_cluster(root):
-    test_from_the_start(root, served=True)
+def test_new_names_on_a_cluster(root):
+    test_new_names(root, served=True)
 
 
-def test_backups_continue_after_each_repair(root):
-    shop = Shop(root)
-    for number in 1, 2:
-        shop.day(bug=True)
-        shop.sh("spool topics backup nightly")
-        shop.repair(FROM_START)
-        shop.sh("spool topics backup nightly; test $? = 4")
-        shop.sh(f"spool topics backup nightly -y && mv before-repair repair-{number}")
-        equal(shop.sh("spool consume totals -d nightly | sort"), shop.sh("spool consume totals | sort"))
-
-
-def test_from_a_backup(root):
-    shop = Shop(root)
-    shop.day(users=1)  # one partition stays empty
-    shop.sh("spool topics backup nightly && spool topics trim orders -o end -y")
-    shop.day(bug=True)
-    shop.refuses(FROM_START)
-    shop.repair(FROM_BACKUP)
-    shop.sh("spool topics backup nightly")
-
-
-def test_the_source_has_lost_records_since_the_backup(root):
+def test_a_restore_forgets_the_state_topic(root):
     shop = Shop(root)
     shop.day()
     shop.sh("spool topics backup nightly")
     shop.day(bug=True)
-    shop.sh("spool topics trim orders -o -1 -y")
-    shop.refuses(FROM_BACKUP)
-
-
-def test_a_stage_still_runs(root):
-    shop = Shop(root)
-    shop.day()
-    shop.sh("spool topics backup nightly")
-    Server.running.append(subprocess.Popen([SPOOL, "consume", "orders", "-g", "price", "-f"], env=shop.env))
-    eventually("a member", lambda: '"members":1' in shop.sh("spool groups list -l -J"))
-    for recipe in FROM_START, FROM_BACKUP:
-        shop.refuses(recipe, "is running")
-
-
-def test_the_state_topic_is_forgotten(root):
-    shop = Shop(root)
-    shop.day()
-    shop.sh("spool topics backup nightly")
-    shop.day(bug=True)
-    said = shop.sh("exec 2>&1\n" + FROM_BACKUP.replace(" totals.state", ""))
+    said = shop.sh("spool topics delete priced totals -y && spool topics restore nightly priced totals 2>&1")
     assert "warning: group 'total' returns to the backup, but its topic 'totals.state'" in said, said
-    shop.sh("spool topics delete totals.state -y && spool topics restore nightly totals.state")
-    shop.rerun()
 
 
 if __name__ == "__main__":
-    if not shutil.which("jq"):
-        print("SKIP: jq is not installed")
-        sys.exit(77)
     main(globals())

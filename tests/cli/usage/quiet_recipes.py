@@ -41,7 +41,7 @@ OTHER_INPUT = {
     "-g shop --to totals": """echo '{"count":1,"price":2}' | spool produce orders""",
     "spool consume large -g": """echo 'bob:{"n":200}' | spool produce large -K:""",
     "-g redrive": "echo 4 | spool produce jobs.dlq",
-    "days.state": "echo 1$RUN | gzip >>day.gz",
+    "shop/run.sh": """echo '{"path":"/'$RUN'","status":500}' >>shop/access.log""",
     "--to-dir copy ": "echo $RUN | spool produce events -b 127.0.0.1:9092",
     "mkdir drop": r"printf 'id,eur\n1%s,5\n' $RUN >drop/$RUN.csv",
 }
@@ -55,13 +55,11 @@ NOT_REPEATABLE = {
     "spare:standby": "needs a second machine",
     "restic -r": "only archives the backup",
 }
-ONLY_ONCE = {
-    "spool produce days day ": "its file is then compressed",
-}
 # Commands with a bad record or a rewind, and the lines that they may print.
 MAY_PRINT = {
     "test $n -ne 4": r"jobs-0|jobs\.dlq",
     "-g shop --undo": "would get results twice",  # every second run undoes the undo
+    "-g billing --undo": "the time of the undo point",
 }
 
 READING_DOCUMENTS = [*NEW_INPUT, "man/spool-consume.1.md", "man/spool-replay.1.md", "man/spool-tasks.7.md"]
@@ -71,7 +69,7 @@ NOT_PLAIN_READING = r" (--exec|--pipe|--run|--ack-fd|-d|--to-bootstrap-server|--
 UPDATE = r"""printf '%s\n' 'ana:{"n":300,"eur":300,"count":1,"price":30}' 'bob:{"n":1,"count":1,"price":1}' bob: |
     spool produce -K: -Z """
 
-unused = {*OTHER_INPUT, *NOT_REPEATABLE, *ONLY_ONCE, *MAY_PRINT}
+unused = {*OTHER_INPUT, *NOT_REPEATABLE, *MAY_PRINT}
 
 
 def listed(table, text):
@@ -124,8 +122,7 @@ def commands_of(language, block):
 
 def is_job(command):
     """As opposed to preparing files or starting a service."""
-    return (re.search(r"\bspool |^sh ", command) and not command.startswith("cat >")
-            and " & " not in command and not listed(ONLY_ONCE, command))
+    return re.search(r"\bspool |^sh ", command) and not command.startswith("cat >") and " & " not in command
 
 
 def noise_of(shell, commands, new_input):
