@@ -92,6 +92,8 @@ inline constexpr auto kOutput = option_set("output options", {
     {"csv", '\0', kValue, "COLUMNS",
      "print CSV with these columns, such as .user,key,timestamp; '*' for all fields",
      {.only = kInConsume, .conflicts = "format json delimiter null key-delimiter null-marker"}},
+    {"no-header", '\0', kFlag, "", "with --csv: omit the header line, to append to a file",
+     {.only = kInConsume, .needs = {"csv"}}},
     {"no-formula-guard", '\0', kFlag, "",
      "with --csv: leave cells that look like formulas as they are",
      {.only = kInConsume, .needs = {"csv"}}},

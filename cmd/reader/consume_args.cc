@@ -166,6 +166,7 @@ Result<void> read_shape(const Args& args, ConsumeOptions& out) {
   out.on_terminal = ::isatty(STDOUT_FILENO) == 1;
   out.color = wants_color(args.value("color").value_or("auto"), STDOUT_FILENO);
   out.csv = args.value("csv");
+  out.csv_header = !args.has("no-header");
   out.formula_guard = !args.has("no-formula-guard");
   if (args.has("null")) out.delimiter = std::string(1, '\0');
   if (const auto d = args.value("delimiter")) {

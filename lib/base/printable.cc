@@ -25,21 +25,37 @@ std::size_t printable_length(std::string_view text) {
   return code >= lowest && code <= 0x10ffff && !surrogate ? length : 0;
 }
 
+std::size_t printable_prefix(std::string_view text) {
+  const char* at = text.data();
+  const char* const end = at + text.size();
+  for (;;) {
+    while (at < end && *at >= ' ' && *at <= '~')  // most text
+      ++at;
+    const std::size_t length = at < end ? printable_length({at, end}) : 0;
+    if (length == 0) return static_cast<std::size_t>(at - text.data());
+    at += length;
+  }
+}
+
 }  // namespace
+
+void append_printable(std::string_view text, std::string& out, std::string_view keep) {
+  for (;;) {
+    const std::size_t plain = printable_prefix(text);
+    out.append(text.data(), plain);
+    if (plain == text.size()) return;
+    if (keep.find(text[plain]) != std::string_view::npos) {
+      out += text[plain];
+    } else {
+      out += fmt::format("\\x{:02x}", static_cast<std::uint8_t>(text[plain]));
+    }
+    text.remove_prefix(plain + 1);
+  }
+}
 
 std::string printable(std::string_view text, std::string_view keep) {
   std::string out;
-  while (!text.empty()) {
-    const std::size_t length = printable_length(text);
-    if (length > 0) {
-      out += text.substr(0, length);
-    } else if (keep.find(text.front()) != std::string_view::npos) {
-      out += text.front();
-    } else {
-      out += fmt::format("\\x{:02x}", static_cast<std::uint8_t>(text.front()));
-    }
-    text.remove_prefix(length > 0 ? length : 1);
-  }
+  append_printable(text, out, keep);
   return out;
 }
 

@@ -9,5 +9,6 @@ namespace spool {
 /// Writes control characters (C0, DEL and C1) and invalid UTF-8 as \xNN for each byte, except for
 /// the ASCII characters in `keep`.
 [[nodiscard]] std::string printable(std::string_view text, std::string_view keep = {});
+void append_printable(std::string_view text, std::string& out, std::string_view keep = {});
 
 }  // namespace spool

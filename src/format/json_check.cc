@@ -2,148 +2,25 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <string>
 
 #include "format/byte_scan.h"
+#include "format/json_scanner.h"
 #include "format/utf8.h"
 #include "format/values.h"
 
 namespace spool {
 namespace {
 
-bool is_hex(char c) {
-  const char lower = static_cast<char>(c | 0x20);
-  return is_digit(c) || (lower >= 'a' && lower <= 'f');
-}
-
 /// The four hex digits of a backslash-u escape at `text[at]`, or -1.
 std::int32_t code_unit(std::string_view text, std::size_t at) {
   if (at + 4 > text.size()) return -1;
   std::int32_t n = 0;
   for (const char c : text.substr(at, 4)) {
-    if (!is_hex(c)) return -1;
+    if (!is_hex_digit(c)) return -1;
     n = n * 16 + (is_digit(c) ? c - '0' : (c | 0x20) - 'a' + 10);
   }
   return n;
 }
-
-/// Walks one value without recursion: `open_` holds the brackets that are not closed.
-class Checker {
- public:
-  explicit Checker(std::string_view text) : text_(text) {}
-
-  /// False: at() is the place of the error.
-  bool run() {
-    do {
-      if (!value()) return false;
-    } while (!complete_);
-    skip_blanks();
-    return at_ == text_.size();
-  }
-  [[nodiscard]] std::size_t at() const { return at_; }
-
- private:
-  [[nodiscard]] char peek() const { return at_ < text_.size() ? text_[at_] : '\0'; }
-  void skip_blanks() {
-    while (at_ < text_.size() && std::string_view(" \t\r\n").find(text_[at_]) != std::string::npos)
-      ++at_;
-  }
-  bool take(char c) {
-    if (at_ >= text_.size() || text_[at_] != c) return false;
-    ++at_;
-    return true;
-  }
-
-  /// A scalar, or the beginning of a bracket up to its first value; then what may follow.
-  bool value() {
-    skip_blanks();
-    const char c = peek();
-    if (c == '{' || c == '[') {
-      if (open_.size() >= static_cast<std::size_t>(kJsonDepthMax)) return false;
-      open_ += c;
-      ++at_;
-      skip_blanks();
-      if (peek() == (c == '{' ? '}' : ']')) return after_value();
-      return c == '[' || name();
-    }
-    const bool ok = c == '"'                    ? string()
-                    : (c == '-' || is_digit(c)) ? number()
-                    : c == 't'                  ? word("true")
-                    : c == 'f'                  ? word("false")
-                                                : word("null");
-    return ok && after_value();
-  }
-  bool name() {
-    skip_blanks();
-    if (peek() != '"' || !string()) return false;
-    skip_blanks();
-    return take(':');
-  }
-  /// Closes brackets, and stops behind a comma or when nothing is open.
-  bool after_value() {
-    for (;;) {
-      if (open_.empty()) {
-        complete_ = true;
-        return true;
-      }
-      skip_blanks();
-      const bool object = open_.back() == '{';
-      if (take(',')) return !object || name();
-      if (!take(object ? '}' : ']')) return false;
-      open_.pop_back();
-    }
-  }
-  bool word(std::string_view expected) {
-    for (const char c : expected)
-      if (!take(c)) return false;
-    return true;
-  }
-  bool digits() {
-    const std::size_t start = at_;
-    while (is_digit(peek()))
-      ++at_;
-    return at_ > start;
-  }
-  bool number() {
-    (void)take('-');
-    if (!take('0') && !digits()) return false;
-    if (take('.') && !digits()) return false;
-    if (peek() == 'e' || peek() == 'E') {
-      ++at_;
-      if (!take('+')) (void)take('-');
-      return digits();
-    }
-    return true;
-  }
-  bool string() {
-    ++at_;
-    while (at_ < text_.size()) {
-      const char c = text_[at_];
-      if (static_cast<unsigned char>(c) < 0x20) return false;
-      if (c == '"') {
-        ++at_;
-        return true;
-      }
-      if (c != '\\') {
-        ++at_;
-        continue;
-      }
-      ++at_;
-      const char kind = peek();
-      if (kind == '\0' || std::string_view("\"\\/bfnrtu").find(kind) == std::string_view::npos)
-        return false;
-      ++at_;
-      for (int digits_left = kind == 'u' ? 4 : 0; digits_left > 0; --digits_left, ++at_)
-        if (!is_hex(peek())) return false;
-    }
-    return false;
-  }
-
-  std::string_view text_;
-  std::size_t at_ = 0;
-  std::string open_;
-  bool complete_ = false;
-};
 
 /// The length of the first valid piece of `text` that has `least` to `least + 3` bytes, or 0.
 std::size_t valid_piece(std::string_view text, std::size_t least) {
@@ -166,17 +43,24 @@ std::size_t utf8_error_position(std::string_view text) {
 }  // namespace
 
 std::optional<std::size_t> json_error_position(std::string_view text) {
-  Checker checker(text);
-  std::optional<std::size_t> at;
-  if (!checker.run()) at = checker.at();
-  if (const std::optional<std::size_t> lone = lone_surrogate_position(text);
-      lone && (!at || *lone < *at))
-    at = lone;
-  if (!is_utf8(text)) {
-    const std::size_t bad = utf8_error_position(text);
-    if (!at || bad < *at) at = bad;
-  }
-  return at;
+  JsonScanner scanner(text, [](JsonToken /*kind*/, std::string_view /*token*/) {});
+  if (scanner.whole()) return std::nullopt;
+  const std::size_t at =
+      std::min(scanner.position(), lone_surrogate_position(text).value_or(text.size()));
+  return is_utf8(text) ? at : std::min(at, utf8_error_position(text));
+}
+
+std::optional<CompactJson> compact_json(std::string_view text, char* to) {
+  const char* uncopied = text.data();
+  char* end = to;
+  JsonScanner scanner(text, [&](JsonToken kind, std::string_view token) {
+    if (kind != JsonToken::kBlanks) return;
+    end = std::copy(uncopied, token.data(), end);
+    uncopied = token.data() + token.size();
+  });
+  if (!scanner.value()) return std::nullopt;
+  end = std::copy(uncopied, text.data() + scanner.position(), end);
+  return CompactJson{{to, end}, scanner.position()};
 }
 
 std::optional<std::size_t> lone_surrogate_position(std::string_view text) {

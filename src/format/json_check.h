@@ -1,5 +1,5 @@
 #pragma once
-/// Where a text stops being JSON: for messages only, after a fast parser has refused it.
+/// Whether a text is JSON, and where it stops being that.
 
 #include <cstddef>
 #include <optional>
@@ -12,6 +12,14 @@ namespace spool {
 /// Deeper nesting than kJsonDepthMax counts as an error there.
 [[nodiscard]] std::optional<std::size_t> json_error_position(std::string_view text);
 inline constexpr int kJsonDepthMax = 1024;
+
+struct CompactJson {
+  std::string_view json;
+  std::size_t read = 0;  ///< bytes of the input
+};
+/// Copies the value that begins `text` without the blanks between its tokens; nullopt if it is not
+/// JSON. `to` must have room for all of `text`.
+[[nodiscard]] std::optional<CompactJson> compact_json(std::string_view text, char* to);
 
 /// Of the first backslash-u escape that is half of a surrogate pair without its other half; looks
 /// at escapes only.

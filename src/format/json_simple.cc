@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "format/byte_scan.h"
+#include "format/json_check.h"
 #include "format/utf8.h"
 
 namespace spool {
@@ -83,7 +84,8 @@ class SimpleRecordReader {
   [[gnu::always_inline]] bool member(ParsedRecord& out) {
     std::int64_t n = 0;
     if (take(R"("value":)") || take(R"("payload":)"))
-      return !std::exchange(out.value_given, true) && nullable(out.value);
+      return !std::exchange(out.value_given, true) &&
+             (*at_ == '"' || *at_ == 'n' ? nullable(out.value) : embedded(out.value));
     if (take(R"("key":)")) return once(kKey) && nullable(out.key);
     if (take(R"("topic":)")) return once(kTopic) && nullable(out.topic);
     if (take(R"("offset":)")) return once(kOffset) && number(n);
@@ -110,6 +112,19 @@ class SimpleRecordReader {
       out.headers.push_back({*name, value});
     } while (take(","));
     return take("]");
+  }
+
+  /// A value that is nested JSON, as --embed-json and jq print it, is stored without its blanks.
+  [[gnu::always_inline]] bool embedded(std::optional<std::string_view>& out) {
+    const auto value = compact_json({at_, brace_}, strings_);
+    // After a tab, a string or null gets here too.
+    if (!value || value->json.starts_with('"') || value->json == "null") return false;
+    out = value->json;
+    at_ += value->read;
+    strings_ += out->size();
+    // It may stand for bytes, also if the name is spelled with escapes.
+    const std::string_view first_name = out->substr(0, out->find(':'));
+    return first_name != R"({"base64")" && first_name.find('\\') == std::string_view::npos;
   }
 
   /// Up to 18 digits, which cannot overflow.

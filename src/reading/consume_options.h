@@ -36,6 +36,7 @@ struct ConsumeOptions : FilterOptions {
   bool on_terminal = false;  ///< --pretty then has local times, and decodes escapes
   bool color = false;        ///< of standard output
   std::optional<std::string> csv;
+  bool csv_header = true;
   bool formula_guard = true;
   std::string delimiter = "\n";
   std::optional<std::string> key_delimiter;

@@ -26,6 +26,7 @@ Result<Printer> Printer::make(const ConsumeOptions& options, const Reporter& rep
   }
   if (options.csv) {
     TRY_ASSIGN(p.csv_, CsvView::make(*options.csv, options.formula_guard, reporter));
+    if (!options.csv_header) p.csv_->omit_header();
     if (options.group.pipe) p.csv_->report_guard();
   }
   p.prints_results_ = options.jq.has_value();
@@ -70,10 +71,11 @@ void Printer::print(const RecordContext& context, const JsonResults* results,
 void Printer::print_one(const RecordContext& context, SchemaParts schemas, std::string& out) const {
   if (pretty_) return pretty_->append(context, out);
   if (csv_) return csv_->append(context, out);
-  if (std::string value; embed_json_ && context.record->value && !context.control() &&
-                         append_embeddable_json(*context.record->value, value)) {
+  embedded_.clear();
+  if (embed_json_ && context.record->value && !context.control() &&
+      append_embeddable_json(*context.record->value, embedded_)) {
     RecordView record = *context.record;
-    record.value = value;
+    record.value = embedded_;
     RecordContext nested = context;
     nested.record = &record;
     append_json_record(nested, out, {schemas_.key, true});

@@ -82,6 +82,7 @@ class Printer {
   SchemaParts schemas_;
   bool json_ = false;
   bool embed_json_ = false;
+  mutable std::string embedded_;  ///< the value of the present record
   bool prints_results_ = false;
   std::optional<OutputFormat> format_;
   std::optional<PrettyView> pretty_;

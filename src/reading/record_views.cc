@@ -13,6 +13,7 @@
 #include "format/escapes.h"
 #include "format/json_check.h"
 #include "format/json_record.h"
+#include "format/json_scanner.h"
 #include "format/utf8.h"
 #include "jq/json_text.h"
 
@@ -28,24 +29,13 @@ constexpr std::string_view kStringColor = "32";
 constexpr std::string_view kScalarColor = "33";
 /// Deeper levels are not indented further, which bounds the growth of a value.
 constexpr std::size_t kIndentedLevels = 32;
-
-/// Removes the next token from valid JSON and returns it; empty at the end.
-std::string_view take_view_token(std::string_view& json) {
-  json.remove_prefix(std::min(json.find_first_not_of(kViewBlanks), json.size()));
-  std::size_t end = std::min(json.find_first_of("{}[],: \t\r\n"), json.size());
-  if (json.starts_with('"')) {
-    for (end = 1; json[end] != '"';)
-      end += json[end] == '\\' ? 2U : 1U;
-    ++end;
-  }
-  const std::string_view token = json.substr(0, std::max<std::size_t>(end, 1));
-  json.remove_prefix(token.size());
-  return token;
-}
-
-std::string_view peek_json_token(std::string_view json) {
-  return take_view_token(json);
-}
+/// A newline and the deepest indentation.
+constexpr auto kNewLine = [] {
+  std::array<char, 1 + 2 * kIndentedLevels> text{};
+  text.fill(' ');
+  text[0] = '\n';
+  return text;
+}();
 
 /// Whether a cell can do without quotes and without a guard.
 bool is_plain_csv_cell(std::string_view cell) {
@@ -102,6 +92,15 @@ std::string with_readable_escapes(std::string_view token) {
   return out;
 }
 
+/// Whether `produce -J` might take compact JSON for text, a tombstone or base64.
+bool looks_like_bytes(std::string_view json) {
+  constexpr std::string_view kWrapper = R"({"base64":)";
+  if (!json.starts_with(kWrapper)) return json.starts_with('"') || json == "null";
+  const std::string_view rest = json.substr(kWrapper.size());
+  return (rest.starts_with('"') ? json_string_end(rest, 0) : rest.find_first_of("{[,}")) + 1 ==
+         rest.size();
+}
+
 Result<JsonQuery> column_query(std::string_view text) {
   return JsonQuery::compile(text, "--csv", JsonQuery::Role::kPath);
 }
@@ -132,48 +131,70 @@ Result<PrettyView> PrettyView::make(bool with_topic, bool color, bool on_termina
 }
 
 void PrettyView::paint(std::string_view color, std::string_view text, std::string& out) const {
-  out += color_ ? fmt::format("\x1b[{}m{}\x1b[0m", color, printable(text)) : printable(text);
+  if (color_) out.append("\x1b[").append(color) += 'm';
+  append_printable(text, out);
+  if (color_) out += "\x1b[0m";
 }
 
-void PrettyView::append_json(std::string_view json, std::string& out) const {
+/// Appends nothing, and returns false, if the value is not JSON.
+bool PrettyView::append_json(std::string_view value, std::string& out) const {
+  const std::size_t begin = out.size();
   std::size_t level = 1;
   const auto new_line = [&] {
-    out.append(1, '\n').append(2 * std::min(level, kIndentedLevels), ' ');
+    out.append(kNewLine.data(), 1 + 2 * std::min(level, kIndentedLevels));
   };
-  new_line();
-  for (auto token = take_view_token(json); !token.empty(); token = take_view_token(json)) {
-    const std::string_view next = peek_json_token(json);
-    if (token == "{" || token == "[") {
+  // The only control characters that a token can have are DEL and those beyond ASCII.
+  const bool is_plain =
+      !color_ && !on_terminal_ && is_ascii(value) && value.find('\x7f') == value.npos;
+  const auto put = [&](std::string_view color, std::string_view token) {
+    if (is_plain) {
       out += token;
-      if (next == "}" || next == "]") {
-        out += take_view_token(json);
-      } else {
-        ++level;
-        new_line();
-      }
-    } else if (token == "}" || token == "]") {
-      --level;
-      new_line();
-      out += token;
-    } else if (token == ",") {
-      out += token;
-      new_line();
-    } else if (token == ":") {
-      out += ": ";
+    } else if (on_terminal_ && token.find('\\') != token.npos) {
+      paint(color, with_readable_escapes(token), out);
     } else {
-      const std::string_view color = token.starts_with('"') ? kStringColor : kScalarColor;
-      paint(next == ":" ? kNameColor : color, on_terminal_ ? with_readable_escapes(token) : token,
-            out);
+      paint(color, token, out);
     }
-  }
+  };
+  JsonScanner scanner(value,
+                      [&](JsonToken kind, std::string_view token) __attribute__((always_inline)) {
+                        switch (kind) {
+                          case JsonToken::kOpen:
+                            ++level;
+                            [[fallthrough]];
+                          case JsonToken::kComma:
+                            out += token.front();
+                            return new_line();
+                          case JsonToken::kClose:
+                            --level;
+                            new_line();
+                            [[fallthrough]];
+                          case JsonToken::kEmpty:
+                            out += token;
+                            return;
+                          case JsonToken::kName:
+                            put(kNameColor, token);
+                            (out += ':') += ' ';
+                            return;
+                          case JsonToken::kString:
+                            return put(kStringColor, token);
+                          case JsonToken::kScalar:
+                            return put(kScalarColor, token);
+                          case JsonToken::kBlanks:
+                            return;
+                        }
+                      });
+  new_line();
+  if (scanner.whole()) return true;
+  out.resize(begin);
+  return false;
 }
 
 void PrettyView::append(const RecordContext& context, std::string& out) const {
   const RecordView& record = *context.record;
-  std::string place;
-  place_->append(context, place);
-  if (on_terminal_) localize_leading_time(record.timestamp, place);
-  paint(kPlaceColor, place, out);
+  line_.clear();
+  place_->append(context, line_);
+  if (on_terminal_) localize_leading_time(record.timestamp, line_);
+  paint(kPlaceColor, line_, out);
   if (record.key) paint(kKeyColor, *record.key, out += "  key ");
   for (const HeaderView& header : *record.headers) {
     paint(kNameColor, header.name, out += "  ");
@@ -181,12 +202,13 @@ void PrettyView::append(const RecordContext& context, std::string& out) const {
   }
   if (!record.value) {
     paint(kPlaceColor, "(tombstone)", out += "  ");
-  } else if (!json_error_position(*record.value)) {
-    append_json(*record.value, out);
-  } else {
+  } else if (!append_json(*record.value, out)) {
     // Indented, so that no value can pass for the first line of another record.
-    for (const char c : '\n' + printable(*record.value, "\n\t"))
-      c == '\n' ? out += "\n  " : out += c;
+    for (std::size_t at = 0; at <= record.value->size();) {
+      const std::string_view line = record.value->substr(at, record.value->find('\n', at) - at);
+      append_printable(line, out += "\n  ", "\t");
+      at += line.size() + 1;
+    }
   }
   out += '\n';
 }
@@ -211,7 +233,7 @@ void CsvView::finish_cell(std::size_t begin, std::string& out) const {
 
 std::string CsvView::header() const {
   std::string out;
-  if (star_ && !learnt_) return out;
+  if (!has_header_ || (star_ && !learnt_)) return out;
   for (const Column& column : columns_) {
     const auto is_its_field = [&](const Column& c) { return c.field && c.title == column.title; };
     const std::size_t begin = out.size();
@@ -321,19 +343,14 @@ void CsvView::report_failures() const {
 }
 
 bool append_embeddable_json(std::string_view value, std::string& out) {
-  if (json_error_position(value) || !is_utf8(value)) return false;
   const std::size_t begin = out.size();
-  std::size_t tokens = 0;
-  for (auto token = take_view_token(value); !token.empty(); token = take_view_token(value)) {
-    out += token;
-    ++tokens;
-  }
-  const std::string_view json = std::string_view(out).substr(begin);
-  constexpr std::size_t kTokensOfOneMember = 5;
-  const bool special = json.starts_with('"') || json == "null" ||
-                       (tokens == kTokensOfOneMember && json.starts_with(R"({"base64":)"));
-  if (special) out.resize(begin);
-  return !special;
+  out.resize(begin + value.size());
+  const auto compact = compact_json(value, out.data() + begin);
+  const bool embeds = compact &&
+                      value.find_first_not_of(kViewBlanks, compact->read) == value.npos &&
+                      !looks_like_bytes(compact->json);
+  out.resize(begin + (embeds ? compact->json.size() : 0));
+  return embeds;
 }
 
 }  // namespace spool

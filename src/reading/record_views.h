@@ -20,9 +20,10 @@ class PrettyView {
 
  private:
   void paint(std::string_view color, std::string_view text, std::string& out) const;
-  void append_json(std::string_view json, std::string& out) const;
+  [[nodiscard]] bool append_json(std::string_view value, std::string& out) const;
 
   std::optional<OutputFormat> place_;
+  mutable std::string line_;  ///< the place of the present record
   bool color_ = false;
   bool on_terminal_ = false;
 };
@@ -34,6 +35,7 @@ class CsvView {
                                             const Reporter& reporter);
   /// Makes it say when the guard first changes a cell, which a program would take for data.
   void report_guard() { reports_guard_ = true; }
+  void omit_header() { has_header_ = false; }
   /// With `*`, the first record decides the columns, and append() prints the header before it.
   [[nodiscard]] bool learns_columns() const { return star_.has_value(); }
   [[nodiscard]] std::string header() const;
@@ -56,6 +58,7 @@ class CsvView {
   std::optional<std::size_t> star_;  ///< where its columns go
   mutable std::optional<std::vector<std::string>> learnt_;
   mutable bool warned_ = false;
+  bool has_header_ = true;
   bool formula_guard_ = true;
   mutable bool reports_guard_ = false;
   Reporter reporter_;

@@ -120,12 +120,26 @@ TEST(FastPaths, SimpleRecordsParseAsInTheGeneralParser) {
                                          R"("headers":[],)",
                                          R"("headers":[["a",null],["","\""]],)",
                                          R"("headers":[[null,""]],)",
-                                         R"("payload":"",)"};
+                                         R"("payload":"",)",
+                                         "\"value\":\tnull}",
+                                         "\"value\":\r\"\"}",
+                                         R"("value":-1.5})"};
+  const std::vector<std::string> nested{
+      R"("base64":"YQ==",)", R"("\u0062ase64": "YQ==",)", R"( "a b" : [ 1.5e3 , -0, null, { } ],)",
+      R"("\ud83d\ude00":{"\"":"\ufffd"},)", "\"\xc3\xa9\":\ttrue,"};
   Buffer strings;
   int accepted = 0;
-  for (int i = 0; i < 20000; ++i) {
+  for (int i = 0; i < 40000; ++i) {
     std::string line = "{" + join_random(rng, members, 4);
-    line += R"("value":")" + join_random(rng, text, 40) + "\"}";
+    if (line.ends_with('}')) {
+      // One of the members was a last value.
+    } else if (i % 3 == 0) {
+      line += R"("value":{)" + join_random(rng, nested, 3);
+      if (line.ends_with(',')) line.pop_back();
+      line += "}}";
+    } else {
+      line += R"("value":")" + join_random(rng, text, 40) + "\"}";
+    }
     if (i % 2 == 0) {
       const std::size_t at = rng() % line.size();
       line.erase(at, rng() % 3);
@@ -142,7 +156,7 @@ TEST(FastPaths, SimpleRecordsParseAsInTheGeneralParser) {
     ASSERT_EQ(parser.warning(), "") << line;
     ASSERT_EQ(describe_parsed(fast), describe_parsed(general)) << line;
   }
-  EXPECT_GT(accepted, 5000);
+  EXPECT_GT(accepted, 7000);
 }
 
 }  // namespace

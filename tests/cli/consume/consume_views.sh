@@ -125,6 +125,12 @@ expect_out 'u,n,"x,y",key,timestamp
 '
 expect_err_has 'left an empty cell for 1 value that is not JSON'
 gives 'n -1e-07 "" ""' sheet --csv .n
+gives '-1e-07 "" ""' sheet --csv .n --no-header
+gives '-1e-07 "" ""' sheet --csv .n --no-header --pipe cat
+spool produce star --value '{"a":1,"b":2}'
+gives '1,2' star --csv '*' --no-header
+gives '1,2' star --csv '*' --no-header --pipe cat
+refused sheet --no-header
 refused sheet --csv user
 refused sheet --csv .u -J
 
