@@ -305,7 +305,7 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
   endfunction()
   # Instrumented, a program takes 20 seconds to reach its limit of steps, and may run three times.
   spool_fuzz_tests(180 120 jq)
-  spool_fuzz_tests(180 20 avro http manifest resume shell xml)
+  spool_fuzz_tests(180 20 avro http manifest protobuf resume shell xml)
   spool_fuzz_tests(60 20 batch catalogue checkpoint csv_input csv_rows format frame framing index
     json json_input json_stream offsets peer properties sasl values)
 endif()

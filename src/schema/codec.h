@@ -1,6 +1,7 @@
 #pragma once
 /// Converts the data of one schema between its binary encoding and JSON.
 
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -27,6 +28,9 @@ class Codec {
   virtual Result<> encode(std::string_view json, std::string& out) = 0;
   /// The JSON that encode() wants of a table's cell for a field of the outermost record.
   [[nodiscard]] virtual CellType cell_type(std::string_view /*field*/) { return {}; }
+  /// Protobuf's copy for decode() on another thread, as Serde::snapshot(); otherwise null. Destroy
+  /// it on the thread that has made it.
+  [[nodiscard]] virtual std::shared_ptr<Codec> snapshot() const { return nullptr; }
 };
 
 }  // namespace spool::schema

@@ -78,10 +78,18 @@ class ProtobufPayload final : public Codec {
     return codec ? (*codec)->cell_type(field) : CellType{};
   }
 
+  std::shared_ptr<Codec> snapshot() const override {
+    auto copy = std::make_shared<ProtobufPayload>(nullptr, written_, named_, Reporter());
+    for (const auto& [indexes, codec] : codecs_)
+      copy->codecs_.emplace(indexes, codec->snapshot());
+    return copy;
+  }
+
  private:
   Result<Codec*> codec_at(const std::vector<std::int32_t>& indexes) {
     if (const auto known = codecs_.find(indexes); known != codecs_.end())
       return known->second.get();
+    if (!schema_) return fail(Errc::kInvalid, "the message type is not known yet");
     const bool is_named = !named_.empty() && schema_->python_selects(indexes, named_);
     if (!named_.empty() && !is_named && indexes != written_)
       std::exchange(reporter_, {})
@@ -93,12 +101,12 @@ class ProtobufPayload final : public Codec {
     return codecs_.emplace(indexes, std::move(codec)).first->second.get();
   }
 
-  std::shared_ptr<ProtoSchema> schema_;
+  std::shared_ptr<ProtoSchema> schema_;  ///< null in a snapshot
   std::vector<std::int32_t> written_;
   const std::string named_;  ///< by the user
   Reporter reporter_;        ///< for one warning
   std::vector<std::int32_t> read_;
-  std::map<std::vector<std::int32_t>, std::unique_ptr<Codec>> codecs_;
+  std::map<std::vector<std::int32_t>, std::shared_ptr<Codec>> codecs_;
 };
 
 /// Confluent's serializers omit the length if the whole Avro schema is `bytes`.

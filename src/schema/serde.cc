@@ -97,6 +97,12 @@ Result<> decode_frame(Codec& codec, std::string_view type, const ConfluentFrame&
   return codec.decode(std::string(*frame.header_rest).append(frame.payload), out);
 }
 
+/// Null if the codec is for one thread only.
+std::shared_ptr<Codec> for_other_thread(const std::shared_ptr<Codec>& codec,
+                                        std::string_view type) {
+  return type == "AVRO" ? codec : codec->snapshot();
+}
+
 /// Empty unless `data` starts like a framing that spool cannot read.
 std::string foreign_framing_note(std::string_view data) {
   const std::string_view name = foreign_framing(data);
@@ -164,8 +170,11 @@ class FileSerde final : public Serde {
     return choice_.id ? (*local_.framed)->cell_type(field) : local_.plain->cell_type(field);
   }
   std::unique_ptr<Serde> snapshot() const override {
-    if (local_.type != "AVRO") return nullptr;
-    auto copy = std::make_unique<FileSerde>(choice_);
+    SchemaChoice choice = choice_;
+    LocalSchema& local = *choice.local;
+    local.plain = for_other_thread(local.plain, local.type);
+    if (local.framed) local.framed = for_other_thread(*local.framed, local.type);
+    auto copy = std::make_unique<FileSerde>(std::move(choice));
     copy->framed_topics_ = framed_topics_;
     copy->compared_ = compared_;
     copy->is_snapshot_ = true;
@@ -246,10 +255,11 @@ class RegistrySerde final : public Serde {
 
   std::unique_ptr<Serde> snapshot() const override {
     std::unique_ptr<RegistrySerde> copy;
-    for (const auto& known : by_id_) {
-      if (!known.second || known.second->type != "AVRO") continue;
+    for (const auto& [key, known] : by_id_) {
+      const auto codec = known ? for_other_thread(known->codec, known->type) : nullptr;
+      if (!codec) continue;
       if (!copy) copy = std::make_unique<RegistrySerde>(nullptr, choice_);
-      copy->by_id_.insert(known);
+      copy->by_id_.emplace(key, RegisteredCodec{known->id, known->type, codec});
     }
     return copy;
   }

@@ -32,7 +32,7 @@ class Serde {
   /// As Codec::cell_type(). After prepare().
   [[nodiscard]] virtual CellType cell_type(std::string_view topic, std::string_view field) = 0;
   /// A copy for decode() on another thread. It learns and reports nothing, and fails for a record
-  /// that would need that. Null unless it has an Avro schema, the only kind that threads can share.
+  /// that would need that. Null unless it has an Avro or a Protobuf schema.
   [[nodiscard]] virtual std::unique_ptr<Serde> snapshot() const = 0;
 };
 

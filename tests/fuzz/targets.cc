@@ -293,6 +293,7 @@ constexpr std::array kTargets = std::to_array<FuzzTarget>({
     {"offsets", fuzz_offsets},
     {"peer", fuzz_peer},
     {"properties", fuzz_properties},
+    {"protobuf", fuzz_protobuf, protobuf_seeds},
     {"resume", fuzz_resume, resume_seeds},
     {"sasl", fuzz_sasl},
     {"shell", fuzz_shell, shell_seeds},

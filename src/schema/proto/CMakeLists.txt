@@ -9,14 +9,15 @@ if(NOT PROTOBUF_FOUND OR NOT PROTOBUF_PARSER)
   return()
 endif()
 
-add_library(spool_protobuf MODULE builtin.cc decode.cc encode.cc schema.cc types.cc
-  ${PROJECT_SOURCE_DIR}/lib/base/result.cc)
+add_library(spool_protobuf MODULE builtin.cc codec.cc decode.cc direct.cc encode.cc scalars.cc
+  schema.cc types.cc ${PROJECT_SOURCE_DIR}/lib/base/result.cc)
 set_target_properties(spool_protobuf PROPERTIES CXX_VISIBILITY_PRESET hidden)
 target_include_directories(spool_protobuf
   PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/lib)
 target_link_libraries(spool_protobuf
   PRIVATE spool_flags PkgConfig::PROTOBUF fmt::fmt simdjson::simdjson tl::expected)
 target_compile_options(spool_protobuf PRIVATE $<$<CONFIG:Release>:-Os>)
+set_source_files_properties(direct.cc scalars.cc PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Release>:-O2>)
 target_link_options(spool_protobuf PRIVATE $<$<CONFIG:Release>:-s>)
 
 # Neither the compiler's dependency output nor ccache sees the file that .incbin reads, and link-time

@@ -1,9 +1,7 @@
 /// Binary Protobuf to JSON.
 
 #include <algorithm>
-#include <chrono>
 #include <cmath>
-#include <cstdlib>
 #include <google/protobuf/io/coded_stream.h>
 #include <iterator>
 #include <map>
@@ -255,9 +253,9 @@ class JsonWriter {
       case Field::CPPTYPE_BOOL:
         return print("{}", SPOOL_GET(Bool));
       case Field::CPPTYPE_FLOAT:
-        return real(SPOOL_GET(Float));
+        return append_real(SPOOL_GET(Float), out_);
       case Field::CPPTYPE_DOUBLE:
-        return real(SPOOL_GET(Double));
+        return append_real(SPOOL_GET(Double), out_);
       case Field::CPPTYPE_ENUM:
         return enumerator(field, SPOOL_GET(EnumValue));
       case Field::CPPTYPE_MESSAGE:
@@ -270,18 +268,6 @@ class JsonWriter {
         out_ += '"';
     }
 #undef SPOOL_GET
-  }
-
-  template <class T>
-  void real(T number) {
-    if (std::isnan(number))
-      out_ += "\"NaN\"";
-    else if (std::isinf(number))
-      out_ += number < 0 ? "\"-Infinity\"" : "\"Infinity\"";
-    else if (number == 0 && std::signbit(number))
-      out_ += "-0.0";  // many parsers read -0 as the integer 0
-    else
-      print("{}", number);
   }
 
   void enumerator(const Field& field, int number) {
@@ -348,31 +334,9 @@ class JsonWriter {
     const Type& type = *from.GetDescriptor();
     const std::int64_t seconds = from.GetReflection()->GetInt64(from, type.field(0));
     const std::int64_t nanos = from.GetReflection()->GetInt32(from, type.field(1));
-    const bool duration = type.well_known_type() == Type::WELLKNOWNTYPE_DURATION;
-    const bool negative = seconds < 0 || nanos < 0;
-    const bool valid = duration
-                           ? seconds >= -kDurationMax && seconds <= kDurationMax &&
-                                 !(negative && (seconds > 0 || nanos > 0))
-                           : seconds >= kTimestampMin && seconds <= kTimestampMax && nanos >= 0;
-    if (!valid || std::abs(nanos) > 999'999'999)
+    if (!append_time(type.well_known_type() == Type::WELLKNOWNTYPE_DURATION, seconds, nanos, out_))
       throw Mismatch{
           fmt::format("{} out of range: seconds {}, nanos {}", type.name(), seconds, nanos)};
-    if (duration) {
-      print("\"{}{}", negative ? "-" : "", std::abs(seconds));
-    } else {
-      const std::chrono::sys_seconds instant{std::chrono::seconds(seconds)};
-      const auto midnight = std::chrono::floor<std::chrono::days>(instant);
-      const std::chrono::year_month_day day(midnight);
-      const auto rest = (instant - midnight).count();
-      print("\"{:04}-{:02}-{:02}T{:02}:{:02}:{:02}", int{day.year()}, unsigned{day.month()},
-            unsigned{day.day()}, rest / 3600, rest / 60 % 60, rest % 60);
-    }
-    if (nanos != 0) {
-      print(".{:09}", std::abs(nanos));
-      while (out_.ends_with("000"))
-        out_.resize(out_.size() - 3);
-    }
-    out_ += duration ? "s\"" : "Z\"";
   }
 
   const Host& host_;

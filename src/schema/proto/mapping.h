@@ -41,7 +41,13 @@ using UnknownFields = std::set<std::pair<const Type*, int>>;
 
 void to_json(const Host& host, pb::MessageFactory& factory, const Type& type, std::string_view data,
              UnknownFields& reported, std::string& out);
+void append_real(float number, std::string& out);
+void append_real(double number, std::string& out);
+/// A Timestamp or a Duration. False if it is out of range.
+[[nodiscard]] bool append_time(bool is_duration, std::int64_t seconds, std::int64_t nanos,
+                               std::string& out);
 std::shared_ptr<const JsonType> json_type(std::shared_ptr<const Type> type, bool declared_names);
+std::unique_ptr<Codec> message_codec(const Host& host, std::shared_ptr<const Type> type);
 void from_json(const Host& host, const Type& type, JsonElement json, std::string& out);
 
 /// libprotobuf 3.21 refuses proto3 field names that differ only in case and underscores. Such a

@@ -4,7 +4,6 @@
 #include <cctype>
 #include <google/protobuf/compiler/parser.h>
 #include <google/protobuf/descriptor.pb.h>
-#include <google/protobuf/dynamic_message.h>
 #include <google/protobuf/io/tokenizer.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 #include <memory>
@@ -183,54 +182,6 @@ class FileParser final : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCollec
   bool uses_map_syntax_ = false;
 };
 
-class MessageCodec final : public Codec {
- public:
-  MessageCodec(const Host& host, std::shared_ptr<const Type> type)
-      : host_(host), type_(std::move(type)), json_type_(json_type(type_, host.declared_names)) {}
-
-  Result<> decode(std::string_view data, std::string& out) override {
-    TRY(guarded([&] { to_json(host_, factory_, *type_, data, reported_, out); }));
-    host_.set_json_type(out, json_type_);
-    return {};
-  }
-
-  Result<> encode(std::string_view json, std::string& out) override {
-    TRY_ASSIGN(const JsonElement root, host_.parse_json(json));
-    return guarded([&] { from_json(host_, *type_, root, out); });
-  }
-
-  /// Protobuf's JSON takes any number as a string.
-  CellType cell_type(std::string_view name) override {
-    const Field* const field = find_field(*type_, name, true);
-    if (field == nullptr) return {};
-    return {
-        field->cpp_type() == Field::CPPTYPE_BOOL ? CellType::Kind::kBool : CellType::Kind::kText,
-        field->cpp_type() != Field::CPPTYPE_STRING || field->has_presence(), true};
-  }
-
- private:
-  template <class Convert>
-  static Result<> guarded(Convert convert) {
-    try {
-      convert();
-      return {};
-    } catch (const Mismatch& mismatch) {
-      std::string_view path = mismatch.path;
-      if (path.empty()) return fail(Errc::kInvalid, mismatch.cause);
-      if (path.starts_with('.')) path.remove_prefix(1);
-      return fail(Errc::kInvalid, fmt::format("field '{}': {}", excerpt(path), mismatch.cause));
-    } catch (const pb::FatalException& fatal) {
-      return fail(Errc::kInvalid, "libprotobuf: " + fatal.message());
-    }
-  }
-
-  const Host& host_;
-  std::shared_ptr<const Type> type_;
-  std::shared_ptr<const JsonType> json_type_;
-  pb::DynamicMessageFactory factory_;
-  UnknownFields reported_;
-};
-
 std::string list_names(const std::vector<const Type*>& types) {
   constexpr std::size_t kListedMax = 20;
   std::string out;
@@ -349,7 +300,7 @@ class ParsedSchema final : public ProtoSchema {
   }
 
   std::unique_ptr<Codec> codec_of(const Type* type) const {
-    return std::make_unique<MessageCodec>(host_, std::shared_ptr<const Type>(pool_, type));
+    return message_codec(host_, std::shared_ptr<const Type>(pool_, type));
   }
 
   const Type* at(std::span<const std::int32_t> path, bool with_map_entries) const {
