@@ -421,6 +421,7 @@ Result<void> read_program(const Args& args, ProduceOptions& out) {
   if (out.count && out.resume && !args.has("dry-run"))
     return fail(Errc::kUsage,
                 fmt::format("-c cannot be used with both {} and --resume", out.program.flag()));
+  out.only_jq = out.program.jq && !out.program.exec;
   if (out.program.jq) return {};
   if (out.program.stream && args.has("whole"))
     return fail(Errc::kUsage, "--stream needs one line for each record",

@@ -13,7 +13,7 @@ Result<PartitionOffsets> checkpointed_offsets(const SourceTopics& ends, const st
   TRY_ASSIGN(auto state, ResumeFile::read(posix_fs(), path, ResumeKind::kReplay));
   PartitionOffsets out;
   if (!state) return out;
-  for (InputProgress::Source& source : state->done.input.sources) {
+  for (InputProgress::Source source : state->done.input.sources) {
     const auto topic = std::ranges::find(ends.topics, source.at.topic, &TopicInfo::name);
     if (topic != ends.topics.end() && is_noted(source.id, topic->id)) out[source.at] = source.next;
   }

@@ -37,9 +37,11 @@ Result<FileLoader::Next> FileLoader::commit_delivery(TrackedFile& f) {
   if (!numbers_->deferred.release()) return Next::kStop;
   delivery_ = Delivery::kNone;
   touch(f);
-  // A program's failure must belong to one file.
-  TRY(producer_.resume_file()->options.has_program ? checkpoint(Producer::Save::kNow)
-                                                   : checkpoint_if_due());
+  // The first bad file restarts the command, which reads the other files of its transaction again.
+  // That must not repeat a program's side effects. Later bad files are rolled back alone.
+  const bool commits_alone = producer_.resume_file()->options.has_program &&
+                             (!options_.only_jq || !memory_.rejected.empty());
+  TRY(commits_alone ? checkpoint(Producer::Save::kNow) : checkpoint_if_due());
   return Next::kOn;
 }
 

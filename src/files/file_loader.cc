@@ -18,7 +18,8 @@ namespace {
 
 using Save = Producer::Save;
 
-/// A checkpoint copies the notes of all files, so with many they are further apart.
+/// After a look at all files, a checkpoint writes all their notes. With many they are further
+/// apart.
 constexpr std::int64_t kFilesPerCheckpointMs = 25;
 /// From the start of one reading to the next, unless --linger is shorter.
 constexpr std::int64_t kLookRestMs = 10;
@@ -153,8 +154,10 @@ Result<void> FileLoader::checkpoint(Save save) {
   CHECK(!in_delivery());
   if (!notes_ || skipped_) return {};
   ResumeFile& file = *producer_.resume_file();
-  for (TrackedFile& f : tracker_.files())
-    weigh_results(f, save != Save::kBeside);
+  // A delivery is weighed before its commit.
+  if (!options_.deliveries)
+    for (TrackedFile& f : tracker_.files())
+      weigh_results(f, save != Save::kBeside);
   // Which files have lost records is not known.
   if (std::exchange(file.skipped_doubtful, false)) {
     for (TrackedFile& f : tracker_.files())

@@ -43,7 +43,7 @@ class LongerNames {
 
 JobLikeness likeness_of_load(const FileOptions& options, const LoadSettings& settings,
                              const FileText::Decoding& decoding, const ResumeState& saved) {
-  std::vector<std::string> notes = saved.pending.value_or(saved.done).input.notes;
+  InputProgress::Notes notes = saved.pending.value_or(saved.done).input.notes;
   const auto load = LoadNotes::parse(notes, false);
   if (!load) return JobLikeness::kOtherInput;
   const FileFinder finder({options.files, options.excluded, "", false, Reporter()});

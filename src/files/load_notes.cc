@@ -4,7 +4,6 @@
 
 #include <fmt/format.h>
 
-#include "backend/resume/checkpoint.h"
 #include "base/text_file.h"
 #include "format/escapes.h"
 #include "format/values.h"
@@ -62,7 +61,7 @@ std::string framing_note(const std::string& framing) {
   return fmt::format("{}{:08x} ", kSettingsNote, Sample::of(framing).crc);
 }
 
-std::string job_framing_note(const std::vector<std::string>& saved, const LoadSettings& settings) {
+std::string job_framing_note(const InputProgress::Notes& saved, const LoadSettings& settings) {
   const std::string usual = framing_note(settings.usual_framing);
   return !saved.empty() && saved.front().starts_with(usual) ? usual
                                                             : framing_note(settings.framing.text);
@@ -81,7 +80,7 @@ std::string escaped_word(std::string_view text) {
 
 }  // namespace
 
-std::optional<LoadNotes::Saved> LoadNotes::parse(const std::vector<std::string>& notes,
+std::optional<LoadNotes::Saved> LoadNotes::parse(const InputProgress::Notes& notes,
                                                  bool old_proof) {
   Saved out;
   out.files.reserve(notes.size());
@@ -124,7 +123,7 @@ std::string LoadNotes::dialect_note(std::int32_t source, const std::string& dial
   return fmt::format("{}{} {}", kDialectNote, source, escaped_word(dialect));
 }
 
-LoadNotes::LoadNotes(std::vector<std::string>& notes, const LoadSettings& settings,
+LoadNotes::LoadNotes(InputProgress::Notes& notes, const LoadSettings& settings,
                      FileTracker::Times times)
     : notes_(notes),
       framing_(job_framing_note(notes, settings)),
@@ -175,22 +174,24 @@ void LoadNotes::set_used_folders(const std::vector<std::uint32_t>& sums) {
 }
 
 void LoadNotes::take_doubts(std::vector<TrackedFile>& files) {
-  const auto late = std::find_if_not(notes_.rbegin(), notes_.rend(), is_late_note).base();
-  for (auto note = late; note != notes_.end(); ++note)
-    if (const TrackedFile* const file = apply_late_note(*note, files)) touch(*file);
-  notes_.erase(late, notes_.end());
+  std::size_t late = notes_.size();
+  while (late > 0 && is_late_note(notes_[late - 1]))
+    --late;
+  for (std::size_t i = late; i < notes_.size(); ++i)
+    if (const TrackedFile* const file = apply_late_note(notes_[i], files)) touch(*file);
+  notes_.resize(late);
 }
 
 bool LoadNotes::update(std::vector<TrackedFile>& files) {
   take_doubts(files);
   bool changed = notes_.size() != files.size() + kNotesBeforeFiles;
   notes_.resize(files.size() + kNotesBeforeFiles);
-  notes_[0] = records_ + used_folders_ + deliveries_ + log_times_ + removed_ + given_ + contents_;
-  notes_[1] = times_;
+  notes_.set(0,
+             records_ + used_folders_ + deliveries_ + log_times_ + removed_ + given_ + contents_);
+  notes_.set(1, times_);
   const auto write = [&](const TrackedFile& f) {
-    std::string& note = notes_[static_cast<std::size_t>(&f - files.data()) + kNotesBeforeFiles];
-    const std::string before = std::exchange(note, f.note());
-    changed = changed || note != before;
+    const std::size_t place = static_cast<std::size_t>(&f - files.data()) + kNotesBeforeFiles;
+    changed = notes_.set(place, f.note()) || changed;
   };
   if (!touched_) std::ranges::for_each(files, write);
   if (touched_) std::ranges::for_each(*touched_, [&](const TrackedFile* f) { write(*f); });

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "backend/resume/checkpoint.h"
 #include "files/delivery_notes.h"
 #include "files/file_tracker.h"
 #include "runtime/log_times.h"
@@ -43,15 +44,14 @@ class LoadNotes {
     bool misses_files = false;  ///< files that are to be stored again have been forgotten
   };
   /// nullopt if a note is unknown. For `old_proof` see TrackedFile::from_note().
-  [[nodiscard]] static std::optional<Saved> parse(const std::vector<std::string>& notes,
+  [[nodiscard]] static std::optional<Saved> parse(const InputProgress::Notes& notes,
                                                   bool old_proof);
   /// To be appended to the notes while records of that file are under way.
   [[nodiscard]] static std::string doubt_note(std::int32_t source, Doubt why);
   [[nodiscard]] static std::string dialect_note(std::int32_t source, const std::string& dialect);
 
   /// Borrows `notes`.
-  LoadNotes(std::vector<std::string>& notes, const LoadSettings& settings,
-            FileTracker::Times times);
+  LoadNotes(InputProgress::Notes& notes, const LoadSettings& settings, FileTracker::Times times);
 
   // Whether the last run had the same settings. Only before the first update().
   [[nodiscard]] bool has_same_framing() const {
@@ -86,7 +86,7 @@ class LoadNotes {
   bool update(std::vector<TrackedFile>& files);
 
  private:
-  std::vector<std::string>& notes_;
+  InputProgress::Notes& notes_;
   const std::string framing_;
   const std::string earlier_framing_;
   const std::string records_;

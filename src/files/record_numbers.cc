@@ -46,7 +46,7 @@ void RecordNumbers::add(std::int32_t file) {
   sources_.resize(std::max(sources_.size(), number + 1), -1);
   if (sources_[number] >= 0) return;
   sources_[number] = static_cast<std::int32_t>(file_.input().sources.size());
-  file_.input().sources.emplace_back().at = {std::string(kFilesTopic), PartitionId(file)};
+  file_.input().sources.push_back({}).at = {std::string(kFilesTopic), PartitionId(file)};
   file_.restart_source(sources_[number], Offset(0));
 }
 

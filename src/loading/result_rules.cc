@@ -80,9 +80,9 @@ void ResultRules::doubt_input(Offset offset, Doubt why) {
   if (!options_.resume || options_.cursor || why == Doubt::kNone) return;
   const std::string note = LoadNotes::doubt_note(file_number_at(offset), why);
   // The records of a file may raise several doubts in turn, and each new note is a checkpoint.
-  const std::vector<std::string>& notes = program_.resume_file()->input().notes;
-  const auto recent =
-      notes.end() - std::min<std::ptrdiff_t>(std::ssize(notes), static_cast<int>(Doubt::kLast));
+  const InputProgress::Notes& notes = program_.resume_file()->input().notes;
+  auto recent = notes.end();
+  recent.index -= std::min(notes.size(), static_cast<std::size_t>(Doubt::kLast));
   if (std::find(recent, notes.end(), note) == notes.end()) program_.add_note(note);
 }
 

@@ -84,8 +84,8 @@ void CopiedRanges::note_stored(const StoredRun& run) {
 }
 
 void CopiedRanges::write_notes() {
-  std::vector<std::string>& notes = file_.input().notes;
-  notes.clear();
+  InputProgress::Notes& notes = file_.input().notes;
+  notes = {};
   for (const auto& [key, text] : notes_)
     notes.push_back(fmt::format("{} {}", key, text));
   for (ReplaySource& s : sources_) {

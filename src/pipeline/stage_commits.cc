@@ -60,19 +60,6 @@ HeldResults held_results_for(Producer& target, Backend& backend, bool in_parts) 
 /// More commits than can be unsaved at once.
 constexpr std::size_t kCountsKept = 4;
 
-/// Grows with each commit.
-std::int64_t total_progress(const InputProgress& input) {
-  std::int64_t sum = 0;
-  for (std::int32_t number = 0; const InputProgress::Source& source : input.sources) {
-    Offset next = source.next;
-    if (input.program && input.program->processed.contains(number))
-      next = std::max(next, input.program->processed.at(number).offset + 1);
-    if (!source.is_results) sum += next.value();
-    ++number;
-  }
-  return sum;
-}
-
 }  // namespace
 
 StageCommits::StageCommits(Producer& target, InputQueue& queue, Backend& backend, bool piped,
@@ -124,13 +111,13 @@ Result<void> StageCommits::load_sealed() {
   program_ = *sealed->done.input.program;
   program_.held.reset();
   held_records_ = sealed->done.target.count;
-  sealed_topics_ = sealed->done.input.notes;
+  sealed_topics_.emplace(sealed->done.input.notes.begin(), sealed->done.input.notes.end());
   return {};
 }
 
 Result<void> StageCommits::load() {
   if (file_ == nullptr) return {};
-  std::vector<InputProgress::Source>& sources = file_->input().sources;
+  auto& sources = file_->input().sources;
   program_ = file_->input().program.value_or(InputProgress::Program());
   if (has_numbered_results(*file_)) results_ = file_->input().results_source();
   TRY(load_sealed());
@@ -442,9 +429,9 @@ bool StageCommits::has_due_checkpoint() const {
 }
 
 /// A replay can start at any offset, so its checkpoint says all.
-void StageCommits::advance_sources(std::vector<InputProgress::Source>& sources) const {
+void StageCommits::advance_sources(SharedList<InputProgress::Source>& sources) const {
   for (const auto& [number, last] : program_.processed)
-    if (InputProgress::Source& source = sources.at(static_cast<std::size_t>(number));
+    if (InputProgress::Source& source = sources.change(static_cast<std::size_t>(number));
         source.next <= last.offset) {
       source.next = last.offset + 1;
       source.last = last;
@@ -454,7 +441,7 @@ void StageCommits::advance_sources(std::vector<InputProgress::Source>& sources) 
 void StageCommits::forget_passed() {
   std::erase_if(program_.processed, [&](const auto& entry) {
     const auto& [source, last] = entry;
-    if (last.offset >= saved_.sources.at(static_cast<std::size_t>(source)).next) return false;
+    if (last.offset >= saved_.source(source).next) return false;
     if (unverified_.erase(source) > 0)
       file_->reporter().warning(
           fmt::format("a file was replaced or cut after an interrupted run had "
@@ -487,9 +474,26 @@ Result<void> StageCommits::save_as(InputProgress& input, Producer::Save save) {
   // A job that has moved from a cluster gains the source of its results while it stores them.
   for (auto added = static_cast<std::int32_t>(input.sources.size()); added <= results_; ++added)
     input.sources.push_back(file_->source(added));
-  if (results_ >= 0) input.sources[static_cast<std::size_t>(results_)] = file_->source(results_);
+  if (results_ >= 0) input.sources.set(static_cast<std::size_t>(results_), file_->source(results_));
   file_->end_dead_letters();
   return target_.checkpoint(input, save);
+}
+
+/// Grows with each commit. It visits only the sources that differ from those of the last call.
+std::int64_t StageCommits::total_progress(const InputProgress& input) {
+  const auto position = [](const InputProgress::Source& s) {
+    return s.is_results ? 0 : s.next.value();
+  };
+  summed_.each_difference(input.sources, [&](std::size_t i) { sum_ -= position(summed_[i]); });
+  input.sources.each_difference(summed_,
+                                [&](std::size_t i) { sum_ += position(input.sources[i]); });
+  summed_ = input.sources;
+  std::int64_t ahead = 0;
+  if (input.program)
+    for (const auto& [number, last] : input.program->processed)
+      if (number < std::ssize(input.sources) && !input.source(number).is_results)
+        ahead += std::max<std::int64_t>(last.offset + 1 - input.source(number).next, 0);
+  return sum_ + ahead;
 }
 
 void StageCommits::note_counts() {

@@ -134,10 +134,11 @@ class StageCommits final : public ProgramOutput {
   [[nodiscard]] Result<void> begin_aside();
   [[nodiscard]] Result<void> send_aside();
   [[nodiscard]] Result<void> send(const std::vector<TopicProducer*>& to);
-  void advance_sources(std::vector<InputProgress::Source>& sources) const;
+  void advance_sources(SharedList<InputProgress::Source>& sources) const;
   void forget_passed();
 
   // Input records count in the attempt that stores the last of their results.
+  [[nodiscard]] std::int64_t total_progress(const InputProgress& input);
   void note_counts();
   [[nodiscard]] Result<std::int64_t> count_letters(const std::vector<TopicProducer*>& to);
   void count_sealed(std::int64_t letters);
@@ -172,6 +173,8 @@ class StageCommits final : public ProgramOutput {
   std::int64_t held_records_ = 0;  ///< the input records that `held_` settles
   /// The account before each of the last commits, with the progress of the input then.
   std::deque<std::pair<std::int64_t, Account::Totals>> counts_;
+  SharedList<InputProgress::Source> summed_;  ///< by total_progress()
+  std::int64_t sum_ = 0;                      ///< of their positions
 
   InputProgress::Program program_;
   std::set<std::int32_t> unverified_;  ///< sources whose processed record has yet to come again

@@ -15,7 +15,7 @@
 namespace spool::test {
 namespace {
 
-std::string resume_text(const ResumeState& state, const ResumeDigest* base = nullptr) {
+std::string resume_text(const ResumeState& state, const InputProgress* base = nullptr) {
   std::set<std::string> advised = state.advised;
   advised.erase("");  // between two blanks
   return format_resume_state(state, base, advised, state.facts);
@@ -37,11 +37,10 @@ void check_saving(const ResumeState& state) {
   earlier.kind = state.kind;
   earlier.done.input = state.pending.value_or(state.done).input;
   // No command writes such a note, which outside a pending checkpoint is the line of advice.
-  std::erase_if(earlier.done.input.notes,
-                [](const std::string& note) { return note.starts_with("options advised "); });
-  const ResumeDigest digest(earlier.done.input);
+  earlier.done.input.notes.erase_if(
+      [](const std::string& note) { return note.starts_with("options advised "); });
   const std::string base = resume_text(earlier);
-  const std::string update = resume_text(state, &digest);
+  const std::string update = resume_text(state, &earlier.done.input);
   CHECK(reloaded(base + update) == text);
   CHECK(reloaded(base + update.substr(0, choice % update.size())) == base);
 
@@ -49,8 +48,8 @@ void check_saving(const ResumeState& state) {
   CHECK(!parse_resume_state(text, "f", state.kind));
 }
 
-std::vector<std::string> notes_of(LoadNotes::Saved saved) {
-  std::vector<std::string> notes;
+InputProgress::Notes notes_of(LoadNotes::Saved saved) {
+  InputProgress::Notes notes;
   LoadNotes writer(notes, {}, saved.times.value_or(FileTracker::Times{}));
   writer.set_used_folders(saved.used_folders);
   writer.set_deliveries(saved.deliveries);
@@ -58,12 +57,12 @@ std::vector<std::string> notes_of(LoadNotes::Saved saved) {
   return notes;
 }
 
-void check_produce_notes(const std::vector<std::string>& notes) {
+void check_produce_notes(const InputProgress::Notes& notes) {
   const auto saved = LoadNotes::parse(notes, notes.size() % 2 == 0);
   if (!saved) return;
   for (const TrackedFile& file : saved->files)
     file.check_invariants();
-  const std::vector<std::string> written = notes_of(*saved);
+  const InputProgress::Notes written = notes_of(*saved);
   const auto same = LoadNotes::parse(written, false);
   CHECK(same && notes_of(*same) == written);
 }
@@ -105,7 +104,7 @@ ResumeState produce_seed() {
 
   ResumeState state;
   state.kind = ResumeKind::kProduce;
-  std::vector<std::string>& notes = state.done.input.notes = notes_of(saved);
+  InputProgress::Notes& notes = state.done.input.notes = notes_of(saved);
   notes.push_back(LoadNotes::doubt_note(0, Doubt::kEncoding));
   notes.push_back(LoadNotes::dialect_note(0, ",a"));
   notes.push_back(std::string(kResendNote) + "1");
@@ -157,9 +156,8 @@ FuzzSeeds resume_seeds() {
       with_checksum(
           "spool produce 1\nnote file 0 'a '/a = = 1 2 3 4 5 0 1 3 9 3 9 3 9 3 9 1 0 ' 0 1\n")};
   for (const ResumeState& state : {produce_seed(), replay_seed()}) {
-    const ResumeDigest digest(state.done.input);
     seeds.push_back(resume_text(state));
-    seeds.push_back(resume_text(state) + resume_text(state, &digest));
+    seeds.push_back(resume_text(state) + resume_text(state, &state.done.input));
   }
   for (const std::string& seed : seeds) {
     const auto produce = parse_resume_state(seed, "f", ResumeKind::kProduce);

@@ -8,7 +8,7 @@ namespace {
 
 InputProgress saved_up_to(std::int64_t next) {
   InputProgress out;
-  out.sources.emplace_back().next = Offset(next);
+  out.sources.push_back({}).next = Offset(next);
   return out;
 }
 

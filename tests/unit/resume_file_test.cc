@@ -47,13 +47,13 @@ ResumeState example() {
 
 TEST(ResumeFile, TheLastWholeUpdateCounts) {
   ResumeState state = example();
-  const ResumeDigest base(state.done.input);
+  const InputProgress base = state.done.input;
   std::string text = format_resume_state(state);
   for (const char* note : {"first", "second"}) {
     const std::string before = format_resume_state(state);
-    state.done.input.notes[1] = note;
-    state.done.input.notes.emplace_back(note);
-    state.pending->input.sources[0].next = state.pending->input.sources[0].next + 1;
+    state.done.input.notes.change(1) = note;
+    state.done.input.notes.push_back(note);
+    state.pending->input.sources.change(0).next = state.pending->input.sources[0].next + 1;
     const std::string update = format_resume_state(state, &base);
     EXPECT_EQ(update.find("a b"), std::string::npos);
     for (std::size_t torn = 0; torn < update.size(); ++torn)
@@ -122,9 +122,9 @@ TEST(ResumeFile, ReadsAppendedUpdates) {
                     "pending source s - 1 0 25 -\npending count 25\npending same-notes 1\n") +
       "update\nsource s - 1 0 2";
   const ResumeState state = must(parse(text, ResumeKind::kProduce));
-  EXPECT_EQ(state.done.input.sources.at(0).next, Offset(20));
-  EXPECT_EQ(state.pending->input.sources.at(0).next, Offset(25));
-  EXPECT_EQ(state.pending->input.notes, std::vector<std::string>{"n"});
+  EXPECT_EQ(state.done.input.sources[0].next, Offset(20));
+  EXPECT_EQ(state.pending->input.sources[0].next, Offset(25));
+  EXPECT_EQ(state.pending->input.notes, InputProgress::Notes{"n"});
 }
 
 TEST(ResumeFile, AppendsAndIsReplacedNowAndThen) {
@@ -190,7 +190,7 @@ TEST(ResumeFile, ReadsTheOpenTransactionOfOlderVersions) {
   EXPECT_EQ(state.pending->input.sources[0].next, Offset(20));
   EXPECT_EQ(state.pending->input.sources[1].next, Offset(3));
   EXPECT_EQ(state.pending->target.count, 34);
-  EXPECT_EQ(state.pending->input.notes, std::vector<std::string>{"new"});
+  EXPECT_EQ(state.pending->input.notes, InputProgress::Notes{"new"});
   EXPECT_FALSE(parse(with_checksum("spool replay 1\nthen t 0 1\n")));
 }
 

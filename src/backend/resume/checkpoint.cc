@@ -1,15 +1,12 @@
 #include "backend/resume/checkpoint.h"
 
 #include <algorithm>
-#include <array>
 #include <iterator>
 #include <limits>
-#include <span>
 #include <utility>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <xxhash.h>
 
 #include "base/text_file.h"
 #include "io/atomic_file.h"
@@ -80,11 +77,11 @@ class ResumeFields {
 };
 
 template <class Item>
-bool copy_same(ResumeFields& f, const std::vector<Item>& base, std::vector<Item>& out) {
+bool copy_same(ResumeFields& f, const SharedList<Item>& base, SharedList<Item>& out) {
   const auto count = f.natural<std::size_t>();
   if (out.size() > base.size() || count > base.size() - out.size()) return false;
-  const auto from = base.begin() + std::ssize(out);
-  out.insert(out.end(), from, from + static_cast<std::ptrdiff_t>(count));
+  for (const std::size_t end = out.size() + count; out.size() < end;)
+    out.push_back(base[out.size()]);
   return true;
 }
 
@@ -93,7 +90,7 @@ bool parse_point_line(std::string_view what, ResumeFields& f, ResumePoint& out,
   if (what == "same-sources") return copy_same(f, base.input.sources, out.input.sources);
   if (what == "same-notes") return copy_same(f, base.input.notes, out.input.notes);
   if (what == "source") {
-    auto& s = out.input.sources.emplace_back();
+    auto& s = out.input.sources.push_back({});
     const std::string_view topic = f.text();
     s.is_results = topic == kResultsTopic;
     if (!s.is_results) s.at.topic = topic;
@@ -125,7 +122,7 @@ bool parse_point_line(std::string_view what, ResumeFields& f, ResumePoint& out,
   } else if (what == "count") {
     out.target.count = f.natural();
   } else if (what == "note") {
-    out.input.notes.emplace_back(f.rest());
+    out.input.notes.push_back(std::string(f.rest()));
   } else {
     return false;
   }
@@ -139,7 +136,7 @@ bool parse_legacy_line(std::string_view what, ResumeFields& f, ResumeState& out)
     const TopicPartition at = f.at();
     pending.target.ends[at] = {std::min(f.offset(), Offset(INT64_MAX - 1)) + 1};
     pending.target.count = f.natural();
-    pending.input.notes.clear();
+    pending.input.notes = {};
     return true;
   }
   if (!out.pending) return false;
@@ -148,7 +145,7 @@ bool parse_legacy_line(std::string_view what, ResumeFields& f, ResumeState& out)
   const auto source =
       std::ranges::find(out.pending->input.sources, f.at(), &InputProgress::Source::at);
   if (source == out.pending->input.sources.end()) return false;
-  source->next = f.offset();
+  out.pending->input.sources.change(source.index).next = f.offset();
   return true;
 }
 
@@ -185,31 +182,17 @@ bool parse_line(std::string_view line, const ResumePoint& base, ResumeState& out
   return known && f.good();
 }
 
-std::uint64_t item_hash(const std::string& note) {
-  return XXH3_64bits(note.data(), note.size());
-}
-
-std::uint64_t item_hash(const InputProgress::Source& s) {
-  const Witness last = s.last.value_or(Witness{Offset(-1)});
-  const std::array<std::int64_t, 4> numbers{s.at.partition.value(), s.producer_id, s.next.value(),
-                                            last.offset.value()};
-  const std::uint64_t names = item_hash(s.id ? s.at.topic + s.id->text() : s.at.topic);
-  return XXH3_64bits_withSeed(numbers.data(), sizeof numbers, names + last.value);
-}
-
 /// Calls `format` for each item, but for runs that `base` has in the same places.
-void format_changed(const auto& items, std::span<const std::uint64_t> base, const std::string& same,
-                    std::string& text, const auto& format) {
+void format_changed(const auto& items, const auto& base, const std::string& same, std::string& text,
+                    const auto& format) {
   for (std::size_t i = 0; i < items.size(); ++i) {
-    const std::size_t from = i;
-    while (i < std::min(items.size(), base.size()) && item_hash(items[i]) == base[i])
-      ++i;
+    const std::size_t from = std::exchange(i, items.next_difference(base, i));
     if (i > from) text += fmt::format("{} {}\n", same, i - from);
     if (i < items.size()) format(items[i]);
   }
 }
 
-void format_point(const ResumePoint& point, const ResumeDigest& base, const std::string& prefix,
+void format_point(const ResumePoint& point, const InputProgress& base, const std::string& prefix,
                   std::string& text) {
   const auto id = [](const std::optional<Uuid>& uuid) { return uuid ? uuid->text() : "-"; };
   const auto witness = [](const std::optional<Witness>& w) {
@@ -258,16 +241,9 @@ std::string_view take_checksummed(std::string_view& text) {
 
 }  // namespace
 
-ResumeDigest::ResumeDigest(const InputProgress& input) {
-  for (const auto& source : input.sources)
-    sources.push_back(item_hash(source));
-  for (const auto& note : input.notes)
-    notes.push_back(item_hash(note));
-}
-
 std::int32_t InputProgress::results_source() const {
   const auto found = std::ranges::find_if(sources, &Source::is_results);
-  return found == sources.end() ? -1 : static_cast<std::int32_t>(found - sources.begin());
+  return found == sources.end() ? -1 : static_cast<std::int32_t>(found.index);
 }
 
 void TargetProgress::finish() {
@@ -297,9 +273,9 @@ bool is_noted(std::optional<Uuid>& noted, const std::optional<Uuid>& id) {
   return !id || noted == id;
 }
 
-std::string format_resume_state(const ResumeState& state, const ResumeDigest* base,
+std::string format_resume_state(const ResumeState& state, const InputProgress* base,
                                 std::set<std::string> advised, const std::set<SavedFact>& facts) {
-  const ResumeDigest none({});
+  const InputProgress none;
   std::string out = base != nullptr ? std::string(kUpdateLine)
                                     : fmt::format("spool {} {}\n", command_of(state.kind),
                                                   version_of(state.kind));

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "backend/resume/saved_fact.h"
+#include "backend/resume/shared_list.h"
 #include "base/result.h"
 #include "base/uuid.h"
 #include "group/offset_store.h"
@@ -48,6 +49,7 @@ struct InputProgress {
     Offset next;                   ///< everything below is in the target
     std::optional<Witness> last = {};
     bool is_results = false;  ///< it numbers a program's results in a directory, and has no topic
+    bool operator==(const Source&) const = default;
   };
   /// Sealed results of which the target has only a part.
   struct Held {
@@ -61,9 +63,11 @@ struct InputProgress {
     std::map<TopicPartition, std::string> marks;  ///< as a group's offsets have metadata
     std::optional<Held> held;
   };
-  std::vector<Source> sources;
+  using Notes = SharedList<std::string>;
+
+  SharedList<Source> sources;
   std::optional<Program> program;
-  std::vector<std::string> notes;  ///< the command's own; lines of printable ASCII
+  Notes notes;  ///< the command's own; lines of printable ASCII
   /// The run has done all that it was asked for, so the next one may choose partitions anew.
   /// The file shows this only through TargetProgress::unfinished().
   bool ended = false;
@@ -142,17 +146,10 @@ enum class JobLikeness : std::uint8_t {
 /// now is noted.
 [[nodiscard]] bool is_noted(std::optional<Uuid>& noted, const std::optional<Uuid>& id);
 
-/// Hashes of the sources and notes of a checkpoint, by their places.
-struct ResumeDigest {
-  explicit ResumeDigest(const InputProgress& input);
-  std::vector<std::uint64_t> sources;
-  std::vector<std::uint64_t> notes;
-};
-
 /// With its checksum. With a `base`, the text is an update: it is to be appended to a file that
 /// begins with that checkpoint, and refers to the sources and notes that are the same there.
 [[nodiscard]] std::string format_resume_state(const ResumeState& state,
-                                              const ResumeDigest* base = nullptr,
+                                              const InputProgress* base = nullptr,
                                               std::set<std::string> advised = {},
                                               const std::set<SavedFact>& facts = {});
 /// Errc::kConflict for any other text.

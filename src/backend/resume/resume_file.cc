@@ -250,10 +250,11 @@ Result<void> ResumeFile::drop_results() {
 }
 
 void ResumeFile::check_follows(const InputProgress& input) {
-  const std::vector<InputProgress::Source>& saved = state_.done.input.sources;
+  const auto& saved = state_.done.input.sources;
   CHECK(!state_.pending && input.sources.size() >= saved.size());
-  for (std::size_t i = 0; i < saved.size(); ++i)
+  saved.each_difference(input.sources, [&](std::size_t i) {
     CHECK(input.sources[i].next >= saved[i].next || restarted_.contains(i));
+  });
 }
 
 Result<void> ResumeFile::save(const InputProgress& input) {
@@ -328,7 +329,7 @@ void ResumeFile::replicate_to(std::unique_ptr<CheckpointReplica> replica) {
   base_.reset();
 }
 
-std::string ResumeFile::formatted(const ResumeState& saved, const ResumeDigest* base) {
+std::string ResumeFile::formatted(const ResumeState& saved, const InputProgress* base) {
   const std::lock_guard guard(advice_mutex_);
   if (options.update_advised) options.update_advised(advised_);
   return format_resume_state(saved, base, advised_, facts_);
@@ -391,11 +392,11 @@ Result<void> ResumeFile::write(const ResumeState& saved) {
 
 Result<std::int32_t> ResumeFile::add_source(const TopicPartition& at, const std::optional<Uuid>& id,
                                             Offset start) {
-  auto known = std::ranges::find(input_.sources, at, &InputProgress::Source::at);
-  const auto number = static_cast<std::int32_t>(known - input_.sources.begin());
+  const auto known = std::ranges::find(input_.sources, at, &InputProgress::Source::at);
+  const auto number = static_cast<std::int32_t>(known.index);
   if (known == input_.sources.end()) {
-    known = input_.sources.emplace(known);
-  } else if (is_noted(known->id, id)) {
+    input_.sources.push_back({});
+  } else if (is_noted(source(number).id, id)) {
     return number;
   } else if (!options.accepts_new_topics) {
     return fail(
@@ -404,8 +405,8 @@ Result<std::int32_t> ResumeFile::add_source(const TopicPartition& at, const std:
         {"check the directory or cluster; a topic that was created again needs a file of its own",
          "a run with a new file copies every record, also those that the target already has"});
   }
-  known->at = at;
-  known->id = id;
+  source(number).at = at;
+  source(number).id = id;
   restart_source(number, start);
   return number;
 }
@@ -414,7 +415,7 @@ std::int32_t ResumeFile::add_results_source() {
   CHECK(input_.results_source() < 0);
   const auto number = static_cast<std::int32_t>(input_.sources.size());
   input_.sources.push_back({{"", PartitionId(0)}, std::nullopt, new_source_id(), Offset(0)});
-  input_.sources.back().is_results = true;
+  source(number).is_results = true;
   return number;
 }
 
@@ -479,7 +480,7 @@ Result<void> ResumeFile::forget_target(const std::string& name) {
   std::erase_if(point.target.ends, is_in_topic);
   std::erase_if(point.target.unsaved, is_in_topic);
   // The copy may have other offsets, so --groups must not use the old ones.
-  std::erase_if(point.input.notes, [](const std::string& n) { return n.starts_with("ranges "); });
+  point.input.notes.erase_if([](const std::string& n) { return n.starts_with("ranges "); });
   // The file may be as old as the backup, and the coordinator has counted the later commits.
   if (is_for_cluster()) {
     state_.transactional_id = new_transactional_id(options);
@@ -520,9 +521,10 @@ void ResumeFile::move_to_directory() {
   state_.commits.reset();
   state_.producer_id = -1;
   // A source keeps its producer id only while batches with that id remain to be found.
-  for (InputProgress::Source& s : state_.done.input.sources)
-    if (s.producer_id == 0 || state_.done.target.unsaved.empty())
-      s.producer_id = state_.next_producer_id++;
+  auto& sources = state_.done.input.sources;
+  for (std::size_t i = 0; i < sources.size(); ++i)
+    if (sources[i].producer_id == 0 || state_.done.target.unsaved.empty())
+      sources.change(i).producer_id = state_.next_producer_id++;
   for (const auto& [at, from] : std::exchange(state_.done.target.unsaved, {}))
     state_.done.target.ends[at].offset = from;
   start_from_done();

@@ -143,8 +143,9 @@ class ResumeFile {
   [[nodiscard]] std::int32_t add_results_source();
   /// A producer id that no batch has; 0 on a cluster.
   [[nodiscard]] std::int64_t new_source_id();
+  /// The result must not be kept across a checkpoint; see SharedList::change().
   [[nodiscard]] InputProgress::Source& source(std::int32_t number) {
-    return input_.sources[static_cast<std::size_t>(number)];
+    return input_.sources.change(static_cast<std::size_t>(number));
   }
   /// Other records may have the source's offsets now: those stored under them no longer count.
   void restart_source(std::int32_t number, Offset start);
@@ -241,7 +242,7 @@ class ResumeFile {
   void start_from_done();
   [[nodiscard]] Result<void> drop_results();
   [[nodiscard]] Result<void> forget_target(const std::string& name);
-  [[nodiscard]] std::string formatted(const ResumeState& saved, const ResumeDigest* base);
+  [[nodiscard]] std::string formatted(const ResumeState& saved, const InputProgress* base);
   [[nodiscard]] Result<void> write(const ResumeState& saved);
 
   ResumeState state_;
@@ -256,7 +257,7 @@ class ResumeFile {
   std::set<std::string> advised_;      ///< by any run
   std::set<std::string> advised_now_;  ///< since open()
   std::unique_ptr<File> locked_;       ///< the file that the path names
-  std::optional<ResumeDigest> base_;   ///< what it begins with, if this process wrote that
+  std::optional<InputProgress> base_;  ///< what it begins with, if this process wrote that
   std::unique_ptr<JobMirror> mirror_;
   std::unique_ptr<CheckpointReplica> replica_;
   std::int64_t base_bytes_ = 0;

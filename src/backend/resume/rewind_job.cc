@@ -34,9 +34,10 @@ std::optional<Offset> intact_below(const ResumeFile& file, const InputProgress::
 }
 
 void rewind_sources(ResumeFile& file, const TargetLoss& loss, ResumePoint& point) {
-  for (std::int32_t number = 0; InputProgress::Source & source : point.input.sources) {
+  for (std::int32_t number = 0; number < std::ssize(point.input.sources); ++number) {
+    InputProgress::Source& source = point.input.sources.change(static_cast<std::size_t>(number));
     // This run has found that the source has lost records too, so its offsets prove nothing.
-    const InputProgress::Source& now = file.source(number++);
+    const InputProgress::Source& now = file.source(number);
     const bool restarted = now.producer_id != source.producer_id;
     auto below = intact_below(file, source, loss);
     if (!below) continue;
@@ -51,8 +52,7 @@ void rewind_sources(ResumeFile& file, const TargetLoss& loss, ResumePoint& point
     if (file.options.kind == ResumeKind::kReplay) {  // --groups must not use the lost offsets
       const std::string ranges =
           fmt::format("ranges {} {} ", source.at.topic, source.at.partition.value());
-      std::erase_if(point.input.notes,
-                    [&](const std::string& note) { return note.starts_with(ranges); });
+      point.input.notes.erase_if([&](const std::string& note) { return note.starts_with(ranges); });
     }
     if (*below == source.next && *below > Offset(0)) continue;
     // With another producer id, no batch that is left counts as a record that was sent again.

@@ -374,10 +374,12 @@ void UnsavedTail::update_target(const InputProgress& input) {
     for (const auto& [at, found] : ahead.partitions)
       if (found.last >= input.source(source).next) unpassed.insert(at);
   next.count = count_;
-  const bool advances = !std::ranges::equal(
-      input.sources, file_.state().done.input.sources, [](const auto& a, const auto& b) {
-        return a.next == b.next && a.producer_id == b.producer_id;
-      });
+  const auto& saved = file_.state().done.input.sources;
+  bool advances = input.sources.size() != saved.size();
+  input.sources.each_difference(saved, [&](std::size_t i) {
+    advances = advances || input.sources[i].next != saved[i].next ||
+               input.sources[i].producer_id != saved[i].producer_id;
+  });
   for (auto& [at, partition] : partitions_) {
     // Even where the end stays, a later checkpoint covers records that were found beyond it.
     if (partition.records > 0 && advances) next.ends[at].last = partition.end.last;

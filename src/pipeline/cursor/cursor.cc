@@ -113,10 +113,10 @@ Result<SavedCursor> SavedCursor::of(const ResumeFile& file) {
   return out;
 }
 
-std::vector<std::string> SavedCursor::notes() const {
-  std::vector out{fmt::format("{} {} {} {} {}", kCursorNote, quoted_word(path), quoted_word(value),
-                              quoted_word(first), longest)};
-  if (!ties) out.emplace_back("ties many");
+InputProgress::Notes SavedCursor::notes() const {
+  InputProgress::Notes out{fmt::format("{} {} {} {} {}", kCursorNote, quoted_word(path),
+                                       quoted_word(value), quoted_word(first), longest)};
+  if (!ties) out.push_back("ties many");
   if (ties && !ties->empty()) out.push_back(fmt::format("ties {}", fmt::join(*ties, " ")));
   return out;
 }

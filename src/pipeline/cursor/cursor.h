@@ -28,7 +28,7 @@ struct SavedCursor {
 
   /// Errc::kConflict for the notes of another kind of job.
   [[nodiscard]] static Result<SavedCursor> of(const ResumeFile& file);
-  [[nodiscard]] std::vector<std::string> notes() const;
+  [[nodiscard]] InputProgress::Notes notes() const;
 };
 
 /// Follows one run. Its errors are Errc::kInvalid, and refuse all that is not committed.

@@ -76,9 +76,9 @@ class CursorCommand {
   const Common& common_;
   CommandLauncher launcher_;
   std::unique_ptr<Process> process_;
-  std::vector<std::string> started_at_;  ///< the notes that it was started for
-  std::int64_t active_ms_ = 0;           ///< its start, or with --stream its last output
-  Attempts attempts_;                    ///< since the last run that succeeded or committed records
+  InputProgress::Notes started_at_;  ///< the notes that it was started for
+  std::int64_t active_ms_ = 0;       ///< its start, or with --stream its last output
+  Attempts attempts_;                ///< since the last run that succeeded or committed records
   RetryWatch retries_{common_.reporter};
   CursorRun::Warned warned_;
   std::optional<CursorRun> run_;

@@ -1,0 +1,130 @@
+#pragma once
+/// A list whose copies share their items, in blocks. A checkpoint has a source and a note for each
+/// file, and is copied and compared several times for each commit, which changes only a few.
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <initializer_list>
+#include <iterator>
+#include <memory>
+#include <utility>
+#include <vector>
+
+namespace spool {
+
+/// Copying a list changes its bookkeeping, so each list is for one thread at a time. Its copies may
+/// be on other threads.
+template <class Item>
+class SharedList {
+ public:
+  struct const_iterator {
+    using iterator_category = std::forward_iterator_tag;
+    using value_type = Item;
+    using difference_type = std::ptrdiff_t;
+    using pointer = const Item*;
+    using reference = const Item&;
+
+    reference operator*() const { return (*list)[index]; }
+    pointer operator->() const { return &**this; }
+    const_iterator& operator++() { return *this = {list, index + 1}; }
+    const_iterator operator++(int) { return {list, index++}; }
+    bool operator==(const const_iterator&) const = default;
+
+    const SharedList* list = nullptr;
+    std::size_t index = 0;
+  };
+  using value_type = Item;
+
+  SharedList() = default;
+  SharedList(std::initializer_list<Item> items) : SharedList(std::vector<Item>(items)) {}
+  explicit SharedList(std::vector<Item> items) {
+    for (Item& item : items)
+      push_back(std::move(item));
+  }
+
+  [[nodiscard]] std::size_t size() const { return blocks_.empty() ? 0 : size_; }
+  [[nodiscard]] bool empty() const { return size() == 0; }
+  [[nodiscard]] const_iterator begin() const { return {this, 0}; }
+  [[nodiscard]] const_iterator end() const { return {this, size()}; }
+  [[nodiscard]] const Item& operator[](std::size_t i) const {
+    return (*blocks_.at(i / kBlockItems).items)[i % kBlockItems];
+  }
+  [[nodiscard]] const Item& front() const { return (*this)[0]; }
+  [[nodiscard]] const Item& back() const { return (*this)[size() - 1]; }
+
+  /// The result must not be used once the list has been copied, because the copy shares the item.
+  [[nodiscard]] Item& change(std::size_t i) {
+    Block& block = blocks_.at(i / kBlockItems);
+    if (std::exchange(block.is_shared, false)) block.items = std::make_shared<Items>(*block.items);
+    return (*block.items)[i % kBlockItems];
+  }
+  /// Keeps sharing an item that stays the same. Returns whether it has changed.
+  bool set(std::size_t i, Item item) {
+    if ((*this)[i] == item) return false;
+    change(i) = std::move(item);
+    return true;
+  }
+  /// The result is as that of change().
+  Item& push_back(Item item) {
+    resize(size() + 1);
+    return change(size_ - 1) = std::move(item);
+  }
+  void resize(std::size_t count) {
+    for (std::size_t i = count; i < size() && i % kBlockItems != 0; ++i)
+      change(i) = {};
+    blocks_.resize((count + kBlockItems - 1) / kBlockItems);
+    size_ = count;
+  }
+  void erase_if(const auto& is_unwanted) {
+    std::vector<Item> items(begin(), end());
+    std::erase_if(items, is_unwanted);
+    *this = SharedList(std::move(items));
+  }
+
+  /// The first place from `i` on whose item `other` lacks or has otherwise; or size().
+  [[nodiscard]] std::size_t next_difference(const SharedList& other, std::size_t i) const {
+    const std::size_t common = std::min(size(), other.size());
+    while (i < common) {
+      const std::size_t block = i / kBlockItems;
+      if (blocks_[block].items == other.blocks_[block].items) {
+        i = std::min((block + 1) * kBlockItems, common);
+      } else if ((*this)[i] == other[i]) {
+        ++i;
+      } else {
+        break;
+      }
+    }
+    return std::min(i, size());
+  }
+  /// Calls `visit` with each such place.
+  void each_difference(const SharedList& other, const auto& visit) const {
+    for (auto i = next_difference(other, 0); i < size(); i = next_difference(other, i + 1))
+      visit(i);
+  }
+  bool operator==(const SharedList& other) const {
+    return size() == other.size() && next_difference(other, 0) == size();
+  }
+
+ private:
+  static constexpr std::size_t kBlockItems = 64;
+  using Items = std::array<Item, kBlockItems>;
+
+  /// Items that were ever shared are never changed again, so no thread has to ask who has them.
+  struct Block {
+    Block() = default;
+    Block(const Block& other) : items(other.items), is_shared(true) { other.is_shared = true; }
+    Block& operator=(const Block& other) { return *this = Block(other); }
+    Block(Block&&) noexcept = default;
+    Block& operator=(Block&&) noexcept = default;
+    ~Block() = default;
+
+    std::shared_ptr<Items> items = std::make_shared<Items>();
+    mutable bool is_shared = false;
+  };
+
+  std::vector<Block> blocks_;
+  std::size_t size_ = 0;  ///< unless the blocks were moved away
+};
+
+}  // namespace spool
