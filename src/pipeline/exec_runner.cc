@@ -27,7 +27,8 @@ namespace {
 constexpr int kJobPollMs = 50;
 /// Without -j, so many partitions are processed at once.
 constexpr std::int64_t kParallelPartitions = 16;
-/// With -j, a partition reads ahead until so many jobs could run, or memory forbids it.
+/// With -j, a partition reads ahead until so many jobs could run, or memory forbids it. So many
+/// jobs that fail in a row are taken for an outage.
 constexpr std::size_t kOpenJobsPerCommand = 2;
 constexpr std::size_t kJobsAheadBytes = std::size_t{32} << 20;
 /// The user is told of a job that keeps finished ones from being committed for so long.
@@ -125,6 +126,9 @@ class ExecRunner final : public Runner {
   std::map<int, JobLane> lanes_;  ///< by assignment; none is empty
   std::int64_t serial_ = 0;
   std::int64_t running_ = 0;
+  /// The jobs that have first failed since the last success. Retries do not count, or a few bad
+  /// records would stop a queue that is idle between their attempts.
+  std::size_t failed_in_a_row_ = 0;
   std::int64_t dropped_jobs_ = 0;   ///< that will_repeat(), and are not reported yet
   std::int64_t next_start_ns_ = 0;  ///< for --rate
   bool finishing_ = false;
@@ -194,10 +198,12 @@ bool ExecRunner::accepts(int id) const {
   if (found == lanes_.end() || fills(found->second)) return true;
   const JobLane& lane = found->second;
   if (in_order()) return false;
+  const auto most = static_cast<std::size_t>(options_.jobs.value_or(0)) * kOpenJobsPerCommand;
+  // Jobs that wait for a retry make room for others, except in an outage: there each further job
+  // would only use up its retries, and become a dead letter.
+  const std::size_t room = most + (failed_in_a_row_ < most ? lane.retrying : 0);
   // Each has its share, so that one that is held up leaves room for the others.
-  return lane.open.size() <
-             static_cast<std::size_t>(options_.jobs.value_or(0)) * kOpenJobsPerCommand &&
-         lane.bytes < kJobsAheadBytes / lanes_.size();
+  return lane.open.size() < room && lane.bytes < kJobsAheadBytes / lanes_.size();
 }
 
 /// Work that has begun is completed, unless that takes long. The rest is left to the next owner.
@@ -422,7 +428,9 @@ Result<void> ExecRunner::poll_command(int id, JobLane& lane, Job& job) {
   context_.report_ignored_failure(*end, job.at, job.first());
   std::string().swap(job.headed);
   lane.recount(job, command.shed());
+  if (outcome == Outcome::kDone) failed_in_a_row_ = 0;
   if (outcome != Outcome::kDone) {
+    if (!std::exchange(job.has_failed, true)) ++failed_in_a_row_;
     const bool discards =
         options_.to || (options_.pipe && (options_.may_retry() || options_.dead_letter));
     const auto printed =
@@ -578,6 +586,7 @@ Result<void> ExecRunner::collect() {
   };
   launcher_.relay_daemons();
   for (auto& [id, lane] : lanes_) {
+    lane.retrying = 0;
     for (auto next = lane.open.begin(); next != lane.open.end();) {
       Job& job = *next++->second;
       if (job.running()) {
@@ -585,6 +594,7 @@ Result<void> ExecRunner::collect() {
         note_end(id, lane, job);
       }
       if (job.stage == Stage::kWaiting) context_.retries.check(job.attempts(), steady_ms());
+      if (job.stage == Stage::kWaiting && job.due_ms > steady_ms()) ++lane.retrying;
       if (job.stage == Stage::kUnparsed) note(validate_output(id, lane, job));
       if (job.stage == Stage::kSignalled && job.due_ms <= steady_ms() && pending_signal() == 0)
         job.stage = Stage::kDone;

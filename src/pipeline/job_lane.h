@@ -44,6 +44,7 @@ struct LaneJob : ExecJob {
   std::size_t written = 0;
   std::int64_t looked_up = 0;      ///< the records that it had when no kept output was found
   std::string headed;              ///< while it runs with a ProgramRules::heading: that and input()
+  bool has_failed = false;         ///< in any of its runs
   bool fails_alone = false;        ///< it has stopped the consumer at a single bad record
   bool doubtful = false;           ///< it has failed, but its own store may have its records
   std::optional<Failure> failure;  ///< of a range that is set aside
@@ -61,6 +62,7 @@ class JobLane {
   std::deque<LaneJob> jobs;
   /// By serial: those that no key holds up, and that are not finished.
   std::map<std::int64_t, LaneJob*> open;
+  std::size_t retrying = 0;  ///< of those, the ones whose next attempt is not due yet
   std::size_t bytes = 0;
   std::int64_t finished_records = 0;
   std::int64_t last_begun = 0;          ///< a serial

@@ -147,10 +147,11 @@ std::int64_t Results::commit_wait_ms(bool caught_up) const {
     const auto partition = input.find(staged.first);
     return !partition || partition->revoking;
   };
-  // The notice of a dead letter is printed only once that is committed.
-  const bool awaited = !accepts() || full() || options_.commits_each || letters_.pending() > 0 ||
-                       (caught_up && (input.ended() || input.pressed())) ||
-                       std::ranges::any_of(staged_, leaves);
+  // The notice of a dead letter is printed only once that is committed. In a backlog it can wait.
+  const bool awaited =
+      !accepts() || full() || options_.commits_each ||
+      (caught_up && (letters_.pending() > 0 || input.ended() || input.pressed())) ||
+      std::ranges::any_of(staged_, leaves);
   if (sent_ahead() && !awaited) return Committer::kPipeTickMs;
   return awaited ? 0 : policy_.wait_ms(steady_ms(), caught_up);
 }

@@ -4,7 +4,7 @@
 import json
 
 import search_path  # noqa: F401
-from harness import equal, main
+from harness import equal, eventually, main
 from shell import Shell
 
 
@@ -27,6 +27,18 @@ def test_streak_starts_no_later_job(root):
     run("consume t -g g -j 2 --max-failures 5 --dead-letter dead --joblog jobs "
         "--exec '[ $(cat) = 0 ] && until [ $(wc -l <jobs) -ge 5 ]; do sleep 0.2; done'", 1)
     equal((len((run.folder / "jobs").read_text().splitlines()), run("consume dead")), (6, []))
+
+
+def test_waiting_retries_make_room_except_in_an_outage(root):
+    run, tried = numbers(root, 100), lambda name: (run.folder / name).read_text().split()
+    worker = "consume t -f -j 4 --retries 1 --retry-delay 1h --dead-letter dead"
+    for name, works in ("outage", "[ $n -lt 20 ]"), ("scattered", "[ $((n % 5)) != 0 ]"):
+        run.append(name, "")
+        run.start(f"{worker} -g {name} --exec 'read n; echo $n >>{name}; {works}'", f"{name}.err")
+    eventually("all jobs", lambda: len(tried("scattered")) == 100)
+    eventually("the outage", lambda: len(tried("outage")) >= 20 + 8)
+    # Eight have failed since the last success, at most three before it, and seven more were read by then.
+    assert len(tried("outage")) <= 20 + 8 + 3 + 7, tried("outage")
 
 
 def test_failed_stages(root):

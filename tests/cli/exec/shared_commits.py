@@ -1,0 +1,61 @@
+#!/usr/bin/env python3
+"""Files under --jq and dead letters in a backlog share transactions. Files under --exec do not."""
+
+import search_path  # noqa: F401
+from harness import equal, main
+from shell import Shell
+
+LOAD = "produce t '*.json' --resume state --transaction"
+
+
+def transactions(run, topic):
+    """Each marker takes an offset."""
+    offsets = run(rf"consume {topic} -F '%o\n'")
+    return int(offsets[-1]) + 2 - len(offsets)
+
+
+def with_files(root, served, bad=()):
+    """Returns the shell, and the lines of the good files."""
+    run, good = Shell(root, served), []
+    for n in range(60):
+        lines = [str(2 * n), '"bad"' if n in bad else str(2 * n + 1)]
+        run.append(f"{n:02}.json", "".join(line + "\n" for line in lines))
+        good += [] if n in bad else lines
+    return run, good
+
+
+def test_files_share_a_transaction_under_jq(root):
+    for served in False, True:
+        run, good = with_files(root, served)
+        run(f"{LOAD} --jq '. + 0'")
+        equal(run("consume t"), good)
+        assert transactions(run, "t") < 30
+
+
+def test_bad_files_leave_the_others_whole(root):
+    for served in False, True:
+        run, good = with_files(root, served, bad=(20, 21, 45))
+        for _ in range(2):
+            run(f"{LOAD} --jq '. + 0'", 5)
+            equal([n for n in range(60) if f"{n:02}.json" in run.said], [20, 21, 45])
+            equal(run("consume t"), good)
+
+
+def test_a_bad_file_repeats_no_side_effect(root):
+    run, good = with_files(root, False, bad=(20,))
+    run(f"{LOAD} --exec 'tee -a calls | grep -v bad'", 1)
+    equal(run("consume t"), good)
+    equal((run.folder / "calls").read_text().split(), [*good[:40], "40", '"bad"', *good[40:]])
+
+
+def test_dead_letters_share_commits_in_a_backlog(root):
+    for served in False, True:
+        run, jobs = Shell(root, served), [str(n) for n in range(200)]
+        run("produce t", text="\n".join(jobs))
+        run("consume t -g g --dead-letter dead --exec false")
+        equal(run("consume dead"), jobs)
+        assert transactions(run, "dead") < 100
+
+
+if __name__ == "__main__":
+    main(globals())
