@@ -24,7 +24,7 @@ class Results {
         context_(context),
         options_(context.rules.options),
         output_(context.output),
-        policy_(linger_ms(options_)) {}
+        policy_(CommitPolicy::for_results(context.rules.follows, linger_ms(options_))) {}
 
   ResultRecords records;
 

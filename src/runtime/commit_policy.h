@@ -22,6 +22,8 @@ namespace spool {
 class CommitPolicy {
  public:
   static constexpr std::int64_t kIntervalMs = 250;
+  /// With -f, where the next stage waits for each commit. Exactly-once Kafka Streams has the same.
+  static constexpr std::int64_t kFollowingMs = 100;
   /// The partitions of one transaction become readable within about this time.
   static constexpr std::int64_t kMarkersMs = 15;
 
@@ -36,10 +38,15 @@ class CommitPolicy {
   explicit CommitPolicy(std::optional<std::int64_t> linger_ms = {})
       : interval_ms_(std::min(linger_ms.value_or(kIntervalMs), kIntervalMaxMs)),
         backlog_ms_(interval_ms_) {}
+  /// For the results of a stage or a program.
+  [[nodiscard]] static CommitPolicy for_results(bool follows,
+                                                std::optional<std::int64_t> linger_ms) {
+    return CommitPolicy(linger_ms.value_or(follows ? kFollowingMs : kIntervalMs));
+  }
   /// For produce and replay. Unless they follow, no consumer expects their records promptly.
   [[nodiscard]] static CommitPolicy for_checkpoints(bool follows,
                                                     std::optional<std::int64_t> linger_ms) {
-    return CommitPolicy(linger_ms.value_or(follows ? kIntervalMs : 2 * kIntervalMs));
+    return CommitPolicy(linger_ms.value_or(follows ? kFollowingMs : 2 * kIntervalMs));
   }
 
   [[nodiscard]] std::int64_t interval_ms() const { return interval_ms_; }

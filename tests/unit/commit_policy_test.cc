@@ -45,6 +45,9 @@ TEST(CommitPolicy, LingerSetsTheRate) {
   EXPECT_EQ(commits_in_a_flow(CommitPolicy(2000), true), 5);
   EXPECT_EQ(commits_in_a_flow(CommitPolicy(INT64_MAX), true), 1);
   EXPECT_EQ(commits_in_a_flow(CommitPolicy::for_checkpoints(false, {}), true), 20);
+  EXPECT_EQ(commits_in_a_flow(CommitPolicy::for_checkpoints(true, {}), true), 100);
+  EXPECT_EQ(commits_in_a_flow(CommitPolicy::for_results(true, {}), true), 100);
+  EXPECT_EQ(commits_in_a_flow(CommitPolicy::for_results(false, {}), true), 40);
   EXPECT_EQ(commits_in_a_flow(CommitPolicy::for_checkpoints(false, 50), true), 200);
 }
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # ctest: threads long slow
-"""Every follower commits at once after a pause, up to four times a second in a flow, and whenever work waits."""
+"""Every follower commits at once after a pause, up to ten times a second in a flow, and whenever work waits."""
 
 import collections
 import contextlib
@@ -101,7 +101,7 @@ def transactional(root):
             yield place, argv
 
 
-def test_a_flow_takes_four_transactions_a_second(root):
+def test_a_flow_takes_ten_transactions_a_second(root):
     for place, argv in transactional(root):
         follower = Follower(place, [*argv, *["-Xlinger.ms=0"] * place.remote])
         with follower.running():
@@ -110,7 +110,7 @@ def test_a_flow_takes_four_transactions_a_second(root):
             began = time.monotonic()
             follower.feed(40)
             follower.wait_until_stored()
-            most = 4 * (time.monotonic() - began) + STARTUP_COMMITS
+            most = 10 * (time.monotonic() - began) + STARTUP_COMMITS
         assert follower.transactions() <= most, (follower.argv, follower.transactions(), most)
 
 
@@ -125,7 +125,7 @@ def test_a_stage_without_linger_does_not_speed_up_the_next(root):
             began = time.monotonic()
             first.feed(20)
             second.wait_until_stored()
-            most = 4 * (time.monotonic() - began) + STARTUP_COMMITS
+            most = 10 * (time.monotonic() - began) + STARTUP_COMMITS
         assert second.transactions() <= most, (first.argv, second.transactions(), most)
 
 
