@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""gzip, CSV, stored transforms, tails and groups status, each beside a simpler job on the same records.
+"""gzip, CSV, views, schemas, transforms, tails, files and failures, each beside a simpler job on the same records.
 
     everyday.py [--spool PROGRAM] [--quick] [--check] [--json] [--only NAME].. [--list]
 
@@ -7,10 +7,12 @@ Options and output are those of run.py. Needs gzip and sqlite3. The rows "*-time
 one slows their references too.
 """
 
+import json
 import os
 import random
 import shlex
 import shutil
+import subprocess
 import sys
 import time
 from functools import partial
@@ -106,8 +108,62 @@ class Everyday(search.Search):
         yield self.row(f"{name}-cpu", "ms", *times, "ratio", 2)
         self.shell_seconds('test "$(spool -d site groups status | grep -c " OK ")" = 1000')
 
+    def views(self, name):
+        self.shell_seconds("spool -d views produce t all.json && spool -d views consume t -J >quoted")
+        read = "spool -d views consume t"
+        yield from self.beside(f"{name}-pretty-cpu", f"{read} --pretty", f"{read} -J", 4,
+                               "grep '^ ' out | tr -d ' \\n' >flat && tr -d '\\n' <all.json | cmp - flat")
+        yield from self.beside(f"{name}-embed-cpu", f"{read} -J --embed-json", f"{read} -J", 2,
+                               """sed 's/.*"value"://; s/,"headers":.*//' out | cmp - all.json && mv out nested""")
+        yield from self.beside(f"{name}-load-cpu", "spool produce t -J nested", "spool produce t -J quoted", 2,
+                               "spool consume t | cmp - all.json")
+
+    def protobuf(self, name):
+        types = {"id": "int32", "user": "string", "at": "string", "country": "string", "amount": "double",
+                 "paid": "bool", "url": "string"}
+        avro = [{"name": field, "type": {"int32": "int", "bool": "boolean"}.get(t, t)} for field, t in types.items()]
+        Path("o.avsc").write_text(json.dumps({"type": "record", "name": "O", "fields": avro}))
+        fields = " ".join(f"optional {t} {field} = {n};" for n, (field, t) in enumerate(types.items(), 1))
+        Path("o.proto").write_text(f'syntax = "proto3"; message O {{ {fields} }}')
+        proto, avro = "-d proto --value-schema o.proto:O", "-d avro --value-schema o.avsc"
+        self.shell_seconds(f"spool produce t all.json {proto} && spool produce t all.json {avro}")
+        return self.beside(f"{name}-cpu", f"spool consume t {proto}", f"spool consume t {avro}", 1.5,
+                           f"spool consume t {avro} | cmp - out")
+
+    def drop_folder(self, count):
+        """The command that loads files of ten lines atomically, and the check of its result."""
+        self.shell_seconds(f"mkdir in{count} && head -{count}0 part.json | split -l 10 -a 4 - in{count}/x")
+        return (f"spool produce t 'in{count}/*' --resume state --transaction",
+                f"spool consume t >got && head -{count}0 part.json | cmp - got")
+
+    def files_jq(self, name):
+        load, check = self.drop_folder(80 if self.quick else 800)
+        return self.beside(f"{name}-cpu", f"{load} --jq .", load, 3, check)
+
+    def files_exec(self, name):
+        """Ten times as many files, without the CPU time of the commands."""
+        def own_ms(load, check):
+            self.shell_seconds('rm -rf "$SPOOL_DIR" state state.*')
+            with subprocess.Popen([*shlex.split(load), "--batch", "10", "--exec", "cat"], env=self.environ) as child:
+                os.waitid(os.P_PID, child.pid, os.WEXITED | os.WNOWAIT)
+                user, system = Path(f"/proc/{child.pid}/stat").read_text().split()[13:15]
+            self.shell_seconds(check)
+            return (int(user) + int(system)) * 1e3 / os.sysconf("SC_CLK_TCK")
+
+        many, few = (self.drop_folder(count // (4 if self.quick else 1)) for count in (2000, 200))
+        yield self.row(f"{name}-cpu", "ms", *self.turns(3, partial(own_ms, *many), partial(own_ms, *few)), "ratio", 13)
+        self.shell_seconds('rm -rf "$SPOOL_DIR" state state.*')
+        yield from self.memory(name, [*shlex.split(many[0]), "--batch", "10", "--exec", "cat"])
+
+    def dead_letters(self, name):
+        worker = "sh -c 'exec 2>notices; exec spool consume jobs -g g --dead-letter dead --exec {}'"
+        return self.beside(f"{name}-cpu", worker.format("false"), worker.format("true"), 1.5,
+                           "spool consume dead | cmp - jobs", "seq 200 >jobs && spool produce jobs jobs")
+
     CASES = (("gzip-write", gzip_write), ("gzip-read", gzip_read), ("typed-csv", csv), ("stored-jq", jq),
-             ("tail", tail), ("pipe", pipe), ("resume-wide", resume), ("status", status))
+             ("tail", tail), ("pipe", pipe), ("resume-wide", resume), ("status", status), ("views", views),
+             ("protobuf", protobuf), ("files-jq", files_jq), ("files-exec", files_exec),
+             ("dead-letters", dead_letters))
 
 
 if __name__ == "__main__":

@@ -522,6 +522,11 @@ class Links(run.Bench):
         yield from self.delay_rows(name, FLOW_GAP, self.two_stages, lambda *ends: self.two_stages(*ends)[:1], 1.4)
 
     @on_cluster
+    def flow_interval(self, name):
+        yield from self.delay_rows(name, FLOW_GAP, self.two_stages,
+                                   lambda *ends: self.two_stages(*ends, "--linger", "250ms"), 0.65)
+
+    @on_cluster
     def flow_linger(self, name):
         yield from self.delay_rows(name, FLOW_GAP, lambda *ends: self.two_stages(*ends, "--linger", 0),
                                    self.kcat_pipes, 3.5)
@@ -552,7 +557,8 @@ class Links(run.Bench):
              ("memory-stream", memory_stream), ("stage-gzip", stage_gzip), ("stage-zstd", stage_zstd),
              ("baseline-load", baseline_load), ("baseline-stage", baseline_stage),
              ("baseline-resume", baseline_resume), ("one-line", one_line), ("worker-delay", worker_delay),
-             ("flow-stages", flow_stages), ("flow-linger", flow_linger), ("resume-syncs", resume_syncs))
+             ("flow-stages", flow_stages), ("flow-interval", flow_interval), ("flow-linger", flow_linger),
+             ("resume-syncs", resume_syncs))
 
 
 if __name__ == "__main__":
