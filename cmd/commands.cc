@@ -100,22 +100,24 @@ Error unknown_command(const CommandLine& line) {
   return misuse(what, command_hint(line.command));
 }
 
-/// Another tool's action comes with that tool's options, which are not the mistake.
-std::optional<Error> unknown_action(const CommandDef& command,
-                                    const std::vector<std::string>& words) {
+/// The word in the place of an action. Empty if there is none, or an unknown option precedes it.
+std::string_view action_word(const CommandDef& command, const std::vector<std::string>& words) {
   std::size_t at = 0;
   while (at < words.size() && is_option(words[at])) {
     const OptionWord seen = read_option_word(&command, words[at]);
-    if (!seen.unknown.empty()) return std::nullopt;
+    if (!seen.unknown.empty()) return {};
     at += seen.takes;
   }
-  const auto actions = actions_of(command);
-  if (at >= words.size() || actions.empty() || words[at] == "ls" ||
-      std::ranges::find(actions, words[at], &ActionDef::name) != actions.end())
-    return std::nullopt;
-  std::string hint = action_hint(command, words[at]);
+  if (at >= words.size() || actions_of(command).empty()) return {};
+  return words[at] == "ls" ? "list" : std::string_view(words[at]);
+}
+
+/// Another tool's action comes with that tool's options, which are not the mistake.
+std::optional<Error> unknown_action(const CommandDef& command, std::string_view word) {
+  if (word.empty() || !typed_action.empty()) return std::nullopt;
+  std::string hint = action_hint(command, word);
   if (hint.empty()) return std::nullopt;
-  return misuse(fmt::format("unknown action '{}'", words[at]), std::move(hint));
+  return misuse(fmt::format("unknown action '{}'", word), std::move(hint));
 }
 
 void end_command(int exit_status) {
@@ -158,10 +160,13 @@ int run_program(int argc, char** argv) {
   }
   const CommandDef* command = find_command(line.command);
   if (command == nullptr) return usage_error("", unknown_command(line));
+  const std::string_view word = action_word(*command, line.rest);
+  for (const ActionDef& action : actions_of(*command))
+    if (action.name == word) typed_action = action.name;
   const auto parsed = parse_options(*command, line.rest);
   if (!parsed) {
     const int result =
-        usage_error(command->name, unknown_action(*command, line.rest).value_or(parsed.error()));
+        usage_error(command->name, unknown_action(*command, word).value_or(parsed.error()));
     report_misused_job(*command, line.rest);
     return result;
   }

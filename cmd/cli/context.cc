@@ -66,9 +66,13 @@ int of_several(int failed, std::size_t count) {
   return count > 1 && failed != status::kOk ? status::kFailure : failed;
 }
 
+constinit std::string_view typed_action;
+
 int usage_error(std::string_view command, const Error& error) {
-  console().report(Level::kError, error.with_hint(fmt::format("see 'spool {}{}-h'", command,
-                                                              command.empty() ? "" : " ")));
+  std::string hint = "see 'spool ";
+  for (const std::string_view word : {command, typed_action})
+    if (!word.empty()) hint.append(word) += ' ';
+  console().report(Level::kError, error.with_hint(hint + "-h'"));
   return status::kUsage;
 }
 

@@ -28,6 +28,8 @@ namespace spool {
 [[nodiscard]] int report_fatal(const Error& error);
 /// The status where one of `count` failed, with `failed`, and the others were done all the same.
 [[nodiscard]] int of_several(int failed, std::size_t count);
+/// The action on the command line, if its command has one. usage_error() points to its help.
+extern std::string_view typed_action;
 [[nodiscard]] int usage_error(std::string_view command, const Error& error);
 
 [[nodiscard]] Result<Common> read_common(const Args& args);

@@ -20,8 +20,14 @@ struct ForeignWord {
   std::string_view here;
 };
 
+constexpr std::string_view kProfileHint =
+    "--profile NAME or SPOOL_PROFILE to choose a [NAME] section of ~/.config/spool/config; see "
+    "'man spool-properties'";
+constexpr std::string_view kCompletionHint =
+    "the scripts for bash, zsh and fish that come with spool; see Completion in 'man spool'";
+
 // What kcat, rpk, journalctl and Kafka's own scripts take. A word --OPTION=VALUE is one of our
-// options with a value that it never takes.
+// options with a value that it never takes. A word "-X N" is an option followed by a number.
 constexpr auto kForeignWords = std::to_array<ForeignWord>({
     {"topics", "--list", "'spool topics list'"},
     {"topics", "--create", "'spool topics create TOPIC'"},
@@ -89,6 +95,8 @@ constexpr auto kForeignWords = std::to_array<ForeignWord>({
     {"produce", "--schema-key-type", "--key-schema FILE.proto:Message"},
     {"produce", "--proto-type", "--value-schema FILE.proto:Message"},
     {"consume", "-C", "'spool consume' without it"},
+    {"consume", "-C N",
+     "-F '%p %o %v\\n' to see where a match is, then -p P -o START:END for the records around it"},
     {"consume", "-G", "'spool consume TOPIC -g GROUP'"},
     {"consume", "-Z", "--null-marker NULL"},
     {"consume", "-O", "-F '%o %s\\n'"},
@@ -165,6 +173,11 @@ constexpr auto kForeignWords = std::to_array<ForeignWord>({
     {"", "--username", "--command-config FILE; 'man spool-connecting' has examples"},
     {"", "--broker-list", "-b HOST:PORT"},
     {"", "--zookeeper", "-b HOST:PORT with a broker's address"},
+    {"", "profile", kProfileHint},
+    {"", "profiles", kProfileHint},
+    {"", "context", kProfileHint},
+    {"", "completion", kCompletionHint},
+    {"", "completions", kCompletionHint},
     {"", "reset-offsets", "'spool reset-offsets -g GROUP'"},
     {"", "reset", "'spool reset-offsets -g GROUP'"},
     {"", "produce", "'spool produce TOPIC'"},
@@ -199,7 +212,7 @@ constexpr auto kCommandGuesses = std::to_array<std::pair<std::string_view, std::
     {"rm remove drop", "topics delete TOPIC"},
     {"info show stat", "topics describe TOPIC"},
     {"status health", "groups status"},
-    {"cluster", "topics describe --cluster"},
+    {"cluster brokers nodes", "topics describe --cluster"},
     {"config configs", "topics alter TOPIC -c K=V"},
     {"truncate purge", "topics trim TOPIC -o N"},
     {"check fsck", "topics verify"},
@@ -239,7 +252,10 @@ std::string foreign_hint(const CommandDef& command, std::string_view word) {
   return {};
 }
 
-std::string option_hint(const CommandDef& command, std::string_view option) {
+std::string option_hint(const CommandDef& command, std::string_view option, std::string_view next) {
+  if (!next.empty() && next.find_first_not_of("0123456789") == next.npos)
+    if (std::string hint = foreign_hint(command, fmt::format("{} N", option)); !hint.empty())
+      return hint;
   if (std::string foreign = foreign_hint(command, option); !foreign.empty()) return foreign;
   if (command.name == "consume" && option.size() == 2 && option[1] >= '0' && option[1] <= '9')
     return "use -n N for the last records, or -c N for the first";

@@ -13,8 +13,10 @@ namespace spool {
 
 /// For exactly this word of another tool.
 [[nodiscard]] std::string foreign_hint(const CommandDef& command, std::string_view word);
-/// `option` with its dashes; a command without a name stands for no command.
-[[nodiscard]] std::string option_hint(const CommandDef& command, std::string_view option);
+/// `option` with its dashes; a command without a name stands for no command. `next` is what
+/// follows the option.
+[[nodiscard]] std::string option_hint(const CommandDef& command, std::string_view option,
+                                      std::string_view next = {});
 [[nodiscard]] std::string command_hint(std::string_view word);
 [[nodiscard]] std::string action_hint(const CommandDef& command, std::string_view word);
 /// For a property, K=V, that only Kafka's console clients know.

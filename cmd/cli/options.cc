@@ -262,9 +262,12 @@ Result<Args> parse_options(const CommandDef& command, const std::vector<std::str
       only_words = true;
     } else {
       const OptionWord seen = read_option_word(&command, word);
-      if (!seen.unknown.empty())
+      if (!seen.unknown.empty()) {
+        const bool stands_alone = word == seen.unknown && i + 1 < args.size();
+        const std::string next = stands_alone ? args[i + 1] : word.substr(2);
         return fail(Errc::kUsage, fmt::format("unknown option '{}'", seen.unknown),
-                    {option_hint(command, seen.unknown)});
+                    {option_hint(command, seen.unknown, next)});
+      }
       if (const OptionDef& o = *seen.defs.back(); o.kind == OptionKind::kPairs) {
         if (seen.attached || i + seen.takes > args.size() ||
             args[i + 1].find('=') != std::string::npos)

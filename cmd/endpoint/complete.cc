@@ -272,6 +272,11 @@ class Completer {
     } else if (o.value == "SCHEMA") {
       if (!typed.empty() && std::string_view("registry").starts_with(typed)) return add("registry");
       out_.paths = Completion::Paths::kFiles;
+    } else if (o.name == "profile" || o.name == "to-profile") {
+      const bool has_own_file = o.name == "to-profile" && line_.has("to-command-config");
+      const auto file = line_.last_value(has_own_file ? "to-command-config" : "command-config");
+      for (const std::string& name : names_.profiles(file))
+        add(name);
     } else if (names_partitions(o)) {
       partition_value(o, typed);
     } else if (takes_configs(o)) {

@@ -40,6 +40,8 @@ class LiveNames {
   virtual std::vector<std::int32_t> partitions(const NamePlace& place,
                                                const std::string& topic) = 0;
   virtual std::vector<std::string> groups(const NamePlace& place) = 0;
+  /// Of that config file, or of the default one.
+  virtual std::vector<std::string> profiles(const std::optional<std::string>& file) = 0;
 };
 
 struct Candidate {

@@ -64,6 +64,10 @@ std::vector<std::string> StoredNames::groups(const NamePlace& place) {
   return look_up(place, [](Admin& admin) { return admin.list_groups(true); });
 }
 
+std::vector<std::string> StoredNames::profiles(const std::optional<std::string>& file) {
+  return profiles_in(file);
+}
+
 void StoredNames::exit_if_connected() const {
   if (used_network_) ::_exit(0);
 }

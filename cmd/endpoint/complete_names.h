@@ -13,6 +13,7 @@ class StoredNames : public LiveNames {
   std::vector<std::string> topics(const NamePlace& place) override;
   std::vector<std::int32_t> partitions(const NamePlace& place, const std::string& topic) override;
   std::vector<std::string> groups(const NamePlace& place) override;
+  std::vector<std::string> profiles(const std::optional<std::string>& file) override;
   /// Ends the process if a cluster was asked, because librdkafka is slow to shut down.
   void exit_if_connected() const;
 

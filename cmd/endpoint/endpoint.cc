@@ -321,6 +321,14 @@ NodeNeeds with_checkpoint_search(NodeNeeds needs) {
 
 }  // namespace
 
+std::vector<std::string> profiles_in(const std::optional<std::string>& file) {
+  const auto path = file ? file : default_settings_file();
+  std::error_code ignored;
+  // Reading a pipe could block the shell that asks.
+  if (!path || !std::filesystem::is_regular_file(*path, ignored)) return {};
+  return remote::profile_names(remote::read_config_once(*path).value_or(""));
+}
+
 Result<void> Endpoint::follow_leaders(const NodeNeeds& needs) {
   if (cluster || common.fs != nullptr) return {};
   const auto use = [this](remote::Settings settings) -> Result<void> {

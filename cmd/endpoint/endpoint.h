@@ -51,6 +51,9 @@ struct Endpoint {
 /// The cluster at `servers`, or else the one that the client properties name.
 [[nodiscard]] Result<Endpoint> cluster_endpoint(const Args& args,
                                                 const std::optional<std::string>& servers);
+/// The profiles of that config file, or of the default one; none if it cannot be read.
+[[nodiscard]] std::vector<std::string> profiles_in(const std::optional<std::string>& file);
+
 /// The cluster that replay writes to. --to-profile or --to-command-config give it properties of
 /// its own; otherwise it has those of the source. It has `result_schemas` only if the results are
 /// for a registry of its own.

@@ -33,6 +33,9 @@ class FakeNames : public LiveNames {
   Words topics(const NamePlace& place) override {
     return place.cluster.empty() ? topics_[place.dir.value_or("")] : place.cluster;
   }
+  Words profiles(const std::optional<std::string>& file) override {
+    return {"in-" + file.value_or("default")};
+  }
   std::vector<std::int32_t> partitions(const NamePlace& place, const std::string& topic) override {
     std::vector<std::int32_t> out;
     if (!place.dir)
@@ -73,6 +76,13 @@ TEST(Complete, CommandsWhereNoneIsYet) {
   EXPECT_EQ(offers({"--", "con"}), "consume");
   EXPECT_EQ(offers({"nonsense", ""}), "");
   EXPECT_EQ(offers({"nonsense", "-"}), "");
+}
+
+TEST(Complete, ProfilesOfTheFileThatTheCommandWouldRead) {
+  EXPECT_EQ(offers({"--profile", ""}), "in-default");
+  EXPECT_EQ(offers({"replay", "--command-config", "a", "--to-profile", ""}), "in-a");
+  EXPECT_EQ(offers({"replay", "--to-command-config", "b", "--to-profile", ""}), "in-b");
+  EXPECT_EQ(offers({"replay", "--to-command-config", "b", "--profile", ""}), "in-default");
 }
 
 TEST(Complete, EveryOptionOfTheTable) {

@@ -212,6 +212,14 @@ Result<std::pair<std::string, std::string>> parse_property(std::string_view text
   return std::pair(std::string(name), std::string(trim(text.substr(equals + 1))));
 }
 
+std::vector<std::string> profile_names(std::string_view text) {
+  std::vector<std::string> out;
+  if (const auto lines = parse_properties(text, ""))
+    for (const PropertyLine& p : *lines)
+      if (const auto section = section_of(p.text)) out.emplace_back(*section);
+  return out;
+}
+
 Result<void> read_settings(std::string_view text, const std::string& path,
                            const std::optional<std::string>& profile, Settings& out) {
   bool found = !profile;

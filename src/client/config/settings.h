@@ -73,6 +73,9 @@ struct Resolved {
 [[nodiscard]] Result<void> read_settings(std::string_view text, const std::string& path,
                                          const std::optional<std::string>& profile, Settings& out);
 
+/// The sections of such a file; none if it cannot be parsed.
+[[nodiscard]] std::vector<std::string> profile_names(std::string_view text);
+
 /// NAME=VALUE. Errc::kUsage.
 [[nodiscard]] Result<std::pair<std::string, std::string>> parse_property(std::string_view text);
 

@@ -49,6 +49,18 @@ says 2 'use --value-schema FILE' produce logins --property value.schema.file=a.a
 says 2 'require --value-schema' consume logins --property schema.registry.url=URL
 # Guessed commands.
 says 2 "unknown command 'tail' hint: use 'spool consume TOPIC -n 10 -f'" tail -f logins
+says 2 "use 'spool topics describe --cluster'" brokers
+says 2 'use --profile NAME' profile use prod
+says 2 'use --profile NAME' context
+says 2 'bash, zsh and fish' completion bash
+says 2 "unknown option '--before' hint: see 'spool topics trim -h'" topics trim logins --before 1
+says 2 "see 'spool groups describe -h'" groups -q describe g --max-lag x
+says 2 "see 'spool serve users create -h'" serve users create
+says 2 "use 'spool consume' without it" consume -C logins
+says 2 'for the records around it' consume logins --grep x -C 2
+says 2 'for the records around it' consume logins --grep x -C2
+printf '[prod]\nbootstrap.servers=a:1\n[dev]\n' >profiles
+expect_eq prod "$(SPOOL_CONFIG=profiles spool __complete prefix topics --profile p)" 'a profile'
 says 2 "unknown command 'ls' hint: use 'spool topics list'" ls
 says 2 "use 'spool consume TOPIC'" cat logins
 says 2 "use 'spool produce TOPIC'" help publish
