@@ -11,6 +11,12 @@ examples=0
 run_examples "$readme"
 [ "$examples" -ge 15 ] || fail "only $examples examples were found"
 
+# shellcheck disable=SC2016  # the fences of Markdown
+sed -n '/^```bash$/,/^```$/p' "$readme" | sed '/^```/d' >first
+run env TMPDIR="$T" sh -e first
+expect_ok
+expect_eq '4 5 1 2 3 4 5' "$(head -n 7 out | paste -sd ' ' -)" 'the output of the first block'
+
 # The two commands to paste.
 # shellcheck disable=SC2016  # the fences of Markdown
 sed -n '/^```sh$/,/^```$/p' "$readme" | sed -e '/^```/d' -e 's/ *#.*//' >commands
