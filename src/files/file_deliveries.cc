@@ -38,9 +38,13 @@ Result<FileLoader::Next> FileLoader::commit_delivery(TrackedFile& f) {
   delivery_ = Delivery::kNone;
   touch(f);
   // The first bad file restarts the command, which reads the other files of its transaction again.
-  // That must not repeat a program's side effects. Later bad files are rolled back alone.
-  const bool commits_alone = producer_.resume_file()->options.has_program &&
-                             (!options_.only_jq || !memory_.rejected.empty());
+  // That must not repeat a program's side effects, or its reports of bad records. Later bad files
+  // are rolled back alone.
+  const Account::Totals counts = tracker_.account().totals();
+  const bool can_repeat = options_.only_jq && counts.skipped == committed_counts_.skipped &&
+                          counts.dead_lettered == committed_counts_.dead_lettered;
+  const bool commits_alone =
+      producer_.resume_file()->options.has_program && (!can_repeat || !memory_.rejected.empty());
   TRY(commits_alone ? checkpoint(Producer::Save::kNow) : checkpoint_if_due());
   return Next::kOn;
 }
@@ -55,11 +59,21 @@ void FileLoader::refuse(const TrackedFile& f, const Error& why) {
     memory_.stop = {f.version.id, goes_on.error()};
 }
 
+/// The restart counts the earlier files of the transaction again. They had reached `counts`.
+void FileLoader::uncount_repeated(const Account::Totals& counts) {
+  Account& account = tracker_.account();
+  const std::int64_t dropped = committed_counts_.dropped - counts.dropped;
+  account.drop(dropped);
+  account.process(committed_counts_.processed - counts.processed + dropped, 0);
+  account.filter(committed_counts_.filtered - counts.filtered - dropped);
+}
+
 Result<FileLoader::Next> FileLoader::deliver(TrackedFile& f) {
   TRY_ASSIGN(const bool ready, is_deliverable(f));
   if (!ready) return Next::kOn;
   f.evidence.reset();  // a rollback must not leave what this delivery has shown
   const TrackedFile before = f;
+  const Account::Totals counts_before = tracker_.account().totals();
   TRY(fingerprint(f));
   if (f.progress == Progress::kRefused) return Next::kOn;
   judge_.begin(f);
@@ -87,6 +101,7 @@ Result<FileLoader::Next> FileLoader::deliver(TrackedFile& f) {
   producer_.discard();
   if (!why && !changed) return next ? Result<Next>(Next::kStop) : next;
   dropped_ = f.source;
+  uncount_repeated(counts_before);
   return Next::kStop;
 }
 

@@ -178,6 +178,7 @@ Result<void> FileLoader::checkpoint(Save save) {
     if (file.state().done.target.count > before) taker_.note_working();
   }
   checkpointed_ms_ = steady_ms();
+  committed_counts_ = tracker_.account().totals();
   if (had_work) policy_.note_commit(checkpointed_ms_, checkpointed_ms_ - began);
   return {};
 }

@@ -169,6 +169,7 @@ class FileLoader {
   [[nodiscard]] Result<void> doubt_encoding(Reading& r);
   [[nodiscard]] Result<Next> commit_delivery(TrackedFile& file);
   void refuse(const TrackedFile& file, const Error& why);
+  void uncount_repeated(const Account::Totals& counts);
   [[nodiscard]] Result<Next> deliver(TrackedFile& file);
 
   [[nodiscard]] Result<std::vector<TrackedFile*>> look_at_all();
@@ -212,6 +213,7 @@ class FileLoader {
 
   DeliveryJudge judge_;
   Delivery delivery_ = Delivery::kNone;
+  Account::Totals committed_counts_;  ///< at the last checkpoint
 
   Buffer buffer_;
   /// In a pass over many files: the file systems that were synced since its look.

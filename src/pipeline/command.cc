@@ -432,7 +432,8 @@ std::size_t Command::shed() {
   Buffer exact;
   exact.append(kept_.bytes());
   kept_ = std::move(exact);
-  return sizeof *this + kept_.capacity() + (spill_fd_ >= 0 ? kDescriptorBytes : 0);
+  return sizeof *this + kept_.capacity() + (end_ ? end_->errors.capacity() : 0) +
+         (spill_fd_ >= 0 ? kDescriptorBytes : 0);
 }
 
 void Command::terminate() {

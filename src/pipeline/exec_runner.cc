@@ -586,6 +586,7 @@ Result<void> ExecRunner::collect() {
   };
   launcher_.relay_daemons();
   for (auto& [id, lane] : lanes_) {
+    const std::int64_t now = steady_ms();
     lane.retrying = 0;
     for (auto next = lane.open.begin(); next != lane.open.end();) {
       Job& job = *next++->second;
@@ -593,8 +594,8 @@ Result<void> ExecRunner::collect() {
         note(poll_command(id, lane, job));
         note_end(id, lane, job);
       }
-      if (job.stage == Stage::kWaiting) context_.retries.check(job.attempts(), steady_ms());
-      if (job.stage == Stage::kWaiting && job.due_ms > steady_ms()) ++lane.retrying;
+      if (job.stage == Stage::kWaiting) context_.retries.check(job.attempts(), now);
+      if (job.stage == Stage::kWaiting && job.due_ms > now) ++lane.retrying;
       if (job.stage == Stage::kUnparsed) note(validate_output(id, lane, job));
       if (job.stage == Stage::kSignalled && job.due_ms <= steady_ms() && pending_signal() == 0)
         job.stage = Stage::kDone;

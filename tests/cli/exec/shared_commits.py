@@ -1,6 +1,9 @@
 #!/usr/bin/env python3
 """Files under --jq and dead letters in a backlog share transactions. Files under --exec do not."""
 
+import gzip
+import json
+
 import search_path  # noqa: F401
 from harness import equal, main
 from shell import Shell
@@ -39,6 +42,20 @@ def test_bad_files_leave_the_others_whole(root):
             run(f"{LOAD} --jq '. + 0'", 5)
             equal([n for n in range(60) if f"{n:02}.json" in run.said], [20, 21, 45])
             equal(run("consume t"), good)
+
+
+def test_a_restart_counts_the_other_files_once(root):
+    run, good = with_files(root, False)
+    run.append("05.json", '"bad"\n')
+    (run.folder / "20a.json").write_bytes(gzip.compress(b"1\n")[:-12])
+    for n, how in enumerate(("--dead-letter dead", "--on-bad skip")):
+        run(f"produce t{n} '*.json' --resume state{n} --transaction --summary {how} "
+            "--grep '^[^3]' --jq 'select(. % 10 != 0)'", 5)
+        kept = [line for line in good if line[0] != "3" and line[-1] != "0"]
+        counts = json.loads(run.said.splitlines()[-1])
+        equal([counts[name] for name in ("read", "written", "processed", "filtered")],
+              [len(good) + 1, len(kept), len(kept), len(good) - len(kept)])
+        equal((counts["dead_lettered"] + counts["skipped"], run(f"consume t{n}")), (1, kept))
 
 
 def test_a_bad_file_repeats_no_side_effect(root):
