@@ -153,7 +153,7 @@ def main():
     random.seed(int(os.environ.get("SPOOL_SEED", "1")))
     with tempfile.TemporaryDirectory(prefix="spool-test.") as root:
         os.chdir(root)
-        for name, text in re.findall(r"^(?:\$ )?cat >(\S+) <<'EOF'\n(.*?)^EOF", MANUAL, re.M | re.S):
+        for name, text in re.findall(r"^(?:\$ )?cat >([^\s/]+) <<'EOF'\n(.*?)^EOF", MANUAL, re.M | re.S):
             pathlib.Path(name).write_text(text)
         for recipe in whole_job, count, sqlite, files, postgresql:
             recipe()

@@ -153,7 +153,7 @@ DOCUMENTED = [
     ("spool-schemas.7", "The results of `--jq` or another program are stored as they are",
      Difference("undecodable: (default|strict|strict skip)", JQ, {"stored": DECODED[:1]}),
      Difference("undecodable: (skip|.*letters)", JQ, {"stored": DECODED})),
-    ("spool-programs.7", "In consume and replay, a record that `--where` cannot test does not count",
+    ("spool-programs.7", "In consume and replay, a record that `--where` cannot test, such as invalid JSON, is not",
      Difference("max failures, where", "produce", ends([A], status=1))),
     ("spool-produce.1", "Records keep their partitions",
      Difference("more partitions.*", "produce", {"stored": SPREAD}),
