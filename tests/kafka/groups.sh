@@ -56,10 +56,12 @@ run spool -d "$logs" groups list
 expect_ok
 expect_out 'classic\ndeleted\nforced\nnewer\n'
 run spool -d "$logs" consume t -g classic -c 3
-expect_ok
+expect_status 0
+expect_err_has 'probably committed by another application'
 expect_out 'v6\nv7\nv8\n'
 run spool -d "$logs" consume t -g newer -c 3
-expect_ok
+expect_status 0
+expect_err_has 'probably committed by another application'
 expect_out 'v8\nv9\nv10\n'
 run spool -d "$logs" consume t -g fresh -c 4
 expect_ok
