@@ -146,7 +146,7 @@ DOCUMENTED = [
      Difference("where, .*: default", READERS, ends([A, B]))),
     ("spool-json.7", "`--strict` still stops consume and replay at them",
      Difference("where, .*: strict letters", READERS, ends([A], status=5))),
-    ("spool-produce.1", "Blank values are filtered out without an error",
+    ("spool-produce.1", "filters out empty and whitespace-only values without an error",
      Difference("blank, where", "produce", ends([A, B]))),
     ("spool-json.7", "Only produce without `--jq` can take its time from the key or a header",
      Difference("tombstone, time in key", "produce ", ends([TIMED_KEY._replace(timestamp=EVENT)]))),
