@@ -52,8 +52,7 @@ Result<void> discover_with_group(Backend& backend, const GroupOptions& group,
   const GroupLook look = group_look(group);
   if (look == GroupLook::kNone) return subscription.discover();
   TRY_ASSIGN(const auto admin, backend.admin());
-  TRY_ASSIGN(const auto fetched, admin->fetch_offsets(group.peeked ? *group.peeked : *group.name));
-  const GroupRecord found = fetched.value_or(GroupRecord());
+  TRY_ASSIGN(const auto found, admin->offsets_or_none(group.peeked ? *group.peeked : *group.name));
   for (const auto& [at, committed] : found.offsets)
     subscription.peeked[at] = committed.offset;
   TRY(subscription.discover());

@@ -178,6 +178,12 @@ class Admin {
       const std::string& group) = 0;
   [[nodiscard]] virtual Result<std::optional<GroupRecord>> fetch_offsets(
       const std::string& group) = 0;
+  /// Like fetch_offsets(), but an unknown group is one without offsets. Telling them apart takes a
+  /// DescribeGroups request, at which librdkafka may hang or abort if the broker lacks it.
+  [[nodiscard]] virtual Result<GroupRecord> offsets_or_none(const std::string& group) {
+    TRY_ASSIGN(auto record, fetch_offsets(group));
+    return std::move(record).value_or(GroupRecord());
+  }
   /// Reports offsets that an open transaction commits; for all groups if none is named.
   [[nodiscard]] virtual Result<void> report_pending_offsets(std::vector<std::string>) { return {}; }
   /// Where the group's undo point is kept; see UndoPoint. The file's folder may not exist yet.

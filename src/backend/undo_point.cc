@@ -22,7 +22,7 @@ UndoFile pending_undo(UndoFile file) {
 }  // namespace
 
 Result<bool> UndoPoint::differs_from_group(const OffsetsBefore& offsets) {
-  TRY_ASSIGN(const auto record, admin_.fetch_offsets(group_));
+  TRY_ASSIGN(const std::optional<GroupRecord> record, admin_.offsets_or_none(group_));
   return std::ranges::any_of(offsets, [&](const auto& entry) {
     return entry.second.offset != committed_offset(record, entry.first);
   });

@@ -25,9 +25,9 @@ Result<void> RunMove::open(OffsetsBefore& before) {
   TRY_ASSIGN(admin_, backend_.admin());
   // A directory has told all of them already.
   if (backend_.store() == nullptr && std::ranges::none_of(before, has_offset)) {
-    const auto record = admin_->fetch_offsets(group_);
+    const auto record = admin_->offsets_or_none(group_);
     if (!record && record.error().code == Errc::kCancelled) return fail(record.error());
-    for (const auto& [at, value] : record.value_or(std::nullopt).value_or(GroupRecord()).offsets)
+    for (const auto& [at, value] : record.value_or(GroupRecord()).offsets)
       before.try_emplace(at, OffsetBefore{value.offset, {}, restorable_metadata(value.metadata)});
   }
   creates_group_ = std::ranges::none_of(before, has_offset);

@@ -259,8 +259,12 @@ class KafkaAdmin final : public Admin {
     return std::move(found.begin()->second);
   }
 
+  Result<GroupRecord> offsets_or_none(const std::string& group) override {
+    return remote::only_result(requests_.group_offsets({group}));
+  }
+
   Result<std::optional<GroupRecord>> fetch_offsets(const std::string& group) override {
-    TRY_ASSIGN(const GroupRecord record, remote::only_result(requests_.group_offsets({group})));
+    TRY_ASSIGN(const GroupRecord record, offsets_or_none(group));
     if (!record.offsets.empty()) return std::optional(record);
     TRY_ASSIGN(const auto described, remote::only_result(requests_.describe_groups({group})));
     return described.state == "Dead" ? std::nullopt : std::optional(record);

@@ -15,6 +15,7 @@ from cluster_reading import run, start
 from serve import SLOW, equal, main, spool
 
 REQUESTS_MAX = 40
+DESCRIBE_GROUPS = 15
 
 
 def keyed(rng, count, size):
@@ -79,6 +80,17 @@ def test_reading_agrees_with_the_directory(root):
         wanted = spool(root, "consume", topic, *shown).splitlines()
         followed = remote("consume", topic, "-f", "-c", str(len(wanted)), *shown)[0].splitlines()
         equal(sorted(followed, key=lambda line: int(line.split()[0])), wanted)
+
+
+def test_a_new_group_is_described_no_more_than_an_old_one(root):
+    """librdkafka, which would ask whether the group exists, may hang if the broker lacks that request."""
+    remote = counting(serve(root)[0])
+    spool(root, "produce", "t", input=b"a\nb\n")
+    spool(root, "consume", "t", "-g", "old", "-c", "1")
+    for how in ["--peek"], []:
+        (old, asked_of_old), (new, asked_of_new) = (remote("consume", "t", "-g", g, *how) for g in ("old", "new"))
+        equal((old, new), (b"b\n", b"a\nb\n"))
+        equal(asked_of_new[DESCRIBE_GROUPS], asked_of_old[DESCRIBE_GROUPS])
 
 
 def test_an_idle_follower_waits_in_one_request(root):
