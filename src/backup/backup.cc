@@ -84,6 +84,7 @@ class BackupUpdate {
   [[nodiscard]] bool source_has(const std::string& topic) const;
   [[nodiscard]] std::string restore_hint(const std::vector<std::string>& topics) const;
   void note_loss(const TopicInfo& saved, const std::string& loss, std::string remedy = {});
+  void follow_status_topic();
   void note_evident_losses();
   void report_kept(const std::string& loss, std::string remedy);
   void note_lost_configs(const TopicInfo& topic);
@@ -245,6 +246,22 @@ void BackupUpdate::report_kept(const std::string& loss, std::string remedy) {
   Error problem{Errc::kConflict, 0, text + " keeps its copy"};
   problem.hints = {std::move(remedy), "give -y to discard the copy"};
   report_.problems.push_back(std::move(problem));
+}
+
+/// Drops the earlier copy of a deleted or recreated status topic, because each job replaces its
+/// report anyway. The copy stays if the source has no other topic, as after a lost disk.
+void BackupUpdate::follow_status_topic() {
+  const auto saved = saved_topics_.find(std::string(kStatusTopic));
+  if (saved == saved_topics_.end()) return;
+  const auto is_same = [&](const TopicInfo& t) {
+    return t.name == kStatusTopic && t.id == saved->second.id;
+  };
+  const auto is_other = [](const TopicInfo& t) {
+    return t.name != kStatusTopic && !is_internal_topic(t.name);
+  };
+  if (std::ranges::none_of(snapshot_.topics, is_same) &&
+      std::ranges::any_of(snapshot_.topics, is_other))
+    saved_topics_.erase(saved);
 }
 
 /// Several deleted topics share one message.
@@ -475,6 +492,7 @@ Result<Report> BackupUpdate::run(const Store::Options& options) {
       note_omissions(source_.env(), snapshot_, previous_.value_or(Manifest()), next_);
   take_source_owner();
   TRY(open_staging(options));
+  follow_status_topic();
   note_evident_losses();
   for (const TopicInfo& topic : snapshot_.topics) {
     note_lost_configs(topic);
