@@ -146,6 +146,8 @@ inline constexpr auto kGroups = joined_sets(
      {.actions = "describe status"}},
     {"max-lag-time", '\0', kValue, "DUR",
      "exit with status 1 if an unread record is older than DUR", {.actions = "describe status"}},
+    {"max-dead-letters", '\0', kValue, "N",
+     "exit with status 1 if over N dead letters are unread", {.actions = "status"}},
     {"until-caught-up", '\0', kFlag, "", "wait until the lag is zero", {.actions = "describe"}}}),
   option_set("execution options", {
     {"if-exists", '\0', kFlag, "", "succeed if the group does not exist", {.actions = "delete"}},

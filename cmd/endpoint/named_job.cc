@@ -19,7 +19,7 @@ namespace spool {
 namespace {
 
 constexpr std::size_t kJobNameBytesMax = 255;
-/// Below kFinalReportMs, so that the warning can say why a cluster was not reached.
+/// Below the wait for the last report, so that the warning can say why a cluster was not reached.
 constexpr std::int64_t kReportReachMs = 3000;
 
 /// Not destroyed by exit(), which may run on any thread.
@@ -74,14 +74,14 @@ Endpoint endpoint_for_reports(const Endpoint& of_job) {
 }
 
 /// Runs in the ReportProcess. It connects anew each time, and holds no lock in between.
-Result<void> store_at(Endpoint endpoint, Intent intent, const Args& args, const std::string& json,
+Result<void> store_at(Endpoint endpoint, const Args& args, const std::string& json,
                       std::optional<JobReport>& earlier) {
   LongWait::report_by(Reporter());
   TRY_ASSIGN(JobReport report, JobReport::parse(json));
   hide_command_words(args, report.error);
   const std::string topic(kStatusTopic);
   TRY(endpoint.follow_leaders({.written = {topic}, .read = {topic}}));
-  TRY_ASSIGN(const auto backend, endpoint.open(intent));
+  TRY_ASSIGN(const auto backend, endpoint.open(Intent::kWrite));
   return store_job_report(*backend, args.value("name").value_or(""), std::move(report), earlier);
 }
 
@@ -97,8 +97,7 @@ Result<std::optional<std::int64_t>> read_expected_gap(const Args& args, OptionNa
 
 }  // namespace
 
-Result<void> begin_named_job(std::string_view command, const Args& args, const Endpoint& endpoint,
-                             Intent intent) {
+Result<void> begin_named_job(std::string_view command, const Args& args, const Endpoint& endpoint) {
   const auto name = args.value("name");
   if (!name) return {};
   if (name->empty() || name->size() > kJobNameBytesMax || printable(*name) != *name)
@@ -118,10 +117,12 @@ Result<void> begin_named_job(std::string_view command, const Args& args, const E
   std::signal(SIGPIPE, SIG_IGN);
   std::optional<JobReport> earlier;
   const auto store = [&](const std::string& json) {
-    return store_at(endpoint_for_reports(endpoint), intent, args, json, earlier);
+    return store_at(endpoint_for_reports(endpoint), args, json, earlier);
   };
-  named_job = new JobReporter(*name, std::move(report), endpoint.common.account, console(),
-                              {store, compact_what_was_kept});
+  const bool has_resume_file =
+      args.has("resume") || args.has("offsets-file") || args.has("offsets-from");
+  named_job = new JobReporter(*name, RunWatch(std::move(report), has_resume_file, steady_ms()),
+                              endpoint.common.account, console(), {store, compact_what_was_kept});
   return {};
 }
 

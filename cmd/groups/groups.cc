@@ -44,6 +44,7 @@ struct GroupsCommand {
   std::vector<TopicChoice> topics;
   std::optional<std::int64_t> max_lag;
   std::optional<std::int64_t> max_lag_ms;
+  std::optional<std::int64_t> max_dead_letters;
   std::optional<std::int64_t> watch_ms;
 };
 
@@ -95,6 +96,9 @@ Result<GroupsCommand> read_groups_command(const Args& args) {
   TRY_ASSIGN(out.topics, parse_topic_choices(args.list("topic")));
   if (const auto n = args.value("max-lag")) {
     TRY_ASSIGN(out.max_lag, read_number("max-lag", *n, 0, INT64_MAX));
+  }
+  if (const auto n = args.value("max-dead-letters")) {
+    TRY_ASSIGN(out.max_dead_letters, read_number("max-dead-letters", *n, 0, INT64_MAX));
   }
   if (args.has("watch")) {
     if (out.action == "list" && !args.has("long"))
@@ -415,9 +419,9 @@ Result<int> show_status_of_jobs(Backend& backend, Admin& admin, const Args& args
   const std::string format = args.value("format").value_or("text");
   if (command.watch_ms) install_signals();
   warn_unless_status_is_compacted(admin);
+  const StatusLimits limits{command.max_lag, command.max_lag_ms, command.max_dead_letters};
   for (bool first = true;; first = false) {
-    TRY_ASSIGN(const StatusPage page, status_page(backend, admin, command.names,
-                                                  {command.max_lag, command.max_lag_ms}, format));
+    TRY_ASSIGN(const StatusPage page, status_page(backend, admin, command.names, limits, format));
     const int printed = print_out((first || format != "text" ? "" : "\n") + page.text);
     if (printed != status::kOk) return printed;
     for (const Error& error : page.errors)

@@ -7,37 +7,13 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "backend/deletion/record_counter.h"
 #include "base/human_time.h"
 #include "base/printable.h"
 #include "base/text_file.h"
 #include "cli/context.h"
-#include "log/deletion/deletion.h"
 
 namespace spool {
 namespace {
-
-KnownCount count_letters_in(RecordCounter& counter, bool on_cluster, LogEnds& ends,
-                            const std::string& name) {
-  // A cluster has to send what is counted. The other offsets count as one record each.
-  constexpr std::int64_t kFetchedOffsetsMax = 1000;
-  const auto topic = ends.topic(name);
-  if (!topic) return std::nullopt;
-  if (*topic == nullptr) return 0;
-  std::int64_t sum = 0;
-  std::int64_t offsets = 0;
-  for (const PartitionId p : (*topic)->partitions) {
-    const auto log = ends.of({name, p}).value_or(std::nullopt);
-    if (!log) return std::nullopt;
-    Result<RecordCount> count = RecordCount{log->end - log->start};
-    offsets += count->value;
-    if (!on_cluster || offsets <= kFetchedOffsetsMax)
-      count = counter.count(**topic, p, log->start, log->end);
-    if (!count) return std::nullopt;
-    sum += count->value;
-  }
-  return sum;
-}
 
 std::string stage_table(const std::vector<StageRow>& rows, TableFormat format) {
   Table table{.columns = {"group", "topic", "targets", "members", "lag", "last_commit",
@@ -46,15 +22,17 @@ std::string stage_table(const std::vector<StageRow>& rows, TableFormat format) {
               .json_columns = {"targets"}};
   const Cell unknown = std::monostate();
   const auto known = [&](const auto& value) { return value ? Cell(*value) : unknown; };
-  for (const auto& [name, topic, note, members, lag, dead_letters, state] : rows) {
+  for (const StageRow& row : rows) {
+    const CommitNote& note = row.note;
     std::string targets = fmt::to_string(fmt::join(note.targets, ","));
     // Valid topic names need no escapes.
     if (format == TableFormat::kJson || format == TableFormat::kJsonLines)
       targets =
           targets.empty() ? "[]" : fmt::format(R"(["{}"])", fmt::join(note.targets, R"(",")"));
-    table.rows.push_back({name, topic.empty() ? unknown : Cell(topic), targets, known(members),
-                          known(lag), note.time ? Cell(note.time->value()) : unknown,
-                          known(note.dead_letter), known(dead_letters)});
+    table.rows.push_back({row.name, row.topic.empty() ? unknown : Cell(row.topic), targets,
+                          known(row.members), known(row.lag),
+                          note.time ? Cell(note.time->value()) : unknown, known(note.dead_letter),
+                          known(row.dead_letters)});
   }
   return format_table(table, format);
 }
@@ -180,8 +158,11 @@ class StageTree {
     line.age = note.time
                    ? human_seconds(std::max<std::int64_t>(now_ - *note.time, 0) / 1000) + " ago"
                    : "unknown";
+    if (row.lacks_result) line.age = "never";
     if (note.dead_letter)
       line.dead_letters = count(row.dead_letters) + " in " + printable(*note.dead_letter);
+    if (note.dead_letter && row.unread_dead_letters)
+      line.dead_letters += fmt::format(" ({} unread)", *row.unread_dead_letters);
     auto read = note.outputs();
     std::erase_if(read, [this](const std::string& topic) { return !readers_.contains(topic); });
     const bool only_target = read.size() == 1 && read == note.targets;
@@ -234,21 +215,13 @@ Result<std::vector<StageRow>> stage_rows(Backend& backend, Admin& admin, LogEnds
   return out;
 }
 
-void count_dead_letters(Backend& backend, LogEnds& ends, std::vector<StageRow>& rows) {
+void add_dead_letter_counts(Backend& backend, LogEnds& ends, std::vector<StageRow>& rows) {
   std::set<std::string> topics;
   for (const StageRow& row : rows)
     if (row.note.dead_letter) topics.insert(*row.note.dead_letter);
-  if (topics.empty()) return;
-  ends.load(topics);
-  RecordCounter counter(backend, CountEffort::kBounded);
-  std::map<std::string, KnownCount> counted;
-  for (StageRow& row : rows) {
-    const auto& topic = row.note.dead_letter;
-    if (!topic) continue;
-    if (!counted.contains(*topic))
-      counted[*topic] = count_letters_in(counter, backend.store() == nullptr, ends, *topic);
-    row.dead_letters = counted.at(*topic);
-  }
+  const DeadLetterCounts counts = count_dead_letters(backend, ends, topics);
+  for (StageRow& row : rows)
+    if (row.note.dead_letter) row.dead_letters = counts.at(*row.note.dead_letter);
 }
 
 std::string stage_tree(const std::vector<StageRow>& rows) {
@@ -260,7 +233,7 @@ Result<std::string> pipeline_page(Backend& backend, Admin& admin,
                                   const std::vector<TopicChoice>& choices, TableFormat format) {
   LogEnds ends(admin);
   TRY_ASSIGN(auto rows, stage_rows(backend, admin, ends, groups, choices));
-  count_dead_letters(backend, ends, rows);
+  add_dead_letter_counts(backend, ends, rows);
   return format == TableFormat::kText ? stage_tree(rows) : stage_table(rows, format);
 }
 

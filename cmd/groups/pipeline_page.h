@@ -9,11 +9,10 @@
 #include "backend/backend.h"
 #include "backend/commit_note.h"
 #include "cli/table.h"
+#include "groups/dead_letter_counts.h"
 #include "groups/group_view.h"
 
 namespace spool {
-
-using KnownCount = std::optional<std::int64_t>;
 
 /// A reader of one topic.
 struct StageRow {
@@ -23,7 +22,10 @@ struct StageRow {
   KnownCount members = {};
   KnownCount lag = {};
   KnownCount dead_letters = {};
-  std::string_view state = {};  ///< for `groups status`
+  // These are for `groups status`.
+  std::string_view state = {};
+  bool lacks_result = false;  ///< The job has never had a result.
+  KnownCount unread_dead_letters = {};
 };
 
 /// Without the counts of dead letters.
@@ -31,7 +33,7 @@ struct StageRow {
                                                        LogEnds& ends,
                                                        const std::vector<GroupView>& groups,
                                                        const std::vector<TopicChoice>& choices);
-void count_dead_letters(Backend& backend, LogEnds& ends, std::vector<StageRow>& rows);
+void add_dead_letter_counts(Backend& backend, LogEnds& ends, std::vector<StageRow>& rows);
 /// Fits the terminal, if there is one.
 [[nodiscard]] std::string stage_tree(const std::vector<StageRow>& rows);
 

@@ -21,7 +21,8 @@ struct StatusRow {
   std::optional<JobReport> report = {};
   bool is_job = true;
   JobVerdict verdict = {};
-  std::vector<StageRow> stages = {};  ///< of its group
+  std::vector<StageRow> stages = {};              ///< of its group
+  std::optional<UnreadDeadLetters> letters = {};  ///< only with --max-dead-letters
 
   [[nodiscard]] std::optional<std::string> group() const {
     if (!is_job) return name;
@@ -35,6 +36,17 @@ struct StatusRow {
       sum = sum.value_or(0) + *stage.lag;
     }
     return sum;
+  }
+  [[nodiscard]] KnownCount unread_dead_letters() const {
+    return letters ? letters->count : std::nullopt;
+  }
+  /// A job's report is newer than the notes in its group's commits.
+  [[nodiscard]] std::set<std::string> dead_letter_topics() const {
+    if (report && report->job.dead_letter_topic) return {*report->job.dead_letter_topic};
+    std::set<std::string> out;
+    for (const StageRow& stage : stages)
+      if (stage.note.dead_letter) out.insert(*stage.note.dead_letter);
+    return out;
   }
 };
 
@@ -54,11 +66,13 @@ Result<std::vector<StatusRow>> read_job_rows(Backend& backend, const std::set<st
   return out;
 }
 
-/// Returns the groups of the rows, and adds a row for each chosen group that no job has.
+/// Returns the groups of the rows, and adds a row for each chosen group that no job has. The
+/// `names` that match nothing go to `unmatched`.
 Result<std::vector<GroupView>> add_group_rows(Admin& admin, const std::set<std::string>& names,
-                                              std::vector<StatusRow>& rows, StatusPage& page) {
+                                              std::vector<StatusRow>& rows, StatusPage& page,
+                                              std::set<std::string>& unmatched) {
   std::set<std::string> of_jobs;
-  std::set<std::string> unmatched = names;
+  unmatched = names;
   for (const StatusRow& row : rows) {
     unmatched.erase(row.name);
     if (row.group()) unmatched.erase(*of_jobs.insert(*row.group()).first);
@@ -75,17 +89,35 @@ Result<std::vector<GroupView>> add_group_rows(Admin& admin, const std::set<std::
     if (!of_jobs.contains(name)) rows.push_back({.name = name, .is_job = false});
     out.push_back(std::move(*group));
   }
-  for (const std::string& name : unmatched)
-    page.errors.push_back(
-        Error{Errc::kNotFound, 0, fmt::format("no job or group '{}'", name)}.with_hint(
-            "a job appears with its first report"));
   return out;
 }
 
-Result<GroupFacts> facts_of(const GroupView& group, const LagLimits& limits, LogEnds& ends,
+/// Any group may have redriven a job's dead letters, so this needs the offsets of all groups.
+/// `groups` has them if `is_complete`. A row with several dead-letter topics gets the worst.
+Result<void> add_unread_dead_letters(Backend& backend, Admin& admin, LogEnds& ends,
+                                     std::vector<GroupView> groups, bool is_complete,
+                                     std::vector<StatusRow>& rows) {
+  std::set<std::string> topics;
+  for (const StatusRow& row : rows)
+    topics.merge(row.dead_letter_topics());
+  if (!topics.empty() && !is_complete) {
+    TRY_ASSIGN(auto all, admin.describe_groups([](const auto&) { return true; }));
+    for (auto& [name, group] : all)
+      if (group) groups.push_back(std::move(*group));
+  }
+  const DeadLetterCounts counts = count_unread_dead_letters(backend, admin, ends, topics, groups);
+  for (StatusRow& row : rows)
+    for (const std::string& topic : row.dead_letter_topics())
+      if (const KnownCount count = counts.at(topic);
+          !row.letters || count.value_or(INT64_MAX) > row.letters->count.value_or(INT64_MAX))
+        row.letters = UnreadDeadLetters{topic, count};
+  return {};
+}
+
+Result<GroupFacts> facts_of(const GroupView& group, const StatusLimits& limits, LogEnds& ends,
                             LagProbe& probe) {
   TRY_ASSIGN(auto rows, offset_rows(ends, group, {}));
-  if (limits.ms) probe.add_ages(ends, rows);
+  if (limits.lag_ms) probe.add_ages(ends, rows);
   GroupFacts out{group.name};
   for (const OffsetRow& row : rows) {
     out.lost += row.lost();
@@ -93,8 +125,7 @@ Result<GroupFacts> facts_of(const GroupView& group, const LagLimits& limits, Log
     out.lag_ms = std::max(out.lag_ms, row.lag_ms.value_or(0));
     if (row.unknown) out.unknown_lag = row.unknown->summary();
   }
-  if (limits.records && out.lag > *limits.records && !probe.exceeds(ends, rows, *limits.records))
-    out.lag = 0;
+  if (limits.lag && out.lag > *limits.lag && !probe.exceeds(ends, rows, *limits.lag)) out.lag = 0;
   return out;
 }
 
@@ -111,6 +142,16 @@ std::vector<StageRow> stages_by_report(const StatusRow& row) {
   return out;
 }
 
+std::string problem_line(const StatusRow& row) {
+  std::string out =
+      fmt::format("{}: {}: {}", row.name, name_of(row.verdict.state), row.verdict.reason);
+  if (row.verdict.state == JobState::kLate)
+    out += "; to retire the job, run: " +
+           spool_command(
+               fmt::format("produce {} -k {} --tombstone", kStatusTopic, shell_word(row.name)));
+  return printable(out) + '\n';
+}
+
 std::string status_tree(Backend& backend, LogEnds& ends, const std::vector<StatusRow>& rows) {
   std::vector<StageRow> stages;
   std::string problems;
@@ -120,40 +161,47 @@ std::string status_tree(Backend& backend, LogEnds& ends, const std::vector<Statu
       stage.name = row.name;
       stage.state = name_of(row.verdict.state);
       if (row.report) stage.note.time = row.report->last_result;
+      stage.lacks_result = row.report && !row.report->has_had_result;
+      if (row.letters && row.letters->topic == stage.note.dead_letter)
+        stage.unread_dead_letters = row.letters->count;
       stages.push_back(std::move(stage));
     }
-    if (row.verdict.state != JobState::kOk)
-      problems += printable(fmt::format("{}: {}: {}", row.name, name_of(row.verdict.state),
-                                        row.verdict.reason)) +
-                  '\n';
+    if (row.verdict.state != JobState::kOk) problems += problem_line(row);
   }
-  count_dead_letters(backend, ends, stages);
+  add_dead_letter_counts(backend, ends, stages);
   return stage_tree(stages) + (problems.empty() ? "" : '\n' + problems);
 }
 
-std::string status_table(const std::vector<StatusRow>& rows, TableFormat format) {
+std::string status_table(const std::vector<StatusRow>& rows, const StatusLimits& limits,
+                         TableFormat format) {
   Table table{
       {"name", "state", "reason", "kind", "group", "lag", "host", "last_report", "last_result"},
       {}};
+  if (limits.dead_letters) table.columns.emplace_back("dead_letters");
   const Cell unknown = std::monostate();
   const auto known = [&](const auto& value) { return value ? Cell(*value) : unknown; };
   for (const StatusRow& row : rows) {
     const auto& r = row.report;
+    const auto last_result = r && r->has_had_result ? r->last_result : std::nullopt;
     table.rows.push_back({row.name, std::string(name_of(row.verdict.state)), row.verdict.reason,
                           row.kind(), known(row.group()), known(row.lag()),
                           r ? Cell(r->host) : unknown, r ? Cell(r->time.value()) : unknown,
-                          r && r->last_result ? Cell(r->last_result->value()) : unknown});
+                          last_result ? Cell(last_result->value()) : unknown});
+    if (limits.dead_letters) table.rows.back().push_back(known(row.unread_dead_letters()));
   }
   return format_table(table, format);
 }
 
-std::string status_metrics(const std::vector<StatusRow>& rows, TimestampMs now) {
+/// `checked_at` is unset if the check has had an error, which may hide a job.
+std::string status_metrics(const std::vector<StatusRow>& rows, const StatusLimits& limits,
+                           std::optional<TimestampMs> checked_at) {
   MetricsText out;
   out.family("spool_job_state", "gauge", "1 for the state that a job or group is in, else 0.");
   for (const StatusRow& row : rows)
     for (const std::string_view state : kJobStateNames)
-      out.value({{"name", row.name}, {"kind", row.kind()}, {"state", state}},
-                std::int64_t{state == name_of(row.verdict.state) ? 1 : 0});
+      if (limits.dead_letters || state != name_of(JobState::kDeadLetters))
+        out.value({{"name", row.name}, {"kind", row.kind()}, {"state", state}},
+                  std::int64_t{state == name_of(row.verdict.state) ? 1 : 0});
   const auto family = [&](std::string_view name, std::string_view help, auto value_of) {
     out.family(name, "gauge", help);
     for (const StatusRow& row : rows)
@@ -172,21 +220,33 @@ std::string status_metrics(const std::vector<StatusRow>& rows, TimestampMs now) 
          [&](const StatusRow& row) {
            return row.report ? seconds(row.report->last_result) : std::nullopt;
          });
+  if (limits.dead_letters)
+    family("spool_job_dead_letters", "Dead letters that no group has read.",
+           [](const StatusRow& row) { return row.unread_dead_letters(); });
   out.family("spool_status_timestamp_seconds", "gauge", "When these states were determined.");
   // Without it, an alert on this metric also fires for a check of the wrong place.
-  if (!rows.empty()) out.value({}, now.value() / 1000);
+  if (!rows.empty() && checked_at) out.value({}, checked_at->value() / 1000);
   return out.take();
 }
 
 }  // namespace
 
 Result<StatusPage> status_page(Backend& backend, Admin& admin,
-                               const std::vector<std::string>& names, const LagLimits& limits,
+                               const std::vector<std::string>& names, const StatusLimits& limits,
                                std::string_view format) {
   StatusPage page;
   const std::set<std::string> chosen(names.begin(), names.end());
   TRY_ASSIGN(std::vector<StatusRow> rows, read_job_rows(backend, chosen));
-  TRY_ASSIGN(const auto groups, add_group_rows(admin, chosen, rows, page));
+  std::set<std::string> unmatched;
+  TRY_ASSIGN(const auto groups, add_group_rows(admin, chosen, rows, page, unmatched));
+  const bool saw_everything = page.errors.empty();
+  for (const std::string& name : unmatched) {
+    page.errors.push_back(
+        Error{Errc::kNotFound, 0, fmt::format("no job or group '{}'", name)}.with_hint(
+            "a job appears with its first report"));
+    // An alert rule sees neither that error nor the exit status.
+    if (format == "prometheus") rows.push_back({.name = name, .verdict = {JobState::kLate}});
+  }
   LogEnds ends(admin);
   TRY_ASSIGN(auto all_stages, stage_rows(backend, admin, ends, groups, {}));
   std::map<std::string, std::vector<StageRow>> stages;
@@ -197,20 +257,25 @@ Result<StatusPage> status_page(Backend& backend, Admin& admin,
   for (const GroupView& group : groups) {
     TRY_ASSIGN(facts[group.name], facts_of(group, limits, ends, probe));
   }
+  for (StatusRow& row : rows)
+    if (const auto group = row.group(); group && facts.contains(*group))
+      row.stages = stages[*group];
+  if (limits.dead_letters)
+    TRY(add_unread_dead_letters(backend, admin, ends, groups, chosen.empty(), rows));
   const TimestampMs now = SystemClock().now();
   for (StatusRow& row : rows) {
     const auto group = row.group() ? facts.find(*row.group()) : facts.end();
     const GroupFacts* const known = group != facts.end() ? &group->second : nullptr;
-    if (known != nullptr) row.stages = stages[known->name];
     if (row.verdict.state == JobState::kOk)
-      row.verdict = job_state(row.report ? &*row.report : nullptr, known, limits, now);
+      row.verdict = job_state(row.report ? &*row.report : nullptr, known,
+                              row.letters ? &*row.letters : nullptr, limits, now);
     page.all_ok = page.all_ok && row.verdict.state == JobState::kOk;
   }
   page.rows = rows.size();
   if (format == "prometheus") {
-    page.text = status_metrics(rows, now);
+    page.text = status_metrics(rows, limits, saw_everything ? std::optional(now) : std::nullopt);
   } else if (format != "text") {
-    page.text = status_table(rows, table_format(format));
+    page.text = status_table(rows, limits, table_format(format));
   } else if (!rows.empty()) {
     page.text = status_tree(backend, ends, rows);
   }

@@ -21,7 +21,7 @@ struct StatusPage {
 /// `names` are of jobs or groups; without any, all are shown. `format` is that of --format.
 [[nodiscard]] Result<StatusPage> status_page(Backend& backend, Admin& admin,
                                              const std::vector<std::string>& names,
-                                             const LagLimits& limits, std::string_view format);
+                                             const StatusLimits& limits, std::string_view format);
 
 /// For a status topic that would grow, or lose the reports of jobs that rarely run.
 void warn_unless_status_is_compacted(Admin& admin);

@@ -39,12 +39,12 @@ JobDescription loading_job(const ProduceOptions& options) {
     if (out.sources.size() == kReportedFilesMax) break;
     // Any other word may be part of a command that lacks its `--`.
     const bool is_file = file.find('*') != file.npos || ::access(file.c_str(), F_OK) == 0;
-    out.sources.push_back(file == "-" ? "(stdin)"
+    out.sources.push_back(file == "-" ? kStdinSource
                           : is_file   ? reported_path(file)
                                       : "(missing file)");
   }
   if (out.sources.empty())
-    out.sources = {options.cursor || !options.command.empty() ? "(command)" : "(stdin)"};
+    out.sources = {options.cursor || !options.command.empty() ? "(command)" : kStdinSource};
   if (options.topic) out.targets = {*options.topic};
   return out;
 }
@@ -202,8 +202,7 @@ int produce_at(const Endpoint& given, const Args& args) {
 int run_produce(const Args& args) {
   const auto endpoint = read_endpoint("produce", args);
   if (!endpoint) return usage_error("produce", endpoint.error());
-  const Intent intent = args.has("no-create") ? Intent::kWrite : Intent::kCreate;
-  if (const auto named = begin_named_job("produce", args, *endpoint, intent); !named)
+  if (const auto named = begin_named_job("produce", args, *endpoint); !named)
     return usage_error("produce", named.error());
   return produce_at(*endpoint, args);
 }

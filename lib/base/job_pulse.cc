@@ -34,7 +34,7 @@ Pulse& the_pulse() {
 }
 
 void change_pulse(const auto& change) {
-  if (!pulse_is_watched.load(std::memory_order_relaxed)) return;
+  if (!is_watched()) return;
   const std::lock_guard guard(pulse_mutex);
   change(the_pulse());
 }
@@ -62,6 +62,10 @@ void note_caught_up() {
   });
 }
 
+void set_refused_file(std::optional<std::string> path) {
+  change_pulse([&](Pulse& pulse) { pulse.facts.refused_file = std::move(path); });
+}
+
 void note_idle_timeout() {
   change_pulse([](Pulse& pulse) { pulse.facts.idle_timeout = true; });
 }
@@ -75,6 +79,10 @@ void note_error(std::string_view text) {
 void watch() {
   pulse_is_watched = true;
   change_pulse([](Pulse& pulse) { pulse = {}; });
+}
+
+bool is_watched() {
+  return pulse_is_watched.load(std::memory_order_relaxed);
 }
 
 Reading read(bool progress, std::int64_t now_ms) {

@@ -21,6 +21,8 @@ void note_retry(Retry kind, std::string_view why, std::int64_t pause_ms = 0);
 void note_restarts_over();
 /// The job has done all the work that it knows of.
 void note_caught_up();
+/// With -f: the path of a file that was refused and still waits, or nullopt if there is none.
+void set_refused_file(std::optional<std::string> path);
 /// --timeout ends the job, because no input has come.
 void note_idle_timeout();
 void note_error(std::string_view text);
@@ -29,6 +31,7 @@ struct Reading {
   bool has_caught_up = false;
   bool idle_timeout = false;
   bool restarting = false;
+  std::optional<std::string> refused_file = {};
   std::optional<std::int64_t> retrying_ms = {};  ///< of the longest series
   std::string retry_cause = {};                  ///< its latest
   /// The first since the last reading. Those that follow an error usually describe its effects.
@@ -37,6 +40,7 @@ struct Reading {
 
 /// Starts afresh.
 void watch();
+[[nodiscard]] bool is_watched();
 /// `progress`: records were settled since the last reading. `now_ms` is of the steady clock.
 [[nodiscard]] Reading read(bool progress, std::int64_t now_ms);
 

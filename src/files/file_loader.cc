@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/job_pulse.h"
 #include "files/file_kinship.h"
 #include "files/file_names.h"
 #include "format/local_zone.h"
@@ -664,6 +665,7 @@ bool FileLoader::wait(Written& written) {
   std::int64_t until = watch_.due_ms();
   if (!timers_.empty()) until = std::min(until, timers_.begin()->first);
   if (dirty_ && notes_) until = std::min(until, now + checkpoint_wait_ms(true));
+  if (job_pulse::is_watched()) job_pulse::set_refused_file(find_refused_file());
   if (!dirty_) taker_.note_working();
   if (!dirty_ || !notes_) taker_.note_caught_up();
   const std::int64_t look_ms = pass_ms_ + std::min(kLookRestMs, policy_.interval_ms());

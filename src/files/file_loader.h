@@ -130,6 +130,7 @@ class FileLoader {
   // In file_refusals.cc.
   [[nodiscard]] static bool is_withdrawn(const TrackedFile& file);
   [[nodiscard]] bool is_held(const TrackedFile& file) const;
+  [[nodiscard]] std::optional<std::string> find_refused_file();
   [[nodiscard]] Result<void> review_failure(TrackedFile& file);
   [[nodiscard]] Result<void> hold_back_failed(std::vector<TrackedFile*>& files);
   [[nodiscard]] std::optional<Error> archive_refusal(const TrackedFile& file,

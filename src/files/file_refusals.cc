@@ -1,6 +1,7 @@
 /// The files that FileLoader leaves unloaded: logs on which the program has failed, and archives.
 
 #include <algorithm>
+#include <unistd.h>
 
 #include <fmt/format.h>
 
@@ -49,6 +50,16 @@ bool FileLoader::is_held(const TrackedFile& file) const {
   const auto failed = memory_.failed.find(file.source);
   return failed != memory_.failed.end() && failed->second.is_held &&
          failed->second.home == file.home;
+}
+
+/// The path of a file that stays unloaded until the user corrects or removes it, if there is one.
+std::optional<std::string> FileLoader::find_refused_file() {
+  for (const TrackedFile& f : tracker_.files())
+    if (f.wanted() && !f.gone() && (f.progress == Progress::kRefused || is_held(f))) return f.path;
+  // A follower also waits for files that do not exist yet, which is no fault.
+  for (const std::string& path : tracker_.unreadable_paths())
+    if (::access(path.c_str(), F_OK) == 0) return path;
+  return std::nullopt;
 }
 
 /// Releases the log of a held file that has left, or that a follower is to try again.

@@ -41,6 +41,24 @@ void for_report_fields(auto& r, auto&& field) {
   field("error", r.error);
 }
 
+/// The same for the members that a report of spool 0.9.0 lacks.
+void for_optional_report_fields(auto& r, auto&& field) {
+  field("caught_up", r.caught_up);
+  field("refused_file", r.refused_file);
+  field("has_had_result", r.has_had_result);
+  field("last_activity", r.last_activity);
+  field("lost_at", r.lost_at);
+  field("lost_offsets", r.lost_offsets);
+}
+
+/// Gives a report of spool 0.9.0 the values that raise no false alarm.
+void assume_optional_fields(JobReport& r) {
+  r.has_had_result = true;
+  r.last_activity = r.time;
+  if (r.lost > 0) r.lost_at = r.time;
+  r.lost_offsets = r.lost;
+}
+
 struct ReportWriter {
   std::string out;
 
@@ -114,10 +132,12 @@ struct ReportReader {
 
 std::string JobReport::json() const {
   ReportWriter writer{fmt::format(R"({{"version":{})", kReportVersion)};
-  for_report_fields(*this, [&](std::string_view name, const auto& value) {
+  const auto add_member = [&](std::string_view name, const auto& value) {
     writer.out += fmt::format(R"(,"{}":)", name);
     writer.add(value);
-  });
+  };
+  for_report_fields(*this, add_member);
+  for_optional_report_fields(*this, add_member);
   return fmt::format(R"({},"summary":{}}})", writer.out, summary);
 }
 
@@ -132,28 +152,40 @@ Result<JobReport> JobReport::parse(std::string_view json) {
                 fmt::format("its report has version {}, which needs a newer spool", version));
   JobReport out;
   std::string_view bad;
-  for_report_fields(out, [&](std::string_view name, auto& value) {
+  const auto take_member = [&](std::string_view name, auto& value) {
     if (!ReportReader::take_member(*root, name, value)) bad = name;
-  });
+  };
+  for_report_fields(out, take_member);
   JsonElement summary;
   if ((*root)["summary"].get(summary) != simdjson::SUCCESS ||
       !ReportReader::take_member(summary, "lost", out.lost))
     bad = "summary";
+  if ((*root)["last_activity"].error() == simdjson::NO_SUCH_FIELD) {
+    assume_optional_fields(out);
+  } else {
+    for_optional_report_fields(out, take_member);
+  }
   if (!bad.empty()) return fail(Errc::kInvalid, fmt::format("its report has no valid '{}'", bad));
   out.summary = simdjson::minify(summary);
   return out;
 }
 
 void JobReport::carry_over(const std::optional<JobReport>& earlier) {
+  const JobReport before = earlier.value_or(JobReport());
+  const bool has_recovered = run == Run::kSucceeded || caught_up || last_result;
   if (run == Run::kFailed) {
     failed_at = time;
     failed_status = exit_status;
-  } else if (run != Run::kSucceeded && needs_earlier() && earlier && earlier->failed_at) {
-    failed_at = earlier->failed_at;
-    failed_status = earlier->failed_status;
-    if (!error) error = earlier->error;
+  } else if (!has_recovered && before.failed_at) {
+    failed_at = before.failed_at;
+    failed_status = before.failed_status;
+    if (!error) error = before.error;
   }
-  if (needs_earlier()) last_result = earlier ? earlier->last_result.value_or(time) : time;
+  has_had_result = last_result || before.has_had_result;
+  if (!last_result) last_result = before.last_result.value_or(time);
+  if (!last_activity) last_activity = before.last_activity.value_or(time);
+  lost_at = lost > 0 ? time : before.lost_at;
+  lost_offsets = lost > 0 ? lost : before.lost_offsets;
 }
 
 std::string reportable_error(std::string_view text) {

@@ -24,6 +24,9 @@ struct JobDescription {
   bool operator==(const JobDescription&) const = default;
 };
 
+/// The source of a job that reads standard input.
+inline constexpr const char* kStdinSource = "(stdin)";
+
 struct JobReport {
   /// kStopped is by a signal, which says nothing about the job's health.
   enum class Run : std::uint8_t { kRunning, kSucceeded, kFailed, kStopped };
@@ -42,18 +45,29 @@ struct JobReport {
   std::int64_t retrying_ms = 0;
   std::optional<std::string> error = {};
 
+  /// The run has done all the work that its group or resume file had left.
+  bool caught_up = false;
+  std::optional<std::string> refused_file = {};  ///< With -f: one that was refused and still waits.
+
   // These outlast a run; see carry_over().
+  /// The time of the last result, or else of the first report.
   std::optional<TimestampMs> last_result = {};
-  std::optional<TimestampMs> failed_at = {};  ///< unless a run has succeeded or had a result since
+  bool has_had_result = false;
+  /// When a run last finished or settled a record, or else the time of the first report.
+  std::optional<TimestampMs> last_activity = {};
+  /// The last failure, unless a run has succeeded, caught up or had a result since.
+  std::optional<TimestampMs> failed_at = {};
   std::optional<std::int64_t> failed_status = {};
+  /// The time and the count of the last report that had lost offsets.
+  std::optional<TimestampMs> lost_at = {};
+  std::int64_t lost_offsets = 0;
 
   [[nodiscard]] std::string json() const;
   /// Errc::kInvalid, also for a later version.
   [[nodiscard]] static Result<JobReport> parse(std::string_view json);
 
-  /// Whether carry_over() uses the earlier report.
-  [[nodiscard]] bool needs_earlier() const { return !last_result; }
-  /// Completes a report that knows only its own run. Afterwards it has a `last_result`.
+  /// Completes a report that knows only its own run. Afterwards it has a `last_result` and a
+  /// `last_activity`.
   void carry_over(const std::optional<JobReport>& earlier);
 
   bool operator==(const JobReport&) const = default;

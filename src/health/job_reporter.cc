@@ -4,9 +4,11 @@
 
 #include <fmt/format.h>
 
+#include "backend/signals.h"
 #include "base/clock.h"
 #include "base/long_wait.h"
 #include "base/signals_blocked.h"
+#include "runtime/status.h"
 #include "store/internal_topics.h"
 
 namespace spool {
@@ -14,6 +16,10 @@ namespace {
 
 /// Counts are sampled, so that the path of a record has no extra work.
 constexpr std::chrono::milliseconds kObserveEvery{250};
+/// The last report delays the exit by at most this, which suffices for a distant cluster.
+constexpr std::int64_t kFinalReportMs = 15'000;
+/// This limit applies instead after a signal, or once the cluster has failed to take a report.
+constexpr std::int64_t kHurriedReportMs = 4000;
 
 Result<void> no_answer_within(std::int64_t ms) {
   return fail(Errc::kTimeout, fmt::format("no answer within {} seconds", ms / 1000));
@@ -21,13 +27,13 @@ Result<void> no_answer_within(std::int64_t ms) {
 
 }  // namespace
 
-JobReporter::JobReporter(std::string name, JobReport report, std::shared_ptr<const Account> account,
+JobReporter::JobReporter(std::string name, RunWatch watch, std::shared_ptr<const Account> account,
                          Reporter reporter, const ReportProcess::Work& work)
     : name_(std::move(name)),
       account_(std::move(account)),
       reporter_(std::move(reporter)),
       process_(work),
-      watch_(std::move(report), steady_ms()) {
+      watch_(std::move(watch)) {
   job_pulse::watch();
   const SignalsBlocked blocked;
   thread_ = std::thread([this] {
@@ -73,13 +79,20 @@ void JobReporter::finish(int exit_status) {
   stop_thread();
   observe();
   process_.send(watch_.final_report(exit_status).json());
-  const std::int64_t end_ms = steady_ms() + kFinalReportMs;
+  const std::int64_t start_ms = steady_ms();
+  std::int64_t limit_ms = kFinalReportMs;
   std::optional<Result<void>> answer;
-  do {
-    answer = process_.await_answer(end_ms - steady_ms());
-  } while (answer && process_.unanswered() > 0);
-  note_answer(answer.value_or(no_answer_within(kFinalReportMs)));
-  process_.await_exit(end_ms - steady_ms());
+  while (process_.unanswered() > 0) {
+    const bool has_failed = answer && !*answer;
+    if (exit_status > status::kSignal || pending_signal() != 0 || has_failed)
+      limit_ms = kHurriedReportMs;
+    const std::int64_t left_ms = start_ms + limit_ms - steady_ms();
+    if (left_ms <= 0) return note_answer(no_answer_within(limit_ms));
+    if (auto next = process_.await_answer(std::min<std::int64_t>(left_ms, kObserveEvery.count())))
+      answer = std::move(next);
+  }
+  if (answer) note_answer(*answer);
+  process_.await_exit(std::min(start_ms + limit_ms - steady_ms(), kHurriedReportMs));
 }
 
 void JobReporter::stop_thread() {

@@ -12,21 +12,18 @@
 
 namespace spool {
 
-/// The last report delays the exit by at most this.
-inline constexpr std::int64_t kFinalReportMs = 4000;
-
 /// A failed report is a warning, and has no other effect on the job.
 class JobReporter {
  public:
-  /// Call it before any thread is started. `report` has what follows from the command line.
-  JobReporter(std::string name, JobReport report, std::shared_ptr<const Account> account,
+  /// Call it before any thread is started.
+  JobReporter(std::string name, RunWatch watch, std::shared_ptr<const Account> account,
               Reporter reporter, const ReportProcess::Work& work);
   ~JobReporter() { stop_thread(); }
   JobReporter(const JobReporter&) = delete;
   JobReporter& operator=(const JobReporter&) = delete;
 
   void describe(JobDescription job);
-  /// Sends the last report.
+  /// Sends the last report, and waits a limited time until it is stored.
   void finish(int exit_status);
 
  private:

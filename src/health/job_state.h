@@ -12,9 +12,17 @@
 namespace spool {
 
 /// The first that fits counts.
-enum class JobState : std::uint8_t { kFailing, kLost, kLate, kNoResults, kLagging, kOk };
-inline constexpr auto kJobStateNames =
-    std::to_array<std::string_view>({"FAILING", "LOST", "LATE", "NO_RESULTS", "LAGGING", "OK"});
+enum class JobState : std::uint8_t {
+  kFailing,
+  kLost,
+  kLate,
+  kNoResults,
+  kLagging,
+  kDeadLetters,
+  kOk
+};
+inline constexpr auto kJobStateNames = std::to_array<std::string_view>(
+    {"FAILING", "LOST", "LATE", "NO_RESULTS", "LAGGING", "DEAD_LETTERS", "OK"});
 [[nodiscard]] inline std::string_view name_of(JobState state) {
   return kJobStateNames.at(static_cast<std::size_t>(state));
 }
@@ -23,6 +31,8 @@ inline constexpr auto kJobStateNames =
 inline constexpr std::int64_t kFailingRetryMs = 60'000;
 /// A job that should be running is late after so long without a report.
 inline constexpr std::int64_t kSilentJobMs = 300'000;
+/// A job's loss outlasts its next runs by so long, because checks and alert rules are slower.
+inline constexpr std::int64_t kLossShownMs = 3'600'000;
 
 /// Of all partitions of a group.
 struct GroupFacts {
@@ -33,9 +43,17 @@ struct GroupFacts {
   std::string unknown_lag = {};  ///< why the lag or the age of a partition is not known
 };
 
-struct LagLimits {
-  std::optional<std::int64_t> records = {};
-  std::optional<std::int64_t> ms = {};
+/// The records of a job's dead-letter topic that no group has committed past.
+struct UnreadDeadLetters {
+  std::string topic;
+  std::optional<std::int64_t> count;  ///< Unset if the topic cannot be read.
+};
+
+/// The options of `groups status` that set a limit.
+struct StatusLimits {
+  std::optional<std::int64_t> lag = {};
+  std::optional<std::int64_t> lag_ms = {};
+  std::optional<std::int64_t> dead_letters = {};
 };
 
 struct JobVerdict {
@@ -43,9 +61,11 @@ struct JobVerdict {
   std::string reason = {};  ///< empty if it is OK
 };
 
-/// `report` is null for a group without a named job, and `group` for a job without a group.
+/// `report` is null for a group without a named job, `group` for a job without a group, and
+/// `letters` if there is no dead-letter topic or no limit for it.
 [[nodiscard]] JobVerdict job_state(const JobReport* report, const GroupFacts* group,
-                                   const LagLimits& limits, TimestampMs now);
+                                   const UnreadDeadLetters* letters, const StatusLimits& limits,
+                                   TimestampMs now);
 
 /// The same words for `groups status` and `groups describe`.
 [[nodiscard]] std::string describe_unread_loss(std::string_view group, std::int64_t offsets);

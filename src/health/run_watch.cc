@@ -17,8 +17,10 @@ std::int64_t results_of(const Account::Totals& totals) {
 }  // namespace
 
 // No report is due at the start, where it would hide a crash loop.
-RunWatch::RunWatch(JobReport report, std::int64_t now_ms)
-    : report_(std::move(report)), due_ms_(now_ms + kReportEveryMs) {}
+RunWatch::RunWatch(JobReport report, bool has_resume_file, std::int64_t now_ms)
+    : report_(std::move(report)),
+      has_resume_file_(has_resume_file),
+      due_ms_(now_ms + kReportEveryMs) {}
 
 bool RunWatch::has_progress(const Account::Totals& totals) const {
   return results_of(totals) > results_of(totals_) || totals.dead_lettered > totals_.dead_lettered ||
@@ -27,6 +29,7 @@ bool RunWatch::has_progress(const Account::Totals& totals) const {
 
 void RunWatch::observe(const Account::Totals& totals, const job_pulse::Reading& pulse,
                        TimestampMs now) {
+  if (totals.read > totals_.read) report_.last_activity = now;
   totals_ = totals;
   pulse_ = pulse;
   // The account takes back what a failed attempt or an aborted transaction has not stored.
@@ -43,16 +46,19 @@ void RunWatch::observe(const Account::Totals& totals, const job_pulse::Reading& 
   report_.time = now;
   report_.summary = summary_json(totals);
   report_.retrying_ms = pulse.retrying_ms.value_or(0);
+  // A job that keeps no position may have skipped what made its last run fail.
+  report_.caught_up = pulse.has_caught_up && (has_resume_file_ || report_.job.group);
+  report_.refused_file = pulse.refused_file;
 }
 
 std::optional<JobReport> RunWatch::take_due(std::int64_t now_ms) {
-  const bool caught_up = report_.job.follow && pulse_.has_caught_up;
-  const bool failing = report_.retrying_ms >= kFailingRetryMs;
-  if (now_ms < due_ms_ && caught_up == reported_catch_up_ && failing == reported_failing_)
-    return std::nullopt;
+  const UrgentFacts facts{.follower_caught_up = report_.job.follow && pulse_.has_caught_up,
+                          .retries_in_vain = report_.retrying_ms >= kFailingRetryMs,
+                          .has_refused_file = report_.refused_file.has_value(),
+                          .has_lost = totals_.lost > 0};
+  if (now_ms < due_ms_ && facts == reported_) return std::nullopt;
   due_ms_ = now_ms + kReportEveryMs;
-  reported_catch_up_ = caught_up;
-  reported_failing_ = failing;
+  reported_ = facts;
   JobReport out = report_;
   if (pulse_.retrying_ms) out.error = reportable_error(pulse_.retry_cause);
   return out;
@@ -68,6 +74,7 @@ JobReport RunWatch::final_report(int exit_status) const {
   out.run = exit_status == status::kOk || idle ? Run::kSucceeded
             : exit_status > status::kSignal    ? Run::kStopped
                                                : Run::kFailed;
+  if (out.run != Run::kStopped) out.last_activity = out.time;
   if (out.run != Run::kFailed) out.error.reset();
   if (out.run == Run::kFailed && pulse_.idle_timeout && pulse_.retrying_ms)
     out.error = reportable_error(pulse_.retry_cause);

@@ -12,8 +12,9 @@ namespace spool {
 
 class RunWatch {
  public:
-  /// `report` has what follows from the command line. Times in `_ms` are of the steady clock.
-  RunWatch(JobReport report, std::int64_t now_ms);
+  /// `report` has what follows from the command line. `has_resume_file` says that the job keeps its
+  /// position even without a group. Times in `_ms` are of the steady clock.
+  RunWatch(JobReport report, bool has_resume_file, std::int64_t now_ms);
 
   void describe(JobDescription job) { report_.job = std::move(job); }
   /// Whether records were settled since the last observe().
@@ -27,14 +28,24 @@ class RunWatch {
   [[nodiscard]] JobReport final_report(int exit_status) const;
 
  private:
+  /// A change of any of these makes a report due at once.
+  struct UrgentFacts {
+    bool follower_caught_up = false;
+    bool retries_in_vain = false;
+    bool has_refused_file = false;
+    bool has_lost = false;
+
+    bool operator==(const UrgentFacts&) const = default;
+  };
+
   JobReport report_;
+  const bool has_resume_file_;
   Account::Totals totals_;
   job_pulse::Reading pulse_;
   std::int64_t results_ = 0;       ///< the greatest count that `last_result` stands for
   bool error_is_outdated_ = true;  ///< a result has followed it, so the next error replaces it
   std::int64_t due_ms_;
-  bool reported_catch_up_ = false;
-  bool reported_failing_ = false;
+  UrgentFacts reported_;
 };
 
 }  // namespace spool

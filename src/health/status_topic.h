@@ -11,13 +11,13 @@
 
 namespace spool {
 
-/// The last value of each key that has no tombstone; empty if the topic does not exist. With
-/// `only`, of that key alone.
+/// The last value of each key that has no tombstone; empty if the topic does not exist.
 [[nodiscard]] Result<std::map<std::string, std::string>> read_status_topic(
-    Backend& backend, const Reporter& reporter, const std::optional<std::string>& only = {});
+    Backend& backend, const Reporter& reporter);
 
-/// Completes the report from `earlier`, which it reads if it needs one and has none, and stores it.
-/// Then `earlier` is that report. Creates the topic if it is missing.
+/// Completes the report from `earlier`, which it reads if it has none, and stores it. Then
+/// `earlier` is that report. Creates the topic if it is missing, but not in a directory without
+/// topics.
 [[nodiscard]] Result<void> store_job_report(Backend& backend, const std::string& name,
                                             JobReport report, std::optional<JobReport>& earlier);
 

@@ -34,11 +34,14 @@ def test_a_report(root):
         run("consume t -g g --exec 'cat; : secret' --to out --dead-letter dlq --name j --expect-run 1h --summary")
         summary = json.loads(run.said)
         [report] = reports(run)
+        equal(report.pop("last_activity"), report["time"])
         assert 0 <= report.pop("time") - report.pop("last_result") < 60_000 and report.pop("host")
         equal(report, {"version": 1, "command": "consume", "follow": False, "group": "g", "sources": ["t"],
                        "targets": ["out"], "dead_letter_topic": "dlq", "expect_run_ms": 3_600_000,
                        "expect_result_ms": None, "run": "succeeded", "exit_status": 0, "retrying_ms": 0,
-                       "failed_at": None, "failed_status": None, "error": None, "summary": summary})
+                       "failed_at": None, "failed_status": None, "error": None, "caught_up": False,
+                       "refused_file": None, "has_had_result": True, "lost_at": None, "lost_offsets": 0,
+                       "summary": summary})
         run("consume t -g g --exec cat --to out --name j")
         equal((run.said, reports(run)[1]["last_result"]), ("", reports(run)[0]["last_result"]))
         run("consume t -g other --pipe 'cat secret | cat' --to out --name j", 1)
@@ -81,7 +84,7 @@ def test_a_signal_neither_fails_nor_clears(root):
         for before, state in ("consume t -g g --name j", "OK"), ("consume missing --name j", "FAILING"):
             run(before, None)
             sent = len(reports(run))
-            run.start("consume t -g g -f --name j", "out")
+            run.start("consume t -o end -f --name j", "out")
             eventually("the catch-up", lambda run=run, sent=sent: len(reports(run)) > sent)
             Server.running[-1].send_signal(signal.SIGTERM)
             equal(Server.running[-1].wait(), -signal.SIGTERM)
@@ -179,7 +182,7 @@ def test_lag_checks_after_a_loss(root):
         run("consume t -g g --name j")
         equal(states(run), {"j": "LOST"})
         run("consume t -g g --name j")
-        equal(states(run), {"j": "OK"})
+        equal(states(run), {"j": "LOST"})  # for an hour
 
 
 def test_the_metric_of_a_loss(root):

@@ -16,6 +16,7 @@ from harness import SPOOL, Server, equal, eventually, main
 from shell import Shell
 
 MINUTE, HOUR = 60_000, 3_600_000
+TIMES = "time", "last_result", "last_activity", "failed_at", "lost_at"
 SHIPPER = "produce logs *.log -f --resume logs.state --name shipper --expect-result 12h"
 CRON = {
     "poller": "produce rows --resume rows.state --cursor-from .id --name poller --expect-run 15m -- sh poll.sh",
@@ -69,7 +70,7 @@ class Site:
 
     def pass_time(self, ms):
         for name, report in self.reports().items():
-            earlier = {field: report[field] - ms for field in ("time", "last_result", "failed_at") if report[field]}
+            earlier = {field: report[field] - ms for field in TIMES if report[field]}
             self.run(f"produce spool-status -k {name}", text=json.dumps(report | earlier))
 
     def later(self, ms, busy=True, but=()):
