@@ -227,6 +227,7 @@ TEST(JobState, FollowsAnyHistoryOfRuns) {
         const bool ends = left == 1 && ending != kKilled;
         JobReport report =
             ends ? watch.final_report(ending) : watch.take_due(now.value()).value_or(JobReport());
+        report = JobReport::parse(report.json()).value_or(JobReport());
         report.carry_over(stored);
         stored = JobReport::parse(report.json()).value_or(JobReport());
         if (ends && ending != kStopped) {
