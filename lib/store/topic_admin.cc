@@ -16,6 +16,7 @@
 #include "log/deletion/trim.h"
 #include "log/lookup.h"
 #include "log/segment.h"
+#include "store/commit_count.h"
 #include "store/import_topics.h"
 #include "store/internal_topics.h"
 #include "store/job_files.h"
@@ -211,13 +212,21 @@ Result<void> import_checkpoints(const LogEnv& env, const std::string& from,
   return {};
 }
 
-/// Removes the copies of resume files whose last target was this topic. One that stays, as that of
-/// another user may, is in no backup.
+/// Removes the copies of resume files whose last target was this topic, and the commit counts of
+/// their jobs. A copy that stays, as that of another user may, is in no backup.
 void forget_jobs(const LogEnv& env, const Catalogue& catalogue, const std::string& topic) {
   const auto exists = [&](const auto& target) { return find_entry(catalogue, target.first).found; };
-  (void)remove_job_files_if(env, [&](const JobFileName& /*name*/, const JobFile& file) {
-    return file.targets.contains(topic) && std::ranges::none_of(file.targets, exists);
+  std::set<std::int64_t> ended;
+  (void)remove_job_files_if(env, [&](const JobFileName& name, const JobFile& file) {
+    const bool was_last =
+        file.targets.contains(topic) && std::ranges::none_of(file.targets, exists);
+    if (was_last) ended.insert(name.job);
+    return was_last;
   });
+  // A job's mirror can have more targets than its offer.
+  for (const std::int64_t job : ended)
+    if (!env.fs.stat(JobFileName{job}.path(env)) && !env.fs.stat(JobFileName{job, true}.path(env)))
+      (void)remove_commit_count(env, job);
 }
 
 Unexpected not_ours(const std::string& name, const char* what) {

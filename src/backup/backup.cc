@@ -10,6 +10,7 @@
 #include "backup/closing.h"
 #include "backup/existing_topic.h"
 #include "backup/expiring_records.h"
+#include "backup/group_histories.h"
 #include "backup/jobs.h"
 #include "backup/kept_topics.h"
 #include "backup/node_snapshot.h"
@@ -80,6 +81,7 @@ class BackupUpdate {
   Result<void> keep_security();
   void take_source_owner();
   Result<void> open_staging(const Store::Options& options);
+  Result<void> stage_small_files();
   [[nodiscard]] std::string evident_loss(const TopicInfo& saved) const;
   [[nodiscard]] bool source_has(const std::string& topic) const;
   [[nodiscard]] std::string restore_hint(const std::vector<std::string>& topics) const;
@@ -161,7 +163,8 @@ Result<void> BackupUpdate::keep_security() {
 }
 
 void BackupUpdate::take_source_owner() {
-  if (copy_owner(source_.root(), backup_.root())) return;
+  if (copy_owner(source_.root(), backup_.root()) && copy_owner(source_.root(), staging_->root()))
+    return;
   report_.diagnostics.push_back(
       {previous_ ? Level::kRoutine : Level::kAdvice,
        fmt::format("cannot give '{}' the owner of '{}'", backup_.root(), source_.root()),
@@ -175,8 +178,12 @@ Result<void> BackupUpdate::open_staging(const Store::Options& options) {
   TRY(fs_.make_dir(root, backup_.env().dir_mode & (source_.env().dir_mode | 07700U)));
   TRY(fs_.open(join_path(root, kLocksFile), OpenMode::kCreate, 0600));
   TRY_ASSIGN(staging_, Store::open_for_writing(options, root, /*make=*/false));
+  return {};
+}
+
+Result<void> BackupUpdate::stage_small_files() {
   for (const auto& [name, text] : snapshot_.files)
-    TRY(write_new_file(fs_, join_path(root, name), text,
+    TRY(write_new_file(fs_, join_path(staging_->root(), name), text,
                        name == kSecurityFile ? 0600U : staging_->env().file_mode));
   return {};
 }
@@ -413,7 +420,7 @@ Result<void> BackupUpdate::complete_manifest() {
   staging_.reset();  // NFS only renames a file that is unlinked while open
   TRY_ASSIGN(const auto entries, fs_.list(root));
   for (const auto& [name, is_dir, is_link] : entries) {
-    if (is_dir) continue;
+    if (is_dir || is_group_history(name)) continue;
     if (!files.contains(name) || (present.contains(name) && present.at(name) == files.at(name)))
       TRY(fs_.unlink(join_path(root, name)));
   }
@@ -477,6 +484,9 @@ Result<void> BackupUpdate::report_remote_records(const std::set<std::string>& re
 Result<Report> BackupUpdate::run(const Store::Options& options) {
   TRY_ASSIGN(previous_, read_manifest(backup_.env()));
   TRY(check_untouched(backup_.env(), previous_));
+  TRY(open_staging(options));
+  TRY(stage_group_histories(source_.env(), backup_.env(), staging_->env(),
+                            previous_.value_or(Manifest()), next_));
   next_.taken = source_.env().clock.now();
   TRY_ASSIGN(snapshot_,
              is_cluster_node(source_.env()) ? take_node_snapshot(source_) : take_snapshot(source_));
@@ -491,7 +501,7 @@ Result<Report> BackupUpdate::run(const Store::Options& options) {
   report_.diagnostics =
       note_omissions(source_.env(), snapshot_, previous_.value_or(Manifest()), next_);
   take_source_owner();
-  TRY(open_staging(options));
+  TRY(stage_small_files());
   follow_status_topic();
   note_evident_losses();
   for (const TopicInfo& topic : snapshot_.topics) {

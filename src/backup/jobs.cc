@@ -10,6 +10,7 @@
 #include "backup/topic_list.h"
 #include "base/crc32c.h"
 #include "log/lookup.h"
+#include "store/commit_count.h"
 #include "store/staged_update.h"
 
 namespace spool::backup {

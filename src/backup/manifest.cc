@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "backup/group_histories.h"
 #include "backup/snapshot.h"
 #include "base/crc32c.h"
 #include "base/text_file.h"
@@ -121,9 +122,11 @@ bool is_written_by_idle_broker(std::string_view name) {
 
 Result<void> check_small_files(const LogEnv& env, Manifest& manifest) {
   TRY_ASSIGN(const SmallFiles files, read_directory_files(env));
-  for (const auto& [name, crc] : manifest.files)
-    if (!files.contains(name) && !is_job_file(name) && name != "spool.cluster-id")
-      manifest.missing.insert(name);
+  for (const auto& [name, crc] : manifest.files) {
+    const bool found = is_group_history(name) ? env.fs.stat(join_path(env.root, name)).has_value()
+                                              : files.contains(name);
+    if (!found && !is_job_file(name) && name != "spool.cluster-id") manifest.missing.insert(name);
+  }
   for (const auto& [name, text] : files) {
     if (is_written_by_idle_broker(name)) continue;
     const auto listed = manifest.files.find(name);

@@ -7,10 +7,10 @@
 #include "base/crc32c.h"
 #include "base/long_wait.h"
 #include "log/appender.h"
+#include "log/check/file_kinds.h"
 #include "log/checkpoint.h"
 #include "log/epochs.h"
 #include "log/lookup.h"
-#include "store/job_files.h"
 
 namespace spool::backup {
 namespace {
@@ -22,6 +22,11 @@ Result<std::unique_ptr<File>> exclude_backup_runs(Fs& fs, const std::string& dir
   const LongWait waiting(fmt::format("the backup into '{}' to end", dir));
   TRY((*file)->lock(LockKind::kShared, DirLocks::byte_of("backup"), 1));
   return file;
+}
+
+/// Such a file is in the manifest, but not in Snapshot::files.
+bool is_copied_separately(std::string_view name) {
+  return has_backup_rule(FileKind::Scope::kDirectory, name, FileKind::Backup::kSeparate);
 }
 
 }  // namespace
@@ -47,7 +52,7 @@ Result<OpenedBackup> OpenedBackup::open(const Store::Options& options, const std
 
 std::optional<std::string> OpenedBackup::changed_entry() const {
   for (const auto& [name, crc] : manifest.files)
-    if (name != kCleanerCheckpoint && !is_job_file(name) &&
+    if (name != kCleanerCheckpoint && !is_copied_separately(name) &&
         (!snapshot.files.contains(name) || crc32c(as_bytes(snapshot.files.at(name))) != crc))
       return name;
   if (snapshot.files.contains(kLogStartCheckpoint) && !manifest.files.contains(kLogStartCheckpoint))
@@ -127,7 +132,8 @@ Result<void> check_if_backup(const Store::Options& options, const std::string& d
   if (!backup && backup.error().code == Errc::kCorrupt) return fail(backup.error());
   if (!backup || backup->was_used()) return {};
   for (const auto& [name, crc] : backup->manifest.files)
-    if (!is_job_file(name) && !backup->snapshot.files.contains(name)) TRY(backup->check_file(name));
+    if (!is_copied_separately(name) && !backup->snapshot.files.contains(name))
+      TRY(backup->check_file(name));
   for (const TopicInfo& listed : topics)
     if (const auto topic = backup->store->find_topic(listed.name))
       TRY(backup->check_complete(*topic));

@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "backup/group_histories.h"
 #include "backup/owners.h"
 #include "base/shell_words.h"
 #include "base/text_file.h"
@@ -71,6 +72,7 @@ Result<std::unique_ptr<Store>> set_up_directory(const Store::Options& options,
   for (const auto& [name, text] : files)
     if (name != kCatalogueFile && std::ranges::count(kCheckpoints, std::string_view(name)) == 0)
       TRY(copy(name, env.file_mode));
+  TRY(restore_group_histories(backup.store->env(), backup.manifest, env));
   if (takes_owners) TRY(copy_entry_owners(env.fs, from, dir));
   return target;
 }

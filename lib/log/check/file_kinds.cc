@@ -30,7 +30,7 @@ const FileKind* find_file_kind(FileKind::Scope scope, std::string_view name) {
       {"spool.copied-offsets", kDirectory, kCopied, kUnsafe, kOptional},
       {"spool.undo.lock", kDirectory, kSkipped, kSafe},
       {"spool.undo.*", kDirectory, kCopied, kUnsafe, kOptional},
-      {"spool.history.*", kDirectory, kCopied, kUnsafe},  // each line has its own checksum
+      {"spool.history.*", kDirectory, kSeparate, kUnsafe},  // each line has its own checksum
       {"spool.kept.*", kDirectory, kSkipped, kSafe},
       {"spool.offsets", kDirectory, kSkipped, kSafe, kOptional},
       {"spool.receipts", kDirectory, kSkipped, kSafe},  // only older releases write it

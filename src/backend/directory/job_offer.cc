@@ -13,6 +13,7 @@
 #include "backend/transactional_id.h"
 #include "base/shell_words.h"
 #include "log/deletion/remove_segments.h"
+#include "store/commit_count.h"
 
 namespace spool {
 namespace {

@@ -19,12 +19,6 @@
 
 namespace spool {
 
-/// 0 if the file is missing or damaged: the count is only evidence, and may lag.
-[[nodiscard]] std::int64_t read_commit_count(const LogEnv& env, std::int64_t job);
-/// Does not sync the directory.
-[[nodiscard]] Result<void> set_commit_count(const LogEnv& env, std::int64_t job,
-                                            std::int64_t count);
-
 /// Before any run with a resume file, with or without transactions: settles a pending checkpoint,
 /// and checks that the file knows all commits. Converts the file of a cluster.
 [[nodiscard]] Result<void> settle_transactions(Store& store, ResumeFile& file);

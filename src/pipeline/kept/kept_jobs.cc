@@ -10,11 +10,11 @@
 #include "backend/commit_note.h"
 #include "base/uuid.h"
 #include "format/human_numbers.h"
+#include "group/kept_name.h"
 
 namespace spool {
 namespace {
 
-constexpr std::string_view kKeptPrefix = "spool.kept.";
 /// A member that can read a kept file has taken it over so long after the rebalance.
 constexpr std::int64_t kTakeOverMs = 5000;
 
@@ -111,8 +111,7 @@ std::string KeptJobs::word() const {
 /// `names` are the kept files of the folder.
 Result<void> KeptJobs::inherit(const ConsumedPartition& p, const std::vector<std::string>& names,
                                Inherited& tally) {
-  const std::string stem = fmt::format("{}{:016x}.", kKeptPrefix,
-                                       hash_of(p.name(), hash_of(*context_.options.group.name)));
+  const std::string stem = kept_file_stem(*context_.options.group.name, p.at());
   Partition fresh{{fs_, join_path(folder_, stem + token_), recipe_, p.start}};
   std::int64_t found = 0;  // a kill can leave two files with the same jobs
   std::string earlier;
