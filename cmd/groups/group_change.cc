@@ -6,6 +6,8 @@
 #include <fmt/format.h>
 
 #include "backend/commit_note.h"
+#include "backend/deleted_groups.h"
+#include "backend/offset_ownership.h"
 #include "backend/planned_move.h"
 #include "base/csv.h"
 #include "cli/console.h"
@@ -30,9 +32,9 @@ Result<std::map<TopicPartition, OffsetValue>> chosen_offsets(
 }
 
 /// Runs `change`, which gives the group these offsets, as a move that can be undone. Without
-/// `changes` it deletes all offsets.
+/// `changes` it deletes all offsets. `owner` is that of the new offsets.
 Result<void> change_undoably(Admin& admin, const std::string& group, std::string command,
-                             const std::vector<OffsetChange>* changes,
+                             const std::vector<OffsetChange>* changes, OffsetOwner owner,
                              const std::function<Result<void>()>& change) {
   const auto fetched = admin.fetch_offsets(group);
   // ACLs may allow the change but not this look. After any other error the old offsets would be
@@ -62,7 +64,7 @@ Result<void> change_undoably(Admin& admin, const std::string& group, std::string
   }
   PlannedMove move(admin, group, std::move(command), console());
   if (fetched)
-    TRY(move.prepare(std::move(before), std::move(after), PlannedMove::Point::kOptional));
+    TRY(move.prepare(std::move(before), std::move(after), owner, PlannedMove::Point::kOptional));
   auto done = change();
   move.finish(done);
   if (done && !fetched)
@@ -76,7 +78,7 @@ Result<void> change_undoably(Admin& admin, const std::string& group, std::string
 int delete_groups(Admin& admin, const std::vector<std::string>& names, bool if_exists) {
   const auto delete_one = [&](const std::string& name) -> Result<void> {
     TRY_ASSIGN(const auto lock, admin.lock_idle_group(name));
-    return change_undoably(admin, name, "groups delete", nullptr,
+    return change_undoably(admin, name, kDeleteGroupCommand, nullptr, OffsetOwner::kUnknown,
                            [&] { return admin.delete_group(name); });
   };
   int result = status::kOk;
@@ -84,6 +86,8 @@ int delete_groups(Admin& admin, const std::vector<std::string>& names, bool if_e
     if (const auto done = delete_one(name);
         !done && (!if_exists || done.error().code != Errc::kNotFound))
       result = report_error(done.error());
+  // If this fails, the next deletion tries again.
+  if (result == status::kOk && !names.empty()) (void)forget_deleted_groups(admin, names.front());
   return of_several(result, names.size());
 }
 
@@ -97,7 +101,7 @@ Result<int> delete_offsets(Admin& admin, const std::string& name,
   OffsetUpdate update;
   for (const auto& [at, value] : offsets)
     update.changes.push_back({at, std::nullopt, ""});
-  TRY(change_undoably(admin, name, "groups delete-offsets", &update.changes,
+  TRY(change_undoably(admin, name, "groups delete-offsets", &update.changes, OffsetOwner::kUnknown,
                       [&] { return admin.alter_offsets(name, update); }));
   return status::kOk;
 }
@@ -128,7 +132,9 @@ Result<int> copy_group(Admin& admin, const std::string& from, const std::string&
     copied.insert(at.topic);
   }
   std::erase_if(update.topics, [&](const TopicInfo& t) { return !copied.contains(t.name); });
-  TRY(change_undoably(admin, to, "groups copy", &update.changes,
+  const OffsetOwner owner =
+      OffsetOwnership::of_group(admin, from).owner_of(restorable_offsets(offsets));
+  TRY(change_undoably(admin, to, "groups copy", &update.changes, owner,
                       [&] { return admin.alter_offsets(to, update); }));
   return status::kOk;
 }

@@ -468,8 +468,12 @@ Result<int> list_groups(Admin& admin, const Args& args, const GroupsCommand& com
 
 Result<int> show_history(Admin& admin, const Args& args, const std::string& group) {
   TRY_ASSIGN(const auto moves, read_moves(admin, group, console()));
-  if (moves.empty())
-    console().routine(fmt::format("group '{}' has no recorded moves", group), {kUndoPlaceHint});
+  if (moves.empty()) {
+    TRY_ASSIGN(const UndoFile file, admin.undo_file(group));
+    console().event(
+        fmt::format("group '{}' has no recorded moves in '{}'", group, parent_path(file.path)),
+        {kUndoPlaceHint});
+  }
   return print_out(history_page(moves, table_format(args.value("format").value_or("text"))));
 }
 

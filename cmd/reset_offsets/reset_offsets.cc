@@ -194,7 +194,9 @@ Result<void> prepare_move(Admin& admin, LogEnds& ends, const ResetOptions& optio
     TRY_ASSIGN(const auto whole, UndoPoint(admin, plan.group).read());
     if (plan.rows.size() < whole.offsets.size()) point = Point::kKept;
   }
-  return move.prepare(std::move(before), std::move(after), point);
+  const bool has_foreign = std::ranges::any_of(plan.rows, &ResetRow::is_foreign);
+  return move.prepare(std::move(before), std::move(after),
+                      has_foreign ? OffsetOwner::kForeign : OffsetOwner::kSpool, point);
 }
 
 struct GroupReset {
@@ -297,11 +299,7 @@ class Resets {
     for (const ResetRow& row : plan.rows) {
       if (row.skipped) continue;
       TRY_ASSIGN(const TopicInfo* const topic, ends_.topic(row.at.topic));
-      // Other metadata describes the old position, as the stream time of Kafka Streams does.
-      std::string note = CommitNote::parse(row.metadata).text();
-      if (is_only_a_time(note)) note.clear();  // the group's application may be unable to decode it
-      if (row.restored_metadata) note = *row.restored_metadata;
-      if (row.before || row.after) update.changes.push_back({row.at, row.after, std::move(note)});
+      if (row.before || row.after) update.changes.push_back({row.at, row.after, row.new_metadata});
       if (update.topics.empty() || update.topics.back().name != topic->name)
         update.topics.push_back(*topic);
     }

@@ -7,6 +7,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "backend/commit_note.h"
+#include "backend/offset_ownership.h"
 #include "base/clock.h"
 #include "base/human_time.h"
 #include "base/shell_words.h"
@@ -214,12 +216,41 @@ class Planner {
       TRY_ASSIGN(ResetRow row, plan_row(at));
       out.push_back(std::move(row));
     }
+    if (options_.execute) keep_owners(out);
     advise_of_markers(out);
     report_moved_on(options_, group_, undo_, out);
     return out;
   }
 
  private:
+  /// Gives each row the metadata and the owner of the offset that it replaces. An undo takes those
+  /// of the offset that it restores, and a partition without an offset follows the rest of the
+  /// group.
+  void keep_owners(std::vector<ResetRow>& rows) {
+    const OffsetsBefore present = restorable_offsets(before_);
+    const bool is_undo = options_.mode == Mode::kUndo;
+    auto ownership = OffsetOwnership::of_group(admin_, group_, is_undo ? undo_.move : INT64_MAX);
+    const bool is_all_noted =
+        !present.empty() && std::ranges::all_of(before_, [](const auto& entry) {
+          return has_note_or_mark(entry.second.metadata);
+        });
+    const bool has_foreign = !is_undo && ownership.owner_of(present) == OffsetOwner::kForeign;
+    for (ResetRow& row : rows) {
+      if (row.skipped) continue;
+      row.new_metadata = metadata_after_reset(row.metadata);
+      if (is_undo) {
+        const OffsetBefore& restored = undo_.offsets.at(row.at);
+        row.new_metadata = restored.metadata.value_or(row.new_metadata);
+        row.is_foreign = ownership.is_foreign(row.at, restored);
+      } else if (row.before) {
+        row.is_foreign = ownership.is_foreign(row.at, present.at(row.at));
+      } else {
+        if (is_all_noted) row.new_metadata = kOwnMark;
+        row.is_foreign = has_foreign;
+      }
+    }
+  }
+
   /// The offsets that a relative position passes over; empty for any other.
   LogRange passed_over(const ResetRow& row) {
     const auto log = ends_.of(row.at).value_or(std::nullopt);
@@ -392,7 +423,6 @@ class Planner {
   }
 
   void complete_undo_row(ResetRow& row) const {
-    row.restored_metadata = undo_.offsets.at(row.at).metadata;
     const auto left = undo_.left.find(row.at);
     row.moved_on =
         left != undo_.left.end() && left->second != row.before && row.after != row.before;

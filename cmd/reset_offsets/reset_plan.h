@@ -73,7 +73,9 @@ struct ResetRow {
   bool clamped = false;
   bool unverified = false;  ///< the offset may be of an earlier topic of this name
   bool moved_on = false;    ///< since the move that is undone
-  std::optional<std::string> restored_metadata = {};  ///< for `after`, if an undo knows it
+  // These are set only under --execute.
+  std::string new_metadata = {};  ///< to commit with `after`
+  bool is_foreign = false;        ///< `after` belongs to another application.
 };
 
 /// The plan for one group. `file` is for Mode::kFile. Errc::kNotFound for a topic or partition that

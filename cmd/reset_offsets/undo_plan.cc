@@ -26,20 +26,7 @@ void add_positions_left(MoveIterator move, MoveIterator end, UndoPlan& plan) {
       if (move->before.contains(at)) plan.left.try_emplace(at, entry.offset);
 }
 
-/// The partitions that only later moves have changed stay where they are now.
-void report_other_partitions(MoveIterator move, MoveIterator end, const std::string& group,
-                             const Reporter& reporter) {
-  const auto is_other = [&](const auto& entry) { return !move->before.contains(entry.first); };
-  if (std::any_of(move + 1, end,
-                  [&](const Move& m) { return std::ranges::any_of(m.before, is_other); }))
-    reporter.event(
-        fmt::format("later moves of group '{}' have changed other partitions than move {}, and "
-                    "this undo leaves those as they are",
-                    group, move->number),
-        {"to revert several moves, undo each of them, the newest first", history_hint(group)});
-}
-
-/// Needs no history, so a damaged or unreadable one only costs the notice.
+/// Needs no history, so a damaged or unreadable one only costs the warning.
 Result<UndoPlan> plan_bare_undo(Admin& admin, const ResetOptions& options,
                                 const std::string& group) {
   auto point = UndoPoint(admin, group).read();
@@ -49,9 +36,12 @@ Result<UndoPlan> plan_bare_undo(Admin& admin, const ResetOptions& options,
   if (!point) return point.take_error();
   if (options.on_undo_point) options.on_undo_point(group, point->time);
   if (!moves.empty() && !moves.back().sets_undo_point)
-    options.reporter.event(
+    options.reporter.warning(
         fmt::format("group '{}' has later moves than the one that --undo reverts", group),
-        {"to revert one of them instead, use --undo=N", history_hint(group)});
+        {fmt::format("the newest is move {}; to plan its undo, run: {}", moves.back().number,
+                     spool_command(fmt::format("reset-offsets -g {} --undo={}", shell_word(group),
+                                               moves.back().number))),
+         history_hint(group)});
   UndoPlan out{std::move(point->offsets)};
   const auto last = std::ranges::find(moves.rbegin(), moves.rend(), true, &Move::sets_undo_point);
   // An older release may have set the undo point since.
@@ -73,7 +63,6 @@ Result<UndoPlan> plan_undo(Admin& admin, const ResetOptions& options, const std:
                 fmt::format("the history of group '{}' has no move {}", group, *options.move),
                 {moves.empty() ? kUndoPlaceHint : history_hint(group)});
   if (options.on_undo_point) options.on_undo_point(group, move->time);
-  report_other_partitions(move, moves.end(), group, options.reporter);
   UndoPlan out{move->before};
   add_positions_left(move, moves.end(), out);
   return out;

@@ -83,6 +83,8 @@ bool apply_history_line(const HistoryLine& line, std::map<std::int64_t, Move>& m
   const auto known = moves.find(line.number);
   if (known == moves.end()) return true;  // it was cut while it ran
   if (line.verb == "end") return parse_move_end(text, known->second);
+  if (line.verb == "own") known->second.owner = OffsetOwner::kSpool;
+  if (line.verb == "foreign") known->second.owner = OffsetOwner::kForeign;
   while (!text.empty())
     if (!take_undo_row(text, known->second.before)) return false;
   return true;
@@ -140,6 +142,19 @@ Result<std::int64_t> last_move_number(File& file, std::int64_t size) {
     }
     if (found) return last;
   }
+}
+
+/// Whether a file of `size` bytes has reached twice a limit. A small file is not read.
+bool is_due_for_cut(File& file, std::int64_t size) {
+  constexpr std::int64_t kMoveBytesMin = 40;
+  constexpr auto kMovesMax = static_cast<std::int64_t>(2 * MoveHistory::kMovesKept);
+  if (size > 2 * MoveHistory::kBytesKept) return true;
+  if (size < kMovesMax * kMoveBytesMin) return false;
+  const std::string text = read_history_text(file).value_or("");
+  std::int64_t moves = 0;
+  for (std::string_view rest = text; !rest.empty();)
+    if (HistoryLine(next_line(rest)).verb == "move") ++moves;
+  return moves >= kMovesMax;
 }
 
 Result<void> append_history_line(File& file, std::int64_t number, const std::string& entry) {
@@ -205,7 +220,7 @@ Result<std::int64_t> MoveHistory::begin(const std::string& command, const Offset
                                       ::geteuid(), sets_undo_point ? "point" : "plain",
                                       escape_undo_word(command), history_rows(before))));
   if (sets_undo_point) TRY(file->sync());
-  if (stat.size > 2 * kBytesKept) (void)cut(*file);  // the next move tries again
+  if (is_due_for_cut(*file, stat.size)) (void)cut(*file);  // the next move tries again
   return last + 1;
 }
 
@@ -216,6 +231,11 @@ Result<void> MoveHistory::append(std::int64_t number, const std::string& entry) 
 
 Result<void> MoveHistory::join(std::int64_t number, const OffsetsBefore& before) const {
   return append(number, "join" + history_rows(before));
+}
+
+Result<void> MoveHistory::set_owner(std::int64_t number, OffsetOwner owner) const {
+  if (owner == OffsetOwner::kUnknown) return {};
+  return append(number, owner == OffsetOwner::kSpool ? "own" : "foreign");
 }
 
 Result<void> MoveHistory::end(std::int64_t number, const OffsetsAfter& after) const {
@@ -237,16 +257,14 @@ Result<void> MoveHistory::cut(File& file) const {
   }
   std::set<std::int64_t> kept;
   std::int64_t bytes = 0;
-  std::size_t plain = 0;
   bool has_point = false;
   const std::vector<Move> moves = parse_history(text).moves;
   for (auto move = moves.rbegin(); move != moves.rend(); ++move) {
-    const bool full = bytes >= kBytesKept || plain >= kMovesKept;
+    const bool full = bytes >= kBytesKept || kept.size() >= kMovesKept;
     if (full && (has_point || !move->sets_undo_point)) continue;
     kept.insert(move->number);
     bytes += sizes[move->number];
     has_point = has_point || move->sets_undo_point;
-    if (!move->sets_undo_point) ++plain;
   }
   std::string out(kHistoryHead);
   for (std::string_view rest = text; !rest.empty();) {

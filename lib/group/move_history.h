@@ -4,6 +4,7 @@
 ///
 ///   CRC N move TIME UID KIND COMMAND BEFORE..   move N begins; KIND is `point` or `plain`
 ///   CRC N join BEFORE..                         further partitions join it
+///   CRC N own | foreign                         whose offsets a reset, copy or undo has set
 ///   CRC N end [TOPIC PARTITION OFFSET]..        where it has left them; `-`: without an offset
 ///
 /// BEFORE is a row of undo_file.h, and the CRC-32C covers the rest of the line. A damaged line
@@ -26,6 +27,10 @@ using OffsetsAfter = std::map<TopicPartition, std::optional<Offset>>;
 /// Whether a partition that both have ends elsewhere than it began.
 [[nodiscard]] bool has_moved(const OffsetsBefore& before, const OffsetsAfter& after);
 
+/// Whether offsets belong to consumers of spool or to another application. It is unknown for a run
+/// of consume, whose commit notes tell, and for the moves of spool 0.9.0.
+enum class OffsetOwner : std::uint8_t { kUnknown, kSpool, kForeign };
+
 struct Move {
   std::int64_t number = 0;
   TimestampMs time{0};
@@ -34,11 +39,12 @@ struct Move {
   std::string command;  ///< without the arguments that can hold secrets
   OffsetsBefore before;
   OffsetsAfter after = {};  ///< lacks the partitions whose outcome is unknown, as after a kill
+  OffsetOwner owner = OffsetOwner::kUnknown;  ///< of the offsets in `after`
 };
 
 class MoveHistory {
  public:
-  /// Above twice this size, the file is cut to its newest moves: kMovesKept, or this many bytes.
+  /// At twice either limit, the file is cut to the newest moves that both limits allow.
   static constexpr std::int64_t kBytesKept = std::int64_t{1} << 20;
   static constexpr std::size_t kMovesKept = 1000;
 
@@ -52,10 +58,11 @@ class MoveHistory {
   [[nodiscard]] Result<Contents> read() const;
 
   /// Records a move of this user at this time, and returns its number. Only one that sets the undo
-  /// point is synced. The work does not grow with the file, except when that is cut.
+  /// point is synced.
   [[nodiscard]] Result<std::int64_t> begin(const std::string& command, const OffsetsBefore& before,
                                            bool sets_undo_point) const;
   [[nodiscard]] Result<void> join(std::int64_t number, const OffsetsBefore& before) const;
+  [[nodiscard]] Result<void> set_owner(std::int64_t number, OffsetOwner owner) const;
   [[nodiscard]] Result<void> end(std::int64_t number, const OffsetsAfter& after) const;
 
   [[nodiscard]] const std::string& path() const { return file_.path; }

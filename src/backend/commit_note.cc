@@ -54,6 +54,18 @@ std::string restorable_metadata(std::string metadata) {
   return without_kept_token(without_witness(std::move(metadata)));
 }
 
+bool has_note_or_mark(const std::string& metadata) {
+  return without_witness(metadata) == kOwnMark || !CommitNote::parse(metadata).text().empty();
+}
+
+std::string metadata_after_reset(const std::string& metadata) {
+  CommitNote note = CommitNote::parse(metadata);
+  // The user has chosen the position, so a later run with --to need not warn of missing results.
+  if (note.lacks_target()) note.time.reset();
+  const std::string kept = note.text();
+  return kept.empty() && has_note_or_mark(metadata) ? std::string(kOwnMark) : kept;
+}
+
 CommitNote CommitNote::parse(std::string_view metadata) {
   CommitNote out{.dead_letter = noted_topic(metadata_value(metadata, kDeadLetterWord)),
                  .state = noted_topic(metadata_value(metadata, kStateWord))};
@@ -70,7 +82,9 @@ CommitNote CommitNote::newest(const GroupRecord& group, const std::string& topic
   CommitNote out;
   for (auto at = group.offsets.lower_bound({topic, PartitionId(0)});
        at != group.offsets.end() && at->first.topic == topic; ++at)
-    if (CommitNote note = parse(at->second.metadata); note.time >= out.time) out = std::move(note);
+    if (CommitNote note = parse(at->second.metadata);
+        note.time >= out.time && (note.time || !note.text().empty()))
+      out = std::move(note);
   return out;
 }
 
@@ -109,7 +123,8 @@ bool is_only_a_time(std::string_view metadata) {
 
 void ForeignMetadata::observe(const std::string& metadata) {
   const std::string text = without_witness(metadata);
-  if (text.empty() || text.starts_with("spool.") || text == kCopiedMark || text == kTranslated)
+  if (text.empty() || text.starts_with("spool.") || text == kCopiedMark || text == kTranslated ||
+      text == kOwnMark)
     return;
   if (is_stream_time(text)) of_streams_ = true;
   found_ = true;

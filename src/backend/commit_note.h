@@ -20,6 +20,9 @@ inline constexpr std::string_view kKeptWord = "spool.kept=";
 inline constexpr std::string_view kCopiedMark = "c3Bvb2wgcmVwbGF5";
 /// The mark of older releases.
 inline constexpr std::string_view kTranslated = "spool replay";
+/// A reset or a replay writes this where it erases a note, so that the offset counts as spool's on
+/// every machine. It is base64 too. Unlike kCopiedMark, it does not let a replay move a group back.
+inline constexpr std::string_view kOwnMark = "c3Bvb2wgbW92ZWQ=";
 
 /// The rest of the first word that has this prefix; empty if there is none.
 [[nodiscard]] std::string_view metadata_value(std::string_view metadata, std::string_view prefix);
@@ -28,6 +31,13 @@ inline constexpr std::string_view kTranslated = "spool replay";
 
 /// What an undo commits again: without the words that hold only for the commit that had them.
 [[nodiscard]] std::string restorable_metadata(std::string metadata);
+
+/// Whether the metadata has a note of consume, or kOwnMark.
+[[nodiscard]] bool has_note_or_mark(const std::string& metadata);
+
+/// What a reset commits in place of `metadata`. It erases another application's metadata, which
+/// describes the old position, as the stream time of Kafka Streams does.
+[[nodiscard]] std::string metadata_after_reset(const std::string& metadata);
 
 struct CommitNote {
   std::set<std::string> targets = {};
@@ -44,6 +54,8 @@ struct CommitNote {
   [[nodiscard]] std::string text(std::string_view mark = {}) const;
   /// The targets and the dead-letter topic.
   [[nodiscard]] std::set<std::string> outputs() const;
+  /// Whether it is the note of a run without --to that no reset has followed.
+  [[nodiscard]] bool lacks_target() const { return time && targets.empty(); }
   [[nodiscard]] bool writes(const std::string& topic) const {
     return targets.contains(topic) || topic == dead_letter || topic == state;
   }

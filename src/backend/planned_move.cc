@@ -4,7 +4,8 @@
 
 namespace spool {
 
-Result<void> PlannedMove::prepare(OffsetsBefore before, OffsetsAfter after, Point point) {
+Result<void> PlannedMove::prepare(OffsetsBefore before, OffsetsAfter after, OffsetOwner owner,
+                                  Point point) {
   if (!has_moved(before, after)) return {};
   auto prepared =
       point == Point::kKept ? Result<void>() : point_.prepare(before, UndoPoint::Change::kReset);
@@ -15,17 +16,18 @@ Result<void> PlannedMove::prepare(OffsetsBefore before, OffsetsAfter after, Poin
   before_ = std::move(before);
   after_ = std::move(after);
   // A history that cannot be written blocks nothing.
-  if (const auto begun = begin_in_history(prepared && point != Point::kKept); !begun && prepared)
+  if (const auto begun = begin_in_history(owner, prepared && point != Point::kKept);
+      !begun && prepared)
     reporter_.event(fmt::format("cannot add this move to the history of group '{}': {}", group_,
                                 begun.error().summary()),
                     {point == Point::kKept ? "" : "--undo without a number still reverts it"});
   return {};
 }
 
-Result<void> PlannedMove::begin_in_history(bool sets_undo_point) {
+Result<void> PlannedMove::begin_in_history(OffsetOwner owner, bool sets_undo_point) {
   TRY_ASSIGN(UndoFile file, admin_.undo_file(group_));
   TRY_ASSIGN(number_, history_.emplace(std::move(file)).begin(command_, before_, sets_undo_point));
-  return {};
+  return history_->set_owner(*number_, owner);
 }
 
 /// A change that failed may have moved offsets all the same. nullopt if that cannot be known.

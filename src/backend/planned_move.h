@@ -24,13 +24,14 @@ class PlannedMove {
     kOptional,  ///< if that cannot be written, a warning has the old offsets
     kKept,      ///< a partial undo: the other partitions still need the present undo point
   };
-  /// Call before the offsets move. Records nothing if none would.
-  [[nodiscard]] Result<void> prepare(OffsetsBefore before, OffsetsAfter after, Point point);
+  /// Call before the offsets move. Records nothing if none would. `owner` is that of `after`.
+  [[nodiscard]] Result<void> prepare(OffsetsBefore before, OffsetsAfter after, OffsetOwner owner,
+                                     Point point);
   /// Call with the result of the change.
   void finish(const Result<void>& done);
 
  private:
-  [[nodiscard]] Result<void> begin_in_history(bool sets_undo_point);
+  [[nodiscard]] Result<void> begin_in_history(OffsetOwner owner, bool sets_undo_point);
   [[nodiscard]] std::optional<OffsetsAfter> outcome_despite(const Error& error);
 
   Admin& admin_;

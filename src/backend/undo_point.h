@@ -21,7 +21,8 @@
 namespace spool {
 
 inline constexpr const char* kUndoPlaceHint =
-    "a move with -b is recorded for its user and machine, and any other in the log directory";
+    "-b sees only the moves that this account has made on this machine; moves without -b are "
+    "recorded in the log directory";
 
 class UndoPoint {
  public:

@@ -94,7 +94,7 @@ Result<bool> GroupMover::move(const GroupOffsets& offsets,
       std::string metadata = without_kept_token(without_witness(record->offsets.at(at).metadata));
       if (is_mark(metadata)) metadata.clear();
       // A plain consume may have advanced a group of Kafka Streams, which cannot decode its note.
-      if (is_only_a_time(metadata)) metadata.clear();
+      if (is_only_a_time(metadata)) metadata = kOwnMark;
       if (metadata.empty() && options_.verbatim) metadata = kCopiedMark;
       due.push_back({&copy, offset, std::move(metadata)});
     }
@@ -134,11 +134,11 @@ Result<bool> GroupMover::commit(const std::string& name, Group& group, const std
     const std::optional<Offset> present = committed_offset(record, at);
     const auto note = notes.find(moved_key(name, *copy));
     // A reset keeps the metadata, so in a verbatim copy a mark counts only at the source's offset.
-    // The source's own commit time is as good as a mark.
+    // The source's own commit time, or what has replaced it, is as good as a mark.
     if (options_.verbatim && present == offset) {
       const std::string found =
           without_kept_token(without_witness(record->offsets.at(at).metadata));
-      if (is_mark(found) || (found == metadata && CommitNote::parse(found).time))
+      if (is_mark(found) || (found == metadata && has_note_or_mark(found)))
         noted[moved_key(name, *copy)] = std::to_string(offset.value());
     }
     const bool ours =

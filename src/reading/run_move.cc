@@ -9,6 +9,31 @@
 #include "base/shell_words.h"
 
 namespace spool {
+namespace {
+
+/// The command in the history, for a run without --to.
+constexpr std::string_view kPlainRun = "consume";
+
+CommitNote note_of(const OffsetBefore& entry) {
+  return CommitNote::parse(entry.metadata.value_or(""));
+}
+
+/// The offsets in `topics` that a run without --to has committed. Empty unless the newest note in
+/// those topics is of such a run.
+OffsetsBefore untargeted_offsets(const OffsetsBefore& offsets,
+                                 const std::set<std::string>& topics) {
+  OffsetsBefore out;
+  CommitNote newest;
+  for (const auto& [at, entry] : offsets) {
+    if (!topics.contains(at.topic)) continue;
+    CommitNote note = note_of(entry);
+    if (note.lacks_target() && entry.offset > Offset(0)) out.emplace(at, entry);
+    if (note.time > newest.time) newest = std::move(note);
+  }
+  return newest.lacks_target() ? out : OffsetsBefore();
+}
+
+}  // namespace
 
 RunMove::RunMove(Backend& backend, const GroupOptions& options, Reporter reporter)
     : backend_(backend),
@@ -27,8 +52,7 @@ Result<void> RunMove::open(OffsetsBefore& before) {
   if (backend_.store() == nullptr && std::ranges::none_of(before, has_offset)) {
     const auto record = admin_->offsets_or_none(group_);
     if (!record && record.error().code == Errc::kCancelled) return fail(record.error());
-    for (const auto& [at, value] : record.value_or(GroupRecord()).offsets)
-      before.try_emplace(at, OffsetBefore{value.offset, {}, restorable_metadata(value.metadata)});
+    before.merge(restorable_offsets(record.value_or(GroupRecord()).offsets));
   }
   creates_group_ = std::ranges::none_of(before, has_offset);
   TRY_ASSIGN(UndoFile file, admin_->undo_file(group_));
@@ -66,6 +90,55 @@ Result<void> RunMove::set_undo_point(const OffsetsBefore& before, const Partitio
   return {};
 }
 
+bool RunMove::check_target(const OffsetsBefore& before, const std::set<std::string>& topics) {
+  const std::lock_guard guard(mutex_);
+  // A start that the options give is a reset.
+  if (std::exchange(checked_target_, true) || targets_.empty() || !at_starts_.empty() || !admin_)
+    return lacks_earlier_results_;
+  if (untargeted_offsets(before, topics).empty()) return false;
+  // The partitions of other members may have a newer note.
+  const auto record = admin_->offsets_or_none(group_);
+  const OffsetsBefore untargeted =
+      untargeted_offsets(record ? restorable_offsets(record->offsets) : before, topics);
+  if (untargeted.empty()) return false;
+  reporter_.warning(
+      fmt::format("group '{}' last ran without --to, so topic '{}' lacks the results for the "
+                  "records that it read then",
+                  group_, *targets_.begin()),
+      {way_back_to_target(untargeted), "going back repeats any results that were stored since"});
+  return warned_ = lacks_earlier_results_ = true;
+}
+
+/// The hint that takes the group back to before its latest runs without --to.
+std::string RunMove::way_back_to_target(const OffsetsBefore& untargeted) const {
+  const auto contents = history_ ? history_->read() : Result<MoveHistory::Contents>();
+  const std::vector<Move> moves = contents.value_or(MoveHistory::Contents()).moves;
+  const auto is_untargeted = [&](const auto& entry) { return untargeted.contains(entry.first); };
+  OffsetsBefore before;
+  const Move* first = nullptr;
+  for (auto move = moves.rbegin(); move != moves.rend(); ++move) {
+    if (std::ranges::none_of(move->before, is_untargeted)) continue;
+    if (move->command != kPlainRun) break;
+    first = &*move;
+    for (const auto& [at, entry] : move->before)
+      before[at] = entry;
+  }
+  const auto is_traced = [&](const auto& entry) {
+    return before.contains(entry.first) && !note_of(before.at(entry.first)).lacks_target();
+  };
+  std::string reset = "reset-offsets -g " + shell_word(group_);
+  if (first != nullptr && std::ranges::all_of(untargeted, is_traced)) {
+    if (first->before.size() < before.size()) return reset_back_hint(group_, before);
+    return "to plan the way back, run: " +
+           spool_command(fmt::format("{} --undo={}", reset, first->number));
+  }
+  std::set<std::string> topics;
+  for (const auto& [at, entry] : untargeted)
+    if (topics.insert(at.topic).second) reset += " -t " + at.topic;
+  return "if the group has never had a target, plan the way back; run: " +
+         spool_command(reset + " --to-earliest");
+}
+
 bool RunMove::was_reset_to(const TopicPartition& at, Offset offset) {
   if (!admin_) return false;
   const auto point = UndoPoint(*admin_, group_).read();
@@ -99,7 +172,7 @@ void RunMove::will_commit(const PartitionOffsets& offsets) {
 Result<void> RunMove::record(const OffsetsBefore& joining) {
   if (unrecorded_) return fail(*unrecorded_);
   if (number_) return history_->join(*number_, joining);
-  std::string command = "consume";
+  std::string command(kPlainRun);
   for (const std::string& target : targets_)
     command += " --to " + target;
   const auto begun = history_->begin(command, joining, sets_undo_point_);
@@ -108,24 +181,10 @@ Result<void> RunMove::record(const OffsetsBefore& joining) {
   return {};
 }
 
-/// A reset, a copy and a run in another application's group all leave offsets without a note.
-bool RunMove::is_foreign(const TopicPartition& at, const OffsetBefore& entry) {
-  if (!entry.offset || !CommitNote::parse(entry.metadata.value_or("")).text().empty()) return false;
-  if (!left_by_spool_) {
-    left_by_spool_.emplace();
-    const auto earlier = history_ ? history_->read() : Result<MoveHistory::Contents>();
-    for (const Move& move : earlier.value_or(MoveHistory::Contents()).moves)
-      for (const auto& [partition, offset] : move.after)
-        (*left_by_spool_)[partition] = offset;
-  }
-  const auto left = left_by_spool_->find(at);
-  return left == left_by_spool_->end() || left->second != entry.offset;
-}
-
 /// The text of the warning, or empty.
 std::string RunMove::suspicion(const OffsetsBefore& joining) {
   for (const auto& [at, entry] : joining)
-    for (const std::string& target : CommitNote::parse(entry.metadata.value_or("")).targets)
+    for (const std::string& target : note_of(entry).targets)
       if (!targets_.contains(target))
         return fmt::format(
             "group '{}' last wrote its results to topic '{}', which gets none for "
@@ -134,10 +193,8 @@ std::string RunMove::suspicion(const OffsetsBefore& joining) {
   // A consumer commits only where it has read, so its backlog may be in partitions without offsets.
   const bool begins_partition =
       std::ranges::any_of(joining, [](const auto& entry) { return !entry.second.offset; });
-  if (std::ranges::none_of(begins_partition ? before_ : joining, [this](const auto& entry) {
-        return is_foreign(entry.first, entry.second);
-      }))
-    return {};
+  if (!ownership_) ownership_.emplace(history_);
+  if (ownership_->owner_of(begins_partition ? before_ : joining) == OffsetOwner::kSpool) return {};
   return fmt::format(
       "the offsets of group '{}' were probably committed by another application, "
       "which will not get the records that this run commits",

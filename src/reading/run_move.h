@@ -12,6 +12,7 @@
 
 #include "backend/backend.h"
 #include "backend/consumer.h"
+#include "backend/offset_ownership.h"
 #include "backend/undo_point.h"
 #include "base/reporter.h"
 #include "group/move_history.h"
@@ -27,6 +28,9 @@ class RunMove {
   /// Call before newly assigned partitions can be committed. `before` has at least those, and
   /// `starts` are the ones that the options choose. Files that cannot be written are no error.
   [[nodiscard]] Result<void> assigned(const OffsetsBefore& before, const PartitionOffsets& starts);
+  /// With --to, warns if the group last read `topics` without a target. Call it after assigned(),
+  /// whose `before` it takes. Only the first call checks. Returns whether that call has warned.
+  bool check_target(const OffsetsBefore& before, const std::set<std::string>& topics);
   /// Whether the group's last reset can have moved it back to this offset, or have created it.
   [[nodiscard]] bool was_reset_to(const TopicPartition& at, Offset offset);
   /// Before and after each commit; the second call only if it has succeeded. Any thread.
@@ -41,7 +45,7 @@ class RunMove {
                                             const PartitionOffsets& starts);
   [[nodiscard]] Result<void> record(const OffsetsBefore& joining);
   [[nodiscard]] std::string suspicion(const OffsetsBefore& joining);
-  [[nodiscard]] bool is_foreign(const TopicPartition& at, const OffsetBefore& entry);
+  [[nodiscard]] std::string way_back_to_target(const OffsetsBefore& untargeted) const;
   void warn(const std::string& text, bool recorded) const;
 
   Backend& backend_;
@@ -63,7 +67,9 @@ class RunMove {
   std::set<TopicPartition> joined_;
   OffsetsAfter after_;  ///< lacks a partition while its commit is in doubt
   std::optional<std::int64_t> number_;
-  std::optional<OffsetsAfter> left_by_spool_;  ///< by the earlier moves; read on demand
+  std::optional<OffsetOwnership> ownership_;
+  bool checked_target_ = false;
+  bool lacks_earlier_results_ = false;
   bool warned_ = false;
 };
 

@@ -182,7 +182,13 @@ Result<void> Subscription::record_undo(const Starts& starts, const PartitionOffs
   }
   for (auto& [at, entry] : before)
     if (topic_ids_.contains(at.topic)) entry.topic_id = topic_ids_.at(at.topic);
-  return undo->assigned(before, chosen);
+  TRY(undo->assigned(before, chosen));
+  std::set<std::string> topics;
+  for (const ConsumedPartition& p : partitions_)
+    topics.insert(p.at().topic);
+  // That warning also covers a target that had to be created.
+  if (undo->check_target(before, topics)) created_outputs.clear();
+  return {};
 }
 
 bool Subscription::has_assigned() const {

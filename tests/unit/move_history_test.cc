@@ -94,6 +94,24 @@ TEST_F(MoveHistoryTest, KeepsRecentRunsAndTheLastUndoPoint) {
   }
 }
 
+TEST_F(MoveHistoryTest, HasAtMostTwiceItsMoves) {
+  std::size_t most = 0;
+  for (std::int64_t n = 1; n <= 2100; ++n) {
+    move(n, n % 100 == 0);
+    if (n > 1990) most = std::max(most, must(history.read()).moves.size());
+  }
+  EXPECT_EQ(most, 2 * MoveHistory::kMovesKept - 1);
+  EXPECT_EQ(must(history.read()).moves.size(), MoveHistory::kMovesKept + 100);
+}
+
+TEST_F(MoveHistoryTest, KeepsTheOwnerOfAMove) {
+  for (const OffsetOwner owner :
+       {OffsetOwner::kUnknown, OffsetOwner::kSpool, OffsetOwner::kForeign}) {
+    must(history.set_owner(move(1), owner));
+    EXPECT_EQ(must(history.read()).moves.back().owner, owner);
+  }
+}
+
 TEST_F(MoveHistoryTest, AnUndoPointKeepsAnyMetadata) {
   std::string bytes;
   for (int byte = 0; byte < 256; ++byte)

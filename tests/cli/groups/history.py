@@ -58,6 +58,7 @@ def test_the_listing(root):
         run("consume t -g g -c 2")
         run("consume t -g g -c 0")
         equal((run("groups history g"), moves(run), list(run.folder.rglob("spool.history.*"))), ([], [], []))
+        assert re.search("no recorded moves in '.+'\nhint: -b sees only", run.said), run.said
         run("consume t -g g -c 3 --to out --exec 'cat # secret'")
         run("reset-offsets -g g -t t --to 1 -y")
         run("groups delete g")
@@ -89,8 +90,9 @@ def test_a_look_at_an_application_is_undone(root):
         equal(application.committed()[0], 9)
         run(f"{undo} -y")
         equal(application.committed(), (offset, "its own 100% \n"))
-    # In this group spool writes no note, so only the history shows that the offsets are its own.
-    application.commit(5, "its own")
+    # A rewind leaves the offsets with the application.
+    run("reset-offsets -g g -t t --to 1 -y")
+    equal(application.committed(), (1, ""))
     for warnings in 1, 0:
         run("consume t -g g -c 1")
         equal(run.said.count("another application"), warnings)
@@ -129,6 +131,28 @@ def test_a_run_without_its_target_is_undone(root):
         assert "add --peek" in run.said and "--undo" not in run.said, run.said
 
 
+def test_a_try_without_a_target_is_noticed(root):
+    for run in both(root):
+        stage = "consume t -g g --jq . --to out"
+        # The first try creates the group, and the later ones are in its history.
+        for tries, way_back in (1, "--to-earliest"), (1, "--undo="), (2, "--undo="):
+            for _ in range(tries):
+                run("produce t --value 1")
+                run("consume t -g g --exec cat --dead-letter dlq")
+            run(stage)
+            equal(run.said.count("warning"), 1)
+            assert "last ran without --to" in run.said and way_back in hinted(run, "reset-offsets"), run.said
+            run(hinted(run, "reset-offsets") + " -y")
+            run(stage)
+            equal((run.said, run("consume out")), ("", run("consume t")))
+        for options in "", "--dead-letter dlq":
+            run("produce t --value 1")
+            run(f"consume t -g g --exec cat {options}")
+            run("reset-offsets -g g -t t --to-current -y")
+            run(stage)
+            equal(run.said, "")
+
+
 def test_a_group_that_has_moved_on(root):
     for run in both(root):
         run("produce t", text=numbers(9))
@@ -140,10 +164,15 @@ def test_a_group_that_has_moved_on(root):
         equal(run.said, "")
         run("reset-offsets -g g --undo")
         assert "groups history g" in run.said and "moved on since move 1" in run.said, run.said
+        run("reset-offsets -g g --undo -q")
+        equal(hinted(run, "reset-offsets"), "reset-offsets -g g --undo=2")
         run("reset-offsets -g g --undo=2")
         assert "moved on" not in run.said, run.said
         assert "has moved on since" in run("reset-offsets -g g --undo=1")[1]
-        equal(run(hinted(run, "consume")), ["1", "2", "3"])
+        skipped = hinted(run, "consume")
+        equal(run(skipped), ["1", "2", "3"])
+        run(f"{skipped} -g repair --to out")
+        equal((run.said, run("consume out")), ("", ["1", "2", "3"]))
 
 
 def test_a_plan_says_what_it_cannot_revert_exactly(root):
@@ -155,9 +184,9 @@ def test_a_plan_says_what_it_cannot_revert_exactly(root):
         eventually("the commit", lambda run=run: run("groups export g") == ["t,0,2", "t,1,4"])
         Server.running[-1].kill()
         Server.running[-1].wait()
-        for move, text in (1, "other partitions"), (2, "is unfinished"):
+        for move in 1, 2:
             run(f"reset-offsets -g g --undo={move}")
-            equal([t for t in ("other partitions", "is unfinished") if t in run.said], [text])
+            equal("is unfinished" in run.said, move == 2)
 
 
 def test_a_rebalance_adds_to_the_move(root):
