@@ -216,7 +216,9 @@ def test_recipe(root):
     class Api(BaseHTTPRequestHandler):
         def do_POST(self):
             n = int(self.rfile.read(int(self.headers["Content-Length"])))
-            status = broken.get(n, 429 if n % 25 == 0 and (n, 429) not in calls else 200)
+            # Job 275 is throttled more often than the --retries of all runs together allow.
+            throttled = calls.count((n, 429)) < (32 if n == 275 else n % 25 == 0)
+            status = broken.get(n, 429 if throttled else 200)
             calls.append((n, status))
             time.sleep(delays[n] * (status == 200))
             self.send_response_only(status)
@@ -233,7 +235,7 @@ def test_recipe(root):
     subprocess.run(["sh", "-ec", page.split("### Call a rate-limited")[1].split("```")[1][3:]], cwd=run.folder,
                    check=True)
     run("produce jobs -K:", text="".join(f"{n}:{n}\n" for n in range(300)))
-    queue = ["sh", "queue.sh", "jobs", "-q", "--rate", "300", "--retry-delay", "10ms", "--joblog", "joblog"]
+    queue = ["sh", "queue.sh", "jobs", "-q", "--rate", "300", "--retry-delay", "2ms", "--joblog", "joblog"]
     for stop in signal.SIGINT, signal.SIGINT, signal.SIGINT, signal.SIGKILL:
         enough = len(calls) + 30
         Server.running.append(child := subprocess.Popen([*queue, "-f"], cwd=run.folder, start_new_session=True))
