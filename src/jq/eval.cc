@@ -311,7 +311,11 @@ constexpr auto kEvaluators = [] {
     });
   };
   of(Op::kReduce) = of(Op::kForeach) = eval_fold;
-  of(Op::kVariable) = [](const Call& c) { return c.give(declaring_scope(c)->value); };
+  of(Op::kVariable) = [](const Call& c) {
+    const Scope& variable = *declaring_scope(c);
+    if (variable.has_null_test) ++c.run.null_tests;
+    return c.give(variable.value);
+  };
   of(Op::kLabel) = of(Op::kDefine) = eval_declaration;
   of(Op::kBreak) = [](const Call& c) {
     declaring_scope(c)->broken = true;

@@ -46,6 +46,7 @@ struct Scope {
   const Node* argument = nullptr;  ///< of a parameter, with the scope of its caller
   const Scope* caller = nullptr;
   mutable bool broken = false;  ///< of a label
+  bool has_null_test = false;   ///< of a variable that `$value == null` has decided
 };
 
 [[nodiscard]] bool evaluate(Run& run, const Node& node, const Item& in, const Scope* scope,

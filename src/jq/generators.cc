@@ -137,7 +137,8 @@ bool record_part(const Call& c) {
   const std::string_view name = c.node.name;
   if (input.record == nullptr) return c.give({});
   const RecordView& record = *input.record;
-  if (name == "$value") c.run.used_value = true;
+  if (c.node.is_null_test) ++c.run.null_tests;
+  if (name == "$value" && !c.node.is_null_test) c.run.used_value = true;
   if (name == "$value") return c.give(text(record.value));
   if (name == "$key") return c.give(text(record.key));
   if (name == "$topic") return c.give(text(input.topic));

@@ -77,6 +77,14 @@ Match print_only_result(Program& program, const JsonInput& input, const Print& p
   });
 }
 
+/// Adds a result, whose other fields are in the text of `out` from `fields_begin` on.
+void append_result(Run& run, const Value& value, std::size_t fields_begin, JsonResults& out) {
+  const std::size_t begin = out.text.size();
+  append_raw(run, value, Spelling::kAll, out.text);
+  out.entries.push_back({begin, out.text.size() - begin, !value.is(Kind::kString),
+                         value.is_container() ? value.type : nullptr, begin - fields_begin});
+}
+
 /// Whether the results may depend on `.`.
 bool reads_input(const Node* node) {
   if (node->op == Op::kPipe) return reads_input(node->operands.front());
@@ -177,10 +185,7 @@ JsonQuery::Match JsonQuery::transform(const JsonInput& input, JsonResults& out) 
         value = jq::split_record(run, value, out.text).value_or(jq::Value::string(""));
       if (run.error) return false;
       if (program_->watch) program_->watch->note_result(run, value);
-      const std::size_t begin = out.text.size();
-      jq::append_raw(run, value, jq::Spelling::kAll, out.text);
-      out.entries.push_back({begin, out.text.size() - begin, !value.is(jq::Kind::kString),
-                             value.is_container() ? value.type : nullptr, begin - fields_begin});
+      jq::append_result(run, value, fields_begin, out);
       run.arena.charge(out.text.size() - fields_begin + overhead);
       return true;
     });
@@ -193,31 +198,35 @@ JsonQuery::Match JsonQuery::transform(const JsonInput& input, JsonResults& out) 
 
 JsonQuery::Match JsonQuery::transform_tombstone(const JsonInput& input,
                                                 std::span<const std::string> targets,
-                                                JsonResults& out, bool& keeps_key) const {
+                                                JsonResults& out, UnknownFields& unknown) const {
   using jq::Value;
-  std::vector<std::string> lines;
-  const auto add = [&](jq::Run& run, std::vector<jq::Member> fields, const std::string* topic) {
+  out = {};
+  std::vector<std::string> tombstones;
+  const auto add = [&](jq::Run& run, jq::TombstoneResult result, const std::string* topic) {
+    std::vector<jq::Member>& fields = result.fields;
     if (topic != nullptr) fields.push_back({Value::string("topic"), Value::string(*topic)});
-    fields.push_back({Value::string("value"), Value()});
+    if (!result.has_value) fields.push_back({Value::string("value"), Value()});
     std::string line;
-    (void)jq::split_record(run, Value::object(fields), line);
-    if (std::ranges::count(lines, line) == 0) lines.push_back(std::move(line));
+    const auto value = jq::split_record(run, Value::object(fields), line);
+    if (!result.has_value) {
+      if (std::ranges::count(tombstones, line) > 0) return;
+      tombstones.push_back(line);
+    }
+    out.text += line;
+    jq::append_result(run, value.value_or(Value::string("")), out.text.size() - line.size(), out);
   };
   const auto follow = [&](jq::Run& run, const auto& /*results*/) {
     for (const jq::TombstoneResult& result : jq::follow_tombstone(run, *program_)) {
-      keeps_key = keeps_key || result.has_unknown_key;
-      if (!result.has_unknown_topic || targets.empty()) add(run, result.fields, nullptr);
+      unknown.key = unknown.key || result.has_unknown_key;
+      unknown.partition = unknown.partition || result.has_unknown_partition;
+      if (!result.has_unknown_topic || targets.empty()) add(run, result, nullptr);
       for (const std::string& topic : result.has_unknown_topic ? targets : targets.first(0))
-        add(run, result.fields, &topic);
+        add(run, result, &topic);
     }
-    return !lines.empty();
+    return !out.entries.empty();
   };
   const Match outcome = jq::run_program(*program_, input, follow, false);
-  out = {};
-  for (const std::string& line : outcome ? lines : std::vector<std::string>()) {
-    out.text += line;
-    out.entries.push_back({.begin = out.text.size(), .fields_size = line.size()});
-  }
+  if (!outcome) out = {};
   return outcome;
 }
 

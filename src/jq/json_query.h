@@ -108,12 +108,17 @@ class JsonQuery {
   [[nodiscard]] Match match(const JsonInput& input) const;
   /// Replaces `out`, and returns whether that has results. After a failure it has none.
   [[nodiscard]] Match transform(const JsonInput& input, JsonResults& out) const;
+  /// The fields that a result of transform_tombstone() lacks because they depend on the value.
+  struct UnknownFields {
+    bool key = false;
+    bool partition = false;
+  };
   /// For Role::kRecords and an input without a value: a tombstone for each result that the record
-  /// may have had. One whose topic depends on the value goes to all `targets`. Sets `keeps_key` if
-  /// one has the old key only because its new key depends on the value.
+  /// may have had, or the value of a branch that `$value == null` has chosen. A tombstone whose
+  /// topic depends on the value goes to all `targets`.
   [[nodiscard]] Match transform_tombstone(const JsonInput& input,
                                           std::span<const std::string> targets, JsonResults& out,
-                                          bool& keeps_key) const;
+                                          UnknownFields& unknown) const;
   /// A path of the expression that has led to null in every value so far, with a similar name from
   /// `sample` if it has one; or empty.
   [[nodiscard]] std::string absent_path(std::string_view sample) const;

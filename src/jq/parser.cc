@@ -46,6 +46,17 @@ bool calls_builtin(const Node* node, std::string_view name) {
   return node->op == Op::kBuiltin && node->name == name;
 }
 
+/// Marks the `$value` of `$value == null` or `$value != null`, in either order.
+void mark_null_test(const Node& operation) {
+  if (operation.name != "==" && operation.name != "!=") return;
+  for (std::size_t i = 0; i < 2; ++i) {
+    const Node& other = *operation.operands[1 - i];
+    if (calls_builtin(operation.operands[i], "$value") && other.op == Op::kLiteral &&
+        other.literal.is(Kind::kNull))
+      operation.operands[i]->is_null_test = true;
+  }
+}
+
 /// No function returns null: after an error, it returns some node.
 class Parser {
  public:
@@ -227,6 +238,7 @@ class Parser {
       const auto exact = op == Op::kArithmetic ? exact_constant(token[0], all) : std::nullopt;
       all = {make(op, all, token)};
       all[0]->literal = exact.value_or(Value());
+      mark_null_test(*all[0]);
       if (refuses_typos()) check_operator(*all[0]);
       if (op != Op::kArithmetic) break;  // these cannot be chained
     }

@@ -75,6 +75,7 @@ class Run {
   FieldEvidence* evidence = nullptr;  ///< see JsonQuery::Witness
   std::uint64_t missed_paths = 0;     ///< in this record, by WatchedPath::bit
   bool used_value = false;            ///< set whenever the input is parsed; for follow_tombstone()
+  std::int64_t null_tests = 0;        ///< counts uses of `$value == null`; for follow_tombstone()
   JsonQuery::Doubts doubts;           ///< of all evaluations so far
 
  private:

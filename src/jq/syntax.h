@@ -68,6 +68,7 @@ struct Node {
   Value literal = {};                 ///< also of arithmetic on literals: its exact result
   bool optional = false;              ///< kIndex and kIterate with `?`
   bool raises_input = false;          ///< a bare `error`, whose message may be a part of the record
+  bool is_null_test = false;          ///< a `$value` that is only compared with null
   const Node* declaration = nullptr;  ///< kVariable, kBreak and kCall
   const Builtin* builtin = nullptr;
   WatchedPath* watched = nullptr;  ///< kFields, kIndex with a name, and patterns

@@ -2,6 +2,7 @@
 
 #include <deque>
 #include <map>
+#include <set>
 
 #include "jq/eval.h"
 #include "jq/operators.h"
@@ -23,6 +24,8 @@ struct Partial {
   /// Of an unknown value that is an object whose names are known.
   std::optional<std::map<std::string_view, Value>> members = {};
   int conditions = 0;  ///< on the value, which must hold for this result to exist
+  /// It, or its member `value`, comes from a branch that `$value == null` has chosen.
+  bool is_chosen = false;
 
   [[nodiscard]] bool is_known() const { return !value.is(Kind::kUnparsed); }
   /// Null if it has no such member.
@@ -65,16 +68,37 @@ bool is_one_field(const Node& path) {
   return path.op == Op::kFields && path.operands.size() == 1;
 }
 
+bool is_value_field(std::string_view name) {
+  return name == "value" || name == "payload";
+}
+
+bool has_call_of(const Node& function, const Node& node) {
+  return node.declaration == &function || std::ranges::any_of(node.operands, [&](const Node* part) {
+           return has_call_of(function, *part);
+         });
+}
+
 class TombstoneFollower {
  public:
   explicit TombstoneFollower(Run& run) : run_(run) {}
 
   Partials follow(const Node& node, const Partial& in, const Scope* scope) {
     if (run_.error) return {};
-    if (auto known = evaluated(node, in, scope)) return *known;
-    Partials out = ++depth_ < kFollowedDepthMax ? by_structure(node, in, scope) : unknown(in);
-    --depth_;
-    return out.size() <= kFollowedResultsMax ? out : unknown(in);
+    const std::int64_t tests = run_.null_tests;
+    std::optional<Partials> known = evaluated(node, in, scope);
+    const std::optional<Value> error = run_.error;
+    // Only the structure tells which of the known results a null test has chosen.
+    Partials followed;
+    if (!known || run_.null_tests > tests) {
+      followed = ++depth_ < kFollowedDepthMax ? by_structure(node, in, scope) : unknown(in);
+      --depth_;
+      if (followed.size() > kFollowedResultsMax) followed = unknown(in);
+    }
+    if (known) run_.error = error;
+    Partials out = known.value_or(followed);
+    for (std::size_t i = 0; i < out.size(); ++i)
+      out[i].is_chosen = in.is_chosen || (i < followed.size() && followed[i].is_chosen);
+    return out;
   }
 
  private:
@@ -98,15 +122,23 @@ class TombstoneFollower {
   }
 
   /// The only result of a node, or unknown.
-  Value only_result(const Node& node, const Partial& in, const Scope* scope) {
+  Partial only_result(const Node& node, const Partial& in, const Scope* scope) {
     const Partials all = follow(node, in, scope);
-    return all.size() == 1 && all[0].conditions == in.conditions ? all[0].value : unknown_value();
+    return all.size() == 1 && all[0].conditions == in.conditions ? all[0] : Partial();
   }
 
   /// nullopt if that depends on the value.
   std::optional<bool> truth(const Node& node, const Partial& in, const Scope* scope) {
-    const Value value = only_result(node, in, scope);
+    const Value value = only_result(node, in, scope).value;
     return value.is(Kind::kUnparsed) ? std::nullopt : std::optional(value.truthy());
+  }
+
+  /// As truth(), for the condition of a branch. Notes in `in` whether a null test has decided it.
+  std::optional<bool> choose(const Node& condition, Partial& in, const Scope* scope) {
+    const std::int64_t tests = run_.null_tests;
+    const auto holds = truth(condition, in, scope);
+    if (holds && run_.null_tests > tests) in.is_chosen = true;
+    return holds;
   }
 
   Partials by_structure(const Node& node, const Partial& in, const Scope* scope) {
@@ -144,6 +176,8 @@ class TombstoneFollower {
         return changed_object(node, in, scope);
       case Op::kAs:
         return with_variables(node, in, scope, 0);
+      case Op::kVariable:
+        return {{.conditions = in.conditions, .is_chosen = chosen_.contains(node.declaration)}};
       case Op::kDefine: {
         const Scope inner{scope, &node};
         return follow(*parts.back(), in, &inner);
@@ -178,7 +212,7 @@ class TombstoneFollower {
     if (!in.members) return std::nullopt;
     std::deque<Node> literals;
     for (Node*& operand : node.operands) {
-      const Value value = only_result(*operand, in, scope);
+      const Value value = only_result(*operand, in, scope).value;
       if (value.is(Kind::kUnparsed)) return std::nullopt;
       operand = &literals.emplace_back(Node{.op = Op::kLiteral, .literal = value});
     }
@@ -196,14 +230,14 @@ class TombstoneFollower {
   }
 
   Partials selected(const Node& condition, Partial in, const Scope* scope) {
-    const auto holds = truth(condition, in, scope);
+    const auto holds = choose(condition, in, scope);
     if (holds == false) return {};
     if (!holds) ++in.conditions;
     return {in};
   }
 
   Partials branches(const Node& node, Partial in, const Scope* scope) {
-    if (const auto holds = truth(*node.operands[0], in, scope))
+    if (const auto holds = choose(*node.operands[0], in, scope))
       return follow(*node.operands[*holds ? 1 : 2], in, scope);
     ++in.conditions;
     Partials out = follow(*node.operands[1], in, scope);
@@ -260,12 +294,14 @@ class TombstoneFollower {
 
   Partials object(const Node& node, const Partial& in, const Scope* scope) {
     std::vector<Members> all(1);
+    bool is_chosen = false;
     for (std::size_t i = 0; i < node.operands.size(); i += 2) {
-      const Value name = only_result(*node.operands[i], in, scope);
+      const Value name = only_result(*node.operands[i], in, scope).value;
       if (!name.is(Kind::kString) || all.size() > kFollowedResultsMax) return unknown(in);
       Partials values = follow(*node.operands[i + 1], in, scope);
       const auto depends = [&](const Partial& p) { return p.conditions > in.conditions; };
       if (std::ranges::any_of(values, depends)) values = {Partial()};
+      if (is_value_field(name.text())) is_chosen = std::ranges::all_of(values, &Partial::is_chosen);
       std::vector<Members> longer;
       for (const Members& members : all)
         for (const Partial& value : values)
@@ -274,7 +310,7 @@ class TombstoneFollower {
     }
     Partials out;
     for (Members& members : all)
-      out.push_back({unknown_value(), std::move(members), in.conditions});
+      out.push_back({unknown_value(), std::move(members), in.conditions, is_chosen});
     return out;
   }
 
@@ -284,15 +320,18 @@ class TombstoneFollower {
     std::vector<std::string_view> names;
     if (!in.members || !add_first_fields(path, names)) return unknown(in);
     Members members = *in.members;
+    bool is_chosen = false;
     for (const std::string_view name : names)
       members[name] = unknown_value();
     if (is_one_field(path) && node.op == Op::kBuiltin) {
       members.erase(names[0]);
     } else if (is_one_field(path) && (node.name == "=" || node.name == "|=")) {
-      members[names[0]] =
+      const Partial assigned =
           only_result(*node.operands[1], node.name == "=" ? in : field(path, in).front(), scope);
+      members[names[0]] = assigned.value;
+      is_chosen = assigned.is_chosen && is_value_field(names[0]);
     }
-    return {{unknown_value(), std::move(members), in.conditions}};
+    return {{unknown_value(), std::move(members), in.conditions, is_chosen}};
   }
 
   /// `OBJECT + OBJECT`
@@ -302,8 +341,9 @@ class TombstoneFollower {
     for (const Partial& first : follow(*node.operands[0], in, scope))
       for (const Partial& second : seconds) {
         if (!first.members || !second.members) return unknown(in);
-        out.push_back(
-            {unknown_value(), second.members, std::max(first.conditions, second.conditions)});
+        const Partial& with_value = second.members->contains("value") ? second : first;
+        out.push_back({unknown_value(), second.members,
+                       std::max(first.conditions, second.conditions), with_value.is_chosen});
         out.back().members->insert(first.members->begin(), first.members->end());
       }
     return out;
@@ -313,11 +353,16 @@ class TombstoneFollower {
     const Node& binding = *node.operands[i];
     if (binding.op != Op::kBinding) return follow(binding, in, scope);
     Partials out;
-    for (const Partial& value : follow(*binding.operands[0], in, scope)) {
-      const Scope inner{scope, &binding, value.value};
+    const std::int64_t tests = run_.null_tests;
+    const Partials values = follow(*binding.operands[0], in, scope);
+    Scope inner{.outer = scope, .declaration = &binding, .has_null_test = run_.null_tests > tests};
+    for (const Partial& value : values) {
+      inner.value = value.value;
+      if (value.is_chosen) chosen_.insert(&binding);
       std::ranges::copy(
           with_variables(node, {in.value, in.members, value.conditions}, &inner, i + 1),
           std::back_inserter(out));
+      chosen_.erase(&binding);
     }
     return out;
   }
@@ -330,17 +375,21 @@ class TombstoneFollower {
     if (node.declaration->op != Op::kDefine)
       return home != nullptr ? follow(*home->argument, in, home->caller) : unknown(in);
     const auto& declared = node.declaration->operands;
+    const Node& body = *declared[node.operands.size()];
+    // Without the value, nothing may end a recursion.
+    if (has_call_of(*node.declaration, body)) return unknown(in);
     std::vector<Scope> parameters(node.operands.size());
     for (std::size_t i = 0; i < parameters.size(); ++i) {
       parameters[i] = {
           .outer = home, .declaration = declared[i], .argument = node.operands[i], .caller = scope};
       home = &parameters[i];
     }
-    return follow(*declared[parameters.size()], in, home);
+    return follow(body, in, home);
   }
 
   Run& run_;
   int depth_ = 0;
+  std::set<const Node*> chosen_;  ///< the bindings whose value has Partial::is_chosen
 };
 
 }  // namespace
@@ -353,13 +402,22 @@ std::vector<TombstoneResult> follow_tombstone(Run& run, const Program& program) 
       one.has_unknown_topic = one.has_unknown_key = true;
       continue;
     }
+    bool knows_value = false;
     for (const auto& [name, value] : *result.members) {
-      if (name != "topic" && name != "partition" && name != "key" && name != "headers") continue;
       const bool is_known = !value.is(Kind::kUnparsed);
       if (is_known) one.fields.push_back({Value::string(name), value});
       if (name == "topic") one.has_unknown_topic = !is_known;
       if (name == "key") one.has_unknown_key = !is_known;
+      if (name == "partition") one.has_unknown_partition = !is_known;
+      if (is_value_field(name)) knows_value = is_known && !value.is(Kind::kNull);
     }
+    one.has_value =
+        knows_value && result.is_chosen && result.conditions == 0 && !one.has_unknown_topic;
+    if (one.has_value) continue;
+    std::erase_if(one.fields, [](const Member& field) {
+      const std::string_view name = field.name.text();
+      return name != "topic" && name != "partition" && name != "key" && name != "headers";
+    });
   }
   return out;
 }

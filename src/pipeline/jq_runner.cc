@@ -19,6 +19,8 @@ namespace {
 constexpr std::int64_t kUnpooledRecords = 1000;
 /// The records in the pool may overfill a transaction, so it is used only with so much room left.
 constexpr std::size_t kPooledRoomBytes = std::size_t{1} << 20;
+constexpr const char* kDropTombstonesHint =
+    "to leave tombstones out, begin the program with select($value != null)";
 
 class JqRunner final : public Runner {
  public:
@@ -127,19 +129,45 @@ class JqRunner final : public Runner {
     std::vector<std::string> targets(rules_.options.other_outputs.begin(),
                                      rules_.options.other_outputs.end());
     if (!targets.empty()) targets.push_back(rules_.options.to.value_or(""));
-    bool keeps_key = false;
-    const auto outcome =
-        rules_.options.jq->transform_tombstone(input_, targets, values_, keeps_key);
+    JsonQuery::UnknownFields unknown;
+    const auto outcome = rules_.options.jq->transform_tombstone(input_, targets, values_, unknown);
     if (!outcome) return fail(outcome.error().error());
-    // A key that is taken from the value may well be the one that the record has.
-    if (keeps_key && keys_ != Keys::kKept && !std::exchange(warned_of_old_key_, true))
+    if (unknown.key) TRY(check_old_key(record));
+    // With --key-from, the key chooses the partition.
+    if (unknown.partition && !rules_.options.shape.key_from) TRY(check_unknown_partition(record));
+    evaluated_ = {&values_, values_.entries};
+    return values_.entries.size();
+  }
+
+  /// For a tombstone whose new key needs the value. That key may well be the one that it has.
+  Result<void> check_old_key(const InputRecord& record) {
+    constexpr const char* kHint =
+        "end the program with {key: ..., value: ...}, and make the key from $key";
+    if (keys_ == Keys::kChanged && context_.account().strict())
+      return fail(Errc::kInvalid, "--jq: a tombstone has no value to take its new key from",
+                  {kHint, kDropTombstonesHint});
+    if (keys_ != Keys::kKept && !std::exchange(warned_of_old_key_, true))
       context_.reporter().warning(
           fmt::format("{}: a tombstone keeps its old key, because spool cannot tell the new one "
                       "without a value; it deletes no result that has another key",
                       place_of(record).text()),
-          {"end the program with {key: ..., value: ...}, and make the key from $key"});
-    evaluated_ = {&values_, values_.entries};
-    return values_.entries.size();
+          {kHint});
+    return {};
+  }
+
+  /// For a tombstone whose partition needs the value.
+  Result<void> check_unknown_partition(const InputRecord& record) {
+    constexpr const char* kHint = "leave the partition out of the result, or make it from $key";
+    if (context_.account().strict())
+      return fail(Errc::kInvalid, "--jq: a tombstone has no value to take its partition from",
+                  {kHint, kDropTombstonesHint});
+    if (!std::exchange(warned_of_partition_, true))
+      context_.reporter().warning(
+          fmt::format("{}: a tombstone has no value to take its partition from; it deletes no "
+                      "result in another partition",
+                      place_of(record).text()),
+          {kHint});
+    return {};
   }
 
   /// Returns the number of results.
@@ -283,6 +311,7 @@ class JqRunner final : public Runner {
   bool advised_of_where_ = false;
   Keys keys_ = Keys::kNoResult;
   bool warned_of_old_key_ = false;
+  bool warned_of_partition_ = false;
   std::int64_t taken_ = 0;
   std::optional<JqPool> pool_;
   // Of the current record, and then of each of its results.

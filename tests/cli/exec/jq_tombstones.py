@@ -87,6 +87,73 @@ def test_a_key_from_the_value_is_not_guessed(root):
         equal(run(f"consume out{n} -o 1 -F '%k %V\\n'"), ["k -1"] * 2)
 
 
+def test_a_null_test_chooses_a_value(root):
+    run = Shell(root)
+    run("produce in -K: -Z", text="k:\n")
+    for n, (program, want) in enumerate([
+            ("select($value != null) | {value: .}", []),
+            ("select(.n > 0 and null != $value) | {value: .}", []),
+            ("select($value == null) | {value: $key}", ["k:k"]),
+            ("if $value == null then {value: {gone: true}} else {value: .} end", ['k:{"gone":true}']),
+            ("if .gone or $value == null then {value: 0} else {value: .} end", ["k:0"]),
+            ("if $value == null then {value: (1, 1)} else {value: .} end", ["k:1", "k:1"]),
+            ("{value: (if $value != null then . else 0 end)}", ["k:0"]),
+            ("{key: $key} + {value: (if $value == null then 0 else . end)}", ["k:0"]),
+            ("{value: .} | .value |= (if $value == null then 0 else . end)", ["k:0"]),
+            ("($value == null) as $gone | if $gone | not then {value: .} else {value: 0} end", ["k:0"]),
+            ("def gone: $value == null; def to($v): {value: $v}; to(if gone then 0 else . end)", ["k:0"]),
+            ("if $value == null then .n as $n | {value: 0} else {value: .} end", ["k:0"]),
+            ("{value: 1}, (select($value == null) | {value: 2})", ["k:NULL", "k:2"]),
+            # The test does not choose the value, or the value or another condition is unknown.
+            ("{value: {gone: ($value == null)}}", ["k:NULL"]),
+            ('{key: "\\($value == null)", value: 1}', ["true:NULL"]),
+            ('{key: (if $value == null then "a" else "b" end), value: 1}', ["a:NULL"]),
+            ('(if $value == null then "a" else "b" end) as $k | {key: $k, value: 1}', ["a:NULL"]),
+            ('if $key == "k" then {value: 1} else empty end', ["k:NULL"]),
+            ("if $value == null then {value: {n}} else empty end", ["k:NULL"]),
+            ("if $value == null then {value: $value} else empty end", ["k:NULL"]),
+            ("select(.n > 0) | if $value == null then {value: 0} else {value: .} end", ["k:NULL"]),
+            ("if $value == null and .n > 0 then {value: 0} else {value: .} end", ["k:NULL"])]):
+        run(f"consume in -g g{n} -J --to out{n} --strict --jq '{program}'")
+        equal((program, run(f"consume out{n} -K: --null-marker NULL")), (program, want))
+
+
+def test_a_recursive_function_is_not_followed(root):
+    run = Shell(root)
+    run("produce in -K: -Z", text='k:{"a":{"b":1}}\nk:\n')
+    run("consume in -g g -J --to out --jq 'def inner: if type != \"object\" then . elif .a then .a | inner "
+        "elif .b then .b | inner elif .c then .c | inner else . end; "
+        "def twice(f): f | f; twice(twice(.)) | {key: ($key + \"2\"), value: inner}'")
+    equal(run("consume out -K: --null-marker NULL"), ["k2:1", "k2:NULL"])
+
+
+def test_strict_refuses_a_key_or_partition_from_the_value(root):
+    run = Shell(root)
+    run("produce in -K: -Z", text='k:\nk:{"id":"new","same":"k","p":0}\nk:\n')
+    for n, (fields, letters) in enumerate([("key: .id", 1), ("key: .same", 0), ("partition: .p", 2)]):
+        run(f"topics create letters{n}")
+        job = f"consume in -J --to out{n} --strict --jq"
+        run(f"{job} '{{{fields}, value: .}}' -g letters{n} --dead-letter letters{n}")
+        equal((fields, len(run(f"consume letters{n} -J")), len(run(f"consume out{n} -J"))),
+              (fields, letters, 3 - letters))
+        run(f"{job} '{{{fields}, value: .}}' -g stops{n}", 5 if letters else 0)
+        run(f"{job} 'select($value != null) | {{{fields}, value: .}}' -g hint{n}")
+    run("consume in -g lenient -J --to lenient --jq '{partition: .p, value: .}'")
+    equal(run.said.count("a tombstone has no value to take its partition from"), 1)
+    equal(len(run("consume lenient -J")), 3)
+
+
+def test_a_filtered_table_has_only_the_matching_rows(root):
+    rand = random.Random(SEED)
+    run = Shell(root)
+    run("topics create rows copy -p 3 -c cleanup.policy=compact")
+    updates = [(rand.randrange(30), rand.choice(["", '{"n":1}', '{"n":2}', '{"n":9}'])) for _ in range(200)]
+    run("produce rows -K: -Z", text="".join(f"{key}:{value}\n" for key, value in updates))
+    run("consume rows -g g -J --to copy --strict --jq '{value: (if .n < 5 then . else null end)}'")
+    equal(run.said, "")
+    equal((SEED, table(run, "copy")), (SEED, {key: n for key, n in table(run, "rows").items() if n < 5}))
+
+
 def test_headers_and_partitions_and_failures(root):
     run = Shell(root)
     run("produce in -K: -Z", text="k:\n")
