@@ -13,9 +13,11 @@ Result<void> ProgramSink::start() {
                         .aside = letters_.producer(),
                         .before_commit = std::bind_front(&ReplaySources::sync, &sources_)};
   for (ReplaySource& s : sources_) {
+    // The saved rule may be older than the partitions that only the source has gained.
+    const bool keeps = s.rule->keep && s.info->partitions.size() <= s.target->partition_count();
     const Copies copies = options_.partitions == ReplayOptions::Partitions::kKeep ? Copies::kPinned
-                          : s.rule->keep ? Copies::kKeepPartition
-                                         : Copies::kAreHashed;
+                          : keeps ? Copies::kKeepPartition
+                                  : Copies::kAreHashed;
     job.partitions.push_back(
         {s.at(), s.start, {.topic = s.target, .copies = copies, .spreads = false}});
     options.group.other_outputs.insert(*(options.group.to = s.target->name()));

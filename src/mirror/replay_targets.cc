@@ -23,17 +23,39 @@ constexpr std::size_t kOpenAheadMax = 256;
 constexpr std::int64_t kGrowthMs = 10'000;
 constexpr int kGrowthPollMs = 20;
 
+/// Whether results may get new keys, which are hashed among the target's partitions.
+bool may_choose_keys(const ConsumeOptions& read) {
+  return read.group.shape.key_from ||
+         (read.group.has_program() && (read.json || read.key_delimiter));
+}
+
+/// Whether a job that has kept partition numbers so far will still keep them in a larger target.
+/// With `fits`, that target has as many partitions as each of its sources.
+bool keeps_partition_numbers(const ReplayOptions& options, const TargetProgress::Target& saved,
+                             bool fits) {
+  using Partitions = ReplayOptions::Partitions;
+  if (!saved.keep) return false;
+  if (options.partitions == Partitions::kKeep) return true;
+  if (may_choose_keys(options.read)) return false;
+  const bool is_pinned = saved.partitions != 0;
+  return is_pinned || (options.partitions == Partitions::kAuto && fits);
+}
+
 }  // namespace
 
-/// A target that has the partitions of its source gets those that the source has gained.
+/// A target that keeps the partition numbers of its source gets those that the source has gained.
+/// In any other target, more partitions would only move keys.
 Result<TopicInfo> ReplayTargets::grow(TopicInfo topic, std::int32_t partitions) {
-  bool follows_source = options_.verbatim;
-  if (file_ != nullptr && file_->target().targets.contains(topic.name))
-    if (const TargetProgress::Target& t = file_->target().targets.at(topic.name); t.keep)
-      follows_source = follows_source || options_.read.follow || t.partitions != 0 ||
-                       options_.partitions != ReplayOptions::Partitions::kHash;
   if (const auto& chosen = options_.read.partitions; chosen && !options_.verbatim)
     partitions = std::min(partitions, chosen->back().value() + 1);
+  const bool fits = std::ranges::all_of(topics_, [&](const TopicInfo& source) {
+    return options_.target_name(source.name) != topic.name ||
+           source.partitions.back().value() + 1 == partitions;
+  });
+  const bool follows_source =
+      options_.verbatim ||
+      (file_ != nullptr && file_->target().targets.contains(topic.name) &&
+       keeps_partition_numbers(options_, file_->target().targets.at(topic.name), fits));
   if (!follows_source || std::ssize(topic.partitions) >= partitions ||
       (backend_.store() != nullptr && !topic.ours))
     return topic;

@@ -141,5 +141,37 @@ def test_a_copy_keeps_the_partitions_of_its_source(root):
         equal(job.rows(), job.rows("in"))
 
 
+def test_a_replay_adds_partitions_only_to_keep_their_numbers(root):
+    def replay(name, sources, first, later, partitions):
+        log = f"{root}/{name}"
+        spool(log, "topics", "create", "in", "other", "t", "-p", "2")
+        for options in first, later or first:
+            spool(log, "produce", "in", "-K:", input=b"".join(b"k%d:%d\n" % (n, n) for n in range(KEYS)))
+            spool(log, "replay", *sources, "--speed", "max", "--to-topic", "t", "--resume", f"{log}.state", *options)
+            spool(log, "topics", "alter", "in", "-p", "3")
+        places = set(spool(log, "consume", "t", "-F", "%p %k\n").splitlines())
+        equal((name, len({place.split()[0] for place in places})), (name, partitions))
+        assert partitions == 3 or len(places) == KEYS, (name, places)
+    for_each(replay, [("copy", ["in"], [], None, 3),
+                      ("values", ["in"], ["--jq", ". + 1"], None, 3),
+                      ("pinned", ["in"], ["-J", "--jq", "{value: .}", "--partitions", "keep"], None, 3),
+                      ("key-from", ["in"], ["--key-from", "."], None, 2),
+                      ("jq", ["in"], ["-J", "--jq", "{key: tostring, value: .}"], None, 2),
+                      ("command", ["in"], ["-K:", "--pipe", "sed s/k/new/"], None, 2),
+                      ("hash", ["in"], [], ["--partitions", "hash"], 2),
+                      ("merge", ["in", "other"], [], None, 2)])
+
+
+def test_a_following_replay_with_a_program_moves_no_key(root):
+    for name, program in ("new", ["--key-from", f". % {KEYS}"]), ("same", ["-J", "--jq", "{value: .}"]):
+        job = Job(f"{root}/{name}", "replay", "directory")
+        for partitions in 2, 3:
+            spool(job.log, "topics", "alter", "in", "-p", str(partitions))
+            with job.running(*program):
+                job.feed()
+                job.await_stored(job.count)
+        equal(len({(n % KEYS, partition) for n, partition in job.rows()}), KEYS)
+
+
 if __name__ == "__main__":
     sys.exit(main(globals()))
