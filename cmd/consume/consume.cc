@@ -194,7 +194,7 @@ Result<void> ConsumeLoop::first_pass() {
 Result<void> ConsumeLoop::merge_backlog(const std::vector<PartitionReader*>& readers) {
   for (PartitionReader* reader : readers)
     reader->end = reader->fetcher->last_stable;
-  TimeMerge merge(readers, matches_of_last(options_, decoder_));
+  TimeMerge merge = merge_by_time(readers, options_, decoder_);
   for (std::int64_t read = 1; !stopping(); ++read) {
     if ((group_.exec || group_.to) && !skips_.contains(readers.front()->at().topic)) break;
     TRY_ASSIGN(PartitionReader* const reader, merge.next());

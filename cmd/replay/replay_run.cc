@@ -341,7 +341,7 @@ Result<void> ReplayCommand::pin_ranges(const SourceTopics& ends) {
     report_unsearched(from_.common.reporter, partitions);
     for (PartitionReader* r : partitions)
       r->end = r->fetcher->last_stable;
-    TimeMerge merge(partitions, matches_of_last(read, decoder));
+    TimeMerge merge = merge_by_time(partitions, read, decoder);
     while (surplus > 0 && pending_signal() == 0) {
       TRY_ASSIGN(PartitionReader* const skipped, merge.next());
       if (skipped == nullptr) break;

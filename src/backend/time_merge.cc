@@ -27,9 +27,10 @@ std::size_t merge_open_max(std::size_t readers) {
 
 }  // namespace
 
-TimeMerge::TimeMerge(std::vector<PartitionReader*> readers, Matches matches)
+TimeMerge::TimeMerge(std::vector<PartitionReader*> readers, Matches matches, Ties ties)
     : unopened_(std::move(readers)),
       matches_(std::move(matches)),
+      ties_(ties),
       open_max_(merge_open_max(unopened_.size())),
       open_bytes_max_(merge_bytes(unopened_.size())),
       detached_bytes_(open_bytes_max_ / std::max<std::size_t>(unopened_.size(), 1)) {}

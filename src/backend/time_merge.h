@@ -16,7 +16,9 @@ class TimeMerge {
  public:
   /// If given, only the records that it accepts decide the order. The others come without waiting.
   using Matches = std::function<bool(const PartitionReader&)>;
-  explicit TimeMerge(std::vector<PartitionReader*> readers, Matches matches = {});
+  /// Which of two records with the same timestamp comes first.
+  enum class Ties : std::uint8_t { kLowerPartition, kFartherFromEnd };
+  TimeMerge(std::vector<PartitionReader*> readers, Matches matches, Ties ties);
 
   /// The reader that stands at the next record; null at the end.
   [[nodiscard]] Result<PartitionReader*> next();
@@ -33,17 +35,21 @@ class TimeMerge {
   };
   struct Head {
     RecordTime record;
+    std::int64_t to_end;  ///< in offsets; 0 unless it breaks ties
     PartitionReader* reader;
     /// A total order: a reopened reader must come first again, though topics may tie on the rest.
     bool operator>(const Head& other) const {
       if (record.timestamp != other.record.timestamp)
         return record.timestamp.value() > other.record.timestamp.value();
+      if (to_end != other.to_end) return to_end < other.to_end;
       return record != other.record ? record > other.record : reader->at() > other.reader->at();
     }
   };
 
   [[nodiscard]] Head head_of(PartitionReader& reader) const {
-    Head head{reader.time(), &reader};
+    Head head{reader.time(), 0, &reader};
+    if (ties_ == Ties::kFartherFromEnd)
+      head.to_end = reader.fetcher->last_stable - head.record.offset;
     if (matches_ && !matches_(reader)) head.record.timestamp = kAtOnce;
     return head;
   }
@@ -53,6 +59,7 @@ class TimeMerge {
 
   std::vector<PartitionReader*> unopened_;
   const Matches matches_;
+  const Ties ties_;
   const std::size_t open_max_;
   const std::size_t open_bytes_max_;
   const std::size_t detached_bytes_;  ///< for each reader

@@ -138,7 +138,7 @@ Result<bool> RecordReplay::run(bool merged) {
   std::vector<PartitionReader*> readers;
   for (ReplaySource& s : sources_)
     readers.push_back(&s);
-  TimeMerge merge(readers, matches_of_last(options_.read, decoder_));
+  TimeMerge merge = merge_by_time(readers, options_.read, decoder_);
   MissedKeys missed_keys;
   for (ReplaySource& s : sources_) {
     missed_keys.add(s);

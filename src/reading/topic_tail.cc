@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <deque>
 #include <queue>
+#include <tuple>
 #include <utility>
 
 #include "backend/signals.h"
@@ -43,6 +44,7 @@ class BackwardReader final : public RecordTimes {
                                  : first_kept(partitions)),
         kept_max_(first_kept(partitions) * kTailGrowthMax),
         step_(first_step(count / partitions)),
+        stable_end_(log_.last_stable),
         from_(reader.start),
         unscanned_end_(std::min(log_.last_stable, reader.until)) {
     reader.start = std::max(from_, unscanned_end_);
@@ -77,6 +79,10 @@ class BackwardReader final : public RecordTimes {
     return wanted_ > 0 && !held_.empty() && held_.back().first >= from_;
   }
   [[nodiscard]] const RecordTime& last() const { return held_.back().oldest; }
+  /// Among equal timestamps, the record nearest to its partition's end is probably the newest.
+  [[nodiscard]] auto recency() const {
+    return std::tuple(last().timestamp, last().offset - stable_end_, last().partition);
+  }
   /// Whether it was a match. A record that is skipped is read again too, for its warning.
   bool take_last() {
     const Run run = held_.back();
@@ -173,6 +179,7 @@ class BackwardReader final : public RecordTimes {
   std::int64_t kept_;
   const std::int64_t kept_max_;
   std::int64_t step_;
+  const Offset stable_end_;
   Offset from_;
   Offset unscanned_end_;
   std::deque<Run> block_;      ///< of the present scan
@@ -196,7 +203,7 @@ class TailSearch {
   /// If timestamps are in order, these are the result.
   Result<void> take_newest() {
     const auto is_older = [](const BackwardReader* a, const BackwardReader* b) {
-      return b->last() > a->last();
+      return a->recency() < b->recency();
     };
     std::priority_queue<BackwardReader*, std::vector<BackwardReader*>, decltype(is_older)> ends;
     for (BackwardReader& partition : partitions) {
@@ -259,9 +266,14 @@ class TailSearch {
 
 }  // namespace
 
-TimeMerge::Matches matches_of_last(const ConsumeOptions& options, RecordDecoder& decoder) {
-  if (!options.last) return {};
-  return [&decoder](const PartitionReader& at) { return decoder.selects(at).value_or(true); };
+TimeMerge merge_by_time(std::vector<PartitionReader*> readers, const ConsumeOptions& options,
+                        RecordDecoder& decoder) {
+  using Ties = TimeMerge::Ties;
+  TimeMerge::Matches matches;
+  if (options.last)
+    matches = [&decoder](const PartitionReader& at) { return decoder.selects(at).value_or(true); };
+  return {std::move(readers), std::move(matches),
+          options.tail || options.last ? Ties::kFartherFromEnd : Ties::kLowerPartition};
 }
 
 Result<std::int64_t> start_near_end(Consumer& consumer,

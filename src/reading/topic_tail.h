@@ -20,8 +20,8 @@ namespace spool {
                                                   const ConsumeOptions& options,
                                                   RecordDecoder& decoder, Account& account);
 
-/// The records that decide the order of that merge.
-[[nodiscard]] TimeMerge::Matches matches_of_last(const ConsumeOptions& options,
-                                                 RecordDecoder& decoder);
+/// With -n or --last, this merge has the order that start_near_end() assumes.
+[[nodiscard]] TimeMerge merge_by_time(std::vector<PartitionReader*> readers,
+                                      const ConsumeOptions& options, RecordDecoder& decoder);
 
 }  // namespace spool

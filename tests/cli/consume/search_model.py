@@ -113,8 +113,16 @@ def merged(records):
     return list(heapq.merge(*logs(records)))
 
 
-def last(records, wanted, count):
-    return list(heapq.merge(*(log[-count:] for log in logs(filter(wanted, records)))))[-count:]
+def last(records, wanted, count, ends=None):
+    """`ends` has the end offsets of the partitions, which matter only if timestamps tie."""
+    def recency(r):
+        return r.time, r.offset - ends[r.partition] if ends else 0, r.partition
+    return list(heapq.merge(*(log[-count:] for log in logs(filter(wanted, records))), key=recency))[-count:]
+
+
+def end_offsets(source, topic):
+    out = subprocess.check_output([SPOOL, "topics", "describe", *source, topic, "-J"], text=True)
+    return {row["partition"]: row["end_offset"] for row in json.loads(out)}
 
 
 def between(records, start, end):
@@ -150,6 +158,7 @@ def check_threads(source, records):
 
 
 def check_order(source, rng, ordered, unordered):
+    ends = end_offsets(source, "a")
     for options, wanted in FILTERS:
         a, b, argv, count = ordered, unordered, [*options, *PLACE], rng.choice((1, 7, 300, 10**6))
         if rng.random() < 0.5:
@@ -158,9 +167,9 @@ def check_order(source, rng, ordered, unordered):
             argv += ["--from", f"@{start}", "--until", f"@{end}"]
         same(consume(source, "a", "b", "--by-time", *argv)[0], places(filter(wanted, merged(a + b))), source, argv)
         argv += ["--last", count]
-        same(consume(source, "a", *argv)[0], places(last(a, wanted, count)), source, argv)
+        same(consume(source, "a", *argv)[0], places(last(a, wanted, count, ends)), source, argv)
         same(sorted(consume(source, "a", "b", "--by-time", *argv)[0]),
-             sorted(places(last(a, wanted, count) + last(b, wanted, count))), source, argv)
+             sorted(places(last(a, wanted, count, ends) + last(b, wanted, count))), source, argv)
 
 
 def test_model(root):
@@ -212,6 +221,25 @@ def test_disorder(root):
                 same(consume(source, *argv, "--last", n)[0], places(last(inside, wanted, n)), source, argv, n)
                 out, err = consume(source, *argv, cores=rng.choice((1, 8)))
                 same(sorted(out) + err, sorted(places(filter(wanted, inside))), source, argv)
+
+
+def test_equal_timestamps(root):
+    """The partitions differ in length, and the last line is in each of them in turn."""
+    rows = [*[0] * 20, *[1] * 5]
+    for final in range(3):
+        topic, partitions = f"t{final}", rows + [(final + n) % 3 for n in range(1, 13)]
+        text = "\n".join(json.dumps({"partition": p, "timestamp": EPOCH, "value": str(n)})
+                         for n, p in enumerate(partitions))
+        spool(root, "produce", topic, "-J", "--partitions", "3", "--config-topic", "retention.ms=-1",
+              input=text.encode())
+    for source in ["-d", root], ["-b", Server(root).address]:
+        for topic in "t0", "t1", "t2":
+            for option in "-n", "--last":
+                out = consume(source, topic, option, 6)[0]
+                same(sorted(map(int, out)), list(range(31, 37)), source, topic, option)
+                same(consume(source, topic, option, 2)[0], out[-2:], source, topic, option)
+                replay = [SPOOL, "replay", *source, topic, "--speed", "max", option, "6"]
+                same(sorted(subprocess.check_output(replay, text=True).split()), sorted(out), source, topic, option)
 
 
 def test_tombstones(root):
