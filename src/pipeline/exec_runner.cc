@@ -9,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include "pipeline/circuit_breaker.h"
 #include "pipeline/command_output.h"
 #include "pipeline/crash_count.h"
 #include "pipeline/failure_hints.h"
@@ -28,7 +29,7 @@ constexpr int kJobPollMs = 50;
 /// Without -j, so many partitions are processed at once.
 constexpr std::int64_t kParallelPartitions = 16;
 /// With -j, a partition reads ahead until so many jobs could run, or memory forbids it. So many
-/// jobs that fail in a row are taken for an outage.
+/// jobs that fail in a row open the CircuitBreaker.
 constexpr std::size_t kOpenJobsPerCommand = 2;
 constexpr std::size_t kJobsAheadBytes = std::size_t{32} << 20;
 /// The user is told of a job that keeps finished ones from being committed for so long.
@@ -72,6 +73,7 @@ class ExecRunner final : public Runner {
     if (working()) context_.input.note_activity();
     if (!lanes_.empty()) results_.note_work();
     TRY(collect());
+    offer_trial();
     return start_jobs();
   }
   void prepare_wait(WaitSet& wait) override;
@@ -91,8 +93,14 @@ class ExecRunner final : public Runner {
   }
   bool caught_up() const { return lanes_.empty() && !context_.input.has_records(); }
   std::int64_t commands_max() const { return options_.jobs.value_or(kParallelPartitions); }
+  std::size_t open_jobs_max() const {
+    return static_cast<std::size_t>(options_.jobs.value_or(0)) * kOpenJobsPerCommand;
+  }
   Job& filling_job(JobLane& lane, const TopicPartition& at);
-  void note_added(JobLane& lane, Job& job);
+  void note_added(int id, JobLane& lane, Job& job);
+  bool has_room(const JobLane& lane, bool retries_make_room) const;
+  void offer_trial();
+  void count_failure(Job& job);
   void find_runnable(int id, JobLane& lane, std::vector<std::pair<Job*, int>>& out);
   bool reuse(int id, Job& job);
   Result<void> start_jobs();
@@ -126,14 +134,13 @@ class ExecRunner final : public Runner {
   std::map<int, JobLane> lanes_;  ///< by assignment; none is empty
   std::int64_t serial_ = 0;
   std::int64_t running_ = 0;
-  /// The jobs that have first failed since the last success. Retries do not count, or a few bad
-  /// records would stop a queue that is idle between their attempts.
-  std::size_t failed_in_a_row_ = 0;
+  CircuitBreaker breaker_{open_jobs_max(), retry_backoff(options_)};
   std::int64_t dropped_jobs_ = 0;   ///< that will_repeat(), and are not reported yet
   std::int64_t next_start_ns_ = 0;  ///< for --rate
   bool finishing_ = false;
   bool told_unread_ = false;
   bool told_short_batch_ = false;
+  bool told_outage_ = false;
   Buffer output_;
   Job::Buffers spare_;
   std::map<std::int64_t, Result<void>> stops_;  ///< the failures that end the run, by serial
@@ -156,7 +163,7 @@ bool ExecRunner::take(const InputRecord& record) {
   Job& job = filling_job(lane, record.at);
   job.add(record, record.shown_key && results_.records.needs_keys(record.id));
   if (record.shown_key && !in_order()) lane.add_key(*record.shown_key);
-  note_added(lane, job);
+  note_added(record.id, lane, job);
   return true;
 }
 
@@ -173,10 +180,12 @@ void ExecRunner::take_lines(const InputLines& lines) {
   JobLane& lane = lanes_[lines.id];
   Job& job = filling_job(lane, lines.at);
   job.add_lines(lines, context_.rules.delimiter.front());
-  note_added(lane, job);
+  note_added(lines.id, lane, job);
 }
 
-void ExecRunner::note_added(JobLane& lane, Job& job) {
+void ExecRunner::note_added(int id, JobLane& lane, Job& job) {
+  // A job that waits for its key cannot serve as a trial.
+  if (job.blockers == 0) breaker_.on_new_job(id);
   lane.recount(job);
   if (job.fills_memory() && job.count() < options_.batch && !std::exchange(told_short_batch_, true))
     context_.reporter().advice(
@@ -196,14 +205,41 @@ void ExecRunner::reject(const InputRecord& record, const Failure& why) {
 bool ExecRunner::accepts(int id) const {
   const auto found = lanes_.find(id);
   if (found == lanes_.end() || fills(found->second)) return true;
-  const JobLane& lane = found->second;
   if (in_order()) return false;
-  const auto most = static_cast<std::size_t>(options_.jobs.value_or(0)) * kOpenJobsPerCommand;
-  // Jobs that wait for a retry make room for others, except in an outage: there each further job
-  // would only use up its retries, and become a dead letter.
-  const std::size_t room = most + (failed_in_a_row_ < most ? lane.retrying : 0);
+  // What an earlier run has left unfinished is being retried, and so is not held back.
+  return has_room(found->second,
+                  breaker_.admits(id) || (kept_ != nullptr && kept_->next_precedes_finished(id)));
+}
+
+/// Whether the partition may add a job. With `retries_make_room`, the jobs that wait for a retry do
+/// not count.
+bool ExecRunner::has_room(const JobLane& lane, bool retries_make_room) const {
+  const std::size_t room = open_jobs_max() + (retries_make_room ? lane.retrying : 0);
   // Each has its share, so that one that is held up leaves room for the others.
   return lane.open.size() < room && lane.bytes < kJobsAheadBytes / lanes_.size();
+}
+
+/// Lets the breaker choose among the partitions whose records it holds back.
+void ExecRunner::offer_trial() {
+  if (in_order() || !breaker_.is_open()) return;
+  std::vector<int> held;
+  for (const auto& [id, lane] : lanes_) {
+    const auto input = context_.input.find(id);
+    if (input && input->has_records && !accepts(id) && has_room(lane, true)) held.push_back(id);
+  }
+  if (!held.empty() && !std::exchange(told_outage_, true))
+    context_.reporter().event(
+        fmt::format("-j: {} jobs in a row have failed; assuming an outage, and trying few new jobs "
+                    "until one succeeds",
+                    open_jobs_max()));
+  breaker_.offer_trial(held, steady_ms());
+}
+
+/// An earlier run has already tried a job that comes before one that it finished.
+void ExecRunner::count_failure(Job& job) {
+  const bool is_retry =
+      std::exchange(job.has_failed, true) || (kept_ != nullptr && kept_->precedes_finished(job));
+  if (!is_retry) breaker_.on_first_failure(steady_ms());
 }
 
 /// Work that has begun is completed, unless that takes long. The rest is left to the next owner.
@@ -428,9 +464,9 @@ Result<void> ExecRunner::poll_command(int id, JobLane& lane, Job& job) {
   context_.report_ignored_failure(*end, job.at, job.first());
   std::string().swap(job.headed);
   lane.recount(job, command.shed());
-  if (outcome == Outcome::kDone) failed_in_a_row_ = 0;
+  if (outcome == Outcome::kDone) breaker_.on_success();
   if (outcome != Outcome::kDone) {
-    if (!std::exchange(job.has_failed, true)) ++failed_in_a_row_;
+    count_failure(job);
     const bool discards =
         options_.to || (options_.pipe && (options_.may_retry() || options_.dead_letter));
     const auto printed =

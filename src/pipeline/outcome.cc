@@ -7,7 +7,6 @@
 #include <xxhash.h>
 
 #include "backend/signals.h"
-#include "base/backoff.h"
 #include "base/check.h"
 #include "base/job_pulse.h"
 #include "base/long_wait.h"
@@ -35,6 +34,10 @@ Outcome outcome_of(const CommandEnd& end, const GroupOptions& options, bool stop
   return cannot_run(end) ? Outcome::kBrokenWorker : Outcome::kBadRecord;
 }
 
+Backoff retry_backoff(const GroupOptions& options) {
+  return {options.retry_delay_ms, options.retry_delay_ms << kRetryDoublingsMax};
+}
+
 Attempts::Action Attempts::count(Outcome outcome, const GroupOptions& options) {
   CHECK(outcome != Outcome::kDone);
   if (outcome == Outcome::kTryLater) {
@@ -49,8 +52,7 @@ Attempts::Action Attempts::count(Outcome outcome, const GroupOptions& options) {
 
 std::int64_t Attempts::delay_ms(Outcome outcome, const GroupOptions& options) const {
   const bool later = outcome == Outcome::kTryLater;
-  const Backoff backoff(options.retry_delay_ms, options.retry_delay_ms << kRetryDoublingsMax);
-  const std::int64_t full = backoff.after((later ? waits : failures) - 1);
+  const std::int64_t full = retry_backoff(options).after((later ? waits : failures) - 1);
   if (!later) return full;
   // So that the jobs of an outage do not all return at once.
   const std::int64_t now = steady_ns();

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "base/backoff.h"
 #include "base/reporter.h"
 #include "pipeline/process.h"
 #include "reading/group_options.h"
@@ -22,6 +23,9 @@ enum class Outcome : std::uint8_t {
 
 /// `stopping`: commands may now fail whatever their records are.
 [[nodiscard]] Outcome outcome_of(const CommandEnd& end, const GroupOptions& options, bool stopping);
+
+/// The pauses before a job's retries, which start at --retry-delay.
+[[nodiscard]] Backoff retry_backoff(const GroupOptions& options);
 
 /// The failures of one record, or of one batch.
 struct Attempts {

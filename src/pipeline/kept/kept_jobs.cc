@@ -222,6 +222,17 @@ bool KeptJobs::expects_records(int id) {
   return end > p.start && p.delivered <= end;
 }
 
+bool KeptJobs::next_precedes_finished(int id) {
+  const ConsumedPartition* const p = context_.subscription.find(id);
+  const std::lock_guard guard(mutex_);
+  return p != nullptr && p->delivered < partitions_.at(p->at()).file.inherited_end();
+}
+
+bool KeptJobs::precedes_finished(const ExecJob& job) {
+  const std::lock_guard guard(mutex_);
+  return job.first() < partitions_.at(job.at).file.inherited_end();
+}
+
 bool KeptJobs::ends_before(const ExecJob& job, Offset offset) {
   const std::lock_guard guard(mutex_);
   const KeptFile& file = partitions_.at(job.at).file;

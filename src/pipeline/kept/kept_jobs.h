@@ -37,6 +37,10 @@ class KeptJobs final : private CommitObserver {
   [[nodiscard]] Result<bool> enter(const std::set<int>& ids);
   /// Whether records that are still to be delivered may belong to a job of an earlier run.
   [[nodiscard]] bool expects_records(int id);
+  /// Whether the assignment's next record comes before a job that an earlier run has finished.
+  [[nodiscard]] bool next_precedes_finished(int id);
+  /// Whether the job comes before one that an earlier run has finished.
+  [[nodiscard]] bool precedes_finished(const ExecJob& job);
   /// Whether the record at `offset` must not join this job, so that batches end where they did.
   [[nodiscard]] bool ends_before(const ExecJob& job, Offset offset);
 
