@@ -24,6 +24,11 @@ void add_positions_left(MoveIterator move, MoveIterator end, UndoPlan& plan) {
   for (auto later = move + 1; later != end; ++later)
     for (const auto& [at, entry] : later->before)
       if (move->before.contains(at)) plan.left.try_emplace(at, entry.offset);
+  plan.passed_until = plan.left;
+  for (auto later = move + 1; later != end; ++later)
+    for (const auto& [at, offset] : later->after)
+      if (const auto until = plan.passed_until.find(at); until != plan.passed_until.end())
+        until->second = std::min(until->second, offset);
 }
 
 /// Needs no history, so a damaged or unreadable one only costs the warning.
@@ -85,8 +90,8 @@ void report_moved_on(const ResetOptions& options, const std::string& group, cons
   };
   std::map<std::string, Ranges> skipped;
   for (const ResetRow& row : rows) {
-    const auto left = undo.left.find(row.at);
-    if (row.skipped || left == undo.left.end() || left->second <= row.after) continue;
+    const auto left = undo.passed_until.find(row.at);
+    if (row.skipped || left == undo.passed_until.end() || left->second <= row.after) continue;
     Ranges& ranges = skipped[row.at.topic];
     ranges.partitions.push_back(row.at.partition.value());
     ranges.options += fmt::format(" -o {}={}:{}", row.at.partition.value(),

@@ -14,6 +14,8 @@ struct UndoPlan {
   OffsetsBefore offsets;
   std::int64_t move = 0;   ///< 0 for an undo point that the history lacks
   OffsetsAfter left = {};  ///< where the move left its partitions, as far as that is known
+  /// Where the records that the move passed end, leaving out those that a later move went back to.
+  OffsetsAfter passed_until = {};
 };
 
 /// Move `options.move`, or without one the group's undo point. Errc::kNotFound.

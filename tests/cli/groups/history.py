@@ -173,6 +173,12 @@ def test_a_group_that_has_moved_on(root):
         equal(run(skipped), ["1", "2", "3"])
         run(f"{skipped} -g repair --to out")
         equal((run.said, run("consume out")), ("", ["1", "2", "3"]))
+        # The hint leaves out the records that a later move has gone back to.
+        for offset, options in (3, ["-o 0=1:3"]), (1, []):
+            run(f"reset-offsets -g g -t t --to {offset} -y")
+            run("consume t -g g -c 5")
+            run("reset-offsets -g g --undo=1")
+            equal(re.findall(r"-o \S+", run.said), options)
 
 
 def test_a_plan_says_what_it_cannot_revert_exactly(root):
