@@ -149,7 +149,10 @@ void ProduceAttempt::finish(const Result<void>& pumped) {
   if (good) hint_after_input(options_, args_, load_.framer(), load_.taken());
   if (pending_signal() != 0) say_lost_output();
   const std::size_t unended = load_.stream().untaken_bytes();
-  if ((pending_signal() != 0 || load_.timed_out()) && good && unended > 0) {
+  if (pending_signal() != 0 && good && options_.read_input && load_.stream().reads_files()) {
+    console().error("a signal interrupted the load");
+    say_stored(Level::kError, options_, args_, account_, {}, {});
+  } else if ((pending_signal() != 0 || load_.timed_out()) && good && unended > 0) {
     const Diagnostic lost{
         Level::kWarning,
         fmt::format("the last {} byte{} read had no final delimiter and {} not stored", unended,

@@ -508,6 +508,20 @@ void derive_shape(const Args& args, ProduceOptions& out) {
   shape.reads_table = out.framing.mode == FramingOptions::Mode::kCsv && !out.program.jq;
 }
 
+/// Whether an option parses the text of the input as JSON.
+bool parses_json_input(const Args& args, const ProduceOptions& options) {
+  using Mode = FramingOptions::Mode;
+  const Mode mode = options.framing.mode;
+  if (options.piped || mode == Mode::kCsv || mode == Mode::kFormat) return false;
+  if (mode == Mode::kJson || mode == Mode::kJsonValues) return true;
+  const auto parses = [](const std::optional<JsonQuery>& q) { return q && q->parses_value(); };
+  if (options.filter && std::ranges::any_of(options.filter->where(), parses)) return true;
+  // The other options apply to the results of a program.
+  if (options.program.has_program()) return parses(options.program.jq);
+  return parses(options.shape.key_from) || parses(options.shape.timestamp_from) ||
+         args.has("value-schema");
+}
+
 /// --dry-run finds and reads the files as the first run would, but keeps nothing.
 Result<void> make_dry(ProduceOptions& out) {
   if (!out.command.empty())
@@ -605,6 +619,12 @@ Result<ProduceOptions> read_produce_options(const Args& args, TimestampMs now,
   out.producer.transactional = args.has("transaction") || out.cursor;
   if (out.read_input && out.framing.on_bad == FramingOptions::OnBad::kStop)
     out.framing.bad_hint = out.program.bad_records.skip_hint(RecordFault::kMalformed);
+  if (args.has("transaction") && !out.cursor && parses_json_input(args, out))
+    out.framing.cut_hint =
+        out.resume ? "to store its complete records, load it alone with --complete in place of "
+                     "--transaction, and with --on-bad skip or --dead-letter"
+                   : "to store its complete records, omit --transaction, and use --on-bad skip or "
+                     "--dead-letter";
   out.only_plain_options = std::ranges::all_of(
       declared::kProduce, [&](const OptionDef& o) { return o.plain || !args.has(o); });
   if (!out.command.empty() && !out.read_input)

@@ -171,6 +171,11 @@ Result<void> FileFinder::add_named(const Argument& a, const std::vector<TrackedF
   for (const auto& [folder, error] : matches.unreadable)
     if (!is_excluded(options_.excluded, folder, a.folder) && warned_.insert(error.context).second)
       unreadable_.push_back(error);
+  if (a.glob && is_excluded(options_.excluded, a.folder, a.folder))
+    report_once({Level::kWarning,
+                 fmt::format("'{}' loads nothing, because --exclude matches its folder '{}'",
+                             a.text, a.folder),
+                 {"remove the pattern, or give --exclude the path of a folder below that one"}});
   const bool none = std::ranges::all_of(
       matches.names, [&](const std::string& name) { return a.glob && is_state(real_name(name)); });
   if (a.glob && none) report_no_match(a, tracked);

@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "format/json_check.h"
+#include "format/json_scanner.h"
 #include "format/readers/header_check.h"
 #include "format/readers/joined_lines.h"
 #include "format/readers/json_input.h"
@@ -124,10 +126,41 @@ Result<void> Framer::take_line(std::string_view line, ParsedRecord& out) {
   return {};
 }
 
+/// Whether `rest`, which is all that the file still has, begins a JSON value and does not end it.
+bool Framer::is_cut_value(std::string_view rest) const {
+  const bool is_lines = options_.mode == FramingOptions::Mode::kDelimiter && !joins_lines();
+  if (is_lines && rest.find(options_.delimiter) != rest.npos) return false;
+  if (const auto& d = options_.key_delimiter; d && rest.find(*d) != rest.npos)
+    rest.remove_prefix(rest.find(*d) + d->size());
+  if (rest.starts_with(kUtf8Bom)) rest.remove_prefix(kUtf8Bom.size());
+  const std::size_t last = rest.find_last_not_of(" \t\r\n");
+  if (last == rest.npos) return false;
+  // A whole line is only a bad record, unless it is the brace that begins an indented object.
+  if (const std::size_t end = rest.find('\n'); last > 0 && end > last && end != rest.npos)
+    return false;
+  JsonScanner scanner(rest, [](JsonToken /*kind*/, std::string_view /*token*/) {});
+  if (scanner.value() || scanner.position() < rest.size()) return false;
+  // The scan also fails at the end of a whole value that is not UTF-8.
+  std::string ascii(rest);
+  std::ranges::replace_if(ascii, [](char c) { return (c & 0x80) != 0; }, '?');
+  return json_error_position(ascii) == ascii.size();
+}
+
+/// For a file that ends inside a JSON value. Succeeds if that is only a bad record.
+Result<void> Framer::refuse_cut_file() const {
+  if (options_.cut_hint.empty()) return {};
+  return fail(Errc::kInvalid,
+              fmt::format("{} ends inside a JSON value, and may be truncated",
+                          file_.empty() ? "the input" : fmt::format("'{}'", file_)),
+              {std::string(options_.cut_hint)});
+}
+
 Result<Framer::Step> Framer::next(std::string_view buffer, bool eof, ParsedRecord& out) {
   out.clear();
   if (discarding_) return discard(buffer, eof);
   if (number_ < options_.skip_lines) return skip_line(buffer, eof);
+  if (eof && !options_.cut_hint.empty() && at_record() && is_cut_value(buffer))
+    TRY(refuse_cut_file());
   if (reader_) return next_piece(buffer, eof, out);
   switch (options_.mode) {
     case FramingOptions::Mode::kWhole:
@@ -171,7 +204,8 @@ Result<Framer::Step> Framer::next_piece(std::string_view buffer, bool eof, Parse
   if (piece.kind == Kind::kFatal)
     return fail(Errc::kInvalid, fmt::format("{}: {}", place(), piece.text),
                 std::exchange(reader_->hints, {}));
-  if (piece.kind == Kind::kBad)
+  if (piece.kind == Kind::kUnclosed) TRY(refuse_cut_file());
+  if (piece.kind == Kind::kBad || piece.kind == Kind::kUnclosed)
     TRY(bad(Errc::kInvalid, std::string(piece.text), std::exchange(reader_->hints, {})));
   if (piece.kind == Kind::kTooLarge)
     TRY(bad(Errc::kTooLarge, too_long(options_.record_bytes_max + 1)));
@@ -218,8 +252,10 @@ Result<Framer::Step> Framer::next_json(std::string_view buffer, bool eof, Parsed
   if (step.kind == Kind::kEnd) return Step{Got::kEnd, 0};
   if (step.kind == Kind::kTooLarge)
     TRY(bad(Errc::kTooLarge, too_long(least_bytes(step.text.size()))));
-  if (step.kind == Kind::kUnclosed)
+  if (step.kind == Kind::kUnclosed) {
+    TRY(refuse_cut_file());
     TRY(bad(Errc::kInvalid, "the JSON array has no closing ']'; the input may be truncated"));
+  }
   return Step{Got::kSkipped, step.consumed};
 }
 
@@ -236,8 +272,11 @@ Result<Framer::Step> Framer::next_whole(std::string_view buffer, bool eof, Parse
 }
 
 Error Framer::missing_value() const {
-  if (json() != nullptr) return json()->missing_value();
-  return Error{Errc::kInvalid, 0, "the record has no value"}.with_hint("add %v to the format");
+  if (json() == nullptr)
+    return Error{Errc::kInvalid, 0, "the record has no value"}.with_hint("add %v to the format");
+  Error error = json()->missing_value();
+  if (splitter_.element() > 0) error.hints = {std::string(JsonRecordParser::kArrayHint)};
+  return error;
 }
 
 Result<Framer::Step> Framer::next_formatted(std::string_view buffer, bool eof, ParsedRecord& out) {

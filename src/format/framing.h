@@ -43,6 +43,8 @@ struct FramingOptions {
   std::size_t record_bytes_max = std::size_t{64} << 20;  ///< of key, value and headers
   std::string_view limit_name = "--max-record-bytes";    ///< what messages call it
   std::string_view bad_hint = {};                        ///< for a bad record that stops the input
+  /// If it is not empty, a file that ends inside a JSON value fails with it, whatever on_bad says.
+  std::string_view cut_hint = {};
   bool padded = false;  ///< JsonRecordParser::kPadding bytes behind each buffer may be read
 };
 
@@ -91,6 +93,7 @@ class Framer {
   /// For the files that begin from now on.
   [[nodiscard]] CsvOptions& csv() { return options_.csv; }
   void set_on_bad(FramingOptions::OnBad on_bad) { options_.on_bad = on_bad; }
+  void set_cut_hint(std::string_view hint) { options_.cut_hint = hint; }
   /// Whether the input is text that may be UTF-16 without a byte order mark.
   [[nodiscard]] bool transcodes() const { return options_.mode >= FramingOptions::Mode::kJson; }
   /// Whether a record may be complete although next() waits for the line that follows it.
@@ -135,6 +138,8 @@ class Framer {
   [[nodiscard]] Result<Step> pass_over(Errc code, const std::string& what, std::string_view buffer,
                                        bool eof);
   [[nodiscard]] Result<Step> discard(std::string_view buffer, bool eof);
+  [[nodiscard]] bool is_cut_value(std::string_view rest) const;
+  [[nodiscard]] Result<void> refuse_cut_file() const;
   [[nodiscard]] std::string too_long(std::size_t bytes) const;
   /// Of a record, when its text has so many bytes without the delimiter.
   [[nodiscard]] std::size_t least_bytes(std::size_t text) const {

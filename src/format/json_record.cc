@@ -283,7 +283,8 @@ Result<> JsonRecordParser::Impl::record(dom::element root, std::string_view line
     return lone_surrogate(*at);
   dom::object object;
   if (root.get(object) != simdjson::SUCCESS)
-    return fail(Errc::kInvalid, "not a JSON record: expected an object");
+    return fail(Errc::kInvalid, "not a JSON record: expected an object",
+                root.is_array() ? Hints{std::string(kArrayHint)} : Hints{});
   unsigned seen = 0;
   bool has_offset = false;
   bool spool_or_kcat = false;

@@ -44,6 +44,8 @@ class JsonRecordParser {
   /// parsed. What a long line needed is given back with the next one that is much shorter.
   [[nodiscard]] Result<> parse(std::string_view line, ParsedRecord& out, bool padded = false);
   static constexpr std::size_t kPadding = 64;
+  static constexpr std::string_view kArrayHint =
+      "to store each element of an array as it is, use --input json in place of -J";
   /// Whether a field of that name is stored, or is a tool's own metadata.
   [[nodiscard]] static bool knows_field(std::string_view name);
 

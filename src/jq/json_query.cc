@@ -116,6 +116,10 @@ bool JsonQuery::uses(std::string_view name) const {
   });
 }
 
+bool JsonQuery::parses_value() const {
+  return jq::reads_input(program_->root);
+}
+
 bool JsonQuery::selects_by_metadata() const {
   const bool has_empty = uses("empty");
   const auto selects_by_value = [&](const jq::Node& node) {

@@ -85,6 +85,8 @@ class JsonQuery {
   [[nodiscard]] std::string_view text() const;
   /// Whether it has that function or variable of the library, such as "now" or "$key".
   [[nodiscard]] bool uses(std::string_view name) const;
+  /// Whether it parses a record's value as JSON.
+  [[nodiscard]] bool parses_value() const;
   /// Whether it drops records, and looks only at their keys or headers for that.
   [[nodiscard]] bool selects_by_metadata() const;
   [[nodiscard]] bool makes_records() const;

@@ -65,6 +65,7 @@ void Rejects::begin_file(bool is_ignored) {
   is_ignored_ = is_ignored;
   letter_.reset();
   framer_.set_on_bad(is_ignored ? FramingOptions::OnBad::kSkip : options_.framing.on_bad);
+  framer_.set_cut_hint(is_ignored ? "" : options_.framing.cut_hint);
 }
 
 const Error* Rejects::broker_refusal() const {

@@ -30,6 +30,8 @@ class StreamInput {
   /// stored.
   [[nodiscard]] std::int64_t count_rest();
   [[nodiscard]] std::size_t untaken_bytes() const { return buffer_.size(); }
+  /// Whether the input is regular files, which keep what was not read.
+  [[nodiscard]] bool reads_files() const { return !options_.tracks_files() && total_bytes_ > 0; }
   /// Of the failed write of -T.
   [[nodiscard]] std::size_t uncopied_bytes() const { return tee_lost_; }
 

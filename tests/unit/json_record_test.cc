@@ -173,7 +173,7 @@ TEST(JsonRecord, WrongFieldsAreNamed) {
 TEST(JsonRecord, WhatIsNoJsonIsRefusedWithItsByte) {
   EXPECT_EQ(error_of(""), "an empty line is not a JSON record");
   EXPECT_EQ(error_of(" \n"), "an empty line is not a JSON record");
-  EXPECT_EQ(error_of("[]"), "not a JSON record: expected an object");
+  EXPECT_EQ(error_of("1"), "not a JSON record: expected an object");
   EXPECT_EQ(error_of(R"({"a":1)"), "not a JSON record: the object is incomplete");
   EXPECT_EQ(error_of(R"({"a":x})"), "not a JSON record: error at byte 6");
   EXPECT_EQ(error_of(R"({"a":1}{)"), "not a JSON record: error at byte 8");

@@ -209,7 +209,7 @@ class JsonValueReader final : public RecordReader {
       piece = value(rest, eof);
     } else if (eof && in_array()) {
       level_ = Level::kBetweenArrays;
-      piece = {Kind::kBad, 0, "the JSON array has no closing ']'; the input may be truncated"};
+      piece = {Kind::kUnclosed, 0, "the JSON array has no closing ']'; the input may be truncated"};
     } else if (eof) {
       piece.kind = Kind::kEnd;
     }

@@ -35,6 +35,7 @@ class RecordReader {
   enum class Kind : std::uint8_t {
     kRecord,    ///< `text` is the record
     kBad,       ///< `text` says why a record is invalid; reading can continue
+    kUnclosed,  ///< the same, for a file that ends inside a JSON array
     kTooLarge,  ///< a record exceeds the size limit; reading can continue
     kFatal,     ///< `text` says why reading cannot continue
     kSkipped,   ///< not a record, or the remainder of a rejected one

@@ -126,6 +126,12 @@ for glob in 'ke*' in in/ 'in/*' a.txt/; do
 	topic=included$((n += 1))
 	rm state
 	loaded 'a k' '../in/**/*.txt' --exclude "$glob"
+	expect_ok
+done
+for glob in ../in ../in/keep/ '**/keep'; do
+	run spool produce hidden '../in/keep/*' --exclude "$glob" --resume hidden.state
+	expect_status 0
+	expect_err_has "warning: '../in/keep/*' loads nothing, because --exclude matches its folder"
 done
 
 for pattern in 'old/log*' 'old/*.gz'; do

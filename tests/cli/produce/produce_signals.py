@@ -198,6 +198,19 @@ def slow_rate(log):
             os.close(fd)
 
 
+def interrupted_file(log):
+    """The message counts the stored records, and does not blame the line in which a read ended."""
+    log.run("topics", "create", "file")
+    with tempfile.NamedTemporaryFile() as file:
+        file.write(b"".join(b"%01000d\n" % n for n in range(900)))
+        file.flush()
+        child = log.start("produce", "file", file.name, "--rate", "5/s")
+        eventually(lambda: len(log.values("file")) > 1, "a file")
+        said = end(child, signal.SIGTERM, "a file")
+    check("interrupted" in said and f"stored {len(log.values('file'))} records" in said
+          and "delimiter" not in said, f"a file: {said!r}")
+
+
 def non_blocking_input(log):
     r, w = os.pipe()
     fcntl.fcntl(r, fcntl.F_SETFL, os.O_NONBLOCK)
@@ -220,6 +233,7 @@ def main():
         stuck_reports(log, "--report=%p %o %v", "contents")
         stuck_tee(log)
         slow_rate(log)
+        interrupted_file(log)
         non_blocking_input(log)
 
 
