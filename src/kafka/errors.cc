@@ -281,8 +281,10 @@ struct Pair {
   ErrorCode code;
 };
 constexpr std::array kPairs = {
-    Pair{Errc::kIo, ErrorCode::kKafkaStorageError},
+    // The code does not tell a full disk from a failing one. A follower must wait for space, so it
+    // waits for both, as it does on a cluster.
     Pair{Errc::kNoSpace, ErrorCode::kKafkaStorageError},
+    Pair{Errc::kIo, ErrorCode::kKafkaStorageError},
     // A disk that lets us do nothing; who may do what is checked before.
     Pair{Errc::kDenied, ErrorCode::kKafkaStorageError},
     // Damage of our own files. A batch that came in damaged is kCorruptMessage.
@@ -382,6 +384,8 @@ Errc errc_of(ErrorCode code) {
     case ErrorCode::kOutOfOrderSequenceNumber:
     case ErrorCode::kTransactionAbortable:
       return Errc::kProducerLost;
+    case ErrorCode::kKafkaStorageError:  // no space on this machine would cure it
+      return Errc::kIo;
     default:
       return local_errc_of(code);
   }

@@ -5,6 +5,7 @@ server, and go on when one comes, ends or is killed."""
 
 import os
 import re
+import resource
 import select
 import signal
 import socket
@@ -148,6 +149,28 @@ def test_into_a_served_directory(root):
     assert b"is in use by the broker at" in err, err
     equal(server.end(), (0, b"", b""))
     equal(spool(target, "consume", "t"), LINES)
+
+
+def test_a_follower_waits_out_the_full_disk_of_a_server(root):
+    log, source, said = (os.path.join(root, name) for name in ("log", "input", "stderr"))
+    server = Server(log)
+    with open(source, "wb", buffering=0) as lines, open(said, "w+b") as err:
+        lines.write(b"first\n")
+        follower = subprocess.Popen([SPOOL, "-d", log, "produce", "t", "-f", "--resume", os.path.join(root, "job"),
+                                     source], stderr=err)
+        try:
+            eventually("the first record", lambda: run(log, ["consume", "t"])[1])
+            limits = resource.getrlimit(resource.RLIMIT_FSIZE)
+            resource.prlimit(server.process.pid, resource.RLIMIT_FSIZE, (4096, limits[1]))
+            lines.write(LINES)
+            eventually("a message", lambda: os.path.getsize(said))
+            assert b"trying again" in os.pread(err.fileno(), 4096, 0)
+            resource.prlimit(server.process.pid, resource.RLIMIT_FSIZE, limits)
+            eventually("each record once", lambda: run(log, ["consume", "t"])[1] == b"first\n" + LINES)
+        finally:
+            follower.terminate()
+        equal(follower.wait(60 * SLOW), -signal.SIGTERM)
+    equal(server.end()[0], 0)
 
 
 def test_permissions(root):
