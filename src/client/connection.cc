@@ -30,6 +30,8 @@ constexpr Backoff kThrottledBackoff(100, 6400);
 constexpr int kThrottledRetriesMax = 7;
 constexpr std::int64_t kSliceMs = 100;
 constexpr std::int64_t kSilenceMs = 1000;
+/// This is less than the grace after a signal, so that a request sent just after one is reported.
+constexpr std::int64_t kUnansweredMs = 750;
 constexpr std::int64_t kRenewalGraceMs = 2000;
 /// A login waits behind the earlier requests, such as a long fetch.
 constexpr std::int64_t kRenewalWaitMs = 60'000;
@@ -220,6 +222,9 @@ Result<void> Connection::wait_until(const std::function<bool(std::int64_t ms)>& 
   for (;;) {
     if (gives_up()) {
       const std::string server = net::format_address(address_);
+      // A signal can end the wait before a healthy server has had the time to answer.
+      if (steady_ms() - began < kUnansweredMs)
+        return fail(Errc::kCancelled, "stopped waiting for the server at " + server);
       return fail(Error{Errc::kCancelled, 0, "the server at " + server + " does not answer",
                         Cause::kOther, server});
     }

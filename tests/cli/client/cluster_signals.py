@@ -114,6 +114,37 @@ def test_lines_that_wait_for_each_other(root):
     equal(server.end()[0], 0)
 
 
+class HoldingNth(Holding):
+    """Holds a request by its position among all requests, whatever its kind."""
+
+    passes = 0
+
+    def wait_if(self, key, answer):
+        if answer:
+            return
+        self.passes -= 1
+        if self.passes == -1:
+            self.holds.set()
+            self.free.wait()
+
+
+def test_a_signal_during_the_setup_blames_no_server(root):
+    front = HoldingNth()
+    server = start(root, front)
+    for passes in range(10):
+        front.hold(None)
+        front.passes = passes
+        process = begin("produce", f"t{passes}", "-b", front.address, "-f", __file__)
+        assert front.holds.wait(60 * SLOW)
+        process.send_signal(signal.SIGTERM)
+        timer = threading.Timer(0.2, front.let_go)
+        timer.start()
+        status, _, err = end(process)
+        timer.join()
+        equal((passes, status, b"the server at" in err), (passes, -signal.SIGTERM, False))
+    equal(server.end()[0], 0)
+
+
 def test_transaction(root):
     """A signal aborts it until the commit is sent. Then it is committed, whether or not somebody waits."""
     log = os.path.join(root, "log")
