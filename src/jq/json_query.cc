@@ -338,9 +338,14 @@ JsonQuery::Doubts JsonQuery::doubts_in_thread() {
   return jq::thread_state().run.doubts;
 }
 
-void JsonQuery::report_failures(std::string_view outcome, const Reporter& reporter) const {
+std::int64_t JsonQuery::not_json_count() const {
+  return program_->not_json;
+}
+
+void JsonQuery::report_failures(std::string_view outcome, const Reporter& reporter,
+                                bool with_not_json) const {
   const jq::Program& p = *program_;
-  if (const std::int64_t n = p.not_json; n > 0)
+  if (const std::int64_t n = p.not_json; n > 0 && with_not_json)
     reporter.event(fmt::format("{} {} {} {} not JSON", p.option, outcome, n,
                                n == 1 ? "value that is" : "values that are"));
   if (const std::int64_t n = p.failed; n > 0)

@@ -145,7 +145,10 @@ class JsonQuery {
   [[nodiscard]] bool finds_field(std::string_view json) const;
 
   /// Reports the counts of failures, if any. `outcome` is a verb such as "skipped".
-  void report_failures(std::string_view outcome, const Reporter& reporter) const;
+  void report_failures(std::string_view outcome, const Reporter& reporter,
+                       bool with_not_json = true) const;
+  /// How many values it has failed on because they are not JSON.
+  [[nodiscard]] std::int64_t not_json_count() const;
   /// Reports what is probably a mistake in the expression, given the values so far.
   void report_mistakes(const Reporter& reporter) const;
 

@@ -338,8 +338,12 @@ void CsvView::append(const RecordContext& context, std::string& out) const {
 }
 
 void CsvView::report_failures() const {
+  // A value that is not JSON fails in every column that reads it, so one column reports for all.
+  const auto most = std::ranges::max_element(
+      columns_, {}, [](const Column& c) { return c.path ? c.path->not_json_count() : 0; });
   for (const Column& column : columns_)
-    if (column.path) column.path->report_failures("left an empty cell for", reporter_);
+    if (column.path)
+      column.path->report_failures("left an empty cell for", reporter_, &column == &*most);
 }
 
 bool append_embeddable_json(std::string_view value, std::string& out) {

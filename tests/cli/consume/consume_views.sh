@@ -123,7 +123,7 @@ expect_out 'u,n,"x,y",key,timestamp
 ",,,"a,b",2020-01-01T00:00:00.000Z
 ,,,"a,b",2020-01-01T00:00:00.000Z
 '
-expect_err_has 'left an empty cell for 1 value that is not JSON'
+expect_eq 1 "$(grep -c 'left an empty cell for 1 value that is not JSON' err)" 'reports for three columns'
 gives 'n -1e-07 "" ""' sheet --csv .n
 gives '-1e-07 "" ""' sheet --csv .n --no-header
 gives '-1e-07 "" ""' sheet --csv .n --no-header --pipe cat
