@@ -248,6 +248,7 @@ Result<> read_protobuf_options(const Args& args) {
   schema::configure_protobuf({.import_dirs = import_dirs,
                               .print_defaults = args.has("proto-defaults"),
                               .declared_names = args.has("proto-names"),
+                              .strict = args.has("strict"),
                               .reporter = console()});
   return {};
 }

@@ -25,7 +25,8 @@ BadRecordPolicy::Action BadRecordPolicy::action(RecordFault fault) const {
 
 std::string_view BadRecordPolicy::skip_hint(RecordFault fault) const {
   if (!stops(fault) || fault == RecordFault::kCommand) return {};
-  if (fault == RecordFault::kUndecodable) return "--skip-undecodable skips such records";
+  if (fault == RecordFault::kUndecodable)
+    return strict ? "" : "--skip-undecodable skips such records";
   if (!reads_text) return {};
   if (fault == RecordFault::kRefused) return "--on-bad skip leaves such results out";
   return "fix the cause and run the command again, or leave out bad records with --on-bad skip";

@@ -28,6 +28,8 @@ class Codec {
   virtual Result<> encode(std::string_view json, std::string& out) = 0;
   /// The JSON that encode() wants of a table's cell for a field of the outermost record.
   [[nodiscard]] virtual CellType cell_type(std::string_view /*field*/) { return {}; }
+  /// The full name of a Protobuf message; otherwise empty.
+  [[nodiscard]] virtual std::string message_name() const { return {}; }
   /// Protobuf's copy for decode() on another thread, as Serde::snapshot(); otherwise null. Destroy
   /// it on the thread that has made it.
   [[nodiscard]] virtual std::shared_ptr<Codec> snapshot() const { return nullptr; }

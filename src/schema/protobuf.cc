@@ -65,6 +65,11 @@ constinit proto::Host proto_host{parse_proto_json, append_json_bytes, append_bas
                                  decode_base64,    set_json_type,     nullptr};
 constinit std::vector<std::string> proto_import_dirs;
 
+std::string& encoded_message() {
+  static std::string name;
+  return name;
+}
+
 Result<std::shared_ptr<ProtoSchema>> parse_in_module(const Source& root,
                                                      const proto::FindImport& find) {
   TRY_ASSIGN(const proto::Module* const loaded, proto_module());
@@ -113,6 +118,12 @@ void configure_protobuf(ProtobufOptions options) {
   proto_host.warn = [](std::string_view text) {
     reporter.warning(std::string(text), {"is the schema outdated, or the message type wrong?"});
   };
+  if (options.strict)
+    proto_host.needs_all_fields = [](std::string_view name) { return name == encoded_message(); };
+}
+
+void note_encoded_message(std::string full_name) {
+  encoded_message() = std::move(full_name);
 }
 
 Result<std::shared_ptr<ProtoSchema>> open_proto(const std::string& path) {

@@ -457,6 +457,8 @@ Result<std::unique_ptr<Serde>> open_serde(const SerdeOptions& options, SchemaCho
           opened.error().code == Errc::kUnsupported ? Errc::kUnsupported : Errc::kUsage,
           choice.option, opened.error());
     choice.local = std::move(*opened);
+    if (options.writing && choice.part == "value")
+      note_encoded_message(choice.local->plain->message_name());
     if (!client || options.files_only) return std::make_unique<FileSerde>(std::move(choice));
   } else if (*argument != "registry") {
     if (!options.writing)

@@ -43,6 +43,8 @@ class MessageCodec final : public Codec {
     return {};
   }
 
+  std::string message_name() const override { return type_.full_name(); }
+
   std::shared_ptr<Codec> snapshot() const override {
     auto copy = std::make_shared<MessageCodec>(host_, parts_);
     copy->reported_ = reported_;
@@ -73,9 +75,10 @@ class MessageCodec final : public Codec {
       return {};
     } catch (const Mismatch& mismatch) {
       std::string_view path = mismatch.path;
-      if (path.empty()) return fail(Errc::kInvalid, mismatch.cause);
+      if (path.empty()) return fail(Errc::kInvalid, mismatch.cause, mismatch.hints);
       if (path.starts_with('.')) path.remove_prefix(1);
-      return fail(Errc::kInvalid, fmt::format("field '{}': {}", excerpt(path), mismatch.cause));
+      return fail(Errc::kInvalid, fmt::format("field '{}': {}", excerpt(path), mismatch.cause),
+                  mismatch.hints);
     } catch (const pb::FatalException& fatal) {
       return fail(Errc::kInvalid, "libprotobuf: " + fatal.message());
     }

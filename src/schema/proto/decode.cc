@@ -115,6 +115,8 @@ class JsonWriter {
         out_(out),
         start_(out.size()) {}
 
+  bool needs_all_fields = false;
+
   std::unique_ptr<pb::Message> parse(const Type& type, std::string_view data, int depth) {
     check_size(data.size());
     WireCheck(data, memory_).message(type, depth);
@@ -167,6 +169,11 @@ class JsonWriter {
     const pb::UnknownFieldSet& unknown = from.GetReflection()->GetUnknownFields(from);
     if (unknown.empty() || host_.warn == nullptr) return;
     const Type& type = *from.GetDescriptor();
+    if (needs_all_fields)
+      throw Mismatch{.cause = fmt::format("{} does not define field {} or its value, so the result "
+                                          "would lose it (--strict)",
+                                          type.full_name(), unknown.field(0).number()),
+                     .hints = {"update the schema, or accept the loss by leaving out --strict"}};
     for (int i = 0; i < unknown.field_count() && reported_.size() <= kReportsMax; ++i) {
       const int number = unknown.field(i).number();
       if (!reported_.insert({&type, number}).second) continue;
@@ -353,6 +360,8 @@ class JsonWriter {
 void to_json(const Host& host, pb::MessageFactory& factory, const Type& type, std::string_view data,
              UnknownFields& reported, std::string& out) {
   JsonWriter writer(host, factory, *type.file()->pool(), reported, out);
+  writer.needs_all_fields =
+      host.needs_all_fields != nullptr && host.needs_all_fields(type.full_name());
   writer.message(*writer.parse(type, data, 1), 1);
 }
 

@@ -34,6 +34,7 @@ inline constexpr std::int64_t kDurationMax = 315'576'000'000;
 struct Mismatch {
   std::string cause;
   std::string path = {};
+  Hints hints = {};
 };
 
 /// The message types and field numbers that were reported as unknown.

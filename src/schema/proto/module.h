@@ -29,6 +29,8 @@ struct Host {
   decltype(&spool::decode_base64) decode_base64;
   decltype(&spool::set_json_type) set_json_type;
   void (*warn)(std::string_view text);  ///< may be null
+  /// Whether an unknown field makes a record of this message undecodable; may be null.
+  bool (*needs_all_fields)(std::string_view message) = nullptr;
   bool print_defaults = false;
   bool declared_names = false;
 };
