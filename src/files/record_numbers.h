@@ -38,6 +38,10 @@ class RecordNumbers {
   /// match what an interrupted run of 0.4.0 or earlier has stored.
   [[nodiscard]] bool counts_refused() const { return counts_refused_; }
 
+  /// Whether this run must match what an interrupted run of 0.9.0 or earlier has stored of a table,
+  /// and so refuse the same rows. Any other run takes today's rules for good.
+  [[nodiscard]] bool keeps_old_table_rules();
+
   /// The records of the file from this number on were never sent.
   void take_back(std::int32_t file, Offset from) { file_.source(source_of(file)).next = from; }
 
@@ -65,6 +69,7 @@ class RecordNumbers {
   std::vector<std::int32_t> sources_;  ///< by file; -1 for none
   std::int32_t selected_ = -1;
   bool counts_refused_ = true;
+  bool began_ahead_ = false;  ///< the target had records beyond the checkpoint when the run began
 };
 
 }  // namespace spool

@@ -51,6 +51,8 @@ Result<void> Load::open_target() {
   TRY(intake_->start(files_.get()));
   const ResumeFile* const file = target_.producer().resume_file();
   if (file == nullptr) return {};
+  if (input_options_.framing.mode == FramingOptions::Mode::kCsv)
+    framer_.csv().keeps_old_rules = target_.numbers->keeps_old_table_rules();
   rejects_.begin_attempt();
   const std::int64_t stored = file->state().done.target.count;
   const std::int64_t letters = common_.account->totals().dead_lettered - rejects_.unsaved_letters();

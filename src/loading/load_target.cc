@@ -10,6 +10,7 @@ LoadTarget::LoadTarget(Backend& backend, Producer& producer, schema::Serdes serd
       producer_(producer),
       options_(options),
       strict_(common.account->strict()),
+      reporter_(common.reporter),
       observer_(observer),
       encoder_(std::make_shared<RecordEncoder>(
           std::move(serdes), options.framing.mode == FramingOptions::Mode::kJson)),
@@ -50,8 +51,15 @@ void LoadTarget::begin_numbering(RecordNumbers::Processed processed) {
 
 void LoadTarget::attach(CsvOptions& csv, bool encoded) {
   csv.on_column = std::bind_front(&LoadObserver::on_column, &observer_);
-  if (ResumeFile* const file = producer_.resume_file())
+  ResumeFile* const file = producer_.resume_file();
+  if (file != nullptr)
     csv.on_total = [file](std::string text) { file->advise_once("total", std::move(text)); };
+  // A header with repeated or empty names may be a title or data.
+  if (!options_.after && !strict_)
+    csv.on_numbered = [file, reporter = reporter_](std::string text) {
+      file != nullptr ? file->advise_once("column-names", std::move(text))
+                      : reporter.advice(std::move(text));
+    };
   if (encoded && options_.topic)
     csv.type_of = std::bind_front(&RecordEncoder::cell_type, encoder_, *options_.topic);
 }

@@ -42,6 +42,7 @@ class LoadTarget {
   Producer& producer_;
   const ProduceOptions& options_;
   const bool strict_;
+  const Reporter reporter_;
   LoadObserver& observer_;
   const std::shared_ptr<RecordEncoder> encoder_;
   const std::shared_ptr<RecordShaper> shaper_;

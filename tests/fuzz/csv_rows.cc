@@ -25,6 +25,7 @@ CsvOptions csv_row_options(std::string_view settings) {
   options.titles = (settings[1] & 1) != 0;
   options.has_header = (settings[1] & 2) == 0;
   if (!options.has_header) options.columns = {{"a", {}}, {"b", {}}, {"c", {}}, {"d", {}}};
+  options.on_numbered = [](const std::string&) {};
   options.type_of = [types = settings.substr(2)](std::string_view name) {
     const char bits = types[static_cast<unsigned char>(name.front() - 'a') % types.size()];
     return CellType{static_cast<CellType::Kind>(bits & 3), (bits & 4) != 0, (bits & 8) != 0};
@@ -110,7 +111,9 @@ FuzzSeeds csv_rows_seeds() {
       head + "\xc3\xa9\xe2\x82\xac\x7f,1,2,true\n\xc3,1,2,true\n\x01,1,2,true\nx,1,2\n" +
           "x,1,2,true,\na,b,c,d\n\xef\xbb\xbfx,1,2,true\nTotal:,1,2,true\nsum,1,2,true\n",
       std::string("title\n\na name of more than two vectors in length,\"b\"\"\",c\\,d\n\n") +
-          "w,x,y,z\nx,1,2,true\n"};
+          "w,x,y,z\nx,1,2,true\n",
+      std::string("a,a,c,c\nw,x,1,2\nw,x,3.0,1.000\n"),
+      std::string("a,,,d\nw,x,,true\nw,,1,true\n")};
   FuzzSeeds seeds;
   for (const char separator : std::string_view(",;\t| .\\"))
     for (const char* settings : {"a0000", "a0123", "b4567", "d<9:;"})

@@ -5,6 +5,8 @@
 #include <cwctype>
 #include <set>
 
+#include <fmt/format.h>
+
 namespace spool {
 namespace {
 
@@ -56,6 +58,22 @@ bool ColumnNames::respell(std::vector<std::string>& names) const {
     changed = true;
   }
   return changed;
+}
+
+std::vector<std::string> numbered_names(std::span<const std::string> names) {
+  const std::set<std::string> written(names.begin(), names.end());
+  std::set<std::string> used;
+  std::map<std::string, int> repeats;
+  std::vector<std::string> out;
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    std::string base = names[i].empty() ? fmt::format("column_{}", i + 1) : names[i];
+    for (const char reserved : std::string_view(",\"\\\t\r\n"))
+      std::ranges::replace(base, reserved, '_');
+    std::string& name = out.emplace_back(base);
+    while ((name != names[i] && written.contains(name)) || !used.insert(name).second)
+      name = fmt::format("{}_{}", base, ++repeats[base] + 1);
+  }
+  return out;
 }
 
 }  // namespace spool

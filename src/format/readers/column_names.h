@@ -1,6 +1,6 @@
 #pragma once
 /// Recognizes the names of columns that are known from --columns or from an earlier rotation, in
-/// any letter case and spacing.
+/// any letter case and spacing, and numbers the names that are repeated or empty.
 
 #include <map>
 #include <span>
@@ -25,5 +25,9 @@ class ColumnNames {
  private:
   std::map<std::string, std::string> spellings_;  ///< by the name in lower case, without blanks
 };
+
+/// Returns distinct names that --columns accepts, such as name_2 for a repeated name and column_2
+/// for an empty one. A name that changes never becomes another of `names`.
+[[nodiscard]] std::vector<std::string> numbered_names(std::span<const std::string> names);
 
 }  // namespace spool

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
-#include <map>
 #include <set>
 #include <utility>
 #include <vector>
@@ -12,9 +11,11 @@
 
 #include "base/buffer.h"
 #include "base/csv.h"
+#include "base/printable.h"
 #include "base/shell_words.h"
 #include "format/escapes.h"
 #include "format/json_record.h"
+#include "format/readers/cell_numbers.h"
 #include "format/readers/column_names.h"
 #include "format/readers/header_check.h"
 #include "format/readers/plain_csv_rows.h"
@@ -27,6 +28,8 @@ constexpr std::string_view kCsvSeparators = "\t,;|";
 constexpr std::string_view kEndOfDump = "\\.";
 constexpr const char* kEscapedAdvice =
     "if quotes are ordinary characters, as in a database's dump, use --input tsv-escaped";
+constexpr const char* kOldRulesAdvice =
+    "this run completes one that an earlier release began; later runs accept such rows";
 
 /// The size of the LF, CR or CRLF at the start of `text`.
 std::size_t csv_line_end(std::string_view text) {
@@ -80,17 +83,10 @@ std::string separator_value(char separator) {
 /// A value for --columns in which repeated and empty names are numbered. Keeps the `given` types.
 std::string numbered_columns(const std::vector<std::string>& names,
                              const std::vector<CsvOptions::Column>& given) {
-  const std::set<std::string> written(names.begin(), names.end());
-  std::set<std::string> used;
-  std::map<std::string, int> repeats;
+  std::vector<std::string> numbered = numbered_names(names);
   std::string out;
   for (std::size_t i = 0; i < names.size(); ++i) {
-    std::string base = names[i].empty() ? fmt::format("column_{}", i + 1) : names[i];
-    for (const char reserved : std::string_view(",\"\\\t\r\n"))
-      std::ranges::replace(base, reserved, '_');
-    std::string name = base;
-    while ((name != names[i] && written.contains(name)) || !used.insert(name).second)
-      name = fmt::format("{}_{}", base, ++repeats[base] + 1);
+    std::string& name = numbered[i];
     const auto column = std::ranges::find(given, names[i], &CsvOptions::Column::name);
     if (column != given.end())
       name += column->suffix;
@@ -108,7 +104,7 @@ class CsvObjectReader final : public RecordReader {
     // The caller may have taken the dialect later than the mark.
     const std::size_t end = dialect.find('\n');
     if ((from.context & 2) != 0 && end != dialect.npos)
-      (void)set_header(dialect.substr(0, end), dialect.substr(end + 1));
+      (void)set_header(dialect.substr(0, end), dialect.substr(end + 1), HeaderUse::kContinued);
   }
 
   [[nodiscard]] InputMark mark() const override {
@@ -154,6 +150,9 @@ class CsvObjectReader final : public RecordReader {
   }
 
  private:
+  /// An earlier reader has accepted a continued header, perhaps under other options.
+  enum class HeaderUse : std::uint8_t { kNew, kContinued };
+
   /// A row that is not empty, split at every possible separator.
   struct Candidate {
     std::size_t start = 0;
@@ -388,11 +387,25 @@ class CsvObjectReader final : public RecordReader {
       if (guess)
         guess->hints.insert(guess->hints.begin(),
                             "a table without a header needs --no-header --columns NAME,NAME,...");
+    } else if (const Hints remedies = csv_hints(header_); !remedies.empty()) {
+      guess = Diagnostic{
+          Level::kEvent,
+          fmt::format("the header {} has no tab, so the table has one column", in_quotes(header_)),
+          remedies};
     } else if (blank != scanner_.cells().end()) {
       guess = Diagnostic{Level::kAdvice,
                          fmt::format("the column name {} keeps its blanks, and so do all values",
                                      in_quotes(blank->text))};
     }
+  }
+
+  /// Returns a hint if the header of a TSV file has commas or semicolons, but no tab.
+  [[nodiscard]] Hints csv_hints(std::string_view header) const {
+    const std::size_t at = header.find_first_of(",;");
+    if (options_.separator != '\t' || at == header.npos || header.find('\t') != header.npos)
+      return {};
+    return {
+        fmt::format("if the separator is {}, use --input csv", in_quotes(header.substr(at, 1)))};
   }
 
   void warn_of_loss(std::string text, std::string hint) {
@@ -456,44 +469,44 @@ class CsvObjectReader final : public RecordReader {
   }
 
   /// Returns what is wrong with the header, if anything.
-  std::string set_header(std::string_view separators, std::string_view text) {
+  std::string set_header(std::string_view separators, std::string_view text,
+                         HeaderUse use = HeaderUse::kNew) {
     scanner_ = CsvScanner(separators, kCsvInputColumnsMax);
     const bool whole = scan(text) == text.size();
     if (const auto what = csv_encoding_problem(text, hints); !what.empty())
       return std::string(what);
     if (scanner_.malformed()) {
-      hints = {"if this line is not the header, use --skip-lines N"};
+      hints = csv_hints(text);
+      hints.emplace_back("if this line is not the header, use --skip-lines N");
       return scanner_.problem();
     }
     if (!whole) {
       hints = {"give the separator with --separator"};
       return "cannot tell where the header ends";
     }
-    if (std::vector<std::string> names = scanned_names(); known_.respell(names))
-      return set_header(separators, respelled_ = header_of(names, separators[0]));
+    std::vector<std::string> names = scanned_names();
+    if (known_.respell(names))
+      return set_header(separators, respelled_ = header_of(names, separators[0]), use);
+    const std::vector<std::string> numbered = numbered_names(names);
     std::set<std::string> seen;
     names_.clear();
     types_.clear();
-    for (const CsvCell& cell : scanner_.cells()) {
-      std::string& prefix = names_.emplace_back();
-      CellType& type = types_.emplace_back();
-      if (cell.text.empty()) continue;
-      const std::string name(cell.value(scratch_));
-      if (!seen.insert(name).second) {
+    unnamed_.clear();
+    for (std::size_t i = 0; i < names.size(); ++i) {
+      const bool is_repeated = !names[i].empty() && seen.contains(names[i]);
+      if (is_repeated && !options_.on_numbered && use == HeaderUse::kNew) {
         hints = naming_hints(text, separators[0]);
-        return fmt::format("the header has two columns named {}", in_quotes(name));
+        return fmt::format("the header has two columns named {}", in_quotes(names[i]));
       }
-      const auto column = std::ranges::find(options_.columns, name, &CsvOptions::Column::name);
-      if (options_.on_column) options_.on_column(name);
-      if (options_.type_of) type = options_.type_of(name);
-      if (column != options_.columns.end()) type = column->type.value_or(type);
-      append_json_bytes(name, prefix);
-      prefix += ':';
-      named_columns_ = names_.size();
+      // pandas and R write row labels in a first column without a name.
+      const std::string& name = is_repeated || (names[i].empty() && i > 0) ? numbered[i] : names[i];
+      // If a job adds --no-header within a file, its --columns replace the saved header.
+      seen.insert(options_.has_header ? name : names[i]);
+      add_column(name, names[i]);
+      if (is_repeated) tell_of_numbering(i);
     }
     for (const CsvOptions::Column& column : options_.columns)
       if (!seen.contains(column.name)) {
-        const std::vector<std::string> names = scanned_names();
         hints = {columns_hint({names.begin(), names.end()}),
                  "for a file without a header, add --no-header"};
         return fmt::format("--columns names {}, which the header lacks", in_quotes(column.name));
@@ -502,9 +515,38 @@ class CsvObjectReader final : public RecordReader {
     header_ = text;
     plain_.reset();
     if (!options_.escaped && separators.size() == 1 && names_.size() > 1 &&
-        std::ranges::count(names_, "") == 0)
+        std::ranges::count(unnamed_, true) == 0)
       plain_.emplace(separators.front(), names_, types_);
     return {};
+  }
+
+  /// The column is stored as `name`. It gets the type of that name, or else of the `written` one.
+  void add_column(const std::string& name, const std::string& written) {
+    append_json_bytes(name, names_.emplace_back());
+    names_.back() += ':';
+    unnamed_.push_back(written.empty());
+    CellType& type = types_.emplace_back();
+    if (name.empty()) return;
+    if (options_.type_of) type = options_.type_of(name);
+    for (const std::string* const key : {&written, &name}) {
+      const auto column = std::ranges::find(options_.columns, *key, &CsvOptions::Column::name);
+      if (column != options_.columns.end()) type = column->type.value_or(type);
+    }
+    if (written.empty()) return;
+    if (options_.on_column) options_.on_column(name);
+    named_columns_ = names_.size();
+  }
+
+  /// Returns the column's name as a JSON string.
+  [[nodiscard]] std::string_view quoted_name(std::size_t column) const {
+    return std::string_view(names_[column]).substr(0, names_[column].size() - 1);
+  }
+
+  void tell_of_numbering(std::size_t column) {
+    if (!options_.on_numbered || std::exchange(told_of_numbering_, true)) return;
+    options_.on_numbered(
+        fmt::format("numbering the header's repeated and empty names: column {} is stored as {}",
+                    column + 1, printable(quoted_name(column))));
   }
 
   /// Sets `object_`, and returns the size of the row. 0 leaves it to row(), which has all messages.
@@ -598,14 +640,18 @@ class CsvObjectReader final : public RecordReader {
       return bad("the row looks like the header of another file", {"load each file by its name"});
     object_.clear();
     for (std::size_t i = 0; i < cells.size(); ++i) {
-      if (names_[i].empty() && cells[i].text.empty()) continue;
-      // pandas and R write row labels in a first column without a name.
-      if (names_[i].empty() && i > 0) {
-        const std::string why = fmt::format("column {} has the value {}, but no name in the header",
-                                            i + 1, in_quotes(cells[i].text));
-        return bad(why, naming_hints(header_, separators_[0]));
+      if (unnamed_[i] && cells[i].text.empty()) continue;
+      if (unnamed_[i] && i > 0) {
+        if (!options_.on_numbered || options_.keeps_old_rules) {
+          const std::string why =
+              fmt::format("column {} has the value {}, but no name in the header", i + 1,
+                          in_quotes(cells[i].text));
+          return bad(why, options_.on_numbered ? Hints{kOldRulesAdvice}
+                                               : naming_hints(header_, separators_[0]));
+        }
+        tell_of_numbering(i);
       }
-      const std::string_view name = names_[i].empty() ? std::string_view("\"\":") : names_[i];
+      const std::string_view name = names_[i];
       const CellType& type = types_[i];
       const bool null = (type.empty_is_null && cells[i].text.empty()) ||
                         (!nulls_.empty() && std::ranges::binary_search(nulls_, i));
@@ -615,12 +661,13 @@ class CsvObjectReader final : public RecordReader {
           object_.append(as_bytes(escaped_));
           continue;
         }
+        const auto number = exported_number(type.kind, cells[i].text, separators_ == ";");
+        if (number && !options_.keeps_old_rules) {
+          object_.append(as_bytes(escaped_ += *number));
+          continue;
+        }
         if (!type.or_text)
-          return bad(fmt::format("column {} has {}, which is not {}",
-                                 name.substr(0, name.size() - 1), in_quotes(cells[i].text),
-                                 type.kind == CellType::Kind::kBool  ? "true or false"
-                                 : type.kind == CellType::Kind::kInt ? "an integer"
-                                                                     : "a number"));
+          return bad(type_problem(i, cells[i].text), number ? Hints{kOldRulesAdvice} : Hints());
       }
       if (options_.escaped && !is_utf8(cells[i].text)) return bad("an escape gives invalid UTF-8");
       append_member(name, cells[i]);
@@ -628,6 +675,17 @@ class CsvObjectReader final : public RecordReader {
     *object_.data() = std::byte{'{'};
     object_.append(as_bytes(std::string_view("}")));
     return true;
+  }
+
+  /// Says why a cell does not have the type of its column.
+  [[nodiscard]] std::string type_problem(std::size_t column, std::string_view cell) const {
+    const CellType::Kind kind = types_[column].kind;
+    std::string why = kind == CellType::Kind::kInt ? "is not an integer" : "is not a number";
+    if (kind == CellType::Kind::kBool)
+      why = "is not true or false";
+    else if (const auto readings = two_readings(cell))
+      why = "may mean " + *readings;
+    return fmt::format("column {} has {}, which {}", quoted_name(column), in_quotes(cell), why);
   }
 
   /// Appends a comma and the member. Most cells need no escapes, and are only copied.
@@ -657,13 +715,15 @@ class CsvObjectReader final : public RecordReader {
   std::string header_;  ///< as written, but for known names; empty until it is consumed
   ColumnNames known_;
   std::string respelled_;           ///< the text of such a header, which `scanner_` borrows
-  std::vector<std::string> names_;  ///< `"name":`, or empty for a column without a name
+  std::vector<std::string> names_;  ///< `"name":`
+  std::vector<bool> unnamed_;       ///< whether the header has no name for the column
   std::vector<CellType> types_;
   std::optional<PlainCsvRows> plain_;  ///< unless no row of this table is plain
   std::string requoted_;               ///< the last row with escapes
   std::vector<std::size_t> nulls_;     ///< its cells that were \N
   bool warned_of_total_ = false;
   bool warned_of_joining_ = false;
+  bool told_of_numbering_ = false;
   std::size_t named_columns_ = 0;  ///< up to the last one with a name
   std::int64_t header_line_ = 0;   ///< 0 after the first row
   /// For hints. A reader that resumes after the header assumes that the file has no title.

@@ -81,9 +81,9 @@ load '1,2\n3,4\n' --input csv
 expect_err_has 'looks like data'
 load 'a, b\n1, 2\n' --input csv
 expect_err_has "' b' keeps its blanks"
-load 'a,a\n1,2\n' --input csv --on-bad skip
+load 'a,a\n1,2\n' --input csv --strict
 refused "two columns named 'a'"
-for row in '1' '1,2,3,4' '1,2,3' '\344,2' '"1"x,2' '1,"2' 'a,b,'; do
+for row in '1' '1,2,3,4' '\344,2' '"1"x,2' '1,"2' 'a,b,'; do
 	load 'a,b,\n1,"x\ny",\n'"$row"'\n3,4,\n' --input csv
 	refused 'line 4'
 	load 'a,b,\n1,x y,\n'"$row"'\n,2,\n' --input csv --on-bad skip

@@ -53,7 +53,7 @@ def test_refused_tables(root):
         ('x\n"1";"2"\n', "csv --skip-lines 1 --no-header --columns a,b", plain),
         ("1,2\n", "tsv --no-header --columns a,b", plain),
     ]
-    jobs = ["", "--resume {}.state", "--resume {}.state --transaction --settle 0s --after delete"]
+    jobs = ["--strict", "--resume {}.state --strict", "--resume {}.state --transaction --settle 0s --after move=done"]
     for n, (text, options, want) in enumerate(tables):
         for m, job in enumerate(jobs):
             name = f"t{n}-{m}"
@@ -63,7 +63,7 @@ def test_refused_tables(root):
 
 
 def test_a_job_continues_within_a_file_and_returns_to_headers(root):
-    job = "produce t '*.csv' --input csv --skip-lines 1 --resume state"
+    job = "produce t '*.csv' --input csv --skip-lines 1 --resume state --strict"
     Path(root, "1.csv").write_bytes(b"title\na,,b\n1,,2\n3,4,5\n")
     typed(root, job, 5)
     assert "use --skip-lines 2 --no-header" in typed(root, job, 5).stderr

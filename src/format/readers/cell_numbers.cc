@@ -1,0 +1,37 @@
+#include "format/readers/cell_numbers.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+namespace spool {
+
+std::optional<std::string> exported_number(CellType::Kind kind, std::string_view text,
+                                           bool has_decimal_comma) {
+  if (kind == CellType::Kind::kBool || two_readings(text)) return std::nullopt;
+  std::string pointed(text);
+  if (has_decimal_comma) std::ranges::replace(pointed, ',', '.');
+  std::string number;
+  if (!append_json_number(pointed, number)) return std::nullopt;
+  if (kind != CellType::Kind::kInt) return number;
+  const std::size_t end = number.find_first_of(".e");
+  if (number.find_first_not_of(".0", end) != number.npos) return std::nullopt;
+  return number.substr(0, end);
+}
+
+std::optional<std::string> two_readings(std::string_view text) {
+  constexpr std::string_view kBlanks = " \t\r\n";
+  text = text.substr(0, text.find_last_not_of(kBlanks) + 1);
+  text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
+  const std::string_view sign = text.starts_with('-') ? "-" : "";
+  if (text.starts_with('-') || text.starts_with('+')) text.remove_prefix(1);
+  constexpr std::string_view kDigits = "0123456789";
+  const std::size_t mark = text.find_first_not_of(kDigits);
+  if (mark < 1 || mark > 3 || text.starts_with('0') || (text[mark] != '.' && text[mark] != ','))
+    return std::nullopt;
+  const std::string_view after = text.substr(mark + 1);
+  if (after.size() != 3 || after.find_first_not_of(kDigits) != after.npos) return std::nullopt;
+  return fmt::format("{0}{1}{2} or {0}{1}.{2}", sign, text.substr(0, mark), after);
+}
+
+}  // namespace spool
