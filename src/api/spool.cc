@@ -2,8 +2,10 @@
 
 #include "api/spool/spool.h"
 
+#include <atomic>
 #include <cstdlib>
 #include <cstring>
+#include <mutex>
 #include <new>
 
 #include <fmt/format.h>
@@ -22,9 +24,19 @@ namespace spool::api {
 struct Handle {
   const std::uint32_t process = fork_depth();
   /// A call ended in an exception, and may have skipped a record or half appended one.
-  bool interrupted = false;
+  std::atomic<bool> interrupted = false;
 
   [[nodiscard]] bool inherited() const { return process != fork_depth(); }
+};
+
+/// A lock that is never waited for. It takes one atomic operation per call, and a mutex takes two.
+class BusyFlag {
+ public:
+  [[nodiscard]] bool try_lock() { return !busy_.test_and_set(std::memory_order_acquire); }
+  void unlock() { busy_.clear(std::memory_order_release); }
+
+ private:
+  std::atomic_flag busy_;
 };
 
 }  // namespace spool::api
@@ -35,9 +47,12 @@ struct spool_dir : spool::api::Handle {
 };
 struct spool_writer : spool::api::Handle, spool::api::Writer {
   using Writer::Writer;
+  std::mutex call_lock;  ///< makes concurrent calls wait
 };
 struct spool_reader : spool::api::Handle, spool::api::Reader {
   using Reader::Reader;
+  /// Concurrent calls are refused, because each call invalidates the record of the previous one.
+  spool::api::BusyFlag call_lock;
 };
 
 namespace spool::api {
@@ -88,8 +103,8 @@ struct Argument {
   // NOLINTBEGIN(google-explicit-constructor): written as a list of plain pointers
   Argument(const void* pointer) : missing(pointer == nullptr) {}
   Argument(const spool_dir* dir) : missing(dir == nullptr), handle(dir) {}
-  Argument(spool_writer* writer) : missing(writer == nullptr), handle(writer), stateful(writer) {}
-  Argument(spool_reader* reader) : missing(reader == nullptr), handle(reader), stateful(reader) {}
+  Argument(spool_writer* given) : missing(given == nullptr), handle(given), writer(given) {}
+  Argument(spool_reader* given) : missing(given == nullptr), handle(given), reader(given) {}
   // NOLINTEND(google-explicit-constructor)
   static Argument optional(spool_reader* reader) {
     Argument out(reader);
@@ -99,15 +114,19 @@ struct Argument {
 
   bool missing;
   const Handle* handle = nullptr;
-  Handle* stateful = nullptr;
+  spool_writer* writer = nullptr;
+  spool_reader* reader = nullptr;
 };
 
 [[gnu::cold]] int refuse(Errc code, const char* function, const char* why) {
   return result_of(Error{code, 0, fmt::format("{}: {}", function, why)});
 }
 
-/// Runs `body` if all arguments are usable.
+/// Runs `body` if all arguments are usable, and holds the locks of its writer and reader meanwhile.
 int guarded(const char* function, std::initializer_list<Argument> arguments, const auto& body) {
+  // The locks outlive the handler below, so that the next call sees an interruption.
+  std::unique_lock<std::mutex> writing;
+  std::unique_lock<BusyFlag> reading;
   try {
     for (const Argument& argument : arguments) {
       if (argument.missing) return refuse(Errc::kUsage, function, "an argument is NULL");
@@ -115,14 +134,23 @@ int guarded(const char* function, std::initializer_list<Argument> arguments, con
       if (argument.handle->inherited())
         return refuse(Errc::kUsage, function,
                       "the handle was opened before fork(); call spool_open() in the child");
+      if (argument.writer != nullptr) writing = std::unique_lock(argument.writer->call_lock);
+      if (argument.reader != nullptr) {
+        reading = std::unique_lock(argument.reader->call_lock, std::try_to_lock);
+        if (!reading)
+          return refuse(Errc::kUsage, function,
+                        "another thread is using the reader; open a reader for each thread");
+      }
       if (argument.handle->interrupted)
         return refuse(Errc::kIo, function,
                       "an earlier call was refused memory or a thread; open a new handle");
     }
     return result_of(body());
   } catch (const std::exception&) {
-    for (const Argument& argument : arguments)
-      if (argument.stateful != nullptr) argument.stateful->interrupted = true;
+    for (const Argument& argument : arguments) {
+      if (argument.writer != nullptr) argument.writer->interrupted = true;
+      if (argument.reader != nullptr) argument.reader->interrupted = true;
+    }
     last_error = current_exception_error().context;
     return SPOOL_ERROR;
   }

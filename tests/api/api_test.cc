@@ -369,6 +369,61 @@ TEST_P(ApiThreads, ThreadsShareADirectoryAndManyPartitions) {
   }
 }
 
+TEST_P(ApiThreads, ThreadsShareAWriter) {
+  constexpr int kThreads = 4;
+  constexpr int kRecords = 300;
+  for (const std::string_view setting : {"create=true", "linger=1ms", "transactional=true"}) {
+    SCOPED_TRACE(setting);
+    const std::string topic(setting.substr(0, setting.find('=')));
+    const Writer to = writer({"fsync=never", std::string(setting).c_str()});
+    const bool transactional = topic == "transactional";
+    const auto store = [&] {
+      return transactional ? spool_txn_commit(to.get(), nullptr) : spool_flush(to.get());
+    };
+    std::vector<std::jthread> threads;
+    for (int id = 0; id < kThreads; ++id)
+      threads.emplace_back([&, id] {
+        for (int n = 0; n < kRecords; ++n) {
+          OK(append(to, topic.c_str(), fmt::format("{} {}", id, n)));
+          if (n % 20 != 0) continue;
+          OK(store());
+        }
+      });
+    threads.clear();
+    // This thread has appended nothing, so its calls cover the last records of the others.
+    OK(store());
+    if (!transactional) {
+      std::int32_t partition = -1;
+      std::int64_t offset = -1;
+      OK(spool_last_offset(to.get(), &partition, &offset));
+      EXPECT_EQ(offset, kThreads * kRecords - 1);
+    }
+    const Reader from = reader(topic.c_str());
+    std::map<char, int> seen;  // by thread
+    for (const std::string& value : take(from, std::size_t{kThreads} * kRecords))
+      ASSERT_EQ(std::stoi(value.substr(2)), seen[value[0]]++) << value;
+    EXPECT_EQ(take(from), Texts{});
+  }
+}
+
+TEST_P(ApiThreads, RefusesACallOnAReaderDuringAnother) {
+  OK(spool_topic_create(dir_, "t", 1, nullptr));
+  const Reader from = reader("t");
+  const Writer to = writer({"transactional=true"});
+  OK(append(to, "t", "a"));
+  const std::jthread waiting([&] {
+    const spool_record* record = nullptr;
+    // The calls below may refuse this one, too.
+    until([&] { return spool_read(from.get(), -1, &record) == SPOOL_OK; });
+    EXPECT_EQ(text(record->value), "a");
+  });
+  until([&] { return spool_reader_fd(from.get()) == SPOOL_MISUSE; });
+  const spool_record* record = nullptr;
+  FAILS(spool_read(from.get(), 0, &record), SPOOL_MISUSE, "another thread");
+  FAILS(spool_txn_abort(to.get(), from.get()), SPOOL_MISUSE, "another thread");
+  OK(spool_txn_commit(to.get(), nullptr));
+}
+
 TEST_P(ApiThreads, GroupResumesAtItsCommit) {
   produce("t", {"a", "b", "c"});
   for (const int partition : {SPOOL_ALL_PARTITIONS, 0}) {

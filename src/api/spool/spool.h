@@ -6,8 +6,10 @@
  * Results.    A negative result is an error, and spool_errmsg() explains it. After an error, an
  *             output pointer is NULL and an output number is unchanged.
  * Ownership.  Arguments are borrowed for the call, and pointers must not be NULL.
- * Threads.    Any number of threads may use a spool_dir at once. A writer or a reader may move
- *             between threads, but only one may use it at a time.
+ * Threads.    Any number of threads may use a spool_dir or a writer at once. A writer runs one call
+ *             at a time, and its flushes, transactions and last offset cover all threads. A reader
+ *             may move between threads, but a call on it during another gives SPOOL_MISUSE. Close a
+ *             handle only when no other thread is using it.
  * Processes.  Other handles, other processes and `spool serve` may use the directory at the same
  *             time. A child of fork() has none of its parent's locks. There the parent's handles
  *             give SPOOL_MISUSE, and closing them does nothing.
@@ -95,8 +97,8 @@ void spool_free(void* memory);
  * chdir() does not affect it. */
 int spool_open(const char* path, int mode, spool_dir** dir);
 
-/* Frees the handle; NULL is allowed. No other thread may be using it. Its writers and readers stay
- * valid. Whichever of them is closed last waits for compactions and uploads that writers began. */
+/* Frees the handle; NULL is allowed. Its writers and readers stay valid. Whichever of them is
+ * closed last waits for compactions and uploads that writers began. */
 void spool_close(spool_dir* dir);
 
 /* Sets the function that receives warnings, such as a recovery after a crash or records that
