@@ -284,9 +284,50 @@ TEST(Transactions, TimeOutAborts) {
   ASSERT_EQ(c.markers.size(), 1U);
   EXPECT_FALSE(c.markers[0].commit);
   EXPECT_EQ(c.end(p, true).error, ErrorCode::kProducerFenced);
-  EXPECT_EQ(c.end(p, false).error, ErrorCode::kProducerFenced);
+  EXPECT_EQ(c.end(p, false, false).error, ErrorCode::kProducerFenced);
   EXPECT_EQ(c.init({}, 900001).error, ErrorCode::kInvalidTransactionTimeout);
   EXPECT_EQ(c.init({}, 0).error, ErrorCode::kInvalidTransactionTimeout);
+}
+
+TEST(Transactions, ProducerAbortsAndContinuesAfterATimeout) {
+  for (const std::int16_t epoch : {std::int16_t{3}, kafka::kTxnEpochMax}) {
+    Coordinator c;
+    load(c, idle_record(c, epoch));
+    const TxnProducer slow{77, epoch};
+    EXPECT_EQ(c.add(slow, {at("a", 0)}), ErrorCode::kNone);
+    c.pass(60s);
+    Coordinator restarted;
+    load(restarted, c.log.at("t"));
+    for (Coordinator* const each : {&c, &restarted}) {
+      EXPECT_EQ(each->end(slow, true).error, ErrorCode::kProducerFenced);
+      const TxnProducer next = each->end(slow, false).producer;
+      EXPECT_EQ(next, (epoch == 3 ? TxnProducer{77, 4} : TxnProducer{each->last_id, 0}));
+      EXPECT_EQ(each->end(slow, false).producer, next);  // The reply may have been lost.
+      EXPECT_NE(each->end(slow, true).error, ErrorCode::kNone);
+      EXPECT_EQ(each->end(next, true).error, ErrorCode::kInvalidTxnState);
+      EXPECT_EQ(each->add(next, {at("a", 0)}), ErrorCode::kNone);
+      EXPECT_NE(each->end(slow, false).error, ErrorCode::kNone);
+      EXPECT_EQ(each->end(next, true).error, ErrorCode::kNone);
+    }
+  }
+}
+
+TEST(Transactions, ReplacedProducerCannotAbortAfterATimeout) {
+  for (const bool timed_out : {true, false}) {
+    Coordinator c;
+    const TxnProducer old = c.init().producer;
+    if (timed_out) (void)c.add(old, {at("a", 0)});
+    c.pass(60s);
+    const TxnProducer successor = c.init().producer;
+    EXPECT_EQ(c.end(old, false).error, ErrorCode::kProducerFenced);
+    // An older client's abort keeps the epoch, which may be the one after the replaced producer's.
+    EXPECT_EQ(c.add(successor, {at("a", 0)}), ErrorCode::kNone);
+    EXPECT_EQ(c.end(successor, false, false).error, ErrorCode::kNone);
+    EXPECT_EQ(c.end(old, false).error, ErrorCode::kProducerFenced);
+    EXPECT_EQ(c.add(successor, {at("a", 0)}), ErrorCode::kNone);
+    c.pass(60s);
+    EXPECT_EQ(c.end(old, false).error, ErrorCode::kProducerFenced);
+  }
 }
 
 TEST(Transactions, WhatComesMeanwhileWaits) {

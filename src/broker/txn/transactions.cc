@@ -12,6 +12,8 @@ namespace {
 
 /// Requests that wait for one id.
 constexpr std::size_t kWaitingMax = 64;
+/// The TxnRecord::client_version after a timeout. No EndTxn sets this value, in Kafka or here.
+constexpr std::int16_t kVersionAfterTimeout = 1;
 
 TxnReply refusal(TxnToken token, ErrorCode error) {
   TxnReply reply;
@@ -36,6 +38,12 @@ bool succeeds(const TxnRecord& r, const TxnProducer& before) {
 /// replacement, a timeout and the next transaction all reset the client version.
 bool was_raised_by_end(const TxnRecord& r, const TxnProducer& producer) {
   return r.client_version >= 2 && r.completed() && succeeds(r, producer);
+}
+
+/// Whether a timeout has aborted the transaction of `producer`, and no producer has replaced it.
+bool was_raised_by_timeout(const TxnRecord& r, const TxnProducer& producer) {
+  return r.client_version == kVersionAfterTimeout && r.state == TxnState::kCompleteAbort &&
+         succeeds(r, producer);
 }
 
 }  // namespace
@@ -121,7 +129,7 @@ void Transactions::handle(Entry& entry, const std::string& id, TxnInit& event, T
     // Its transaction is aborted first, and this goes on when that is done.
     if (event.known) event.fenced = std::exchange(event.known, std::nullopt);
     entry.waiting.emplace_front(std::move(event));
-    return fence(entry, id, now, out);
+    return fence(entry, id, FenceCause::kInit, now, out);
   }
   TxnRecord next = r;
   if (is_new || r.producer.epoch >= kafka::kTxnEpochMax) {
@@ -197,6 +205,9 @@ ErrorCode Transactions::end(Entry& entry, const std::string& id, const TxnEnd& e
   // ended: the epoch tells that it is the same transaction.
   if (was_raised_by_end(r, event.producer))
     return done ? ErrorCode::kNone : ErrorCode::kInvalidTxnState;
+  // An older EndTxn cannot return the new epoch, so its producer stays fenced, as in Kafka.
+  if (event.raises_epoch && !event.commit && was_raised_by_timeout(r, event.producer))
+    return resume_after_timeout(entry, id, event, now, out);
   if (event.producer.id != r.producer.id) return ErrorCode::kInvalidProducerIdMapping;
   if (event.producer.epoch != r.producer.epoch) return ErrorCode::kProducerFenced;
   if (r.state != TxnState::kOngoing) {
@@ -221,11 +232,26 @@ ErrorCode Transactions::end(Entry& entry, const std::string& id, const TxnEnd& e
   return ErrorCode::kNone;
 }
 
-/// Aborts an open transaction, whose producer may do nothing more.
-void Transactions::fence(Entry& entry, const std::string& id, TxnTime now, TxnActions& out) {
+/// The producer continues with the epoch of the abort markers, or with a new ID after the last one.
+ErrorCode Transactions::resume_after_timeout(Entry& entry, const std::string& id,
+                                             const TxnEnd& event, TxnTime now, TxnActions& out) {
+  if (entry.record.producer.epoch <= kafka::kTxnEpochMax) return ErrorCode::kNone;
+  if (!event.fresh_id) return ErrorCode::kCoordinatorNotAvailable;
+  TxnRecord next = entry.record;
+  next.previous_producer_id = next.producer.id;
+  next.producer = {*event.fresh_id, 0};
+  entry.reply = TxnReply{event.token, ErrorCode::kNone, next.producer, {}};
+  entry.next_reinitialized.reset();
+  store(entry, id, std::move(next), now, out);
+  return ErrorCode::kNone;
+}
+
+/// Aborts an open transaction, whose producer may write nothing more in its epoch.
+void Transactions::fence(Entry& entry, const std::string& id, FenceCause cause, TxnTime now,
+                         TxnActions& out) {
   TxnRecord next = entry.record;
   next.state = TxnState::kPrepareAbort;
-  next.client_version = 0;
+  next.client_version = cause == FenceCause::kTimeout ? kVersionAfterTimeout : 0;
   ++next.producer.epoch;
   entry.next_reinitialized.reset();
   store(entry, id, std::move(next), now, out);
@@ -379,7 +405,7 @@ void Transactions::on_time(TxnTime now, TxnActions& out) {
     if (entry.phase == Phase::kPausing) {
       begin_markers(entry, it->first, out);
     } else if (entry.record.state == TxnState::kOngoing) {
-      fence(entry, it->first, now, out);
+      fence(entry, it->first, FenceCause::kTimeout, now, out);
     } else {
       store(entry, it->first, std::nullopt, now, out);
     }

@@ -62,6 +62,7 @@ class Transactions {
 
  private:
   enum class Phase { kIdle, kStoring, kMarking, kPausing };
+  enum class FenceCause { kInit, kTimeout };
   struct Entry {
     TxnRecord record;
     /// The previous ID and epoch, if their producer itself asked for the present ones.
@@ -86,7 +87,10 @@ class Transactions {
   void store(Entry& entry, const std::string& id, std::optional<TxnRecord> next, TxnTime now,
              TxnActions& out);
   void begin_markers(Entry& entry, const std::string& id, TxnActions& out);
-  void fence(Entry& entry, const std::string& id, TxnTime now, TxnActions& out);
+  [[nodiscard]] kafka::ErrorCode resume_after_timeout(Entry& entry, const std::string& id,
+                                                      const TxnEnd& event, TxnTime now,
+                                                      TxnActions& out);
+  void fence(Entry& entry, const std::string& id, FenceCause cause, TxnTime now, TxnActions& out);
   void refuse_waiting(Entry& entry, kafka::ErrorCode error, TxnActions& out);
   /// Goes on with what waits, and sets the timer.
   void settle(Map::iterator it, TxnTime now, TxnActions& out);

@@ -242,7 +242,10 @@ def test_time_out(root):
     equal((high, stable, aborted, len(records_of(records))), (3, 3, [(p.producer, 0)], 2))
     equal(p.write_new("t", [b"c"])[0], 47)
     equal(p.end_new(True), 90)
+    # The producer's own abort returns the epoch for its next transaction.
+    equal(p.end_new(False), 0)
     equal(read(log), [b"b"])
+    equal(p.write_new("t", [b"d"]), (0, 3))
     equal(server.end()[0], 0)
 
 
