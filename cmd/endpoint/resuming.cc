@@ -13,16 +13,26 @@ SavedFact hashed_options(SavedFact::Kind kind, const Args& args, OptionNames nam
   return {kind, XXH3_64bits(text.data(), text.size())};
 }
 
+std::string text_of_roles(const Args& args, std::string_view command,
+                          std::initializer_list<ResumeRole> roles) {
+  std::string out;
+  for (const ResumeRole role : roles)
+    for (const OptionDef* const option : options_with_role(command, role, {}))
+      out += option_text(args, *option);
+  return out;
+}
+
 std::vector<SavedFact> identity_of(const Args& args, ResumeKind kind) {
   std::vector<SavedFact> out{hashed_options(SavedFact::Kind::kProgram, args,
                                             {"exec", "pipe", "jq", "arg", "argjson", "--"})};
+  if (args.has("cursor-from"))
+    out.push_back(hashed_options(
+        SavedFact::Kind::kSelection, args, {"cursor-from"},
+        text_of_roles(args, "produce", {kFramesInput, kNumbersRecords, kShapesRecords})));
   if (kind != ResumeKind::kReplay) return out;
-  std::string filters;
-  for (const OptionDef* const option : options_with_role("replay", kSelectsCopies, {}))
-    filters += option_text(args, *option);
   out.push_back(hashed_options(SavedFact::Kind::kSelection, args,
                                {"partition", "offset", "from", "until", "during", "last", "tail"},
-                               std::move(filters)));
+                               text_of_roles(args, "replay", {kSelectsCopies})));
   return out;
 }
 

@@ -67,7 +67,10 @@ void prepare_resume(ProduceOptions& options, const Args& args, const Endpoint& e
   ResumeOptions& resume = *options.producer.resume;
   resume.fs = endpoint.common.fs;
   resume.place = endpoint.place();
-  if (options.cursor) return;
+  if (options.cursor) {
+    resume.likeness = std::bind_front(likeness_of_cursor_job, resume.identity);
+    return;
+  }
   resume.before_going_back = std::bind_front(note_input_to_reload, std::cref(options));
   resume.likeness = std::bind_front(likeness_of_load, options.of_input(), load_settings(args),
                                     options.file_decoding(framer));

@@ -342,9 +342,7 @@ Diagnostic DeliveryJudge::explain_stay(const TrackedFile& f, Hints remedies) {
   if (row.doubt == Doubt::kHeaderOnly && memory_.header_only.erase(f.version.id) > 0)
     out.level = Level::kEvent;
   if (!out.hints.empty()) return out;
-  if (row.doubt == Doubt::kNoData)
-    out.hints.emplace_back("check the names of the fields; write ? after one that is optional");
-  if (!row.remedy.empty()) out.hints.emplace_back(row.remedy);
+  // The job does not read this file again, so a corrected expression would not release it.
   out.hints.push_back(
       allows_move(row.doubt)
           ? move_hint(f)

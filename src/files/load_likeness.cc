@@ -62,4 +62,17 @@ JobLikeness likeness_of_load(const FileOptions& options, const LoadSettings& set
              : JobLikeness::kSameInput;
 }
 
+JobLikeness likeness_of_cursor_job(const std::vector<SavedFact>& identity,
+                                   const ResumeState& saved) {
+  // Older releases saved the command, but not the options.
+  const bool has_options =
+      std::ranges::count(saved.facts, SavedFact::Kind::kSelection, &SavedFact::kind) > 0;
+  const auto matches = [&](const SavedFact& fact) {
+    return saved.facts.contains(fact) || (fact.kind == SavedFact::Kind::kSelection && !has_options);
+  };
+  const bool has_stored = saved.pending.value_or(saved.done).target.count > 0;
+  return has_stored && std::ranges::all_of(identity, matches) ? JobLikeness::kSameOptions
+                                                              : JobLikeness::kOtherInput;
+}
+
 }  // namespace spool

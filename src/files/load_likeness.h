@@ -1,5 +1,5 @@
 #pragma once
-/// Whether a checkpoint of another resume file has stored the files that a new job is about to
+/// Whether a checkpoint of another resume file has stored the input that a new job is about to
 /// load.
 
 #include "backend/resume/checkpoint.h"
@@ -14,5 +14,10 @@ namespace spool {
 [[nodiscard]] JobLikeness likeness_of_load(const FileOptions& options, const LoadSettings& settings,
                                            const FileText::Decoding& decoding,
                                            const ResumeState& saved);
+
+/// Likewise, with the ResumeOptions::identity of a new job with --cursor-from. Only its command and
+/// its options tell what such a job reads.
+[[nodiscard]] JobLikeness likeness_of_cursor_job(const std::vector<SavedFact>& identity,
+                                                 const ResumeState& saved);
 
 }  // namespace spool

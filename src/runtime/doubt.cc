@@ -8,9 +8,6 @@ namespace {
 
 using DoubtRank = DoubtRow::Rank;
 
-constexpr std::string_view kLoadAnew =
-    "to process all of it again, load it with a new --resume file";
-
 constexpr auto kDoubtRows = std::to_array<DoubtRow>({
     {Doubt::kNone, DoubtRank::kNone, Level::kWarning, ""},
     {Doubt::kHeaderOnly, DoubtRank::kUntilRow, Level::kRoutine,
@@ -36,8 +33,7 @@ constexpr auto kDoubtRows = std::to_array<DoubtRow>({
      "a stage or a batch of the command failed on it, and no record was set aside"},
     {Doubt::kMistypedFilter, DoubtRank::kUntilMoved, Level::kWarning,
      "--where or --jq looked mistyped when it was loaded: a field or variable was missing, "
-     "capture() did not match, or text was compared with a number",
-     kLoadAnew},
+     "capture() did not match, or text was compared with a number"},
     {Doubt::kOversized, DoubtRank::kUntilRoom, Level::kWarning,
      "its load exceeded the topic's retention.bytes, so its records may be deleted"},
     {Doubt::kSeveral, DoubtRank::kForGood, Level::kWarning,
@@ -45,8 +41,7 @@ constexpr auto kDoubtRows = std::to_array<DoubtRow>({
      "its quotes or the topic's retention"},
     {Doubt::kNoData, DoubtRank::kUntilMoved, Level::kWarning,
      "it gave no data when it was loaded, and none of its records had a field or a pattern that "
-     "--where or --jq needed",
-     kLoadAnew},
+     "--where or --jq needed"},
 });
 
 static_assert(

@@ -45,7 +45,6 @@ struct DoubtRow {
   Rank rank;
   Level level;              ///< of the message that the file stays
   std::string_view reason;  ///< completes "the file stays, because"
-  std::string_view remedy = {};
 };
 
 [[nodiscard]] const DoubtRow& row_of(Doubt doubt);

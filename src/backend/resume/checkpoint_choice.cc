@@ -15,7 +15,8 @@ bool was_taken_over(const CheckpointSearch& search, const JobCopy& record) {
 
 /// Whether the twin's job can go on, or may have to, so that a new one would double its records.
 bool is_live_twin(const CheckpointSearch& search, const JobCopy& twin) {
-  if (!twin.has_same_program) return false;
+  // Nothing ties a cursor to its source: the same command may read another one in this folder.
+  if (!twin.has_same_program || twin.has_cursor) return false;
   if (twin.is_restored()) return true;
   if (search.is_own(twin)) return !twin.was_file_deleted;
   return !search.has_quorum || search.is_lost(twin);

@@ -59,8 +59,8 @@ std::string twin_text(const JobCopy& twin) {
                             : twin.place == JobCopy::Place::kRecord
                                 ? fmt::format(" on node {}", twin.node)
                                 : "";
-  return fmt::format("the job with '{}'{} has stored the same input in this target",
-                     twin.file.resume_path, place);
+  return fmt::format("the job with '{}'{} has stored {} in this target", twin.file.resume_path,
+                     place, twin.has_cursor ? "the output of the same command" : "the same input");
 }
 
 Result<bool> refuse_twin(const JobCopy& twin, ResumeFile& file) {

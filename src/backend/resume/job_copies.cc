@@ -31,10 +31,12 @@ JobCopy JobCopy::of_record(std::int64_t job, ReplicatedJob record) {
 }
 
 JobCopy JobCopy::of_state(const ResumeState& state) {
+  const InputProgress::Notes& notes = state.done.input.notes;
   return {.job = directory_job(state),
           .moved_from = job_before_move(state),
           .stored = (state.pending ? *state.pending : state.done).target.count,
-          .facts = state.facts};
+          .facts = state.facts,
+          .has_cursor = !notes.empty() && notes.front().starts_with(kCursorNote)};
 }
 
 bool JobCopy::continues(const JobCopy& earlier) const {

@@ -23,6 +23,7 @@ struct JobCopy {
   std::optional<std::int64_t> moved_from = {};  ///< the job's ID before it moved to a cluster
   std::int64_t stored = 0;                      ///< records
   std::set<SavedFact> facts = {};
+  bool has_cursor = false;
   // For a job without a resume file, if this copy has the same file name.
   JobLikeness likeness = JobLikeness::kOtherInput;
   bool has_same_program = false;

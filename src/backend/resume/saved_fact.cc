@@ -30,6 +30,7 @@ constexpr auto kFactSpellings = std::to_array<FactSpelling>({
     {SavedFact::Kind::kSelection, "selection:"},
     {SavedFact::Kind::kLettersEnd, "letters-end:"},
     {SavedFact::Kind::kWentBack, "went-back"},
+    {SavedFact::Kind::kToldOfDelete, "told-of-delete"},
 });
 
 }  // namespace

@@ -21,14 +21,15 @@ struct SavedFact {
     kForgotTarget,   ///< by --skip-doubtful, and the command has yet to learn of it
     kDuringFrom,     ///< this and the next: the bounds of --during, in milliseconds
     kDuringBefore,
-    kCursorTies,   ///< records have shared a value of --cursor-from
-    kToldOfTies,   ///< and the user was warned that the command may skip such records
-    kRanOnNode,    ///< the job has replicated its checkpoints from the node with the ID `value`
-    kRecordRules,  ///< the version of the rules that place and number the job's records
-    kProgram,      ///< a hash of the job's latest program, or of having none
-    kSelection,    ///< a hash of the options that choose what a replay copies
-    kLettersEnd,   ///< the log ends of a replay's dead-letter topic add up to at least `value`
-    kWentBack,     ///< a replay has taken a backup's checkpoint, and has yet to check its letters
+    kCursorTies,    ///< records have shared a value of --cursor-from
+    kToldOfTies,    ///< and the user was warned that the command may skip such records
+    kRanOnNode,     ///< the job has replicated its checkpoints from the node with the ID `value`
+    kRecordRules,   ///< the version of the rules that place and number the job's records
+    kProgram,       ///< a hash of the job's latest program, or of having none
+    kSelection,     ///< a hash of the options of a replay or a cursor job that choose its records
+    kLettersEnd,    ///< the log ends of a replay's dead-letter topic add up to at least `value`
+    kWentBack,      ///< a replay has taken a backup's checkpoint, and has yet to check its letters
+    kToldOfDelete,  ///< the user was warned of what --after delete does not keep
   };
   Kind kind;
   std::uint64_t value = 0;

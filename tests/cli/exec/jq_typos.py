@@ -9,8 +9,8 @@ import subprocess
 import tempfile
 
 import search_path  # noqa: F401
+import shell
 from harness import SPOOL, Server, equal, eventually, main
-from shell import Shell
 
 AFTER = "--settle 0 --after delete"
 FILTERS = {"""--jq 'select(.stauts == "paid")'""": ".stauts (did you mean .status?)",
@@ -26,6 +26,15 @@ ABSENT = ["{status, rare}", "del(.rare)", ".rare?", ".rare // null", ".rare // e
 HEALTHY = [".nil", "{nil}", ".nil.id", 'select(.status == "open")', 'select(.status | test("x"))', "empty",
            'select(.status == "open") | .rare', ".rare = 1", ".a.b = .status", 'env.NOT_SET // "x"', "env.NOT_SET?",
            "select(env.NOT_SET)", "select(env.NOT_SET == null)", "select(.status == env.PATH)"]
+
+
+class Shell(shell.Shell):
+    """Leaves out the warning that --after delete gives for any expression."""
+
+    def __call__(self, *args, **options):
+        lines = super().__call__(*args, **options)
+        self.said = re.sub(".*warning: with --after delete.*\n.*\n", "", self.said)
+        return lines
 
 
 def orders(count, first=0):

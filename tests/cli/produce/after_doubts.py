@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Which doubts keep a file from --after delete and from --after move, in this run and the next."""
 
+import re
 import tempfile
 
 import search_path  # noqa: F401
@@ -45,6 +46,35 @@ def test_each_doubt(root):
                     equal((case, len(run.said) > 0 if again and not stay and "env" not in options else False),
                           (case, False))
                     equal((case, (run.folder / "a.txt").exists(), len(run("consume t"))), (case, stay, records))
+
+
+def test_delete_says_once_what_it_costs(root):
+    for served in False, True:
+        run = Shell(root, served)
+        for n, options in enumerate(["", "--where .payload", "--grep v", "--jq .payload", "--exec cat", "--pipe cat"]):
+            job = f"produce t{n} *.txt --resume state{n} --settle 0 {options} --after"
+            for after, warns in (("move=done --dry-run", False), ("delete --dry-run", True), ("move=done", False),
+                                 ("delete", True), ("delete", False)):
+                if "dry" in after and "cat" in options:
+                    continue  # a dry run starts no program
+                run.append("a.txt", GOOD * (1 + len(run(f"consume t{n}", None))))
+                run(f"{job} {after}")
+                case = (options, after, run.said)
+                found = re.findall("warning: with --after delete.*\n.*--after move=DIR", run.said)
+                equal((case, len(found)), (case, int(warns and options != "")))
+                equal((case, (run.folder / "a.txt").exists()), (case, "dry" in after))
+                assert found or "dry" in after or not run.said, case
+
+
+def test_the_only_hint_releases_a_stored_file(root):
+    for text, options in (GOOD, "--jq .paylaod"), ("id,eur\n1,5\n", "--input csv --where '.eur < 9'"):
+        run = Shell(tempfile.mkdtemp(dir=root))
+        run.append("a.txt", text)
+        for _ in range(2):
+            run(f"produce t a.txt --resume state --settle 0 --after delete {options}")
+        (hint,) = re.findall("hint: (.*)", run.said.split("stays, because")[1])
+        run(hint.split("run: spool ")[1])
+        assert (run.folder / "kept/a.txt").exists(), run.said
 
 
 main(globals())

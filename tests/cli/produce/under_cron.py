@@ -68,6 +68,24 @@ def test_what_makes_a_twin(root):
         assert says in second.said and ("state" in second.said) == bool(says), (options, second.said)
 
 
+def test_a_cursor_job_warns_of_its_twin_and_goes_on(root):
+    first = shell_in(root, "first")
+    Path(root, "rows.sh").write_text('test -n "$SPOOL_CURSOR" || seq -f \'{"id":%g,"n":1}\' "$1"', encoding="utf-8")
+    for n, (rows, old, new, warns) in enumerate([
+            (2, "", "", True), (2, " -- ", " --retries 1 -- ", True), (0, "", "", False),
+            (2, "state", "other", False), (2, "produce t", "produce u", False), (2, ".id", ".n", False),
+            (2, " -- ", " -k key -- ", False), (2, " -- ", " --jq . -- ", False), (2, " sh ", " sh -e ", False)]):
+        job = f"produce t{n} --resume state{n} --cursor-from .id -- sh {root}/rows.sh {rows}"
+        first(job)
+        second = shell_in(root, str(n))
+        second(job.replace(old, new, 1) if old else job)
+        equal((new, second.said, f"state{n}" in second.said), (new, second.said, warns))
+        if warns:
+            assert "warning" in second.said and f"--resume {first.folder}/state{n}" in second.said, second.said
+            second(job)
+            equal((second.said, len(second(f"consume t{n}"))), ("", 2 * rows))
+
+
 def test_a_twin_is_found_after_a_rotation(root):
     first, second = shell_in(root, "first"), shell_in(root, "second")
     job = f"produce t {root}/app.log* --resume state"
