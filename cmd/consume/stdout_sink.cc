@@ -133,6 +133,7 @@ bool StdoutSink::print_rest_of_batch(ConsumedPartition& p) {
   if (records == nullptr || (gaps && context_.options.group.commits())) return true;
   const Offset first = p.delivered;
   Offset next = first;
+  std::size_t flush_at = Output::kFullBytes;
   const bool good = print_values(
       *records, context_.printer, output_,
       [&] {
@@ -141,9 +142,15 @@ bool StdoutSink::print_rest_of_batch(ConsumedPartition& p) {
       },
       [&] {
         next += 1;
-        if (!mark_each_ && output_.pending() < Output::kFullBytes) return true;
-        mark(p, next);
-        return pass_on(false);
+        const bool is_due = output_.pending() >= flush_at;
+        if (mark_each_ || is_due) mark(p, next);
+        if (mark_each_ && committer_.crowded()) committer_.publish();
+        if (!is_due) return true;
+        // A flush leaves the text pending while the reader is behind, and costs system calls all
+        // the same. So the next attempt waits for another block of text.
+        const bool passed = pass_on(true);
+        flush_at = output_.pending() + Output::kFullBytes;
+        return passed;
       });
   count_printed(next - first);
   if (good) mark(p, next);
