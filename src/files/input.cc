@@ -5,14 +5,23 @@
 #include <fcntl.h>
 #include <limits>
 #include <poll.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "backend/consumer.h"
 #include "backend/signals.h"
 #include "io/owner.h"
+#include "io/pipe_size.h"
 
 namespace spool {
+namespace {
+
+/// All pipes of a user share a quota, so spool widens only a busy one, and only moderately.
+constexpr std::size_t kBusyInputBytes = std::size_t{1} << 20;
+constexpr int kWideInputBytes = 256 << 10;
+
+}  // namespace
 
 Input::Input(std::vector<std::string> paths, bool unpack)
     : paths_(std::move(paths)), unpack_(unpack) {
@@ -27,6 +36,8 @@ void Input::close_current() {
   if (fd_ > STDIN_FILENO) ::close(fd_);
   fd_ = -1;
   begun_ = false;
+  is_wide_pipe_ = false;
+  piped_bytes_ = 0;
 }
 
 namespace {
@@ -102,6 +113,17 @@ bool Input::readable_now() {
   if (fd_ < 0 || regular_ || (unpacker_ && !unpacker_->hungry())) return true;
   pollfd p{fd_, POLLIN, 0};
   return ::poll(&p, 1, 0) > 0;
+}
+
+std::size_t Input::left_in_pipe() const {
+  int bytes = 0;
+  return ::ioctl(fd_, FIONREAD, &bytes) == 0 ? static_cast<std::size_t>(bytes) : 0;
+}
+
+void Input::widen_if_busy(std::size_t fresh_bytes) {
+  if (regular_ || piped_bytes_ >= kBusyInputBytes) return;
+  piped_bytes_ += fresh_bytes;
+  if (piped_bytes_ >= kBusyInputBytes) is_wide_pipe_ = widen_pipe(fd_, kWideInputBytes);
 }
 
 Input::Event Input::wait(WaitSet& set, bool input) {
@@ -183,6 +205,7 @@ Result<Input::Got> Input::read_raw(Buffer& buffer, std::size_t bytes) {
     if (n > 0) {
       buffer.resize(buffer.size() + static_cast<std::size_t>(n));
       bytes_read_ += n;
+      widen_if_busy(static_cast<std::size_t>(n));
       return Got::kData;
     }
     if (n == 0) {

@@ -33,6 +33,10 @@ class Input {
   };
   /// Whether read() would return at once.
   [[nodiscard]] bool readable_now();
+  /// Whether the input is an uncompressed pipe with room for what its writer adds during a pause.
+  [[nodiscard]] bool is_wide_pipe() const { return is_wide_pipe_ && !unpacker_; }
+  /// The bytes that the open pipe holds.
+  [[nodiscard]] std::size_t left_in_pipe() const;
   /// Waits for `set`, and for a signal. `input` false: not for the input.
   [[nodiscard]] Event wait(WaitSet& set, bool input);
 
@@ -68,6 +72,7 @@ class Input {
  private:
   void close_current();
   [[nodiscard]] Result<Got> read_raw(Buffer& buffer, std::size_t bytes);
+  void widen_if_busy(std::size_t fresh_bytes);
   [[nodiscard]] Unexpected read_error() const;
 
   std::vector<std::string> paths_;
@@ -77,6 +82,8 @@ class Input {
   std::size_t next_ = 0;
   int fd_ = -1;
   bool regular_ = false;
+  bool is_wide_pipe_ = false;
+  std::size_t piped_bytes_ = 0;  ///< from the open file, until it counts as busy
   std::string name_;
   std::int64_t size_hint_ = 0;
   std::int64_t bytes_read_ = 0;

@@ -4,6 +4,32 @@
 #include <poll.h>
 
 namespace spool {
+namespace {
+
+/// A writer of lines or pages pays for waking spool with each. A pause lets them gather instead.
+constexpr std::size_t kSmallReadBytes = std::size_t{32} << 10;
+constexpr int kInputPauseMs = 1;
+
+/// Whether more text follows the first record.
+bool exceeds_one_record(std::string_view text, std::string_view delimiter) {
+  const std::size_t end = text.find(delimiter);
+  return end != std::string_view::npos && end + delimiter.size() < text.size();
+}
+
+}  // namespace
+
+void InputWaiter::note_read(std::string_view fresh) {
+  // With --report or -T, the writer may wait for spool's output. --rate has its own pauses.
+  const bool may_pause = !options_.report && !options_.tee && !options_.rate;
+  const bool trickles = input_.is_wide_pipe() && fresh.size() < kSmallReadBytes &&
+                        exceeds_one_record(fresh, options_.framing.delimiter);
+  pause_ = may_pause && trickles ? Pause::kDue : Pause::kNone;
+}
+
+bool InputWaiter::signalled_after_pause() {
+  return pause_ == Pause::kTaken && pending_signal() != 0 && output_problem() == 0 &&
+         !downstream_.failed();
+}
 
 bool InputWaiter::wait(std::int64_t until_ms, int watch_fd) {
   for (;;) {
@@ -25,7 +51,12 @@ bool InputWaiter::wait(std::int64_t until_ms, int watch_fd) {
     if (timeout >= 0) set.at_most(timeout);
     set.add(watch_fd);
     downstream_.prepare_wait(set);
-    const Input::Event event = input_.wait(set, !tracked);
+    const bool pauses = pause_ == Pause::kDue;
+    if (pauses) {
+      set.at_most(kInputPauseMs);
+      pause_ = Pause::kTaken;
+    }
+    const Input::Event event = input_.wait(set, !tracked && !pauses);
     pollfd watch{watch_fd, POLLIN, 0};
     if (tracked ? ::poll(&watch, 1, 0) > 0
                 : event == Input::Event::kReadable || input_.readable_now())

@@ -3,6 +3,7 @@
 /// producer or program going, and notices each reason to stop reading.
 
 #include <optional>
+#include <string_view>
 
 #include "base/clock.h"
 #include "files/input.h"
@@ -37,6 +38,11 @@ class InputWaiter {
   void note_input() {
     if (timeout_ms_) last_input_ms_ = steady_ms();
   }
+  /// After each read of a stream. If `fresh` shows a writer of small pieces, the next wait() begins
+  /// with a pause in which input does not wake spool.
+  void note_read(std::string_view fresh);
+  /// Whether a signal is the only reason to stop, and may have overtaken input during a pause.
+  [[nodiscard]] bool signalled_after_pause();
   /// Starts --linger.
   void note_record() {
     if (options_.producer.linger_ms && flush_at_ms_ == 0)
@@ -53,6 +59,9 @@ class InputWaiter {
   }
 
  private:
+  /// Since the last read.
+  enum class Pause { kNone, kDue, kTaken };
+
   void flush() {
     if (downstream_.flush()) flush_at_ms_ = 0;
   }
@@ -65,6 +74,7 @@ class InputWaiter {
   std::int64_t flush_at_ms_ = 0;  ///< when --linger ends; 0 if no record lingers
   std::int64_t last_input_ms_ = 0;
   std::int64_t rate_start_ms_ = 0;
+  Pause pause_ = Pause::kNone;
   bool timed_out_ = false;
   int tee_problem_ = 0;
 };

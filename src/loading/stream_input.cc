@@ -117,6 +117,16 @@ Result<bool> StreamInput::take_fresh(std::size_t from, bool eof) {
   return goes_on;
 }
 
+/// Takes what the pipe holds now, which spool would have read before the signal but for its pause.
+Result<void> StreamInput::take_rest_of_pipe() {
+  const std::size_t before = buffer_.size();
+  const std::size_t bytes = input_.left_in_pipe();
+  if (bytes == 0) return {};
+  TRY(input_.read_within(buffer_, bytes));
+  TRY(take_fresh(before, false));
+  return {};
+}
+
 Result<bool> StreamInput::read_file() {
   InputFile file{input_.name(), {}};
   if (options_.shape.inherits_times) file.modified = modification_time(file.name);
@@ -125,7 +135,10 @@ Result<bool> StreamInput::read_file() {
   inspected_ = false;
   for (;;) {
     TRY_ASSIGN(const bool is_readable, wait_for_text());
-    if (!is_readable || waiter_.must_stop()) return false;
+    if (!is_readable || waiter_.must_stop()) {
+      if (waiter_.signalled_after_pause()) TRY(take_rest_of_pipe());
+      return false;
+    }
     if (feed()) continue;
     const std::size_t before = buffer_.size();
     TRY_ASSIGN(const Input::Got got,
@@ -134,6 +147,7 @@ Result<bool> StreamInput::read_file() {
     const bool eof = got == Input::Got::kFileEnd;
     if (eof) waiting_.reset();
     waiter_.note_input();
+    waiter_.note_read(buffer_.text().substr(before));
     if (auto goes_on = take_fresh(before, eof); goes_on != true) return goes_on;
     waiter_.downstream().poll();
     loader_.show_progress(input_.bytes_read(), total_bytes_);

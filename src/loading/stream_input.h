@@ -45,6 +45,7 @@ class StreamInput {
   [[nodiscard]] Result<void> read_all();
   [[nodiscard]] Result<bool> read_file();
   [[nodiscard]] Result<bool> wait_for_text();
+  [[nodiscard]] Result<void> take_rest_of_pipe();
   [[nodiscard]] bool feed();
   [[nodiscard]] Result<bool> take_fresh(std::size_t from, bool eof);
   [[nodiscard]] Result<bool> take_buffer(std::size_t bytes, bool eof);

@@ -19,6 +19,7 @@
 #include "base/uuid.h"
 #include "format/utf8.h"
 #include "io/nameless_file.h"
+#include "io/pipe_size.h"
 #include "runtime/child.h"
 #include "runtime/common.h"
 #include "runtime/status.h"
@@ -357,7 +358,7 @@ std::size_t Command::unread() const {
 void Command::widen_pipes() {
   is_wide_ = true;
   for (const int fd : {unread_fd_, output_fd_})  // only faster, so a refusal is no error
-    if (fd >= 0 && ::fcntl(fd, F_SETPIPE_SZ, kWidePipeBytes) < 0) is_wide_ = false;
+    if (fd >= 0 && !widen_pipe(fd, kWidePipeBytes)) is_wide_ = false;
 }
 
 Result<std::size_t> Command::read_pipe(Buffer& into, std::size_t most) {

@@ -20,7 +20,10 @@ constexpr std::size_t kAnswerBytesMax = std::size_t{384} << 20;
 constexpr std::size_t kWaitingOutputMax = std::size_t{1} << 20;
 /// A command with so much input before it is left alone for a moment, since it pays for waking us.
 constexpr std::size_t kWellFedBytes = std::size_t{512} << 10;
-constexpr int kWellFedMs = 2;
+/// A command that flushes each answer wakes spool far more often, so a smaller backlog suffices.
+constexpr std::int64_t kWellFedRecords = 256;
+constexpr std::size_t kFlushedBytesMax = std::size_t{16} << 10;
+constexpr int kWellFedMs = 1;
 
 }  // namespace
 
@@ -96,8 +99,7 @@ Result<void> StreamRun::pump(Worker& worker, bool reads) {
   if (command.interrupted() || worker.stopped) worker.output.clear();
   if (worker.output.empty()) worker.searched = 0;
   worker.ended = end && got == 0;
-  worker.well_fed = got > 0 && got < kInputBytesWide / 2 && !worker.input.empty() &&
-                    command.unread() > kWellFedBytes;
+  worker.well_fed = is_well_fed(worker, got);
   // The answer to the last record may lack its end. Any other was cut off.
   if (worker.ended && !failure_ && !worker.output.empty() &&
       worker.answered + std::ranges::count(worker.output.text(), delimiter_.back()) + 1 >=
@@ -105,6 +107,15 @@ Result<void> StreamRun::pump(Worker& worker, bool reads) {
       !worker.output.text().ends_with(delimiter_))
     worker.output.append(as_bytes(delimiter_));
   return {};
+}
+
+/// Whether the command can work through a pause of spool, after a read of `got` bytes of answers.
+bool StreamRun::is_well_fed(const Worker& worker, std::size_t got) const {
+  if (got == 0 || got >= kInputBytesWide / 2) return false;
+  const bool flushes_backlog = got < kFlushedBytesMax && input_bytes_max_ == kInputBytesWide &&
+                               worker.sent - worker.answered > kWellFedRecords;
+  if (worker.input.empty()) return flushes_backlog;
+  return worker.command->unread() > (flushes_backlog ? kInputBytesWide : kWellFedBytes);
 }
 
 bool StreamRun::wants_output(const Worker& worker) const {

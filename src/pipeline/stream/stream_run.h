@@ -135,6 +135,7 @@ class StreamRun {
   void note_sent(Sent& sent, std::uint32_t worker);
   void advance(std::int64_t answers);
   [[nodiscard]] Result<void> pump(Worker& worker, bool reads);
+  [[nodiscard]] bool is_well_fed(const Worker& worker, std::size_t got) const;
   /// The next whole line of the worker's output, if there is one.
   [[nodiscard]] Result<std::optional<std::string_view>> next_line(Worker& worker);
   [[nodiscard]] Result<void> pass_on(std::string_view answer, const OnAnswer& on_answer);
