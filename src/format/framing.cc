@@ -126,6 +126,17 @@ Result<void> Framer::take_line(std::string_view line, ParsedRecord& out) {
   return {};
 }
 
+bool Framer::take_json_line(std::string_view input, ParsedRecord& out) {
+  // The splitter may end a record at any CR or LF, also where the parser would accept a blank.
+  const bool is_one_line = input.find('\n') == input.npos && input.find('\r') == input.npos;
+  if (!is_one_line || !input.starts_with('{') || input.size() > options_.record_bytes_max ||
+      !json_->parse(input, out, options_.padded))
+    return false;
+  text_ = input;
+  apply_nulls(out);
+  return true;
+}
+
 /// Whether `rest`, which is all that the file still has, begins a JSON value and does not end it.
 bool Framer::is_cut_value(std::string_view rest) const {
   const bool is_lines = options_.mode == FramingOptions::Mode::kDelimiter && !joins_lines();

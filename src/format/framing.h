@@ -76,6 +76,10 @@ class Framer {
   /// A piece that the caller has cut off at the delimiter. Requires OnBad::kStop.
   [[nodiscard]] Result<void> take_line(std::string_view line, ParsedRecord& out);
 
+  /// After begin_file(), for JSON input: takes the whole input if it is one valid record on one
+  /// line, without the search for its end. After false, next() must read the input.
+  [[nodiscard]] bool take_json_line(std::string_view input, ParsedRecord& out);
+
   /// The text of the last record, as next() had it. Only for delimited input and JSON records.
   [[nodiscard]] std::string_view text() const { return text_; }
   /// Null unless the input is JSON.

@@ -75,6 +75,7 @@ struct JsonRecordParser::Impl {
   SchemaParts embedded;
   dom::parser parser;
   Buffer simple_strings;
+  Buffer padded_line;
   std::deque<std::string> decoded;  ///< a deque: growing moves no string that is lent out
   std::size_t decoded_used = 0;
   std::string_view unknown;  ///< the first unrecognized field of the record
@@ -109,6 +110,8 @@ struct JsonRecordParser::Impl {
 
   /// Makes ready for a line of so many bytes.
   void fit(std::size_t bytes);
+  /// The copy is valid until the next call.
+  [[nodiscard]] std::string_view padded_copy(std::string_view line);
   [[nodiscard]] Result<std::optional<std::string_view>> bytes(dom::element in,
                                                               std::string_view field);
   [[nodiscard]] Result<> field(JsonField meaning, std::string_view name, dom::element in,
@@ -192,11 +195,23 @@ void JsonRecordParser::Impl::fit(std::size_t bytes) {
   [[maybe_unused]] const auto tried = parser.allocate(bytes + bytes / 4 + 1024);  // parse will say
 }
 
+std::string_view JsonRecordParser::Impl::padded_copy(std::string_view line) {
+  padded_line.clear();
+  padded_line.make_room(line.size() + kPadding);
+  padded_line.append(as_bytes(line));
+  return padded_line.text();
+}
+
 Result<> JsonRecordParser::parse(std::string_view line, ParsedRecord& out, bool padded) {
   impl_->fit(line.size());
   impl_->warning.clear();
   drops_field_ = false;
   const bool direct = !impl_->embedded.any();
+  // The fast path needs padding, and a copy costs far less than the general parser.
+  if (direct && !padded && line.size() <= kSimpleLineMax) {
+    line = impl_->padded_copy(line);
+    padded = true;
+  }
   if (direct && padded && parse_simple_record(line, impl_->simple_strings, out)) return {};
   dom::element root;
   const simdjson::error_code code =

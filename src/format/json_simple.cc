@@ -14,8 +14,6 @@
 namespace spool {
 namespace {
 
-constexpr std::size_t kSimpleLineMax = std::size_t{256} << 10;
-
 /// The byte that each two-character escape stands for, or 0.
 constexpr std::array<char, 256> kJsonUnescaped = [] {
   std::array<char, 256> table{};

@@ -11,6 +11,8 @@ namespace spool {
 
 /// A timestamp from here on may be in microseconds or nanoseconds.
 inline constexpr std::int64_t kJsonMicrosMin = 1'000'000'000'000'000;
+/// A longer line is left to the general parser.
+inline constexpr std::size_t kSimpleLineMax = std::size_t{256} << 10;
 
 /// Fields may be missing or in any order. Returns false for any other form, and for every record
 /// that could cause an error or a warning: the general parser must then read the line.

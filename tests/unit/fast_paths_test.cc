@@ -152,7 +152,8 @@ TEST(FastPaths, SimpleRecordsParseAsInTheGeneralParser) {
     ++accepted;
     JsonRecordParser parser;
     ParsedRecord general;
-    ASSERT_TRUE(parser.parse(line, general)) << line;
+    // The final blank keeps the line from the fast path.
+    ASSERT_TRUE(parser.parse(line + ' ', general)) << line;
     ASSERT_EQ(parser.warning(), "") << line;
     ASSERT_EQ(describe_parsed(fast), describe_parsed(general)) << line;
   }

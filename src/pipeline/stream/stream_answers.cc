@@ -81,6 +81,8 @@ Result<void> StreamAnswers::add_json(const StreamRun::Sent& sent, std::string_vi
                                      bool send) {
   using Pass = ResultRecords::Pass;
   framer_->begin_file({});
+  if (framer_->take_json_line(answer, parsed_))
+    return results_.records.add(parsed_, *framer_, origin_of(sent), Pass::kAdd);
   for (std::string_view rest = answer;;) {
     TRY_ASSIGN(const Framer::Step step, framer_->next(rest, true, parsed_));
     if (step.got == Framer::Got::kEnd) return send ? Result<void>() : add_json(sent, answer, true);
