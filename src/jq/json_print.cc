@@ -58,12 +58,28 @@ void append_jq_string(std::string_view text, std::string& out) {
   out += '"';
 }
 
+std::string_view without_trailing_zeros(std::string_view decimal) {
+  const std::size_t last = decimal.find_last_not_of('0');
+  return decimal.substr(0, decimal[last] == '.' ? last : last + 1);
+}
+
 void append_shortest(const Value& written, std::string& out) {
   constexpr std::size_t kExactDigits = 15;
   const std::string_view source = written.text();
+  bool has_exponent = false;
+  bool has_point = false;
+  for (const char c : source) {
+    has_exponent |= c == 'e' || c == 'E';
+    has_point |= c == '.';
+  }
+  // A double would give the same digits back, but a tiny number would get an exponent.
+  const bool is_tiny = source.starts_with("0.0000") || source.starts_with("-0.0000");
+  if (!has_exponent && source.size() <= kExactDigits && !is_tiny) {
+    out += has_point ? without_trailing_zeros(source) : source;
+    return;
+  }
   const long double number = written.to_number();
-  const bool has_exponent = source.find_first_of("eE") != source.npos;
-  if (!has_exponent && source.find('.') == source.npos && is_exact_integer(number)) {
+  if (!has_exponent && !has_point && is_exact_integer(number)) {
     out += source;
     return;
   }

@@ -8,6 +8,7 @@
 #include "jq/analysis.h"
 #include "jq/eval.h"
 #include "jq/field_watch.h"
+#include "jq/json_fields.h"
 #include "jq/json_text.h"
 #include "jq/record_result.h"
 #include "jq/tombstone.h"
@@ -94,6 +95,11 @@ bool reads_input(const Node* node) {
 }
 
 }  // namespace
+
+Document& value_document() {
+  return thread_state().value;
+}
+
 }  // namespace jq
 
 Result<JsonQuery> JsonQuery::compile(std::string_view text, std::string_view option, Role role) {
@@ -247,11 +253,11 @@ std::string JsonQuery::absent_path(std::string_view sample) const {
 }
 
 std::optional<std::vector<std::string_view>> JsonQuery::field_names(std::string_view json) {
-  const jq::Value* const value = jq::thread_state().value.parse(json, find_json_type(json).get());
-  if (value == nullptr || !value->is(jq::Kind::kObject)) return std::nullopt;
-  std::vector<std::string_view> out;
-  for (const jq::Member& member : std::span(value->fields, value->size))
-    out.push_back(member.name.text());
+  const JsonFields fields(json);
+  if (!fields.is_object()) return std::nullopt;
+  std::vector<std::string_view> out(fields.size());
+  for (std::size_t i = 0; i < out.size(); ++i)
+    out[i] = fields.name_at(i);
   return out;
 }
 

@@ -23,6 +23,9 @@ class Document {
   std::optional<Value> root_;
 };
 
+/// The Document in which this thread's queries cache a record's value.
+[[nodiscard]] Document& value_document();
+
 /// What keeps the spelling that it was parsed from.
 enum class Spelling : std::uint8_t {
   kAll,

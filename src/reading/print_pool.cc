@@ -52,8 +52,12 @@ class PrintPool::Hand {
     if (!is_plain_) formatted_.reserve(memory);
   }
 
-  /// Copies the schemas that are known by now. False if they are for one thread only.
+  /// Copies the CSV columns and the schemas that are known by now. False if the schemas are for
+  /// one thread only.
   [[nodiscard]] bool prepare() {
+    const Printer& main = pool_.context_.printer;
+    has_columns_ = printer_.adopt_columns(main);
+    checks_fields_ = main.warns_of_fields() || pool_.context_.account().strict();
     auto serdes = pool_.decoder_.snapshot();
     if (serdes)
       decoder_.emplace(std::move(*serdes), filter_, BadRecordPolicy(), pool_.context_.account());
@@ -66,7 +70,7 @@ class PrintPool::Hand {
     if (count)
       for (const BatchRun::Entry& batch : run_.batches)
         pool_.records_max_ += batch.header.count;
-    formats_ = pool_.formats_ && (!count || pool_.records_max_ < *count);
+    formats_ = pool_.formats_ && has_columns_ && (!count || pool_.records_max_ < *count);
     turn_ = pool_.turn_;
     pool_.turn_.left = run_.room;
     ungiven_ = pool_.taken_from_;
@@ -220,6 +224,8 @@ class PrintPool::Hand {
       return true;
     }
     if (verdict != RecordDecoder::Verdict::kWanted || !formats_ || crowded()) return false;
+    if (checks_fields_ && !printer_.check_fields(decoder_->shown(), filter_.results()))
+      return false;
     const std::size_t size = formatted_.size();
     const std::int64_t failures = JsonQuery::doubts_in_thread().failures;
     printer_.print(record_context(stored, decoder_->shown(), 0), filter_.results(), formatted_);
@@ -267,10 +273,12 @@ class PrintPool::Hand {
 
   PrintPool& pool_;
   const RecordFilter filter_;
-  const Printer printer_;  ///< its failure counts are not reported
+  Printer printer_;  ///< its failure counts are not reported
   const bool is_plain_;
   const std::size_t memory_;
   bool values_only_ = false;
+  bool has_columns_ = false;    ///< not until --csv '*' has printed its first record
+  bool checks_fields_ = false;  ///< a record with a field that --csv '*' leaves out is deferred
   LiteralSet required_;
   std::optional<RecordDecoder> decoder_;
   Decompressor decompressor_;

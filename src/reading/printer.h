@@ -26,7 +26,7 @@ class Printer {
     return format_ && format_->prints_batch_header();
   }
   [[nodiscard]] bool prints_reader_state() const {
-    return (format_ && format_->prints_reader_state()) || (csv_ && csv_->learns_columns());
+    return format_ && format_->prints_reader_state();
   }
   /// Whether it can print only values that are JSON objects.
   [[nodiscard]] bool needs_objects() const { return csv_ && csv_->learns_columns(); }
@@ -41,6 +41,12 @@ class Printer {
   /// As CsvView::check_fields().
   [[nodiscard]] Result<void> check_fields(const RecordView& record,
                                           const JsonResults* results) const;
+  /// As CsvView::warns_of_fields().
+  [[nodiscard]] bool warns_of_fields() const { return csv_ && csv_->warns_of_fields(); }
+  /// As CsvView::adopt_columns().
+  [[nodiscard]] bool adopt_columns(const Printer& main) {
+    return !csv_ || csv_->adopt_columns(*main.csv_);
+  }
   /// Reports how many records a JSON field of the format failed on.
   void report_failures() const;
   /// Whether a record is printed as something, its value as it stands, and something; and these

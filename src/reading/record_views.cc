@@ -15,6 +15,7 @@
 #include "format/json_record.h"
 #include "format/json_scanner.h"
 #include "format/utf8.h"
+#include "jq/json_fields.h"
 #include "jq/json_text.h"
 
 namespace spool {
@@ -247,16 +248,33 @@ std::string CsvView::header() const {
 }
 
 Result<void> CsvView::check_fields(const RecordView& record) const {
-  const auto names = learnt_ && record.value ? JsonQuery::field_names(*record.value) : std::nullopt;
-  if (!names || std::ranges::equal(*names, *learnt_)) return {};
-  for (const std::string_view name : *names)
-    if (std::ranges::none_of(columns_, [&](const Column& c) { return c.path && c.title == name; }))
+  if (!learnt_ || !record.value) return {};
+  const JsonFields fields(*record.value);
+  std::size_t next = *star_;  // most records have their fields in the order of the columns
+  for (std::size_t i = 0; i < fields.size(); ++i) {
+    const std::string_view name = fields.name_at(i);
+    if (next < columns_.size() && columns_[next].path && columns_[next].title == name)
+      ++next;
+    else if (!learnt_->contains(name))
       return fail(
           Errc::kInvalid,
           fmt::format("--csv '*' leaves out {} and any other field that the first record lacks",
                       in_quotes(name)),
           {"add such fields as columns, as in --csv " + shell_word("*," + path_of_field(name))});
+  }
   return {};
+}
+
+bool CsvView::adopt_columns(const CsvView& main) {
+  if (!star_ || learnt_) return true;
+  if (!main.learnt_) return false;
+  const std::size_t count = main.columns_.size() - columns_.size();
+  const auto added = std::span(main.columns_).subspan(*star_, count);
+  columns_.insert(columns_.begin() + static_cast<std::ptrdiff_t>(*star_), added.begin(),
+                  added.end());
+  learnt_ = main.learnt_;
+  warned_ = true;
+  return true;
 }
 
 void CsvView::learn_columns(const RecordContext& context, std::string& out) const {
@@ -268,14 +286,15 @@ void CsvView::learn_columns(const RecordContext& context, std::string& out) cons
                       complete.error().hints);
   }
   if (learnt_) return;
-  const auto names =
-      JsonQuery::field_names(*context.record->value).value_or(std::vector<std::string_view>());
-  learnt_.emplace(names.begin(), names.end());
+  const JsonFields fields(*context.record->value);
   auto at = columns_.begin() + static_cast<std::ptrdiff_t>(*star_);
-  for (const std::string& name : *learnt_)
-    if (auto query = column_query(path_of_field(name)))
-      at = columns_.insert(at, {std::move(*query), {}, name}) + 1;
+  for (std::size_t i = 0; i < fields.size(); ++i)
+    if (auto query = column_query(path_of_field(fields.name_at(i))))
+      at = columns_.insert(at, {std::move(*query), {}, std::string(fields.name_at(i)), true}) + 1;
   if (columns_.empty()) columns_.push_back({*column_query("."), {}, "."});
+  learnt_.emplace();
+  for (const Column& column : columns_)
+    if (column.path) learnt_->insert(column.title);
   out += header();
 }
 
@@ -307,6 +326,7 @@ Result<CsvView> CsvView::make(std::string_view columns, bool formula_guard,
       TRY_ASSIGN(column.field, OutputFormat::compile(field->second, ""));
     } else if (name.find_first_of(".$|([{\"@") != name.npos) {
       TRY_ASSIGN(column.path, column_query(name));
+      column.is_member = column.path->field().has_value();
       name = column.path->field().value_or(name.substr(name.size() > 1 && name[0] == '.' ? 1 : 0));
     } else {
       return fail(
@@ -322,13 +342,16 @@ void CsvView::append(const RecordContext& context, std::string& out) const {
   if (star_) learn_columns(context, out);
   if (star_ && !learnt_) return;
   const std::size_t row = out.size();
+  std::optional<JsonFields> fields;
   for (const Column& column : columns_) {
     const std::size_t begin = out.size();
     if (column.field) {
       column.field->append(context, out);
     } else if (const auto& value = context.record->value) {
+      if (column.is_member && !fields) fields.emplace(*value);
       // Null is an empty cell, unlike the string "null".
-      column.path->append({*value, context.record, context.topic, context.partition}, out, "");
+      if (!column.is_member || !fields->append(column.title, out))
+        column.path->append({*value, context.record, context.topic, context.partition}, out, "");
     }
     finish_cell(begin, out);
     out += ',';

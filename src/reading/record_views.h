@@ -1,6 +1,7 @@
 #pragma once
 /// Records for people and spreadsheets: --pretty, --csv and --embed-json.
 
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -38,6 +39,11 @@ class CsvView {
   void omit_header() { has_header_ = false; }
   /// With `*`, the first record decides the columns, and append() prints the header before it.
   [[nodiscard]] bool learns_columns() const { return star_.has_value(); }
+  /// For the view of another thread: copies the columns that `*` has in `main`, and leaves the
+  /// header and the warning to `main`. False if `main` has not learnt its columns yet.
+  [[nodiscard]] bool adopt_columns(const CsvView& main);
+  /// Whether append() would warn of a record that fails check_fields().
+  [[nodiscard]] bool warns_of_fields() const { return star_ && !warned_; }
   [[nodiscard]] std::string header() const;
   void append(const RecordContext& context, std::string& out) const;
   /// Errc::kInvalid if `*` would leave out a field of the record. The caller adds its place.
@@ -50,13 +56,15 @@ class CsvView {
     std::optional<JsonQuery> path;
     std::optional<OutputFormat> field;
     std::string title;
+    bool is_member = false;  ///< `path` reads the value's field whose name is `title`
   };
   void learn_columns(const RecordContext& context, std::string& out) const;
   void finish_cell(std::size_t begin, std::string& out) const;
 
   mutable std::vector<Column> columns_;
   std::optional<std::size_t> star_;  ///< where its columns go
-  mutable std::optional<std::vector<std::string>> learnt_;
+  /// Once `*` has its columns: the titles of all that have a path.
+  mutable std::optional<std::set<std::string, std::less<>>> learnt_;
   mutable bool warned_ = false;
   bool has_header_ = true;
   bool formula_guard_ = true;
