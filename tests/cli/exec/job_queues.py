@@ -32,13 +32,15 @@ def test_streak_starts_no_later_job(root):
 def test_waiting_retries_make_room_except_in_an_outage(root):
     run, tried = numbers(root, 100), lambda name: (run.folder / name).read_text().split()
     worker = "consume t -f -j 4 --retries 1 --retry-delay 1h --dead-letter dead"
-    for name, works in ("outage", "[ $n -lt 20 ]"), ("scattered", "[ $((n % 5)) != 0 ]"):
+    # The outage begins only when all good jobs have ended, because a late success would end it.
+    outage = "[ $n -lt 20 ] || ! until [ $(wc -l <outage.jobs) -ge 20 ]; do sleep 0.05; done"
+    for name, works in ("outage", outage), ("scattered", "[ $((n % 5)) != 0 ]"):
         run.append(name, "")
-        run.start(f"{worker} -g {name} --exec 'read n; echo $n >>{name}; {works}'", f"{name}.err")
+        run.start(f"{worker} -g {name} --joblog {name}.jobs --exec 'read n; echo $n >>{name}; {works}'", f"{name}.err")
     eventually("all jobs", lambda: len(tried("scattered")) == 100)
     eventually("the outage", lambda: len(tried("outage")) >= 20 + 8)
-    # Eight have failed since the last success, at most three before it, and seven more were read by then.
-    assert len(tried("outage")) <= 20 + 8 + 3 + 7, tried("outage")
+    # Eight have failed since the last success, and at most seven more were read by then.
+    assert len(tried("outage")) <= 20 + 8 + 7, tried("outage")
 
 
 def test_failed_stages(root):

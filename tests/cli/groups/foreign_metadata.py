@@ -29,7 +29,7 @@ CASES = {
     "empty": ("", ["consume t"], "spool.at="),
     "ours": ("spool.at=1", ["consume t -p 1 -c 1", "consume t"], "spool.at="),
     "copied": (base64.b64encode(b"spool replay").decode(), ["consume t"], "spool.at="),
-    "reset": ("", ["consume t", "reset-offsets -t t --to-earliest -y"], ""),
+    "reset": ("", ["consume t", "reset-offsets -t t --to-earliest -y"], base64.b64encode(b"spool moved").decode()),
 }
 
 

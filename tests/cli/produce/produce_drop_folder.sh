@@ -54,7 +54,7 @@ expect_eq 'logs/a.log logs/web/old/new/a.log ' "$(spool consume deep -F '%k ')"
 
 # One file's error does not hold up the others, and is no success.
 mkdir drop
-printf 'a,a\n1,2\n' >drop/1.csv
+printf 'a,"b"x\n1,2\n' >drop/1.csv
 printf 'BZh11AY&SY' >drop/2.csv
 printf 'a,b\n3,4\n' >drop/3.csv
 for _ in 1 2; do
