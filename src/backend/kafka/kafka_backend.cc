@@ -20,6 +20,9 @@ namespace {
 
 /// After this long without success, the cause is looked for.
 constexpr std::int64_t kDiagnoseAfterMs = 2000;
+/// A broker reads no request while it sends a response. Pipelined ListOffsets requests for many
+/// more partitions could fill the socket buffers in both directions, and block both sides.
+constexpr std::size_t kPipelinedPartitionsMax = 1000;
 
 }  // namespace
 
@@ -251,9 +254,16 @@ Result<remote::RawTopic> KafkaBackend::native_topic(const std::string& name) {
   return remote::RawTopic(session_, name);
 }
 
-Result<remote::OffsetsFound> KafkaBackend::list_offsets_natively(
-    const remote::OffsetsWanted& wanted, bool stable) {
-  const auto ask = [&](std::int64_t patience_ms) -> Result<remote::OffsetsFound> {
+Result<bool> KafkaBackend::lists_natively() {
+  // Also beside librdkafka, which cannot tell a transaction marker from a record of that time.
+  TRY(probe_cluster());
+  return capabilities_.native() && !missing_apis_.contains(ClientRole::kFetch);
+}
+
+template <class List>
+auto KafkaBackend::list_natively(const remote::OffsetsWanted& wanted, const List& list)
+    -> decltype(list()) {
+  const auto ask = [&](std::int64_t patience_ms) -> decltype(list()) {
     limit_native(std::nullopt, patience_ms);
     TRY(session());
     std::vector<std::string> unknown;
@@ -262,7 +272,7 @@ Result<remote::OffsetsFound> KafkaBackend::list_offsets_natively(
         unknown.push_back(at.topic);
     if (!unknown.empty()) session_->find_topics(unknown);
     looking_up_ = true;
-    auto found = remote::list_record_offsets(session_, wanted, stable);
+    auto found = list();
     looking_up_ = false;
     if (found || (found.error().code != Errc::kDeleted && found.error().code != Errc::kNotFound))
       return found;
@@ -286,18 +296,31 @@ Result<remote::OffsetsFound> KafkaBackend::list_offsets_natively(
 
 Result<std::map<TopicPartition, Offset>> KafkaBackend::list_offsets(
     const std::vector<TopicPartition>& partitions, std::int64_t when, bool stable) {
-  remote::OffsetsWanted wanted;
-  for (const TopicPartition& at : std::set(partitions.begin(), partitions.end()))
-    wanted.emplace_back(at, when);
+  const remote::OffsetsWanted wanted = remote::all_at(partitions, when);
   if (wanted.empty()) return remote::OffsetsFound();
-  // Also beside librdkafka, which cannot tell a transaction marker from a record of that time.
-  TRY(probe_cluster());
-  if (capabilities_.native() && !missing_apis_.contains(ClientRole::kFetch))
-    return list_offsets_natively(wanted, stable);
+  TRY_ASSIGN(const bool native, lists_natively());
+  if (native)
+    return list_natively(wanted,
+                         [&] { return remote::list_record_offsets(session_, wanted, stable); });
   TRY_ASSIGN(remote::Client* const asking, client(stable));
   TRY(asking->reach());
   TRY(asking->reach_advertised());
   return asking->list_offsets(wanted);
+}
+
+Result<remote::LogBounds> KafkaBackend::list_bounds(const std::vector<TopicPartition>& partitions,
+                                                    bool stable) {
+  remote::LogBounds out;
+  if (partitions.empty()) return out;
+  TRY_ASSIGN(const bool native, lists_natively());
+  if (native && partitions.size() <= kPipelinedPartitionsMax)
+    return list_natively(remote::all_at(partitions, remote::kAtStart),
+                         [&] { return remote::list_bounds(*session_, partitions, stable); });
+  TRY_ASSIGN(out.starts, list_offsets(partitions, remote::kAtStart, false));
+  TRY_ASSIGN(out.high_watermarks, list_offsets(partitions, remote::kAtEnd, false));
+  TRY_ASSIGN(out.ends,
+             stable ? list_offsets(partitions, remote::kAtEnd, true) : out.high_watermarks);
+  return out;
 }
 
 bool KafkaBackend::may_compact(const std::string& topic) {

@@ -16,6 +16,7 @@
 
 #include "backend/backend.h"
 #include "backend/kafka/client_choice.h"
+#include "client/cluster/offset_finder.h"
 #include "client/cluster/raw_topic.h"
 #include "rdkafka/client.h"
 
@@ -97,6 +98,10 @@ class KafkaBackend final : public Backend {
   /// stable offset rather than the high watermark.
   [[nodiscard]] Result<std::map<TopicPartition, Offset>> list_offsets(
       const std::vector<TopicPartition>& partitions, std::int64_t when, bool stable);
+  /// The start is read first and the last stable offset last, so that a record that has just
+  /// arrived is not taken for an open transaction.
+  [[nodiscard]] Result<remote::LogBounds> list_bounds(const std::vector<TopicPartition>& partitions,
+                                                      bool stable);
   /// Whether compaction can explain a missing record. True if the configs cannot be read.
   [[nodiscard]] bool may_compact(const std::string& topic);
 
@@ -110,8 +115,13 @@ class KafkaBackend final : public Backend {
   [[nodiscard]] Result<void> check_apis(remote::Session& session);
   /// Connects once, to see whether the native client can talk to this cluster.
   [[nodiscard]] Result<void> probe_cluster();
-  [[nodiscard]] Result<std::map<TopicPartition, Offset>> list_offsets_natively(
-      const std::vector<std::pair<TopicPartition, std::int64_t>>& wanted, bool stable);
+  /// Whether ListOffsets goes through the native client. It may connect to find out.
+  [[nodiscard]] Result<bool> lists_natively();
+  /// Calls `list`, which asks `session_` about the `wanted` partitions, with retries and a
+  /// diagnosis.
+  template <class List>
+  [[nodiscard]] auto list_natively(const remote::OffsetsWanted& wanted, const List& list)
+      -> decltype(list());
 
   const remote::Client::Options options_;
   const NativeClient native_mode_;

@@ -102,7 +102,8 @@ class KafkaConsumer final : public Consumer {
   Result<PartitionOffsets> offsets_for_time(const std::vector<Fetcher*>& fetchers,
                                             TimestampMs time) override {
     // Negative times mean "start" and "end" in the protocol.
-    return list_offsets(fetchers, std::max<std::int64_t>(time.value(), 0), options.read_committed);
+    return backend_.list_offsets(available_partitions(fetchers),
+                                 std::max<std::int64_t>(time.value(), 0), options.read_committed);
   }
 
   Result<bool> poll() override {
@@ -170,12 +171,11 @@ class KafkaConsumer final : public Consumer {
       TRY(remote::back_off(kRejoinPollMs, backend_.options().give_up));
     }
   }
-  Result<PartitionOffsets> list_offsets(const std::vector<Fetcher*>& fetchers, std::int64_t when,
-                                        bool stable) {
+  static std::vector<TopicPartition> available_partitions(const std::vector<Fetcher*>& fetchers) {
     std::vector<TopicPartition> partitions;
     for (const Fetcher* f : fetchers)
       if (f->available) partitions.push_back(f->at);
-    return backend_.list_offsets(partitions, when, stable);
+    return partitions;
   }
   Result<void> query_offsets(const std::vector<Fetcher*>& fetchers);
   Result<void> note_commit(Result<void> done);
@@ -246,16 +246,13 @@ Result<std::optional<Uuid>> KafkaConsumer::subscribe(const TopicInfo& topic,
 }
 
 Result<void> KafkaConsumer::query_offsets(const std::vector<Fetcher*>& fetchers) {
-  TRY_ASSIGN(const auto starts, list_offsets(fetchers, remote::kAtStart, false));
-  // In this order, so that a record that has just arrived is not taken for an open transaction.
-  TRY_ASSIGN(const auto highs, list_offsets(fetchers, remote::kAtEnd, false));
-  TRY_ASSIGN(const auto ends,
-             options.read_committed ? list_offsets(fetchers, remote::kAtEnd, true) : highs);
+  TRY_ASSIGN(const auto bounds,
+             backend_.list_bounds(available_partitions(fetchers), options.read_committed));
   for (Fetcher* f : fetchers) {
     if (!f->available) continue;
-    f->log_start = starts.at(f->at);
-    f->last_stable = std::max({ends.at(f->at), f->log_start, f->last_stable});
-    f->high_watermark = std::max(highs.at(f->at), f->last_stable);
+    f->log_start = bounds.starts.at(f->at);
+    f->last_stable = std::max({bounds.ends.at(f->at), f->log_start, f->last_stable});
+    f->high_watermark = std::max(bounds.high_watermarks.at(f->at), f->last_stable);
   }
   return {};
 }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <list>
+#include <set>
+#include <span>
 
 #include "base/clock.h"
 #include "client/cluster/raw_batches.h"
@@ -33,52 +35,109 @@ Result<Offset> pass_markers(const RawTopic& topic, PartitionId partition, Offset
   }
 }
 
+/// What one ListOffsets request to each leader asks for, and the answers so far.
+struct OffsetLookup {
+  OffsetsWanted wanted;
+  bool stable = false;
+  OffsetsFound found = {};
+  std::map<TopicPartition, Epoch>* epochs = nullptr;
+};
+
+using RequestsByLeader = std::map<std::int32_t, kafka::ListOffsetsRequest>;
+
+/// The requests borrow from `lookup`, and leave out the partitions that are `done`.
+Result<RequestsByLeader> requests_for(Session& session, const OffsetLookup& lookup,
+                                      const OffsetsFound& done) {
+  RequestsByLeader by_leader;
+  for (const auto& [at, when] : lookup.wanted) {
+    if (done.contains(at)) continue;
+    TRY_ASSIGN(const std::int32_t node, session.leader_id(at));
+    auto& request = by_leader[node];
+    request.replica_id = -1;
+    request.isolation_level = lookup.stable ? 1 : 0;
+    if (request.topics.empty() || request.topics.back().name != at.topic)
+      request.topics.push_back({at.topic, {}});
+    request.topics.back().partitions.push_back({at.partition.value(), -1, when});
+  }
+  return by_leader;
+}
+
+Result<void> receive_offsets(client::Connection& leader, OffsetLookup& lookup) {
+  TRY_ASSIGN(const auto told, leader.receive<kafka::ListOffsetsResponse>());
+  for (const auto& topic : told.topics)
+    for (const auto& p : topic.partitions) {
+      const TopicPartition at{std::string(topic.name), PartitionId(p.partition_index)};
+      if (p.error_code == kafka::ErrorCode::kKafkaStorageError)
+        return fail(Errc::kUnreachable,
+                    name_of(at) + ": the broker cannot read its disk or tiered storage");
+      if (p.error_code != kafka::ErrorCode::kNone)
+        return check_code(p.error_code, name_of(at), {on_topic("DESCRIBE", at.topic)});
+      lookup.found[at] = Offset(p.offset);
+      if (lookup.epochs != nullptr) (*lookup.epochs)[at] = Epoch(p.leader_epoch);
+    }
+  return {};
+}
+
+/// One try, which pipelines the lookups on each leader's connection. It ends at the first error, so
+/// a partition that the last lookup has found has all its answers from one try, and is done.
+Result<void> try_lookups(Session& session, std::span<OffsetLookup> lookups) {
+  // Finding a leader may take a Metadata request, so it must precede the first send.
+  std::vector<RequestsByLeader> requests;
+  for (const OffsetLookup& lookup : lookups) {
+    TRY_ASSIGN(requests.emplace_back(), requests_for(session, lookup, lookups.back().found));
+  }
+  std::vector<std::pair<client::Connection*, OffsetLookup*>> asked;
+  for (std::size_t i = 0; i < lookups.size(); ++i)
+    for (const auto& [node, request] : requests[i]) {
+      TRY_ASSIGN(client::Connection* const leader, session.broker(node));
+      TRY(leader->send(request));
+      asked.emplace_back(leader, &lookups[i]);
+    }
+  for (const auto& [leader, lookup] : asked)
+    TRY(receive_offsets(*leader, *lookup));
+  return {};
+}
+
+/// The lookups all name the same partitions. On success each has an answer for all of them.
+Result<void> run_lookups(Session& session, std::span<OffsetLookup> lookups) {
+  TRY(session.retry([&] { return try_lookups(session, lookups); }));
+  for (const OffsetLookup& lookup : lookups)
+    for (const auto& [at, when] : lookup.wanted)
+      if (!lookup.found.contains(at) || (when == kAtEnd && lookup.found.at(at) < Offset(0)))
+        return fail(Errc::kIo, "the broker's response has no offset for " + name_of(at));
+  return {};
+}
+
 }  // namespace
+
+OffsetsWanted all_at(const std::vector<TopicPartition>& partitions, std::int64_t when) {
+  OffsetsWanted wanted;
+  for (const TopicPartition& at : std::set(partitions.begin(), partitions.end()))
+    wanted.emplace_back(at, when);
+  return wanted;
+}
+
+Result<LogBounds> list_bounds(Session& session, const std::vector<TopicPartition>& partitions,
+                              bool stable) {
+  const OffsetsWanted ends = all_at(partitions, kAtEnd);
+  std::vector<OffsetLookup> lookups{{all_at(partitions, kAtStart), false}, {ends, false}};
+  if (stable) lookups.push_back({ends, true});
+  TRY(run_lookups(session, lookups));
+  LogBounds out{lookups[0].found, lookups[1].found, lookups.back().found};
+  // As in list_offsets(), a log that reports no start is empty.
+  for (auto& [at, start] : out.starts)
+    if (start < Offset(0)) start = out.high_watermarks[at];
+  return out;
+}
 
 Result<OffsetsFound> list_offsets(Session& session, const OffsetsWanted& wanted, bool stable,
                                   std::map<TopicPartition, Epoch>* epochs) {
-  OffsetsFound out;
-  // Each try asks for the partitions that have no answer yet.
-  const auto ask = [&]() -> Result<void> {
-    std::map<std::int32_t, kafka::ListOffsetsRequest> by_leader;
-    for (const auto& [at, when] : wanted) {
-      if (out.contains(at)) continue;
-      TRY_ASSIGN(const std::int32_t node, session.leader_id(at));
-      auto& request = by_leader[node];
-      request.replica_id = -1;
-      request.isolation_level = stable ? 1 : 0;
-      if (request.topics.empty() || request.topics.back().name != at.topic)
-        request.topics.push_back({at.topic, {}});
-      request.topics.back().partitions.push_back({at.partition.value(), -1, when});
-    }
-    std::vector<client::Connection*> asked;
-    for (const auto& [node, request] : by_leader) {
-      TRY_ASSIGN(asked.emplace_back(), session.broker(node));
-      TRY(asked.back()->send(request));
-    }
-    for (client::Connection* leader : asked) {
-      TRY_ASSIGN(const auto told, leader->receive<kafka::ListOffsetsResponse>());
-      for (const auto& topic : told.topics)
-        for (const auto& p : topic.partitions) {
-          const TopicPartition at{std::string(topic.name), PartitionId(p.partition_index)};
-          if (p.error_code == kafka::ErrorCode::kKafkaStorageError)
-            return fail(Errc::kUnreachable,
-                        name_of(at) + ": the broker cannot read its disk or tiered storage");
-          if (p.error_code != kafka::ErrorCode::kNone)
-            return check_code(p.error_code, name_of(at), {on_topic("DESCRIBE", at.topic)});
-          out[at] = Offset(p.offset);
-          if (epochs != nullptr) (*epochs)[at] = Epoch(p.leader_epoch);
-        }
-    }
-    return {};
-  };
-  TRY(session.retry(ask));
+  OffsetLookup lookup{wanted, stable, {}, epochs};
+  TRY(run_lookups(session, {&lookup, 1}));
+  OffsetsFound out = std::move(lookup.found);
   OffsetsWanted newer;  // than any record
-  for (const auto& [at, when] : wanted) {
-    if (!out.contains(at) || (when == kAtEnd && out.at(at) < Offset(0)))
-      return fail(Errc::kIo, "the broker's response has no offset for " + name_of(at));
+  for (const auto& [at, when] : wanted)
     if (out.at(at) < Offset(0)) newer.emplace_back(at, kAtEnd);
-  }
   if (newer.empty()) return out;
   TRY_ASSIGN(auto ends, list_offsets(session, newer, stable));
   ends.merge(out);
