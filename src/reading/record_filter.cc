@@ -7,8 +7,14 @@
 
 #include "base/shell_words.h"
 #include "format/utf8.h"
+#include "jq/json_fields.h"
 
 namespace spool {
+namespace {
+
+constexpr std::string_view kGlobCharacters = "*?[\\";
+
+}  // namespace
 
 std::string_view schema_hint(std::string_view value) {
   // A zero byte and a schema id, which is small; or Avro's own single-object encoding.
@@ -42,7 +48,13 @@ Result<RecordFilter> RecordFilter::make(const FilterOptions& options, bool needs
   if (out.range_start_.value() > 0) out.stray_ = std::make_shared<std::atomic<bool>>();
   out.all_tombstones_ = options.last_per_key;
   out.invert_match_ = options.invert_match;
-  out.key_globs_ = options.key_globs;
+  for (const std::string& key : options.key_globs) {
+    if (key.find_first_of(kGlobCharacters) == std::string::npos) {
+      out.literal_keys_.insert(key);
+    } else {
+      out.key_globs_.push_back(key);
+    }
+  }
   out.keys_met_ = std::make_shared<std::vector<std::atomic<bool>>>(out.key_globs_.size() + 1);
   out.headers_ = options.headers;
   TRY(out.compile_greps(options));
@@ -51,7 +63,7 @@ Result<RecordFilter> RecordFilter::make(const FilterOptions& options, bool needs
     out.where_.push_back(std::move(query));
   }
   out.jq_ = options.jq;
-  out.filters_besides_grep_ = out.jq_ || !out.key_globs_.empty() || !out.headers_.empty() ||
+  out.filters_besides_grep_ = out.jq_ || !options.key_globs.empty() || !out.headers_.empty() ||
                               !out.where_.empty() || options.not_before || options.before ||
                               needs_objects;
   out.filters_ = out.filters_besides_grep_ || out.has_grep_;
@@ -87,10 +99,10 @@ Result<void> RecordFilter::compile_greps(const FilterOptions& options) {
 }
 
 bool RecordFilter::wants_key(const RecordView& record) const {
-  if (key_globs_.empty()) return true;
+  if (key_globs_.empty() && literal_keys_.empty()) return true;
   auto& met = *keys_met_;
   if (!met.back().load(std::memory_order_relaxed)) met.back() = true;
-  bool wanted = false;
+  bool wanted = record.key && literal_keys_.contains(*record.key);
   for (std::size_t i = 0; record.key && i < key_globs_.size(); ++i) {
     const bool known = met[i].load(std::memory_order_relaxed);
     if ((wanted && known) || !glob_matches(key_globs_[i], *record.key)) continue;
@@ -142,9 +154,7 @@ RecordFilter::Outcome RecordFilter::test_json(const JsonInput& input) const {
       return unselected(match, RecordFault::kUnprintable);
   if (!needs_objects_) return true;
   if (is_tombstone) return false;
-  const auto is_object = [](std::string_view json) {
-    return JsonQuery::field_names(json).has_value();
-  };
+  const auto is_object = [](std::string_view json) { return JsonFields(json).is_object(); };
   const auto text_of = std::bind_front(&JsonResults::text_of, &results_);
   if (jq_ ? std::ranges::all_of(results_.entries, is_object, text_of) : is_object(input.json))
     return true;
@@ -179,12 +189,10 @@ std::string RecordFilter::explain_no_match(bool decodes_values) const {
 void RecordFilter::report_mistakes(const Reporter& reporter) const {
   for (std::size_t i = 0; i < key_globs_.size(); ++i) {
     const std::string& glob = key_globs_[i];
-    if ((*keys_met_)[i] || !keys_met_->back() || glob.find_first_of("*?[\\") == std::string::npos)
-      continue;
+    if ((*keys_met_)[i] || !keys_met_->back()) continue;
     std::string literal;
     for (const char c : glob)
-      literal.append(std::string_view("*?[\\").find(c) == std::string_view::npos ? 0 : 1, '\\') +=
-          c;
+      literal.append(kGlobCharacters.find(c) == std::string_view::npos ? 0 : 1, '\\') += c;
     // A `*` is rarely part of a key, and a search that finds nothing is no mistake.
     const bool may_be_literal = glob.find_first_of("?[\\") != std::string::npos;
     reporter.report({may_be_literal ? Level::kAdvice : Level::kRoutine,

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <unordered_set>
 #include <vector>
 
 #include "backend/consumer.h"
@@ -74,6 +75,9 @@ class RecordFilter {
     std::atomic<bool> matched = false;
     std::atomic<bool> saw_escape = false;
   };
+  struct KeyHash : std::hash<std::string_view> {
+    using is_transparent = void;
+  };
   [[nodiscard]] Result<void> compile_greps(const FilterOptions& options);
   [[nodiscard]] bool passes_grep(const RecordView& record) const;
   [[nodiscard]] Outcome test_json(const JsonInput& input) const;
@@ -87,7 +91,8 @@ class RecordFilter {
   TimestampMs not_after_;
   TimestampMs range_start_;
   std::shared_ptr<std::atomic<bool>> stray_;  ///< null unless timestamps are watched
-  std::vector<std::string> key_globs_;
+  std::unordered_set<std::string, KeyHash, std::equal_to<>> literal_keys_;
+  std::vector<std::string> key_globs_;  ///< the values of --key that are not literal
   std::vector<HeaderFilter> headers_;
   bool has_grep_ = false;  ///< also with an empty --grep-file
   std::vector<Regex> greps_;

@@ -27,6 +27,26 @@ TEST(RecordFilter, EveryTestMustPass) {
   EXPECT_TRUE(filter_one(*RecordFilter::make(options), R"({"n":2,"eur":1})") == false);
 }
 
+TEST(RecordFilter, LiteralKeysSelectWhatTheirGlobsWould) {
+  using namespace std::string_view_literals;
+  FilterOptions options;
+  options.key_globs = {"", "k", "k", "a]", "\xc3\xa9", "\xff"};
+  for (int n = 0; n < 100; ++n)
+    options.key_globs.push_back("user" + std::to_string(n));
+  for (const char* added : {"b", "x*", "k?", "[cd]", "e\\*", "\\f"}) {
+    options.key_globs.emplace_back(added);
+    const auto filter = RecordFilter::make(options)->for_thread(options).value();
+    EXPECT_FALSE(filter.wants_key(RecordView()));  // a null key is not the empty key
+    for (const std::string_view key :
+         {""sv, "k"sv, "K"sv, "kk"sv, "k\0"sv, "a]"sv, "\xc3\xa9"sv, "\xff"sv, "user"sv, "user99"sv,
+          "user100"sv, "b"sv, "xy"sv, "c"sv, "[cd]"sv, "e*"sv, "e\\*"sv, "f"sv, "\\f"sv}) {
+      const auto matches = [&](const std::string& glob) { return glob_matches(glob, key); };
+      EXPECT_TRUE(filter_one(filter, "v", key) == std::ranges::any_of(options.key_globs, matches))
+          << "key " << key << " after adding " << added;
+    }
+  }
+}
+
 TEST(RecordFilter, NamesTheFaultOfABadRecord) {
   FilterOptions options;
   options.where = {".n"};
