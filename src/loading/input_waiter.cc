@@ -19,8 +19,10 @@ bool exceeds_one_record(std::string_view text, std::string_view delimiter) {
 }  // namespace
 
 void InputWaiter::note_read(std::string_view fresh) {
-  // With --report or -T, the writer may wait for spool's output. --rate has its own pauses.
-  const bool may_pause = !options_.report && !options_.tee && !options_.rate;
+  // With --report or -T, the writer may wait for spool's output. --rate has its own pauses. A
+  // program takes no records after a signal, so those that gathered in a pause would be lost.
+  const bool may_pause =
+      !options_.report && !options_.tee && !options_.rate && !options_.program.has_program();
   const bool trickles = input_.is_wide_pipe() && fresh.size() < kSmallReadBytes &&
                         exceeds_one_record(fresh, options_.framing.delimiter);
   pause_ = may_pause && trickles ? Pause::kDue : Pause::kNone;

@@ -124,6 +124,7 @@ Result<void> StreamInput::take_rest_of_pipe() {
   if (bytes == 0) return {};
   TRY(input_.read_within(buffer_, bytes));
   TRY(take_fresh(before, false));
+  if (loader_.count_reached()) buffer_.clear();  // The rest is unwanted, not an unfinished record.
   return {};
 }
 

@@ -129,5 +129,11 @@ def test_a_writer_that_may_wait_for_output_meets_no_pause(root):
         equal(pauses(root, b"piece\npiece\n", option), 0)
 
 
+@with_strace
+def test_input_for_a_program_meets_no_pause(root):
+    """A program would not get the pipe's records after a signal."""
+    equal(pauses(root, b"piece\npiece\n", "--batch", "5000", "--exec", "cat"), 0)
+
+
 if __name__ == "__main__":
     main(globals())
