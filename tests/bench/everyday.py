@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""gzip, CSV, views, schemas, transforms, tails, files and failures, each beside a simpler job on the same records.
+"""gzip, CSV, views, schemas, pipes, tails, files and failures, each beside a simpler job on the same records.
 
     everyday.py [--spool PROGRAM] [--quick] [--check] [--json] [--only NAME].. [--list]
 
-Options and output are those of run.py. Needs gzip and sqlite3. The rows "*-time" need two idle cores: a busy
-one slows their references too.
+Options and output are those of run.py. Needs awk, gzip and sqlite3. The rows "*-time" need two idle cores: a
+busy one slows their references too.
 """
 
 import json
@@ -23,6 +23,10 @@ import search
 
 PROGRAM = "--jq 'select(.amount > 100) | {id, user, eur: (.amount * 2), c: (.country | ascii_downcase)}'"
 COUNTRIES = "BR", "DE", "FR", "GB", "IN", "JP", "PL", "US"
+
+
+def shell(line):
+    return shlex.join(["sh", "-c", line])
 
 
 class Everyday(search.Search):
@@ -160,10 +164,54 @@ class Everyday(search.Search):
         return self.beside(f"{name}-cpu", worker.format("false"), worker.format("true"), 1.5,
                            "spool consume dead | cmp - jobs", "seq 200 >jobs && spool produce jobs jobs")
 
+    def group_pipe(self, name):
+        """awk is slower than spool, so the pipe is mostly full."""
+        return self.beside(f"{name}-cpu", shell("spool consume t -g g | awk 1 >got"),
+                           shell("spool consume t | awk 1 >got"), 1.2, "cmp got all.json", "spool produce t all.json")
+
+    def nested_results(self, name):
+        return self.beside(f"{name}-cpu", "spool -q consume in -g g -J --embed-json --stream --exec cat --to t",
+                           shell("spool consume in -J | cat | spool produce t -J"), 2,
+                           "spool consume t | cmp - part.json", "spool produce in part.json --key-from .user")
+
+    def line_writer(self, name):
+        grep = "grep --line-buffered id part.json"
+        return self.beside(f"{name}-cpu", shell(f"{grep} | spool produce t"), shell(f"{grep} >got"), 1.3,
+                           "spool consume t | cmp - part.json")
+
+    def all_columns(self, name):
+        self.shell_seconds("spool -d table produce t all.json")
+        read = "spool -d table consume t"
+        return self.beside(f"{name}-cpu", shell(f"{read} --csv '*' >got"), shell(f"{read} -J >got"), 2.5,
+                           r"sed 's/\.0,/,/' all.csv | cmp - got")
+
+    def wide_rows(self, name):
+        """The same number of cells in 500 columns and in 50."""
+        for width in 500, 50:
+            rows = [{f"field_{c}": n * c % 9973 if c % 2 else f"v{n % 97}" for c in range(width)}
+                    for n in range(self.lines_count // width)]
+            Path(f"{width}.json").write_text("".join(json.dumps(row) + "\n" for row in rows))
+            table = [rows[0].keys(), *(row.values() for row in rows)]
+            Path(f"{width}.csv").write_text("".join(",".join(map(str, cells)) + "\n" for cells in table))
+            self.shell_seconds(f"spool -d widths produce t{width} {width}.json")
+        return self.beside(f"{name}-cpu", *(f"spool -d widths consume t{width} --csv '*'" for width in (500, 50)), 1.8,
+                           "cmp out 500.csv")
+
+    def many_keys(self, name):
+        """100 literal keys against one."""
+        self.shell_seconds("spool -d keyed produce t all.json --key-from .user")
+        keys = [f"u{n * 997}" for n in range(100)]
+        Path("users").write_text("".join(f'"user":"{key}"\n' for key in keys))
+        read, options = "spool -d keyed consume t", [f"--key {key}" for key in keys]
+        return self.beside(f"{name}-cpu", " ".join([read, *options]), f"{read} {options[-1]}", 2,
+                           "grep -Ff users all.json | cmp - out")
+
     CASES = (("gzip-write", gzip_write), ("gzip-read", gzip_read), ("typed-csv", csv), ("stored-jq", jq),
              ("tail", tail), ("pipe", pipe), ("resume-wide", resume), ("status", status), ("views", views),
              ("protobuf", protobuf), ("files-jq", files_jq), ("files-exec", files_exec),
-             ("dead-letters", dead_letters))
+             ("dead-letters", dead_letters), ("group-pipe", group_pipe), ("nested-results", nested_results),
+             ("line-writer", line_writer), ("all-columns", all_columns), ("wide-rows", wide_rows),
+             ("many-keys", many_keys))
 
 
 if __name__ == "__main__":

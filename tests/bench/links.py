@@ -32,6 +32,8 @@ import run
 from relay import Relay
 
 ROUND_TRIP = 0.03
+# Over so slow a link, a short command's time gives the number of its round trips.
+LONG_ROUND_TRIP = 0.25
 # The floor is 43, for --resume: 21 Produce requests, and most of the rest for two transactions.
 REQUESTS_MAX = 48
 MEMORY_MB_MAX = 64
@@ -258,6 +260,21 @@ class Links(run.Bench):
     def distant_tail(self, name):
         topic, relay = self.filled(self.distant_records), self.relay()
         yield self.requests(name, relay, lambda: self.printing(self.ours("consume", topic, "-n", 10, relay=relay), 10))
+
+    @on_cluster
+    def round_trips(self, name):
+        """The successive round trips of `consume -n 1`, including TCP's handshakes."""
+        topic, relay = self.topic(1), self.relay()
+        self.seconds(self.ours("produce", topic, self.keyed(1000)))
+        argv = self.ours("consume", topic, "-n", 1, relay=relay)
+
+        def took(delay):
+            relay.delay = delay
+            return self.printing(argv, 1)
+
+        far, near = self.turns(self.runs, lambda: took(LONG_ROUND_TRIP), lambda: took(0))
+        yield self.row(name, "trip", round((far - near) / LONG_ROUND_TRIP), 0, "most", 6)
+        yield self.row(f"{name}-memory", "MB", self.peak(argv) / run.MB, 0, "most", MEMORY_MB_MAX)
 
     @on_cluster
     def distant_from(self, name):
@@ -558,7 +575,7 @@ class Links(run.Bench):
              ("baseline-load", baseline_load), ("baseline-stage", baseline_stage),
              ("baseline-resume", baseline_resume), ("one-line", one_line), ("worker-delay", worker_delay),
              ("flow-stages", flow_stages), ("flow-interval", flow_interval), ("flow-linger", flow_linger),
-             ("resume-syncs", resume_syncs))
+             ("resume-syncs", resume_syncs), ("round-trips", round_trips))
 
 
 if __name__ == "__main__":

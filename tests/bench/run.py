@@ -79,6 +79,7 @@ class Bench:
         os.mkdir(self.path("home"))
         os.mkdir(self.path("bin"))
         os.symlink(spool, self.path("bin", "spool"))
+        # Only PATH is inherited. PYTHONUNBUFFERED, for one, would double the time of a Python reference.
         self.environ = {
             "PATH": self.path("bin") + ":" + os.environ.get("PATH", "/usr/bin:/bin"),
             "HOME": self.path("home"),
