@@ -1,6 +1,9 @@
 #pragma once
 /// Reports the groups that a reset, a deletion or a trim affects, directly or through the topics
 /// that other groups write. It only informs, so each call fails only if it is cancelled.
+///
+/// The search is skipped on a cluster that has more than 200 groups and that only librdkafka can
+/// connect to.
 
 #include <functional>
 #include <map>

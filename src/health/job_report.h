@@ -1,5 +1,7 @@
 #pragma once
 /// What a job with --name says about itself; spool-monitoring(7) has the JSON form.
+///
+/// A report has no command line and no output of a program.
 
 #include <cstdint>
 #include <optional>

@@ -1,5 +1,8 @@
 #pragma once
 /// Sends the reports of a named job, from a thread of its own and at the exit.
+///
+/// The last report can delay the exit by 15 seconds, by 4 after a signal, and by 3 if the cluster
+/// is unreachable. --dry-run, --peek, --backlog and --set-cursor send no report.
 
 #include <condition_variable>
 #include <memory>

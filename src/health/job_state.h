@@ -1,5 +1,8 @@
 #pragma once
 /// The state that `groups status` gives a job or a group. No I/O, and no clock.
+///
+/// Until a job's first activity or result, --expect-run and --expect-result count from its first
+/// report. A running job without -f is judged as of its last report.
 
 #include <array>
 #include <cstdint>

@@ -1,5 +1,8 @@
 #pragma once
 /// Follows one run of a named job: what its report says, and when one is due. No I/O, and no clock.
+///
+/// No report is due at the start, because it would hide a crash loop. With -f, one is due when the
+/// job first catches up.
 
 #include <cstdint>
 #include <optional>

@@ -1,5 +1,10 @@
 #pragma once
 /// Reads and writes the topic that has the reports of named jobs.
+///
+/// The first report creates `spool-status`, an ordinary compacted topic whose keys are the jobs'
+/// names. It stays small without a broker too. If a cluster refuses its configs, the topic gets
+/// only cleanup.policy=compact. A directory without topics gets no report, because a restore or a
+/// joining node would then find it in use.
 
 #include <map>
 #include <optional>

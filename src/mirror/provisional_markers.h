@@ -1,6 +1,8 @@
 #pragma once
 /// The markers with which a verbatim copy ends the transactions that are open at its end. They take
 /// offsets that belong to the source, so the next run removes them before it continues.
+///
+/// A marker ends its transaction as the source has decided it, and aborts an undecided one.
 
 #include <map>
 

@@ -2,6 +2,9 @@
 /// Decides when a replay with a target saves its progress, and saves it. The order matters: first
 /// the source is synced, then the target makes the records durable, and then it saves the
 /// positions.
+///
+/// Held dead letters are stored first too. The sync of a source directory keeps a power failure
+/// from reusing offsets that count as copied.
 
 #include "mirror/replay_sink.h"
 #include "mirror/replay_targets.h"

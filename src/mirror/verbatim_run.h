@@ -2,6 +2,9 @@
 /// `replay --verbatim`: copies the batches of all sources to a directory, in rounds. With --groups,
 /// the offsets of a SourceMoment are saved only once every partition is copied and stable up to
 /// that moment's end.
+///
+/// If compaction removes a key during a run, the run continues to the key's newer value. A copy
+/// continues past a gap only if it has the source's topic ID.
 
 #include <optional>
 #include <vector>

@@ -6,6 +6,10 @@
 /// the run has failed; in any other command, only the shell's status does.
 ///
 /// sh, which runs the command of --exec, has no PIPESTATUS, so there each stage reports for itself.
+///
+/// Without pipefail, --exec warns the first time that an earlier stage of its last pipeline fails.
+/// Status 1 is often an answer, as in `diff | wc -l`, so it is reported only if the command is a
+/// single pipeline, has --to, and printed nothing.
 
 #include <set>
 #include <span>

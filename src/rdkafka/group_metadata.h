@@ -1,6 +1,9 @@
 #pragma once
 /// Reads a member's identity from librdkafka's consumer group metadata. Accessors exist from
 /// librdkafka 2.8; earlier releases only serialize it, all in one format.
+///
+/// The native client needs the member's ID and generation for each transaction of `consume -g
+/// --to`. If the metadata has an unknown format, librdkafka sends the transactions instead.
 
 #include <optional>
 

@@ -7,6 +7,10 @@
 /// end of a pair of sockets for each connection; a thread carries the bytes between the other end
 /// and a server that has let us in. The same serves for what its build may lack: OAuth, logging in
 /// again before a session expires, and --connect-to.
+///
+/// The tunnel is also used for certificate chains from a keystore, a truststore without a root,
+/// IANA cipher names and TLS 1.3. It logs in again after three quarters of a session (KIP-368),
+/// which librdkafka 2.0 cannot do.
 
 #include <atomic>
 #include <functional>

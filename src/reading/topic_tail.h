@@ -1,5 +1,8 @@
 #pragma once
 /// Where the last records of a topic begin, for -n and --last.
+///
+/// The search walks back from the partitions' ends. One look-up by time then shows which matches a
+/// late record has hidden, so an ordered topic is not read any further.
 
 #include <vector>
 

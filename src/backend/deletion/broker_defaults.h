@@ -1,5 +1,7 @@
 #pragma once
 /// The configs that a broker gives a topic which does not set its own.
+///
+/// A default that ACLs hide is assumed to be Kafka's.
 
 #include <optional>
 #include <string>

@@ -1,5 +1,8 @@
 #pragma once
 /// Converts between offsets and numbers of records, in a directory or a cluster.
+///
+/// A dry run reads all that it needs to count records. A real run never reads remote storage for
+/// that, and reads a cluster for at most 256 MiB or ten seconds.
 
 #include <functional>
 #include <memory>

@@ -4,6 +4,9 @@
 /// Once a run knows that its resume file is the newest, it repeats each save in kJobsTopic before
 /// it acts on it. So the topic has what a kill could have left in the file, and a machine that
 /// returns with an old file does not overwrite it.
+///
+/// The saves are outside the job's transactions, because a dead job's open transaction would hide
+/// the checkpoints of others. Group metadata is too small for them.
 
 #include "backend/kafka/kafka_backend.h"
 #include "backend/producer.h"

@@ -8,6 +8,9 @@
 ///
 /// Where a job leaves out a refused record, the next one in that partition has a batch of its
 /// own. Its number is thus known, which tells a gap from a record that was edited since.
+///
+/// One source for each batch costs time and space when a replay merges partitions. With mixed
+/// batches, however, a target that has lost its end could be repaired only from the start.
 
 #include <deque>
 #include <map>

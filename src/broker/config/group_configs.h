@@ -1,5 +1,7 @@
 #pragma once
 /// Per-group overrides of the `group.consumer.*` broker configs (the GROUP config resource).
+///
+/// They are limited to 4 MiB in total, or about 40,000 values.
 
 #include <array>
 #include <cstdint>

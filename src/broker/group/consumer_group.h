@@ -8,6 +8,11 @@
 /// Replies are held until the state that produced them is durable. One write is in flight at a
 /// time, and changes made meanwhile share the next. A failed write is retried, not rolled back: to
 /// a member it is the same as a lost response.
+///
+/// A group converts back to the classic protocol only when all members have the same generation, so
+/// that none is fenced, and its stored epoch never decreases. A commit may carry an older epoch if
+/// the member has lost no partition since. Every heartbeat response repeats the assignment until
+/// the member reports it, because librdkafka gives no sign of a response that timed out.
 
 #include <cstddef>
 #include <cstdint>

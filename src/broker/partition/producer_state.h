@@ -4,6 +4,11 @@
 /// The snapshots and transaction indexes are caches. A snapshot counts by its own CRC, and the
 /// indexes by kAbortedSumsFile; without that evidence the whole log is replayed. Loading begins
 /// with a snapshot in the active segment if there is one, and goes further back only for a retry.
+///
+/// The broker writes a snapshot when a segment rolls and when it stops. After a crash or local
+/// writes it therefore rereads at most the active segment, and for a retry of an older batch the
+/// last two. It may reread a whole log once if snapshots are missing, or if local commands wrote to
+/// a topic with transactions.
 
 #include <map>
 #include <vector>

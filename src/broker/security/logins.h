@@ -1,5 +1,7 @@
 #pragma once
 /// Bounds what clients can cost before they have logged in: connections, hashing and logging.
+///
+/// Passwords are hashed on a separate thread, where client addresses take turns.
 
 #include <condition_variable>
 #include <cstddef>

@@ -4,6 +4,10 @@
 ///
 /// A stream either blocks, and then its owner retries through the session, or it yields: poll()
 /// then retries for it, so that one partition's outage holds up nothing else.
+///
+/// Each fetch has the leader's epoch. After an election, the group asks where the last epoch that
+/// was read ends (KIP-320). A position passes only batches that were received, because an empty
+/// response is no evidence.
 
 #include <cstdint>
 #include <deque>

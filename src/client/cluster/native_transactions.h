@@ -2,6 +2,9 @@
 /// Requests to the coordinator of one transactional id, each repeated until it is answered. They
 /// use the protocol in which a commit keeps the epoch, so that it can be repeated at any time until
 /// the next init().
+///
+/// Version 2 of the transaction protocol is not used: it is no faster, and hangs after a lost abort
+/// marker.
 
 #include <optional>
 #include <set>

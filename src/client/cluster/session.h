@@ -5,6 +5,9 @@
 /// A broker that goes away, or no longer leads a partition, is no failure: the session drops all
 /// its connections and asks again, until its patience ends or the caller gives up. While a broker
 /// is silent, the others are asked whether the cluster has replaced it.
+///
+/// Silence alone may be a quota, so the session asks that question each second. ApiVersions decides
+/// whether the cluster has transactions. The leaders of the internal topics are the coordinators.
 
 #include <atomic>
 #include <cstdint>

@@ -4,6 +4,11 @@
 /// Kafka 4.3 takes a partition without a leader for deleted, and skips its marker (KAFKA-20734).
 /// The next marker of that producer ID then decides those records, whatever its epoch. So a missing
 /// marker is replaced by that of an empty transaction, which ends in the same way.
+///
+/// After EndTxn, the sender asks the leaders with DescribeProducers, and `consume -g --to` also
+/// fetches a stable offset. That costs one to five requests with one leader, and a checkpoint stays
+/// pending until then. A --resume job also aborts what is open beyond its checkpoint when it
+/// starts, and `consume -g --to` does so before it gives up its transactional ID.
 
 #include <map>
 #include <optional>

@@ -7,6 +7,8 @@
 ///
 /// With a backlog on a cluster, a window is sent while the next one fills. That next one is only
 /// held until the first is committed, and is dropped if that commit fails in any way.
+///
+/// Windows take turns instead with --state and --dead-letter, and when librdkafka sends.
 
 #include <map>
 

@@ -1,6 +1,10 @@
 #pragma once
 /// Decides when a run of --stream pauses its input, commits, closes its input or is stopped. It has
 /// no clock and no effects: the caller says what it sees and when, and does what it is told.
+///
+/// Without tags, a window is committed only when it has as many output lines as records. A line
+/// that the command prints at startup would shift all results, so the command's output is counted
+/// and the command is restarted before its first commit.
 
 #include <cstdint>
 #include <functional>

@@ -2,6 +2,8 @@
 /// Evaluates --jq on other cores, and gives the records back in their order. It keeps only results
 /// without a failure or a doubt. The caller evaluates any other record again, so errors, warnings
 /// and dead letters have one path.
+///
+/// The pool is not used if a schema or a filter of consume has already parsed the record.
 
 #include <functional>
 #include <memory>

@@ -1,5 +1,8 @@
 #pragma once
 /// The fast path from binary Protobuf to JSON, which builds no message.
+///
+/// Maps, unknown fields and errors go through libprotobuf, and a fuzz target checks that both ways
+/// agree.
 
 #include <map>
 #include <string>
