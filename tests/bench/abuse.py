@@ -39,10 +39,10 @@ RATIO_MAX = 3.0
 
 def tools():
     """The small client of the tests; $SPOOL must be set."""
-    sys.path.insert(0, os.path.join(HERE, "..", "cli", "serve"))
-    import serve
-    import serve_abuse
-    return serve, serve_abuse
+    sys.path.insert(0, os.path.join(HERE, "..", "support"))
+    import gzip_bomb
+    import harness
+    return harness, gzip_bomb
 
 
 class Abuse:
@@ -51,7 +51,7 @@ class Abuse:
 
     def __init__(self, port):
         self.port = port
-        self.serve, self.tests = tools()
+        self.harness, self.gzip_bomb = tools()
         self.dice = random.Random(4711)
 
     @staticmethod
@@ -66,7 +66,7 @@ class Abuse:
         return socket.create_connection(("127.0.0.1", self.port))
 
     def client(self):
-        return self.serve.Client(self)
+        return self.harness.Client(self)
 
     def topic(self, name):
         client = self.client()
@@ -86,7 +86,7 @@ class Abuse:
     def busy(self):
         """200 that ask for the next thing as soon as they are answered."""
         self.topic("busy")
-        record = self.serve.batch([bytes(100)])
+        record = self.harness.batch([bytes(100)])
         clients = [self.client() for _ in range(200)]
         ready = selectors.DefaultSelector()
         for c in clients:
@@ -107,7 +107,7 @@ class Abuse:
     def partitions(self):
         """All of a topic of 10,000 are written to and read, and everybody wants to know of them."""
         client = self.topic("many")
-        record = self.serve.batch([bytes(100)])
+        record = self.harness.batch([bytes(100)])
         self.ready()
         while True:
             for partition in self.dice.sample(range(10_000), 10_000):
@@ -125,7 +125,7 @@ class Abuse:
                     frame = self.dice.randbytes(self.dice.randrange(1, 300))
                     if self.dice.random() < 0.7:
                         frame = (struct.pack(">hhi", key, self.dice.randrange(13), 1) +
-                                 self.serve.string("x") + b"\0" + frame)
+                                 self.harness.string("x") + b"\0" + frame)
                         frame = struct.pack(">i", len(frame)) + frame
                     s.sendall(frame)
                     s.shutdown(socket.SHUT_WR)
@@ -135,7 +135,7 @@ class Abuse:
 
     def slow(self):
         """A byte a second."""
-        frame = struct.pack(">hhi", 18, 0, 99) + self.serve.string("slow" * 100)
+        frame = struct.pack(">hhi", 18, 0, 99) + self.harness.string("slow" * 100)
         frame = struct.pack(">i", len(frame)) + frame
         senders = [self.connect() for _ in range(100)]
         self.ready()
@@ -149,7 +149,7 @@ class Abuse:
     def deaf(self):
         """Asks for 8 MiB again and again, and reads nothing."""
         client = self.topic("large")
-        record = self.serve.batch([bytes(1000000)])
+        record = self.harness.batch([bytes(1000000)])
         for _ in range(8):
             assert client.produce("large", record)[0] == 0
         body = client.fetch_body("large", 0, bytes_max=8 * MIB)
@@ -182,7 +182,7 @@ class Abuse:
     def bomb(self):
         """Half a megabyte that becomes 300."""
         self.topic("bombs")
-        evil = self.tests.bomb(300)
+        evil = self.gzip_bomb.bomb(300)
         clients = [self.client() for _ in range(4)]
         self.ready()
         while True:
@@ -193,7 +193,7 @@ class Abuse:
 
     def join(self):
         """Ever more members, each with what it would like to be assigned."""
-        string = self.serve.string
+        string = self.harness.string
         join = (string("storm") + struct.pack(">ii", 60000, 60000) + string("") +
                 string("consumer") + struct.pack(">i", 1) + string("range") +
                 struct.pack(">i", 1000) + bytes(1000))
@@ -211,7 +211,7 @@ class Abuse:
     def disk(self):
         """There is no room for a record: those who produce are told so."""
         client = self.topic("full")
-        record = self.serve.batch([bytes(50000)])
+        record = self.harness.batch([bytes(50000)])
         while client.produce("full", record)[0] == 0:
             pass
         self.ready()
@@ -243,13 +243,13 @@ class Other:
     """The client that has nothing to do with it."""
 
     def __init__(self, server):
-        self.serve, _ = tools()
-        self.client = self.serve.Client(server)
+        self.harness, _ = tools()
+        self.client = self.harness.Client(server)
         until = time.monotonic() + 20
         while self.client.metadata("other")[1] != 0:
             assert time.monotonic() < until, "the topic is not made"
             time.sleep(0.1)
-        self.record = self.serve.batch([bytes(100)])
+        self.record = self.harness.batch([bytes(100)])
         self.last = 0
         self.took = []
 

@@ -29,7 +29,7 @@ class Age(run.Bench):
     def __init__(self, *arguments):
         super().__init__(*arguments)
         os.environ["SPOOL"] = self.spool
-        sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "cli/serve"))
+        sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "support"))
 
     def log(self, lines):
         root = self.fresh("log")
@@ -40,7 +40,7 @@ class Age(run.Bench):
     @staticmethod
     @contextlib.contextmanager
     def broker(root):
-        from serve import Server
+        from harness import Server
         server = Server(root)
         try:
             yield server
@@ -57,8 +57,8 @@ class Age(run.Bench):
 
     def producers(self, name):
         """The broker's CPU time after 100,000 finished transactional producers, and that of a fresh broker."""
-        from serve import batch, equal
-        from transactions import Producer
+        from harness import batch, equal
+        from raw_producer import Producer
 
         def transact(server, ids, commit=True):
             client = Producer(server)
@@ -105,7 +105,7 @@ class Age(run.Bench):
 
     def restart(self, name):
         """A restarted broker's first request, and a local one-line produce, on ten times the data."""
-        from serve import Client, batch, equal
+        from harness import Client, batch, equal
 
         def first_request(root):
             with self.broker(root) as server:

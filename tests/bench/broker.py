@@ -116,10 +116,10 @@ def kcat_costs(bench, brokers, topic, runs):
 
 def latencies(broker, topic, count):
     """Seconds from sending a record, with acks=all, until another client has it, ascending."""
-    sys.path.insert(0, os.path.join(HERE, "..", "cli", "serve"))
-    import serve  # the small client of the tests
+    sys.path.insert(0, os.path.join(HERE, "..", "support"))
+    import harness  # the small client of the tests
 
-    writer, reader = serve.Client(broker), serve.Client(broker)
+    writer, reader = harness.Client(broker), harness.Client(broker)
     until = time.monotonic() + 20
     while writer.metadata(topic)[1] != 0:
         assert time.monotonic() < until, "the topic is not made"
@@ -131,7 +131,7 @@ def latencies(broker, topic, count):
         while offset < count:
             _, _, records = reader.fetch(topic, offset, wait_ms=1000)
             now = time.perf_counter()
-            for base, found in serve.values(records):
+            for base, found in harness.values(records):
                 for value in found:
                     took.append(now - sent[value])
                 offset = base + len(found)
@@ -140,7 +140,7 @@ def latencies(broker, topic, count):
     thread.start()
     for n in range(count):
         value = b"%d" % n
-        records = serve.batch([value])
+        records = harness.batch([value])
         sent[value] = time.perf_counter()
         error, _ = writer.produce(topic, records)
         assert error == 0, error

@@ -22,7 +22,7 @@ import threading
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, os.pardir, "cli", "replicas"))
+sys.path.insert(0, os.path.join(HERE, os.pardir, "support"))
 
 
 ANSWER_S = 0.25  # a client that waits longer for a frozen server would measure its own patience
@@ -31,17 +31,17 @@ ANSWER_S = 0.25  # a client that waits longer for a frozen server would measure 
 class Probe(threading.Thread):
     """Writes until it is stopped; notes when each record was acknowledged."""
 
-    def __init__(self, cluster, replicas, serve):
+    def __init__(self, cluster, partitions, harness):
         super().__init__(daemon=True)
-        self.cluster, self.replicas, self.serve = cluster, replicas, serve
+        self.cluster, self.partitions, self.harness = cluster, partitions, harness
         self.acknowledged = [time.monotonic()]
         self.stop = False
 
     def leader(self):
         for server in list(self.cluster.servers.values()):
-            found = self.replicas.partitions(server, "t").get(0, (0, -1))[1]
+            found = self.partitions(server, "t").get(0, (0, -1))[1]
             if found in self.cluster.servers:
-                client = self.serve.Client(self.cluster.servers[found])
+                client = self.harness.Client(self.cluster.servers[found])
                 client.socket.settimeout(ANSWER_S)
                 return client
         return None
@@ -51,7 +51,7 @@ class Probe(threading.Thread):
         while not self.stop:
             try:
                 client = client or self.leader()
-                if client and client.produce("t", self.serve.batch([b"x"]))[0] == 0:
+                if client and client.produce("t", self.harness.batch([b"x"]))[0] == 0:
                     self.acknowledged.append(time.monotonic())
                     continue
             except (OSError, AssertionError):
@@ -67,17 +67,18 @@ def main():
     parser.add_argument("--how", choices=("kill", "restart", "stop", "freeze"), default="kill")
     args = parser.parse_args()
     os.environ["SPOOL"] = os.path.abspath(args.spool)
-    import replicas
-    import serve
+    import harness
+    from raw_requests import partitions
+    from replica_cluster import NODES, Cluster
     root = tempfile.mkdtemp(prefix="spool-failover.")
     gaps = []
     try:
-        cluster = replicas.Cluster(root)
-        for node in replicas.NODES:
+        cluster = Cluster(root)
+        for node in NODES:
             cluster.start(node)
-        replicas.eventually("topic t", lambda: replicas.partitions(cluster.servers[1], "t", True))
+        harness.eventually("topic t", lambda: partitions(cluster.servers[1], "t", True))
         cluster.all_in_sync()
-        probe = Probe(cluster, replicas, serve)
+        probe = Probe(cluster, partitions, harness)
         probe.start()
         for _ in range(args.kills):
             time.sleep(0.5)
@@ -106,7 +107,7 @@ def main():
         probe.stop = True
         print(f"median {statistics.median(gaps):.0f} ms, maximum {max(gaps):.0f} ms")
     finally:
-        for process in serve.Server.running:
+        for process in harness.Server.running:
             if process.poll() is None:
                 process.kill()
                 process.wait()

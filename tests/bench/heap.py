@@ -102,9 +102,8 @@ def main():
     if args.commits < 100:
         parser.error("--commits must be at least 100")
     os.environ["SPOOL"] = os.path.abspath(args.spool)
-    sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "cli/replicas"))
+    sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "support"))
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    import search_path  # noqa: F401
     from nodes import PATIENT, nodes
 
     with tempfile.TemporaryDirectory() as root:

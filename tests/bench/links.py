@@ -29,6 +29,8 @@ import time
 from pathlib import Path
 
 import run
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 from relay import Relay
 
 ROUND_TRIP = 0.03

@@ -26,10 +26,7 @@ def cpu_ms(cluster):
 
 
 def measure(count, idle_seconds):
-    from replicas import eventually
-    from serve import Client, batch, equal
-
-    # isort: split
+    from harness import Client, batch, equal, eventually
     from nodes import nodes
 
     def wait_healthy():
@@ -68,7 +65,7 @@ def main():
     parser.add_argument("--json", action="store_true")
     args = parser.parse_args()
     os.environ["SPOOL"] = os.path.abspath(args.spool)
-    sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "cli/replicas"))
+    sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "support"))
     few, many = (measure(count // 10, 1) if args.quick else measure(count, 30) for count in (1000, 10000))
     with tempfile.TemporaryDirectory(prefix="spool-bench.") as root:
         bench = run.Bench(os.environ["SPOOL"], args.quick, root)

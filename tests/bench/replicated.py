@@ -49,13 +49,14 @@ class Side:
 
 
 def start_cluster(bench, program, name, *options):
-    import replicas  # puts tests/support on the path
     import harness
+    from raw_requests import partitions
+    from replica_cluster import NODES, Cluster
     harness.SPOOL = program
-    cluster = replicas.Cluster(bench.fresh(name))
-    for node in replicas.NODES:
+    cluster = Cluster(bench.fresh(name))
+    for node in NODES:
         cluster.start(node, *options)
-    replicas.eventually("topic t", lambda: replicas.partitions(cluster.servers[1], "t", True))
+    harness.eventually("topic t", lambda: partitions(cluster.servers[1], "t", True))
     cluster.all_in_sync()
     servers = list(cluster.servers.values())
     return Side(",".join(f"127.0.0.1:{s.port}" for s in servers), [s.process.pid for s in servers],
@@ -76,8 +77,8 @@ def resumed_load(bench, spool, side):
 
 
 def cases(bench, spool, other, before, scrub, turns):
-    sys.path[:0] = [os.path.join(HERE, "..", "cli", subject) for subject in ("replicas", "serve")]
-    import serve
+    sys.path.insert(0, os.path.join(HERE, "..", "support"))
+    import harness
     try:
         ours = start_cluster(bench, spool, "replicated", *(("-c", "log.scrub.interval.ms=1") if scrub else ()))
         if before:
@@ -95,7 +96,7 @@ def cases(bench, spool, other, before, scrub, turns):
                             limit if other else None)
         yield resumed_load(bench, spool, ours)
     finally:
-        for process in serve.Server.running:
+        for process in harness.Server.running:
             if process.poll() is None:
                 process.kill()
                 process.wait()

@@ -49,7 +49,7 @@ def medians(samples, node):
 
 
 def join_and_leave(client, group):
-    from serve import equal, string
+    from harness import equal, string
     subscription = struct.pack(">hi", 0, 1) + string("t") + struct.pack(">i", -1)
     reply = client.ask(11, 0, string(group) + struct.pack(">i", 10_000) + string("") + string("consumer") +
                        struct.pack(">i", 1) + string("range") + struct.pack(">i", len(subscription)) + subscription)
@@ -61,9 +61,9 @@ def join_and_leave(client, group):
 
 def job(leaders, n):
     """Alternates between the two transaction protocols, and aborts one transaction in five."""
-    from replicas import create
-    from serve import equal, string
-    from transactions import Producer
+    from harness import equal, string
+    from raw_producer import Producer
+    from raw_requests import create
     name = f"job-{n:020}"
     coordinator, writer, member = (Producer(leaders[topic], name) for topic in (TRANSACTIONS, "t", GROUPS))
     equal(coordinator.init(), 0)
@@ -116,9 +116,8 @@ def main():
         parser.error("--minutes and --rate must be at least 1")
     os.environ["SPOOL"] = os.path.abspath(args.spool)
     os.environ.setdefault("GLIBC_TUNABLES", "glibc.malloc.tcache_count=0:glibc.malloc.arena_max=1")
-    sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "cli/replicas"))
+    sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "support"))
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    import search_path  # noqa: F401
     from nodes import nodes
 
     with nodes(*(f"-c{config}" for config in CONFIGS)) as cluster:

@@ -9,10 +9,12 @@ must end up processed or dead-lettered, and none dead-lettered twice.
 
 import os
 import pathlib
+import sys
 import tempfile
 import time
 
-from transactions import SLOW, Stress
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
+from killed_pipelines import SLOW, Stress
 
 
 class DeadLetters(Stress):

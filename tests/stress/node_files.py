@@ -18,16 +18,15 @@ import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cli", "replicas"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
 
-from replicas import NODES, eventually
-from replicas_configs import alter
-from serve import Client, crc32c, equal, string, varint
-from transactions import TRANSACTIONAL, Producer
-
-# isort: split
+from checksums import crc32c
 from diagnostics import messages
+from harness import Client, equal, eventually, string, varint
 from nodes import nodes
+from raw_configs import alter_broker
+from raw_producer import TRANSACTIONAL, Producer
+from replica_cluster import NODES
 
 ROUNDS = int(sys.argv[1]) if sys.argv[1:] else 10
 SEED = int(sys.argv[2] if sys.argv[2:] else os.environ.get("SPOOL_SEED", "1"))
@@ -207,7 +206,7 @@ class Search:
 def main():
     with nodes(*(f"-c{option}" for option in OPTIONS), stalls=True) as cluster:
         cluster.spool(1, "topics", "tier", f"file://{cluster.root}/store")
-        equal(alter(cluster.servers[1], "", {"max.connections": "5000"})[0], 0)
+        equal(alter_broker(cluster.servers[1], "", {"max.connections": "5000"})[0], 0)
         cluster.remote("serve", "quotas", "alter", "--client-id", "other", "-c", "producer_byte_rate=1M")
         cluster.remote("produce", "bystander", "--transaction", stdin="x\n")
         cluster.remote("consume", "bystander", "-g", "g")

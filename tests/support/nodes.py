@@ -11,10 +11,10 @@ import urllib.error
 import urllib.request
 from pathlib import Path
 
+from harness import PATIENCE, SPOOL, Server, equal, eventually
 from ports import free_ports
-from replicas import NODES, PATIENCE, Cluster, clean_up, create, eventually, partitions
-from replicas_moved import elect, move
-from serve import SPOOL, Server, equal
+from raw_requests import create, elect, move, partitions
+from replica_cluster import NODES, Cluster, clean_up
 
 # For tests that count on a leader or an ISR: a node is fenced when it exits, but not when it is slow.
 PATIENT = tuple(f"-c{name}=600000" for name in (

@@ -12,8 +12,8 @@ import subprocess
 import time
 from pathlib import Path
 
-from deletion_plan import CONTROL, HEADER, TRANSACTIONAL, batch
-from serve import SLOW, SPOOL, Client, Server, equal, spool
+from generated_topics import CONTROL, HEADER, TRANSACTIONAL, batch
+from harness import SLOW, SPOOL, Client, Server, equal, spool
 
 Batch = collections.namedtuple("Batch", "offset size attributes first_time count")
 

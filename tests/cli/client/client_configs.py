@@ -3,88 +3,21 @@
 """Properties files as Kafka's Java client, kcat and hosted services write them, against a local
 broker, through librdkafka and through the native client."""
 
-import hashlib
 import os
 import ssl
-import struct
 import subprocess
 import sys
 from pathlib import Path
 
 import search_path  # noqa: F401
-import cluster_tls
-from cluster_tls import PASSWORD, USER, Front, certificate, start
-from serve import SPOOL, Server, equal, main, string
+import tls_front
+from client_properties import JAAS, Cluster, run
+from harness import SPOOL, Server, equal, main
 from secure_broker import write_jks
+from tls_front import PASSWORD, USER, certificate
 
-JAAS = "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required "
 LOGIN = f'{JAAS}username="{USER}" password="{PASSWORD}";'
 SCRAM = "sasl.mechanism=SCRAM-SHA-512\n" + LOGIN.replace("plain.Plain", "scram.Scram")
-
-
-def run(*argv, status=0, given="", **env):
-    done = subprocess.run([SPOOL, *argv], input=given, capture_output=True, text=True, timeout=100,
-                          env={**os.environ, **env})
-    assert done.returncode == status, (argv, done.returncode, done.stderr)
-    assert PASSWORD not in done.stderr and "storepw" not in done.stderr, done.stderr
-    return done.stdout, done.stderr
-
-
-class Cluster:
-    """A broker behind TLS, with one record. It needs either a login or a client certificate."""
-
-    def __init__(self, root, login):
-        self.root = root
-        certificate(root + "/ca", "-nodes", "-addext", "subjectAltName=IP:127.0.0.1")
-        certificate(root + "/other", "-nodes", "-CA", root + "/ca.pem", "-CAkey", root + "/ca.key")
-        self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        self.context.load_cert_chain(root + "/ca.pem", root + "/ca.key")
-        if not login:
-            self.context.load_verify_locations(root + "/ca.pem")
-            self.context.verify_mode = ssl.CERT_REQUIRED
-        front = Front(self.context, login)
-        self.server = start(root, front)
-        self.head = f"bootstrap.servers={'SASL_' * login}SSL://{front.address}"
-        run("produce", "t", "-d", root + "/log", given="one\n")
-        self.bundle("trust.pem", "other.pem", "ca.pem")
-        self.pkcs12("trust.p12", "-nokeys", "-in", "trust.pem")
-
-    def bundle(self, name, *parts):
-        Path(self.root, name).write_text("".join(Path(self.root, p).read_text() for p in parts))
-
-    def inline(self, name, line_break=" \\\n  "):
-        return line_break.join(Path(self.root, name).read_text().splitlines())
-
-    def pkcs12(self, name, *argv):
-        subprocess.run(["openssl", "pkcs12", "-export", "-out", name, "-passout", "pass:storepw", *argv],
-                       cwd=self.root, check=True)
-
-    def jks(self, name, key=False, aliases=("other", "ca")):
-        data = struct.pack(">III", 0xFEEDFEED, 2, len(aliases))
-        for alias in aliases:
-            der = ssl.PEM_cert_to_DER_cert(Path(self.root, alias + ".pem").read_text())
-            data += struct.pack(">I", 1 if key else 2) + string(alias) + bytes(8)
-            data += struct.pack(">I3sI", 3, b"key", 1) * key
-            data += string("X.509") + struct.pack(">I", len(der)) + der
-        digest = hashlib.sha1("storepw".encode("utf-16-be") + b"Mighty Aphrodite" + data).digest()
-        Path(self.root, name).write_bytes(data + digest)
-
-    def store(self, kind, name, password="storepw"):
-        return f"ssl.{kind}store.location={self.root}/{name}\nssl.{kind}store.password={password}"
-
-    def config(self, lines):
-        Path(self.root, "client.properties").write_text("\n".join((self.head, *lines)))
-        return "--command-config=" + self.root + "/client.properties"
-
-    def accepts(self, *lines, **env):
-        config = self.config(lines)
-        equal(run("consume", "t", config, SPOOL_NATIVE_CLIENT="off", **env)[0], "one\n")
-        # Only the native client changes topic configs.
-        return run("topics", "alter", "t", "-c", "retention.ms=-1", "-v", config, **env)[1]
-
-    def rejects(self, words, *lines, status=2):
-        err = run("consume", "t", self.config(lines), status=status)[1]
-        assert words in err, err
 
 
 def test_every_certificate_of_a_truststore_is_trusted(root):
@@ -133,10 +66,10 @@ def test_sasl_services(root):
                  *said_of_clean])
     # Event Hubs
     secret = "Endpoint=sb://hub.invalid/;SharedAccessKeyName=root;SharedAccessKey=a+b/c="
-    cluster_tls.USER, cluster_tls.PASSWORD = "$ConnectionString", secret
+    tls_front.USER, tls_front.PASSWORD = "$ConnectionString", secret
     c.accepts(plain, f'{JAAS}username="$ConnectionString" password="{secret}";',
               "max.request.size=1000000", "request.timeout.ms=60000", **public_ca)
-    cluster_tls.USER, cluster_tls.PASSWORD = USER, PASSWORD
+    tls_front.USER, tls_front.PASSWORD = USER, PASSWORD
     # MSK, then Strimzi
     c.jks("trust.jks")
     c.accepts(SCRAM, f"ssl.truststore.location={root}/trust.jks")

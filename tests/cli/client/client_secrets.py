@@ -8,12 +8,11 @@ import sys
 from pathlib import Path
 
 import search_path  # noqa: F401
-import cluster_tls
-from client_configs import JAAS, Cluster, run
-from cluster_tls import PASSWORD, USER
-from serve import SPOOL, Server, equal, main
-
+import tls_front
+from client_properties import JAAS, Cluster, run
+from harness import SPOOL, Server, equal, main
 from schema_registry import Registry
+from tls_front import PASSWORD, USER
 
 PACKAGE = "org.apache.kafka.common.config.provider"
 PROVIDERS = (f"config.providers=e, f\nconfig.providers.e.class={PACKAGE}.EnvVarConfigProvider\n"
@@ -56,9 +55,9 @@ def test_providers(root):
     c.accepts(*head, by_file, f"{paths}/nonexistent,{root}", "client.id=${undeclared:x}")
     c.accepts(*head, "sasl.password=${e:UNSET}", by_env, pattern + "A|P.*", PW=PASSWORD)
     c.accepts(*head, "sasl.jaas.config=${e:J}", J=f'a.B required username="{USER}" password="{PASSWORD}";')
-    cluster_tls.PASSWORD = awkward = "a\"b\\c';${e:X}"
+    tls_front.PASSWORD = awkward = "a\"b\\c';${e:X}"
     c.accepts(*head, by_env, PW=awkward)
-    cluster_tls.PASSWORD = PASSWORD
+    tls_front.PASSWORD = PASSWORD
 
     mounted = (*head, "config.providers=d", f"config.providers.d.class={PACKAGE}.DirectoryConfigProvider",
                "config.providers.d.param.allowed.paths=" + root + "/mount")

@@ -7,10 +7,11 @@ import subprocess
 import sys
 
 import search_path  # noqa: F401
-from cluster_faults import faults, serve
-from cluster_reading import lines, run
-from serve import SLOW, SPOOL, equal, main, spool, string
-from transactions import Producer
+import fault_proxy as faults
+from harness import SLOW, SPOOL, equal, main, spool, string
+from proxied_broker import serve
+from raw_producer import Producer
+from remote_commands import lines, run
 
 OFFSET_COMMIT, OFFSET_FETCH, DESCRIBE_GROUPS, LIST_GROUPS = 8, 9, 15, 16
 GROUP_AUTHORIZATION_FAILED = 30

@@ -8,11 +8,11 @@ import struct
 import sys
 
 import search_path  # noqa: F401
-from cluster_faults import faults, serve
-from cluster_reading import lines, run
-from replicas import eventually
-from serve import equal, main, spool
-from transactions import Producer
+import fault_proxy as faults
+from harness import equal, eventually, main, spool
+from proxied_broker import serve
+from raw_producer import Producer
+from remote_commands import lines, run
 
 BOUNDS = ["start", "end", "stable end"]
 

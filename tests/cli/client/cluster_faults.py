@@ -9,11 +9,11 @@ import subprocess
 import sys
 
 import search_path  # noqa: F401
-from cluster_reading import BY_LIBRDKAFKA, lines, run, start
-from serve import SLOW, Server, equal, main, spool
-from transactions import Producer
-
 import fault_proxy as faults
+from harness import SLOW, equal, main, spool
+from proxied_broker import serve
+from raw_producer import Producer
+from remote_commands import BY_LIBRDKAFKA, lines, run, start
 
 # A group waits for a member whose join or leave was lost until its session times out.
 JOIN_GROUP, LEAVE_GROUP = 11, 13
@@ -27,13 +27,6 @@ FAULTS = {
     "drop_request": lambda: faults.First(faults.drop_request, DROPPABLE),
     "drop_response": lambda: faults.First(faults.drop_response, DROPPABLE),
 }
-
-
-def serve(log):
-    proxy = faults.FaultProxy()
-    server = Server(log, "--advertise", proxy.address)
-    proxy.broker_port = server.port
-    return proxy, server
 
 
 def every_command(root, name):

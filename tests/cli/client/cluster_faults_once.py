@@ -17,10 +17,9 @@ import time
 from pathlib import Path
 
 import search_path  # noqa: F401
-from serve import SLOW, SPOOL, Server, equal, main, spool
-from transactions import Producer
-
 import fault_proxy as faults
+from harness import SLOW, SPOOL, Server, equal, main, spool
+from raw_producer import Producer
 
 SEED = int(os.environ.get("SPOOL_SEED", "1"))
 FAULTS = int(os.environ.get("SPOOL_FAULTS", "6"))

@@ -17,11 +17,12 @@ import zlib
 from pathlib import Path
 
 import search_path  # noqa: F401
-from cluster_faults import faults, serve
-from cluster_reading import BY_LIBRDKAFKA, lines, run
+import fault_proxy as faults
+from harness import SLOW, SPOOL, equal, eventually, main, spool
 from nodes import nodes
-from replicas import create, eventually
-from serve import SLOW, SPOOL, equal, main, spool
+from proxied_broker import serve
+from raw_requests import create
+from remote_commands import BY_LIBRDKAFKA, lines, run
 
 FETCH_VERSION = 11  # the last one without tagged fields
 TAIL_NOTICE = b"the broker returns no records for offsets 5 to 8; assuming that compaction"

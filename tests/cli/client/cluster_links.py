@@ -19,15 +19,15 @@ import time
 from pathlib import Path
 from unittest import mock
 
-sys.path.append(str(Path(__file__).resolve().parents[2] / "bench"))
 import search_path  # noqa: F401
-from cluster_faults import faults, serve
-from cluster_reading import lines, run
+import fault_proxy as faults
+from harness import SLOW, SPOOL, Server, equal, eventually, main, spool
 from nodes import nodes
+from proxied_broker import serve
+from raw_producer import Producer
+from raw_requests import create
 from relay import Relay
-from replicas import create, eventually
-from serve import SLOW, SPOOL, Server, equal, main, spool
-from transactions import Producer
+from remote_commands import lines, run
 
 OFFSET_FETCH, FIND_COORDINATOR, END_TXN = 9, 10, 26
 COORDINATOR_NOT_AVAILABLE = 15

@@ -15,27 +15,12 @@ import threading
 import time
 
 import search_path  # noqa: F401
-from cluster_tls import frame_of, send
-from serve import SLOW, SPOOL, Client, Server, batch, equal, main, wait_idle
-from transactions import Producer
+from harness import SLOW, SPOOL, Client, Server, batch, equal, main, wait_idle
+from raw_producer import Producer
+from remote_commands import BY_LIBRDKAFKA, lines, run, start
+from tls_front import frame_of, send
 
 FETCH, API_VERSIONS = 1, 18
-BY_LIBRDKAFKA = ["-X", "broker.address.family=v4"]  # the native client has no such property
-
-
-def start(brokers, *argv, **more):
-    return subprocess.Popen([SPOOL, argv[0], "-b", brokers, *argv[1:]], stdout=subprocess.PIPE,
-                            stderr=subprocess.PIPE, **more)
-
-
-def run(brokers, *argv, stdin=b""):
-    process = start(brokers, *argv, stdin=subprocess.PIPE)
-    out, err = process.communicate(stdin, timeout=60 * SLOW)
-    return process.returncode, out, err
-
-
-def lines(*numbers):
-    return b"".join(b"%d\n" % n for n in range(*numbers))
 
 
 class Between:

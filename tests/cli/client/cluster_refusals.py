@@ -16,9 +16,10 @@ import time
 from unittest import mock
 
 import search_path  # noqa: F401
-from cluster_faults import faults, serve
-from cluster_reading import BY_LIBRDKAFKA, lines, run
-from serve import SLOW, Server, equal, main, spool
+import fault_proxy as faults
+from harness import SLOW, Server, equal, main, spool
+from proxied_broker import serve
+from remote_commands import BY_LIBRDKAFKA, lines, run
 
 GZIP_MAGIC = b"\x1f\x8b\x08\0"
 REQUEST_TIMED_OUT, MESSAGE_TOO_LARGE, TOPIC_AUTHORIZATION_FAILED, UNSUPPORTED_FOR_MESSAGE_FORMAT = 7, 10, 29, 43

@@ -10,9 +10,10 @@ import sys
 import time
 
 import search_path  # noqa: F401
-from cluster_faults import faults, serve
-from cluster_reading import run, start
-from serve import SLOW, equal, main, spool
+import fault_proxy as faults
+from harness import SLOW, equal, main, spool
+from proxied_broker import serve
+from remote_commands import run, start
 
 REQUESTS_MAX = 40
 DESCRIBE_GROUPS = 15

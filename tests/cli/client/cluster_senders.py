@@ -12,16 +12,15 @@ import subprocess
 import sys
 
 import search_path  # noqa: F401
-from cluster_faults import faults, serve
-from cluster_reading import BY_LIBRDKAFKA, lines, run
-from serve import SPOOL, Server, equal, main, spool
+import fault_proxy as faults
+from harness import SPOOL, Server, equal, main, spool
+from protocol_numbers import CODECS, END_TXN, INIT_PRODUCER_ID, REQUEST_TIMED_OUT
+from proxied_broker import serve
+from remote_commands import BY_LIBRDKAFKA, lines, run
 
-INIT_PRODUCER_ID, END_TXN = 22, 26
-REQUEST_TIMED_OUT = 7
 EVERYDAY = ["-Xcompression.type=lz4", "-Xlinger.ms=5", "-Xbatch.size=65536", "-Xenable.idempotence=true",
             "-Xretries=10", "-Xacks=all", "-Xretry.backoff.ms=10", "-Xfetch.max.bytes=2000000",
             "-Xmax.partition.fetch.bytes=100000", "-Xisolation.level=read_committed"]
-CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 
 
 def client_for(address, role, *argv):

@@ -16,34 +16,19 @@ import subprocess
 import sys
 
 import search_path  # noqa: F401
-from cluster_faults import faults, serve
-from cluster_reading import lines, run
+import fault_proxy as faults
+from harness import SPOOL, Server, equal, eventually, main, spool
 from nodes import nodes
-from replicas import eventually
-from serve import SPOOL, Server, equal, main, spool
+from protocol_numbers import ADD_PARTITIONS, DESCRIBE_CONFIGS, END_TXN, INIT_PRODUCER_ID
+from proxied_broker import serve, without
+from remote_commands import lines, run
 
-FIND_COORDINATOR, INIT_PRODUCER_ID, ADD_PARTITIONS, END_TXN, DESCRIBE_CONFIGS = 10, 22, 24, 26, 32
 DESCRIBE_TRANSACTIONS = 65
 UNKNOWN_SERVER_ERROR, CORRUPT_MESSAGE, POLICY_VIOLATION = -1, 2, 44
 OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_ID_MAPPING = 45, 49
 PASSING = [UNKNOWN_SERVER_ERROR, CORRUPT_MESSAGE, POLICY_VIOLATION]
 LOST_PRODUCER = [OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_ID_MAPPING]
 LIBRDKAFKA_ONLY = {**os.environ, "SPOOL_NATIVE_CLIENT": "off"}
-
-
-def without(*keys):
-    """A broker that does not list these APIs, and closes the connection if they are used."""
-    def fault(request):
-        if request.key in keys or (END_TXN in keys and request.key == FIND_COORDINATOR and b"spool-" in request.body):
-            raise faults.Disconnect
-        response = bytearray(request.forward())
-        if request.key == faults.API_VERSIONS and response[4:6] == b"\0\0":
-            first, size, count = (7, 7, response[6] - 1) if request.version >= 3 else (10, 6, response[9])
-            rows = [response[at:at + size] for at in range(first, first + size * count, size)]
-            response[first - 1] -= len(keys)
-            response[first:first + size * count] = b"".join(row for row in rows if row[1] not in keys)
-        return bytes(response)
-    return fault
 
 
 @contextlib.contextmanager

@@ -5,9 +5,9 @@ import pathlib
 import sys
 
 import search_path  # noqa: F401
-from cluster_reading import lines, run
-from serve import Server, equal, main, spool
-from transactions import Producer
+from harness import Server, equal, main, spool
+from raw_producer import Producer
+from remote_commands import lines, run
 
 
 def test_precedence(root):

@@ -15,9 +15,9 @@ import threading
 import time
 
 import search_path  # noqa: F401
-from cluster_reading import BY_LIBRDKAFKA
-from cluster_tls import Front, frame_of, send, start
-from serve import SLOW, SPOOL, equal, main, spool, wait_idle
+from harness import SLOW, SPOOL, equal, main, spool, wait_idle
+from remote_commands import BY_LIBRDKAFKA
+from tls_front import Front, frame_of, send, start
 
 PRODUCE, END_TXN = 0, 26
 

@@ -10,10 +10,10 @@ import tempfile
 from pathlib import Path
 
 import search_path  # noqa: F401
-from consumer_protocol import FAST
+from consumer_members import FAST
 from fault_proxy import FaultProxy
 from harness import SLOW, SPOOL, Server, equal, eventually, main, spool
-from live_group import run
+from text_commands import run_ok
 from venv_packages import PACKAGES
 
 JOIN_GROUP, INIT_PRODUCER_ID, CONSUMER_GROUP_HEARTBEAT = 11, 22, 68
@@ -35,7 +35,7 @@ def test_telemetry_is_off_by_default(root):
     address = Server(root).address
     for command in ["consume", "t", "-g", "g"], ["groups", "describe", "g"], ["produce", "t", "--value", "x"]:
         for given, wanted in ([], "false"), (["-Xenable.metrics.push=true"], "true"):
-            said = run(*command, "-b", address, "-v", "-Xdebug=conf", *given, SPOOL_NATIVE_CLIENT="off").stderr
+            said = run_ok(*command, "-b", address, "-v", "-Xdebug=conf", *given, SPOOL_NATIVE_CLIENT="off").stderr
             assert said.count(f"enable.metrics.push = {wanted}") == said.count("Client configuration") > 0, said
 
 
@@ -46,10 +46,10 @@ def test_the_consumer_protocol(root):
     proxy.fault = lambda request: keys.add(request.key) or request.forward()
     for group, more in ("plain", []), ("short", ["-Xmax.poll.interval.ms=30000"]), ("program", ["--exec", "cat"]):
         for wanted in range(8), []:
-            done = run("consume", "t", "-g", group, "-b", proxy.address, PROTOCOL, *more)
+            done = run_ok("consume", "t", "-g", group, "-b", proxy.address, PROTOCOL, *more)
             equal((numbers(done.stdout), done.stderr), (list(wanted), ""))
     for _ in range(2):
-        run("consume", "t", "-g", "stage", "--to", "out", "-b", proxy.address, PROTOCOL)
+        run_ok("consume", "t", "-g", "stage", "--to", "out", "-b", proxy.address, PROTOCOL)
     equal(numbers(spool(root, "consume", "out")), list(range(8)))
     equal(keys & {JOIN_GROUP, CONSUMER_GROUP_HEARTBEAT}, {CONSUMER_GROUP_HEARTBEAT})
 
@@ -64,13 +64,13 @@ def test_members_of_the_consumer_protocol_rebalance(root):
         return Server.running[-1]
 
     def shares():
-        rows = run("groups", "describe", "--members", "--format", "csv", "-b", address).stdout.splitlines()
+        rows = run_ok("groups", "describe", "--members", "--format", "csv", "-b", address).stdout.splitlines()
         return [int(row.split(",")[5]) for row in rows[1:]]
 
     def check(wanted, end):
         eventually(f"the shares {wanted}", lambda: shares() == wanted)
         fill(root, end - 8, end)
-        run("groups", "describe", "g", "--until-caught-up", "-b", address)
+        run_ok("groups", "describe", "g", "--until-caught-up", "-b", address)
         eventually("each record once", lambda: numbers(spool(root, "consume", "out")) == list(range(end)))
 
     first = join()

@@ -13,10 +13,9 @@ import sys
 
 import search_path  # noqa: F401
 import venv_packages  # noqa: F401
-from cluster_reading import lines, run, start
+from harness import SLOW, SPOOL, equal, eventually, main, spool
+from remote_commands import lines, run, start
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
-from replicas import eventually
-from serve import SLOW, SPOOL, equal, main, spool
 
 PARTITIONS = 4  # of every topic of the mock cluster
 SHORT_SESSION = "-Xsession.timeout.ms=6000"  # the mock takes that long for a second rebalance

@@ -13,9 +13,9 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import search_path  # noqa: F401
-from client_configs import Cluster
-from cluster_tls import PASSWORD, USER, certificate
-from serve import SLOW, SPOOL, Server, equal, main, spool
+from client_properties import Cluster
+from harness import SLOW, SPOOL, Server, equal, main, spool
+from tls_front import PASSWORD, USER, certificate
 
 CLIENTS = "auto", "off"
 PRODUCE, CONSUME, LIST = ("produce", "out"), ("consume", "t"), ("topics", "list")

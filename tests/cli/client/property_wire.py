@@ -20,27 +20,15 @@ import time
 from types import SimpleNamespace
 
 import search_path  # noqa: F401
-from cluster_faults import faults
-from cluster_reading import lines
-from cluster_senders import CODECS, INIT_PRODUCER_ID, REQUEST_TIMED_OUT
+import fault_proxy as faults
+from harness import SLOW, SPOOL, Server, equal, main, spool
+from protocol_numbers import CODECS, INIT_PRODUCER_ID, REQUEST_TIMED_OUT
+from remote_commands import lines
 from secure_broker import until
-from serve import SLOW, SPOOL, Server, equal, main, spool
+from wire_fields import Fields
 
 # The last versions whose fields have fixed widths.
 VERSIONS = {faults.PRODUCE: 7, faults.FETCH: 11, INIT_PRODUCER_ID: 1}
-
-
-class Fields:
-    def __init__(self, data):
-        self.data, self.at = data, 0
-
-    def take(self, form):
-        values = struct.unpack_from(">" + form, self.data, self.at)
-        self.at += struct.calcsize(">" + form)
-        return values if len(values) > 1 else values[0]
-
-    def sized(self, form="h"):
-        return self.take(f"{max(self.take(form), 0)}s")
 
 
 def decode_produce(request):

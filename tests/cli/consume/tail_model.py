@@ -8,7 +8,7 @@ import subprocess
 import sys
 
 import search_path  # noqa: F401
-from serve import SPOOL, Server, equal, main, spool
+from harness import SPOOL, Server, equal, main, spool
 
 
 def model(partitions, count):

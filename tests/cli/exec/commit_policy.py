@@ -12,9 +12,8 @@ import time
 from pathlib import Path
 
 import search_path  # noqa: F401
-from cluster_faults import serve
-from replicas import eventually
-from serve import SLOW, SPOOL, equal, main, spool
+from harness import SLOW, SPOOL, equal, eventually, main, spool
+from proxied_broker import serve
 
 OFFSET_COMMIT = 8
 STREAM = ["--stream", "--exec", "cat"]

@@ -19,13 +19,13 @@ from pathlib import Path
 
 import search_path  # noqa: F401
 import venv_packages  # noqa: F401
-from client_configs import Cluster
+from client_properties import Cluster
+from harness import SPOOL, equal, main
 from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient, topic_subject_name_strategy
 from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
 from confluent_kafka.schema_registry.json_schema import JSONSerializer
 from confluent_kafka.serialization import SerializationContext
 from schema_registry import Registry, error
-from serve import SPOOL, equal, main
 
 REAL = os.environ.get("SPOOL_TEST_REGISTRY")
 SECRET = "s3cret"

@@ -8,8 +8,8 @@ import subprocess
 from pathlib import Path
 
 import search_path  # noqa: F401
+from harness import SPOOL, Server, equal, main
 from schema_registry import Registry
-from serve import SPOOL, Server, equal, main
 
 os.environ["no_proxy"] = "*"
 ORDER = {"type": "record", "name": "Order", "fields": [{"name": "user", "type": "string"}]}

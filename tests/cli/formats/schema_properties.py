@@ -8,8 +8,7 @@ import tempfile
 from pathlib import Path
 
 import search_path  # noqa: F401
-from serve import SLOW, SPOOL, Server
-
+from harness import SLOW, SPOOL, Server
 from schema_registry import Registry
 
 

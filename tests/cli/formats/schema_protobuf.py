@@ -9,27 +9,21 @@ import math
 import random
 import shutil
 import struct
-import subprocess
 import sys
-from pathlib import Path
 
 import search_path  # noqa: F401
-from serve import SPOOL, equal, main
+from harness import SPOOL, equal, main
+from protobuf_schemas import GOOGLE_TYPES, PROTO3, compiled, decode, encode, refused, write
 
 import venv_packages  # noqa: F401
 from confluent_kafka.schema_registry import SchemaRegistryClient
 from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
 from confluent_kafka.serialization import SerializationContext
-from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
-from google.type import money_pb2
+from google.protobuf import descriptor_pb2, json_format
 from schema_registry import Registry
 
-GOOGLE_TYPES = Path(money_pb2.__file__).parent
 KEYS = "int32 int64 uint32 uint64 sint32 sint64 fixed32 fixed64 sfixed32 sfixed64 bool string".split()
 SCALARS = [*KEYS, "float", "double", "bytes"]
-HEX = ("-F", r"%v{hex}\n")
-TOPICS = (f"t{n}" for n in itertools.count())
-PROTO3 = 'syntax = "proto3";\n'
 KNOWN = PROTO3 + "".join(f'import "google/protobuf/{name}.proto";'
                          for name in "any duration empty field_mask struct timestamp wrappers".split()) + """
 message M {
@@ -41,47 +35,6 @@ message M {
   G.BoolValue w5 = 22; G.StringValue w6 = 23; G.BytesValue w7 = 24; G.FloatValue w8 = 25;
   G.DoubleValue w9 = 26; bool flag = 27 [json_name = "@flag"];
 }""".replace("G.", "google.protobuf.")
-
-
-def spool(root, *argv, given=(), status=0, program=SPOOL):
-    done = subprocess.run([program, *argv, "-d", "log"], cwd=root, capture_output=True, timeout=100,
-                          input="".join(line + "\n" for line in given).encode())
-    errors = done.stderr.decode()
-    assert done.returncode == status and "libprotobuf" not in errors, (argv, done.returncode, errors)
-    return errors if status else done.stdout.decode().split("\n")[:-1]
-
-
-def write(root, name, text):
-    Path(root, name).parent.mkdir(parents=True, exist_ok=True)
-    Path(root, name).write_text(text)
-
-
-def compiled(root, name, text):
-    """Writes a schema, and returns a function from message names to Python classes."""
-    write(root, name, text)
-    subprocess.run(["protoc", "-I.", f"-Igoogle/type={GOOGLE_TYPES}", "--include_imports", "-oset", name],
-                   cwd=root, check=True)
-    pool = descriptor_pool.DescriptorPool()
-    for file in descriptor_pb2.FileDescriptorSet.FromString(Path(root, "set").read_bytes()).file:
-        pool.Add(file)
-    return lambda message: message_factory.GetMessageClass(pool.FindMessageTypeByName(message))
-
-
-def decode(root, schema, records, *options, **how):
-    topic = next(TOPICS)
-    spool(root, "produce", topic, *HEX, given=[record.hex() for record in records])
-    return spool(root, "consume", topic, "--value-schema", schema, *options, **how)
-
-
-def encode(root, schema, lines, *options, topic=None):
-    topic = topic or next(TOPICS)
-    spool(root, "produce", topic, "--value-schema", schema, *options, given=lines)
-    return [bytes.fromhex(line) for line in spool(root, "consume", topic, *HEX)]
-
-
-def refused(root, schema, line, cause, *options, status=5):
-    errors = spool(root, "produce", "bad", "--value-schema", schema, *options, given=[line], status=status)
-    assert cause in errors, (line, cause, errors)
 
 
 def as_json(message):

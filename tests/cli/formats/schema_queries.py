@@ -13,8 +13,8 @@ import sys
 from decimal import Decimal
 
 import search_path  # noqa: F401
-from schema_protobuf import HEX, PROTO3, TOPICS, compiled, decode, encode, json_format, refused, spool, write
-from serve import SPOOL, equal, main
+from harness import SPOOL, equal, main
+from protobuf_schemas import HEX, PROTO3, TOPICS, compiled, decode, encode, refused, spool, write
 
 import venv_packages  # noqa: F401
 
@@ -23,6 +23,7 @@ import fastavro
 from confluent_kafka.schema_registry import SchemaRegistryClient
 from confluent_kafka.schema_registry.protobuf import ProtobufSerializer
 from confluent_kafka.serialization import SerializationContext
+from google.protobuf import json_format
 from schema_registry import Registry
 
 OPERATORS = {"==": operator.eq, "!=": operator.ne, "<": operator.lt, "<=": operator.le, ">": operator.gt,

@@ -10,8 +10,10 @@ import subprocess
 import search_path  # noqa: F401
 from fault_proxy import FaultProxy
 from harness import SPOOL, Client, Server, equal, eventually, main, spool, string
-from pipeline import OFFSET_FETCH, caller, commit
-from property_wire import Fields
+from protocol_numbers import OFFSET_FETCH
+from raw_requests import commit
+from text_commands import caller
+from wire_fields import Fields
 
 
 def stream_time(version, time, more=b""):

@@ -10,8 +10,9 @@ import subprocess
 import sys
 
 import search_path  # noqa: F401
-from serve import Client, Server, SPOOL, equal, main, string
-from serve_admin import free_ports, get
+from harness import SPOOL, Client, Server, equal, main, string
+from ports import free_ports
+from raw_admin import get
 
 
 def output(log, *args, data=b""):

@@ -1,23 +1,17 @@
 #!/usr/bin/env python3
 """Looking at a group that has members, and the warning before joining another application's group."""
 
-import os
 import struct
 import subprocess
 
 import search_path  # noqa: F401
 from fault_proxy import FaultProxy, delay, drop_request
 from harness import PATIENCE, SPOOL, Server, equal, main, spool
+from text_commands import run_ok
 
 DESCRIBE_GROUPS = 15
 NOT_COORDINATOR, GROUP_AUTHORIZATION_FAILED = 16, 30
 QUICK_REBALANCE = "-Xheartbeat.interval.ms=100"
-
-
-def run(*argv, **env):
-    done = subprocess.run([SPOOL, *argv], capture_output=True, text=True, timeout=PATIENCE, env=os.environ | env)
-    assert done.returncode == 0, done
-    return done
 
 
 def fill(root):
@@ -39,9 +33,9 @@ def check_look(*where):
     start_member(*where)
     look = ("consume", "-g", "g", "--commit", "never", *where)
     for topics, records in (["t"], "234"), (["--include", "t"], "234"), (["t", "-p", "1"], "34"):
-        done = run(*look, *topics)
+        done = run_ok(*look, *topics)
         equal((sorted(done.stdout.split()), done.stderr), (list(records), ""))
-    equal(run("groups", "export", "g", *where).stdout, "t,0,1\n")
+    equal(run_ok("groups", "export", "g", *where).stdout, "t,0,1\n")
 
 
 def test_look_in_directory(root):
@@ -76,7 +70,7 @@ def test_warning(root):
     where = ("-b", proxy.address, QUICK_REBALANCE)
 
     def join(*options, **env):
-        return run("consume", "t", "-g", "g", "--commit", "never", "--offsets-file", root + "/unwritten",
+        return run_ok("consume", "t", "-g", "g", "--commit", "never", "--offsets-file", root + "/unwritten",
                    *where, *options, **env).stderr
 
     equal(join(), "")

@@ -11,19 +11,12 @@ import time
 
 import search_path  # noqa: F401
 from fault_proxy import FaultProxy
-from harness import PATIENCE, SPOOL, Client, Server, equal, eventually, main, on_terminal, spool, string
+from harness import SPOOL, Client, Server, equal, eventually, main, on_terminal, spool, string
+from protocol_numbers import OFFSET_FETCH
+from raw_requests import commit
+from text_commands import caller
 
-OFFSET_COMMIT, OFFSET_FETCH = 8, 9
 RECORDS = b"1\n2\n3\n4\n"
-
-
-def caller(*where, native="auto"):
-    def call(line, *more):
-        done = subprocess.run([SPOOL, *where, *line.split(), *more], capture_output=True, text=True, check=False,
-                              timeout=PATIENCE, env=os.environ | {"SPOOL_NATIVE_CLIENT": native})
-        assert done.returncode == 0, done
-        return done
-    return call
 
 
 def every_way(root):
@@ -39,12 +32,6 @@ def rows(call, *more):
 
 def affected(done):
     return sorted(re.findall(r"affects group '(\w+)'", done.stderr))
-
-
-def commit(client, group, topic, metadata, partition=0):
-    reply = client.ask(OFFSET_COMMIT, 7, string(group) + struct.pack(">ihhi", -1, 0, -1, 1) + string(topic) +
-                       struct.pack(">iiqi", 1, partition, 0, -1) + string(metadata))
-    equal(reply[-2:], b"\0\0")
 
 
 def shop(root):

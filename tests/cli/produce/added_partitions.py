@@ -12,8 +12,7 @@ import subprocess
 import sys
 
 import search_path  # noqa: F401
-from replicas import eventually
-from serve import SPOOL, Server, equal, main, spool
+from harness import SPOOL, Server, equal, eventually, main, spool
 
 KEYS = 24
 # The names in capitals are files and directories of a Job.

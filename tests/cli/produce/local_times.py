@@ -8,7 +8,7 @@ import sys
 import time
 
 import search_path  # noqa: F401
-from serve import equal, main, spool
+from harness import equal, main, spool
 
 # As rules, so that no zone files are needed. The last one changes its clocks at midnight.
 ZONES = "UTC0", "CET-1CEST,M3.5.0,M10.5.0/3", "<+1030>-10:30<+11>-11,M10.1.0,M4.1.0", "<-03>3<-02>,M10.3.0/0,M2.3.0/0"

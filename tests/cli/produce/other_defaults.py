@@ -6,7 +6,7 @@ import subprocess
 import time
 
 import search_path  # noqa: F401
-from serve import SPOOL, Server, equal, main
+from harness import SPOOL, Server, equal, main
 
 KEYS = "".join(f"u{n}:v\n" for n in range(300))
 # spool gives up asking a cluster for the facts of a message after so many seconds.

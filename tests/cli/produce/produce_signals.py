@@ -18,7 +18,7 @@ import termios
 import time
 
 import search_path  # noqa: F401
-from serve import wait_idle
+from harness import wait_idle
 
 SPOOL = os.path.abspath(os.environ["SPOOL"])
 PATIENCE = 60  # seconds until a test that hangs is a failure

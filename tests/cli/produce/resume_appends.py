@@ -8,9 +8,8 @@ import sys
 from pathlib import Path
 
 import search_path  # noqa: F401
-from cluster_faults import serve
-from replicas import eventually
-from serve import SPOOL, equal, main, spool
+from harness import SPOOL, equal, eventually, main, spool
+from proxied_broker import serve
 
 
 class Job:

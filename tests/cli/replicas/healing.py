@@ -17,14 +17,11 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import search_path  # noqa: F401
-from replicas import NODES, create, eventually, latest, partitions
-from replicas_moved import elect, move
-from serve import SLOW, Client, batch, equal, string, values
-from serve_groups import commit_body, error_of
-from transactions import Producer
-
-# isort: split
+from harness import SLOW, Client, batch, equal, eventually, string, values
 from nodes import delete_segment, nodes
+from raw_producer import Producer
+from raw_requests import commit_body, create, elect, error_of, latest, move, partitions
+from replica_cluster import NODES
 
 OFFSETS, TRANSACTIONS = "__consumer_offsets", "__transaction_state"
 TOPICS = ("t", "txn", OFFSETS, TRANSACTIONS)

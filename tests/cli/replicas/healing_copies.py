@@ -6,11 +6,9 @@ import shutil
 from pathlib import Path
 
 import search_path  # noqa: F401
-from replicas import NODES, eventually
-from serve import equal
-
-# isort: split
+from harness import equal, eventually
 from nodes import PATIENT, delete_segment, nodes, numbered, run_tests
+from replica_cluster import NODES
 
 
 def become_copy(cluster, node):

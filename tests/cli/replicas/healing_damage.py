@@ -6,11 +6,10 @@ import shutil
 from pathlib import Path
 
 import search_path  # noqa: F401
-from replicas import NODES, eventually, partitions
-from serve import equal
-
-# isort: split
+from harness import equal, eventually
 from nodes import delete_segment, flip_value, nodes, numbered, run_tests
+from raw_requests import partitions
+from replica_cluster import NODES
 
 NO_SCRUB = ("-c", "log.scrub.bytes.per.second=0")
 ALL = numbered(0, 400)

@@ -7,12 +7,10 @@ import shutil
 from pathlib import Path
 
 import search_path  # noqa: F401
-from replicas import NODES, eventually
-from serve import equal
-from side_files import version_1
-
-# isort: split
+from harness import equal, eventually
 from nodes import flip_value, nodes, numbered, run_tests
+from replica_cluster import NODES
+from side_files import version_1
 
 ALL = numbered(0, 400)
 

@@ -7,11 +7,11 @@ import shutil
 from pathlib import Path
 
 import search_path  # noqa: F401
-from replicas import NODES, create, eventually, free_ports, partitions
-from serve import Client, batch, equal
-
-# isort: split
+from harness import Client, batch, equal, eventually
 from nodes import PATIENT, nodes, numbered, run_tests
+from ports import free_ports
+from raw_requests import create, partitions
+from replica_cluster import NODES
 
 ALL = numbered(0, 400)
 TIERED = ("remote.storage.enable=true", "local.retention.bytes=0")

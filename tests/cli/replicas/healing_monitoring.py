@@ -10,11 +10,10 @@ import time
 from pathlib import Path
 
 import search_path  # noqa: F401
-from replicas import NODES, create, eventually, metadata
-from serve import SPOOL, Server, equal
-
-# isort: split
+from harness import SPOOL, Server, equal, eventually
 from nodes import nodes, run_tests
+from raw_requests import create, metadata
+from replica_cluster import NODES
 
 LEADER_NOT_AVAILABLE = 5
 OFFLINE = "kafka_controller_kafkacontroller_offlinepartitionscount"

@@ -11,11 +11,9 @@ import tempfile
 from pathlib import Path
 
 import search_path  # noqa: F401
-from replicas import NODES, eventually
-from serve import equal
-
-# isort: split
+from harness import equal, eventually
 from nodes import nodes, numbered, run_tests
+from replica_cluster import NODES
 
 OFTEN = ("-c", "log.retention.check.interval.ms=100")
 ALL = numbered(0, 400)

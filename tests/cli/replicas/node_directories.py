@@ -6,10 +6,10 @@ import json
 import re
 
 import search_path  # noqa: F401
+from harness import equal, eventually
 from hints import run, stops, values
 from nodes import PATIENT, nodes, run_tests
-from replicas import NODES, eventually
-from serve import equal
+from replica_cluster import NODES
 
 INTERNAL = ("__consumer_offsets", "__transaction_state", "__spool_jobs")
 STALE = "may be out of date"

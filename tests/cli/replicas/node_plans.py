@@ -4,9 +4,9 @@
 import json
 
 import search_path  # noqa: F401
+from harness import equal, eventually
 from nodes import PATIENT, nodes, run_tests
-from replicas import eventually, partitions
-from serve import equal
+from raw_requests import partitions
 
 PLANS = {("alter", "t", "-cretention.ms=1d"): 90, ("alter", "t", "-ccleanup.policy=compact"): 87, ("delete", "t"): 90}
 DRY = ("--dry-run", "--format", "jsonl")

@@ -11,10 +11,10 @@ import shutil
 from pathlib import Path
 
 import search_path  # noqa: F401
+from harness import equal, eventually
+from job_machines import LOAD, machines
 from nodes import run_tests
-from replicas import NODES, eventually
-from replicated_jobs import LOAD, machines
-from serve import equal
+from replica_cluster import NODES
 
 
 def destroy(on, *which):

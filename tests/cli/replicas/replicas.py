@@ -18,78 +18,13 @@ import time
 import urllib.request
 
 import search_path  # noqa: F401
-import serve
-from harness import PATIENCE, eventually  # noqa: F401  (other tests import PATIENCE from here)
-from serve import SLOW, Client, Server, batch, equal, string, values
-from transactions import Producer
+from harness import SLOW, SPOOL, Client, Server, batch, equal, eventually, string, wait_idle
+from ports import free_ports
+from raw_producer import Producer
+from raw_requests import create, epoch_end, latest, metadata, partitions
+from replica_cluster import NODES, Cluster, clean_up
 
-from ports import free_ports  # noqa: E402
-
-NODES = (1, 2, 3)
 INVALID_REPLICATION_FACTOR, INVALID_REPLICA_ASSIGNMENT = 38, 39
-
-
-def clean_up(root):
-    for process in serve.Server.running:
-        if process.poll() is None:
-            process.kill()  # also one that is stopped
-            process.wait()
-    shutil.rmtree(root, ignore_errors=True)
-
-
-def metadata(server, topic, make=False):
-    """Brokers, controller, error and {partition: (error, leader, isr)} by Metadata version 4."""
-    reply = Client(server).ask(3, 4, struct.pack(">i", 1) + string(topic) + bytes([make]))
-    at = 4
-
-    def take(form):
-        nonlocal at
-        found = struct.unpack_from(">" + form, reply, at)
-        at += struct.calcsize(">" + form)
-        return found[0]
-
-    def skip_string():
-        nonlocal at
-        size = take("h")
-        at += max(size, 0)
-
-    def numbers():
-        return [take("i") for _ in range(take("i"))]
-
-    brokers = []
-    for _ in range(take("i")):
-        brokers.append(take("i"))
-        skip_string(), take("i"), skip_string()
-    skip_string()
-    controller = take("i")
-    equal(take("i"), 1)
-    problem = take("h")
-    skip_string(), take("b")
-    out = {}
-    for _ in range(take("i")):
-        error, number, leader = take("h"), take("i"), take("i")
-        numbers()  # replicas
-        out[number] = (error, leader, numbers())
-    return brokers, controller, problem, out
-
-
-def partitions(server, topic, make=False):
-    """As above; nothing where nobody answers."""
-    try:
-        return metadata(server, topic, make)[3]
-    except (OSError, AssertionError):
-        return {}
-
-
-def create(server, topic, replicas=-1, assignment=None, only_check=False):
-    """CreateTopics version 2: the error."""
-    body = struct.pack(">i", 1) + string(topic)
-    body += struct.pack(">ih", 1 if assignment is None else -1, replicas)
-    body += struct.pack(">i", 0 if assignment is None else 1)
-    if assignment is not None:
-        body += struct.pack(">ii%di" % len(assignment), 0, len(assignment), *assignment)
-    reply = Client(server).ask(19, 2, body + struct.pack(">iib", 0, 30000, only_check))
-    return struct.unpack_from(">h", reply, 4 + 4 + 2 + len(topic))[0]
 
 
 def grow(server, topic, partitions):
@@ -99,100 +34,10 @@ def grow(server, topic, partitions):
     return struct.unpack_from(">h", reply, 4 + 4 + 2 + len(topic))[0]
 
 
-def epoch_end(server, topic, epoch):
-    """OffsetForLeaderEpoch version 2, of partition 0: where the epoch ends; nothing on an error."""
-    reply = Client(server).ask(23, 2, struct.pack(">i", 1) + string(topic) +
-                               struct.pack(">iiii", 1, 0, -1, epoch))
-    error, _, found, end = struct.unpack(">hiiq", reply[-18:])
-    return (found, end) if error == 0 else None
-
-
-def latest(client, topic):
-    """ListOffsets version 1, of partition 0: (error, offset)."""
-    reply = client.ask(2, 1, struct.pack(">ii", -1, 1) + string(topic) +
-                       struct.pack(">iiq", 1, 0, -1))
-    error, _, offset = struct.unpack(">hqq", reply[-18:])
-    return error, offset
-
-
-class Cluster:
-    def __init__(self, root):
-        self.root = root
-        ports = free_ports(2 * len(NODES))
-        self.ports = dict(zip(NODES, ports))
-        self.metrics = dict(zip(NODES, ports[len(NODES):]))
-        self.servers = {}
-
-    def directory(self, node):
-        return os.path.join(self.root, f"node{node}")
-
-    def start(self, node, *more, peers=NODES):
-        named = ",".join(f"{n}@127.0.0.1:{self.ports[n]}" for n in peers)
-        self.servers[node] = Server(self.directory(node), "--node-id", str(node), "--peers", named,
-                                    "-c", "min.insync.replicas=2", "--metrics",
-                                    f"127.0.0.1:{self.metrics[node]}", *more)
-
-    def requests(self, name):
-        """How many of these all nodes have answered."""
-        found = 0
-        for node in self.servers:
-            with urllib.request.urlopen(f"http://127.0.0.1:{self.metrics[node]}/metrics",
-                                        timeout=20 * SLOW) as r:
-                found += sum(int(line.split()[-1]) for line in r.read().decode().splitlines()
-                             if f'_count{{request="{name}"}}' in line)
-        return found
-
-    def kill(self, node):
-        equal(self.servers.pop(node).end(signal.SIGKILL)[0], -signal.SIGKILL)
-
-    def leader(self, topic="t", but=None):
-        """Who leads partition 0, as all that are there say."""
-        def find():
-            said = {partitions(s, topic).get(0, (0, -1))[1] for s in self.servers.values()}
-            return said.pop() if len(said) == 1 and said.isdisjoint({-1, but}) else None
-        return eventually("a leader", find)
-
-    def all_in_sync(self, topic="t"):
-        eventually("all in sync", lambda: all(
-            len(partitions(s, topic).get(0, (0, 0, []))[2]) == 3 for s in self.servers.values()))
-
-    def write(self, number, topic="t"):
-        """Until it is acknowledged; gives the offset."""
-        def once():
-            for server in list(self.servers.values()):
-                try:
-                    error, base = Client(server).produce(topic, batch([b"%d" % number]))
-                except (OSError, AssertionError):
-                    continue
-                if error == 0:
-                    return (base,)
-            return None
-        return eventually(f"record {number}", once)[0]
-
-    def end_of(self, topic):
-        return Client(self.servers[self.leader(topic)]).fetch(topic, 0)[1]
-
-    def read(self, topic="t"):
-        return self.read_from(topic, 0)
-
-    def read_from(self, topic, offset):
-        client = Client(self.servers[self.leader(topic)])
-        out = {}
-        # One that leads since this moment may not know yet up to where all have the records.
-        end = eventually("the end", lambda: [e for e in [latest(client, topic)] if e[0] == 0])[0][1]
-        while offset < end:
-            error, _, records = client.fetch(topic, offset)
-            equal(error, 0)
-            for base, found in values(records):
-                out.update((base + i, v) for i, v in enumerate(found))
-                offset = base + len(found)
-        return out
-
-
 def test_describes_cluster(cluster):
     """By the directory of a member, while its server runs and after it."""
     def describe(node, *more):
-        done = subprocess.run([serve.SPOOL, "-d", cluster.directory(node), "topics", "describe",
+        done = subprocess.run([SPOOL, "-d", cluster.directory(node), "topics", "describe",
                                "--cluster", *more], capture_output=True, text=True, timeout=60)
         equal(done.returncode, 0)
         expected = "only one copy of 'alone'" if node in cluster.servers else "out of date"
@@ -222,7 +67,7 @@ def test_removes_node(cluster, node):
     """One that is gone for good gets no new partitions; one that nobody knows is an error."""
     def remove(number, *more):
         at = f"{NODES[0]}@127.0.0.1:{cluster.ports[NODES[0]]}"
-        return subprocess.run([serve.SPOOL, "serve", "--peers", at, "--remove-node", str(number), *more],
+        return subprocess.run([SPOOL, "serve", "--peers", at, "--remove-node", str(number), *more],
                               capture_output=True, text=True, timeout=60)
     unknown = remove(7)
     equal((unknown.returncode, unknown.stderr),
@@ -249,7 +94,7 @@ def refuses_writers(directory):
     for argv, said in ((("produce", "t"), "node that is not running"),
                        (("topics", "create", "new"), "node that is not running"),
                        (("serve", "--listen", "127.0.0.1:0"), "start it with --peers")):
-        done = subprocess.run([serve.SPOOL, "-d", directory, *argv], input="lost\n", text=True,
+        done = subprocess.run([SPOOL, "-d", directory, *argv], input="lost\n", text=True,
                               stderr=subprocess.PIPE, timeout=60)
         equal((done.returncode, said in done.stderr or done.stderr), (4, True))
 
@@ -306,9 +151,9 @@ class StuckProducer:
 
     def __init__(self, cluster):
         servers = ",".join(f"127.0.0.1:{s.port}" for s in cluster.servers.values())
-        self.process = subprocess.Popen([serve.SPOOL, "produce", "lines", "-b", servers],
+        self.process = subprocess.Popen([SPOOL, "produce", "lines", "-b", servers],
                                         stdin=subprocess.PIPE, stderr=subprocess.PIPE)
-        serve.Server.running.append(self.process)
+        Server.running.append(self.process)
         self.feed(1)
         eventually("the lines", lambda: cluster.end_of("lines") == 50000)
 
@@ -322,7 +167,7 @@ class StuckProducer:
 
     def end(self):
         threading.Thread(target=self.feed, args=(20,), daemon=True).start()
-        serve.wait_idle(self.process)
+        wait_idle(self.process)
         self.process.send_signal(signal.SIGTERM)
 
     def check(self):
@@ -366,15 +211,15 @@ def test_describes_without_leader(cluster):
     """A partition whose only node is away hides nothing of the others."""
     equal(create(cluster.servers[1], "alone", assignment=[3]), 0)
     cluster.leader("alone")
-    unwritten = subprocess.run([serve.SPOOL, "-d", cluster.directory(3), "consume", "alone"],
+    unwritten = subprocess.run([SPOOL, "-d", cluster.directory(3), "consume", "alone"],
                                capture_output=True, text=True, timeout=60 * SLOW)
     cluster.kill(3)
     some = f"127.0.0.1:{cluster.servers[1].port}"
     eventually("no leader", lambda: partitions(cluster.servers[1], "alone")[0][1] == -1)
-    done = subprocess.run([serve.SPOOL, "-b", some, "topics", "describe", "alone", "trimmed",
+    done = subprocess.run([SPOOL, "-b", some, "topics", "describe", "alone", "trimmed",
                            "--format", "jsonl"], capture_output=True, text=True, timeout=60 * SLOW)
     equal((done.returncode, done.stderr), (0, ""))
-    local = subprocess.run([serve.SPOOL, "-d", cluster.directory(1), "consume", "alone"],
+    local = subprocess.run([SPOOL, "-d", cluster.directory(1), "consume", "alone"],
                            capture_output=True, text=True, timeout=60 * SLOW)
     equal((local.returncode, f"no replica of alone-0\nhint: use -b {some} " in local.stderr or
            local.stderr), (0, True))
@@ -396,7 +241,7 @@ def test_reads_what_has_a_leader(cluster):
         {number: p[1] for number, p in found.items()})(partitions(first, "apart")))
     equal(sorted(leaders.values()), [1, 2, 3])
     away = next(number for number, node in leaders.items() if node == 3)
-    run = [serve.SPOOL, "-b", f"127.0.0.1:{first.port}"]
+    run = [SPOOL, "-b", f"127.0.0.1:{first.port}"]
 
     def write(number, value):
         subprocess.run([*run, "produce", "apart", "-p", str(number)], input=value, check=True,
@@ -444,7 +289,7 @@ def test_reads_what_has_a_leader(cluster):
 def test_local_commands(cluster):
     """A topic that they make is led by the node whose directory it is."""
     def run(node, *words, stdin=None):
-        done = subprocess.run([serve.SPOOL, "-d", cluster.directory(node), *words], input=stdin,
+        done = subprocess.run([SPOOL, "-d", cluster.directory(node), *words], input=stdin,
                               capture_output=True, text=True, timeout=60 * SLOW)
         equal(done.returncode, 0)
         assert not done.stderr if node in cluster.servers else "out of date" in done.stderr, done.stderr
@@ -473,7 +318,7 @@ def test_one_process_a_node(cluster):
     """A slip in --node-id costs no other node its place."""
     port = cluster.ports[1]
     second = subprocess.run(
-        [serve.SPOOL, "serve", "-d", os.path.join(cluster.root, "second"), "--node-id", "3",
+        [SPOOL, "serve", "-d", os.path.join(cluster.root, "second"), "--node-id", "3",
          "--listen", "127.0.0.1:0", "--join", f"127.0.0.1:{port}", "--peer-listen",
          f"127.0.0.1:{free_ports(1)[0]}"], capture_output=True, text=True, timeout=60 * SLOW)
     equal((second.returncode, "node 3 is already running" in second.stderr or second.stderr),

@@ -7,9 +7,10 @@ import tempfile
 import threading
 
 import search_path  # noqa: F401
-from cluster_faults import faults
-from replicas import NODES, PATIENCE, Cluster, clean_up, eventually
-from replicas_reassign import run
+import fault_proxy as faults
+from harness import PATIENCE
+from replica_cluster import NODES, Cluster, clean_up, healthy
+from text_commands import run
 
 # The API key at which the node dies, the command, and a part of its output.
 STEPS = (
@@ -57,13 +58,6 @@ class ProxiedCluster(Cluster):
         self.restart = threading.Timer(0.3, self.start, [node])
         self.restart.start()
         raise faults.Disconnect
-
-
-def healthy(cluster):
-    def seen_by(node):
-        out = run("-d", cluster.directory(node), "topics", "describe", "--cluster", status=None).stdout
-        return "NODES: 1,2,3" in out and "UNDER-REPLICATED: 0  OFFLINE: 0" in out
-    eventually("a healthy cluster", lambda: all(map(seen_by, NODES)))
 
 
 def main():

@@ -7,8 +7,9 @@ import tempfile
 from concurrent.futures import ThreadPoolExecutor
 
 import search_path  # noqa: F401
-from replicas import NODES, Cluster, clean_up, create, eventually, metadata
-from serve import Client, batch, equal
+from harness import Client, batch, equal, eventually
+from raw_requests import create, metadata
+from replica_cluster import NODES, Cluster, clean_up
 
 RECORDS = batch([bytes(512 << 10)])
 INITIAL_WINDOW = 4  # in batches of that size

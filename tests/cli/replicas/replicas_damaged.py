@@ -11,9 +11,9 @@ import sys
 import tempfile
 
 import search_path  # noqa: F401
-import serve
-from replicas import NODES, Cluster, clean_up, create, eventually, partitions
-from serve import Client, batch, equal, values
+from harness import SPOOL, Client, batch, equal, eventually, values
+from raw_requests import create, partitions
+from replica_cluster import NODES, Cluster, clean_up
 
 SEGMENT = "0" * 20 + ".log"
 
@@ -105,7 +105,7 @@ def test_only_replica_keeps_its_offsets(cluster):
     equal({path: os.path.getsize(path) for path in sizes}, sizes)
     for topic in harms:
         equal(cluster.read_from(topic, 3), {3: b"3"})
-        done = subprocess.run([serve.SPOOL, "-d", cluster.directory(1), "consume", topic],
+        done = subprocess.run([SPOOL, "-d", cluster.directory(1), "consume", topic],
                               capture_output=True, timeout=60, check=False)
         equal((topic, done.returncode, done.stdout), (topic, 6, b"0\n1\n"))
 

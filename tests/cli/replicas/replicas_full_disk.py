@@ -10,10 +10,9 @@ import sys
 import tempfile
 
 import search_path  # noqa: F401
-import serve
-from replicas import Cluster, create, eventually
-from replicas_moved import move
-from serve import Client, batch, equal, string
+from harness import Client, Server, batch, equal, eventually, string
+from raw_requests import create, move
+from replica_cluster import Cluster
 
 
 def on_full_disks(root):
@@ -56,7 +55,7 @@ def main():
         try:
             return on_full_disks(sys.argv[1])
         finally:
-            for process in serve.Server.running:
+            for process in Server.running:
                 if process.poll() is None:
                     process.kill()
                     process.wait()

@@ -18,33 +18,13 @@ import threading
 import time
 
 import search_path  # noqa: F401
-import serve
-from replicas import Cluster, clean_up, create, eventually, latest, partitions
-from serve import SLOW, Client, batch, equal, string, values
-from serve_groups import commit_body, error_of
-from transactions import Producer
+from harness import SLOW, SPOOL, Client, batch, equal, eventually, string, values
+from raw_producer import Producer
+from raw_requests import commit_body, create, elect, error_of, latest, move, partitions
+from replica_cluster import Cluster, clean_up
 
 NOT_LEADER_OR_FOLLOWER, OFFSET_NOT_AVAILABLE = 6, 78
 NOT_NOW = (14, 15, 16)  # a coordinator that loads, that there is none, and another node
-
-
-def compact(text):
-    return bytes([len(text) + 1]) + text.encode()
-
-
-def move(server, topic, nodes):
-    """AlterPartitionReassignments version 0, of partition 0."""
-    body = b"\0" + struct.pack(">i", 30000) + b"\2" + compact(topic) + b"\2" + struct.pack(">i", 0)
-    body += bytes([len(nodes) + 1]) + struct.pack(">%di" % len(nodes), *nodes) + b"\0\0\0"
-    reply = Client(server).ask(45, 0, body)
-    equal(reply[1 + 4:1 + 4 + 2], b"\0\0")
-
-
-def elect(server, topic):
-    """ElectLeaders version 0, of partition 0: the error."""
-    reply = Client(server).ask(43, 0, struct.pack(">i", 1) + string(topic) +
-                               struct.pack(">iii", 1, 0, 30000))
-    return struct.unpack_from(">h", reply, 4 + 4 + 2 + len(topic) + 4 + 4)[0]
 
 
 class Relay:
@@ -273,7 +253,7 @@ def test_copies_gaps(cluster):
     """A node that begins with an empty disk when a topic is not compacted any more."""
 
     def spool(*arguments, given=None):
-        return subprocess.run([serve.SPOOL, *arguments], input=given, stdout=subprocess.PIPE,
+        return subprocess.run([SPOOL, *arguments], input=given, stdout=subprocess.PIPE,
                               check=True, timeout=20 * SLOW).stdout
 
     def compacted():

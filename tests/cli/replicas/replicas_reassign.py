@@ -9,17 +9,11 @@ import subprocess
 import tempfile
 
 import search_path  # noqa: F401
-from replicas import NODES, PATIENCE, Cluster, clean_up, eventually
-from serve import SPOOL, equal
+from harness import PATIENCE, SPOOL, equal, eventually
+from replica_cluster import NODES, Cluster, clean_up
+from text_commands import run
 
 RECORDS = [str(n) for n in range(300)]
-
-
-def run(*argv, status=0, stdin=""):
-    done = subprocess.run([SPOOL, *argv], input=stdin, capture_output=True, text=True,
-                          timeout=PATIENCE)
-    assert status in (None, done.returncode), done
-    return done
 
 
 def plan_of(replicas, **more):

@@ -11,9 +11,9 @@ import sys
 import tempfile
 
 import search_path  # noqa: F401
-import serve
-from replicas import Cluster, clean_up, create, eventually, metadata
-from serve import SLOW, equal
+from harness import SLOW, SPOOL, equal, eventually
+from raw_requests import create, metadata
+from replica_cluster import Cluster, clean_up
 
 
 def test_keeps_its_records(cluster, node, written):
@@ -36,7 +36,7 @@ def test_begins_no_second_cluster(cluster):
     for name in glob.glob(os.path.join(cluster.directory(1), "spool.quorum*")):
         os.unlink(name)
     done = subprocess.run(
-        [serve.SPOOL, "serve", "-d", cluster.directory(1), "--listen", "127.0.0.1:0", "--node-id",
+        [SPOOL, "serve", "-d", cluster.directory(1), "--listen", "127.0.0.1:0", "--node-id",
          "1", "--peers", f"1@127.0.0.1:{cluster.ports[1]}"], stderr=subprocess.PIPE, text=True,
         timeout=60 * SLOW)
     equal((done.returncode, "no other node has made" in done.stderr or done.stderr), (4, True))

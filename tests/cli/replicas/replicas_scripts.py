@@ -9,10 +9,10 @@ import signal
 import subprocess
 
 import search_path  # noqa: F401
-from replicas import NODES, PATIENCE, create, eventually
-from serve import SPOOL, equal
-
+from harness import PATIENCE, SPOOL, equal, eventually
 from nodes import PATIENT, nodes, run_tests
+from raw_requests import create
+from replica_cluster import NODES
 
 
 def test_commands_follow_the_leaders():

@@ -11,8 +11,7 @@ import struct
 import tempfile
 
 import search_path  # noqa: F401
-from security_state import LOGIN_FAILED, SECURED, acl, add_admin, allowed, grant, login, revoke, spool
-
+from access_control import LOGIN_FAILED, SECURED, acl, add_admin, allowed, grant, login, revoke, spool
 from ports import free_ports
 from secure_broker import Broker, Client, until
 

@@ -16,10 +16,10 @@ import threading
 import types
 
 import search_path  # noqa: F401
-from replicas import NODES, PATIENCE, Cluster, clean_up, eventually, free_ports
-from replicas_admin_restart import healthy
-from replicas_reassign import run
-from serve import SPOOL, Client, Server, equal, string
+from harness import PATIENCE, SPOOL, Client, Server, equal, eventually, string
+from ports import free_ports
+from replica_cluster import NODES, Cluster, clean_up, healthy
+from text_commands import run
 
 # isort: split
 import venv_packages  # noqa: F401

@@ -4,7 +4,6 @@
 
 $SPOOL_SEED chooses the moments of the kills."""
 
-import contextlib
 import os
 import random
 import re
@@ -16,61 +15,13 @@ import time
 from pathlib import Path
 
 import search_path  # noqa: F401
-from nodes import PATIENT, nodes, run_tests
-from replicas import NODES, eventually
-from serve import SPOOL, Server, equal
+from harness import SPOOL, Server, equal, eventually
+from job_machines import LOAD, machines
+from nodes import run_tests
+from replica_cluster import NODES
 
 MANUAL = (Path(__file__).resolve().parents[3] / "man/spool-cluster.7.md").read_text()
 GROWTH = MANUAL.split("### Going from one replica to three")[1].split("###")[0]
-LOAD = "produce raw in.log --resume load.state"
-STAGE = "consume raw -g stage --to clean"
-
-
-class Machines:
-    """All share the working directory, so that a job has the same paths on each."""
-
-    def __init__(self, cluster):
-        self.cluster, self.lines = cluster, []
-
-    def __call__(self, node, line, **more):
-        return self.cluster.spool(node, *shlex.split(line), **more)
-
-    def write(self, count):
-        new = [str(len(self.lines) + n) for n in range(count)]
-        with open("in.log", "a", encoding="ascii") as log:
-            log.write("".join(line + "\n" for line in new))
-        self.lines += new
-
-    def work(self, node):
-        self.write(10)
-        return self(node, LOAD).stderr + self(node, STAGE).stderr
-
-    def stored(self, topic="raw"):
-        return self.cluster.remote("consume", topic).stdout.split()
-
-    def await_state(self, node, state):
-        files = [Path(self.cluster.directory(n), "spool.brokers") for n in self.cluster.servers]
-        eventually(f"node {node} to be {state}", lambda: all(
-            file.exists() and re.search(rf"^node {node} \S+ {state} ", file.read_text(), re.M) for file in files))
-
-    def lose(self, node):
-        self.cluster.kill(node)
-        shutil.rmtree(self.cluster.directory(node))
-        self.await_state(node, "fenced")
-
-    def start(self, *which):
-        for node in which:
-            self.cluster.start(node)
-        for node in which:
-            self.await_state(node, "live")
-        eventually("the nodes to be in sync", lambda: all(
-            self.cluster.get(self.cluster.health[n], "/in-sync")[0] == 200 for n in self.cluster.servers))
-
-
-@contextlib.contextmanager
-def machines(*options, start=True):
-    with nodes(*PATIENT, *options, start=start) as cluster, contextlib.chdir(cluster.root):
-        yield Machines(cluster)
 
 
 def test_from_one_directory_to_the_loss_of_its_machine():

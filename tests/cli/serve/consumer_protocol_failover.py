@@ -4,8 +4,10 @@
 import tempfile
 
 import search_path  # noqa: F401
-from consumer_protocol import FAST, Member, balanced, committed, spool
-from replicas import NODES, Cluster, clean_up, eventually, metadata, partitions
+from consumer_members import FAST, Member, balanced, committed, spool
+from harness import eventually
+from raw_requests import metadata, partitions
+from replica_cluster import NODES, Cluster, clean_up
 
 
 def main(cluster):

@@ -13,7 +13,12 @@ import sys
 import tempfile
 from collections import Counter
 
-from consumer_protocol import Broker, Consumer, spool, until
+import search_path  # noqa: F401
+from consumer_members import spool
+from secure_broker import Broker, until
+
+import venv_packages  # noqa: F401
+from confluent_kafka import Consumer
 
 MEMBERS, PARTITIONS, RECORDS_PER_ROUND = 50, 100, 500
 SESSION_MS = 20_000  # a member that stalls for longer shares its partitions with their next owner

@@ -5,8 +5,9 @@ import struct
 import tempfile
 
 import search_path  # noqa: F401
-from consumer_protocol import FAST, Broker, Member, balanced, spool
+from consumer_members import FAST, Member, balanced, spool
 from fault_proxy import Disconnect, FaultProxy
+from secure_broker import Broker
 
 CONSUMER_GROUP_HEARTBEAT = 68
 # How a response ends that assigns one half of the topic.

@@ -6,8 +6,8 @@ import subprocess
 import sys
 
 import search_path  # noqa: F401
-import serve
-from replicas import free_ports
+from harness import SPOOL, main
+from ports import free_ports
 from side_files import versioned
 
 
@@ -17,7 +17,7 @@ def test_refused(root):
         file = pathlib.Path(root, kind, f"spool.{kind}")
         file.parent.mkdir()
         file.write_text(versioned(kind, 12))
-        done = subprocess.run([serve.SPOOL, "serve", "-d", file.parent, "--listen", "127.0.0.1:0",
+        done = subprocess.run([SPOOL, "serve", "-d", file.parent, "--listen", "127.0.0.1:0",
                                "--stdin-eof-exits", *flags], input="", capture_output=True, text=True, check=False)
         assert done.returncode != 0 and "has version 12" in done.stderr, done
         assert "upgrade spool" in done.stderr and "delete" not in done.stderr, done
@@ -25,4 +25,4 @@ def test_refused(root):
 
 
 if __name__ == "__main__":
-    sys.exit(serve.main(globals()))
+    sys.exit(main(globals()))

@@ -6,9 +6,9 @@ import socket
 import struct
 import sys
 
-import serve
-from serve import Client, Server, batch, equal, string, values
-from serve_groups import commit_body, eventually
+import search_path  # noqa: F401
+from harness import Client, Server, batch, equal, eventually, main, string, values
+from raw_requests import commit_body
 
 TOPIC = struct.pack(">i", 1) + string("t")
 CREATE = 19, 2, TOPIC + struct.pack(">ihiiib", 1, 1, 0, 0, 60000, 0)
@@ -64,4 +64,4 @@ def test_waiting_requests_outlast_their_client(root):
 
 
 if __name__ == "__main__":
-    sys.exit(serve.main(globals()))
+    sys.exit(main(globals()))

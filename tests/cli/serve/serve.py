@@ -13,8 +13,8 @@ import sys
 import time
 
 import search_path  # noqa: F401
-from harness import SLOW, SPOOL, Client, Server, batch, equal, main, spool, string, values
-from harness import crc32c, run, varint, wait_idle  # noqa: F401  (other tests import them from here)
+from checksums import crc32c
+from harness import SLOW, SPOOL, Client, Server, batch, equal, main, spool, string, values, wait_idle
 
 
 def test_produce_and_fetch(root):

@@ -14,14 +14,12 @@ import subprocess
 import sys
 import tempfile
 import time
-import zlib
 
 import search_path  # noqa: F401
-from harness import eventually
-from serve import Client, Server, SLOW, SPOOL, batch, crc32c, equal, string, varint
+from gzip_bomb import MIB, bomb
+from harness import SLOW, Client, Server, batch, equal, eventually, string
 
 SANITIZED = bool(os.environ.get("SPOOL_SANITIZE"))
-MIB = 1 << 20
 
 
 def memory(server):
@@ -200,21 +198,6 @@ def test_long_frames(root):
     for c in promised:
         c.socket.sendall(struct.pack(">i", 100 << 20) + bytes(1000))
     w.well(30)
-
-
-def bomb(mib):
-    """A batch of a record of that size, which gzip makes a thousand times smaller."""
-    pack = zlib.compressobj(9, zlib.DEFLATED, 31)
-    size = mib * MIB
-    body = b"\0" + varint(0) + varint(0) + varint(-1) + varint(size)
-    out = pack.compress(varint(len(body) + size + 1) + body)
-    zeros = bytes(MIB)
-    for _ in range(mib):
-        out += pack.compress(zeros)
-    out += pack.compress(varint(0)) + pack.flush()
-    now = int(time.time() * 1000)
-    tail = struct.pack(">hiqqqhii", 1, 0, now, now, -1, -1, -1, 1) + out
-    return struct.pack(">qiibI", 0, len(tail) + 9, -1, 2, crc32c(tail)) + tail
 
 
 def test_decompression_bomb(root):

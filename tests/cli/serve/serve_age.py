@@ -6,9 +6,9 @@ import sys
 from pathlib import Path
 
 import search_path  # noqa: F401
-from serve import Client, Server, batch, equal, main, spool
-from serve_groups import eventually
-from transactions import Producer, compact
+from harness import Client, Server, batch, equal, eventually, main, spool
+from raw_producer import Producer
+from wire_fields import compact
 
 LATEST_KEPT = 100
 

@@ -5,7 +5,8 @@ import os
 import sys
 import time
 
-from serve import Client, Server, batch, equal, main
+import search_path  # noqa: F401
+from harness import Client, Server, batch, equal, main
 
 BATCHES = 6
 

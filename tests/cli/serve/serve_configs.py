@@ -11,26 +11,15 @@ import subprocess
 import tempfile
 
 import search_path  # noqa: F401
-from replicas import NODES, Cluster, clean_up, create, eventually, partitions
-from serve import SPOOL, Client, Server, batch, equal, spool, string
+from harness import SPOOL, Client, Server, batch, equal, eventually, spool, string
+from raw_configs import BROKER, GROUP, ONE, TOPIC, alter
+from raw_requests import create
+from replica_cluster import NODES, Cluster, clean_up, isr
 
-TOPIC, BROKER, GROUP = b"\x02", b"\x04", b"\x20"
 STATIC, DEFAULT, OF_GROUP = 4, 5, 8
 INVALID_CONFIG, INVALID_REQUEST = 40, 42
 SESSION, HEARTBEAT = "consumer.session.timeout.ms", "consumer.heartbeat.interval.ms"
 ODD_GROUP = "a b/\n\u00e9"
-ONE = struct.pack(">i", 1)
-
-
-def alter(client, kind, resource, configs, error=0, validate_only=False):
-    """Returns the error message. A value of None deletes the config."""
-    body = ONE + kind + string(resource) + struct.pack(">i", len(configs))
-    for name, value in configs.items():
-        body += string(name) + bytes([value is None]) + string(value or "")
-    reply = client.ask(44, 0, body + bytes([validate_only]))
-    code, size = struct.unpack_from(">hh", reply, 8)
-    assert code == error, (configs, reply)
-    return reply[12:12 + max(size, 0)].decode()
 
 
 def describe(server, kind, resource, name):
@@ -174,10 +163,6 @@ def test_replicated_group_configs(cluster):
     start(cluster, 3)
     expect(HEARTBEAT, ("5000", DEFAULT))
     expect(SESSION, ("50000", OF_GROUP))
-
-
-def isr(cluster, topic):
-    return sorted(partitions(cluster.servers[1], topic).get(0, (0, 0, []))[2])
 
 
 def test_internal_topics(cluster):

@@ -15,10 +15,9 @@ import sys
 import time
 
 import search_path  # noqa: F401
-import serve
 from diagnostics import without_torn_batches
-from harness import eventually
-from serve import SLOW, SPOOL, Client, Server, batch, equal, spool, string
+from harness import SLOW, SPOOL, Client, Server, batch, equal, eventually, run, spool, string
+from raw_requests import commit_body, error_of
 
 PATIENCE = 30 * SLOW
 
@@ -315,16 +314,6 @@ def test_commits_in_order(root):
             equal(client.receive(sent)[-2:], b"\0\0")
         equal(committed(), n + 1)
     equal(server.end(), (0, b"", b""))
-
-
-def commit_body(topic, offset, group="g", partition=0):
-    """OffsetCommit version 7, by nobody in particular; what ends its reply is the error."""
-    return (string(group) + struct.pack(">i", -1) + string("") + struct.pack(">hi", -1, 1) +
-            string(topic) + struct.pack(">iiqi", 1, partition, offset, -1) + string(""))
-
-
-def error_of(reply):
-    return struct.unpack(">h", reply[-2:])[0]
 
 
 def delete_group(client):
@@ -638,7 +627,7 @@ def test_a_stopped_member(root):
 def main():
     for name, test in list(globals().items()):
         if name.startswith("test_") and (len(sys.argv) < 2 or name in sys.argv[1:]):
-            serve.run(name, test)
+            run(name, test)
 
 
 if __name__ == "__main__":

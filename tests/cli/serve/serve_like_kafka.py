@@ -13,9 +13,12 @@ import tempfile
 import time
 
 import search_path  # noqa: F401
-from replicas import NODES, Cluster, clean_up, create, eventually, metadata
-from serve import SPOOL, Client, Server, crc32c, equal, string, varint
-from transactions import Producer, compact
+from checksums import crc32c
+from harness import SPOOL, Client, Server, equal, eventually, string, varint
+from raw_producer import Producer
+from raw_requests import create, metadata
+from replica_cluster import NODES, Cluster, clean_up
+from wire_fields import compact
 
 UNKNOWN_PARTITION, TIMED_OUT, INVALID_TIMESTAMP, INVALID_REQUEST, INVALID_RECORD = 3, 7, 32, 42, 87
 GZIP, LZ4, APPEND_TIME = 1, 3, 8

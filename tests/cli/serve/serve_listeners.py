@@ -13,10 +13,9 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import search_path  # noqa: F401
-from serve import equal
-from serve_admin import BROKER, FROM_DEFAULT, FROM_START, SET, Admin
-
+from harness import equal
 from ports import free_ports
+from raw_admin import BROKER, FROM_DEFAULT, FROM_START, SET, Admin
 from secure_broker import SPOOL, TIMEOUT, Broker, Client, certificate, plain_users, string, until
 
 INVALID_CONFIG = 40

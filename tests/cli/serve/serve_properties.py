@@ -6,10 +6,9 @@ import subprocess
 import urllib.error
 
 import search_path  # noqa: F401
-from serve import SPOOL, Server, equal, main
-from serve_admin import get
-
+from harness import SPOOL, Server, equal, main
 from ports import free_ports
+from raw_admin import get
 
 
 def start(root, lines, *more, status=0, directory=("-d", "log")):

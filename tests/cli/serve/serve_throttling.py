@@ -8,8 +8,8 @@ import subprocess
 import tempfile
 
 import search_path  # noqa: F401
+from harness import Client, batch
 from secure_broker import SPOOL, TIMEOUT, Broker, string, until
-from serve import Client, batch
 
 PRODUCE, FETCH = "producer_byte_rate", "consumer_byte_rate"
 USER, ANY_CLIENT = [("user", "ANONYMOUS")], [("client-id", None)]

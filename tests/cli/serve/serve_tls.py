@@ -14,7 +14,8 @@ import tempfile
 from pathlib import Path
 
 import search_path  # noqa: F401
-import serve
+import harness
+from harness import batch
 from secure_broker import SPOOL, TIMEOUT, Broker, Client, certificate, until, write_jks
 
 LISTENER = {"listeners": "SSL://127.0.0.1:0", "ssl.keystore.location": "broker.all"}
@@ -43,7 +44,7 @@ def context(version):
 
 
 def connect(broker, version):
-    client = serve.Client(broker)
+    client = harness.Client(broker)
     client.socket = context(version).wrap_socket(client.socket, server_hostname="localhost")
     return client
 
@@ -81,7 +82,7 @@ def send_with_split_record(broker, version, frame):
 
 def test_transport():
     value = random.Random(1).randbytes(700_000)
-    large, small = serve.batch([value]), serve.batch([value[:30_000]])
+    large, small = batch([value]), batch([value[:30_000]])
     with start({}) as broker:
         for version in VERSIONS:
             client, topic = connect(broker, version), version.name

@@ -16,10 +16,9 @@ import threading
 import time
 
 import search_path  # noqa: F401
-import serve
 from diagnostics import without_torn_batches
-from replicas import eventually, free_ports
-from serve import SLOW, SPOOL, Server, equal, spool, wait_idle
+from harness import SLOW, SPOOL, Server, equal, eventually, main, spool, wait_idle
+from ports import free_ports
 
 
 def run(directory, argv, stdin=b""):
@@ -534,4 +533,4 @@ def test_a_writer_beside_a_node_that_restarts(root):
 
 
 if __name__ == "__main__":
-    sys.exit(serve.main(globals()))
+    sys.exit(main(globals()))

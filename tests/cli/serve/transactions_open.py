@@ -10,8 +10,9 @@ import signal
 import sys
 import time
 
-from serve import Server, batch, equal, main, spool
-from transactions import Producer, read
+import search_path  # noqa: F401
+from harness import Server, batch, equal, main, spool
+from raw_producer import Producer, read
 
 
 def rows(log, *argv):

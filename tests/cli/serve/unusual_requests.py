@@ -5,7 +5,8 @@ import struct
 
 import search_path  # noqa: F401
 from harness import Server, batch, crc32c, equal, eventually, main, spool, string, varint
-from transactions import Producer, compact
+from raw_producer import Producer
+from wire_fields import compact
 
 CORRUPT_MESSAGE, INVALID_TOPIC, INVALID_GROUP_ID, INVALID_REQUEST, INVALID_RECORD, FENCED = 2, 17, 24, 42, 87, 90
 OUT_OF_ORDER = 45

@@ -6,9 +6,10 @@ import subprocess
 import threading
 
 import search_path  # noqa: F401
-from cluster_services import ADD_PARTITIONS, END_TXN, without
 from fault_proxy import Disconnect, FaultProxy
 from hints import broker, environment, main, run, stops, values
+from protocol_numbers import ADD_PARTITIONS, END_TXN
+from proxied_broker import without
 from secure_broker import TIMEOUT, until
 
 ACLS = ("-c", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer")

@@ -12,7 +12,7 @@ import tempfile
 from pathlib import Path
 
 import search_path  # noqa: F401
-from serve import SPOOL, Server, equal
+from harness import SPOOL, Server, equal
 
 EPOCH_MS = 1_700_000_000_000
 

@@ -10,7 +10,8 @@ import sys
 import zlib
 
 import search_path  # noqa: F401
-from serve import SPOOL, Client, Server, batch, crc32c, equal, main
+from checksums import crc32c
+from harness import SPOOL, Client, Server, batch, equal, main
 
 LOG = "00000000000000000000.log"
 UNSUPPORTED_FOR_MESSAGE_FORMAT = 43

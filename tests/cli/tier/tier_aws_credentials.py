@@ -9,11 +9,9 @@ from datetime import datetime, timedelta, timezone
 from urllib.parse import parse_qsl
 
 import search_path  # noqa: F401
-from serve import Client, Server
-from tier_s3 import Bucket
-
-# isort: split
+from harness import Client, Server
 from s3 import FaultProxy, Moto
+from s3_scenarios import Bucket
 from tiered import run_tests, until
 
 SECRET = "temporary/secret"

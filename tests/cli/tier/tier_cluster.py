@@ -8,9 +8,9 @@ import signal
 import threading
 
 import search_path  # noqa: F401
-from replicas import NODES, Cluster, epoch_end, eventually, metadata
-from serve import Client, Server, values
-
+from harness import Client, Server, eventually, values
+from raw_requests import epoch_end, metadata
+from replica_cluster import NODES, Cluster
 from s3 import FaultProxy, Moto
 from tiered import Directory, files_in, run_tests
 

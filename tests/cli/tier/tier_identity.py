@@ -5,11 +5,9 @@
 import shutil
 
 import search_path  # noqa: F401
-from serve import Server
-from tier_s3 import Bucket
-
-# isort: split
+from harness import Server
 from s3 import FaultProxy, Moto
+from s3_scenarios import Bucket
 from tiered import TIERED, Directory, files_in, lines, run_tests, until
 
 WRONG = "AWS_ENDPOINT_URL or AWS_PROFILE may point to another server"

@@ -3,53 +3,12 @@
 """Tiered storage on S3, against moto behind a proxy: faults and transfer sizes."""
 
 import search_path  # noqa: F401
-from s3 import SECRET_KEY, FaultProxy, Moto, Request
-from tiered import Directory, files_in, lines, run_tests
+import s3_scenarios
+from s3 import FaultProxy, Moto, Request
+from s3_scenarios import LARGE, LARGE_COUNT, Bucket
+from tiered import Directory, lines, run_tests
 
-LARGE_COUNT = 9000  # 9 MB, which takes two parts of a multipart upload
-LARGE = lines(0, LARGE_COUNT, 1000)
-
-
-class Bucket:
-    def __init__(self, root, s3, proxy, prefix="a/b"):
-        proxy.fault = None
-        self.s3, self.name, self.prefix = s3, s3.bucket(), prefix
-        self.url = f"s3://{self.name}/{prefix}"
-        self.env = {**s3.env, "AWS_ENDPOINT_URL": proxy.endpoint}
-        self.log = Directory(root / self.name, self.env).create(self.url, "-c", "segment.bytes=100M")
-
-    def keys(self):
-        found = self.s3.client.list_objects_v2(Bucket=self.name).get("Contents", [])
-        return [entry["Key"].removeprefix(self.prefix + "/") for entry in found]
-
-    def uploads(self):
-        return self.s3.client.list_multipart_uploads(Bucket=self.name).get("Uploads", [])
-
-    def check(self, text):
-        assert self.log.run("consume", "t") == text
-        assert len(self.log.local_segments()) == 1 and not self.uploads()
-        self.log.check_objects(self.keys())
-
-
-def test_round_trip(root, s3, proxy):
-    bucket = Bucket(root, s3, proxy, "odd+ prefix%ä&=")
-    three_parts = lines(0, 20_000, 1000)
-    bucket.log.run("produce", "t", stdin=three_parts)
-    bucket.log.run("topics", "offload", "--roll")
-    bucket.log.add_segments(20_000, 2).run("topics", "verify")
-    bucket.check(three_parts + lines(20_000, 20_200))
-    assert not any(SECRET_KEY.encode() in data for data in files_in(bucket.log.path).values())
-
-    proxy.bytes_down = 0
-    assert bucket.log.run("consume", "t", "-o", 12_345, "-c", 1) == lines(12_345, 12_346, 1000)
-    assert proxy.bytes_down < 5_000_000, proxy.bytes_down
-
-    restored = Directory(root / "restored", bucket.env)
-    restored.run("topics", "restore", bucket.url)
-    assert restored.run("consume", "t", "-o", 20_000) == lines(20_000, 20_200)
-    bucket.log.run("topics", "delete", "t", "-y")
-    assert bucket.keys() == ["spool.store"]
-    restored.fails(6, "is missing", "consume", "t")
+test_round_trip = s3_scenarios.test_round_trip
 
 
 def test_a_name_whose_first_address_refuses(root, s3, proxy):

@@ -10,11 +10,9 @@ import time
 from pathlib import Path
 
 import search_path  # noqa: F401
-from serve import Client, Server, values
-from tier_s3 import LARGE, Bucket
-
-# isort: split
+from harness import Client, Server, values
 from s3 import ACCESS_KEY, SECRET_KEY, FaultProxy, Moto, Request
+from s3_scenarios import LARGE, Bucket
 from tiered import TIERED, Directory, lines, run_tests
 
 KAFKA_STORAGE_ERROR = 56

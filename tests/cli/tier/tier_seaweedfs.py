@@ -5,14 +5,13 @@ import os
 import sys
 
 import search_path  # noqa: F401
-import tier_s3
-import tier_s3_kills
+import s3_scenarios
 from s3 import FaultProxy, SeaweedFS
-from tier_s3 import Bucket
+from s3_scenarios import Bucket
 from tiered import run_tests
 
-test_round_trip = tier_s3.test_round_trip
-test_killed_during_upload = tier_s3_kills.test_killed_during_upload
+test_round_trip = s3_scenarios.test_round_trip
+test_killed_during_upload = s3_scenarios.test_killed_during_upload
 
 
 def test_wrong_secret(root, s3, proxy):

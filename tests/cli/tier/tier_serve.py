@@ -8,10 +8,9 @@ import subprocess
 import threading
 
 import search_path  # noqa: F401
-from replicas import epoch_end
-from serve import Client, Server, batch, string, values
-from transactions import Producer
-
+from harness import Client, Server, batch, string, values
+from raw_producer import Producer
+from raw_requests import epoch_end
 from s3 import FaultProxy, Moto
 from tiered import SPOOL, TIERED, Directory, files_in, lines, run_tests, until
 

@@ -8,8 +8,8 @@ import re
 import shutil
 
 import search_path  # noqa: F401
-from deletion_plan import CONTROL, NOW, TRANSACTIONAL, Topic, batch
-from serve import Server, equal
+from generated_topics import CONTROL, NOW, TRANSACTIONAL, Topic, batch
+from harness import Server, equal
 from tiered import Directory, run_tests, until
 
 # For each config, the changes that are most likely to delete something.

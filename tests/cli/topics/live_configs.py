@@ -20,10 +20,10 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import search_path  # noqa: F401
-from deletion_plan import CONTROL, DAY, HOUR
-from live_replica_configs import ROWS as REPLICA_ROWS
+from generated_topics import CONTROL, DAY, HOUR
+from harness import SPOOL, equal, spool
+from replica_config_scenarios import ROWS as REPLICA_ROWS
 from running_writers import Broker, Copy, Library, Produce, Replay, Stream, await_true, segments
-from serve import SPOOL, equal, spool
 
 WRITERS = (Produce, Replay, Copy, Stream, Library, Broker)
 CODEC, APPEND_TIME, DELETE_HORIZON = 0x07, 0x08, 0x40

@@ -10,7 +10,7 @@ import subprocess
 import sys
 
 import search_path  # noqa: F401
-from serve import SPOOL, Server, equal, main, spool
+from harness import SPOOL, Server, equal, main, spool
 
 FATES = ("read", "written", "filtered", "skipped", "dead_lettered", "lost")
 

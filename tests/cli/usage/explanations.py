@@ -7,16 +7,13 @@ import sys
 
 import search_path  # noqa: F401
 from harness import SPOOL, Server, equal, main, on_terminal, spool
+from text_commands import has
 
 
 def said(root, *argv, status=0):
     done = subprocess.run([SPOOL, "-d", root, *argv], capture_output=True, check=False, timeout=60)
     equal(done.returncode, status)
     return done.stderr.decode()
-
-
-def has(text, *parts):
-    assert all(part in text for part in parts), (text, parts)
 
 
 def test_an_empty_result_is_explained(root):

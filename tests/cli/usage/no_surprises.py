@@ -10,8 +10,8 @@ import sys
 from pathlib import Path
 
 import search_path  # noqa: F401
-from explanations import has, on_terminal
-from serve import SPOOL, Server, equal, main
+from harness import SPOOL, Server, equal, main, on_terminal
+from text_commands import has
 
 NUMBERS = "".join(f"{n}\n" for n in range(30))
 
