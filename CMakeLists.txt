@@ -39,8 +39,8 @@ include(src/cmake/manual.cmake)
 
 # Each library depends only on those above it; tests/lint/includes.sh has the exact order.
 add_subdirectory(lib)                     # storage: no network and no command line
-add_subdirectory(src/wire)                # the encoding of the Kafka protocol
-add_subdirectory(src/kafka)               # its messages
+add_subdirectory(src/protocol/wire)       # the encoding of the Kafka protocol
+add_subdirectory(src/protocol)            # its messages
 add_subdirectory(src/net)                 # event loops, listeners, TLS and HTTP
 add_subdirectory(src/security)            # credentials, ACLs and quotas
 add_subdirectory(src/tier)                # segments in an object store
@@ -53,20 +53,20 @@ endif()
 
 add_subdirectory(src/replication)         # connections, consensus and the controller of a cluster
 add_subdirectory(src/broker)              # a directory as a Kafka broker
-add_subdirectory(src/rdkafka)             # the wrapper of librdkafka
-add_subdirectory(src/registry)            # the schema registry client
+add_subdirectory(src/client/rdkafka)      # the wrapper of librdkafka
+add_subdirectory(src/format/registry)     # the schema registry client
 add_subdirectory(src/backend)             # topics on any cluster
 add_subdirectory(src/runtime)             # notices, the account, child processes and stdout
 add_subdirectory(src/format)              # text to records, and records to text
-add_subdirectory(src/jq)                  # the language of --jq and --where
-add_subdirectory(src/schema)              # Avro and Protobuf
-add_subdirectory(src/reading)             # subscriptions, filters and commits
-add_subdirectory(src/files)               # input files: identity, rotation and disposal
-add_subdirectory(src/pipeline)            # programs that process records
-add_subdirectory(src/loading)             # the engine of produce
-add_subdirectory(src/health)              # the reports and states of named jobs
-add_subdirectory(src/backup)              # backups of a live log directory
-add_subdirectory(src/mirror)              # the engine of replay
+add_subdirectory(src/format/jq)           # the language of --jq and --where
+add_subdirectory(src/format/schema)       # Avro and Protobuf
+add_subdirectory(src/engine/consume)      # subscriptions, filters and commits
+add_subdirectory(src/engine/files)        # input files: identity, rotation and disposal
+add_subdirectory(src/engine/programs)     # programs that process records
+add_subdirectory(src/engine/produce)      # the engine of produce
+add_subdirectory(src/engine/health)       # the reports and states of named jobs
+add_subdirectory(src/engine/backup)       # backups of a live log directory
+add_subdirectory(src/engine/replay)       # the engine of replay
 if(SPOOL_STATIC_LIBS)
   add_subdirectory(src/linking)           # what replaces shared libraries in the program
 endif()

@@ -6,9 +6,9 @@
 #include <fmt/format.h>
 
 #include "base/shared_library.h"
-#include "rdkafka/rdkafka.h"
+#include "client/rdkafka/rdkafka.h"
+#include "format/schema/protobuf.h"
 #include "replication/quorum/quorum.h"
-#include "schema/protobuf.h"
 
 namespace spool {
 

@@ -154,7 +154,7 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
   spool_compile_as(gtest spool_wire_cases)
   spool_fewer_checks(spool_wire_cases)
   target_include_directories(spool_wire_cases PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-  target_link_libraries(spool_wire_cases PUBLIC spool_kafka PRIVATE spool_flags fmt::fmt)
+  target_link_libraries(spool_wire_cases PUBLIC spool_protocol PRIVATE spool_flags fmt::fmt)
   file(GLOB SPOOL_WIRE_TESTS CONFIGURE_DEPENDS wire/*_test.cc)
   add_executable(spool_wire_unit ${SPOOL_WIRE_TESTS})
   spool_compile_as(gtest spool_wire_unit)
@@ -271,9 +271,9 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
   if(SPOOL_SANITIZE MATCHES fuzzer)
     # The libraries of these few files would bring in the whole program.
     spool_library(spool_fuzz_parsers
-      SOURCES ../cmd/reset_offsets/offsets_*.cc ../src/mirror/offset_ranges.cc
-              ../src/pipeline/shell_pipeline.cc ../src/reading/offset*.cc
-              ../src/reading/format_out.cc
+      SOURCES ../cmd/reset_offsets/offsets_*.cc ../src/engine/replay/offset_ranges.cc
+              ../src/engine/programs/shell_pipeline.cc ../src/engine/consume/offset*.cc
+              ../src/engine/consume/format_out.cc
       USES_BACKEND
       PUBLIC spool_cmd_headers spool_files spool_jq spool_schema spool_backup spool_quorum
       PRIVATE simdjson::simdjson)
@@ -362,7 +362,7 @@ if(SPOOL_SANITIZE)
     LABELS threads sample COST 5 TIMEOUT 120 ENVIRONMENT SPOOL=$<TARGET_FILE:spool_planted>)
 else()
   # The program as it is built without libprotobuf and libraft: these files hide the libraries' own.
-  add_executable(spool_minimal ${PROJECT_SOURCE_DIR}/src/schema/proto/image.c
+  add_executable(spool_minimal ${PROJECT_SOURCE_DIR}/src/format/schema/proto/image.c
     ${PROJECT_SOURCE_DIR}/src/replication/quorum/open.cc)
   set_target_properties(spool_minimal PROPERTIES UNITY_BUILD OFF)
   target_link_libraries(spool_minimal PRIVATE spool_main spool_flags fmt::fmt)

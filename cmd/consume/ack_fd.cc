@@ -8,7 +8,7 @@
 
 #include <fmt/format.h>
 
-#include "reading/offsets_file.h"
+#include "engine/consume/offsets_file.h"
 
 namespace spool {
 

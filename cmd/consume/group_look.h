@@ -2,7 +2,7 @@
 /// The look that consume takes at a group's offsets before it reads, for --peek and for notices.
 
 #include "backend/backend.h"
-#include "reading/subscription.h"
+#include "engine/consume/subscription.h"
 
 namespace spool {
 

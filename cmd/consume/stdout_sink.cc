@@ -7,8 +7,8 @@
 
 #include "base/long_wait.h"
 #include "consume/ack_fd.h"
-#include "reading/record_output.h"
-#include "reading/sink.h"
+#include "engine/consume/record_output.h"
+#include "engine/consume/sink.h"
 
 namespace spool {
 namespace {

@@ -18,11 +18,11 @@
 #include "client/config/java_config.h"
 #include "client/config/secrets.h"
 #include "endpoint/offset_reset.h"
+#include "engine/programs/dry_run/printing_producer.h"
+#include "format/schema/avro.h"
+#include "format/schema/protobuf.h"
 #include "format/values.h"
 #include "io/posix_fs.h"
-#include "pipeline/dry_run/printing_producer.h"
-#include "schema/avro.h"
-#include "schema/protobuf.h"
 
 namespace spool {
 namespace {

@@ -13,8 +13,8 @@
 #include "cli/console.h"
 #include "cli/context.h"
 #include "client/config/settings.h"
-#include "schema/copied_ids.h"
-#include "schema/serde.h"
+#include "format/schema/copied_ids.h"
+#include "format/schema/serde.h"
 #include "store/partitioner.h"
 
 namespace spool {

@@ -10,9 +10,9 @@
 #include "base/long_wait.h"
 #include "base/printable.h"
 #include "cli/upkeep_process.h"
+#include "engine/health/job_reporter.h"
+#include "engine/health/status_topic.h"
 #include "format/values.h"
-#include "health/job_reporter.h"
-#include "health/status_topic.h"
 #include "store/internal_topics.h"
 
 namespace spool {

@@ -1,14 +1,14 @@
 #pragma once
-/// Wires --name, --expect-run and --expect-result to the reports of src/health. Without --name
-/// these functions do nothing.
+/// Wires --name, --expect-run and --expect-result to the reports of src/engine/health. Without
+/// --name these functions do nothing.
 
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "endpoint/endpoint.h"
-#include "health/job_report.h"
-#include "reading/consume_options.h"
+#include "engine/consume/consume_options.h"
+#include "engine/health/job_report.h"
 
 namespace spool {
 

@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "engine/consume/offset_spec.h"
 #include "io/owner.h"
-#include "reading/offset_spec.h"
 
 namespace spool {
 namespace {

@@ -8,8 +8,8 @@
 #include "base/printable.h"
 #include "base/shell_words.h"
 #include "cli/console.h"
+#include "engine/health/status_topic.h"
 #include "groups/pipeline_page.h"
-#include "health/status_topic.h"
 #include "store/internal_topics.h"
 
 namespace spool {

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "backend/backend.h"
+#include "engine/health/job_state.h"
 #include "groups/group_view.h"
-#include "health/job_state.h"
 
 namespace spool {
 

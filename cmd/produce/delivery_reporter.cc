@@ -7,7 +7,7 @@
 
 #include "cli/console.h"
 #include "cli/context.h"
-#include "reading/record_decoder.h"
+#include "engine/consume/record_decoder.h"
 
 namespace spool {
 

@@ -8,8 +8,8 @@
 #include <string>
 
 #include "backend/producer.h"
-#include "reading/format_out.h"
-#include "schema/serde.h"
+#include "engine/consume/format_out.h"
+#include "format/schema/serde.h"
 
 namespace spool {
 

@@ -10,7 +10,7 @@
 #include "cli/console.h"
 #include "endpoint/endpoint.h"
 #include "endpoint/named_job.h"
-#include "pipeline/dead_letter.h"
+#include "engine/programs/dead_letter.h"
 #include "produce/produce_hints.h"
 
 namespace spool {

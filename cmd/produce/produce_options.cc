@@ -15,14 +15,14 @@
 #include "cli/console.h"
 #include "cli/context.h"
 #include "endpoint/resuming.h"
-#include "files/file_names.h"
+#include "engine/consume/offset_spec.h"
+#include "engine/files/file_names.h"
 #include "format/escapes.h"
 #include "format/text_decoder.h"
 #include "format/utf8.h"
 #include "log/lookup.h"
 #include "reader/consume_args.h"
 #include "reader/group_args.h"
-#include "reading/offset_spec.h"
 #include "store/store.h"
 
 namespace spool {

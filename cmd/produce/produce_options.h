@@ -2,8 +2,8 @@
 /// Reads the options of produce, and checks them against each other before anything is read.
 
 #include "cli/options.h"
-#include "files/load_notes.h"
-#include "loading/produce_options.h"
+#include "engine/files/load_notes.h"
+#include "engine/produce/produce_options.h"
 
 namespace spool {
 

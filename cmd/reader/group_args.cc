@@ -8,9 +8,9 @@
 
 #include "cli/context.h"
 #include "endpoint/endpoint.h"
+#include "engine/consume/offset_spec.h"
 #include "format/values.h"
 #include "group/offset_records.h"
-#include "reading/offset_spec.h"
 
 namespace spool {
 

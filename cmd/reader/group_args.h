@@ -2,7 +2,7 @@
 /// Reads the options about groups, commits and programs.
 
 #include "cli/options.h"
-#include "reading/group_options.h"
+#include "engine/consume/group_options.h"
 
 namespace spool {
 

@@ -5,8 +5,8 @@
 
 #include "backend/consumer.h"
 #include "cli/context.h"
-#include "reading/consume_options.h"
-#include "reading/record_filter.h"
+#include "engine/consume/consume_options.h"
+#include "engine/consume/record_filter.h"
 #include "runtime/output.h"
 
 namespace spool {

@@ -5,9 +5,9 @@
 #include <fmt/ranges.h>
 
 #include "base/shell_words.h"
+#include "engine/consume/field_notice.h"
+#include "engine/programs/dry_run/dry_run.h"
 #include "format/escapes.h"
-#include "pipeline/dry_run/dry_run.h"
-#include "reading/field_notice.h"
 
 namespace spool {
 namespace {

@@ -4,8 +4,8 @@
 #include "backend/resume/resume_file.h"
 #include "cli/options.h"
 #include "endpoint/endpoint.h"
-#include "reading/group_options.h"
-#include "reading/record_filter.h"
+#include "engine/consume/group_options.h"
+#include "engine/consume/record_filter.h"
 
 namespace spool {
 

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "mirror/replay_sources.h"
+#include "engine/replay/replay_sources.h"
 #include "runtime/common.h"
 
 namespace spool {

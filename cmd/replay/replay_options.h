@@ -2,7 +2,7 @@
 /// Reads the options of replay, and checks them against each other before anything is read.
 
 #include "cli/options.h"
-#include "mirror/replay_options.h"
+#include "engine/replay/replay_options.h"
 
 namespace spool {
 

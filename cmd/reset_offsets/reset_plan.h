@@ -10,10 +10,10 @@
 #include "cli/context.h"
 #include "cli/options.h"
 #include "cli/table.h"
+#include "engine/consume/offset_spec.h"
+#include "engine/consume/offsets_file.h"
 #include "group/undo_file.h"
 #include "groups/group_view.h"
-#include "reading/offset_spec.h"
-#include "reading/offsets_file.h"
 
 namespace spool {
 

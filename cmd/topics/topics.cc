@@ -8,11 +8,11 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "backup/restore.h"
 #include "base/shell_words.h"
 #include "cli/subcommands.h"
 #include "commands.h"
 #include "endpoint/if_exists.h"
+#include "engine/backup/restore.h"
 #include "format/pattern.h"
 #include "store/internal_topics.h"
 #include "topics/topics_actions.h"

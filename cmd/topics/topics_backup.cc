@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
-#include "backup/backup.h"
 #include "cli/console.h"
 #include "endpoint/named_job.h"
+#include "engine/backup/backup.h"
 #include "format/human_numbers.h"
 #include "topics/topics_actions.h"
 

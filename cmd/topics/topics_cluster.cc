@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "backup/single_copies.h"
 #include "cli/console.h"
+#include "engine/backup/single_copies.h"
 #include "topics/topics_actions.h"
 
 namespace spool {

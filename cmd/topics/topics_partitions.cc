@@ -4,8 +4,8 @@
 
 #include <fmt/format.h>
 
+#include "engine/consume/offset_spec.h"
 #include "format/values.h"
-#include "reading/offset_spec.h"
 
 namespace spool {
 

@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "backup/restore.h"
 #include "cli/console.h"
+#include "engine/backup/restore.h"
 #include "topics/topics_actions.h"
 
 namespace spool {

@@ -12,10 +12,10 @@
 
 #include "backend/directory/directory_admin.h"
 #include "backend/directory/node_view.h"
-#include "backup/opened_backup.h"
 #include "base/shell_words.h"
 #include "cli/console.h"
 #include "cli/progress.h"
+#include "engine/backup/opened_backup.h"
 #include "log/check/verify_remote.h"
 #include "log/remote_log.h"
 #include "store/log_dir.h"

@@ -10,8 +10,8 @@
 
 #include "broker/broker.h"
 #include "broker/security/identity.h"
-#include "kafka/frame.h"
 #include "net/connection.h"
+#include "protocol/frame.h"
 
 namespace spool::broker {
 

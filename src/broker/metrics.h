@@ -15,7 +15,7 @@
 #include "base/ids.h"
 #include "base/metrics_text.h"
 #include "base/uuid.h"
-#include "kafka/api.h"
+#include "protocol/api.h"
 
 namespace spool::broker {
 

@@ -2,7 +2,7 @@
 /// Whether what a broker says about its cluster is current.
 
 #include "client/connection.h"
-#include "kafka/messages/cluster.h"
+#include "protocol/messages/cluster.h"
 
 namespace spool::client {
 

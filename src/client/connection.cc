@@ -18,9 +18,9 @@
 #include "base/clock.h"
 #include "client/cluster/retry.h"
 #include "io/unforked.h"
-#include "kafka/extensions.h"
-#include "kafka/messages/api_versions.h"
 #include "net/tls_session.h"
+#include "protocol/extensions.h"
+#include "protocol/messages/api_versions.h"
 
 namespace spool::client {
 

@@ -21,10 +21,10 @@
 #include "base/result.h"
 #include "client/login.h"
 #include "client/transport.h"
-#include "kafka/api.h"
-#include "kafka/frame.h"
 #include "net/listener.h"
 #include "net/tls_client.h"
+#include "protocol/api.h"
+#include "protocol/frame.h"
 
 namespace spool::net {
 class TlsSession;

@@ -7,11 +7,11 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
-#include "kafka/messages/consumer_groups.h"
-#include "kafka/messages/coordinator.h"
-#include "kafka/messages/group_admin.h"
-#include "kafka/messages/groups.h"
-#include "kafka/messages/offsets.h"
+#include "protocol/messages/consumer_groups.h"
+#include "protocol/messages/coordinator.h"
+#include "protocol/messages/group_admin.h"
+#include "protocol/messages/groups.h"
+#include "protocol/messages/offsets.h"
 
 namespace spool::client {
 

@@ -11,7 +11,7 @@
 #include "client/connection.h"
 #include "client/range_assignor.h"
 #include "group/offset_store.h"
-#include "kafka/errors.h"
+#include "protocol/errors.h"
 
 namespace spool::client {
 

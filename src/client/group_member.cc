@@ -16,8 +16,8 @@
 #include "base/clock.h"
 #include "base/signals_blocked.h"
 #include "client/group_calls.h"
-#include "kafka/messages/coordinator.h"
-#include "kafka/messages/groups.h"
+#include "protocol/messages/coordinator.h"
+#include "protocol/messages/groups.h"
 
 namespace spool::client {
 

@@ -29,7 +29,7 @@
 
 #include "client/connection.h"
 #include "client/range_assignor.h"
-#include "kafka/errors.h"
+#include "protocol/errors.h"
 
 namespace spool::client {
 

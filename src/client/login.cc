@@ -9,8 +9,8 @@
 
 #include "client/connection.h"
 #include "client/scram.h"
-#include "kafka/errors.h"
-#include "kafka/messages/sasl.h"
+#include "protocol/errors.h"
+#include "protocol/messages/sasl.h"
 
 namespace spool::client {
 

@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "kafka/messages/txn.h"
+#include "protocol/messages/txn.h"
 
 namespace spool::client {
 

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "client/connection.h"
-#include "kafka/txn_record.h"
+#include "protocol/txn_record.h"
 #include "record/marker.h"
 
 namespace spool::client {

@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include "client/connection.h"
-#include "kafka/messages/produce.h"
 #include "log/place.h"
+#include "protocol/messages/produce.h"
 
 namespace spool::client {
 

@@ -4,7 +4,7 @@
 #include <tuple>
 
 #include "base/bytes.h"
-#include "kafka/messages/consumer_protocol.h"
+#include "protocol/messages/consumer_protocol.h"
 
 namespace spool::client {
 

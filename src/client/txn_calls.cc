@@ -6,10 +6,10 @@
 
 #include <fmt/format.h>
 
-#include "kafka/messages/coordinator.h"
-#include "kafka/messages/producers.h"
-#include "kafka/messages/txn.h"
-#include "kafka/rebalance_errors.h"
+#include "protocol/messages/coordinator.h"
+#include "protocol/messages/producers.h"
+#include "protocol/messages/txn.h"
+#include "protocol/rebalance_errors.h"
 
 namespace spool::client {
 

@@ -8,7 +8,7 @@
 
 #include "client/connection.h"
 #include "client/group_calls.h"
-#include "kafka/txn_record.h"
+#include "protocol/txn_record.h"
 
 namespace spool::client {
 

@@ -3,5 +3,5 @@ spool_headers(spool_curl_headers ${CURL_INCLUDE_DIR})
 
 spool_library(spool_net
   HOT connection.cc loop.cc tls_stream.cc workers.cc
-  PUBLIC spool_kafka PkgConfig::UV spool_openssl_headers
+  PUBLIC spool_protocol PkgConfig::UV spool_openssl_headers
   PRIVATE spool_curl_headers)

@@ -18,7 +18,7 @@
 #include "base/buffer.h"
 #include "base/bytes.h"
 #include "net/loop.h"
-#include "wire/codec.h"
+#include "protocol/wire/codec.h"
 
 namespace spool::net {
 

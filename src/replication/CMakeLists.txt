@@ -2,7 +2,7 @@
 spool_library(spool_peer SOURCES peer/*.cc PUBLIC spool_net)
 
 # What the nodes agree on, and how one partition is replicated: decisions without I/O.
-spool_library(spool_controller SOURCES controller/*.cc PUBLIC spool_kafka)
+spool_library(spool_controller SOURCES controller/*.cc PUBLIC spool_protocol)
 
 # Their consensus on metadata.
 file(GLOB quorum CONFIGURE_DEPENDS quorum/*.cc)

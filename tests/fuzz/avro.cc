@@ -1,7 +1,7 @@
 /// The input is an Avro schema, a zero byte, and a value, which is tried as JSON and as binary
 /// data.
 
-#include "schema/avro.h"
+#include "format/schema/avro.h"
 
 #include <algorithm>
 #include <set>
@@ -10,8 +10,8 @@
 #include "base/printable.h"
 #include "base/text_file.h"
 #include "format/json_check.h"
+#include "format/schema/avro_convert.h"
 #include "fuzz/targets.h"
-#include "schema/avro_convert.h"
 
 namespace spool::test {
 namespace {

@@ -1,9 +1,9 @@
 /// The first line of the input is a jq program, and the rest is the value that it gets.
 
 #include "base/check.h"
+#include "format/jq/json_query.h"
 #include "format/json_value.h"
 #include "fuzz/targets.h"
-#include "jq/json_query.h"
 
 namespace spool::test {
 

@@ -1,6 +1,6 @@
 /// The input is the manifest of a backup that has lost all its other files.
 
-#include "backup/manifest.h"
+#include "engine/backup/manifest.h"
 
 #include "base/clock.h"
 #include "fuzz/helpers.h"

@@ -1,7 +1,7 @@
 /// The input is a byte that chooses a message type, and binary data. Printing it straight from its
 /// bytes must give what libprotobuf's parser and reflection give.
 
-#include "schema/protobuf.h"
+#include "format/schema/protobuf.h"
 
 #include <memory>
 #include <vector>

@@ -7,10 +7,10 @@
 #include "backend/commit_note.h"
 #include "backend/resume/checkpoint.h"
 #include "base/crc32c.h"
-#include "files/load_notes.h"
+#include "engine/files/load_notes.h"
+#include "engine/replay/offset_ranges.h"
 #include "fuzz/helpers.h"
 #include "fuzz/targets.h"
-#include "mirror/offset_ranges.h"
 
 namespace spool::test {
 namespace {

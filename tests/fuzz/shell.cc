@@ -5,8 +5,8 @@
 
 #include "base/check.h"
 #include "base/shell_words.h"
+#include "engine/programs/shell_pipeline.h"
 #include "fuzz/targets.h"
-#include "pipeline/shell_pipeline.h"
 
 namespace spool::test {
 namespace {

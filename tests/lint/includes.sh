@@ -15,7 +15,7 @@ if files 'cmd/*' 'src/*' | grep -vE '^src/backend/kafka/(client_choice|kafka_bac
 	echo "only KafkaBackend may know which client was chosen"
 	exit 1
 fi
-if files 'cmd/*' 'src/*' | grep -vE '^src/(client|rdkafka)/|^src/backend/kafka/(native|librdkafka)_sender\.cc' |
+if files 'cmd/*' 'src/*' | grep -vE '^src/client/|^src/backend/kafka/(native|librdkafka)_sender\.cc' |
 	xargs grep -nE '\bremote::(NativeProducer|Producer)\b'; then
 	echo "only a Sender may use a client's producer"
 	exit 1
@@ -34,7 +34,7 @@ fi
 		xargs -r grep -HnE '^[[:blank:]]*#[[:blank:]]*(include|pragma)' || true
 } | awk '
 BEGIN {
-	# What each directory may include, itself apart.
+	# What each folder may include, itself apart. A subfolder without an entry counts as its parent.
 	may["lib/base"] = " "
 	may["lib/io"] = " lib/base "
 	may["lib/record"] = " lib/base lib/io "
@@ -42,59 +42,62 @@ BEGIN {
 	may["lib/store"] = " lib/base lib/io lib/record lib/log "
 	may["lib/group"] = " lib/base lib/io lib/record lib/log lib/store "
 	lib = " lib/base lib/io lib/record lib/log lib/store lib/group "
-	may["src/wire"] = lib
-	may["src/net"] = lib "src/wire "
-	may["src/kafka"] = lib "src/wire "
-	may["src/client"] = lib "src/wire src/kafka src/net src/security "
-	may["src/security"] = lib "src/wire src/kafka src/net "
+	may["src/protocol/wire"] = lib
+	may["src/net"] = lib "src/protocol/wire "
+	may["src/protocol"] = lib "src/protocol/wire "
+	may["src/client"] = lib "src/protocol/wire src/protocol src/net src/security "
+	may["src/security"] = lib "src/protocol/wire src/protocol src/net "
 	may["src/tier"] = lib "src/net "
 	peer = "src/replication/peer "
 	quorum = "src/replication/quorum "
-	may["src/replication/peer"] = lib "src/wire src/net "
-	may["src/replication/quorum"] = lib "src/wire src/net " peer
-	may["src/replication/controller"] = lib "src/wire src/kafka src/net "
-	may["src/broker"] = lib "src/wire src/kafka src/net src/security src/tier src/replication/controller " peer quorum
-	may["src/rdkafka"] = lib "src/wire src/kafka src/net src/client "
-	may["src/registry"] = lib "src/net src/client "
-	clients = lib "src/wire src/kafka src/net src/client src/security src/backend "
+	may["src/replication/peer"] = lib "src/protocol/wire src/net "
+	may["src/replication/quorum"] = lib "src/protocol/wire src/net " peer
+	may["src/replication/controller"] = lib "src/protocol/wire src/protocol src/net "
+	may["src/broker"] = lib "src/protocol/wire src/protocol src/net src/security src/tier src/replication/controller " peer quorum
+	may["src/client/rdkafka"] = lib "src/protocol/wire src/protocol src/net src/client "
+	may["src/format/registry"] = lib "src/net src/client "
+	clients = lib "src/protocol/wire src/protocol src/net src/client src/security src/backend "
 	may["src/backend"] = lib "src/client src/security src/tier "
 	may["src/backend/directory"] = clients quorum "src/tier "
-	may["src/backend/kafka"] = clients "src/rdkafka "
-	may["src/backend/security"] = clients quorum "src/rdkafka src/backend/directory src/backend/kafka "
-	may["src/backend/replica_admin"] = may["src/backend/security"]
+	may["src/backend/kafka"] = clients "src/client/rdkafka "
+	may["src/backend/security"] = clients quorum "src/client/rdkafka src/backend/directory src/backend/kafka "
 	may["src/api"] = lib "src/backend src/backend/directory "
 	# The engine. It knows backends by their interfaces, and nothing of the command line.
 	may["src/runtime"] = lib "src/backend "
 	may["src/format"] = may["src/runtime"] "src/runtime "
-	may["src/schema"] = may["src/format"] "src/format src/registry "
-	may["src/jq"] = lib "src/format "
-	may["src/reading"] = may["src/format"] "src/format src/jq src/schema "
-	may["src/pipeline"] = may["src/reading"] "src/reading "
-	may["src/files"] = may["src/format"] "src/format "
-	may["src/loading"] = may["src/pipeline"] "src/pipeline src/files "
-	may["src/health"] = may["src/format"] "src/format "
+	may["src/format/schema"] = may["src/format"] "src/format src/format/registry "
+	may["src/format/jq"] = lib "src/format "
+	may["src/engine/consume"] = may["src/format"] "src/format src/format/jq src/format/schema "
+	may["src/engine/programs"] = may["src/engine/consume"] "src/engine/consume "
+	may["src/engine/files"] = may["src/format"] "src/format "
+	may["src/engine/produce"] = may["src/engine/programs"] "src/engine/programs src/engine/files "
+	may["src/engine/health"] = may["src/format"] "src/format "
 	may["src/linking"] = lib "src/format "
-	may["src/backup"] = lib "src/security src/backend src/backend/directory src/tier "
-	may["src/mirror"] = may["src/pipeline"] "src/pipeline src/backend/directory src/backup "
-	cmd = may["src/pipeline"] "src/pipeline src/files src/loading src/backup src/mirror src/health cmd cmd/endpoint cmd/files "
+	may["src/engine/backup"] = lib "src/security src/backend src/backend/directory src/tier "
+	may["src/engine/replay"] = may["src/engine/programs"] "src/engine/programs src/backend/directory src/engine/backup "
+	cmd = may["src/engine/programs"] "src/engine/programs src/engine/files src/engine/produce src/engine/backup src/engine/replay src/engine/health cmd "
 	may["cmd"] = cmd
-	may["cmd/files"] = cmd "src/backend/directory src/tier "
-	may["cmd/endpoint"] = cmd quorum "src/backend/directory src/backend/kafka src/client src/rdkafka src/net "
 	may["cmd/serve"] = cmd quorum "src/net src/security src/broker "
+	# The files that these patterns match have a list of their own.
+	file_may["^src/backend/(reassign/replica_admin|deletion/(broker_defaults|local_start|uncleanable))[.]cc$"] = may["src/backend/security"]
+	file_may["^cmd/topics/topics_(compact|repair|tier|verify)[.]"] = cmd "src/backend/directory src/tier "
+	file_may["^cmd/(endpoint/(endpoint|secret_process)|version)[.]"] = cmd quorum "src/backend/directory src/backend/kafka src/client src/client/rdkafka src/net "
 	# The folders of cmd, from the bottom up. The subcommands stand on top, and include no other one.
 	shared = split("cli endpoint reader", folder, " ")
 	for (i = 1; i <= shared; i++) rank[folder[i]] = i
 	never_in_lib = "^(CLI/|librdkafka/|uv\\.h|uv/|openssl/|sys/socket\\.h|sys/un\\.h|netinet/|netdb\\.h|iostream$)"
 }
-function layer(path) {
-	if (path ~ /^cmd\/(endpoint\/(endpoint|secret_process)|version)\./) return "cmd/endpoint"
-	if (path ~ /^cmd\/serve\//) return "cmd/serve"
-	if (path ~ /^cmd\/topics\/topics_(compact|repair|tier|verify)\./) return "cmd/files"
-	if (path ~ /^cmd\//) return "cmd"
-	if (path ~ /^src\/backend\/(reassign\/replica_admin|deletion\/(broker_defaults|local_start|uncleanable))\.cc$/) return "src/backend/replica_admin"
-	if (match(path, /^src\/(backend\/(directory|kafka|security)|replication\/[a-z]+)\//)) return substr(path, 1, RLENGTH - 1)
-	split(path, part, "/")
-	return part[1] "/" part[2]
+# The innermost folder of the path that has an entry, or else its own folder.
+function layer(path, dir) {
+	for (dir = path; sub(/\/[^\/]*$/, "", dir);)
+		if (dir in may) return dir
+	sub(/\/[^\/]*$/, "", path)
+	return path
+}
+function allowed(path, pattern) {
+	for (pattern in file_may)
+		if (path ~ pattern) return file_may[pattern]
+	return may[layer(path)]
 }
 function stands_below(target, path, to, from) {
 	if (split(path, from, "/") < 3) return 1
@@ -110,6 +113,7 @@ function bad(what) {
 /^file / {
 	path = substr($0, 6)
 	ours[path] = 1
+	has_files[layer(path)] = 1
 	if (path ~ /\.h$/) once[path] = 0
 	if (!(layer(path) in may) && !(layer(path) in told)) {
 		told[layer(path)] = 1
@@ -145,9 +149,11 @@ function bad(what) {
 	}
 	if (target ~ /^cmd\// && !stands_below(target, path)) bad(where ": " target " does not stand below it")
 	to = layer(target)
-	if (to != from && index(may[from], " " to " ") == 0) bad(where ": " from " must not include " target)
+	if (to != from && index(allowed(path), " " to " ") == 0) bad(where ": " from " must not include " target)
 }
 END {
+	for (name in may)
+		if (!(name in has_files)) bad(name " is in the order of tests/lint/includes.sh, but is no folder")
 	for (path in once)
 		if (!once[path]) bad(path ": #pragma once is missing")
 	exit found

@@ -12,7 +12,7 @@
 
 #include "base/check.h"
 #include "broker/group/groups.h"
-#include "kafka/messages/consumer_protocol.h"
+#include "protocol/messages/consumer_protocol.h"
 
 namespace spool::broker {
 

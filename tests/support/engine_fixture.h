@@ -4,7 +4,7 @@
 #include <fstream>
 
 #include "backend/directory/directory_backend.h"
-#include "jq/json_query.h"
+#include "format/jq/json_query.h"
 #include "runtime/common.h"
 #include "support/log_fixture.h"
 

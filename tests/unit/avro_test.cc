@@ -1,4 +1,4 @@
-#include "schema/avro.h"
+#include "format/schema/avro.h"
 
 #include <string>
 #include <vector>

@@ -1,6 +1,6 @@
 /// When a queue assumes an outage, and which partition gets the next trial.
 
-#include "pipeline/circuit_breaker.h"
+#include "engine/programs/circuit_breaker.h"
 
 #include <sstream>
 

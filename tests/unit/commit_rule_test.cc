@@ -1,4 +1,4 @@
-#include "reading/commit_rule.h"
+#include "engine/consume/commit_rule.h"
 
 #include <fcntl.h>
 #include <unistd.h>

@@ -9,7 +9,7 @@
 #include <zlib.h>
 #include <zstd.h>
 
-#include "files/unpacker.h"
+#include "engine/files/unpacker.h"
 #include "record/builder.h"
 #include "record/rewriter.h"
 

@@ -1,6 +1,6 @@
 /// The doubts that keep a file from --after, and the verdicts of DeliveryJudge.
 
-#include "files/delivery_judge.h"
+#include "engine/files/delivery_judge.h"
 
 #include <gtest/gtest.h>
 

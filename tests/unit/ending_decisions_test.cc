@@ -5,8 +5,8 @@
 
 #include <gtest/gtest.h>
 
-#include "files/text_ending.h"
-#include "reading/consume_ending.h"
+#include "engine/consume/consume_ending.h"
+#include "engine/files/text_ending.h"
 
 namespace spool {
 namespace {

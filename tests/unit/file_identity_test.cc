@@ -1,7 +1,7 @@
 /// Each row has the files that a job tracks, the files on disk, and the verdicts. It is named after
 /// the program that causes that state.
 
-#include "files/file_identity.h"
+#include "engine/files/file_identity.h"
 
 #include <algorithm>
 #include <array>
@@ -9,9 +9,9 @@
 #include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
-#include "files/file_kinship.h"
-#include "files/file_names.h"
-#include "files/purged_rotations.h"
+#include "engine/files/file_kinship.h"
+#include "engine/files/file_names.h"
+#include "engine/files/purged_rotations.h"
 
 namespace spool::identity_table {
 namespace {

@@ -1,4 +1,4 @@
-#include "reading/format_out.h"
+#include "engine/consume/format_out.h"
 
 #include <cstdlib>
 #include <limits>

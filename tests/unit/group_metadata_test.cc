@@ -1,4 +1,4 @@
-#include "rdkafka/group_metadata.h"
+#include "client/rdkafka/group_metadata.h"
 
 #include <gtest/gtest.h>
 

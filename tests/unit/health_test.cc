@@ -6,8 +6,8 @@
 #include <gtest/gtest.h>
 
 #include "base/clock.h"
-#include "health/job_state.h"
-#include "health/run_watch.h"
+#include "engine/health/job_state.h"
+#include "engine/health/run_watch.h"
 #include "runtime/status.h"
 
 namespace spool {

@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "format/avro_logical.h"
-#include "jq/json_query.h"
-#include "schema/avro.h"
+#include "format/jq/json_query.h"
+#include "format/schema/avro.h"
 
 namespace spool {
 namespace {

@@ -1,6 +1,6 @@
 #include <gmock/gmock.h>
 
-#include "loading/load.h"
+#include "engine/produce/load.h"
 #include "support/engine_fixture.h"
 
 namespace spool::test {

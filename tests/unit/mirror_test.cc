@@ -1,8 +1,8 @@
 #include <gmock/gmock.h>
 
-#include "mirror/print_sink.h"
-#include "mirror/record_replay.h"
-#include "mirror/replayer.h"
+#include "engine/replay/print_sink.h"
+#include "engine/replay/record_replay.h"
+#include "engine/replay/replayer.h"
 #include "support/engine_fixture.h"
 
 namespace spool::test {

@@ -1,4 +1,4 @@
-#include "reading/offset_spec.h"
+#include "engine/consume/offset_spec.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "mirror/pacer.h"
+#include "engine/replay/pacer.h"
 
 #include <limits>
 

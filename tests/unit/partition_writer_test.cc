@@ -10,10 +10,10 @@
 
 #include <gtest/gtest.h>
 
-#include "kafka/messages/api_versions.h"
-#include "kafka/messages/produce.h"
-#include "kafka/messages/producers.h"
 #include "log/producers.h"
+#include "protocol/messages/api_versions.h"
+#include "protocol/messages/produce.h"
+#include "protocol/messages/producers.h"
 #include "support/log_fixture.h"
 
 namespace spool::test {

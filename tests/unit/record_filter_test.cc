@@ -1,4 +1,4 @@
-#include "reading/record_filter.h"
+#include "engine/consume/record_filter.h"
 
 #include <gtest/gtest.h>
 

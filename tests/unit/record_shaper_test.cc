@@ -1,4 +1,4 @@
-#include "pipeline/records/record_shaper.h"
+#include "engine/programs/records/record_shaper.h"
 
 #include <gtest/gtest.h>
 

@@ -6,9 +6,9 @@
 #include <gtest/gtest.h>
 
 #include "backend/resume/unsaved_tail.h"
+#include "engine/consume/offsets_file.h"
 #include "io/atomic_file.h"
 #include "io/posix_fs.h"
-#include "reading/offsets_file.h"
 #include "support/log_fixture.h"
 
 namespace spool::test {

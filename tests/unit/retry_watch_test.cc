@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "pipeline/outcome.h"
+#include "engine/programs/outcome.h"
 
 namespace spool {
 namespace {

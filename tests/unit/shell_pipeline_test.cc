@@ -1,4 +1,4 @@
-#include "pipeline/shell_pipeline.h"
+#include "engine/programs/shell_pipeline.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "backup/staged_merge.h"
+#include "engine/backup/staged_merge.h"
 
 #include <bit>
 #include <random>

@@ -1,4 +1,4 @@
-#include "kafka/frame.h"
+#include "protocol/frame.h"
 
 #include <cstdint>
 #include <string>
@@ -6,11 +6,11 @@
 
 #include <gtest/gtest.h>
 
-#include "kafka/messages/api_versions.h"
-#include "kafka/messages/consumer_protocol.h"
-#include "kafka/messages/fetch.h"
-#include "kafka/messages/metadata.h"
-#include "kafka/messages/sasl.h"
+#include "protocol/messages/api_versions.h"
+#include "protocol/messages/consumer_protocol.h"
+#include "protocol/messages/fetch.h"
+#include "protocol/messages/metadata.h"
+#include "protocol/messages/sasl.h"
 
 namespace spool::kafka {
 namespace {

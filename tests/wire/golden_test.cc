@@ -13,7 +13,7 @@
 #include <gtest/gtest.h>
 #include <zstd.h>
 
-#include "kafka/api.h"
+#include "protocol/api.h"
 #include "wire/support/cases.h"
 
 namespace spool::wire {

@@ -8,14 +8,14 @@
 
 #include <gtest/gtest.h>
 
-#include "kafka/messages/api_versions.h"
-#include "kafka/messages/fetch.h"
-#include "kafka/messages/group_admin.h"
-#include "kafka/messages/list_offsets.h"
-#include "kafka/messages/metadata.h"
-#include "kafka/messages/produce.h"
-#include "kafka/messages/sasl.h"
-#include "wire/codec.h"
+#include "protocol/messages/api_versions.h"
+#include "protocol/messages/fetch.h"
+#include "protocol/messages/group_admin.h"
+#include "protocol/messages/list_offsets.h"
+#include "protocol/messages/metadata.h"
+#include "protocol/messages/produce.h"
+#include "protocol/messages/sasl.h"
+#include "protocol/wire/codec.h"
 #include "wire/support/dump.h"
 
 namespace spool::wire {

@@ -7,9 +7,9 @@
 #include "backend/kafka/kafka_backend.h"
 #include "base/text_file.h"
 #include "client/cluster/admin_channel.h"
-#include "kafka/errors.h"
-#include "kafka/messages/configs.h"
-#include "kafka/messages/metadata.h"
+#include "protocol/errors.h"
+#include "protocol/messages/configs.h"
+#include "protocol/messages/metadata.h"
 #include "store/store.h"
 
 namespace spool {

@@ -1,7 +1,7 @@
 #include "backend/deletion/local_start.h"
 
 #include "backend/kafka/kafka_backend.h"
-#include "kafka/messages/list_offsets.h"
+#include "protocol/messages/list_offsets.h"
 
 namespace spool {
 

@@ -1,8 +1,8 @@
 #include "backend/deletion/uncleanable.h"
 
 #include "backend/kafka/kafka_backend.h"
-#include "kafka/extensions.h"
-#include "kafka/messages/list_offsets.h"
+#include "protocol/extensions.h"
+#include "protocol/messages/list_offsets.h"
 
 namespace spool {
 

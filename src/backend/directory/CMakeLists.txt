@@ -1,5 +1,5 @@
 # A node's vote file is read without the consensus library, which libspool.so does not link.
-spool_library(spool_vote_file SOURCES ../../replication/quorum/vote_file.cc PUBLIC spool_kafka)
+spool_library(spool_vote_file SOURCES ../../replication/quorum/vote_file.cc PUBLIC spool_protocol)
 
 spool_library(spool_directory
   SOURCES ../*.cc ../resume/*.cc *.cc

@@ -5,7 +5,7 @@
 #include "backend/directory/local_server.h"
 #include "backend/directory/server_options.h"
 #include "base/properties.h"
-#include "kafka/messages/metadata.h"
+#include "protocol/messages/metadata.h"
 
 namespace spool {
 

@@ -12,7 +12,7 @@
 #include "io/fs.h"
 #include "io/posix_fs.h"
 #include "io/served_error.h"
-#include "kafka/messages/producers.h"
+#include "protocol/messages/producers.h"
 
 namespace spool::client {
 

@@ -4,9 +4,9 @@
 
 #include <fmt/format.h>
 
-#include "kafka/messages/configs.h"
-#include "kafka/messages/topics.h"
 #include "log/deletion/deletion.h"
+#include "protocol/messages/configs.h"
+#include "protocol/messages/topics.h"
 
 namespace spool::client {
 

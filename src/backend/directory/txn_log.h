@@ -13,9 +13,9 @@
 #include <optional>
 #include <string>
 
-#include "kafka/txn_record.h"
 #include "log/appender.h"
 #include "log/record_stream.h"
+#include "protocol/txn_record.h"
 #include "record/builder.h"
 #include "store/store.h"
 

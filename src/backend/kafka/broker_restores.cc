@@ -3,8 +3,8 @@
 #include "backend/kafka/kafka_backend.h"
 #include "backend/source_restores.h"
 #include "client/cluster/session.h"
-#include "kafka/extensions.h"
-#include "kafka/messages/coordinator.h"
+#include "protocol/extensions.h"
+#include "protocol/messages/coordinator.h"
 
 namespace spool {
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "backend/admin.h"
-#include "rdkafka/reader.h"
+#include "client/rdkafka/reader.h"
 
 namespace spool {
 

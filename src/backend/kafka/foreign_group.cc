@@ -10,7 +10,7 @@
 #include "client/cluster/session.h"
 #include "client/config/delivery.h"
 #include "client/group_calls.h"
-#include "rdkafka/admin.h"
+#include "client/rdkafka/admin.h"
 
 namespace spool {
 namespace {

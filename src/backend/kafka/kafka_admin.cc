@@ -15,8 +15,8 @@
 #include "client/cluster/retry.h"
 #include "client/cluster/servers.h"
 #include "client/cluster_status.h"
+#include "client/rdkafka/admin.h"
 #include "io/posix_fs.h"
-#include "rdkafka/admin.h"
 
 namespace spool {
 namespace {

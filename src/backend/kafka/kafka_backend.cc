@@ -10,10 +10,10 @@
 #include "client/cluster/offset_finder.h"
 #include "client/cluster/retry.h"
 #include "client/cluster/servers.h"
-#include "kafka/extensions.h"
-#include "kafka/messages/coordinator.h"
-#include "rdkafka/admin.h"
-#include "rdkafka/group_metadata.h"
+#include "client/rdkafka/admin.h"
+#include "client/rdkafka/group_metadata.h"
+#include "protocol/extensions.h"
+#include "protocol/messages/coordinator.h"
 
 namespace spool {
 namespace {

@@ -18,7 +18,7 @@
 #include "backend/kafka/client_choice.h"
 #include "client/cluster/offset_finder.h"
 #include "client/cluster/raw_topic.h"
-#include "rdkafka/client.h"
+#include "client/rdkafka/client.h"
 
 namespace spool {
 

@@ -14,10 +14,10 @@
 #include "backend/producer.h"
 #include "client/cluster/retry.h"
 #include "client/cluster/servers.h"
+#include "client/rdkafka/group_reader.h"
+#include "client/rdkafka/reader.h"
 #include "group/commit_witness.h"
 #include "group/earlier_topics.h"
-#include "rdkafka/group_reader.h"
-#include "rdkafka/reader.h"
 
 namespace spool {
 namespace {

@@ -17,7 +17,7 @@
 #include "base/long_wait.h"
 #include "client/config/java_config.h"
 #include "client/config/property_roles.h"
-#include "rdkafka/transactions.h"
+#include "client/rdkafka/transactions.h"
 #include "record/batch.h"
 
 namespace spool {

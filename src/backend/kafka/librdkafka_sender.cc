@@ -17,9 +17,9 @@
 #include "client/cluster/send_window.h"
 #include "client/config/delivery.h"
 #include "client/config/property_roles.h"
-#include "rdkafka/admin.h"
-#include "rdkafka/refusal_search.h"
-#include "rdkafka/transactions.h"
+#include "client/rdkafka/admin.h"
+#include "client/rdkafka/refusal_search.h"
+#include "client/rdkafka/transactions.h"
 
 namespace spool {
 namespace {

@@ -13,8 +13,8 @@
 #include "backend/signals.h"
 #include "client/cluster/raw_batches.h"
 #include "client/cluster/truncation_watch.h"
-#include "rdkafka/admin.h"
-#include "rdkafka/reader.h"
+#include "client/rdkafka/admin.h"
+#include "client/rdkafka/reader.h"
 #include "record/builder.h"
 
 namespace spool {

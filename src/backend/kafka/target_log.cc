@@ -8,7 +8,7 @@
 #include "client/cluster/offset_finder.h"
 #include "client/cluster/raw_batches.h"
 #include "client/cluster/retry.h"
-#include "rdkafka/reader.h"
+#include "client/rdkafka/reader.h"
 
 namespace spool {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "backend/deletion/broker_defaults.h"
 #include "client/config/settings.h"
-#include "rdkafka/admin.h"
+#include "client/rdkafka/admin.h"
 
 namespace spool {
 namespace {

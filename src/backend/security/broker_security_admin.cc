@@ -7,10 +7,10 @@
 
 #include <fmt/format.h>
 
-#include "kafka/errors.h"
-#include "kafka/messages/acls.h"
-#include "kafka/messages/quotas.h"
-#include "kafka/messages/sasl.h"
+#include "protocol/errors.h"
+#include "protocol/messages/acls.h"
+#include "protocol/messages/quotas.h"
+#include "protocol/messages/sasl.h"
 #include "security/scram.h"
 
 namespace spool {

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "kafka/messages/configs.h"
+#include "protocol/messages/configs.h"
 #include "security/config.h"
 
 namespace spool::broker {

@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "broker/group/consumer_group.h"
-#include "kafka/messages/consumer_protocol.h"
+#include "protocol/messages/consumer_protocol.h"
 
 namespace spool::broker {
 

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "wire/instantiate.h"
+#include "protocol/wire/instantiate.h"
 
 namespace spool::broker {
 namespace consumer_record {

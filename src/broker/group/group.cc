@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "kafka/messages/consumer_protocol.h"
+#include "protocol/messages/consumer_protocol.h"
 
 namespace spool::broker {
 

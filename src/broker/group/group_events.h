@@ -17,7 +17,7 @@
 
 #include "group/consumer_group_value.h"
 #include "group/offset_records.h"
-#include "kafka/errors.h"
+#include "protocol/errors.h"
 
 namespace spool::broker {
 

@@ -11,8 +11,8 @@
 #include "broker/group/consumer_records.h"
 #include "group/earlier_topics.h"
 #include "group/offsets_ahead.h"
-#include "kafka/messages/consumer_groups.h"
-#include "kafka/messages/groups.h"
+#include "protocol/messages/consumer_groups.h"
+#include "protocol/messages/groups.h"
 #include "replication/controller/config_records.h"
 #include "store/restores.h"
 

@@ -18,9 +18,9 @@
 #include <tuple>
 
 #include "broker/metadata/topics.h"
-#include "kafka/errors.h"
-#include "kafka/messages/fetch.h"
 #include "net/connection.h"
+#include "protocol/errors.h"
+#include "protocol/messages/fetch.h"
 
 namespace spool::broker {
 

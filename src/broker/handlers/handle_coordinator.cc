@@ -9,9 +9,9 @@
 #include "broker/security/access.h"
 #include "broker/txn/txn_service.h"
 #include "group/earlier_topics.h"
-#include "kafka/extensions.h"
+#include "protocol/extensions.h"
+#include "protocol/wire/codec.h"
 #include "store/restores.h"
-#include "wire/codec.h"
 
 namespace spool::broker {
 

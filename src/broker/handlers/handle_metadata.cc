@@ -9,7 +9,7 @@
 #include "broker/metadata/whereabouts.h"
 #include "broker/replication/cluster_node.h"
 #include "broker/security/access.h"
-#include "kafka/extensions.h"
+#include "protocol/extensions.h"
 #include "replication/controller/config_records.h"
 #include "store/internal_topics.h"
 

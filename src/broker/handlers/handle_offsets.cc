@@ -5,9 +5,9 @@
 #include "broker/handlers/handlers.h"
 #include "broker/security/access.h"
 #include "broker/tier/tier_service.h"
-#include "kafka/extensions.h"
 #include "log/epochs.h"
 #include "log/lookup.h"
+#include "protocol/extensions.h"
 #include "replication/controller/lineage.h"
 
 namespace spool::broker {

@@ -3,7 +3,7 @@
 #include "broker/broker.h"
 #include "broker/replication/cluster_node.h"
 #include "broker/replication/replica_status.h"
-#include "kafka/txn_record.h"
+#include "protocol/txn_record.h"
 #include "store/internal_topics.h"
 
 namespace spool::broker {

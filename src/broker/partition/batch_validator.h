@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "kafka/errors.h"
+#include "protocol/errors.h"
 #include "record/batch.h"
 #include "record/compress.h"
 #include "store/topic_config.h"

@@ -20,8 +20,8 @@
 #include <string>
 #include <vector>
 
-#include "kafka/errors.h"
 #include "log/appender.h"
+#include "protocol/errors.h"
 #include "replication/controller/controller.h"
 #include "replication/controller/lineage.h"
 

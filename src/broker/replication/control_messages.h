@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "kafka/errors.h"
+#include "protocol/errors.h"
 #include "replication/controller/controller.h"
 
 namespace spool::broker {

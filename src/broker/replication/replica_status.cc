@@ -7,7 +7,7 @@
 #include "broker/replication/cluster_node.h"
 #include "group/offset_records.h"
 #include "io/atomic_file.h"
-#include "kafka/txn_record.h"
+#include "protocol/txn_record.h"
 #include "store/brokers_file.h"
 #include "store/job_records.h"
 

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "broker/context.h"
-#include "kafka/errors.h"
+#include "protocol/errors.h"
 #include "security/acl.h"
 
 namespace spool::broker {

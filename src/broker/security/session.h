@@ -9,8 +9,8 @@
 
 #include "base/bytes.h"
 #include "broker/security/identity.h"
-#include "kafka/frame.h"
 #include "net/connection.h"
+#include "protocol/frame.h"
 
 namespace spool::security {
 struct ListenerConfig;

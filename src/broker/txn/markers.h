@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "broker/broker.h"
-#include "kafka/errors.h"
+#include "protocol/errors.h"
 #include "record/marker.h"
 
 namespace spool::broker {

@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "group/offset_store.h"
-#include "kafka/errors.h"
-#include "kafka/txn_record.h"
+#include "protocol/errors.h"
+#include "protocol/txn_record.h"
 
 namespace spool::broker {
 

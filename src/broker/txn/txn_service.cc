@@ -9,8 +9,8 @@
 #include "broker/metadata/topics.h"
 #include "broker/txn/markers.h"
 #include "broker/txn/remote_txns.h"
-#include "kafka/messages/txn_log.h"
 #include "log/record_stream.h"
+#include "protocol/messages/txn_log.h"
 
 namespace spool::broker {
 

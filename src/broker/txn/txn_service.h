@@ -1,6 +1,6 @@
 #pragma once
 /// The coordinator of transactions with what it lacks: a clock, and the topic `__transaction_state`
-/// (kafka/messages/txn_log.h), which is made when the first transactional id comes.
+/// (protocol/messages/txn_log.h), which is made when the first transactional id comes.
 
 #include <atomic>
 #include <cstdint>

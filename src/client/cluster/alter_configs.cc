@@ -5,8 +5,8 @@
 #include <fmt/format.h>
 
 #include "client/cluster/denial.h"
-#include "kafka/errors.h"
-#include "kafka/messages/configs.h"
+#include "protocol/errors.h"
+#include "protocol/messages/configs.h"
 
 namespace spool::remote {
 

@@ -9,9 +9,9 @@
 #include "client/cluster/retry.h"
 #include "client/cluster/session.h"
 #include "group/offset_records.h"
-#include "kafka/messages/coordinator.h"
-#include "kafka/messages/group_admin.h"
-#include "kafka/messages/offsets.h"
+#include "protocol/messages/coordinator.h"
+#include "protocol/messages/group_admin.h"
+#include "protocol/messages/offsets.h"
 
 namespace spool::remote {
 namespace {

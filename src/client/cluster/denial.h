@@ -10,7 +10,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "kafka/errors.h"
+#include "protocol/errors.h"
 
 namespace spool::remote {
 

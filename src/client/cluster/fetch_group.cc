@@ -10,7 +10,7 @@
 #include "client/cluster/legacy_messages.h"
 #include "client/cluster/retry.h"
 #include "client/cluster/servers.h"
-#include "kafka/messages/list_offsets.h"
+#include "protocol/messages/list_offsets.h"
 #include "record/batch.h"
 
 namespace spool::remote {

@@ -21,7 +21,7 @@
 
 #include "client/cluster/read_epochs.h"
 #include "client/cluster/session.h"
-#include "kafka/messages/fetch.h"
+#include "protocol/messages/fetch.h"
 
 namespace spool::remote {
 

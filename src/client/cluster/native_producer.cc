@@ -14,9 +14,9 @@
 #include "client/cluster/retry.h"
 #include "client/config/property_roles.h"
 #include "client/shorter_log.h"
-#include "kafka/messages/produce.h"
-#include "kafka/messages/producers.h"
 #include "log/producers.h"
+#include "protocol/messages/produce.h"
+#include "protocol/messages/producers.h"
 #include "record/marker.h"
 
 namespace spool::remote {

@@ -4,10 +4,10 @@
 
 #include "client/cluster/retry.h"
 #include "client/cluster/servers.h"
-#include "kafka/messages/producers.h"
-#include "kafka/messages/txn.h"
-#include "kafka/messages/txn_admin.h"
-#include "kafka/rebalance_errors.h"
+#include "protocol/messages/producers.h"
+#include "protocol/messages/txn.h"
+#include "protocol/messages/txn_admin.h"
+#include "protocol/rebalance_errors.h"
 
 namespace spool::remote {
 namespace {

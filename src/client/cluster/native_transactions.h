@@ -12,7 +12,7 @@
 
 #include "client/cluster/group_membership.h"
 #include "client/cluster/session.h"
-#include "kafka/txn_record.h"
+#include "protocol/txn_record.h"
 
 namespace spool::remote {
 

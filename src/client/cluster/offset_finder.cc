@@ -8,8 +8,8 @@
 #include "base/clock.h"
 #include "client/cluster/raw_batches.h"
 #include "client/cluster/servers.h"
-#include "kafka/messages/list_offsets.h"
 #include "log/lookup.h"
+#include "protocol/messages/list_offsets.h"
 #include "record/compress.h"
 
 namespace spool::remote {

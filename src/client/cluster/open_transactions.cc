@@ -7,9 +7,9 @@
 #include <fmt/format.h>
 
 #include "client/txn_calls.h"
-#include "kafka/messages/producers.h"
-#include "kafka/messages/txn_admin.h"
-#include "kafka/txn_record.h"
+#include "protocol/messages/producers.h"
+#include "protocol/messages/txn_admin.h"
+#include "protocol/txn_record.h"
 
 namespace spool::remote {
 

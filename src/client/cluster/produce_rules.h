@@ -8,7 +8,7 @@
 #include <string>
 
 #include "base/reporter.h"
-#include "kafka/errors.h"
+#include "protocol/errors.h"
 #include "record/compress.h"
 
 namespace spool::remote {

@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include "client/cluster/retry.h"
-#include "kafka/messages/configs.h"
-#include "kafka/messages/list_offsets.h"
+#include "protocol/messages/configs.h"
+#include "protocol/messages/list_offsets.h"
 
 namespace spool::remote {
 

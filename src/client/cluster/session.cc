@@ -12,7 +12,7 @@
 #include "client/cluster/fetch_group.h"
 #include "client/cluster/retry.h"
 #include "client/cluster/servers.h"
-#include "kafka/messages/coordinator.h"
+#include "protocol/messages/coordinator.h"
 
 namespace spool::remote {
 namespace {

@@ -25,8 +25,8 @@
 #include "client/config/client_options.h"
 #include "client/connection.h"
 #include "group/offset_store.h"
-#include "kafka/errors.h"
-#include "kafka/messages/metadata.h"
+#include "protocol/errors.h"
+#include "protocol/messages/metadata.h"
 
 namespace spool::remote {
 

@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include "client/cluster/retry.h"
-#include "kafka/messages/offsets.h"
-#include "kafka/messages/producers.h"
+#include "protocol/messages/offsets.h"
+#include "protocol/messages/producers.h"
 
 namespace spool::remote {
 namespace {

@@ -37,7 +37,7 @@
 #include <string>
 #include <vector>
 
-#include "kafka/errors.h"
+#include "protocol/errors.h"
 #include "replication/controller/image.h"
 #include "replication/controller/leader_state.h"
 #include "replication/controller/replica_records.h"

@@ -3,8 +3,8 @@
 #include <cerrno>
 
 #include "backend/store_rules.h"
-#include "backup/backup.h"
-#include "backup/restore.h"
+#include "engine/backup/backup.h"
+#include "engine/backup/restore.h"
 #include "store/staged_update.h"
 #include "worker.h"
 

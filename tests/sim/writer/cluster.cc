@@ -1,6 +1,6 @@
 #include "cluster.h"
 
-#include "kafka/frame.h"
+#include "protocol/frame.h"
 #include "wire/support/dump.h"
 
 namespace spool::sim {

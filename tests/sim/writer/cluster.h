@@ -4,18 +4,18 @@
 #include <deque>
 
 #include "coordinator.h"
-#include "kafka/messages/api_versions.h"
-#include "kafka/messages/configs.h"
-#include "kafka/messages/coordinator.h"
-#include "kafka/messages/fetch.h"
-#include "kafka/messages/group_admin.h"
-#include "kafka/messages/list_offsets.h"
-#include "kafka/messages/metadata.h"
-#include "kafka/messages/offsets.h"
-#include "kafka/messages/produce.h"
-#include "kafka/messages/producers.h"
-#include "kafka/messages/txn.h"
-#include "kafka/messages/txn_admin.h"
+#include "protocol/messages/api_versions.h"
+#include "protocol/messages/configs.h"
+#include "protocol/messages/coordinator.h"
+#include "protocol/messages/fetch.h"
+#include "protocol/messages/group_admin.h"
+#include "protocol/messages/list_offsets.h"
+#include "protocol/messages/metadata.h"
+#include "protocol/messages/offsets.h"
+#include "protocol/messages/produce.h"
+#include "protocol/messages/producers.h"
+#include "protocol/messages/txn.h"
+#include "protocol/messages/txn_admin.h"
 
 namespace spool::sim {
 

@@ -3,7 +3,7 @@
 /// members are the command and, at times, a rival: a scripted stage that makes no mistake.
 
 #include "cluster_topic.h"
-#include "kafka/errors.h"
+#include "protocol/errors.h"
 
 namespace spool::sim {
 

@@ -2,8 +2,8 @@
 
 #include <cerrno>
 
-#include "kafka/frame.h"
 #include "net/listener.h"
+#include "protocol/frame.h"
 
 namespace spool::sim {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "cli/context.h"
-#include "pipeline/process.h"
+#include "engine/programs/process.h"
 #include "world.h"
 
 namespace spool::sim {

@@ -1,6 +1,6 @@
-#include "kafka/messages/cluster.h"
-#include "kafka/messages/configs.h"
-#include "kafka/messages/topics.h"
+#include "protocol/messages/cluster.h"
+#include "protocol/messages/configs.h"
+#include "protocol/messages/topics.h"
 #include "wire/support/cases.h"
 
 namespace spool::wire {

@@ -1,5 +1,6 @@
 #pragma once
-/// All messages of src/kafka, each as one row, so that a test is a loop over messages and versions.
+/// All messages of src/protocol, each as one row, so that a test is a loop over messages and
+/// versions.
 
 #include <cstddef>
 #include <cstdint>
@@ -11,8 +12,8 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "wire/codec.h"
-#include "wire/fields.h"
+#include "protocol/wire/codec.h"
+#include "protocol/wire/fields.h"
 #include "wire/support/dump.h"
 #include "wire/support/random.h"
 

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "wire/fields.h"
+#include "protocol/wire/fields.h"
 
 namespace spool::wire {
 

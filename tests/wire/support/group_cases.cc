@@ -1,8 +1,8 @@
-#include "kafka/messages/consumer_protocol.h"
-#include "kafka/messages/coordinator.h"
-#include "kafka/messages/group_admin.h"
-#include "kafka/messages/groups.h"
-#include "kafka/messages/offsets.h"
+#include "protocol/messages/consumer_protocol.h"
+#include "protocol/messages/coordinator.h"
+#include "protocol/messages/group_admin.h"
+#include "protocol/messages/groups.h"
+#include "protocol/messages/offsets.h"
 #include "wire/support/cases.h"
 
 namespace spool::wire {

@@ -1,9 +1,9 @@
-#include "kafka/frame.h"
-#include "kafka/messages/api_versions.h"
-#include "kafka/messages/fetch.h"
-#include "kafka/messages/list_offsets.h"
-#include "kafka/messages/metadata.h"
-#include "kafka/messages/produce.h"
+#include "protocol/frame.h"
+#include "protocol/messages/api_versions.h"
+#include "protocol/messages/fetch.h"
+#include "protocol/messages/list_offsets.h"
+#include "protocol/messages/metadata.h"
+#include "protocol/messages/produce.h"
 #include "wire/support/cases.h"
 
 namespace spool::wire {

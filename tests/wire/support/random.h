@@ -12,7 +12,7 @@
 #include <type_traits>
 
 #include "base/bytes.h"
-#include "wire/fields.h"
+#include "protocol/wire/fields.h"
 
 namespace spool::wire {
 

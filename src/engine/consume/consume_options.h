@@ -1,0 +1,70 @@
+#pragma once
+/// What the options of consume mean, checked against each other before anything is read.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/ids.h"
+#include "engine/consume/filter_options.h"
+#include "engine/consume/group_options.h"
+#include "engine/consume/offset_spec.h"
+#include "format/schema_parts.h"
+
+namespace spool {
+
+struct ConsumeOptions : FilterOptions {
+  std::vector<std::string> topics;
+  std::optional<std::string> include;  ///< a valid pattern for further topics
+  bool follow = false;
+  bool retry = false;
+  std::optional<std::int32_t> pid;
+  std::optional<std::int64_t> tail;      ///< -n N
+  std::optional<std::int64_t> from_nth;  ///< -n +N
+  std::optional<std::int64_t> last;
+  bool by_time = false;
+  std::optional<std::int64_t> count;
+  std::optional<Bound> from;
+  std::optional<Bound> until;
+  std::vector<OffsetSpec> for_partition;  ///< each for another partition
+  std::optional<std::vector<PartitionId>> partitions;
+  std::optional<std::string> format;
+  bool json = false;
+  bool embed_json = false;
+  bool pretty = false;
+  bool on_terminal = false;  ///< --pretty then has local times, and decodes escapes
+  bool color = false;        ///< of standard output
+  std::optional<std::string> csv;
+  bool csv_header = true;
+  bool formula_guard = true;
+  std::string delimiter = "\n";
+  std::optional<std::string> key_delimiter;
+  std::string null_marker;
+  std::optional<TimeRange> during;
+  TimestampMs old_during_end{0};    ///< as a resume file of 0.7.0 has it
+  bool limits_late_search = false;  ///< --during need not download all that follows its range
+  bool read_committed = true;
+  bool control = false;
+  bool unbuffered = false;
+  bool fail_empty = false;
+  bool skip_damaged = false;
+  SchemaParts schemas;
+  bool skip_undecodable = false;
+  bool raw = false;
+  GroupOptions group;
+
+  /// Whether a pass over each topic decides where it starts.
+  [[nodiscard]] bool scans_first() const {
+    return tail || from_nth || last || by_time || last_per_key;
+  }
+};
+
+/// Whether -o says where to begin in this partition.
+[[nodiscard]] bool start_is_given(const ConsumeOptions& options, PartitionId partition);
+/// Whether -o or --until says where to end in it.
+[[nodiscard]] bool end_is_given(const ConsumeOptions& options, PartitionId partition);
+/// The hint for a topic that was probably meant as the value of --retry; else empty.
+[[nodiscard]] std::string retries_hint(const ConsumeOptions& options, const std::string& topic);
+
+}  // namespace spool

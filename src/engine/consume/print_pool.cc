@@ -1,0 +1,378 @@
+#include "engine/consume/print_pool.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "backend/relay.h"
+#include "engine/consume/batch_search.h"
+#include "engine/consume/record_output.h"
+#include "format/parsed_record.h"
+#include "runtime/crew.h"
+
+namespace spool {
+namespace {
+
+/// With more partitions, each releases its file and memory between turns.
+constexpr std::size_t kUnparkedMax = 32;
+/// Less is not worth a thread.
+constexpr std::int64_t kPooledBytesMin = std::int64_t{4} << 20;
+constexpr std::int64_t kPoolPauseBytes = std::int64_t{16} << 20;
+/// The threads share this much for decompressed batches, and half as much for their results.
+constexpr std::size_t kPoolMemory = std::size_t{16} << 20;
+/// Formatting can multiply the size of a record, so only one thread at a time has a larger one.
+constexpr std::size_t kPooledRecordMax = std::size_t{256} << 10;
+/// The least that a record takes in a batch besides its value.
+constexpr std::size_t kRecordFraming = 7;
+
+}  // namespace
+
+void ReadTurn::pass(std::size_t partitions) {
+  if (at->finished) {
+    at->close();
+  } else if (partitions > kUnparkedMax) {
+    at->park();
+  }
+  ++at;
+  left = bytes;
+}
+
+/// A run of batches, and what a thread has made of them.
+class PrintPool::Hand {
+ public:
+  Hand(PrintPool& pool, RecordFilter filter, Printer printer, std::size_t memory)
+      : pool_(pool),
+        filter_(std::move(filter)),
+        printer_(std::move(printer)),
+        is_plain_(pool.context_.plain()),
+        memory_(memory) {
+    const ConsumeOptions& o = pool.context_.options;
+    values_only_ = filter_.needs_only_values() && printer_.needs_only_values() &&
+                   o.delimiter.size() + o.null_marker.size() <= kRecordFraming;
+    if (!o.schemas.any()) required_ = filter_.required();
+    if (!is_plain_) formatted_.reserve(memory);
+  }
+
+  /// Copies the CSV columns and the schemas that are known by now. False if the schemas are for
+  /// one thread only.
+  [[nodiscard]] bool prepare() {
+    const Printer& main = pool_.context_.printer;
+    has_columns_ = printer_.adopt_columns(main);
+    checks_fields_ = main.warns_of_fields() || pool_.context_.account().strict();
+    auto serdes = pool_.decoder_.snapshot();
+    if (serdes)
+      decoder_.emplace(std::move(*serdes), filter_, BadRecordPolicy(), pool_.context_.account());
+    return serdes.has_value();
+  }
+
+  [[nodiscard]] bool take() {
+    if (!pool_.take(run_)) return false;
+    const auto& count = pool_.context_.options.count;
+    if (count)
+      for (const BatchRun::Entry& batch : run_.batches)
+        pool_.records_max_ += batch.header.count;
+    formats_ = pool_.formats_ && has_columns_ && (!count || pool_.records_max_ < *count);
+    turn_ = pool_.turn_;
+    pool_.turn_.left = run_.room;
+    ungiven_ = pool_.taken_from_;
+    newest_ = pool_.newest_before_;
+    unopened_ = run_.bytes.bytes();
+    batch_ = 0;
+    records_.reset();
+    bad_ = false;
+    return true;
+  }
+
+  /// Goes on to the end of the run, to a bad batch, or until the results fill their memory.
+  void make() {
+    plain_.clear();
+    formatted_.clear();
+    parts_.clear();
+    kept_.clear();
+    deferred_bytes_ = 0;
+    printed_ = filtered_ = 0;
+    for (; batch_ < run_.batches.size() && !crowded(); ++batch_) {
+      const auto& [header, visible] = run_.batches[batch_];
+      const bool too_old = visible && filter_.is_too_old(header);
+      bad_ = !records_ && !open_batch(header, visible && !too_old);
+      if (bad_) return;
+      if (too_old) {
+        filtered_ += header.count;
+        turn_.left -= header.size();
+      } else if (visible) {
+        const std::size_t before = deferred_bytes_;
+        if (!format_batch(header)) return;
+        bad_ = !records_->ok();
+        if (bad_) return;
+        records_.reset();
+        turn_.left -= header.size();
+        if (deferred_bytes_ > before && batch_ + 1 < run_.batches.size())
+          deferred_bytes_ += kept_.emplace_back(std::exchange(scratch_, {})).capacity();
+      }
+      end_part(header.next_offset());
+    }
+  }
+
+  [[nodiscard]] bool give() {
+    for (; pending_signal() == 0 && give_parts(); make()) {
+      if (bad_) {
+        pool_.pause_bytes_ = kPoolPauseBytes;
+        break;
+      }
+      if (batch_ < run_.batches.size()) continue;
+      ungiven_.reset();
+      return true;
+    }
+    pool_.stopped_at_ = turn_;
+    return false;
+  }
+
+  /// Moves the reader back to what was taken and not printed.
+  [[nodiscard]] Result<void> give_back() {
+    const auto from = std::exchange(ungiven_, std::nullopt);
+    if (!from || *from >= turn_.at->position()) return {};
+    return pool_.context_.subscription.open(*turn_.at, *from);
+  }
+
+ private:
+  /// Formatted text, and perhaps a deferred record after it.
+  struct Part {
+    std::size_t text_end = 0;
+    std::int64_t printed = 0;
+    std::int64_t filtered = 0;
+    Offset next;
+    const BatchHeader* batch = nullptr;  ///< of the deferred record; null if there is none
+    RecordView record;
+    std::vector<HeaderView> headers;
+  };
+
+  [[nodiscard]] std::string_view text() const { return is_plain_ ? plain_.text() : formatted_; }
+  [[nodiscard]] bool crowded() const { return text().size() + deferred_bytes_ > memory_ / 2; }
+
+  Part& end_part(Offset next) {
+    if (parts_.empty() || parts_.back().batch != nullptr) parts_.emplace_back();
+    Part& part = parts_.back();
+    part.text_end = text().size();
+    part.printed += std::exchange(printed_, 0);
+    part.filtered += std::exchange(filtered_, 0);
+    part.next = next;
+    return part;
+  }
+
+  [[nodiscard]] bool open_batch(const BatchHeader& header, bool visible) {
+    BatchView batch{header, unopened_.first(static_cast<std::size_t>(header.size()))};
+    unopened_ = unopened_.subspan(batch.bytes.size());
+    if (!run_.verified && check_batch(batch.bytes, batch.header) != BatchState::kWhole)
+      return false;
+    if (!visible) return true;
+    auto records = open_records(batch, decompressor_, memory_, scratch_);
+    if (records) records_ = std::move(*records);
+    return records_.has_value();
+  }
+
+  /// The fast way through a batch. It knows no offsets, so it can neither defer nor pause.
+  [[gnu::flatten]] void format_values() {
+    RecordIterator& records = *records_;
+    const std::int64_t count = records.left();
+    std::int64_t printed = 0;
+    if (is_plain_) {
+      for (std::optional<std::string_view> value; records.next_value(value); ++printed)
+        printer_.print_plain(value, records.block_end(), plain_);
+    } else {
+      BatchSearch search(required_);
+      for (RecordView bare; records.next_value(bare.value);) {
+        if (!search.may_match(bare, records) || filter_.test_value(bare) != true) continue;
+        formatted_ += bare.value.value_or(printer_.null_marker());
+        printer_.print_after_value(formatted_);
+        ++printed;
+      }
+    }
+    printed_ += printed;
+    filtered_ += count - printed;
+  }
+
+  /// False if it has paused before the end of the batch.
+  [[nodiscard, gnu::flatten]] bool format_batch(const BatchHeader& header) {
+    if ((values_only_ && formats_) || is_plain_) {
+      format_values();
+      return true;
+    }
+    const Fetcher& log = *turn_.at->fetcher;
+    BatchSearch search(required_);
+    while (const RecordView* const record = records_->next()) {
+      newest_ = TimestampMs(std::max(newest_.value(), record->timestamp.value()));
+      if (!search.may_match(*record, *records_)) {
+        ++filtered_;
+      } else if (!format_record({log, header, *record})) {
+        Part& part = end_part(record->offset + 1);
+        part.batch = &header;
+        part.record = *record;
+        part.headers = *record->headers;
+        deferred_bytes_ += sizeof(Part) + part.headers.size() * sizeof(HeaderView);
+        if (crowded()) return false;
+      }
+    }
+    return true;
+  }
+
+  /// False if the record has to be deferred.
+  [[nodiscard]] bool format_record(const FetchedRecord& stored) {
+    const RecordView& record = stored.record;
+    if (content_bytes(record.key, record.value, *record.headers) > kPooledRecordMax) return false;
+    const auto verdict = decoder_->judge(stored);
+    if (verdict == RecordDecoder::Verdict::kFiltered) {
+      ++filtered_;
+      return true;
+    }
+    if (verdict != RecordDecoder::Verdict::kWanted || !formats_ || crowded()) return false;
+    if (checks_fields_ && !printer_.check_fields(decoder_->shown(), filter_.results()))
+      return false;
+    const std::size_t size = formatted_.size();
+    const std::int64_t failures = JsonQuery::doubts_in_thread().failures;
+    printer_.print(record_context(stored, decoder_->shown(), 0), filter_.results(), formatted_);
+    if (JsonQuery::doubts_in_thread().failures != failures) {
+      formatted_.resize(size);
+      return false;
+    }
+    filter_.note_time(record.timestamp, newest_);
+    ++printed_;
+    return true;
+  }
+
+  [[nodiscard]] bool give_parts() {
+    Account& account = pool_.context_.account();
+    std::size_t begin = 0;
+    for (Part& part : parts_) {
+      account.take(part.printed + part.filtered);
+      account.filter(part.filtered);
+      const std::string_view own = text().substr(begin, part.text_end - begin);
+      if (part.printed > 0 && !write(own, part.printed, part.next)) return false;
+      if (part.batch != nullptr && !give_deferred(part)) return false;
+      begin = part.text_end;
+      ungiven_ = part.next;
+    }
+    return true;
+  }
+
+  [[nodiscard]] bool give_deferred(Part& part) {
+    const SinkContext& context = pool_.context_;
+    part.record.headers = &part.headers;
+    const FetchedRecord stored(*turn_.at->fetcher, *part.batch, part.record);
+    const auto shown = pool_.decoder_.select(stored, turn_.at->counted);
+    if (!shown) pool_.printed_ = fail(shown.error());
+    if (!shown || shown->record == nullptr) return shown.has_value();
+    std::string line;
+    context.printer.print(record_context(stored, *shown->record, context.records + 1),
+                          context.filter.results(), line);
+    return write(line, 1, part.next) && !context.counted();
+  }
+
+  [[nodiscard]] bool write(std::string_view lines, std::int64_t records, Offset next) {
+    pool_.before_output_();
+    return pool_.sink_.deliver_text(*turn_.at, lines, records, next);
+  }
+
+  PrintPool& pool_;
+  const RecordFilter filter_;
+  Printer printer_;  ///< its failure counts are not reported
+  const bool is_plain_;
+  const std::size_t memory_;
+  bool values_only_ = false;
+  bool has_columns_ = false;    ///< not until --csv '*' has printed its first record
+  bool checks_fields_ = false;  ///< a record with a field that --csv '*' leaves out is deferred
+  LiteralSet required_;
+  std::optional<RecordDecoder> decoder_;
+  Decompressor decompressor_;
+
+  BatchRun run_;
+  bool formats_ = false;           ///< not if -c may end within the run
+  ReadTurn turn_;                  ///< before the current batch
+  std::optional<Offset> ungiven_;  ///< from here on, the run is not printed yet
+  TimestampMs newest_;             ///< as FetchedRecord::newest
+  std::size_t batch_ = 0;
+  Bytes unopened_;
+  Buffer scratch_;
+  std::optional<RecordIterator> records_;
+  bool bad_ = false;  ///< the current batch is damaged or too large
+
+  Buffer plain_;           ///< output of a plain printer
+  std::string formatted_;  ///< output of any other
+  std::vector<Part> parts_;
+  std::vector<Buffer> kept_;  ///< decompressed batches that have deferred records
+  std::size_t deferred_bytes_ = 0;
+  std::int64_t printed_ = 0;  ///< this and the next: since the last part
+  std::int64_t filtered_ = 0;
+};
+
+PrintPool::PrintPool(SinkContext& context, Sink& sink, RecordDecoder& decoder,
+                     std::function<void()> before_output)
+    : context_(context),
+      sink_(sink),
+      decoder_(decoder),
+      before_output_(std::move(before_output)),
+      formats_(!context.printer.prints_reader_state() && !context.options.pretty &&
+               !context.options.unbuffered) {}
+
+PrintPool::~PrintPool() = default;
+
+void PrintPool::begin_round() {
+  round_ends_ms_ = steady_ms() + kSliceMs;
+  backlog_ = 0;
+  if ((!formats_ || context_.options.count) && !context_.filter.filters()) return;
+  for (const ConsumedPartition& p : context_.subscription.partitions())
+    if (p.has_records())
+      backlog_ += std::clamp<std::int64_t>(
+          std::min(p.limit(), p.fetcher->high_watermark) - p.position(), 0, kPooledBytesMin);
+}
+
+bool PrintPool::pays_off(const ConsumedPartition& p, std::int64_t record_bytes) {
+  const BatchHeader& batch = p.batch();
+  pause_bytes_ -= batch.size();
+  record_bytes = std::max(record_bytes, batch.size() / batch.count);
+  return pause_bytes_ < 0 && backlog_ > kPooledBytesMin / (record_bytes + 1) && !p.reads_singly();
+}
+
+/// Leaves `turn_` as it was before the run.
+bool PrintPool::take(BatchRun& run) {
+  auto& partitions = context_.subscription.partitions();
+  const std::int64_t now = steady_ms();
+  if (now >= run_ends_ms_) return false;
+  for (bool wrapped = false;; turn_.pass(partitions.size())) {
+    if (turn_.at == partitions.end()) {
+      if (now >= round_ends_ms_ || std::exchange(wrapped, true)) return false;
+      turn_.at = partitions.begin();
+    }
+    ConsumedPartition& p = *turn_.at;
+    if (!p.readable() || turn_.left <= 0) continue;
+    taken_from_ = p.position();
+    newest_before_ = p.newest();
+    run.reset(turn_.left);
+    read_ = p.next_run(run);
+    if (!p.finished) return read_ && !run.batches.empty();
+  }
+}
+
+Result<void> PrintPool::run(ReadTurn& turn) {
+  const std::size_t threads = time_is_simulated() ? 1 : Crew::default_size();
+  // Little of a filter's output has to cross from one core's cache to another's.
+  const std::size_t spares = threads > 1 && context_.filter.filters() ? 2 : 0;
+  while (hands_.size() < threads + spares) {
+    TRY_ASSIGN(RecordFilter filter, context_.filter.for_thread(context_.options));
+    TRY_ASSIGN(Printer printer, Printer::make(context_.options, context_.reporter()));
+    hands_.push_back(
+        std::make_unique<Hand>(*this, std::move(filter), std::move(printer),
+                               kPoolMemory / std::max<std::size_t>(threads + spares, 3)));
+  }
+  if (!std::ranges::all_of(hands_, &Hand::prepare)) return {};
+  turn_ = turn;
+  records_max_ = context_.records;
+  stopped_at_.reset();
+  read_ = {};
+  run_ends_ms_ = steady_ms() + kSliceMs;
+  Relay().run(hands_, spares);
+  turn = stopped_at_.value_or(turn_);
+  for (const auto& hand : hands_)
+    TRY(hand->give_back());
+  return stopped_at_ ? printed_ : read_;
+}
+
+}  // namespace spool

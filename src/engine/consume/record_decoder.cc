@@ -1,0 +1,93 @@
+#include "engine/consume/record_decoder.h"
+
+#include <fmt/format.h>
+
+#include "format/json_type.h"
+
+namespace spool {
+
+Result<void> decode_in_place(schema::Serde* serde, std::string_view topic, const RecordView& record,
+                             std::optional<std::string_view>& data, std::string& json) {
+  if (serde == nullptr || !data) return {};
+  json.clear();
+  set_json_type(json, nullptr);  // a codec that has types sets them
+  TRY(serde->decode(topic, *record.headers, *data, json));
+  data = json;
+  return {};
+}
+
+std::optional<schema::Serdes> RecordDecoder::snapshot() const {
+  schema::Serdes out{serdes_.key ? serdes_.key->snapshot() : nullptr,
+                     serdes_.value ? serdes_.value->snapshot() : nullptr};
+  if ((serdes_.key && !out.key) || (serdes_.value && !out.value)) return std::nullopt;
+  return out;
+}
+
+Result<void> RecordDecoder::check_strictly(const FetchedRecord& stored) const {
+  auto complete = strict_check(*shown_);
+  if (!complete)
+    complete.error().context =
+        fmt::format("{} offset {}: {}; stopping here (--strict)", stored.log.name(),
+                    stored.record.offset.value(), complete.error().context);
+  return complete;
+}
+
+Result<bool> RecordDecoder::selects(const FetchedRecord& stored) {
+  TRY_ASSIGN(const Verdict verdict, judge(stored));
+  if (verdict == Verdict::kUnknown) return fail(explained(stored));
+  return verdict == Verdict::kWanted;
+}
+
+/// The error of the bad record, with its place and a hint.
+Error RecordDecoder::explained(const FetchedRecord& stored) const {
+  if (bad_.fault == RecordFault::kUndecodable)
+    return bad_.why.with_hint(std::string(policy_.skip_hint(bad_.fault)));
+  return bad_.why.at(fmt::format("{} offset {}", stored.log.name(), stored.record.offset.value()))
+      .with_hint(std::string(serdes_.value ? "" : schema_hint(shown_->value.value_or(""))));
+}
+
+Result<RecordDecoder::Selection> RecordDecoder::leave_out(const FetchedRecord& stored,
+                                                          Verdict verdict, Offset& counted) {
+  const bool is_bad = verdict != Verdict::kFiltered;
+  if (is_bad && policy_.stops(bad_.fault)) return fail(explained(stored));
+  if (is_bad && policy_.sets_aside(bad_.fault)) {
+    account_.take();
+    return Selection{.dead_letter = &bad_};
+  }
+  if (stored.record.offset < counted) return Selection();
+  account_.take();
+  if (is_bad) {
+    TRY(account_.skip(bad_.tally, explained(stored)));
+  } else {
+    account_.filter();
+  }
+  counted = stored.record.offset + 1;
+  return Selection();
+}
+
+Result<RecordDecoder::Verdict> RecordDecoder::decode(const FetchedRecord& stored) {
+  const auto failed = [&](std::string_view part, Error error) -> Result<Verdict> {
+    error.context = fmt::format("topic '{}', partition {}, offset {}: cannot decode the {}: {}",
+                                stored.log.at.topic, stored.log.at.partition.value(),
+                                record_.offset.value(), part, error.context);
+    if (error.code != Errc::kInvalid) return fail(std::move(error));
+    bad_ = {RecordFault::kUndecodable, std::move(error), Account::Cause::kUndecodable};
+    return policy_.skips(bad_.fault) ? Verdict::kBad : Verdict::kUnknown;
+  };
+  shown_ = &record_;
+  // Filtering first lets a header or key pick one record type from a topic that has several.
+  record_ = stored.record;
+  if (!filter_.wants_headers(record_)) return Verdict::kFiltered;
+  if (const auto done =
+          decode_in_place(serdes_.key.get(), stored.log.at.topic, record_, record_.key, key_);
+      !done)
+    return failed("key", done.error());
+  if (!filter_.wants_key(record_)) return Verdict::kFiltered;
+  if (const auto done =
+          decode_in_place(serdes_.value.get(), stored.log.at.topic, record_, record_.value, value_);
+      !done)
+    return failed("value", done.error());
+  return verdict_of(filter_.test_value(record_, stored.log.at.topic, stored.log.at.partition));
+}
+
+}  // namespace spool

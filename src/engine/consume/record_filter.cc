@@ -1,0 +1,213 @@
+#include "engine/consume/record_filter.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/shell_words.h"
+#include "format/jq/json_fields.h"
+#include "format/utf8.h"
+
+namespace spool {
+namespace {
+
+constexpr std::string_view kGlobCharacters = "*?[\\";
+
+}  // namespace
+
+std::string_view schema_hint(std::string_view value) {
+  // A zero byte and a schema id, which is small; or Avro's own single-object encoding.
+  const bool framed = value.size() >= 5 && value.starts_with(std::string_view("\0\0", 2));
+  return framed || value.starts_with("\xc3\x01")
+             ? "the values look like Avro or Protobuf, which --value-schema decodes"
+             : "";
+}
+
+Result<RecordFilter> RecordFilter::for_thread(const FilterOptions& options) const {
+  FilterOptions without_list = options;
+  if (without_list.listed_greps) without_list.listed_greps->clear();
+  TRY_ASSIGN(RecordFilter out, make(without_list, needs_objects_));
+  while (out.greps_.size() < greps_.size())
+    out.greps_.push_back(greps_[out.greps_.size()].for_thread());
+  out.required_ = required_;
+  out.where_ = where_;
+  out.escapes_ = escapes_;
+  out.multiline_met_ = multiline_met_;
+  out.keys_met_ = keys_met_;
+  out.stray_ = stray_;
+  return out;
+}
+
+Result<RecordFilter> RecordFilter::make(const FilterOptions& options, bool needs_objects) {
+  RecordFilter out;
+  out.needs_objects_ = needs_objects;
+  out.not_before_ = options.not_before.value_or(TimestampMs(INT64_MIN));
+  out.not_after_ = TimestampMs(options.before ? options.before->value() - 1 : INT64_MAX);
+  out.range_start_ = options.positional.value_or(TimeRange()).from;
+  if (out.range_start_.value() > 0) out.stray_ = std::make_shared<std::atomic<bool>>();
+  out.all_tombstones_ = options.last_per_key;
+  out.invert_match_ = options.invert_match;
+  for (const std::string& key : options.key_globs) {
+    if (key.find_first_of(kGlobCharacters) == std::string::npos) {
+      out.literal_keys_.insert(key);
+    } else {
+      out.key_globs_.push_back(key);
+    }
+  }
+  out.keys_met_ = std::make_shared<std::vector<std::atomic<bool>>>(out.key_globs_.size() + 1);
+  out.headers_ = options.headers;
+  TRY(out.compile_greps(options));
+  for (const std::string& text : options.where) {
+    TRY_ASSIGN(JsonQuery query, JsonQuery::compile(text, "--where", JsonQuery::Role::kFilter));
+    out.where_.push_back(std::move(query));
+  }
+  out.jq_ = options.jq;
+  out.filters_besides_grep_ = out.jq_ || !options.key_globs.empty() || !out.headers_.empty() ||
+                              !out.where_.empty() || options.not_before || options.before ||
+                              needs_objects;
+  out.filters_ = out.filters_besides_grep_ || out.has_grep_;
+  return out;
+}
+
+Result<void> RecordFilter::compile_greps(const FilterOptions& options) {
+  has_grep_ = !options.greps.empty() || options.listed_greps;
+  if (!has_grep_) return {};
+  auto given = options.greps;
+  auto listed = options.listed_greps.value_or(std::vector<std::string>());
+  if (options.fixed_strings)
+    for (auto* texts : {&given, &listed})
+      std::ranges::transform(*texts, texts->begin(), Regex::quote);
+  const auto single_lines = std::partition(given.begin(), given.end(), [](const std::string& text) {
+    return text.find('\n') != std::string::npos;
+  });
+  multiline_met_ = std::make_shared<std::vector<std::atomic<bool>>>(
+      static_cast<std::size_t>(single_lines - given.begin()));
+  for (const std::string& text : given) {
+    TRY_ASSIGN(greps_.emplace_back(), Regex::compile(text, "--grep", options.ignore_case));
+  }
+  TRY_ASSIGN(auto joined, Regex::compile_any(listed, "--grep-file: pattern", options.ignore_case));
+  std::ranges::move(joined, std::back_inserter(greps_));
+  if (!invert_match_) required_ = Regex::required(greps_);
+  if (std::ranges::all_of(given, is_ascii) && std::ranges::all_of(listed, is_ascii)) return {};
+  escapes_ = std::make_shared<EscapeWatch>();
+  // So that no search passes over such values.
+  auto literals = required_.literals();
+  literals.emplace_back("\\u");
+  if (!required_.empty()) required_ = {std::move(literals), required_.ignores_case()};
+  return {};
+}
+
+bool RecordFilter::wants_key(const RecordView& record) const {
+  if (key_globs_.empty() && literal_keys_.empty()) return true;
+  auto& met = *keys_met_;
+  if (!met.back().load(std::memory_order_relaxed)) met.back() = true;
+  bool wanted = record.key && literal_keys_.contains(*record.key);
+  for (std::size_t i = 0; record.key && i < key_globs_.size(); ++i) {
+    const bool known = met[i].load(std::memory_order_relaxed);
+    if ((wanted && known) || !glob_matches(key_globs_[i], *record.key)) continue;
+    wanted = true;
+    if (!known) met[i] = true;
+  }
+  return wanted;
+}
+
+bool RecordFilter::wants_headers(const RecordView& record) const {
+  if (!record.value && all_tombstones_) return wants_time(record);
+  for (const HeaderFilter& f : headers_) {
+    const auto& all = *record.headers;
+    const bool any = std::any_of(all.begin(), all.end(), [&](const HeaderView& h) {
+      return h.name == f.name && h.value && glob_matches(f.glob, *h.value);
+    });
+    if (!any) return false;
+  }
+  return wants_time(record);
+}
+
+bool RecordFilter::passes_grep(const RecordView& record) const {
+  const auto matches = [&](const Regex& regex) { return regex.matches(*record.value); };
+  const bool found = record.value && std::ranges::any_of(greps_, matches);
+  for (std::size_t i = 0; found && i < multiline_met_->size(); ++i)
+    if (auto& met = (*multiline_met_)[i]; !met && matches(greps_[i])) met = true;
+  if (escapes_ && record.value && !escapes_->matched.load(std::memory_order_relaxed)) {
+    if (found) escapes_->matched = true;
+    if (!escapes_->saw_escape && record.value->find("\\u") != std::string_view::npos)
+      escapes_->saw_escape = true;
+  }
+  return found != invert_match_;
+}
+
+RecordFilter::Outcome RecordFilter::test_json(const JsonInput& input) const {
+  using Tally = Account::Cause;
+  const bool is_tombstone = !input.record->value;
+  const auto unselected = [&](const JsonQuery::Match& match, RecordFault fault) -> Outcome {
+    if (match.has_value() || is_tombstone) return false;
+    const JsonQuery::Failure& failure = match.error();
+    return tl::unexpected(BadRecord{fault, failure.error(),
+                                    failure.is_not_json ? Tally::kNotJson : Tally::kWrongType});
+  };
+  for (const JsonQuery& query : where_)
+    if (const auto match = query.match(input); match != true)
+      return unselected(match, RecordFault::kUntestable);
+  if (jq_)
+    if (const auto match = jq_->transform(input, results_); match != true)
+      return unselected(match, RecordFault::kUnprintable);
+  if (!needs_objects_) return true;
+  if (is_tombstone) return false;
+  const auto is_object = [](std::string_view json) { return JsonFields(json).is_object(); };
+  const auto text_of = std::bind_front(&JsonResults::text_of, &results_);
+  if (jq_ ? std::ranges::all_of(results_.entries, is_object, text_of) : is_object(input.json))
+    return true;
+  return tl::unexpected(BadRecord{RecordFault::kUnprintable,
+                                  {Errc::kInvalid, 0, "--csv '*': the value is not a JSON object"},
+                                  Tally::kNoObject});
+}
+
+RecordFilter::Outcome RecordFilter::test_value(const RecordView& record, std::string_view topic,
+                                               PartitionId partition) const {
+  constexpr std::size_t kSampleBytes = std::size_t{64} << 10;
+  if (!record.value && jq_) return false;
+  if (!record.value && all_tombstones_) return true;
+  const std::string_view value = record.value.value_or("");
+  if (!sample_ && record.value) sample_.emplace(value.substr(0, kSampleBytes));
+  if (has_grep_ && !passes_grep(record)) return false;
+  return filters_besides_grep_ ? test_json({value, &record, topic, partition.value()}) : true;
+}
+
+std::string RecordFilter::explain_no_match(bool decodes_values) const {
+  const std::string sample = sample_.value_or("");
+  if (const auto hint = schema_hint(sample); !hint.empty() && !decodes_values)
+    return "; " + std::string(hint);
+  std::vector<JsonQuery> queries = where_;
+  if (jq_) queries.push_back(*jq_);
+  for (const JsonQuery& query : queries)
+    if (const std::string path = query.absent_path(sample); !path.empty())
+      return "; no record has " + path;
+  return {};
+}
+
+void RecordFilter::report_mistakes(const Reporter& reporter) const {
+  for (std::size_t i = 0; i < key_globs_.size(); ++i) {
+    const std::string& glob = key_globs_[i];
+    if ((*keys_met_)[i] || !keys_met_->back()) continue;
+    std::string literal;
+    for (const char c : glob)
+      literal.append(kGlobCharacters.find(c) == std::string_view::npos ? 0 : 1, '\\') += c;
+    // A `*` is rarely part of a key, and a search that finds nothing is no mistake.
+    const bool may_be_literal = glob.find_first_of("?[\\") != std::string::npos;
+    reporter.report({may_be_literal ? Level::kAdvice : Level::kRoutine,
+                     fmt::format("--key '{}' was read as a pattern and matched no key", glob),
+                     {"for that exact key, write " + shell_word(literal)}});
+  }
+  for (const JsonQuery& query : where_)
+    query.report_mistakes(reporter);
+  if (jq_) jq_->report_mistakes(reporter);
+  if (has_grep_ && sample_ && !std::ranges::all_of(*multiline_met_, std::identity()))
+    reporter.advice("a --grep pattern with a newline matched no record",
+                    {"for a pattern on each line, use --grep-file FILE"});
+  if (escapes_ && escapes_->saw_escape && !escapes_->matched)
+    reporter.advice(R"(--grep found nothing, but some values write characters as \u escapes)",
+                    {R"(--where decodes them: --where 'tojson | test("PATTERN")')"});
+}
+
+}  // namespace spool

@@ -1,0 +1,536 @@
+#include "engine/consume/subscription.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "backend/commit_note.h"
+#include "backend/signals.h"
+#include "base/clock.h"
+#include "base/job_pulse.h"
+#include "engine/consume/field_notice.h"
+#include "engine/consume/read_range.h"
+#include "format/human_numbers.h"
+#include "io/posix_fs.h"
+#include "runtime/common.h"
+
+namespace spool {
+namespace {
+
+constexpr int kOthersPollMs = 100;  ///< between checks of what other members have committed
+/// When another member's commit has not moved for this long, the rest of the partition is looked
+/// at.
+constexpr int kOthersStallMs = 3000;
+/// In a rebalance, a downstream process that stalls this long is not waited for.
+constexpr int kRevokeStallMs = 20'000;
+constexpr int kUrgentRevokeStallMs = 5000;
+/// An election takes less time than this.
+constexpr int kLeaderlessMs = 30'000;
+
+}  // namespace
+
+Subscription::Subscription(Consumer& consumer, const ConsumeOptions& options, Committer& committer)
+    : consumer_(consumer),
+      options_(options),
+      group_(options.group),
+      committer_(committer),
+      began_(SystemClock().now()),
+      finder_(consumer, options, std::bind_front(&Subscription::add_partitions, this)) {}
+
+std::vector<PartitionReader*> Subscription::readers(const std::string& topic) {
+  std::vector<PartitionReader*> out;
+  for (auto at = index_.lower_bound({topic, PartitionId(0)});
+       at != index_.end() && at->first.topic == topic; ++at)
+    out.push_back(at->second);
+  return out;
+}
+
+std::vector<ConsumedPartition*> Subscription::in_state(State state) {
+  std::vector<ConsumedPartition*> out;
+  for (ConsumedPartition& p : partitions_)
+    if (p.state == state) out.push_back(&p);
+  return out;
+}
+
+ConsumedPartition* Subscription::find(const TopicPartition& at) {
+  const auto found = index_.find(at);
+  return found != index_.end() && found->second->owned() ? found->second : nullptr;
+}
+
+ConsumedPartition* Subscription::find(int id) {
+  ConsumedPartition* const p = find(by_id_[static_cast<std::size_t>(id)]);
+  return p != nullptr && p->id == id ? p : nullptr;
+}
+
+std::vector<std::string> Subscription::topic_names() const {
+  std::vector<std::string> out;
+  std::set<std::string_view> seen;
+  for (const ConsumedPartition& p : partitions_)
+    if (seen.insert(p.at().topic).second) out.push_back(p.at().topic);
+  return out;
+}
+
+bool Subscription::all_finished() const {
+  return std::ranges::none_of(partitions_, [](const ConsumedPartition& p) {
+    return p.state == State::kAssigned ||
+           (p.state == State::kReading && (p.rewound || !p.finished));
+  });
+}
+
+Result<std::vector<TopicInfo>> Subscription::topics_with_configs() {
+  std::vector<TopicInfo> out;
+  for (const auto& [name, topic] : finder_.topics())
+    TRY(consumer_.load_config(out.emplace_back(topic)));
+  return out;
+}
+
+bool Subscription::has_own_commit(const ConsumedPartition& p) {
+  const auto metadata = committed_metadata(p);
+  // A reset keeps the note of a stage, and writes none of its own.
+  return !metadata || !CommitNote::parse(*metadata).text().empty();
+}
+
+bool Subscription::outlasts(const Error& error, bool in_transaction) {
+  // Not all of Recovery::kRetry: a full disk and deleted records end a consumer.
+  const bool outage = error.code == Errc::kUnreachable || error.code == Errc::kTimeout;
+  // A conflict is the group's: it has rejected the transaction's offsets.
+  const bool aborted =
+      in_transaction && consumer_.transactions_expire() &&
+      (recovery_of(error.code) == Recovery::kNewEpoch || error.code == Errc::kConflict);
+  if (!(outage || aborted) || !options_.follow || pending_signal() != 0) return false;
+  job_pulse::note_retry(job_pulse::Retry::kConnection, error.summary());
+  if (!in_outage_.exchange(true)) reporter().event(error.summary() + "; trying again", error.hints);
+  return true;
+}
+
+void Subscription::rewind(int id, Offset offset) {
+  ConsumedPartition* const p = find(id);
+  if (p == nullptr) return;
+  p->close();
+  p->delivered = offset;
+  p->rewound = p->finished = true;
+  p->caught_up = false;
+}
+
+void Subscription::reassign(int id) {
+  ConsumedPartition* const p = find(id);
+  if (p == nullptr) return;
+  const bool revoking = p->state == State::kRevoking;
+  unassign(*p);
+  if (revoking) consumer_.release({p->at()});
+  if (!revoking) p->state = State::kAssigned;
+}
+
+Result<void> Subscription::open(ConsumedPartition& p, Offset from) {
+  p.rewound = false;
+  p.topic_partitions = finder_.topics().at(p.at().topic).partitions.size();
+  const bool turns = options_.follow || (group_.exec && !group_.pipes_all());
+  return p.open(from, turns ? Access::kInterleaved : Access::kSequential, p.topic_partitions);
+}
+
+bool Subscription::is_caught_up() const {
+  return !expects_partitions() && std::ranges::none_of(partitions_, [](const auto& p) {
+    return p.state == State::kAssigned || p.has_records();
+  });
+}
+
+/// A member that has nothing to do, although there are records.
+void Subscription::note_waiting() {
+  const bool owns = std::ranges::any_of(partitions_, [](const auto& p) {
+    return p.state == State::kAssigned || (p.owned() && !p.finished);
+  });
+  const char* what = nullptr;
+  if (!owns && !consumer_.fully_assigned()) {
+    what =
+        "to assign partitions; a member that is busy or was killed delays that, and so does a "
+        "coordinator that is down or has a full disk";
+  } else if (!owns && !in_state(State::kUnassigned).empty()) {
+    what = "to have a partition for this member, or to finish; other members have the partitions";
+  }
+  if (std::exchange(waiting_for_, what) == what) return;
+  waiting_.reset();
+  if (steady_ms() - std::exchange(idle_since_ms_, INT64_MAX) >= LongWait::kReportedAfterMs)
+    told_idle_ = true;
+  if (what == nullptr) return;
+  Level level = consumer_.fully_assigned() ? Level::kRoutine : Level::kWarning;
+  // A worker that was added to speed up a queue would stay idle for ever, without a word.
+  if (level == Level::kRoutine && options_.follow) {
+    if (told_idle_) return;
+    level = Level::kEvent;
+    idle_since_ms_ = steady_ms();
+  }
+  // In a deploy, the old members first finish their jobs, or their sessions time out.
+  constexpr std::int64_t kDeployMs = 60'000;
+  waiting_.emplace(
+      fmt::format("group '{}' {}", *group_.name, what), level,
+      level == Level::kWarning && options_.follow ? kDeployMs : LongWait::kReportedAfterMs);
+}
+
+Result<void> Subscription::add_partitions(const TopicInfo& topic,
+                                          const std::vector<PartitionId>& chosen) {
+  std::vector<ConsumedPartition*> added;
+  const bool has_grown = !readers(topic.name).empty();
+  for (const PartitionId partition : chosen) {
+    ConsumedPartition*& p = index_[{topic.name, partition}];
+    if (p != nullptr) continue;
+    added.push_back(p = &partitions_.emplace_back(consumer_, topic, partition));
+    p->original = !finder_.discovered();
+    p->appeared = finder_.discovered() && (options_.include || has_grown);
+    p->explicit_start =
+        !finder_.discovered() && (start_is_given(options_, partition) || options_.scans_first());
+    if (!group_.name) p->state = State::kAssigned;
+  }
+  TRY(resolve(added));
+  TRY_ASSIGN(const auto id, consumer_.subscribe(topic, chosen));
+  const std::lock_guard guard(mutex_);
+  if (id) topic_ids_[topic.name] = *id;
+  return {};
+}
+
+/// A first pass needs all partitions at once.
+bool Subscription::may_defer() const {
+  return options_.follow && !draining_ && (finder_.discovered() || !options_.scans_first());
+}
+
+void Subscription::note_unavailable(ConsumedPartition& p) {
+  next_start_ms_ = steady_ms() + kMissingRetryMs;
+  if (!std::exchange(p.deferred, true)) {
+    p.stuck_at_ms = steady_ms() + kLeaderlessMs;
+    reporter().event(
+        p.name() +
+        ": the partition has no leader at the moment; reading starts once one is elected");
+  } else if (steady_ms() >= p.stuck_at_ms) {
+    p.stuck_at_ms = INT64_MAX;
+    reporter().warning(p.name() + ": the partition still has no leader, and is not being read");
+  }
+}
+
+Result<void> Subscription::resolve(const std::vector<ConsumedPartition*>& partitions) {
+  RangeQuery query;
+  query.offsets = {group_.name ? !options_.follow : group_.commits() || group_.peeked, may_defer()};
+  if (finder_.discovered()) query.began = began_;
+  for (const bool explicit_start : {true, false}) {
+    std::vector<PartitionReader*> some;
+    for (ConsumedPartition* p : partitions)
+      if (!p->resolved && p->explicit_start == explicit_start) some.push_back(p);
+    query.from_log_start = !explicit_start;
+    TRY(resolve_ranges(consumer_, options_, some, query));
+  }
+  if (group_.peeked) TRY(start_at_peeked(partitions));
+  for (ConsumedPartition* p : partitions) {
+    if (p->resolved) continue;
+    p->resolved = p->fetcher->available;
+    if (starts_from_end(options_, p->at().partition))
+      p->start_counted_from = p->fetcher->high_watermark;
+    if (draining_) p->end = p->fetcher->last_stable;
+  }
+  return {};
+}
+
+/// Makes the place where a member would begin an explicit start, as if -o had given it.
+Result<void> Subscription::start_at_peeked(std::vector<ConsumedPartition*> partitions) {
+  std::erase_if(partitions, [this](const ConsumedPartition* p) {
+    return p->resolved || !p->fetcher->available || !p->original ||
+           (start_is_given(options_, p->at().partition) && !options_.during);
+  });
+  PartitionOffsets at_reset_time;
+  if (group_.reset_time && !partitions.empty()) {
+    TRY_ASSIGN(at_reset_time,
+               consumer_.offsets_for_time(fetchers_of(partitions), *group_.reset_time));
+  }
+  for (ConsumedPartition* p : partitions) {
+    const auto found = peeked.find(p->at());
+    const Offset range_start = p->start;
+    p->explicit_start = false;
+    TRY(choose_start(*p, found != peeked.end() ? std::optional(found->second) : std::nullopt,
+                     at_reset_time));
+    // --during selects among the unread records.
+    if (options_.during) p->start = std::max(p->start, range_start);
+    p->explicit_start = true;
+  }
+  return {};
+}
+
+Result<void> Subscription::check_deleted() {
+  for (const std::string& topic : consumer_.deleted_topics(false))
+    TRY(on_deleted(topic, topic_deleted(topic)));
+  return {};
+}
+
+Result<void> Subscription::on_deleted(std::string topic, const Error& error) {
+  if (!survives_deletion(topic)) return fail(error);
+  reporter().report(Level::kEvent, error);
+  for (const ConsumedPartition& p : partitions_) {
+    if (p.at().topic != topic || !p.has_records() || p.caught_up) continue;
+    const Offset from = std::max(p.delivered, p.counted);
+    const Offset end = std::min(p.fetcher->last_stable, p.limit());
+    if (from < end) TRY(consumer_.options.overtaken(p.name(), from, end));
+  }
+  partitions_.remove_if([&](ConsumedPartition& p) {
+    if (p.at().topic != topic) return false;
+    unassign(p);
+    index_.erase(p.at());
+    return true;
+  });
+  consumer_.unsubscribe(topic);
+  finder_.forget(topic);
+  const std::lock_guard guard(mutex_);
+  topic_ids_.erase(topic);
+  std::erase_if(with_commit_, [&](const TopicPartition& at) { return at.topic == topic; });
+  return {};
+}
+
+Result<void> Subscription::poll() {
+  if (draining_) {
+    TRY(consumer_.poll());
+  } else {
+    TRY(finder_.poll());
+  }
+  TRY(poll_group());
+  for (ConsumedPartition& p : partitions_)
+    if (p.rewound && p.owned()) TRY(open(p, p.delivered));
+  return check_deleted();
+}
+
+Result<void> Subscription::poll_group() {
+  TRY_ASSIGN(const auto change, consumer_.poll_group());
+  if (!change) return {};
+  urgent_ = change->urgent;
+  drop_lost(change->lost);
+  for (const TopicPartition& at : change->assigned) {
+    if (!index_.contains(at)) {  // the group has seen a new partition first
+      TopicInfo grown = finder_.topics().at(at.topic);
+      while (grown.partitions.back() < at.partition)
+        grown.partitions.push_back(grown.partitions.back() + 1);
+      TRY(finder_.add(grown));
+    }
+    index_.at(at)->state = State::kAssigned;
+    next_start_ms_ = 0;
+  }
+  revoking_ = {change->revoking.begin(), change->revoking.end()};
+  apply_revoking();
+  if (waiting_) note_waiting();  // a busy member does not get to prepare_wait()
+  return {};
+}
+
+void Subscription::delay_revoking(bool delays) {
+  if (std::exchange(delays_revoking_, delays) && !delays) apply_revoking();
+}
+
+void Subscription::apply_revoking() {
+  for (ConsumedPartition& p : partitions_) {
+    if (!revoking_.contains(p.at())) {
+      if (p.state == State::kRevoking) p.state = State::kReading;
+    } else if (p.state == State::kReading && !delays_revoking_) {
+      p.state = State::kRevoking;
+      committer_.end_lane(p.id);
+      revoking_progress_ms_ = steady_ms();
+    } else if (p.state == State::kAssigned) {
+      unassign(p);
+      consumer_.release({p.at()});
+    }
+  }
+}
+
+void Subscription::unassign(ConsumedPartition& p) {
+  revoking_.erase(p.at());
+  if (p.owned()) {
+    committer_.publish();
+    committer_.drop(p.id);
+    if (group_.commit == CommitRule::kNever) p.uncommitted = p.delivered;
+    Offset& before = delivered_before_[p.at()];
+    before = std::max(before, p.delivered);
+  }
+  p.close();
+  p.offset_missed_ms.reset();
+  p.state = State::kUnassigned;
+}
+
+void Subscription::drop_lost(const std::vector<TopicPartition>& lost) {
+  if (lost.empty()) return;
+  committer_.publish();
+  std::vector<std::string> uncommitted;
+  for (const TopicPartition& at : lost) {
+    if (!index_.contains(at)) continue;
+    ConsumedPartition& p = *index_.at(at);
+    if (p.owned() && !committer_.settled(p.id)) uncommitted.push_back(p.name());
+    unassign(p);
+  }
+  // A stage's results are committed with the offsets, so nobody sees any twice.
+  if (!uncommitted.empty() && !group_.to)
+    reporter().warning(
+        fmt::format("group '{}' rebalanced and reassigned {}; the last records printed are not "
+                    "committed and will be delivered again",
+                    *group_.name, fmt::join(uncommitted, ", ")));
+  consumer_.release(lost);
+}
+
+Result<void> Subscription::release_revoked(const std::function<bool(int id)>& busy) {
+  const auto revoking = in_state(State::kRevoking);
+  if (revoking.empty()) return {};
+  TRY(committer_.commit_now());
+  std::int64_t left = committer_.untaken();
+  for (const ConsumedPartition* p : revoking)
+    left += p->delivered - p->processed;
+  if (std::exchange(revoking_left_, left) != left) revoking_progress_ms_ = steady_ms();
+  const bool stalled =
+      steady_ms() - revoking_progress_ms_ >= (urgent_ ? kUrgentRevokeStallMs : kRevokeStallMs);
+  std::vector<TopicPartition> released;
+  for (const ConsumedPartition* p : revoking)
+    if (!busy(p->id) && (stalled || committer_.settled(p->id))) released.push_back(p->at());
+  for (const TopicPartition& at : released)
+    if (on_release) on_release(index_.at(at)->id);
+  drop_lost(released);
+  return {};
+}
+
+Result<void> Subscription::stop_following() {
+  draining_ = true;
+  next_start_ms_ = 0;
+  for (const std::string& topic : consumer_.deleted_topics(true))
+    TRY(on_deleted(topic, topic_deleted(topic)));
+  TRY(finder_.discover(true));
+  std::vector<PartitionReader*> all;
+  for (ConsumedPartition& p : partitions_)
+    all.push_back(&p);
+  TRY(consumer_.load_offsets(fetchers_of(all), {true, false}));
+  for (PartitionReader* reader : all) {
+    reader->end = reader->fetcher->last_stable;
+    reader->fetcher->ready = true;
+  }
+  return {};
+}
+
+Result<bool> Subscription::exhausted() {
+  for (const ConsumedPartition& p : partitions_)
+    if (p.state != State::kUnassigned && (p.state != State::kReading || !p.finished || p.rewound))
+      return false;
+  if ((finder_.named_topic_missing() || finder_.topics().empty()) && !draining_) return false;
+  const auto others = in_state(State::kUnassigned);
+  if (others.empty()) return true;
+  if (draining_) return consumer_.fully_assigned();
+  for (const ConsumedPartition* p : others)
+    if (options_.follow && !end_is_given(options_, p->at().partition)) return false;
+  // Without commits, members cannot see each other's progress.
+  if (group_.commit == CommitRule::kNever) return consumer_.fully_assigned();
+  if (steady_ms() < next_others_ms_) return false;
+  next_others_ms_ = steady_ms() + kOthersPollMs;
+  return others_finished(others);
+}
+
+/// On a cluster no commit passes a tail that compaction has emptied, so members that wait for each
+/// other's commits must look for themselves.
+bool Subscription::only_empty_tail_is_left(ConsumedPartition& p, Offset committed) {
+  if (p.others.committed != committed || !consumer_.fully_assigned())
+    p.others = {committed, steady_ms()};
+  const TopicInfo& topic = finder_.topics().at(p.at().topic);
+  if (p.others.at_end || topic.dense || steady_ms() - p.others.since_ms < kOthersStallMs)
+    return p.others.at_end.value_or(false);
+  PartitionReader rest(consumer_, topic, p.at().partition);
+  rest.end = p.limit();
+  p.others.since_ms = steady_ms();
+  // A failure is for the partition's owner to report.
+  if (!consumer_.load_offsets({rest.fetcher.get()}, {.last_stable = true}) ||
+      !rest.open(std::max(committed, rest.fetcher->log_start), Access::kScan, 1))
+    return false;
+  if (const auto found = rest.finished ? Result<bool>(false) : rest.next())
+    p.others.at_end = !*found;
+  return p.others.at_end.value_or(false);
+}
+
+Result<bool> Subscription::others_finished(const std::vector<ConsumedPartition*>& others) {
+  for (ConsumedPartition* p : others) {
+    // The user wants this process to read it again, whatever the group has committed.
+    if (p->explicit_start && !consumer_.fully_assigned()) return false;
+    if (p->explicit_start && options_.partitions) return false;
+    if (p->limit() != kNoLimit) continue;
+    const Offset start = p->start;
+    TRY(resolve_ranges(consumer_, options_, {p}, {{true, true}, true}));
+    p->start = start;
+    if (p->limit() == kNoLimit) return false;
+  }
+  TRY(committer_.commit_now(Extent::kPrinted));  // the other members wait for this one, too
+  TRY_ASSIGN(const auto offsets, committed(others, false));
+  std::vector<ConsumedPartition*> unread;
+  for (ConsumedPartition* p : others)
+    if (const Offset done = offsets.contains(p->at()) ? offsets.at(p->at()) : Offset(0);
+        (!offsets.contains(p->at()) || done < p->limit()) && !only_empty_tail_is_left(*p, done))
+      unread.push_back(p);
+  if (unread.empty()) return true;
+  // Nothing is committed for a partition that has nothing to read, except by --reset.
+  if (group_.reset != ResetPolicy::kEarliest && !consumer_.fully_assigned()) return false;
+  TRY(consumer_.load_offsets(fetchers_of(unread), {false, true}));
+  return std::ranges::all_of(unread, [&](const ConsumedPartition* p) {
+    // Records that were deleted after a commit are a loss, which the partition's owner reports.
+    // A cluster shows no commits until this member has joined.
+    return p->fetcher->log_start >= p->limit() &&
+           (p->fetcher->log_start == Offset(0) || consumer_.fully_assigned());
+  });
+}
+
+void Subscription::prepare_wait(WaitSet& wait) {
+  finder_.prepare_wait(wait);
+  if (has_assigned()) wait.at_most(kMissingRetryMs);
+  if (std::ranges::any_of(partitions_, [](const auto& p) { return p.rewound && p.owned(); }))
+    wait.at_most(0);
+  if (!group_.name) return;
+  note_waiting();
+  if (!options_.follow || next_others_ms_ > steady_ms()) wait.at_most(kOthersPollMs);
+  if (!in_state(State::kRevoking).empty()) wait.at_most(Committer::kPipeTickMs);
+}
+
+void Subscription::consume_skipped(ConsumedPartition& p) {
+  if (!group_.commits() || !p.caught_up || p.position() <= p.start) return;
+  if (group_.commit != CommitRule::kReported) {
+    committer_.mark_skipped(p.id, p.position());
+  } else if (!p.in_flight()) {
+    committer_.done(p.id, p.position());
+  }
+}
+
+Result<void> Subscription::commit(const std::vector<LaneCommit>& commits, Producer* transaction,
+                                  const std::string& metadata) {
+  PartitionOffsets offsets;
+  Consumer::CommitTarget target{transaction};
+  CommitNote note{group_.other_outputs, group_.dead_letter, group_.state, SystemClock().now()};
+  if (group_.to) note.targets.insert(*group_.to);
+  if (group_.notice) note.expressions = group_.notice->hash_to_save();
+  note.told_unlisted = told_unlisted;
+  target.metadata = note.text(metadata);
+  if (observer != nullptr && !observer->word().empty()) target.metadata += " " + observer->word();
+  {
+    const std::lock_guard guard(mutex_);
+    for (const LaneCommit& c : commits)
+      offsets[by_id_[static_cast<std::size_t>(c.lane)]] = c.next;
+    if (group_.offsets_file)
+      target.store = [this, ids = topic_ids_](const PartitionOffsets& changes) {
+        OffsetWitnesses witnesses;
+        for (const auto& [at, offset] : changes)
+          witnesses[at] = consumer_.witness(at, offset);
+        return update_offsets_file(posix_fs(), *group_.offsets_file, changes, ids, witnesses);
+      };
+  }
+  if (group_.offsets_file && group_.name) {
+    TRY_ASSIGN(const std::string file, name_of_file(posix_fs(), *group_.offsets_file));
+    target.store_lock = "offsets-file " + file;
+  }
+  while (!offsets.empty()) {
+    if (undo) undo->will_commit(offsets);
+    auto done = consumer_.commit(offsets, target);
+    if (done) in_outage_ = false;
+    if (done) note_commits(offsets);
+    if (done && undo) undo->committed(offsets);
+    if (done && observer != nullptr) observer->committed(offsets);
+    if (!done && transaction == nullptr && outlasts(done.error()))
+      return fail(Errc::kRebalancing, done.error().context);
+    if (done || done.error().code != Errc::kDeleted || transaction != nullptr) return done;
+    const auto deleted = consumer_.deleted_topics(false);
+    if (std::erase_if(offsets, [&](const auto& o) { return deleted.contains(o.first.topic); }) == 0)
+      return done;
+  }
+  return {};
+}
+
+}  // namespace spool

@@ -1,0 +1,351 @@
+/// Where the partitions that a group has assigned start, and what the user is told about that.
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "backend/commit_note.h"
+#include "base/clock.h"
+#include "base/shell_words.h"
+#include "engine/consume/field_notice.h"
+#include "engine/consume/read_range.h"
+#include "engine/consume/subscription.h"
+#include "format/human_numbers.h"
+#include "io/posix_fs.h"
+#include "runtime/common.h"
+
+namespace spool {
+namespace {
+
+/// A coordinator that has just started may deny a committed offset for a moment.
+constexpr int kMissedOffsetMs = 5000;
+
+}  // namespace
+
+Result<PartitionOffsets> Subscription::committed(const std::vector<ConsumedPartition*>& wanted,
+                                                 bool stable) {
+  if (group_.offsets_file)
+    return read_offsets_file(posix_fs(), *group_.offsets_file, topic_ids_, file_witnesses_);
+  if (!group_.name) return PartitionOffsets();
+  std::vector<TopicPartition> names;
+  for (const ConsumedPartition* p : wanted)
+    names.push_back(p->at());
+  TRY_ASSIGN(PartitionOffsets offsets, consumer_.committed(names, stable));
+  note_commits(offsets);
+  return offsets;
+}
+
+void Subscription::note_commits(const PartitionOffsets& offsets) {
+  const std::lock_guard guard(mutex_);
+  for (const auto& [at, offset] : offsets)
+    with_commit_.insert(at);
+}
+
+/// False if the group has to be asked again, because it lacks an offset that it had.
+bool Subscription::believes(const PartitionOffsets& offsets,
+                            const std::vector<ConsumedPartition*>& assigned) {
+  const std::int64_t now = steady_ms();
+  const std::lock_guard guard(mutex_);
+  for (ConsumedPartition* p : assigned) {
+    const auto since = std::exchange(p->offset_missed_ms, std::nullopt).value_or(now);
+    if (offsets.contains(p->at()) || !with_commit_.contains(p->at())) continue;
+    if (now - since < kMissedOffsetMs) {
+      p->offset_missed_ms = since;
+      next_start_ms_ = now + kMissingRetryMs;
+    } else {
+      with_commit_.erase(p->at());
+      reporter().warning(fmt::format(
+          "{}: the committed offset is gone, so --reset decides where reading starts", p->name()));
+    }
+  }
+  return next_start_ms_ <= now;
+}
+
+/// Sets the start.
+Result<Start::Reason> Subscription::choose_start(ConsumedPartition& p,
+                                                 std::optional<Offset> committed,
+                                                 const PartitionOffsets& at_reset_time) {
+  StartQuery query{std::nullopt, p.start_counted_from, committed, group_.reset};
+  if (p.explicit_start) query.chosen = p.start;
+  // Committed, so that the next owner of the partition does not apply --reset either.
+  if (p.appeared && !committed) query.chosen = p.fetcher->log_start;
+  if (at_reset_time.contains(p.at())) {
+    query.latest = at_reset_time.at(p.at());
+  } else if (group_.reset == ResetPolicy::kLatest && p.deferred) {
+    TRY_ASSIGN(const auto then, consumer_.offsets_for_time({p.fetcher.get()}, began_));
+    query.latest = then.at(p.at());
+  }
+  const auto& name = group_.name ? group_.name : group_.peeked;
+  query.holder = name ? fmt::format("group '{}'", *name)
+                      : fmt::format("'{}'", group_.offsets_file.value_or(""));
+  if (group_.offsets_file) query.witness = file_witnesses_[p.at()];
+  TRY_ASSIGN(const Start start, spool::choose_start(consumer_, *p.fetcher, query));
+  p.start = start.offset;
+  return start.reason;
+}
+
+void Subscription::report_created_outputs(const Starts& starts) {
+  if (starts.empty() || created_outputs.empty()) return;
+  const auto topics = std::exchange(created_outputs, {});
+  const auto resumes = [this](const auto& s) {
+    const ConsumedPartition& p = *s.first;
+    if (s.second != Start::Reason::kCommitted || p.start == Offset(0) || !has_own_commit(p))
+      return false;
+    // A worker that has started with this one has stored its results in the new topic.
+    if (CommitNote::parse(committed_metadata(p).value_or("")).time >= outputs_missed) return false;
+    // At the log start, the user may have chosen to compute all that can still be computed.
+    return p.start > p.fetcher->log_start || !undo || !undo->was_reset_to(p.at(), p.start);
+  };
+  if (!group_.name || std::ranges::none_of(starts, resumes)) return;
+  for (const std::string& topic : topics)
+    reporter().warning(
+        fmt::format("topic '{}' had to be created, so it has no results for the records that group "
+                    "'{}' has already committed",
+                    topic, *group_.name),
+        {"if it was deleted, restore it from a backup, or move the group back with reset-offsets"});
+}
+
+/// A start that the options give overrides the committed offset each time the command runs.
+void Subscription::report_move(const Starts& starts, const PartitionOffsets& committed) const {
+  std::int64_t skipped = 0;
+  std::int64_t repeated = 0;
+  for (const auto& [p, reason] : starts) {
+    const auto before = committed.find(p->at());
+    if (!p->explicit_start || reason != Start::Reason::kChosen || before == committed.end())
+      continue;
+    const Offset from =
+        std::min(std::max(before->second, p->fetcher->log_start), p->fetcher->high_watermark);
+    const Offset to = std::min(p->start, p->fetcher->high_watermark);
+    if (to < from && repeated == 0 && on_rewind) on_rewind(p->at().topic);
+    (to > from ? skipped : repeated) += std::abs(to - from);
+  }
+  std::vector<std::string> effects;
+  for (const auto& [count, verb] : {std::pair(skipped, "skipped"), std::pair(repeated, "repeated")})
+    if (count > 0)
+      effects.push_back(
+          fmt::format("{} record{} {}", human_count(count), count == 1 ? " is" : "s are", verb));
+  if (effects.empty()) return;
+  reporter().event(
+      fmt::format("moving {}: {}",
+                  undo ? fmt::format("group '{}'", *group_.name)
+                       : fmt::format("the offsets in '{}'", group_.offsets_file.value_or("")),
+                  fmt::join(effects, " and ")),
+      {"to start there only when nothing is committed, use --reset",
+       // Results that this run commits change the state, which no undo restores.
+       undo && !group_.state ? "to move it back, run: " +
+                                   spool_command(fmt::format("reset-offsets -g {} --undo --execute",
+                                                             shell_word(*group_.name)))
+                             : ""});
+}
+
+/// --reset is meant for a new group. In a topic that the group has begun, a partition without a
+/// commit was added later or not reached, and its records may still be wanted.
+void Subscription::report_uncommitted(const Starts& starts, const PartitionOffsets& committed) {
+  std::map<std::string, std::vector<const ConsumedPartition*>> by_topic;
+  for (const auto& [p, reason] : starts)
+    if (reason == Start::Reason::kLatest && !committed.contains(p->at()) && !p->uncommitted &&
+        p->start > p->fetcher->log_start)
+      by_topic[p->at().topic].push_back(p);
+  if (by_topic.empty()) return;
+  // Other members, or nobody, may have the partitions with commits.
+  std::vector<ConsumedPartition*> all;
+  for (ConsumedPartition& p : partitions_)
+    if (by_topic.contains(p.at().topic)) all.push_back(&p);
+  const auto known = this->committed(all, false).value_or(committed);
+  for (const auto& [topic, skipping] : by_topic) {
+    const auto begun = known.lower_bound({topic, PartitionId(0)});
+    if (begun == known.end() || begun->first.topic != topic) continue;
+    std::int64_t skipped = 0;
+    std::vector<std::int32_t> numbers;
+    for (const ConsumedPartition* p : skipping) {
+      skipped += p->start - p->fetcher->log_start;
+      numbers.push_back(p->at().partition.value());
+    }
+    reporter().warning(fmt::format(
+        "topic '{}' has committed offsets, but none for partition{} {}, so --reset skips {} "
+        "record{} there",
+        topic, numbers.size() == 1 ? "" : "s", fmt::join(numbers, ","), human_count(skipped),
+        skipped == 1 ? "" : "s"));
+  }
+}
+
+Result<void> Subscription::record_undo(const Starts& starts, const PartitionOffsets& committed) {
+  OffsetsBefore before;
+  PartitionOffsets chosen;
+  for (const auto& [at, offset] : committed)
+    before[at] = {offset, {}, restorable_metadata(consumer_.fetched_metadata(at))};
+  for (const auto& [p, reason] : starts) {
+    before.try_emplace(p->at());
+    if (p->explicit_start && reason == Start::Reason::kChosen) chosen[p->at()] = p->start;
+  }
+  for (auto& [at, entry] : before)
+    if (topic_ids_.contains(at.topic)) entry.topic_id = topic_ids_.at(at.topic);
+  TRY(undo->assigned(before, chosen));
+  std::set<std::string> topics;
+  for (const ConsumedPartition& p : partitions_)
+    topics.insert(p.at().topic);
+  // That warning also covers a target that had to be created.
+  if (undo->check_target(before, topics)) created_outputs.clear();
+  return {};
+}
+
+bool Subscription::has_assigned() const {
+  return std::ranges::any_of(partitions_,
+                             [](const auto& p) { return p.state == State::kAssigned; });
+}
+
+Result<void> Subscription::start_assigned(const std::function<Result<void>()>& prepare) {
+  if (steady_ms() < next_start_ms_) return {};
+  auto started = prepare();
+  if (started) started = try_start_assigned();
+  if (started || by_id_.empty() || !outlasts(started.error())) return started;
+  next_start_ms_ = steady_ms() + kMissingRetryMs;
+  return {};
+}
+
+/// The group follows the program's store, so they differ only after a kill, a reset or a mistake.
+Result<void> Subscription::report_own_offset(ConsumedPartition& p, const PartitionOffsets& own,
+                                             const PartitionOffsets& committed) {
+  if (p.explicit_start || !group_.commits()) return {};
+  const Offset oldest = p.fetcher->log_start;
+  const Offset ours = committed.contains(p.at()) ? committed.at(p.at()) : oldest;
+  if (!own.contains(p.at())) {
+    if (ours > oldest && has_own_commit(p))
+      reporter().warning(
+          fmt::format("--offsets-from has no line for {}, which continues at the group's offset {}",
+                      p.name(), ours.value()),
+          {"to load an empty store, stop this job, empty the store again, and then reset the "
+           "group"});
+    return {};
+  }
+  const Offset theirs = own.at(p.at());
+  // A job commits its start before it stores anything, and a topic's offsets are deleted with it.
+  if (!committed.contains(p.at()))
+    return consumer_.options.lose(
+        p.name(), oldest, theirs,
+        fmt::format("--offsets-from skips to offset {} of {}, which the group has never "
+                    "read; if the topic was recreated, that position is of the old one",
+                    theirs.value(), p.name()));
+  TRY_ASSIGN(Restores restored,
+             theirs > ours ? restores(finder_.topics().at(p.at().topic)) : Restores());
+  for (RestoredEnds& restore : restored) {
+    const Offset end = restore.ends[p.at().partition];
+    if (ours > end || theirs <= end) continue;
+    const std::string why = fmt::format(
+        "--offsets-from skips to offset {0} of {1}, which was restored up to {2}; if that position "
+        "is from before the restore, change it to {2}",
+        theirs.value(), p.name(), end.value());
+    auto accepted = consumer_.options.lose(p.name(), end, theirs, why);
+    if (!accepted) accepted.error().context = why;  // nothing was deleted
+    return accepted;
+  }
+  if (theirs > ours)
+    reporter().event(fmt::format("--offsets-from moves {} from the group's offset {} to {}",
+                                 p.name(), ours.value(), theirs.value()),
+                     {"to read records again after a reset, change the stored position too"});
+  p.overridden = ours;
+  return {};
+}
+
+/// Not at the start, because the group is also ahead after markers and filtered records.
+void Subscription::report_return(ConsumedPartition& p) {
+  reporter().report(
+      {group_.dead_letter ? Level::kWarning : Level::kEvent,
+       fmt::format("--offsets-from returns {} from offset {} to {}", p.name(),
+                   std::exchange(p.overridden, Offset()).value(), p.start.value()),
+       {group_.dead_letter
+            ? "a record in between that fails again is dead-lettered again"
+            : "the stored position overrides that of the group, also after a reset"}});
+}
+
+Result<void> Subscription::try_start_assigned() {
+  const auto assigned = in_state(State::kAssigned);
+  TRY_ASSIGN(auto own, own_offsets ? own_offsets() : std::optional(PartitionOffsets()));
+  if (!own) return {};
+  TRY_ASSIGN(auto offsets, committed(assigned, true));
+  if (!believes(offsets, assigned)) return {};
+  if (check_without_offsets) {
+    std::vector<TopicPartition> missing;
+    for (const ConsumedPartition* p : assigned)
+      if (!offsets.contains(p->at())) missing.push_back(p->at());
+    TRY(check_without_offsets(missing));
+  }
+  if (group_.to && group_.name)
+    for (const auto& [at, offset] : offsets) {
+      const CommitNote note = CommitNote::parse(consumer_.fetched_metadata(at));
+      if (group_.notice) group_.notice->note_saved_hash(note.expressions);
+      if (note.told_unlisted) told_unlisted = true;
+    }
+  const PartitionOffsets of_group = own_offsets ? offsets : PartitionOffsets();
+  for (const auto& [at, offset] : *own)
+    offsets[at] = offset;
+  if (std::ranges::any_of(offsets, [](const auto& saved) { return saved.second > Offset(0); }))
+    reporter().note(JobFact::kHasSavedPosition);
+  for (ConsumedPartition* p : assigned)
+    if (!p->resolved) note_unavailable(*p);
+  TRY(resolve(assigned));
+  // Other members may have committed beyond the end that this process saw first.
+  if (group_.name)
+    TRY(consumer_.load_offsets(
+        fetchers_of(assigned),
+        {options_.follow || group_.reset == ResetPolicy::kLatest, may_defer()}));
+  PartitionOffsets at_reset_time;
+  if (group_.reset_time) {
+    std::vector<Fetcher*> available = fetchers_of(assigned);
+    std::erase_if(available, [](const Fetcher* f) { return !f->available; });
+    TRY_ASSIGN(at_reset_time, consumer_.offsets_for_time(available, *group_.reset_time));
+  }
+  Starts starts;
+  for (ConsumedPartition* p : assigned) {
+    if (!p->resolved || !p->fetcher->available) {
+      note_unavailable(*p);
+      continue;
+    }
+    if (own->contains(p->at()) && own->at(p->at()) > p->fetcher->high_watermark &&
+        !p->explicit_start)
+      return fail(
+          Errc::kOutOfRange,
+          fmt::format("--offsets-from has offset {} for {}, which ends at {}",
+                      own->at(p->at()).value(), p->name(), p->fetcher->high_watermark.value()),
+          {"if the topic was recreated or has lost records, correct the stored position"});
+    if (own_offsets) TRY(report_own_offset(*p, *own, of_group));
+    std::optional<Offset> offset = p->uncommitted;
+    if (!offset && offsets.contains(p->at())) offset = offsets.at(p->at());
+    TRY_ASSIGN(const Start::Reason reason, choose_start(*p, offset, at_reset_time));
+    starts.emplace_back(p, reason);
+  }
+  if (observer != nullptr && !starts.empty()) {
+    std::vector<ConsumedPartition*> started;
+    for (const auto& [p, reason] : starts)
+      started.push_back(p);
+    TRY(observer->assigned(started));
+  }
+  if (undo) TRY(record_undo(starts, own_offsets ? of_group : offsets));
+  if (group_.rule() != CommitRule::kNever) report_move(starts, offsets);
+  report_uncommitted(starts, offsets);
+  report_created_outputs(starts);
+  for (const auto& [p, reason] : starts) {
+    p->explicit_start = false;
+    p->stuck_at_ms = INT64_MAX;
+    {
+      const std::lock_guard guard(mutex_);
+      p->id = static_cast<int>(by_id_.size());
+      by_id_.push_back(p->at());
+    }
+    p->state = State::kReading;
+    p->delivered = p->processed = p->start;
+    p->first_start = offsets.contains(p->at()) ? std::nullopt : std::optional(p->start);
+    const bool passed_loss = reason == Start::Reason::kCommitted && offsets.contains(p->at()) &&
+                             p->start > offsets.at(p->at());
+    // These are committed even if no record follows.
+    if (reason == Start::Reason::kChosen || reason == Start::Reason::kLatest || passed_loss ||
+        own_offsets)
+      committer_.done(p->id, p->start);
+    TRY(open(*p, p->start));
+  }
+  return own_offsets ? committer_.commit_now() : Result<void>();
+}
+
+}  // namespace spool

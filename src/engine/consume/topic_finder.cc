@@ -1,0 +1,108 @@
+#include "engine/consume/topic_finder.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "engine/consume/read_range.h"
+#include "format/pattern.h"
+#include "store/internal_topics.h"
+
+namespace spool {
+namespace {
+
+constexpr int kListTopicsMs = 1000;
+
+}  // namespace
+
+bool TopicFinder::survives_deletion(const std::string& topic) const {
+  return options_.retry || (options_.follow && std::ranges::count(options_.topics, topic) == 0);
+}
+
+bool TopicFinder::named_topic_missing() const {
+  return !std::ranges::all_of(options_.topics, [&](const auto& t) { return topics_.contains(t); });
+}
+
+bool TopicFinder::awaits_topics() const {
+  return named_topic_missing() || (options_.include && options_.follow);
+}
+
+Result<void> TopicFinder::discover(bool last) {
+  next_discovery_ms_ = steady_ms() + kMissingRetryMs;
+  for (const std::string& name : options_.topics)
+    TRY(discover_topic(name, options_.retry));
+  if (options_.include) TRY(discover_matching(last));
+  discovered_ = true;
+  return {};
+}
+
+Result<void> TopicFinder::discover_topic(const std::string& name, bool may_be_missing) {
+  const auto known = topics_.find(name);
+  if (known != topics_.end() && options_.partitions) return {};
+  const auto topic = consumer_.find_topic(name);
+  if (known != topics_.end()) {
+    // Reading reports a topic that was deleted or cannot be reached.
+    if (!topic || (topic->id && known->second.id && topic->id != known->second.id) ||
+        topic->partitions.size() <= known->second.partitions.size())
+      return {};
+  } else if (!topic) {
+    if (topic.error().code != Errc::kNotFound || !may_be_missing) return fail(topic.error());
+    if (const auto hint = retries_hint(options_, name); !hint.empty() && !discovered_)
+      consumer_.options.reporter.warning(fmt::format("waiting for a topic named '{}'", name),
+                                         {hint});
+    return {};
+  }
+  return add(*topic);
+}
+
+Result<void> TopicFinder::discover_matching(bool last) {
+  TRY_ASSIGN(const Regex pattern, Regex::compile_whole(*options_.include, "--include"));
+  const auto all = consumer_.list_topics();
+  // Listing is costly on a large cluster: a millisecond more for each topic.
+  next_discovery_ms_ = steady_ms() + kListTopicsMs + (all ? std::ssize(*all) : 0);
+  if (!all && discovered_ && !last && all.error().code == Errc::kUnreachable) return {};
+  TRY(all);
+  for (const TopicInfo& topic : *all) {
+    // The command would read its own output for ever.
+    const bool written = topic.name == options_.group.to ||
+                         topic.name == options_.group.dead_letter ||
+                         options_.group.other_outputs.contains(topic.name);
+    const bool skipped = is_internal_topic(topic.name) || topic.name == kStatusTopic;
+    if (written || skipped || !pattern.matches(topic.name)) continue;
+    const auto known = topics_.find(topic.name);
+    if (known == topics_.end() || topic.partitions.size() > known->second.partitions.size())
+      TRY(discover_topic(topic.name, true));
+  }
+  if (discovered_ || !topics_.empty()) return {};
+  const std::string none = fmt::format(
+      "no topic matches '{}'{}", *options_.include,
+      options_.partitions ? " and has a partition that -p names" : " (the whole name must match)");
+  if (!options_.follow) return fail(Errc::kNotFound, none);
+  consumer_.options.reporter.event(none + "; waiting for one");
+  return {};
+}
+
+Result<void> TopicFinder::add(const TopicInfo& topic) {
+  TRY_ASSIGN(const auto chosen, choose_partitions(topic, options_));
+  if (chosen.empty() && options_.include) return {};
+  topics_[topic.name] = topic;
+  return found_(topic, chosen);
+}
+
+void TopicFinder::forget(const std::string& topic) {
+  topics_.erase(topic);
+  next_discovery_ms_ = 0;
+}
+
+Result<void> TopicFinder::poll() {
+  TRY_ASSIGN(const bool changed, consumer_.poll());
+  if (changed || (steady_ms() >= next_discovery_ms_ && awaits_topics())) return discover();
+  return {};
+}
+
+void TopicFinder::prepare_wait(WaitSet& wait) {
+  consumer_.prepare_wait(wait);
+  if (awaits_topics()) wait.at_most(kMissingRetryMs);
+}
+
+}  // namespace spool

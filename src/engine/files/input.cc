@@ -1,0 +1,223 @@
+#include "engine/files/input.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <fcntl.h>
+#include <limits>
+#include <poll.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "backend/consumer.h"
+#include "backend/signals.h"
+#include "io/owner.h"
+#include "io/pipe_size.h"
+
+namespace spool {
+namespace {
+
+/// All pipes of a user share a quota, so spool widens only a busy one, and only moderately.
+constexpr std::size_t kBusyInputBytes = std::size_t{1} << 20;
+constexpr int kWideInputBytes = 256 << 10;
+
+}  // namespace
+
+Input::Input(std::vector<std::string> paths, bool unpack)
+    : paths_(std::move(paths)), unpack_(unpack) {
+  if (paths_.empty()) paths_.emplace_back("-");
+}
+
+Input::~Input() {
+  close_current();
+}
+
+void Input::close_current() {
+  if (fd_ > STDIN_FILENO) ::close(fd_);
+  fd_ = -1;
+  begun_ = false;
+  is_wide_pipe_ = false;
+  piped_bytes_ = 0;
+}
+
+namespace {
+
+Unexpected cannot_open(int e, const std::string& path) {
+  std::string what = "cannot open '" + path + "'";
+  if (e == EACCES) what += owner_note(path);
+  return fail(Error{Errc::kIo, e, std::move(what)});
+}
+
+/// Nothing is opened: that waits at a pipe with a name, and takes it from who shares it.
+Result<void> check_readable(const std::vector<std::string>& paths) {
+  for (const std::string& path : paths) {
+    if (path == "-") continue;
+    struct stat st{};
+    if (::stat(path.c_str(), &st) != 0 || ::access(path.c_str(), R_OK) != 0)
+      return cannot_open(errno, path);
+    if (S_ISDIR(st.st_mode)) return cannot_open(EISDIR, path);
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<void> Input::open_next() {
+  if (fd_ >= 0 || next_ >= paths_.size()) return {};
+  // A file that is missing is better known before those in front of it are stored.
+  if (next_ == 0) TRY(check_readable(paths_));
+  const std::string& path = paths_[next_++];
+  if (path == "-") {
+    fd_ = STDIN_FILENO;
+    name_.clear();
+  } else {
+    do {
+      fd_ = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+    } while (fd_ < 0 && errno == EINTR && pending_signal() == 0);
+    if (fd_ < 0) return cannot_open(errno, path);
+    name_ = path;
+  }
+  struct stat st{};
+  regular_ = ::fstat(fd_, &st) == 0 && (S_ISREG(st.st_mode) || S_ISBLK(st.st_mode));
+  size_hint_ = regular_ ? st.st_size : 0;
+  return {};
+}
+
+namespace {
+
+/// Of a regular file, else nullopt.
+std::optional<std::int64_t> file_size(const std::string& path) {
+  struct stat st{};
+  const int got = path == "-" ? ::fstat(STDIN_FILENO, &st) : ::stat(path.c_str(), &st);
+  if (got != 0 || !S_ISREG(st.st_mode)) return std::nullopt;
+  return st.st_size;
+}
+
+}  // namespace
+
+bool Input::reads_file() const {
+  return file_size(paths_.front()).has_value();
+}
+
+std::int64_t Input::total_bytes() const {
+  std::int64_t total = 0;
+  for (const std::string& path : paths_) {
+    const auto size = file_size(path);
+    if (!size) return 0;
+    total += *size;
+  }
+  return total;
+}
+
+bool Input::readable_now() {
+  if (fd_ < 0 || regular_ || (unpacker_ && !unpacker_->hungry())) return true;
+  pollfd p{fd_, POLLIN, 0};
+  return ::poll(&p, 1, 0) > 0;
+}
+
+std::size_t Input::left_in_pipe() const {
+  int bytes = 0;
+  return ::ioctl(fd_, FIONREAD, &bytes) == 0 ? static_cast<std::size_t>(bytes) : 0;
+}
+
+void Input::widen_if_busy(std::size_t fresh_bytes) {
+  if (regular_ || piped_bytes_ >= kBusyInputBytes) return;
+  piped_bytes_ += fresh_bytes;
+  if (piped_bytes_ >= kBusyInputBytes) is_wide_pipe_ = widen_pipe(fd_, kWideInputBytes);
+}
+
+Input::Event Input::wait(WaitSet& set, bool input) {
+  if (pending_signal() != 0) return Event::kSignal;
+  if (input && (fd_ < 0 || regular_)) return Event::kReadable;
+  set.add(signal_fd());
+  if (input) set.add(fd_);
+  const int n = wait_for(set.fds, set.timeout_ms);
+  if (pending_signal() != 0) return Event::kSignal;
+  if (n == 0) return Event::kTimeout;
+  if (n < 0) return Event::kWake;  // interrupted: the caller looks around and comes again
+  if (input && set.fds.back().revents != 0) return Event::kReadable;
+  return Event::kWake;
+}
+
+std::int64_t Input::left_of_file() const {
+  if (fd_ < 0 || !regular_ || !begun_ || unpacker_) return 0;
+  const off_t at = ::lseek(fd_, 0, SEEK_CUR);
+  struct stat st{};
+  return at < 0 || ::fstat(fd_, &st) != 0 ? 0 : std::max<std::int64_t>(st.st_size - at, 0);
+}
+
+Result<void> Input::read_within(Buffer& buffer, std::size_t bytes) {
+  buffer.make_room(bytes);
+  const ssize_t n = ::read(fd_, buffer.end(), bytes);
+  if (n < 0 && errno != EINTR && errno != EAGAIN) return read_error();
+  if (n <= 0) return {};
+  buffer.resize(buffer.size() + static_cast<std::size_t>(n));
+  bytes_read_ += n;
+  return {};
+}
+
+bool Input::gives_back() const {
+  return fd_ == STDIN_FILENO && regular_;
+}
+
+void Input::give_back(std::size_t bytes) {
+  if (gives_back() && bytes > 0) (void)::lseek(fd_, -static_cast<off_t>(bytes), SEEK_CUR);
+}
+
+Unexpected Input::read_error() const {
+  const int e = errno;
+  return fail(Error{Errc::kIo, e,
+                    name_.empty() ? "cannot read standard input" : "cannot read '" + name_ + "'"});
+}
+
+Result<Input::Got> Input::read(Buffer& buffer, std::size_t bytes) {
+  if (!unpacker_) {
+    const std::size_t before = buffer.size();
+    TRY_ASSIGN(const Got got, read_raw(buffer, bytes));
+    if (buffer.size() == before || std::exchange(begun_, true) || !unpack_ || name_.empty())
+      return got;
+    unpacker_ = Unpacker::open(buffer.text().substr(before), name_);
+    if (!unpacker_) return got;
+    unpacker_->input().append(buffer.bytes().subspan(before));
+    buffer.resize(before);
+  }
+  if (unpacker_->hungry()) {
+    TRY_ASSIGN(const Got got, read_raw(unpacker_->input(), kReadBytes));
+    if (got != Got::kData) {
+      TRY(std::exchange(unpacker_, nullptr)->end());
+      return got;
+    }
+  }
+  TRY(unpacker_->drain(buffer, bytes));
+  return Got::kData;
+}
+
+Result<Input::Got> Input::read_raw(Buffer& buffer, std::size_t bytes) {
+  TRY(open_next());
+  if (fd_ < 0) return Got::kEnd;
+  buffer.make_room(bytes);
+  // More at a time only behind what is there already: one record that is long, mostly. Else a
+  // buffer that somebody made larger would be filled, and would not stay in the caches.
+  const std::size_t room = std::min(buffer.capacity() - buffer.size(),
+                                    bytes < kReadBytes ? bytes : std::max(bytes, buffer.size()));
+  for (;;) {
+    const ssize_t n = ::read(fd_, buffer.end(), room);
+    if (n > 0) {
+      buffer.resize(buffer.size() + static_cast<std::size_t>(n));
+      bytes_read_ += n;
+      widen_if_busy(static_cast<std::size_t>(n));
+      return Got::kData;
+    }
+    if (n == 0) {
+      close_current();
+      return Got::kFileEnd;
+    }
+    if (errno == EINTR && pending_signal() == 0) continue;
+    if (errno == EINTR) return Got::kData;  // nothing read; the caller sees the signal
+    // Somebody made our input non-blocking, and who shares it was faster: the caller waits again.
+    if (errno == EAGAIN) return Got::kData;
+    return read_error();
+  }
+}
+
+}  // namespace spool

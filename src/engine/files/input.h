@@ -1,0 +1,92 @@
+#pragma once
+/// The input of produce: standard input or files, read in large pieces, waited for together with
+/// signals and the pipeline.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/buffer.h"
+#include "base/result.h"
+#include "engine/files/unpacker.h"
+
+namespace spool {
+
+struct WaitSet;
+
+/// Not thread-safe.
+class Input {
+ public:
+  /// `paths`: "-" is standard input; none at all means standard input. Opened one after the other.
+  /// With `unpack`, named gzip and zstd files are decompressed.
+  Input(std::vector<std::string> paths, bool unpack);
+  ~Input();
+  Input(const Input&) = delete;
+  Input& operator=(const Input&) = delete;
+
+  enum class Event {
+    kReadable,  ///< read() will not wait
+    kWake,      ///< one of the descriptors waited for besides
+    kSignal,
+    kTimeout,
+  };
+  /// Whether read() would return at once.
+  [[nodiscard]] bool readable_now();
+  /// Whether the input is an uncompressed pipe with room for what its writer adds during a pause.
+  [[nodiscard]] bool is_wide_pipe() const { return is_wide_pipe_ && !unpacker_; }
+  /// The bytes that the open pipe holds.
+  [[nodiscard]] std::size_t left_in_pipe() const;
+  /// Waits for `set`, and for a signal. `input` false: not for the input.
+  [[nodiscard]] Event wait(WaitSet& set, bool input);
+
+  enum class Got { kData, kFileEnd, kEnd };
+  static constexpr std::size_t kReadBytes = std::size_t{256} << 10;
+  /// With --rate little is read ahead: after a signal it is stored at once.
+  static constexpr std::size_t kRatedReadBytes = std::size_t{4} << 10;
+  /// Appends what one read gives to `buffer`, which may be nothing. kFileEnd: this file is done,
+  /// call again for the next. Room of kReadBytes and more is read into as a whole; less is a limit.
+  [[nodiscard]] Result<Got> read(Buffer& buffer, std::size_t bytes);
+  /// Appends up to `bytes` of the open file, nothing at its end, which read() has to find.
+  [[nodiscard]] Result<void> read_within(Buffer& buffer, std::size_t bytes);
+  /// The last bytes that were read are not wanted: whoever reads this standard input next finds
+  /// them, where it is a file. As head(1) does.
+  void give_back(std::size_t bytes);
+  /// Whether that does anything.
+  [[nodiscard]] bool gives_back() const;
+  /// What the open file still has, 0 where that is not known or before its first read().
+  [[nodiscard]] std::int64_t left_of_file() const;
+  /// Opens what is to be read next, so that a missing file is said before anything is stored.
+  [[nodiscard]] Result<void> open_next();
+
+  /// What is being read, for messages; empty for standard input.
+  [[nodiscard]] const std::string& name() const { return name_; }
+  /// Size of the open file where it is known, else 0.
+  [[nodiscard]] std::int64_t size_hint() const { return size_hint_; }
+  /// Bytes of all inputs together, 0 unless all are files.
+  [[nodiscard]] std::int64_t total_bytes() const;
+  /// Whether the (first) input is a file.
+  [[nodiscard]] bool reads_file() const;
+  [[nodiscard]] std::int64_t bytes_read() const { return bytes_read_; }
+
+ private:
+  void close_current();
+  [[nodiscard]] Result<Got> read_raw(Buffer& buffer, std::size_t bytes);
+  void widen_if_busy(std::size_t fresh_bytes);
+  [[nodiscard]] Unexpected read_error() const;
+
+  std::vector<std::string> paths_;
+  const bool unpack_;
+  std::unique_ptr<Unpacker> unpacker_;
+  bool begun_ = false;  ///< something was read from the open file
+  std::size_t next_ = 0;
+  int fd_ = -1;
+  bool regular_ = false;
+  bool is_wide_pipe_ = false;
+  std::size_t piped_bytes_ = 0;  ///< from the open file, until it counts as busy
+  std::string name_;
+  std::int64_t size_hint_ = 0;
+  std::int64_t bytes_read_ = 0;
+};
+
+}  // namespace spool

@@ -1,0 +1,189 @@
+#include "engine/files/tracked_file.h"
+
+#include <algorithm>
+#include <array>
+#include <iterator>
+#include <numeric>
+#include <sstream>
+
+#include <fmt/format.h>
+
+#include "backend/resume/checkpoint.h"
+#include "backend/resume/resume_file.h"
+#include "base/check.h"
+#include "format/escapes.h"
+
+namespace spool {
+namespace {
+
+using Place = TrackedFile::Place;
+using Progress = TrackedFile::Progress;
+
+/// The first word of a note, and that of older releases.
+constexpr std::string_view kInputNote = "input";
+constexpr std::string_view kOldInputNote = "file";
+
+/// Calls `visit` for each field that both kinds of note begin with. They differ in `first` and
+/// `second`, which stand between the others.
+void each_common_field(auto& f, auto& first, auto& second, auto visit) {
+  const auto all = [&](auto&... fields) { (visit(fields), ...); };
+  all(f.source, f.name, f.origin, f.home, f.path, f.version.id.inode, f.version.id.birth,
+      f.version.size, f.version.modified_ns, f.since_ns, first, second);
+  for (auto* sample : {&f.stored, &f.lead, &f.head, &f.tail})
+    all(sample->bytes, sample->crc);
+  all(f.stored.bytes > 0 ? f.mark.number : f.sketch.bits, f.mark.context, f.dialect, f.cut);
+}
+
+void each_later_field(auto& f, auto visit) {
+  const auto all = [&](auto&... fields) { (visit(fields), ...); };
+  all(f.version.changed_ns, f.version.attributes, f.last_change.stamped_ms, f.last_change.seen_ms,
+      f.checked, f.copied.bytes, f.copied.crc, f.accounted, f.doubt);
+}
+
+/// Fields are separated by blanks. A text starts with a quote, and has \xNN for awkward bytes; `=`
+/// repeats the text before it.
+struct NoteWriter {
+  std::string out{kInputNote};
+  std::string_view last = {};
+
+  void operator()(const std::string& text) {
+    const bool same = std::exchange(last, text) == text;
+    out += same ? " =" : " '";
+    if (!same) append_note_text(text, out);
+  }
+  template <class Number>
+  void operator()(const Number& n) {
+    out += ' ';
+    out += fmt::format_int(static_cast<std::uint64_t>(n)).c_str();
+  }
+};
+
+struct NoteReader {
+  std::istringstream in;
+  bool good = true;
+  std::string last = {};
+
+  void operator()(std::string& field) {
+    good = good && in >> field;
+    const auto text = unescape(field);
+    good = good && text && (text == "=" || text->starts_with('\''));
+    if (good && text != "=") last = text->substr(1);
+    field = last;
+  }
+  template <class Number>
+  void operator()(Number& field) {
+    std::uint64_t n = 0;
+    good = good && in >> n;
+    field = static_cast<Number>(n);
+    good = good && static_cast<std::uint64_t>(field) == n;
+    if constexpr (std::is_signed_v<Number>) good = good && field >= 0;
+  }
+  bool ended() { return (in >> std::ws).eof(); }
+};
+
+/// An old note says whether the file is gone and whether it is done, and may end in a fate: 0 if no
+/// record was skipped, 1 if one may have been, and 2 if the file was being disposed of.
+void read_old_note(NoteReader& reader, TrackedFile& out, bool old_proof) {
+  bool gone = false;
+  bool done = false;
+  each_common_field(out, gone, done, std::ref(reader));
+  int fate = out.stored.bytes > 0 ? 1 : 0;
+  if (!reader.ended()) reader(fate);
+  reader.good = reader.good && fate <= 2;
+  out.place = gone ? Place::kGone : out.path == out.home ? Place::kHome : Place::kRotated;
+  out.progress = fate == 2 ? Progress::kLeaving : done ? Progress::kStored : Progress::kUnread;
+  out.accounted = out.stored.bytes;
+  if (fate == 1 || (out.stored.bytes > 0 && !old_proof)) out.doubt = Doubt::kOlderRelease;
+}
+
+}  // namespace
+
+Sample TrackedFile::lead_of(std::string_view start) {
+  return Sample::of(start.substr(0, std::min(start.find('\n'), kLeadBytes - 1) + 1));
+}
+
+bool TrackedFile::is_changed(const FileVersion& now, const std::string& now_path) const {
+  if (!now.has_same_text(version)) return true;
+  // A writer may keep both size and time, as one does that allocates the file first.
+  return version.changed_ns != 0 && now.changed_ns != version.changed_ns && now_path == path &&
+         now.attributes == version.attributes;
+}
+
+void TrackedFile::observe(const FileVersion& now, const std::string& now_path) {
+  // If all its text is stored, the look has compared that.
+  const bool changed = is_changed(now, now_path) && !(done() && now.has_same_text(version));
+  if (changed || last_change.seen_ms == 0) last_change = LastChange::of(now);
+  if (changed && progress != Progress::kAbandoned) progress = Progress::kUnread;
+  if (now_path != path && progress == Progress::kRefused) progress = Progress::kUnread;
+  if (changed || now_path != path) due_ms = 0;
+  if (changed) refused = synced = false;
+  version = now;
+  path = now_path;
+}
+
+void TrackedFile::rewind() {
+  stored = tail = {};
+  accounted = cut = 0;
+  mark = {};
+  dialect.clear();
+  doubt = Doubt::kNone;
+  lacks_data = false;
+  evidence.reset();
+  progress = Progress::kUnread;
+  rewound = true;
+}
+
+void TrackedFile::check_invariants() const {
+  CHECK(accounted <= stored.bytes && tail.bytes <= stored.bytes);
+  CHECK(place != Place::kHome || path == home);
+  CHECK(progress != Progress::kWaiting || !begun());
+  CHECK(scope != Scope::kNamed || (place != Place::kGone && place != Place::kReplaced));
+}
+
+std::string TrackedFile::note() const {
+  NoteWriter writer;
+  const Progress saved = done()           ? progress
+                         : is_set_aside() ? Progress::kAbandoned
+                                          : Progress::kUnread;
+  each_common_field(*this, place, saved, std::ref(writer));
+  each_later_field(*this, std::ref(writer));
+  if (lacks_data) writer(lacks_data);  // so other notes are as older releases write them
+  writer.out.shrink_to_fit();
+  return std::move(writer.out);
+}
+
+std::optional<TrackedFile> TrackedFile::from_note(const std::string& note, bool old_proof) {
+  NoteReader reader{std::istringstream(note)};
+  std::string kind;
+  reader.in >> kind;
+  TrackedFile out;
+  if (kind == kOldInputNote) {
+    read_old_note(reader, out, old_proof);
+  } else if (kind == kInputNote) {
+    each_common_field(out, out.place, out.progress, std::ref(reader));
+    each_later_field(out, std::ref(reader));
+    if (!reader.ended()) reader(out.lacks_data);
+  } else {
+    return std::nullopt;
+  }
+  if (!reader.good || !reader.ended() || out.source > kSourceIdBits || out.place > Place::kGone ||
+      out.progress > Progress::kAbandoned || out.checked > Checked::kSamples ||
+      out.doubt >= Doubt::kNoData || out.accounted > out.stored.bytes ||
+      out.tail.bytes > out.stored.bytes || (out.place == Place::kHome && out.path != out.home))
+    return std::nullopt;
+  return out;
+}
+
+void HomeIndex::update() {
+  order_.resize(files_.size());
+  std::iota(order_.begin(), order_.end(), 0);
+  std::ranges::stable_sort(order_, {},
+                           [&](std::uint32_t i) { return std::string_view(files_[i].home); });
+}
+
+std::span<const std::uint32_t> HomeIndex::with(std::string_view home) const {
+  return std::ranges::equal_range(
+      order_, home, {}, [&](std::uint32_t i) { return std::string_view(files_[i].home); });
+}
+
+}  // namespace spool

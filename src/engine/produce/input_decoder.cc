@@ -1,0 +1,54 @@
+#include "engine/produce/input_decoder.h"
+
+#include <fmt/format.h>
+
+#include "engine/files/input.h"
+#include "engine/files/tracked_file.h"
+
+namespace spool {
+namespace {
+
+/// For an input that was not read to its end: false if it is a file, and not all valid UTF-8.
+bool may_be_utf8_file(const std::string& name, const FileText::Decoding& decoding) {
+  const std::string path = name.empty() ? "/dev/stdin" : name;
+  const auto version = version_of(path);
+  if (!version) return true;
+  const auto file = OpenFile::open(path, version->id);
+  if (!file) return true;
+  auto text = FileText::open(**file, decoding);
+  if (!text) return true;
+  text->set_finished();
+  for (Buffer piece;
+       !text->looks_like_utf8() && text->read(piece, Input::kReadBytes).value_or(0) > 0;)
+    piece.clear();
+  return !text->doubt() || text->looks_like_utf8();
+}
+
+}  // namespace
+
+void InputDecoder::begin(const std::string& name) {
+  decoder_ = TextDecoder(options_.decoding(framer_, !name.empty()));
+  name_ = name;
+  has_warned_ = false;
+}
+
+void InputDecoder::convert(Buffer& text, std::size_t from, bool eof) {
+  decoder_.convert(text, from, eof);
+  if (eof || !decoder_.looks_like_utf8()) warn();
+}
+
+void InputDecoder::warn() {
+  if (const std::string doubt = decoder_.doubt();
+      !doubt.empty() && !std::exchange(has_warned_, true))
+    reporter_.warning(
+        fmt::format("{} {}", name_.empty() ? "standard input" : "'" + name_ + "'", doubt));
+}
+
+void InputDecoder::end() {
+  if (!holds_warning()) return;
+  if (!may_be_utf8_file(name_, {options_.unpacks, options_.decoding(framer_, true)}))
+    decoder_.rule_out_utf8();
+  warn();
+}
+
+}  // namespace spool

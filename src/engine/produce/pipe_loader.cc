@@ -1,0 +1,112 @@
+#include "engine/produce/pipe_loader.h"
+
+#include "format/readers/joined_lines.h"
+
+namespace spool {
+
+PipeLoader::PipeLoader(const Parts& parts, ProgramIntake& command)
+    : RecordLoader(parts),
+      command_(command),
+      gets_all_(!options_.program.batched &&
+                (options_.tracks_files() ? options_.settle_ms.has_value() : !options_.live_pipe)) {
+  // The pattern was checked with the options.
+  if (options_.pipes_records)
+    record_start_ = Regex::compile(*options_.framing.record_start, "--record-start").value();
+}
+
+void PipeLoader::begin_input(const std::string& path, const InputFile& file, Purpose purpose) {
+  RecordLoader::begin_input(path, file, purpose);
+  long_line_bytes_ = 0;
+  joined_ = {};
+}
+
+/// Sends a record of --record-start only once it is complete. Lines that
+/// follow no match do not wait, because the pattern may be meant for the command's output alone.
+std::optional<LineSpan> PipeLoader::feed_joined(std::string_view text, bool eof) {
+  const std::size_t most = line_bytes_max_;
+  while (joined_.bytes < text.size() || !eof) {
+    const std::size_t end = text.find('\n', joined_.bytes);
+    const std::string_view line = text.substr(joined_.bytes, end - joined_.bytes);
+    if (joined_.bytes + line.size() > most) break;
+    if (end == text.npos && !eof) return LineSpan();
+    if (starts_record(*record_start_, line) != (joined_.count == 0)) break;
+    joined_ = {end == text.npos ? text.size() : end + 1, joined_.count + 1};
+  }
+  const LineSpan lines = std::exchange(joined_, {});
+  text = text.substr(0, lines.count > 0 ? lines.bytes : text.find('\n') + 1);
+  if (lines.count < 2 || !options_.program.batched) return command_.send_lines(text, most, now_);
+  return command_.send_joined(text, lines.count, now_);
+}
+
+/// Sends some lines from the front of `text`, or else a part of one that need not wait for its end.
+std::optional<LineSpan> PipeLoader::feed(std::string_view text, std::size_t line_max, bool eof) {
+  const bool is_unprocessed = !target_.numbers || !target_.numbers->is_ahead();
+  auto lines = record_start_ && !gets_all_ && is_unprocessed
+                   ? feed_joined(text, eof)
+                   : command_.send_lines(text, line_max, now_);
+  if (lines && lines->count == 0) {
+    if (!eof && (!gets_all_ || long_line_bytes_ + text.size() <= kWitnessedLineMax))
+      return LineSpan();
+    lines = command_.send_unended(text, !eof);
+  }
+  if (lines && is_unprocessed) run_has_text_ = true;
+  return lines;
+}
+
+/// --skip-lines. False if the text ends before the last of them.
+Result<bool> PipeLoader::skip_first_lines(std::string_view text, bool eof, Taken& taken) {
+  const std::int64_t skip_lines = purpose_ == Purpose::kArchive ? 0 : options_.framing.skip_lines;
+  for (ParsedRecord none; framer_.position().first < skip_lines;) {
+    TRY_ASSIGN(const Framer::Step step, framer_.next(text.substr(taken.used), eof, none));
+    if (step.got != Framer::Got::kSkipped) return false;
+    taken.used += step.consumed;
+    taken.accounted += step.consumed;
+    taken.has_header = true;
+    taken.settle(framer_);
+  }
+  return true;
+}
+
+Result<bool> PipeLoader::take_records(std::string_view text, bool eof, Taken& taken) {
+  if (purpose_ == Purpose::kSkip) return RecordLoader::take_records(text, eof, taken);
+  TRY_ASSIGN(const bool skipped, skip_first_lines(text, eof, taken));
+  if (!skipped) return true;
+  while (taken.used < text.size() || (eof && (long_line_bytes_ > 0 || !framer_.at_record()))) {
+    TRY(stop_if_caught_up());
+    const std::string_view rest = text.substr(taken.used);
+    const std::size_t most =
+        gets_all_ || rest.size() <= line_bytes_max_ ? SIZE_MAX : line_bytes_max_;
+    if (!framer_.at_record() || (most != SIZE_MAX && rest.find('\n') > most)) {
+      // The framer rejects a line that exceeds the limit, or as much of it as there is.
+      if (auto goes_on = take_next(rest, eof, taken); goes_on != true) return goes_on;
+      continue;
+    }
+    const auto lines = feed(rest, most, eof);
+    if (!lines) return false;
+    taken.used += lines->bytes;
+    long_line_bytes_ += lines->bytes;
+    if (lines->count == 0) break;
+    framer_.count_lines(lines->count);
+    taken.accounted += std::exchange(long_line_bytes_, 0);
+    taken.has_record = true;
+    taken.settle(framer_);
+  }
+  return true;
+}
+
+bool PipeLoader::end_run(const Result<void>& read, std::string& dialect) {
+  if (!std::exchange(run_has_text_, false)) return true;
+  if (!read && !options_.program.batched) command_.program().abandon(read.error());
+  command_.program().end_run(options_.framing.mode == FramingOptions::Mode::kCsv);
+  dialect = command_.file().dialect;
+  waiter_.note_input();
+  return !waiter_.must_stop();
+}
+
+bool PipeLoader::roll_back(const TrackedFile& file) {
+  if (!RecordLoader::roll_back(file)) return false;
+  run_has_text_ = false;
+  return true;
+}
+
+}  // namespace spool

@@ -1,0 +1,105 @@
+#include "engine/programs/command_output.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <unistd.h>
+
+#include <fmt/format.h>
+
+#include "runtime/write_all.h"
+
+namespace spool {
+
+std::optional<Process::LineLimit> line_limit_of(const FramingOptions& framing) {
+  using Mode = FramingOptions::Mode;
+  // An escape takes up to six bytes, and a line may have an array of small records.
+  const std::size_t json_bytes =
+      std::max(6 * framing.record_bytes_max, FramingOptions().record_bytes_max);
+  if (framing.on_bad == FramingOptions::OnBad::kSkip) return std::nullopt;
+  if (framing.mode == Mode::kJson) return {{json_bytes, '\n'}};
+  if (framing.mode == Mode::kWhole) return {{framing.record_bytes_max, std::nullopt}};
+  if (framing.mode == Mode::kDelimiter)
+    return {{framing.record_bytes_max, framing.delimiter.back()}};
+  return std::nullopt;
+}
+
+Error line_limit_error(std::string_view flag, const FramingOptions& framing) {
+  return {Errc::kTooLarge, 0,
+          fmt::format("{}: the command's output has a record of more than {} bytes, which is {}",
+                      flag, framing.record_bytes_max, framing.limit_name)};
+}
+
+Result<void> CommandOutput::begin() {
+  TRY_ASSIGN(framer_, records_.framer());
+  if (rules_.on_skip && pass_ == ResultRecords::Pass::kAdd)
+    framer_->on_skip = std::bind_front(&ResultRecords::skip, &records_, origin_.offset);
+  const auto dialect = rules_.dialect ? rules_.dialect(origin_.offset) : ProgramRules::Dialect();
+  if (!dialect.continued) framer_->csv().inherited = dialect.text;
+  framer_->begin_file(std::string(rules_.options.flag()));
+  if (!dialect.continued || dialect.text.empty()) return {};
+  framer_->resume(kAfterCsvHeader, dialect.text);
+  header_ = dialect.text.substr(dialect.text.find('\n') + 1);
+  return {};
+}
+
+void CommandOutput::note_doubt(Doubt doubt) const {
+  if (rules_.on_doubt && rules_.options.pipe && pass_ == ResultRecords::Pass::kAdd)
+    rules_.on_doubt(doubt, origin_.offset, origin_.offset + 1);
+}
+
+Result<void> CommandOutput::take(Buffer& text, bool eof) {
+  // No output is not an empty record.
+  if (!framer_ && text.empty())
+    return eof ? records_.add_no_output(origin_, pass_) : Result<void>();
+  if (!framer_) TRY(begin());
+  std::string_view rest = text.text();
+  // A command may print its own header in every run.
+  if (!header_.empty()) {
+    if (rest.size() <= header_.size() && !eof) return {};
+    if (rest == header_ || rest.starts_with(header_ + '\n') || rest.starts_with(header_ + '\r'))
+      framer_->resume({}, {});
+    header_.clear();
+  }
+  // A broker's refusal of a block could not be traced to the one record of a command.
+  const bool in_blocks = rules_.options.pipe || rules_.options.batch > 1;
+  for (ParsedRecord record;;) {
+    if (in_blocks && !mid_record_ && framer_->at_record()) {
+      TRY_ASSIGN(const LineSpan lines, records_.add_lines(rest, INT64_MAX, origin_, pass_));
+      if (lines.count > 0) framer_->count_lines(lines.count);
+      rest.remove_prefix(lines.bytes);
+    }
+    TRY_ASSIGN(const Framer::Step step, framer_->next(rest, eof, record));
+    if (step.got == Framer::Got::kRecord) {
+      TRY(records_.add(record, *framer_, origin_, pass_));
+      if (framer_->json() != nullptr && framer_->json()->drops_field())
+        note_doubt(Doubt::kDroppedField);
+    }
+    rest.remove_prefix(step.consumed);
+    mid_record_ = step.got == Framer::Got::kNeedMore;
+    if (mid_record_ || step.got == Framer::Got::kEnd) break;
+  }
+  text.consume_front(text.size() - rest.size());
+  if (!eof) return {};
+  if (framer_->take_risky_guess()) note_doubt(Doubt::kGuessedForm);
+  if (rules_.keep_dialect && pass_ == ResultRecords::Pass::kAdd)
+    rules_.keep_dialect(origin_.offset, framer_->dialect());
+  return {};
+}
+
+Result<void> print_kept_output(Process& command, bool raw, bool cut_off) {
+  for (Buffer text;;) {
+    TRY_ASSIGN(const std::size_t got, command.read(text));
+    if (got == 0) return {};
+    std::string_view piece = text.text();
+    if (cut_off) {
+      const std::size_t end = piece.substr(piece.size() - got).rfind('\n');
+      if (end == std::string_view::npos) continue;
+      piece.remove_suffix(got - end - 1);
+    }
+    if (!(raw ? write_all(STDOUT_FILENO, piece) : write_shown(piece)))
+      return fail(system_error(errno, "cannot write to stdout"));
+    text.consume_front(piece.size());
+  }
+}
+
+}  // namespace spool

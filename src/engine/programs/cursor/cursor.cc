@@ -1,0 +1,263 @@
+#include "engine/programs/cursor/cursor.h"
+
+#include <algorithm>
+#include <cstdlib>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <xxhash.h>
+
+#include "base/text_file.h"
+#include "format/escapes.h"
+
+namespace spool {
+namespace {
+
+constexpr std::size_t kTiesMax = 100'000;
+/// Linux passes no variable of more than 128 KiB.
+constexpr std::size_t kCursorBytesMax = std::size_t{64} << 10;
+/// Fewer known records are more likely the end of the data than a full page.
+constexpr std::int64_t kStalledPageMin = 10;
+/// More than any zone is ahead of UTC.
+constexpr std::int64_t kFutureCursorMs = std::int64_t{24} * 3600 * 1000;
+constexpr const char* kOrderHint =
+    "the command must print the records after $SPOOL_CURSOR, oldest first";
+constexpr const char* kUnreadableHint =
+    "correct those records, raise --max-record-bytes if they are too large, or pass them with "
+    "--set-cursor VALUE";
+constexpr const char* kUniqueHint =
+    "use a unique cursor, such as a field that joins a time and an id";
+
+std::string quoted_word(std::string_view text) {
+  std::string out = "'";
+  append_note_text(text, out);
+  return out;
+}
+
+bool take_word(std::string_view& note, std::string& out) {
+  const auto text = unescape(take_field(note));
+  if (!text || !text->starts_with('\'')) return false;
+  out = text->substr(1);
+  return true;
+}
+
+bool parse_cursor_note(std::string_view note, SavedCursor& out) {
+  if (note.starts_with(kResendNote)) {
+    out = {out.path};
+    return true;
+  }
+  const std::string_view kind = take_field(note);
+  if (kind == kCursorNote)
+    return take_word(note, out.path) && take_word(note, out.value) && take_word(note, out.first) &&
+           number(note, out.longest);
+  if (note == "many") out.ties.reset();
+  while (out.ties && !note.empty())
+    if (!number(take_field(note), out.ties->emplace_back())) return false;
+  return kind == "ties";
+}
+
+std::optional<long double> decimal_of(const std::string& text) {
+  if (text.empty() || text.find_first_not_of("0123456789+-.eE") != std::string::npos)
+    return std::nullopt;
+  char* end = nullptr;
+  const long double value = std::strtold(text.c_str(), &end);
+  return *end == '\0' ? std::optional(value) : std::nullopt;
+}
+
+/// False unless both are numbers. Exact for whole ones of any length.
+bool is_lower_number(const std::string& a, const std::string& b) {
+  const auto is_whole = [](const std::string& text) {
+    return !text.empty() && text.front() != '0' && std::ranges::all_of(text, is_digit);
+  };
+  if (is_whole(a) && is_whole(b)) return a.size() != b.size() ? a.size() < b.size() : a < b;
+  const auto lower = decimal_of(a);
+  return lower && lower < decimal_of(b);
+}
+
+/// Without a zone it counts as UTC, in which the clocks never change.
+std::optional<TimestampMs> iso_time_of(const std::string& text, CivilTimeParser& civil) {
+  constexpr std::size_t kDateBytes = 10;
+  if (text.size() < kDateBytes || text[4] != '-') return std::nullopt;
+  const bool has_zone = text.find_first_of("Zz+-UuG", kDateBytes) != std::string::npos;
+  return has_zone ? civil.parse(text) : civil.parse(text + " Z");
+}
+
+/// Of a value such as "2026-01-31 10:00:00+00/17".
+std::optional<TimestampMs> leading_time_of(const std::string& text, CivilTimeParser& civil) {
+  std::size_t end = std::string_view("2026-01-31").size();
+  if (text.size() > end + 3 && text[end + 3] == ':')
+    end = text.find_first_not_of("0123456789:.", end + 1);
+  if (end < text.size() && text.find(':') < end && (text[end] == '+' || text[end] == '-'))
+    end = text.find_first_not_of("0123456789:", end + 1);
+  return iso_time_of(text.substr(0, end), civil);
+}
+
+/// The digits after the seconds, without final zeros.
+std::string_view fraction_of(std::string_view time) {
+  const std::size_t dot = time.find('.');
+  if (dot == std::string_view::npos) return {};
+  time.remove_prefix(dot + 1);
+  time = time.substr(0, time.find_first_not_of("0123456789"));
+  return time.substr(0, time.find_last_not_of('0') + 1);
+}
+
+}  // namespace
+
+Result<SavedCursor> SavedCursor::of(const ResumeFile& file) {
+  SavedCursor out;
+  for (const std::string& note : file.input().notes)
+    if (!parse_cursor_note(note, out))
+      return fail(Errc::kConflict,
+                  fmt::format("'{}' belongs to a job without --cursor-from", file.options.path),
+                  {"give each job a --resume file of its own"});
+  return out;
+}
+
+InputProgress::Notes SavedCursor::notes() const {
+  InputProgress::Notes out{fmt::format("{} {} {} {} {}", kCursorNote, quoted_word(path),
+                                       quoted_word(value), quoted_word(first), longest)};
+  if (!ties) out.push_back("ties many");
+  if (ties && !ties->empty()) out.push_back(fmt::format("ties {}", fmt::join(*ties, " ")));
+  return out;
+}
+
+CursorRun::CursorRun(SavedCursor saved, const JsonQuery& query, bool has_cells)
+    : query_(query),
+      has_cells_(has_cells),
+      saved_(std::move(saved)),
+      now_(saved_),
+      time_(iso_time_of(saved_.value, civil_)),
+      leading_time_(time_ ? time_ : leading_time_of(saved_.value, civil_)) {
+  if (saved_.ties) known_ = {saved_.ties->begin(), saved_.ties->end()};
+}
+
+Unexpected CursorRun::refusal(const std::string& what, Hints hints) const {
+  return fail(Errc::kInvalid, fmt::format("--cursor-from {}: {}", saved_.path, what),
+              std::move(hints));
+}
+
+bool CursorRun::goes_back(bool is_number) {
+  const auto before = std::exchange(time_, iso_time_of(next_, civil_));
+  if (time_ && before)
+    return time_ == before ? fraction_of(next_) < fraction_of(now_.value) : time_ < before;
+  return (is_number || has_cells_) && is_lower_number(next_, now_.value);
+}
+
+/// Text may have an order of its own, so its fall is no reason to refuse the run.
+void CursorRun::note_fall() {
+  const auto before = std::exchange(leading_time_, time_ ? time_ : leading_time_of(next_, civil_));
+  if (!leading_time_ && next_.find_first_not_of("0123456789.-") != std::string::npos)
+    has_tokens_ = true;
+  if (valued_ == 1 || has_tokens_ || !fall_.empty()) return;
+  if (leading_time_ ? leading_time_ < before : is_lower_number(next_, now_.value))
+    fall_ = fmt::format("from {} to {}", in_quotes(now_.value), in_quotes(next_));
+}
+
+void CursorRun::warn_of_values(const Reporter& reporter, TimestampMs now, Warned& warned) const {
+  if (!fall_.empty() && !has_tokens_ && !std::exchange(warned.of_fall, true))
+    reporter.warning(fmt::format("--cursor-from {}: the cursor fell {} within one run, so records "
+                                 "may be repeated or missed",
+                                 saved_.path, fall_),
+                     {kOrderHint});
+  if (leading_time_ && leading_time_->value() - now.value() > kFutureCursorMs &&
+      !std::exchange(warned.of_future, true))
+    reporter.warning(
+        fmt::format("--cursor-from {}: the cursor {} is more than a day in the future, so new "
+                    "records with earlier times are missed",
+                    saved_.path, in_quotes(now_.value)),
+        {"make the command leave out future times, and go back with --set-cursor VALUE"});
+}
+
+Result<void> CursorRun::move(bool is_number) {
+  if (next_.size() > kCursorBytesMax || next_.find('\0') != std::string::npos)
+    return refusal("the value has a NUL byte or more than 64 KiB, so no variable can hold it", {});
+  if (goes_back(is_number) || next_ == saved_.value || next_ == saved_.first)
+    return refusal(
+        fmt::format("the cursor goes back from {} to {}", in_quotes(now_.value), in_quotes(next_)),
+        {kOrderHint, "to go back on purpose, run once with --set-cursor VALUE and no command"});
+  if (!is_number) note_fall();
+  if (moves_++ == 0) {
+    now_.first = next_;
+    known_.clear();
+  }
+  now_.value = next_;
+  if (!now_.ties) now_.ties.emplace();
+  now_.ties->clear();
+  return {};
+}
+
+Result<bool> CursorRun::admit_unparsed(std::string_view text) {
+  if (!saved_.ties && !has_moved())
+    return refusal(
+        fmt::format(
+            "more than 100,000 records were stored at {}, so spool cannot tell which are new",
+            in_quotes(saved_.value)),
+        {"make the command print only later values, with > instead of >=", kUniqueHint});
+  const std::uint64_t hash = XXH3_64bits(text.data(), text.size());
+  if (!known_.empty() && known_.extract(hash)) {
+    // Items precede their page's token, so these were stored with it.
+    if (selected_valueless_ && valued_ > 0 && hash == saved_.ties->front())
+      return refusal(
+          fmt::format("the page that ended with {} has come again", in_quotes(saved_.value)),
+          {kOrderHint});
+    ++known_records_;
+    return false;
+  }
+  ++new_records_;
+  if (now_.ties && now_.ties->size() >= kTiesMax) now_.ties.reset();
+  if (now_.ties) now_.ties->push_back(hash);
+  return true;
+}
+
+Result<bool> CursorRun::admit(std::string_view json, std::optional<Error>& bad) {
+  const auto is_number = query_.extract_optional({json}, next_);
+  if (!is_number) bad = is_number.error();
+  if (!is_number || next_.empty()) {
+    has_field_ = has_field_ || (is_number && query_.finds_field(json));
+    return admit_unparsed(json);
+  }
+  has_field_ = true;
+  const bool stays = next_ == now_.value;
+  const bool is_tie = stays && (!now_.ties || !now_.ties->empty());
+  if (valued_++ == 0) repeats_value_ = stays;
+  if (!stays) TRY(move(**is_number));
+  if (moves_ > (repeats_value_ ? 0 : 1)) now_.longest = std::max(now_.longest, valued_);
+  TRY_ASSIGN(const bool is_new, admit_unparsed(json));
+  shares_value_ = shares_value_ || (is_new && is_tie);
+  return is_new;
+}
+
+Result<void> CursorRun::check(bool has_ended) const {
+  // A value that an earlier run has found proves the path, so a stream need not wait for the next.
+  if (new_records_ == 0 || has_field_ || (!has_ended && !saved_.first.empty())) return {};
+  if (has_bad_) return refusal("no record that could be read has that field", {kUnreadableHint});
+  return refusal("no record of the command has that field",
+                 {"make the command print it; where a record has no value, it can be null"});
+}
+
+void CursorRun::review(ResumeFile& file, bool has_ended, bool paged) {
+  using Kind = SavedFact::Kind;
+  if (!job_had_ties_) job_had_ties_ = file.remembers({Kind::kCursorTies});
+  if (shares_value_) file.remember({Kind::kCursorTies});
+  if (*job_had_ties_ && has_moved() && !repeats_value_ && !saved_.first.empty() &&
+      file.remember({Kind::kToldOfTies}))
+    file.reporter().warning(
+        fmt::format("--cursor-from {}: records share values, but the command did not repeat those "
+                    "at {}, so it may skip some",
+                    saved_.path, in_quotes(saved_.value)),
+        {"compare with >= instead of >, and spool drops the known records", kUniqueHint});
+  if (has_ended && has_bad_ && records() == 0)
+    file.reporter().warning(
+        fmt::format(
+            "--cursor-from {}: the cursor stays at {}, because all records of the run were skipped",
+            saved_.path, in_quotes(saved_.value)),
+        {kUnreadableHint});
+  if (has_ended && new_records_ == 0 && valued_ >= kStalledPageMin &&
+      (valued_ == saved_.longest || (paged && saved_.longest == 0)))
+    file.reporter().warning(fmt::format("--cursor-from {}: all {} records are known and at {}; if "
+                                        "that is a full page, the job cannot get past it",
+                                        saved_.path, valued_, in_quotes(saved_.value)),
+                            {"make the pages larger", kUniqueHint});
+}
+
+}  // namespace spool

@@ -1,0 +1,236 @@
+#include "engine/programs/cursor/cursor_command.h"
+
+#include <fmt/format.h>
+
+#include "base/job_pulse.h"
+#include "engine/consume/field_notice.h"
+#include "engine/programs/command_output.h"
+#include "format/escapes.h"
+#include "runtime/commit_policy.h"
+
+namespace spool {
+namespace {
+
+constexpr std::int64_t kRunPauseMs = 1000;
+constexpr std::int64_t kFailurePauseMaxMs = 32'000;
+constexpr std::int64_t kCommandPollMs = 100;
+/// A command that has printed, and still runs after so long, may never end.
+constexpr std::int64_t kEndlessMs = 10'000;
+/// An idle API may give a new token with each empty page.
+constexpr Backoff kEmptyPagePauses(10, kRunPauseMs);
+
+}  // namespace
+
+/// Saves the checkpoint that must precede the first record.
+Result<void> CursorCommand::begin(Downstream& downstream) {
+  ResumeFile& file = *downstream.resume_file();
+  TRY_ASSIGN(SavedCursor saved, SavedCursor::of(file));
+  if (options_.new_value) {
+    common_.reporter.routine(fmt::format("moving the cursor from {} to {}", in_quotes(saved.value),
+                                         in_quotes(*options_.new_value)));
+    saved = {.value = *options_.new_value};
+  }
+  // A path may be corrected until a record is stored.
+  if ((!saved.ties || !saved.ties->empty()) && saved.path != options_.path)
+    return fail(Errc::kConflict,
+                fmt::format("'{}' has the cursor {} from {}, not from {}", file.options.path,
+                            in_quotes(saved.value), saved.path, options_.path),
+                {"to change the field, first run once with --set-cursor VALUE and no command"});
+  saved.path = options_.path;
+  file.input().notes = saved.notes();
+  file.input().ended = false;
+  common_.reporter.detail("the cursor is " + in_quotes(saved.value));
+  return downstream.checkpoint(file.input(), Producer::Save::kNow);
+}
+
+Result<void> CursorCommand::start(const Taker& taker) {
+  const ResumeFile& file = *taker.producer.resume_file();
+  TRY_ASSIGN(SavedCursor saved, SavedCursor::of(file));
+  run_.emplace(std::move(saved), *options_.query, options_.has_cells);
+  committed_ = 0;
+  text_.clear();
+  if (process_ && started_at_ == file.input().notes) return {};
+  started_at_ = file.input().notes;
+  auto process = launcher_.make();
+  process->line_limit = line_limit_of(taker.framing);
+  active_ms_ = steady_ms();
+  TRY(process->start(options_.program.stream ? Process::Output::kPipe : Process::Output::kKept,
+                     {.attempt = attempts_.failures + 1,
+                      .waits = attempts_.waits,
+                      .cursor = run_->state().value}));
+  process->widen_pipes();
+  process_ = std::move(process);
+  return {};
+}
+
+/// Up to `ms`, or until the command has news. False to stop.
+bool CursorCommand::wait(Downstream& downstream, std::int64_t ms) {
+  WaitSet wait;
+  wait.add(signal_fd());
+  wait.at_most(ms);
+  if (common_.timeout_ms) wait.at_most(news_ms_ + *common_.timeout_ms - steady_ms());
+  if (process_) process_->prepare_wait(wait, false, true);
+  downstream.prepare_wait(wait);
+  wait.wait();
+  downstream.poll();
+  timed_out_ = steady_ms() - news_ms_ >= common_.timeout_ms.value_or(INT64_MAX);
+  return !stopping() && !downstream.failed();
+}
+
+void CursorCommand::enforce_timeout() {
+  if (steady_ms() - active_ms_ >= options_.program.exec_timeout_ms.value_or(INT64_MAX))
+    process_->stop(true);
+}
+
+void CursorCommand::end_process() {
+  for (process_->stop(false); !process_->poll();) {
+    WaitSet wait;
+    process_->prepare_wait(wait, false, false);
+    wait.wait();
+  }
+  process_.reset();
+}
+
+/// Returns Taker::goes_on().
+Result<bool> CursorCommand::commit(const Taker& taker, bool has_ended) {
+  ResumeFile& file = *taker.producer.resume_file();
+  TRY(run_->check(has_ended));
+  run_->review(file, has_ended, options_.paged);
+  if (run_->new_records() > committed_) {
+    file.input().notes = run_->state().notes();
+    TRY(taker.downstream.checkpoint(file.input(), Producer::Save::kNow));
+    common_.reporter.detail("committed the cursor " + in_quotes(run_->state().value));
+    committed_ = run_->new_records();
+    news_ms_ = steady_ms();
+  }
+  run_->warn_of_values(common_.reporter, SystemClock().now(), warned_);
+  return taker.goes_on();
+}
+
+Result<CursorCommand::Ending> CursorCommand::store_whole(const Taker& taker) {
+  for (std::int64_t hint_ms = steady_ms() + kEndlessMs; !process_->poll();) {
+    enforce_timeout();
+    if (!wait(taker.downstream, kCommandPollMs)) return Ending::kStopped;
+    if (Buffer start; steady_ms() < hint_ms || process_->read(start).value_or(0) == 0) continue;
+    hint_ms = INT64_MAX;
+    taker.producer.resume_file()->advise_once(
+        "endless", "the command still runs, and its output is stored only when it has ended",
+        {"if it never ends, add --stream"});
+  }
+  if (const auto kept = process_->kept_whole(); !kept) {
+    process_.reset();
+    if (kept.error().code != Errc::kTooLarge) return fail(kept.error());
+    return fail(line_limit_error("--cursor-from", taker.framing)
+                    .with_hint(std::string(taker.framing.bad_hint)));
+  }
+  if (process_->poll()->status != 0) return Ending::kFailed;
+  process_->rewind();
+  for (bool eof = false; !eof;) {
+    // A command may succeed although a signal has cut its output short.
+    if (stopping()) return Ending::kStopped;
+    const std::size_t old = text_.size();
+    TRY_ASSIGN(const std::size_t got, process_->read(text_));
+    eof = got == 0;
+    TRY(taker.take(text_, old, eof));
+  }
+  TRY_ASSIGN(const bool goes_on, commit(taker, true));
+  process_.reset();
+  return goes_on ? Ending::kSucceeded : Ending::kStopped;
+}
+
+Result<CursorCommand::Ending> CursorCommand::store_stream(const Taker& taker) {
+  CommitPolicy policy = CommitPolicy::for_checkpoints(true, options_.linger_ms);
+  for (bool goes_on = true; goes_on;) {
+    // First, so that all it wrote before its end is read below.
+    const std::optional<CommandEnd>& end = process_->poll();
+    const std::size_t old = text_.size();
+    TRY_ASSIGN(const std::size_t got, process_->read(text_));
+    const bool is_over = (end && got == 0) || stopping();
+    const bool succeeded = is_over && !stopping() && end->status == 0;
+    if (got > 0 || succeeded) TRY(taker.take(text_, old, succeeded));
+    const std::int64_t now = steady_ms();
+    if (got > 0) active_ms_ = now;
+    if (got == 0) enforce_timeout();
+    const bool has_news = run_->new_records() > committed_;
+    if (has_news) policy.note_work(now);
+    if (has_news && got > 0) news_ms_ = now;
+    const std::int64_t due_ms = has_news ? policy.wait_ms(now, got == 0) : kCommandPollMs;
+    if (is_over || due_ms == 0 || (has_news && taker.producer.checkpoint_due(false))) {
+      TRY_ASSIGN(goes_on, commit(taker, succeeded));
+      policy.note_commit(steady_ms(), steady_ms() - now);
+    } else if (got == 0) {
+      goes_on = wait(taker.downstream, std::min(due_ms, kCommandPollMs)) || stopping();
+    }
+    if (is_over && goes_on) return succeeded ? Ending::kSucceeded : Ending::kFailed;
+  }
+  return Ending::kStopped;
+}
+
+/// Returns the pause after a failed run. With -f, `backoff` gives it once the retries are used up.
+Result<std::int64_t> CursorCommand::plan_retry(CommandEnd end, Backoff& backoff) {
+  const GroupOptions& program = options_.program;
+  const Outcome outcome = outcome_of(end, program, false);
+  const Attempts::Action action = attempts_.count(outcome, program);
+  end.stage = fmt::format("'{}'", program.run.front());
+  std::string why = describe_failure(end, program, attempts_.failures, false);
+  if (action == Attempts::Action::kRetry) return retries_.plan(attempts_, outcome, program, why);
+  if (!program.stream) why += "; nothing of that run is stored";
+  if (!options_.follow) return fail(Errc::kCancelled, why);
+  attempts_ = {};
+  const std::int64_t pause_ms = std::max(options_.linger_ms.value_or(0), backoff.next_ms());
+  common_.reporter.warning(fmt::format("{}; trying again in {} s", why, pause_ms / 1000));
+  job_pulse::note_retry(job_pulse::Retry::kProgram, why, pause_ms);
+  return pause_ms;
+}
+
+Result<void> CursorCommand::repeat(const Taker& taker) {
+  const auto stored = [&] { return taker.producer.resume_file()->state().done.target.count; };
+  std::int64_t empty_pages = 0;  // in a row
+  for (Backoff backoff(kRunPauseMs, kFailurePauseMaxMs); !stopping();) {
+    const std::int64_t stored_before = stored();
+    TRY(start(taker));
+    taker.begin_run();
+    TRY_ASSIGN(const Ending ending,
+               options_.program.stream ? store_stream(taker) : store_whole(taker));
+    if (ending == Ending::kStopped || stopping()) break;
+    const auto process = std::exchange(process_, nullptr);
+    if (ending == Ending::kSucceeded || committed_ > 0) {
+      backoff.reset();
+      attempts_ = {};
+    }
+    std::int64_t pause_ms = options_.linger_ms.value_or(kRunPauseMs);
+    if (ending == Ending::kFailed) {
+      TRY_ASSIGN(pause_ms, plan_retry(*process->poll(), backoff));
+    } else if (options_.paged && run_->has_moved()) {
+      empty_pages = run_->records() == 1 && stored() == stored_before ? empty_pages + 1 : 0;
+      pause_ms = empty_pages > 1 ? kEmptyPagePauses.after(empty_pages - 2) : 0;
+    } else if (!options_.follow) {
+      break;
+    } else {
+      note_caught_up(options_.program);
+    }
+    for (const std::int64_t since = steady_ms(); steady_ms() - since < pause_ms;)
+      if (!wait(taker.downstream, pause_ms - (steady_ms() - since))) return {};
+  }
+  return {};
+}
+
+Result<void> CursorCommand::load(const Taker& taker) {
+  Downstream& downstream = taker.downstream;
+  run_.reset();
+  Result<void> done = begin(downstream);
+  if (done && !options_.new_value) done = repeat(taker);
+  if (process_ && (options_.program.stream || !process_->poll())) end_process();
+  if (!done && is_bad_record(done.error()))
+    done.error().context += options_.program.stream ? "; nothing since the last commit is stored"
+                                                    : "; nothing of that run is stored";
+  if (!done || downstream.failed() || (run_ && run_->new_records() > committed_)) {
+    downstream.discard();
+  } else {
+    downstream.resume_file()->input().ended = true;
+    done = downstream.checkpoint(downstream.resume_file()->input(), Producer::Save::kLast);
+  }
+  return downstream.failed() ? Result<void>() : done;  // finish() has that error
+}
+
+}  // namespace spool

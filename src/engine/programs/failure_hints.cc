@@ -1,0 +1,115 @@
+#include "engine/programs/failure_hints.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "base/shell_words.h"
+
+namespace spool {
+namespace {
+
+bool runs_for_each_record(const GroupOptions& options) {
+  return options.batch == 1 && !options.stream && !options.pipes_all();
+}
+
+std::string mend_hint(const ProgramRules& rules, const InputPlace& first, Outcome outcome,
+                      const CommandEnd& end) {
+  std::string_view cure = "fix the command or what made it fail";
+  if (first.file) cure = "fix the command, or the input from that line on";
+  if (end.timed_out) cure = "fix the command or raise --exec-timeout";
+  if (outcome == Outcome::kBrokenWorker) cure = "check the command's name, permissions and PATH";
+  return fmt::format(
+      "{}, and run again{}", cure,
+      rules.rerun_repeats ? "; without --resume, any results so far are then stored twice" : "");
+}
+
+/// Where no command can move the job's position, the shell can pass over the record.
+std::string bypass_hint(const GroupOptions& options, const InputPlace& record) {
+  if (record.file || !runs_for_each_record(options) || options.pipe || !options.run.empty() ||
+      (options.commits() && !options.offsets_from))
+    return {};
+  return fmt::format(
+      "to skip only that record, begin the command with: "
+      "[ $SPOOL_TOPIC:$SPOOL_PARTITION:$SPOOL_OFFSET = {}:{}:{} ] && exit;",
+      record.at.topic, record.at.partition.value(), record.offset.value());
+}
+
+/// Prints nothing, and succeeds only for this record.
+std::string skipping_program(bool piped, Offset offset) {
+  return fmt::format("{}[ $SPOOL_OFFSET = {} ]", piped ? "cat >/dev/null; " : "", offset.value());
+}
+
+}  // namespace
+
+std::string dead_letter_hint(const ProgramRules& rules, const TopicPartition& at) {
+  const GroupOptions& options = rules.options;
+  if (options.dead_letter || options.offsets_file || (!options.name && !options.to)) return {};
+  // A failed batch runs again in parts, and spool can take back only the results for --to.
+  const std::string_view condition =
+      options.to ? "only if the command treats each line alone, with no header or total: "
+                 : "only if the command is all or nothing, so that a failed run has no effect, and "
+                   "treats each line alone: ";
+  return fmt::format("{}{}--dead-letter {}.dlq{} sets aside the records that fail",
+                     runs_for_each_record(options) ? "" : condition,
+                     options.pipes_all() ? "--batch 1000 " : "", at.topic,
+                     rules.has_on_bad ? " in place of --on-bad" : "");
+}
+
+Hints hints_for_failure(const ProgramRules& rules, const InputPlace& first, Outcome outcome,
+                        const CommandEnd& end) {
+  if (outcome == Outcome::kInterrupted) return {};
+  Hints out{mend_hint(rules, first, outcome, end)};
+  if (outcome != Outcome::kBrokenWorker) {
+    out.push_back(dead_letter_hint(rules, first.at));
+    out.push_back(bypass_hint(rules.options, first));
+  }
+  // A filter that may exit with status 1 still owes --stream its answers.
+  if (rules.options.stream && !end.hints.empty()) return {std::string(rules.filter_advice)};
+  out.insert(out.end(), end.hints.begin(), end.hints.end());
+  return out;
+}
+
+std::string skip_hint(const ConsumeOptions& options, const InputPlace& record,
+                      std::int64_t kept_jobs) {
+  const GroupOptions& group = options.group;
+  if (!group.commits() || group.offsets_from || start_is_given(options, record.at.partition))
+    return {};
+  const int partition = record.at.partition.value();
+  const std::int64_t next = record.offset.value() + 1;
+  const std::string arguments =
+      group.offsets_file
+          ? fmt::format("consume -t {} -p {} -o {} -c 0 --offsets-file {}", record.at.topic,
+                        partition, next, shell_word(*group.offsets_file))
+          : fmt::format("reset-offsets -g {} -t {}:{} --to-offset {} --execute",
+                        shell_word(*group.name), record.at.topic, partition, next);
+  const std::string price = kept_jobs == 0
+                                ? ""
+                                : fmt::format(", and repeat the {} finished job{} after it",
+                                              kept_jobs, kept_jobs == 1 ? "" : "s");
+  return fmt::format("to skip only {}{}, run: {}", record.text(), price, spool_command(arguments));
+}
+
+/// No command moves the position in a resume file, but a program can.
+void add_resumed_skip_hint(const ProgramRules& rules, const InputPlace& record, Hints& hints) {
+  const std::string bypass = bypass_hint(rules.options, record);
+  if (!bypass.empty() && std::ranges::count(hints, bypass) > 0) return;
+  const GroupOptions& options = rules.options;
+  if (options.exec == skipping_program(options.pipe, record.offset - 1)) {
+    hints = {"the record before it is skipped; now run the job with its own program again"};
+    return;
+  }
+  std::string how = "delete that record while nothing writes to the file, and run again";
+  if (!record.file) {
+    how = fmt::format("run: {} -t {} -p {} --until {} --speed max --exec {}", options.bare_command,
+                      record.at.topic, record.at.partition.value(), record.offset.value() + 1,
+                      shell_word(skipping_program(false, record.offset)));
+  } else if (rules.rerun_keeps_offsets) {
+    how = fmt::format("and stop at the next record, run: {} --batch 1 {} {}", options.bare_command,
+                      options.pipe ? "--pipe" : "--exec",
+                      shell_word(skipping_program(options.pipe, record.offset)));
+  }
+  hints.push_back(fmt::format("to skip only {}, {}", record.text(), how));
+}
+
+}  // namespace spool

@@ -1,0 +1,260 @@
+#include "engine/programs/group_transaction.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "backend/deletion/broker_defaults.h"
+#include "base/check.h"
+#include "engine/programs/dead_letter.h"
+#include "engine/programs/dry_run/printing_producer.h"
+
+namespace spool {
+namespace {
+
+/// The same for every run of a static member, and for no other one: the last slash separates.
+std::string transactional_name_of(const GroupOptions& group) {
+  if (!group.name || group.instance_id.value_or("").empty()) return {};
+  std::string out = *group.name + '/';
+  for (const char c : *group.instance_id)
+    out += c == '/' ? "%2F" : c == '%' ? "%25" : std::string(1, c);
+  return out;
+}
+
+/// Partitions are not read in time order, but --from and --until expect that order in the target.
+void advise_of_mixed_times(SinkContext& context, const std::vector<TopicInfo>& sources,
+                           const TopicInfo& target) {
+  const auto& chosen = context.options.partitions;
+  std::size_t read = 0;
+  for (const TopicInfo& source : sources)
+    read += std::min(source.partitions.size(), chosen ? chosen->size() : SIZE_MAX);
+  if (read <= target.partitions.size() || target.config.log_append_time()) return;
+  context.reporter().advice(
+      fmt::format(
+          "{} partitions are written into {} of topic '{}', so its timestamps may be out of order",
+          read, target.partitions.size(), target.name),
+      {"to read a time range from it, use --during START..END"});
+}
+
+}  // namespace
+
+GroupTransaction::GroupTransaction(SinkContext& context, Backend& backend)
+    : context_(context),
+      subscription_(context.subscription),
+      committer_(context.committer),
+      backend_(backend) {
+  if (!context.options.group.state) return;
+  subscription_.check_without_offsets = std::bind_front(&ProgramState::check_without_offsets,
+                                                        &program_state_.emplace(context, backend));
+  subscription_.on_rewind = std::bind_front(&ProgramState::warn_of_rewind, &*program_state_);
+}
+
+Result<void> GroupTransaction::open() {
+  const ConsumeOptions& options = context_.options;
+  const GroupOptions& group = options.group;
+  const bool keeps_partition = options.json || !group.exec;
+  ProducerOptions producing;
+  producing.transactional = producing.commits_offsets = true;  // opens no partition
+  producing.outlasts_outages = options.follow;
+  producing.transactional_name = transactional_name_of(group);
+  producing.transactional_label = group.name.value_or("");
+  producing.codec = group.codec;
+  producing.level = group.level;
+  producing.reporter = context_.reporter();
+  producing.crc32_hint = "to match librdkafka, use -b with -X partitioner=crc32";
+  PartitionDefault partition_default(context_.reporter(), {});
+  producing.on_created = [this, &group, keeps_partition, partition_default,
+                          opened = SystemClock().now()](const std::string& topic) mutable {
+    if (context_.common.on_created) context_.common.on_created(topic);
+    if (topic == group.dead_letter || topic == group.state) return;
+    subscription_.created_outputs.push_back(topic);
+    subscription_.outputs_missed = opened;
+    if (!keeps_partition) partition_default.note_created(backend_, topic);
+  };
+  TRY_ASSIGN(auto producer, open_producer(backend_, producing, context_.common));
+  if (group.to_may_be_time)
+    if (const auto topic = producer->find_topic(*group.to);
+        !topic && topic.error().code == Errc::kNotFound)
+      return fail(time_as_target().with_hint(
+          fmt::format("for a topic named '{}', create it first", *group.to)));
+  TRY_ASSIGN(const auto sources, subscription_.topics_with_configs());
+  const Likeness likeness{.partitions = keeps_partition,
+                          .timestamps = keeps_partition || group.stream || group.keep_metadata ||
+                                        group.shape.timestamp_from,
+                          .default_keeps_all = backend_.store() != nullptr};
+  const auto open_like = [&](const std::string& name, TopicSpec spec) -> Result<TopicProducer*> {
+    TRY_ASSIGN(const TopicInfo topic, producer->find_or_create(name, std::move(spec)));
+    if (likeness.timestamps && !producer->has_created(name))
+      advise_of_mixed_times(context_, sources, topic);
+    return producer->open_topic(topic);
+  };
+  // Results are validated against the old producer's topics until all the new ones are open.
+  TopicProducer* dead_letters = nullptr;
+  TopicProducer* topic = nullptr;
+  decltype(other_outputs_) other_outputs;
+  if (group.dead_letter) {
+    TRY_ASSIGN(TopicSpec spec, topic_like(sources, {}));
+    TRY_ASSIGN(dead_letters,
+               open_dead_letter_topic(*producer, *group.dead_letter, std::move(spec)));
+  }
+  if (group.to) {
+    TRY_ASSIGN(TopicSpec spec, topic_like(sources, likeness));
+    TRY_ASSIGN(topic, open_like(*group.to, spec));
+    for (const std::string& name : group.other_outputs) {
+      TRY_ASSIGN(other_outputs[name], open_like(name, spec));
+    }
+  }
+  if (program_state_) TRY(program_state_->open(*producer, sources));
+  producer_ = std::move(producer);
+  overlapping_ = dynamic_cast<OverlappingProducer*>(producer_.get());
+  dead_letters_ = dead_letters;
+  topic_ = topic;
+  other_outputs_ = std::move(other_outputs);
+  state_ = State::kBroken;
+  // Until the transaction of a killed run has ended, the group's offsets cannot be fetched.
+  if (!producing.transactional_name.empty()) TRY(producer_->abort_transaction());
+  state_ = State::kReady;
+  return {};
+}
+
+Result<bool> GroupTransaction::settle() {
+  const GroupOptions& group = context_.options.group;
+  if ((!producer_ || state_ == State::kBroken) && (group.to || group.dead_letter)) TRY(open());
+  if (state_ == State::kReady) return false;
+  TRY_ASSIGN(const bool took_effect, producer_->settle());
+  state_ = State::kReady;
+  if (took_effect) producer_->discard();
+  return took_effect;
+}
+
+/// Only here do configs change, and so not between validating results and storing them.
+ResultRoute GroupTransaction::route(int id) {
+  producer_->follow_partitions();
+  return route_of(*topic_, id);
+}
+
+ResultRoute GroupTransaction::route_of(TopicProducer& topic, int id) {
+  const ConsumedPartition* const p = subscription_.find(id);
+  const bool alike = p != nullptr && p->topic_partitions == topic.partition_count();
+  return {&topic, alike ? ResultRoute::Copies::kKeepPartition : ResultRoute::Copies::kAreHashed};
+}
+
+std::optional<ResultRoute> GroupTransaction::route_to(std::string_view topic, int id) {
+  const auto other = other_outputs_.find(topic);
+  if (other == other_outputs_.end()) return std::nullopt;
+  return route_of(*other->second, id);
+}
+
+Result<void> GroupTransaction::note_sent(bool sent) {
+  holds_records_ = true;
+  if (sent) return {};
+  TRY(producer_->finish());
+  return fail(Errc::kCancelled, "cancelled");
+}
+
+void GroupTransaction::discard() {
+  if (program_state_) program_state_->discard();
+  if (std::exchange(holds_records_, false)) producer_->discard();
+}
+
+/// As after a crash: the group's offsets decide what is processed again.
+void GroupTransaction::start_over(const InputPositions& positions, State next) {
+  for (const auto& [id, offset] : positions)
+    subscription_.reassign(id);
+  discard();
+  state_ = next;
+}
+
+Result<ProgramOutput::Commit> GroupTransaction::commit(const InputPositions& positions) {
+  CHECK(state_ == State::kReady);
+  if (context_.common.dry_run) {
+    TRY(producer_->finish());
+    return Commit::kDone;
+  }
+  if (std::ranges::any_of(positions, [&](const auto& p) { return !subscription_.find(p.first); })) {
+    start_over(positions, State::kReady);
+    TRY(producer_->abort_transaction());
+    return Commit::kAbandoned;
+  }
+  if (program_state_) TRY(note_sent(program_state_->send()));
+  // An older offset that was committed after a transaction in doubt would rewind the group, and the
+  // transaction's records could be written twice. So older offsets go first.
+  const auto has_older = [&](const auto& p) { return has_uncommitted_release(p.first); };
+  if (std::ranges::any_of(positions, has_older)) TRY(commit_released());
+  if (std::ranges::any_of(positions, has_older)) return Commit::kLater;
+  std::vector<LaneCommit> commits;
+  for (const auto& [id, next] : positions)
+    commits.push_back({id, next});
+  const auto done = committer_.commit_by(
+      commits, [&](const auto& all) { return subscription_.commit(all, producer_.get()); });
+  if (done) return Commit::kDone;
+  state_ = State::kInDoubt;
+  if (done.error().code == Errc::kRebalancing) return Commit::kLater;
+  if (!subscription_.outlasts(done.error(), true)) return fail(done.error());
+  context_.reporter().event(done.error().summary() + "; continuing from the committed offsets",
+                            done.error().hints);
+  start_over(positions, State::kBroken);
+  return Commit::kAbandoned;
+}
+
+/// With --state or --dead-letter, a command needs the last commit before it gets more records: for
+/// its state file, and for the marks that count crashes.
+bool GroupTransaction::send_ahead() {
+  return overlapping_ != nullptr && !program_state_ && dead_letters_ == nullptr &&
+         overlapping_->send_ahead();
+}
+
+bool GroupTransaction::outlasts(const Error& error) {
+  // The loop drops the partitions of a deleted topic, and the next commit finds them lost.
+  return subscription_.outlasts(error) ||
+         (error.code == Errc::kDeleted && subscription_.has_deleted());
+}
+
+bool GroupTransaction::abandon(const InputPositions& positions) {
+  if (context_.counted()) return false;
+  (void)producer_->abort_transaction();  // else its timeout does
+  start_over(positions, State::kBroken);
+  return true;
+}
+
+void GroupTransaction::release(const InputPositions& positions) {
+  for (const auto& [id, next] : positions) {
+    ConsumedPartition* const p = subscription_.find(id);
+    if (p == nullptr) continue;
+    p->processed = next;
+    committer_.done(id, next);
+    subscription_.consume_skipped(*p);
+  }
+  if (overlapping_ == nullptr) holds_records_ = false;  // else it may hold the next window
+  if (program_state_) program_state_->committed();
+  if (topic_ != nullptr) topic_->rotate();
+  for (const auto& [name, other] : other_outputs_)
+    other->rotate();
+}
+
+Offset GroupTransaction::position(int id) {
+  // Skipped records may have been committed too.
+  return std::max(subscription_.find(id)->processed, committer_.ready(id));
+}
+
+Result<bool> GroupTransaction::set_mark(int id, Offset position, const std::string& text) {
+  const auto done = committer_.commit_by(
+      {{id, position}}, [&](const auto& all) { return subscription_.commit(all, nullptr, text); });
+  if (!done && done.error().code == Errc::kRebalancing) return false;
+  TRY(done);
+  return true;
+}
+
+Result<std::optional<std::string>> GroupTransaction::mark(int id) {
+  const auto text = subscription_.committed_metadata(*subscription_.find(id));
+  if (!text && subscription_.outlasts(text.error())) return std::nullopt;
+  TRY(text);
+  return std::optional(*text);
+}
+
+void GroupTransaction::close() {
+  if (producer_) (void)producer_->close();  // all that counts is committed
+}
+
+}  // namespace spool

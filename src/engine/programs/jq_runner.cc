@@ -1,0 +1,333 @@
+/// Stores the results of --jq, or without it the records themselves.
+/// Invariant: a record is completed with all of its results, or adds none. Invariant: the pool
+/// is empty after each poll(), so commits and rebalances see what they would with one thread.
+
+#include <fmt/format.h>
+
+#include "base/clock.h"
+#include "engine/consume/record_filter.h"
+#include "engine/programs/failure_hints.h"
+#include "engine/programs/results.h"
+#include "engine/programs/runner.h"
+#include "engine/programs/transform/jq_pool.h"
+#include "format/json_record.h"
+
+namespace spool {
+namespace {
+
+/// Fewer records are not worth a thread.
+constexpr std::int64_t kUnpooledRecords = 1000;
+/// The records in the pool may overfill a transaction, so it is used only with so much room left.
+constexpr std::size_t kPooledRoomBytes = std::size_t{1} << 20;
+constexpr const char* kDropTombstonesHint =
+    "to leave tombstones out, begin the program with select($value != null)";
+
+class JqRunner final : public Runner {
+ public:
+  explicit JqRunner(RunnerContext& context)
+      : context_(context), rules_(context.rules), results_(context) {
+    if (rules_.options.jq && !rules_.decodes_values && !rules_.decodes_keys &&
+        !rules_.filters_in_turn && !time_is_simulated())
+      pool_.emplace(*rules_.options.jq, rules_.reads_table,
+                    std::bind_front(&JqRunner::take_in_turn, this));
+  }
+
+  bool take(const InputRecord& record) override {
+    if (pool_ && is_for_pool(record)) {
+      pool_->add(record);
+    } else {
+      drain();
+      take_in_turn(record, {});
+    }
+    return status_.has_value();
+  }
+  void reject(const InputRecord& record, const Failure& why) override {
+    drain();
+    if (status_) status_ = set_aside(record, why);
+  }
+  bool accepts(int /*id*/) const override {
+    return status_ && results_.accepts() && !results_.full();
+  }
+  bool busy(int id) const override { return has_pooled() || results_.has(id); }
+  bool idle() const override {
+    return !has_pooled() && results_.empty() && !(results_.holds_back() && context_.input.ended());
+  }
+  bool working() const override { return !idle() && !results_.lingers(); }
+  Result<void> settle() override { return results_.settle(); }
+
+  Result<void> poll() override {
+    drain();
+    TRY(status_);
+    if (results_.holds_back() && results_.accepts() && context_.input.stands() &&
+        pending_signal() == 0)
+      TRY(results_.end_failures());
+    return results_.commit_if_due(caught_up());
+  }
+  void prepare_wait(WaitSet& wait) override { results_.prepare_wait(wait, caught_up()); }
+  Result<void> finish(bool /*clean*/) override {
+    drain();
+    const auto finished = results_.finish();
+    if (!finished || !results_.accepts()) context_.failed_record.reset();
+    return status_ ? finished : status_;
+  }
+
+ private:
+  using Prepared = ResultRecords::Prepared;
+  /// What the results of -J have done with the keys of their records so far.
+  enum class Keys : std::uint8_t { kNoResult, kKept, kChanged };
+
+  bool caught_up() const { return !context_.input.has_records(); }
+  InputPlace place_of(const InputRecord& record) const {
+    return context_.input.place(record.at, record.stored.offset);
+  }
+  /// Without -J, a tombstone is its own result.
+  bool transforms(const InputRecord& record) const {
+    return rules_.options.jq && (record.stored.value || makes_records_);
+  }
+  /// Null unless it is still needed.
+  FieldEvidence* evidence_for(const InputRecord& record) const {
+    FieldEvidence* const all = rules_.evidence ? rules_.evidence(record.stored.offset) : nullptr;
+    return all != nullptr && !all->is_settled() ? all : nullptr;
+  }
+
+  bool has_pooled() const { return pool_ && !pool_->empty(); }
+  void drain() {
+    if (has_pooled()) pool_->drain();
+  }
+  bool is_for_pool(const InputRecord& record) {
+    const RecordView& r = record.stored;
+    return ++taken_ > kUnpooledRecords && Crew::default_size() > 1 && !record.type &&
+           content_bytes(r.key, r.value, *r.headers) < JqPool::kPieceBytes &&
+           !results_.narrowed() && !results_.fills_link(kPooledRoomBytes);
+  }
+  /// All earlier records have been processed.
+  void take_in_turn(const InputRecord& record, const Evaluated& known) {
+    // One thread would have stopped before this record.
+    if (!status_) return context_.input.give_back(1);
+    evaluated_ = known;
+    const auto refusal = results_.refusal(record);
+    if (auto done = refusal ? set_aside(record, *refusal) : process(record); !done)
+      status_ = std::move(done);
+  }
+
+  /// For a select() that stores other records than it prints.
+  void advise_of_where(std::string text) {
+    advised_of_where_ = true;
+    context_.late_advice.give("jq-selects", std::move(text),
+                              {"to select records first, use --where"});
+  }
+  void check_tombstone() {
+    JsonInput without_value = input_;
+    without_value.json = "null";
+    if (rules_.options.jq->transform(without_value, values_) == false)
+      advise_of_where(
+          "--jq stores every tombstone, also one whose key or headers it does not select");
+  }
+
+  /// With -J. Returns the number of results.
+  Result<std::size_t> follow_tombstone(const InputRecord& record) {
+    std::vector<std::string> targets(rules_.options.other_outputs.begin(),
+                                     rules_.options.other_outputs.end());
+    if (!targets.empty()) targets.push_back(rules_.options.to.value_or(""));
+    JsonQuery::UnknownFields unknown;
+    const auto outcome = rules_.options.jq->transform_tombstone(input_, targets, values_, unknown);
+    if (!outcome) return fail(outcome.error().error());
+    if (unknown.key) TRY(check_old_key(record));
+    // With --key-from, the key chooses the partition.
+    if (unknown.partition && !rules_.options.shape.key_from) TRY(check_unknown_partition(record));
+    evaluated_ = {&values_, values_.entries};
+    return values_.entries.size();
+  }
+
+  /// For a tombstone whose new key needs the value. That key may well be the one that it has.
+  Result<void> check_old_key(const InputRecord& record) {
+    constexpr const char* kHint =
+        "end the program with {key: ..., value: ...}, and make the key from $key";
+    if (keys_ == Keys::kChanged && context_.account().strict())
+      return fail(Errc::kInvalid, "--jq: a tombstone has no value to take its new key from",
+                  {kHint, kDropTombstonesHint});
+    if (keys_ != Keys::kKept && !std::exchange(warned_of_old_key_, true))
+      context_.reporter().warning(
+          fmt::format("{}: a tombstone keeps its old key, because spool cannot tell the new one "
+                      "without a value; it deletes no result that has another key",
+                      place_of(record).text()),
+          {kHint});
+    return {};
+  }
+
+  /// For a tombstone whose partition needs the value.
+  Result<void> check_unknown_partition(const InputRecord& record) {
+    constexpr const char* kHint = "leave the partition out of the result, or make it from $key";
+    if (context_.account().strict())
+      return fail(Errc::kInvalid, "--jq: a tombstone has no value to take its partition from",
+                  {kHint, kDropTombstonesHint});
+    if (!std::exchange(warned_of_partition_, true))
+      context_.reporter().warning(
+          fmt::format("{}: a tombstone has no value to take its partition from; it deletes no "
+                      "result in another partition",
+                      place_of(record).text()),
+          {kHint});
+    return {};
+  }
+
+  /// Returns the number of results.
+  Result<std::size_t> evaluate(const InputRecord& record) {
+    shown_ = record.stored;
+    shown_.key = record.shown_key;
+    if (shown_.value && rules_.decodes_values) shown_.value = record.text;
+    input_ = {shown_.value.value_or(""), &shown_, record.at.topic, record.at.partition.value(),
+              record.type.get()};
+    if (!record.stored.value && makes_records_) return follow_tombstone(record);
+    if (!record.stored.value && selects_by_metadata_ && !advised_of_where_) check_tombstone();
+    if (!transforms(record)) return 1;
+    FieldEvidence* const evidence = evidence_for(record);
+    // The pool collects no evidence.
+    if (evaluated_.results != nullptr && evidence == nullptr) return evaluated_.entries.size();
+    const JsonQuery::Witness witness(evidence);
+    const JsonQuery::Doubts before = JsonQuery::doubts_in_thread();
+    const auto outcome = rules_.options.jq->transform(input_, values_);
+    if (outcome == false && rules_.on_doubt &&
+        JsonQuery::doubts_in_thread().suggest_typo(before, rules_.reads_table))
+      rules_.on_doubt(Doubt::kMistypedFilter, shown_.offset, shown_.offset + 1);
+    evaluated_ = {&values_, values_.entries};
+    if (outcome) return values_.entries.size();
+    if (!outcome.error().is_not_json) return fail(outcome.error().error());
+    // jq passes over a blank line too.
+    if (input_.json.find_first_not_of(" \t\r") == std::string_view::npos && place_of(record).file)
+      return 0;
+    const std::string_view hint = schema_hint(input_.json);
+    return fail(outcome.error().error().with_hint(
+        std::string(hint.empty() ? "$value has the text of any value" : hint)));
+  }
+
+  Result<Prepared> prepare(const InputRecord& record, std::size_t result) {
+    if (!transforms(record)) return results_.records.prepare(record, record.stored.value, input_);
+    if (std::exchange(decodes_copies_, false))
+      context_.reporter().warning(
+          "--jq only selects records, but stores them as JSON, and not in the format of their "
+          "schema",
+          {"to encode them again, add --to-value-schema SCHEMA",
+           "--where copies the original bytes, but leaves out tombstones"});
+    const JsonResults::Entry& entry = evaluated_.entries[result];
+    shown_.value = input_.json = evaluated_.results->text_of(entry);
+    input_.type = entry.type;
+    if (makes_records_) TRY(read_changes(record, entry));
+    return results_.records.prepare(record, shown_.value, input_,
+                                    makes_records_ ? &changes_ : nullptr);
+  }
+
+  /// With -J: reads the other fields of a result, which --key-from and --timestamp-from see too.
+  Result<void> read_changes(const InputRecord& record, const JsonResults::Entry& entry) {
+    if (const auto read = parser_.parse(evaluated_.results->fields_of(entry), changes_); !read)
+      return fail(read.error().at("--jq"));
+    if (changes_.value_given) {
+      shown_.value = changes_.value;
+    } else if (!entry.is_json && rules_.options.encoder) {
+      quoted_.clear();
+      append_json_bytes(*shown_.value, quoted_);
+      shown_.value = quoted_;
+    }
+    input_.json = shown_.value.value_or("");
+    shown_.key = changes_.key_given ? changes_.key : record.shown_key;
+    if (record.stored.value && keys_ != Keys::kChanged)
+      keys_ = shown_.key == record.shown_key ? Keys::kKept : Keys::kChanged;
+    shown_.headers = changes_.headers_given ? &changes_.headers : record.stored.headers;
+    shown_.timestamp = changes_.timestamp.value_or(record.stored.timestamp);
+    return {};
+  }
+
+  /// Goes backwards, and returns the first result, which is usually the only one.
+  Result<Prepared> validate(const InputRecord& record, std::size_t count) {
+    for (;;) {
+      auto result = prepare(record, --count);
+      if (result) TRY(result->topic.check_timestamp(result->record.timestamp));
+      if (!result || count == 0) return result;
+    }
+  }
+
+  [[gnu::always_inline]] Result<void> send(const Result<Prepared>& result) {
+    const auto sent = result
+                          ? results_.records.send(result->topic, result->partition, result->record)
+                          : fail(result.error());
+    ++results_.records.added.results;
+    return sent ? sent : results_.spoil(sent.error());
+  }
+
+  Result<void> process(const InputRecord& record) {
+    const auto count = only_copies_ ? 1 : evaluate(record);
+    if (!count) return handle_failure(record, count.error());
+    if (*count == 0) {
+      TRY(results_.end_failures());
+      ++results_.records.added.dropped;
+      if (!rules_.options.counted_by.empty() && !advised_of_where_)
+        advise_of_where(
+            fmt::format("{} counts the inputs of a stored --jq, also those without a result",
+                        rules_.options.counted_by));
+    } else {
+      const auto first = validate(record, *count);
+      if (!first) return handle_failure(record, first.error());
+      TRY(results_.end_failures());
+      TRY(send(first));
+      for (std::size_t i = 1; i < *count; ++i)
+        TRY(send(prepare(record, i)));
+    }
+    results_.complete(record.id, record.at, record.stored.offset + 1, 1);
+    return {};
+  }
+
+  Result<void> set_aside(const InputRecord& record, const Failure& why) {
+    return results_.set_aside({record.id, record.at, RecordCopy(record.stored, true), why});
+  }
+
+  Result<void> handle_failure(const InputRecord& record, const Error& why) {
+    if (!is_bad_record(why)) return fail(why);
+    const BadRecordPolicy& policy = rules_.options.bad_records;
+    if (policy.sets_aside(RecordFault::kTransform)) return set_aside(record, {why.summary()});
+    const InputPlace place = place_of(record);
+    Error error = why.at(place.text());
+    if (policy.skips(RecordFault::kTransform)) {
+      TRY(results_.records.skip(record.stored.offset, std::move(error)));
+      results_.complete(record.id, record.at, record.stored.offset + 1, 1);
+      return {};
+    }
+    error.context += "; " + place.uncommitted();
+    error.hints.push_back(place.file ? std::string(rules_.framing.bad_hint)
+                                     : "correct the command, and run it again");
+    error.hints.push_back(dead_letter_hint(rules_, record.at));
+    if (!place.file) context_.failed_record = place;
+    return fail(std::move(error));
+  }
+
+  RunnerContext& context_;
+  const ProgramRules& rules_;
+  Results results_;
+  Result<void> status_;
+  const bool only_copies_ = !rules_.options.has_program();
+  const bool selects_by_metadata_ = rules_.options.jq && rules_.options.jq->selects_by_metadata();
+  const bool makes_records_ = rules_.options.jq && rules_.options.jq->makes_records();
+  /// Until the warning is given.
+  bool decodes_copies_ = rules_.decodes_values && !rules_.options.encoder && rules_.options.jq &&
+                         rules_.options.jq->only_selects();
+  bool advised_of_where_ = false;
+  Keys keys_ = Keys::kNoResult;
+  bool warned_of_old_key_ = false;
+  bool warned_of_partition_ = false;
+  std::int64_t taken_ = 0;
+  std::optional<JqPool> pool_;
+  // Of the current record, and then of each of its results.
+  RecordView shown_;
+  JsonInput input_;
+  JsonResults values_;
+  Evaluated evaluated_;
+  JsonRecordParser parser_;
+  ParsedRecord changes_;
+  std::string quoted_;
+};
+
+}  // namespace
+
+std::unique_ptr<Runner> make_jq_runner(RunnerContext& context) {
+  return std::make_unique<JqRunner>(context);
+}
+
+}  // namespace spool

@@ -1,0 +1,19 @@
+#include "engine/programs/program_input.h"
+
+#include <fmt/format.h>
+
+namespace spool {
+
+std::string InputPlace::text() const {
+  if (!file) return fmt::format("{}-{} offset {}", at.topic, at.partition.value(), offset.value());
+  const std::string& name = path.empty() ? *file : path;
+  return fmt::format("{}{} {}", name.empty() ? "" : fmt::format("'{}' ", name), unit, line);
+}
+
+std::string InputPlace::uncommitted() const {
+  if (file) return fmt::format("nothing is stored from {} on", text());
+  return fmt::format("{}-{} is not committed from offset {}", at.topic, at.partition.value(),
+                     offset.value());
+}
+
+}  // namespace spool

@@ -1,0 +1,339 @@
+#include "engine/programs/program_state.h"
+
+#include <cerrno>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <fmt/format.h>
+
+#include "base/shell_words.h"
+#include "engine/consume/last_per_key.h"
+#include "format/escapes.h"
+#include "format/json_record.h"
+#include "format/values.h"
+#include "io/nameless_file.h"
+#include "runtime/state_hint.h"
+#include "runtime/write_all.h"
+
+namespace spool {
+namespace {
+
+constexpr std::size_t kStatePieceBytes = std::size_t{256} << 10;
+constexpr std::size_t kChangeBytesMax = std::size_t{4} << 20;
+constexpr std::size_t kChangeOverheadBytes = 100;
+/// About 4 MB. A program that groups by the wrong field splits most keys, so a sample shows it.
+constexpr std::size_t kTrackedKeysMax = 100'000;
+/// Cannot occur in a key, whose quotes are escaped.
+constexpr std::string_view kValueField = R"(,"value":)";
+
+void append_line_start(PartitionId partition, std::string_view key, std::string& out) {
+  out += R"({"partition":)";
+  out += fmt::format_int(partition.value()).c_str();
+  out += R"(,"key":)";
+  append_json_bytes(key, out);
+}
+
+void append_line_rest(std::string_view value, std::string& out) {
+  out += kValueField;
+  append_json_bytes(value, out);
+  out += "}\n";
+}
+
+}  // namespace
+
+/// A file without a name, so that a kill leaves nothing behind.
+class ProgramState::Writer {
+ public:
+  explicit Writer(std::string dir) : dir_(std::move(dir)) {}
+  ~Writer() {
+    if (fd >= 0) ::close(fd);
+  }
+  Writer(const Writer&) = delete;
+  Writer& operator=(const Writer&) = delete;
+
+  Result<void> flush(std::size_t at_least = 0) {
+    if (text.size() < at_least) return {};
+    if (fd < 0) {
+      TRY_ASSIGN(fd, open_nameless(dir_));
+    }
+    if (!write_all(fd, text))
+      return fail(system_error(errno, fmt::format("cannot write the state in '{}'", dir_)));
+    text.clear();
+    return {};
+  }
+
+  std::string text;
+  int fd = -1;
+
+ private:
+  const std::string dir_;
+};
+
+ProgramState::~ProgramState() {
+  if (fd_ >= 0) ::close(fd_);
+}
+
+Result<void> ProgramState::open(Producer& producer, std::span<const TopicInfo> sources) {
+  TRY_ASSIGN(TopicSpec spec, topic_like(sources, {.partitions = true}));
+  TRY(spec.config.set("cleanup.policy", "compact"));
+  created_ = !producer.find_topic(name_);
+  TRY_ASSIGN(const TopicInfo info, producer.find_or_create(name_, std::move(spec)));
+  if (info.config_known && info.config.deletes() &&
+      (info.config.retention_ms() >= 0 || info.config.retention_bytes() >= 0))
+    return fail(Errc::kConflict,
+                fmt::format("--state: retention would delete the state in '{}'", name_),
+                {"to keep it, run: " +
+                 spool_command(
+                     fmt::format("topics alter {} -c cleanup.policy=compact", shell_word(name_)))});
+  TRY_ASSIGN(topic_, producer.open_topic(info));
+  return {};
+}
+
+Result<void> ProgramState::check(PartitionId partition, ProducerRecord record) {
+  if (!record.key) return fail(Errc::kInvalid, "an update of the state needs a key");
+  record.headers = {&owner_, 1};
+  TRY(topic_->assign(record, partition, {}));
+  return {};
+}
+
+void ProgramState::update(PartitionId partition, const ProducerRecord& record) {
+  Updates& updates = updates_[partition];
+  auto known = updates.find(*record.key);
+  if (known == updates.end()) known = updates.try_emplace(std::string(*record.key)).first;
+  known->second = record.value;
+}
+
+bool ProgramState::send() {
+  if (std::exchange(sent_, true)) return true;
+  const TimestampMs now = SystemClock().now();
+  for (const auto& [partition, updates] : updates_)
+    for (const auto& [key, update] : updates)
+      if (!topic_->send(partition, {now, key, update, {&owner_, 1}})) return false;
+  return true;
+}
+
+std::optional<PartitionId> ProgramState::track_key(std::string_view key, PartitionId partition,
+                                                   bool present) {
+  if (told_of_split_ || topic_->partition_count() == 1) return std::nullopt;
+  const std::size_t hash = KeyHash()(key);
+  const auto known = key_partitions_.find(hash);
+  if (known == key_partitions_.end()) {
+    if (present && key_partitions_.size() < kTrackedKeysMax) key_partitions_[hash] = partition;
+  } else if (known->second == partition) {
+    if (!present) key_partitions_.erase(known);
+  } else if (present) {
+    return std::exchange(known->second, std::nullopt);
+  }
+  return std::nullopt;
+}
+
+void ProgramState::warn_of_split_key() {
+  for (const auto& [partition, updates] : updates_)
+    for (const auto& [key, update] : updates)
+      if (const auto first = track_key(key, partition, update.has_value())) {
+        told_of_split_ = true;
+        context_.reporter().warning(
+            fmt::format("--state: the key {} now has separate values in partitions {} and {} of "
+                        "'{}', because each input partition has its own state",
+                        in_quotes(key), first->value(), partition.value(), name_),
+            {"for one value per key, first write the input to a topic with that key, and run this "
+             "job on that topic"});
+      }
+}
+
+void ProgramState::committed() {
+  warn_of_split_key();
+  for (const auto& [partition, updates] : updates_)
+    for (auto update = updates.begin(); update != updates.end() && changes_; ++update) {
+      std::string start;
+      append_line_start(partition, update->first, start);
+      const auto [change, added] = changes_->try_emplace(std::move(start));
+      change_bytes_ +=
+          (added ? kChangeOverheadBytes + change->first.size() : 0) - change->second.size();
+      change->second.clear();
+      if (update->second) append_line_rest(*update->second, change->second);
+      change_bytes_ += change->second.size();
+      if (change_bytes_ > kChangeBytesMax) changes_.reset();
+    }
+  discard();
+}
+
+void ProgramState::discard() {
+  updates_.clear();
+  sent_ = false;
+}
+
+std::vector<int> ProgramState::assignment() const {
+  std::vector<int> out;
+  for (const ConsumedPartition& p : context_.subscription.partitions())
+    if (p.owned()) out.push_back(p.id);
+  return out;
+}
+
+Result<void> ProgramState::each_current(
+    PartitionReader& reader, const std::function<Result<void>(const RecordView&)>& call) {
+  Account unused(context_.reporter());
+  TRY_ASSIGN(const RecordFilter all, RecordFilter::make({}));
+  LastPerKey last(unused);
+  reader.start = reader.fetcher->log_start;
+  reader.end = reader.fetcher->last_stable;
+  TRY(last.scan({&reader}, all, false));
+  TRY(reader.open(reader.start, Access::kScan, 1));
+  for (Offset counted;;) {
+    TRY_ASSIGN(const bool got, reader.next());
+    if (!got) break;
+    TRY_ASSIGN(const bool current, last.selects(reader, true, counted));
+    if (!current) continue;
+    const RecordView& record = reader.record();
+    for (const HeaderView& header : *record.headers)
+      if (header.name == owner_.name && header.value != owner_.value)
+        return fail(Errc::kConflict,
+                    fmt::format("--state: topic '{}' has the state of group {}", name_,
+                                in_quotes(header.value.value_or(""))),
+                    {"each group needs its own, so give --state another topic"});
+    TRY(call(record));
+  }
+  reader.close();
+  if (last.missed() == 0) return {};
+  return fail(
+      Errc::kConflict,
+      fmt::format("--state: another process has changed {} while it was read", reader.name()));
+}
+
+Result<TopicInfo> ProgramState::find_topic() {
+  if (!consumer_) {
+    ConsumerOptions reading;
+    reading.on_loss = [](const std::string& partition, Offset, Offset, const std::string&) {
+      return fail(Errc::kOutOfRange, fmt::format("--state: records of {} were deleted", partition));
+    };
+    TRY_ASSIGN(consumer_, backend_.consumer(reading));
+  }
+  return consumer_->find_topic(name_);
+}
+
+Result<void> ProgramState::check_without_offsets(const std::vector<TopicPartition>& partitions) {
+  // By the time of restore(), this run may have committed its start.
+  for (const ConsumedPartition& p : context_.subscription.partitions())
+    if (created_ && !has_run_ && p.state == ConsumedPartition::State::kAssigned)
+      has_run_ = context_.subscription.has_own_commit(p);
+  if (partitions.empty()) return {};
+  TRY_ASSIGN(const TopicInfo topic, find_topic());
+  std::int64_t seeded = 0;
+  for (const TopicPartition& at : partitions) {
+    if (!std::ranges::binary_search(topic.partitions, at.partition)) continue;
+    PartitionReader reader(*consumer_, topic, at.partition);
+    TRY(consumer_->load_offsets({reader.fetcher.get()}, {.last_stable = true}));
+    TRY(each_current(reader, [&](const RecordView& record) -> Result<void> {
+      ++seeded;
+      if (std::ranges::count(*record.headers, owner_.name, &HeaderView::name) == 0) return {};
+      return fail(Errc::kConflict,
+                  fmt::format("--state: group '{}' has state in '{}' but no offset for {}-{}, so "
+                              "records would be counted twice",
+                              *owner_.value, name_, at.topic, at.partition.value()),
+                  {"to continue, with the offset that the job had reached as N, run: " +
+                       spool_command(
+                           fmt::format("reset-offsets -g {} -t {}:{} --to-offset N --execute",
+                                       shell_word(*owner_.value), at.topic, at.partition.value())),
+                   rebuild_state_hint(*owner_.value, at.topic, name_)});
+    }));
+  }
+  if (seeded > 0)
+    context_.reporter().event(fmt::format("--state: group '{}' starts with {} key{} seeded in '{}'",
+                                          *owner_.value, seeded, seeded == 1 ? "" : "s", name_));
+  return {};
+}
+
+void ProgramState::warn_of_rewind(const std::string& input) const {
+  if (created_) return;
+  context_.reporter().warning(
+      state_is_ahead(*owner_.value, name_),
+      {"give later runs no start position", rebuild_state_hint(*owner_.value, input, name_)});
+}
+
+Result<bool> ProgramState::restore(Writer& out) {
+  TRY_ASSIGN(const TopicInfo topic, find_topic());
+  std::list<PartitionReader> readers;
+  std::vector<Fetcher*> fetchers;
+  for (const ConsumedPartition& p : context_.subscription.partitions()) {
+    if (!p.owned()) continue;
+    if (p.start > p.fetcher->log_start && std::exchange(created_, false) && has_run_)
+      context_.reporter().warning(
+          fmt::format("the state topic '{}' is new, but {} continues at offset "
+                      "{}, so the state lacks what the records before had set",
+                      name_, p.name(), p.start.value()));
+    if (!std::ranges::binary_search(topic.partitions, p.at().partition) ||
+        !std::ranges::binary_search(topic_->info().partitions, p.at().partition))
+      return fail(Errc::kConflict,
+                  fmt::format("--state: topic '{}' has no partition for {}", name_, p.name()),
+                  {"if the input has grown, its keys have moved away from their state",
+                   "to continue anyway, run: " +
+                       spool_command(fmt::format("topics alter {} -p {}", shell_word(name_),
+                                                 p.topic_partitions))});
+    fetchers.push_back(readers.emplace_back(*consumer_, topic, p.at().partition).fetcher.get());
+  }
+  TRY(consumer_->load_offsets(fetchers, {.last_stable = true}));
+  bool stable = true;
+  for (const Fetcher* f : fetchers)
+    stable =
+        f->last_stable >= awaited_.try_emplace(f->at, f->high_watermark).first->second && stable;
+  if (!stable) {
+    if (!waiting_)
+      waiting_.emplace(fmt::format("an open transaction in the state topic '{}' to end", name_));
+    return false;
+  }
+  awaited_.clear();
+  waiting_.reset();
+  key_partitions_.clear();
+  for (PartitionReader& reader : readers)
+    TRY(each_current(reader, [&](const RecordView& record) {
+      track_key(*record.key, reader.at().partition, true);
+      append_line_start(reader.at().partition, *record.key, out.text);
+      append_line_rest(*record.value, out.text);
+      return out.flush(kStatePieceBytes);
+    }));
+  return true;
+}
+
+Result<void> ProgramState::merge(Writer& out) {
+  Buffer text;
+  for (off_t at = 0;;) {
+    text.make_room(kStatePieceBytes);
+    const ssize_t n = ::pread(fd_, text.end(), kStatePieceBytes, at);
+    if (n < 0) return fail(system_error(errno, "cannot read the state"));
+    if (n == 0) break;
+    at += n;
+    text.set_end(text.end() + n);
+    const std::size_t whole = text.text().rfind('\n') + 1;
+    for (const std::string_view line : split(text.text().substr(0, whole), '\n'))
+      if (!changes_->contains(line.substr(0, line.find(kValueField))))
+        out.text.append(line) += '\n';
+    text.consume_front(whole);
+    TRY(out.flush(kStatePieceBytes));
+  }
+  for (const auto& [start, rest] : *changes_)
+    if (!rest.empty()) out.text.append(start) += rest;
+  return {};
+}
+
+Result<bool> ProgramState::prepare() {
+  Writer out(context_.common.scratch_dir.value_or(backend_.scratch_dir()));
+  if (is_current() && changes_) {
+    if (changes_->empty()) return true;
+    TRY(merge(out));
+  } else {
+    if (std::exchange(awaited_for_, assignment()) != assignment()) awaited_.clear();
+    const auto restored = restore(out);
+    if (!restored && context_.subscription.outlasts(restored.error())) return false;
+    if (!restored || !*restored) return restored;
+  }
+  TRY(out.flush());
+  ::fchmod(out.fd, S_IRUSR);  // the next file is made from it
+  std::swap(fd_, out.fd);
+  path_ = fmt::format("/proc/{}/fd/{}", ::getpid(), fd_);
+  assignment_ = assignment();
+  changes_.emplace();
+  change_bytes_ = 0;
+  return true;
+}
+
+}  // namespace spool

@@ -1,0 +1,197 @@
+#include "engine/programs/records/event_times.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/clock.h"
+#include "format/escapes.h"
+#include "format/local_zone.h"
+
+namespace spool {
+namespace {
+
+constexpr const char* kFormatHint =
+    "spell out how the times are written, as in --timestamp-format '%d.%m.%Y %T'";
+constexpr const char* kZoneHint = "set TZ to the zone of the log, as in TZ=America/New_York";
+
+std::string refused_time_text(TimestampMs time, const Error& why) {
+  return fmt::format("the topic does not accept the time {}: {}", iso_text(time), why.context);
+}
+
+}  // namespace
+
+std::optional<TimestampMs> modification_time(const std::string& path) {
+  struct stat file{};
+  const int failed = path.empty() ? ::fstat(STDIN_FILENO, &file) : ::stat(path.c_str(), &file);
+  if (failed != 0 || !S_ISREG(file.st_mode)) return std::nullopt;
+  return TimestampMs(std::int64_t{file.st_mtime} * 1000);
+}
+
+void EventTimes::select(const std::string& log, std::optional<TimestampMs> modified,
+                        bool is_trial) {
+  if (log != log_name_) {
+    log_ = LogTimes::key_of(log_name_ = log);
+    missed_.select(log);
+  }
+  modified_ = modified;
+  is_trial_ = is_trial;
+}
+
+/// Chooses between the two meanings of a time in the hour that the end of summer time repeats.
+TimestampMs EventTimes::in_order(TimestampMs first, std::int64_t repeat_ms) const {
+  constexpr std::int64_t kDisorderMs = 300'000;  // as between the threads of a server
+  const auto previous = repeat_ms != 0 ? logs.of(log_) : std::nullopt;
+  return previous && first.value() < previous->value() - kDisorderMs
+             ? TimestampMs(first.value() + repeat_ms)
+             : first;
+}
+
+Result<std::optional<TimestampMs>> EventTimes::find(std::string_view text,
+                                                    TimeFormat::Scope scope) {
+  const bool was_told = !format_->foreign_zone().empty();
+  auto found = format_->find(text, modified_ ? *modified_ : SystemClock().now(), scope);
+  if (format_->has_read_local()) {
+    warn_of_unknown_zone(reporter_);
+    logs.zone.has_read_local = true;
+  }
+  if (const std::int64_t repeat_ms = format_->take_repeat_ms(); found && *found)
+    **found = in_order(**found, repeat_ms);
+  if (!was_told && !format_->foreign_zone().empty())
+    reporter_.warning(fmt::format("--timestamp-format reads times in {} as local times, although "
+                                  "that is not the local zone",
+                                  format_->foreign_zone()),
+                      {kZoneHint});
+  return found;
+}
+
+Result<void> EventTimes::check_storable(TimestampMs time) const {
+  if (!check_target || options_.keeps_incomplete) return {};
+  const auto allowed = check_target(time);
+  if (allowed) return {};
+  return fail(Errc::kInvalid, refused_time_text(time, allowed.error()),
+              {fmt::format("to store such records with the {} time, add --on-bad keyless",
+                           format_ ? "previous" : "previous or the current"),
+               std::string("if all times are off by hours, ") + kZoneHint});
+}
+
+/// The timestamp of a record that has `time` in it. Remembers it for the next ones.
+TimestampMs EventTimes::take(TimestampMs time, TimestampMs usual) {
+  if (const auto allowed = check_target ? check_target(time) : Result<void>(); !allowed) {
+    if (options_.keeps_incomplete) {
+      const auto previous = inherited();
+      if (!is_trial_ && !std::exchange(told_of_refusal_, true))
+        reporter_.event(fmt::format("{}; used the {} time instead",
+                                    refused_time_text(time, allowed.error()),
+                                    previous ? "previous" : "current"));
+      return previous.value_or(usual);
+    }
+    // The checkpoint keeps the previous time, for a rerun with --on-bad keyless.
+    if (inherited()) return time;
+  }
+  if (is_trial_) {
+    first_of_trial_ = first_of_trial_.value_or(time);
+  } else if (options_.inherits_times) {
+    logs.set(log_, time);
+    if (!timeless_.empty()) timeless_.erase(log_);
+  }
+  return time;
+}
+
+std::optional<TimestampMs> EventTimes::inherited() {
+  if (!options_.inherits_times) return std::nullopt;
+  auto time = logs.of(log_);
+  if (!time) time = logs.latest() ? logs.latest() : first_of_trial_;
+  return time && options_.keeps_incomplete && is_refused(*time) ? std::nullopt : time;
+}
+
+Result<TimestampMs> EventTimes::keep_or_fail(Error why, TimestampMs usual) {
+  if (!options_.timed_program.empty())
+    why.hints.push_back(fmt::format("the time is read from the result of {}, not from its input",
+                                    options_.timed_program));
+  if (options_.offers_keyless)
+    why.hints.emplace_back("to keep records without a time, add --on-bad keyless");
+  if (!options_.keeps_incomplete) return fail(std::move(why));
+  if (!is_trial_) ++kept_;
+  return inherited().value_or(usual);
+}
+
+Result<TimestampMs> EventTimes::of_line(std::string_view line, TimestampMs usual) {
+  const bool continues = line.empty() || line.front() == ' ' || line.front() == '\t';
+  if (!is_trial_) missed_.count_line();
+  if (!continues) {
+    const auto found = find(line, TimeFormat::Scope::kLine);
+    if (!found) return keep_or_fail(found.error(), usual);
+    if (*found) return take(**found, usual);
+  }
+  if (const auto time = inherited()) {
+    if (!continues && !is_trial_ && !logs.of(log_)) timeless_.try_emplace(log_, log_name_);
+    if (!is_trial_) missed_.note_inherited(line, *format_);
+    return *time;
+  }
+  const std::string why =
+      continues ? "the line is empty or indented"
+                : fmt::format("no time in the first {} bytes", TimeFormat::kSearchedBytes);
+  return keep_or_fail({.code = Errc::kInvalid,
+                       .context = "--timestamp-format: " + why + ", and no earlier line has a time",
+                       .hints = {MissedTimes::is_json(line)         ? MissedTimes::kJsonHint
+                                 : !continues && format_->is_auto() ? kFormatHint
+                                                                    : ""}},
+                      usual);
+}
+
+Result<TimestampMs> EventTimes::read_field(const JsonInput& input) {
+  const JsonQuery& query = *options_.timestamp_from;
+  if (format_) {
+    TRY(query.extract(input, field_text_));
+    using enum TimeFormat::Scope;
+    TRY_ASSIGN(const auto found,
+               find(field_text_, keeps_old_shapes ? kFieldWithLineShapes : kField));
+    if (!format_->partial_match().empty() && !std::exchange(told_of_unread_text_, true))
+      reporter_.warning(
+          fmt::format("--timestamp-format reads only {} of the field {}",
+                      in_quotes(format_->partial_match()), in_quotes(field_text_)),
+          {kFormatHint, "or select only the time, as in --timestamp-from '.message[0:19]'"});
+    if (found) return *found;
+    if (!format_->is_auto())
+      return fail(Errc::kInvalid,
+                  fmt::format("--timestamp-from: {} does not match --timestamp-format",
+                              in_quotes(field_text_)));
+  }
+  auto time = fields_.read(query, input, reporter_, [&] {
+    return place ? place() : fmt::format("offset {}", input.record->offset.value());
+  });
+  if (fields_.civil().has_read_local()) logs.zone.has_read_local = true;
+  if (const std::int64_t repeat_ms = fields_.civil().take_repeat_ms(); time)
+    *time = in_order(*time, repeat_ms);
+  if (!time && query.extract(input, field_text_))
+    time.error().hints.push_back(
+        format_ ? std::string("or ") + kFormatHint
+                : "for the usual spellings of logs, add --timestamp-format auto");
+  return time;
+}
+
+Result<TimestampMs> EventTimes::of_field(const JsonInput& input, TimestampMs usual) {
+  const auto time = read_field(input);
+  return time ? take(*time, usual) : keep_or_fail(time.error(), usual);
+}
+
+void EventTimes::report() const {
+  missed_.report();
+  if (kept_ > 0)
+    reporter_.event(
+        fmt::format("--timestamp-{} found no time in {} record{}; used {}the current time",
+                    options_.timestamp_from ? "from" : "format", kept_, kept_ == 1 ? "" : "s",
+                    options_.inherits_times ? "the previous record's, or else " : ""));
+  if (!timeless_.empty())
+    reporter_.event(
+        fmt::format(
+            "--timestamp-format found no time in '{}'{}; used the latest time of the other logs",
+            timeless_.begin()->second,
+            timeless_.size() > 1 ? fmt::format(" and {} more", timeless_.size() - 1) : ""),
+        {"load logs with another format in a job of their own"});
+}
+
+}  // namespace spool

@@ -1,0 +1,110 @@
+#include "engine/programs/runner.h"
+
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "backend/record_limit.h"
+#include "base/clock.h"
+#include "engine/programs/command.h"
+#include "engine/programs/shell_pipeline.h"
+
+namespace spool {
+
+Result<void> open_result_encoder(const schema::SerdeOptions& schemas, bool json_records,
+                                 const Reporter& reporter, GroupOptions& out) {
+  if (!schemas.value_schema || !out.to) return {};
+  TRY_ASSIGN(schema::Serdes serdes, schema::open_serdes(schemas, reporter));
+  out.encoder = std::make_shared<RecordEncoder>(std::move(serdes), json_records);
+  for (const std::string& topic : out.other_outputs)
+    TRY(out.encoder->prepare(topic));
+  return out.encoder->prepare(*out.to);
+}
+
+ProgramRules rules_for_topics(const ConsumeOptions& options, const Reporter& reporter) {
+  ProgramRules out{.options = options.group, .follows = options.follow, .is_live = options.follow};
+  out.shaper = std::make_shared<RecordShaper>(options.group.shape, options.group.encoder, reporter);
+  // A time without a year is dated by its record, as a line is by its file.
+  if (options.group.shape.timestamp_format)
+    out.select = [shaper = out.shaper](Offset /*offset*/, ProducerRecord& record,
+                                       bool is_trial) -> Result<bool> {
+      shaper->times().select({}, record.timestamp, is_trial);
+      return true;
+    };
+  out.json = options.json;
+  out.decodes_keys = options.schemas.key;
+  out.decodes_values = options.schemas.value;
+  out.raw = options.raw;
+  out.reads_one_topic = options.topics.size() == 1 && !options.include;
+  if (options.json) {
+    out.framing.mode = FramingOptions::Mode::kJson;
+    out.framing.schemas.value = options.group.encoder != nullptr;
+  } else if (options.format) {
+    out.is_blank = [](const InputRecord& record) { return record.text == "\n"; };
+  } else {
+    out.framing.delimiter = out.delimiter = options.delimiter;
+    out.framing.key_delimiter = out.key_delimiter = options.key_delimiter;
+    if (!options.null_marker.empty()) out.framing.null_marker = options.null_marker;
+    if (out.delimiter.empty()) out.framing.mode = FramingOptions::Mode::kWhole;
+    out.is_blank = [decodes = options.schemas.value,
+                    marks_null = !options.null_marker.empty()](const InputRecord& record) {
+      return record.stored.value ? record.stored.value->empty() && !decodes : !marks_null;
+    };
+  }
+  // The target applies max.message.bytes itself, after compression.
+  out.framing.record_bytes_max = kRecordBytesMax;
+  out.framing.limit_name = "the limit for any record";
+  return out;
+}
+
+std::int64_t RunnerContext::plan_retry(Attempts& attempts, Outcome outcome,
+                                       const std::string& place, const std::string& why) {
+  const std::int64_t delay_ms =
+      retries.plan(attempts, outcome, rules.options, fmt::format("{}: {}", place, why));
+  if (on_retry) on_retry();
+  return delay_ms;
+}
+
+void RunnerContext::report_ignored_failure(const CommandEnd& end, const TopicPartition& at,
+                                           Offset first) {
+  if (end.ignored_failure.empty() || end.interrupted) return;
+  // The warning for a command that has failed anyway must not use up that for a hidden failure.
+  bool& told = end.status == 0 ? told_of_failed_stage : told_of_stage_before_failure;
+  if (!rules.options.pipe && std::exchange(told, true)) return;
+  const std::string text =
+      fmt::format("{}: {}: {}", rules.options.flag(), place(at, first), end.ignored_failure);
+  if (end.status != 0) return reporter().warning(text);
+  if (!rules.options.pipe)
+    return reporter().warning(
+        text + ", but the command counts as successful; further cases are not reported",
+        end.hints.empty()
+            ? Hints{"to fail when any stage does, begin the command with 'set -o pipefail;'"}
+            : end.hints);
+  reporter().warning(text + ", but the run counts as successful",
+                     end.hints.empty() ? Hints{kPipefailHint} : end.hints);
+  if (rules.on_doubt) rules.on_doubt(Doubt::kVanishedFailure, first, first + 1);
+}
+
+Result<void> RunnerContext::skip_unread(const std::string& what, const TopicPartition& at,
+                                        Offset first) const {
+  const Level level = level_of_unread_input(rules.options);
+  const bool is_loss = level == Level::kWarning;
+  const Diagnostic told{
+      level, fmt::format("{}; {}", what,
+                         is_loss && account().strict() ? uncommitted(at, first)
+                                                       : "the unread records count as processed")};
+  if (is_loss)
+    return account().skip_file(told,
+                               {"make the command read all its input, or leave out --strict"});
+  reporter().report(told);
+  return {};
+}
+
+std::unique_ptr<Runner> make_runner(RunnerContext& context) {
+  const GroupOptions& options = context.rules.options;
+  if (!options.exec) return make_jq_runner(context);
+  if (options.stream) return make_stream_runner(context);
+  return options.pipes_all() ? make_pipe_runner(context) : make_exec_runner(context);
+}
+
+}  // namespace spool

@@ -1,0 +1,242 @@
+#include "engine/programs/runner_sink.h"
+
+#include <fmt/format.h>
+
+#include "backend/source_restores.h"
+#include "engine/programs/dead_letter.h"
+#include "engine/programs/failure_hints.h"
+#include "engine/programs/group_transaction.h"
+#include "engine/programs/kept/kept_jobs.h"
+#include "engine/programs/own_offsets.h"
+#include "engine/programs/program_text.h"
+#include "engine/programs/runner.h"
+#include "format/human_numbers.h"
+
+namespace spool {
+namespace {
+
+/// Small enough for a block to stay in the processor's cache.
+constexpr std::size_t kGatheredBytesMax = std::size_t{128} << 10;
+
+/// The ProgramInput of consume: the partitions that its Subscription owns, by their assignments.
+class SubscribedInput final : public ProgramInput {
+ public:
+  explicit SubscribedInput(SinkContext& context)
+      : context_(context), subscription_(context.subscription) {}
+
+  std::optional<Status> find(int id) const override {
+    const ConsumedPartition* const p = subscription_.find(id);
+    if (p == nullptr) return std::nullopt;
+    return Status{.has_records = p->has_records(),
+                  .caught_up = p->caught_up,
+                  .finished = p->finished || context_.counted(),
+                  .revoking = p->state == ConsumedPartition::State::kRevoking,
+                  .in_flight = p->in_flight(),
+                  .start = p->start};
+  }
+  bool has_records(const Among& among) const override {
+    return !context_.counted() &&
+           std::ranges::any_of(subscription_.partitions(), [&](const ConsumedPartition& p) {
+             return p.has_records() && (!among || among(p.id));
+           });
+  }
+  bool ended() const override { return context_.counted() || subscription_.all_finished(); }
+  bool expects_partitions() const override {
+    return !context_.counted() && subscription_.expects_partitions();
+  }
+
+  void give_back(std::int64_t records) override {
+    context_.records -= records;
+    context_.account().give_back(records);
+  }
+  void rewind(int id, Offset offset) override { subscription_.rewind(id, offset); }
+  void hold_partitions(bool held) override { subscription_.delay_revoking(held); }
+  Result<void> keep_alive() override { return subscription_.poll_group(); }
+  void note_activity() override { context_.activity_ms = steady_ms(); }
+
+  InputPlace place(const TopicPartition& at, Offset offset) const override { return {at, offset}; }
+  bool has_topic(const std::string& name) const override {
+    return !subscription_.readers(name).empty();
+  }
+  bool is_first_unlisted() override { return !subscription_.told_unlisted.exchange(true); }
+
+ private:
+  SinkContext& context_;
+  Subscription& subscription_;
+};
+
+class RunnerSink final : public Sink {
+ public:
+  RunnerSink(SinkContext& context, Backend& backend);
+
+  bool deliver(ConsumedPartition& p, const RecordView& record, bool bulk) override;
+  bool reject(ConsumedPartition& p, const BadRecord& bad) override {
+    const Failure why = Failure::of(bad);
+    const Offset offset = p.record().offset;
+    runner_->reject({p.id, p.at(), p.record()}, why);
+    note_delivered(p, offset, 1);
+    // Only once, because a letter that comes again was given back like any record.
+    if (!why.counts && offset >= p.counted) {
+      --context_.records;
+      p.counted = offset + 1;
+    }
+    return true;
+  }
+  bool accepts(const ConsumedPartition& p) const override { return runner_->accepts(p.id); }
+  bool busy(int id) const override { return runner_->busy(id); }
+  bool idle() const override { return runner_->idle(); }
+  bool working() const override { return runner_->working(); }
+  bool only_awaits_commit() const override { return runner_->only_awaits_commit(); }
+  std::int64_t finished_ahead() const override { return runner_->finished_ahead(); }
+  Result<void> settle() override { return runner_->settle(); }
+  Result<void> poll() override {
+    if (kept_) kept_->poll();
+    return noting_failure(runner_->poll());
+  }
+  void prepare_wait(WaitSet& wait) override { runner_->prepare_wait(wait); }
+  Result<void> finish(bool clean) override;
+  std::string way_past_failure() const override {
+    const auto& failed = wiring_.failed_record;
+    return failed ? skip_hint(context_.options, *failed, kept_ ? kept_->jobs_of(failed->at) : 0)
+                  : "";
+  }
+
+ private:
+  void note_delivered(ConsumedPartition& p, Offset first, std::int64_t count) {
+    context_.records += count;
+    p.delivered = first + count;
+  }
+  /// Whether it can be one of InputLines.
+  [[nodiscard]] bool is_line(const RecordView& record) const {
+    return !record.key && record.headers->empty() && record.value && !record.value->empty() &&
+           record.value->size() < kGatheredBytesMax &&
+           record.value->find(rules_.delimiter.front()) == std::string_view::npos;
+  }
+  [[nodiscard]] Result<void> noting_failure(Result<void> done);
+  void commit_first_starts();
+  [[nodiscard]] bool deliver_one(ConsumedPartition& p, const RecordView& shown);
+  [[nodiscard]] bool deliver_lines(ConsumedPartition& p, std::int64_t wanted);
+
+  SinkContext& context_;
+  ProgramRules rules_;
+  SubscribedInput input_;
+  GroupTransaction output_;
+  std::optional<OwnOffsets> own_offsets_;
+  std::unique_ptr<KeptJobs> kept_;
+  RunnerContext wiring_;
+  std::unique_ptr<Runner> runner_;
+  ProgramText text_;
+  Buffer gathered_;
+  Result<void> read_status_;
+};
+
+RunnerSink::RunnerSink(SinkContext& context, Backend& backend)
+    : context_(context),
+      rules_(rules_for_topics(context.options, context.reporter())),
+      input_(context),
+      output_(context, backend),
+      kept_(KeptJobs::open(context, output_, backend)),
+      wiring_{rules_, context.common, input_, output_, backend.scratch_dir()},
+      text_(context.printer, context.options) {
+  if (context.options.csv) rules_.heading = [this] { return context_.printer.heading(); };
+  rules_.filters_in_turn = context.filter.filters();
+  if (!rules_.options.to) {
+    wiring_.printed = &context.output;
+    wiring_.delivery = &context.delivery;
+  }
+  if (rules_.options.offsets_from) {
+    wiring_.own_offsets =
+        &own_offsets_.emplace(rules_.options, context.common, wiring_.scratch_dir);
+    context.subscription.own_offsets = std::bind_front(&OwnOffsets::ask, wiring_.own_offsets);
+    context.subscription.restores = [&backend](const TopicInfo& topic) -> Result<Restores> {
+      TRY_ASSIGN(RestoresByTopic all, restores_of(backend, {topic}));
+      return std::move(all[topic.name]);
+    };
+  }
+  if (kept_ && kept_->keeps()) wiring_.kept = kept_.get();
+  wiring_.on_retry = [this] { commit_first_starts(); };
+  runner_ = make_runner(wiring_);
+  context.subscription.on_release = std::bind_front(&Runner::release, runner_.get());
+}
+
+Result<void> RunnerSink::noting_failure(Result<void> done) {
+  if (!done && recovery_of(done.error().code) == Recovery::kStop && !wiring_.stopping())
+    commit_first_starts();
+  return done;
+}
+
+/// A group without offsets has no lag, so no check would notice that its program fails. The
+/// Committer ignores the start of a partition that has got further.
+void RunnerSink::commit_first_starts() {
+  const GroupOptions& o = rules_.options;
+  if (!o.name || !o.has_program()) return;
+  // A plain program with -c is a trial, and scripts rely on its failure leaving no group behind.
+  if (!o.counted_by.empty() && !(o.to || o.dead_letter || o.offsets_from)) return;
+  // After a transaction in doubt, this commit could rewind the group.
+  if (output_.state() != ProgramOutput::State::kReady) return;
+  for (const ConsumedPartition& p : context_.subscription.partitions())
+    if (p.owned() && p.first_start) context_.committer.done(p.id, *p.first_start);
+}
+
+bool RunnerSink::deliver_one(ConsumedPartition& p, const RecordView& shown) {
+  InputRecord record{p.id, p.at(), p.record()};
+  if (rules_.options.has_program()) text_.format(p, shown, context_.records + 1, record);
+  if (!runner_->take(record)) return false;
+  note_delivered(p, shown.offset, 1);
+  return true;
+}
+
+/// The current record, and as many of the following ones in its batch as fit into a block.
+[[gnu::flatten]] bool RunnerSink::deliver_lines(ConsumedPartition& p, std::int64_t wanted) {
+  InputLines lines{p.id, p.at(), p.record().offset, 0, p.record().timestamp, {}};
+  const auto delimiter = static_cast<std::byte>(rules_.delimiter.front());
+  bool has_other = false;
+  for (gathered_.clear(); !has_other;) {
+    gathered_.append(as_bytes(*p.record().value));
+    gathered_.append({&delimiter, 1});
+    if (++lines.count == wanted || gathered_.size() >= kGatheredBytesMax || p.between_batches())
+      break;
+    const auto more = p.next();
+    if (!more) read_status_ = fail(more.error());
+    if (!more || !*more) break;
+    const RecordView& next = p.record();
+    has_other = next.offset != lines.first + lines.count || next.timestamp != lines.timestamp ||
+                !is_line(next);
+  }
+  context_.account().take(has_other ? lines.count : lines.count - 1);
+  lines.text = gathered_.text();
+  runner_->take_lines(lines);
+  note_delivered(p, lines.first, lines.count);
+  return has_other ? deliver_one(p, p.record()) : read_status_.has_value();
+}
+
+bool RunnerSink::deliver(ConsumedPartition& p, const RecordView& record, bool bulk) {
+  if (record.offset < p.overridden) context_.subscription.report_return(p);
+  wiring_.latest_input = {.is_topic = true,
+                          .transactional = p.batch().transactional(),
+                          .partitioned = context_.subscription.partitions().size() > 1};
+  if (bulk && !record.key && context_.plain())
+    if (const std::int64_t wanted = runner_->lines_wanted(p.id); wanted > 1 && is_line(record))
+      return deliver_lines(p, wanted);
+  return deliver_one(p, record);
+}
+
+Result<void> RunnerSink::finish(bool clean) {
+  const auto finished = noting_failure(runner_->finish(clean && read_status_));
+  output_.close();
+  report_dead_letters(context_.common, rules_.options.dead_letter);
+  if (const auto t = context_.account().totals(); rules_.options.to && t.written + t.processed > 0)
+    context_.reporter().routine(fmt::format(
+        "{} {} record{} in topic '{}'{}", context_.common.dry_run ? "would store" : "stored",
+        human_count(t.written), t.written == 1 ? "" : "s", *rules_.options.to,
+        rules_.options.other_outputs.empty() ? "" : " and the other targets"));
+  return read_status_ ? finished : read_status_;
+}
+
+}  // namespace
+
+std::unique_ptr<Sink> make_runner_sink(SinkContext& context, Backend& backend) {
+  return std::make_unique<RunnerSink>(context, backend);
+}
+
+}  // namespace spool

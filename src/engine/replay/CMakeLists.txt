@@ -1,0 +1,5 @@
+spool_library(spool_replay
+  HOT *_sink.cc pacer.cc record_replay.cc replay_follower.cc
+  USES_BACKEND FEWER_CHECKS
+  PUBLIC spool_backup spool_programs
+  PRIVATE spool_backend)

@@ -1,0 +1,68 @@
+#include "engine/replay/program_sink.h"
+
+#include <algorithm>
+
+namespace spool {
+
+Result<void> ProgramSink::start() {
+  using Copies = ResultRoute::Copies;
+  ConsumeOptions options = options_.read;
+  ProgramStage::Job job{.rules = {},
+                        .partitions = {},
+                        .dead_letters = letters_.topic(),
+                        .aside = letters_.producer(),
+                        .before_commit = std::bind_front(&ReplaySources::sync, &sources_)};
+  for (ReplaySource& s : sources_) {
+    // The saved rule may be older than the partitions that only the source has gained.
+    const bool keeps = s.rule->keep && s.info->partitions.size() <= s.target->partition_count();
+    const Copies copies = options_.partitions == ReplayOptions::Partitions::kKeep ? Copies::kPinned
+                          : keeps ? Copies::kKeepPartition
+                                  : Copies::kAreHashed;
+    job.partitions.push_back(
+        {s.at(), s.start, {.topic = s.target, .copies = copies, .spreads = false}});
+    options.group.other_outputs.insert(*(options.group.to = s.target->name()));
+  }
+  TRY(open_result_encoder(options_.result_schemas, options.json, common_.reporter, options.group));
+  job.rules = rules_for_topics(options, common_.reporter);
+  job.rules.rerun_repeats = !options_.resume;
+  job.rules.options.other_outputs.clear();  // a result cannot choose among them
+  if (copied_ids_ != nullptr)
+    job.rules.on_shaped = [this](const ProducerRecord& record) {
+      copied_ids_->note_written({record.key,
+                                 options_.result_schemas.value_schema ? std::nullopt : record.value,
+                                 record.headers});
+    };
+  return program_.start(std::move(job));
+}
+
+Result<bool> ProgramSink::take(ReplaySource& source, const RecordView& shown) {
+  const Error* const refusal = letters_.refusal_of(source);
+  TRY(refusal != nullptr ? letters_.set_aside(source, {RecordFault::kRefused, *refusal})
+                         : feed(source, shown, nullptr));
+  return true;
+}
+
+/// `shown` is the source's current record after decoding.
+Result<void> ProgramSink::feed(ReplaySource& source, const RecordView& shown,
+                               const BadRecord* bad) {
+  RecordView stored = source.record();
+  RecordView decoded = shown;
+  if (options_.origin_headers)
+    stored.headers = decoded.headers = &origin_headers_.with(source, stored);
+  if (copied_ids_ != nullptr)
+    copied_ids_->note_read(source.at().topic, source.target->name(),
+                           {stored.key, stored.value, *stored.headers});
+  InputRecord record{static_cast<int>(source.index), source.at(), stored};
+  std::optional<Failure> rejected;
+  if (bad != nullptr) rejected = Failure::of(*bad);
+  if (bad == nullptr) text_.format(source, decoded, sources_.tally().records, record);
+  source.first_unsaved = std::min(source.first_unsaved, stored.offset);
+  sources_.tally().bytes += std::ssize(record.text);
+  common_.account->give_back(1);  // it is counted when the runner takes it
+  if (program_.add(record, {{source.number, stored.offset}}, rejected ? &*rejected : nullptr))
+    return {};
+  if (program_.failed()) TRY(program_.finish());
+  return fail(Errc::kCancelled, "cancelled");
+}
+
+}  // namespace spool

@@ -1,0 +1,103 @@
+#include "format/jq/analysis.h"
+
+#include <array>
+#include <set>
+
+namespace spool::jq {
+namespace {
+
+bool calls_any(const Node& node, std::initializer_list<std::string_view> names) {
+  return (node.op == Op::kBuiltin || node.op == Op::kCall) &&
+         std::ranges::count(names, node.name) > 0;
+}
+
+/// Whether a `?` or `//` applies to this operand. `outer`: one applies to the node.
+bool is_marked_optional(const Node& node, std::size_t operand, bool outer) {
+  switch (node.op) {
+    case Op::kTry:
+      return true;
+    case Op::kOtherwise:
+      return operand == 0 || outer;
+    case Op::kAssign:
+      return operand == 0 && node.name == "//=";
+    case Op::kIndex:
+    case Op::kIterate:
+      return operand == 0 && (outer || node.optional);
+    default:
+      return outer;
+  }
+}
+
+/// A variable may be a switch, as in `if env.DEBUG`.
+bool tests_truth(const Node& node, std::size_t operand) {
+  if (node.op == Op::kCompare) {
+    const Node& other = *node.operands[1 - operand];
+    return other.op == Op::kLiteral && other.literal.kind <= Kind::kTrue;
+  }
+  return node.op == Op::kAnd || node.op == Op::kOr || calls_any(node, {"select"}) ||
+         (operand == 0 && node.op == Op::kIf) ||
+         (operand == 0 && node.op == Op::kPipe && calls_any(*node.operands[1], {"not"}));
+}
+
+struct PathUses {
+  std::set<std::string_view> optional;  ///< by their text, so one mark counts for each use
+  std::set<const Node*> declarations;   ///< of the variables and functions that are optional
+  std::set<const Node*> assigned;
+
+  void visit(const Node& node, bool is_optional, bool is_assigned, int depth) {
+    constexpr int kDepthMax = 1000;
+    if (depth > kDepthMax) return;
+    if (node.op == Op::kBinding) is_optional = declarations.contains(&node);
+    if (node.watched != nullptr && (is_optional || node.optional))
+      optional.insert(node.watched->text);
+    if (is_assigned) assigned.insert(&node);
+    if (is_optional && node.declaration != nullptr) declarations.insert(node.declaration);
+    // Backwards, so that the uses of a name come before its declaration.
+    for (std::size_t i = node.operands.size(); i-- > 0;) {
+      const Node& operand = *node.operands[i];
+      const bool is_body = node.op == Op::kDefine && i + 2 == node.operands.size();
+      visit(operand,
+            is_marked_optional(node, i, is_optional || (is_body && declarations.contains(&node))) ||
+                (environment_name(operand) && tests_truth(node, i)),
+            (is_assigned && !calls_any(node, {"select"})) ||
+                (node.op == Op::kAssign && node.name == "=" && i == 0),
+            depth + 1);
+    }
+  }
+};
+
+}  // namespace
+
+std::vector<NamedPath> named_paths(const Program& program) {
+  PathUses uses;
+  uses.visit(*program.root,
+             program.role == JsonQuery::Role::kFilter && environment_name(*program.root), false, 0);
+  std::vector<NamedPath> out;
+  for (const Node& node : program.nodes)
+    if (node.watched != nullptr && !uses.assigned.contains(&node))
+      out.push_back({&node, uses.optional.contains(node.watched->text)});
+  return out;
+}
+
+std::optional<std::string_view> environment_name(const Node& path) {
+  if (path.op != Op::kIndex || !calls_any(*path.operands[0], {"env", "$ENV"}) ||
+      !path.operands[1]->literal.is(Kind::kString))
+    return std::nullopt;
+  return path.operands[1]->literal.text();
+}
+
+bool passes_input_on(const Node& node, bool in_record) {
+  const auto& parts = node.operands;
+  const auto passes = [&](const Node* part) { return passes_input_on(*part, in_record); };
+  if (node.op == Op::kPipe) return passes_input_on(*parts[0], false) && passes(parts[1]);
+  if (node.op == Op::kIf) return passes(parts[1]) && passes(parts[2]);
+  if (node.op == Op::kAs || node.op == Op::kDefine) return passes(parts.back());
+  if (calls_any(node, {"empty"})) return true;
+  if (!in_record) return calls_any(node, {"select"}) || (node.op == Op::kFields && parts.empty());
+  for (std::size_t i = 0; node.op == Op::kObject && i < parts.size(); i += 2)
+    if (parts[i]->literal.is(Kind::kString) && parts[i]->literal.text() == "value")
+      return passes_input_on(*parts[i + 1], false);
+  return false;
+}
+
+}  // namespace spool::jq

@@ -1,0 +1,22 @@
+#pragma once
+/// What a program's syntax tells about its purpose, for warnings.
+
+#include <optional>
+#include <vector>
+
+#include "format/jq/syntax.h"
+
+namespace spool::jq {
+
+struct NamedPath {
+  const Node* node;
+  bool is_optional;  ///< the program follows it by `?` or `//` somewhere
+};
+/// The nodes with a WatchedPath, except for those that `=` only assigns to.
+[[nodiscard]] std::vector<NamedPath> named_paths(const Program& program);
+/// For `env.NAME` and `$ENV.NAME`.
+[[nodiscard]] std::optional<std::string_view> environment_name(const Node& path);
+/// Whether each result is the input; with `in_record`, as the field `value` of an object.
+[[nodiscard]] bool passes_input_on(const Node& node, bool in_record);
+
+}  // namespace spool::jq

@@ -1,0 +1,60 @@
+#pragma once
+/// In a job that stores: finds the fields that a --jq or --where names and no record has, and its
+/// patterns that never match. For the whole run that gives a notice, and for one file its
+/// FieldEvidence.
+
+#include <atomic>
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include "format/jq/run.h"
+#include "format/jq/syntax.h"
+
+namespace spool::jq {
+
+/// Thread-safe.
+class FieldWatch {
+ public:
+  /// Warns of unset variables, and gives each needed path a bit of `job.needed`. Borrows both.
+  FieldWatch(Program& program, JsonQuery::Job& job);
+
+  /// `parent` lacks the field at `key`, which is the first step of `path` that fails.
+  void note_miss(WatchedPath& path, const Value& parent, std::string_view key);
+  void note_result(Run& run, const Value& result);
+  /// After each record on which the program has not failed.
+  void note_record(Run& run);
+  /// Gives the notice if there is one, once.
+  void report();
+
+ private:
+  [[nodiscard]] bool is_open() const { return !closed_.load(std::memory_order_relaxed); }
+  void find_unvisited(Run& run) const;
+  [[nodiscard]] Diagnostic notice() const;
+
+  const Program& program_;
+  JsonQuery::Job& job_;
+  std::vector<const Node*> named_;    ///< its paths and patterns, but not what it only assigns to
+  std::atomic<bool> closed_ = false;  ///< no notice will come
+  std::atomic<bool> gave_data_ = false;
+  std::mutex mutex_;  ///< guards all below, and WatchedPath::nearest
+  std::int64_t records_ = 0;
+  JsonQuery::Job::Starts starts_;
+};
+
+/// Notes whether a record has the path, or has text that the pattern matches.
+inline void note_presence(Run& run, WatchedPath& path, bool is_present) {
+  std::atomic<bool>& seen = is_present ? path.found : path.missed;
+  if (!seen.load(std::memory_order_relaxed)) seen = true;
+  if (!is_present) run.missed_paths |= path.bit;
+  if (run.evidence == nullptr) return;
+  // Paths beyond the last bit share it, so one that is found must not answer for the others.
+  if (is_present && path.bit != JsonQuery::Job::kSharedBit) run.evidence->found |= path.bit;
+  if (!is_present) run.evidence->missed |= path.bit;
+}
+
+/// The path, and any of `names` that is similar to its first field.
+[[nodiscard]] std::string with_suggestion(const std::string& path,
+                                          std::span<const std::string_view> names);
+
+}  // namespace spool::jq

@@ -1,0 +1,378 @@
+#include "format/jq/json_query.h"
+
+#include <fmt/format.h>
+
+#include "base/printable.h"
+#include "format/jq/analysis.h"
+#include "format/jq/eval.h"
+#include "format/jq/field_watch.h"
+#include "format/jq/json_fields.h"
+#include "format/jq/json_text.h"
+#include "format/jq/record_result.h"
+#include "format/jq/tombstone.h"
+#include "format/jq/variables.h"
+#include "format/json_check.h"
+#include "format/parsed_record.h"
+
+namespace spool {
+namespace jq {
+namespace {
+
+using Match = JsonQuery::Match;
+
+struct ThreadState {
+  Run run;
+  Document value;
+  Document key;
+};
+
+ThreadState& thread_state() {
+  thread_local ThreadState state;
+  return state;
+}
+
+/// Calls `use` with the Run and a function that evaluates the program. That returns whether it has
+/// found what it wants. Unless it `parses`, the input is parsed only when it is used.
+template <class Use>
+Match run_program(Program& program, const JsonInput& input, const Use& use, bool parses = true) {
+  constexpr std::size_t kProblemBytesMax = 1024;
+  ThreadState& state = thread_state();
+  Run& run = state.run;
+  run.begin(program, input, program.role == JsonQuery::Role::kKeyPath ? state.key : state.value);
+  std::string problem;
+  try {
+    const Value unparsed = Value::of(Kind::kUnparsed);
+    const Item whole{program.sees_record || !parses ? unparsed : run.parsed(unparsed)};
+    const bool found =
+        use(run, [&](Emit each) { (void)evaluate(run, *program.root, whole, nullptr, each); });
+    // A tombstone has no fields.
+    if (!run.error && program.watch && program.role <= JsonQuery::Role::kFilter &&
+        (input.record == nullptr || input.record->value))
+      program.watch->note_record(run);
+    if (!run.error) return found;
+    append_raw(run, command_settings().discreet ? run.discreet_error() : *run.error,
+               Spelling::kNumbers, problem);
+    if (problem.size() > kProblemBytesMax) problem = problem.substr(0, kProblemBytesMax) + "...";
+  } catch (const LimitExceeded& limit) {
+    problem = fmt::format("the program {}", limit.what);
+  }
+  ++run.doubts.failures;
+  ++(run.failed_to_parse() ? program.not_json : program.failed);
+  return tl::unexpected(
+      JsonQuery::Failure{run.failed_to_parse(), program.option, printable(problem)});
+}
+
+/// Gives `print` the only result. False if that is null, or if there is none.
+template <class Print>
+Match print_only_result(Program& program, const JsonInput& input, const Print& print) {
+  return run_program(program, input, [&](Run& run, const auto& results) {
+    std::optional<Value> only;
+    results([&](const Item& item) {
+      only = only ? run.raise("there are several results; collect them with [...]")
+                  : run.parsed(item.value);
+      return !run.error;
+    });
+    if (run.error || !only || only->is(Kind::kNull)) return false;
+    print(run, *only);
+    return true;
+  });
+}
+
+/// Adds a result, whose other fields are in the text of `out` from `fields_begin` on.
+void append_result(Run& run, const Value& value, std::size_t fields_begin, JsonResults& out) {
+  const std::size_t begin = out.text.size();
+  append_raw(run, value, Spelling::kAll, out.text);
+  out.entries.push_back({begin, out.text.size() - begin, !value.is(Kind::kString),
+                         value.is_container() ? value.type : nullptr, begin - fields_begin});
+}
+
+/// Whether the results may depend on `.`.
+bool reads_input(const Node* node) {
+  if (node->op == Op::kPipe) return reads_input(node->operands.front());
+  if (node->op == Op::kBuiltin) return !node->name.starts_with('$') && node->name != "env";
+  return node->op == Op::kFields || node->op == Op::kVariable || node->op == Op::kCall ||
+         std::ranges::any_of(node->operands, reads_input);
+}
+
+}  // namespace
+
+Document& value_document() {
+  return thread_state().value;
+}
+
+}  // namespace jq
+
+Result<JsonQuery> JsonQuery::compile(std::string_view text, std::string_view option, Role role) {
+  JsonQuery query;
+  query.program_ = std::make_shared<jq::Program>();
+  query.program_->text = text;
+  query.program_->option = option;
+  query.program_->role = role;
+  TRY(jq::parse(*query.program_));
+  return query;
+}
+
+std::string_view JsonQuery::text() const {
+  return program_->text;
+}
+
+bool JsonQuery::uses(std::string_view name) const {
+  return std::ranges::any_of(program_->nodes, [&](const jq::Node& node) {
+    return node.builtin != nullptr && node.name == name;
+  });
+}
+
+bool JsonQuery::parses_value() const {
+  return jq::reads_input(program_->root);
+}
+
+bool JsonQuery::selects_by_metadata() const {
+  const bool has_empty = uses("empty");
+  const auto selects_by_value = [&](const jq::Node& node) {
+    const bool selects =
+        node.op == jq::Op::kIf ? has_empty : node.builtin != nullptr && node.name == "select";
+    return selects && jq::reads_input(node.operands.front());
+  };
+  return (has_empty || uses("select")) && (uses("$key") || uses("$headers")) && !uses("$value") &&
+         std::ranges::none_of(program_->nodes, selects_by_value);
+}
+
+bool JsonQuery::makes_records() const {
+  return program_->role == Role::kRecords;
+}
+
+bool JsonQuery::only_selects() const {
+  return (makes_records() || uses("select") || uses("empty")) &&
+         jq::passes_input_on(*program_->root, makes_records());
+}
+
+bool JsonQuery::iterates_input() const {
+  using enum jq::Op;
+  for (const jq::Node* node = program_->root;
+       node->op == kPipe || node->op == kIndex || node->op == kIterate;) {
+    const jq::Node* const first = node->operands.front();
+    if (node->op == kIterate && first->op == kFields) return first->operands.empty();
+    node = first;
+  }
+  return false;
+}
+
+Result<void> JsonQuery::forbid(std::initializer_list<std::string_view> names,
+                               std::string_view why) const {
+  for (const std::string_view name : names)
+    if (uses(name))
+      return fail(Errc::kUsage, fmt::format("{} cannot use {} {}", program_->option, name, why));
+  return {};
+}
+
+JsonQuery::Match JsonQuery::match(const JsonInput& input) const {
+  return jq::run_program(*program_, input, [](jq::Run& run, const auto& results) {
+    bool passes = false;
+    results([&](const jq::Item& item) {
+      passes = run.parsed(item.value).truthy();
+      return !passes && !run.error;
+    });
+    if (passes && run.program->watch)
+      run.program->watch->note_result(run, jq::Value::boolean(true));
+    return passes;
+  });
+}
+
+JsonQuery::Match JsonQuery::transform(const JsonInput& input, JsonResults& out) const {
+  out.text.clear();
+  out.entries.clear();
+  Match outcome = jq::run_program(*program_, input, [&](jq::Run& run, const auto& results) {
+    // Each result becomes a record, with a copy of the key and the headers.
+    std::size_t overhead = 2 * sizeof(JsonResults::Entry);
+    if (const RecordView* const r = input.record)
+      overhead += content_bytes(r->key, {}, *r->headers);
+    results([&](const jq::Item& item) {
+      // A value that is only passed on need not be JSON.
+      const bool is_text = item.value.is(jq::Kind::kUnparsed) && run.root() == nullptr;
+      jq::Value value = is_text ? jq::Value::string(input.json) : run.parsed(item.value);
+      const std::size_t fields_begin = out.text.size();
+      if (makes_records())
+        value = jq::split_record(run, value, out.text).value_or(jq::Value::string(""));
+      if (run.error) return false;
+      if (program_->watch) program_->watch->note_result(run, value);
+      jq::append_result(run, value, fields_begin, out);
+      run.arena.charge(out.text.size() - fields_begin + overhead);
+      return true;
+    });
+    return !out.entries.empty();
+  });
+  if (outcome != true) out.entries.clear();
+  if (outcome == true && !program_->gave_results) program_->gave_results = true;
+  return outcome;
+}
+
+JsonQuery::Match JsonQuery::transform_tombstone(const JsonInput& input,
+                                                std::span<const std::string> targets,
+                                                JsonResults& out, UnknownFields& unknown) const {
+  using jq::Value;
+  out = {};
+  std::vector<std::string> tombstones;
+  const auto add = [&](jq::Run& run, jq::TombstoneResult result, const std::string* topic) {
+    std::vector<jq::Member>& fields = result.fields;
+    if (topic != nullptr) fields.push_back({Value::string("topic"), Value::string(*topic)});
+    if (!result.has_value) fields.push_back({Value::string("value"), Value()});
+    std::string line;
+    const auto value = jq::split_record(run, Value::object(fields), line);
+    if (!result.has_value) {
+      if (std::ranges::count(tombstones, line) > 0) return;
+      tombstones.push_back(line);
+    }
+    out.text += line;
+    jq::append_result(run, value.value_or(Value::string("")), out.text.size() - line.size(), out);
+  };
+  const auto follow = [&](jq::Run& run, const auto& /*results*/) {
+    for (const jq::TombstoneResult& result : jq::follow_tombstone(run, *program_)) {
+      unknown.key = unknown.key || result.has_unknown_key;
+      unknown.partition = unknown.partition || result.has_unknown_partition;
+      if (!result.has_unknown_topic || targets.empty()) add(run, result, nullptr);
+      for (const std::string& topic : result.has_unknown_topic ? targets : targets.first(0))
+        add(run, result, &topic);
+    }
+    return !out.entries.empty();
+  };
+  const Match outcome = jq::run_program(*program_, input, follow, false);
+  if (!outcome) out = {};
+  return outcome;
+}
+
+std::string JsonQuery::absent_path(std::string_view sample) const {
+  const auto names = field_names(sample);
+  for (std::size_t i = 0; names && i < program_->paths.size(); ++i) {
+    const std::string& path = program_->paths[i].text;
+    if (program_->paths[i].met != jq::WatchedPath::Met::kOnlyNull) continue;
+    const std::string first = path.substr(1, path.find_first_of(".[", 1) - 1);
+    if (i > 0 && std::ranges::count(*names, first) > 0) continue;  // it saw only some records
+    return jq::with_suggestion(path, *names);
+  }
+  return {};
+}
+
+std::optional<std::vector<std::string_view>> JsonQuery::field_names(std::string_view json) {
+  const JsonFields fields(json);
+  if (!fields.is_object()) return std::nullopt;
+  std::vector<std::string_view> out(fields.size());
+  for (std::size_t i = 0; i < out.size(); ++i)
+    out[i] = fields.name_at(i);
+  return out;
+}
+
+bool JsonQuery::finds_field(std::string_view json) const {
+  const jq::Node& root = *program_->root;
+  if (root.op != jq::Op::kFields) return true;
+  const jq::Value* value = jq::thread_state().value.parse(json, nullptr);
+  for (const jq::Node* key : root.operands) {
+    if (value == nullptr || !value->is(jq::Kind::kObject) || !key->literal.is(jq::Kind::kString))
+      break;
+    const auto members = value->members();
+    const auto found = std::ranges::find(members, key->literal.text(),
+                                         [](const jq::Member& m) { return m.name.text(); });
+    if (found == members.end()) return false;
+    value = &found->value;
+  }
+  return true;
+}
+
+std::optional<std::string_view> JsonQuery::field() const {
+  const jq::Node& root = *program_->root;
+  if (root.op != jq::Op::kFields || root.operands.size() != 1 ||
+      !root.operands[0]->literal.is(jq::Kind::kString))
+    return std::nullopt;
+  return root.operands[0]->literal.text();
+}
+
+void JsonQuery::append(const JsonInput& input, std::string& out, std::string_view null) const {
+  const std::size_t begin = out.size();
+  const Match outcome =
+      jq::print_only_result(*program_, input, [&](jq::Run& run, const jq::Value& value) {
+        jq::append_raw(run, value, jq::Spelling::kInexactNumbers, out);
+      });
+  if (outcome != true) out.replace(begin, out.npos, outcome == false ? null : "");
+}
+
+Result<bool> JsonQuery::extract(const JsonInput& input, std::string& out, bool as_json) const {
+  TRY_ASSIGN(const auto number, extract_optional(input, out, as_json));
+  if (number) return *number;
+  return fail(Errc::kInvalid,
+              fmt::format("{} {}: the field is missing or null", program_->option, program_->text));
+}
+
+Result<std::optional<bool>> JsonQuery::extract_optional(const JsonInput& input, std::string& out,
+                                                        bool as_json) const {
+  bool number = false;
+  out.clear();
+  const Match outcome =
+      jq::print_only_result(*program_, input, [&](jq::Run& run, const jq::Value& value) {
+        number = value.is(jq::Kind::kNumber);
+        (as_json ? jq::append_json : jq::append_raw)(
+            run, value, number ? jq::Spelling::kNumbers : jq::Spelling::kInexactNumbers, out);
+      });
+  if (outcome == true) return number;
+  const auto invalid = [&](std::string_view why) {
+    return fail(Errc::kInvalid, fmt::format("{} {}: {}", program_->option, program_->text, why));
+  };
+  if (outcome == false) return std::nullopt;
+  if (!outcome.error().is_not_json) return invalid(outcome.error().cause);
+  if (input.json.empty()) return invalid("the value is empty or null, not JSON");
+  const auto at = json_error_position(input.json);
+  return invalid(at ? fmt::format("the value is not JSON (error at byte {})", *at + 1)
+                    : "the JSON value is nested too deeply");
+}
+
+void JsonQuery::watch(const std::shared_ptr<Job>& job) const {
+  program_->job = job;
+  program_->watch = std::make_shared<jq::FieldWatch>(*program_, *job);
+}
+
+void JsonQuery::report_absent_fields() const {
+  if (program_->watch) program_->watch->report();
+}
+
+JsonQuery::Witness::Witness(FieldEvidence* evidence) {
+  jq::thread_state().run.evidence = evidence;
+}
+
+JsonQuery::Witness::~Witness() {
+  jq::thread_state().run.evidence = nullptr;
+}
+
+JsonQuery::Doubts JsonQuery::doubts_in_thread() {
+  return jq::thread_state().run.doubts;
+}
+
+std::int64_t JsonQuery::not_json_count() const {
+  return program_->not_json;
+}
+
+void JsonQuery::report_failures(std::string_view outcome, const Reporter& reporter,
+                                bool with_not_json) const {
+  const jq::Program& p = *program_;
+  if (const std::int64_t n = p.not_json; n > 0 && with_not_json)
+    reporter.event(fmt::format("{} {} {} {} not JSON", p.option, outcome, n,
+                               n == 1 ? "value that is" : "values that are"));
+  if (const std::int64_t n = p.failed; n > 0)
+    reporter.event(fmt::format("{} {} {} value{} {}", p.option, outcome, n, n == 1 ? "" : "s",
+                               p.root->op == jq::Op::kFields
+                                   ? "in which a path indexes the wrong type"
+                                   : "for which it fails or has several results"));
+}
+
+void JsonQuery::report_mistakes(const Reporter& reporter) const {
+  const jq::Program& p = *program_;
+  if (p.compared_digits && !p.compared_numbers)
+    reporter.warning(
+        fmt::format("{} compared a number with strings of digits, which always count as greater",
+                    p.option),
+        {"use (.field | tonumber) if the field is the string, or else drop the quotes"});
+  report_absent_fields();
+  if (!p.watch && p.role < Role::kFilter && p.missed_capture && !p.gave_results)
+    reporter.warning(
+        fmt::format("{} gave no results, and met text that its pattern does not match", p.option),
+        {R"(to treat such a record as an error, write capture("...") // error("no match"))"});
+}
+
+}  // namespace spool

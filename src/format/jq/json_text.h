@@ -1,0 +1,49 @@
+#pragma once
+/// Values from JSON text, and back. simdjson does not keep the spelling of strings and numbers.
+
+#include <string>
+
+#include "format/jq/run.h"
+
+namespace spool::jq {
+
+/// By RFC 8259, with surrogates in pairs and fewer than kJsonDepthMax levels. Copies the text.
+[[nodiscard]] std::optional<Value> parse_json(std::string_view text, Arena& arena);
+
+/// Owns the value that it parsed last.
+class Document {
+ public:
+  /// Null if `text` is not JSON. The same text twice in a row is parsed only once.
+  [[nodiscard]] const Value* parse(std::string_view text, const JsonType* type);
+
+ private:
+  Arena arena_;
+  std::string_view text_;
+  const JsonType* type_ = nullptr;
+  std::optional<Value> root_;
+};
+
+/// The Document in which this thread's queries cache a record's value.
+[[nodiscard]] Document& value_document();
+
+/// What keeps the spelling that it was parsed from.
+enum class Spelling : std::uint8_t {
+  kAll,
+  kNumbers,
+  kInexactNumbers,  ///< those whose value a double would change
+  kBytes,           ///< as kNumbers, and a string that is not UTF-8 is {"base64": "..."}
+};
+/// Compact, and valid UTF-8.
+void append_json(Run& run, const Value& value, Spelling kept, std::string& out);
+/// The same, but a string as its text.
+void append_raw(Run& run, const Value& value, Spelling kept, std::string& out);
+
+inline constexpr char32_t kReplacementCharacter = 0xfffd;
+void append_utf8(char32_t code, std::string& out);
+/// Removes the first character of a text that is not empty, or one invalid byte.
+char32_t take_utf8(std::string_view& text);
+[[nodiscard]] std::size_t count_characters(std::string_view text);
+/// With kReplacementCharacter for each invalid byte.
+[[nodiscard]] std::string_view valid_utf8(Run& run, std::string_view text);
+
+}  // namespace spool::jq

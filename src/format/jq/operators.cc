@@ -1,0 +1,362 @@
+#include "format/jq/operators.h"
+
+#include <cmath>
+#include <cstring>
+
+#include <fmt/format.h>
+
+#include "format/avro_logical.h"
+#include "format/jq/json_text.h"
+#include "format/jq/typed_numbers.h"
+#include "format/values.h"
+
+namespace spool::jq {
+namespace {
+
+using Meaning = JsonType::Meaning;
+using Order = std::partial_ordering;
+using schema::avro::Decimal;
+
+/// Dates and times are in seconds.
+std::optional<Decimal> decimal_of(std::string_view text, Meaning::Kind kind) {
+  if (kind == Meaning::kNumber) {
+    // No finite value comes near these exponents.
+    if (text == "Infinity" || text == "-Infinity")
+      return Decimal{text[0] == '-', "1", -(std::int64_t{1} << 60)};
+    return Decimal::parse(text);
+  }
+  if (kind == Meaning::kDuration)
+    return text.ends_with('s') ? Decimal::parse(text.substr(0, text.size() - 1)) : std::nullopt;
+  return schema::avro::seconds_from_text(text, kind != Meaning::kTime);
+}
+
+/// The same in the type's own unit.
+std::optional<Decimal> units_of(std::string_view text, Meaning meaning) {
+  auto out = decimal_of(text, meaning.kind);
+  if (out && meaning.kind == Meaning::kDate)
+    return Decimal::parse(fmt::to_string(schema::avro::date_from_text(text).value_or(0)));
+  if (out) out->scale -= meaning.places;
+  return out;
+}
+
+/// nullopt if `other` does not have the form of `typed`.
+std::optional<Order> compare_quantity(Run& run, const Value& typed, const Value& other) {
+  const Meaning meaning = typed.meaning();
+  if (meaning.kind == Meaning::kText || (!other.is(Kind::kNumber) && !other.is(Kind::kString)))
+    return std::nullopt;
+  const bool number = other.is(Kind::kNumber) || other.meaning().kind == Meaning::kNumber;
+  std::string spelling;
+  append_raw(run, other, Spelling::kAll, spelling);
+  const auto left =
+      number ? units_of(typed.text(), meaning) : decimal_of(typed.text(), meaning.kind);
+  const auto right = decimal_of(spelling, number ? Meaning::kNumber : meaning.kind);
+  const bool nan = meaning.kind == Meaning::kNumber && typed.text() == "NaN";
+  if ((number && spelling == "NaN") || (nan && (number || right))) return Order::unordered;
+  if (!left || !right) return std::nullopt;
+  return left->compare(*right);
+}
+
+/// Most numbers are whole and below a billion, and need no floating point.
+[[gnu::always_inline]] inline std::optional<std::uint64_t> small_natural(const Value& value) {
+  if (value.form == Form::kNatural && value.magnitude < 1'000'000'000) return value.magnitude;
+  if (!value.is(Kind::kNumber) || value.form != Form::kWritten || value.size > 9)
+    return std::nullopt;
+  std::uint64_t n = 0;
+  for (const char c : value.text()) {
+    if (!is_digit(c)) return std::nullopt;
+    n = 10 * n + static_cast<std::uint64_t>(c - '0');
+  }
+  return n;
+}
+
+Order compare_values(Run& run, const Value& a, const Value& b, bool typed) {
+  run.step(1 + (a.size + b.size) / 32);
+  if (typed && (a.type != nullptr || b.type != nullptr)) {
+    // The side that is a time decides how the other is read.
+    if (b.meaning().kind > a.meaning().kind) return 0 <=> compare_values(run, b, a, typed);
+    if (const auto order = compare_quantity(run, a, b)) return *order;
+    if (is_decimal(a) || is_decimal(b))
+      if (const auto order = exact_order(a, b)) return *order;
+    // The objects of a schema compare as they are printed.
+    typed = !a.is(Kind::kObject);
+  }
+  if (a.kind != b.kind) return a.kind <=> b.kind;
+  if (a.is(Kind::kString)) return a.text() <=> b.text();
+  if (a.is(Kind::kNumber)) {
+    const long double x = a.to_number();
+    const long double y = b.to_number();
+    return std::isnan(x) ? Order::less : std::isnan(y) ? Order::greater : x <=> y;
+  }
+  const auto in_turn = [&](const auto& left, const auto& right, auto part) {
+    return std::lexicographical_compare_three_way(
+        left.begin(), left.end(), right.begin(), right.end(), [&](const auto& x, const auto& y) {
+          return compare_values(run, std::invoke(part, x), std::invoke(part, y), typed);
+        });
+  };
+  if (a.is(Kind::kArray)) return in_turn(a.items(), b.items(), std::identity());
+  if (!a.is(Kind::kObject)) return Order::equivalent;
+  run.step(a.size + b.size);
+  const auto left = sorted_members(a);
+  const auto right = sorted_members(b);
+  const Order names = in_turn(left, right, &Member::name);
+  return std::is_neq(names) ? names : in_turn(left, right, &Member::value);
+}
+
+Value calculate(Run& run, char op, long double a, long double b) {
+  if (op == '%' ? std::trunc(b) == 0 : op == '/' && b == 0)
+    return run.raise("cannot divide by zero");
+  // Adding zero drops the sign of -0.
+  if (op == '%') return Value::number(std::fmod(std::trunc(a), std::trunc(b)) + 0);
+  const auto apply = [op](auto x, auto y) {
+    return static_cast<long double>(op == '+'   ? x + y
+                                    : op == '-' ? x - y
+                                    : op == '*' ? x * y
+                                                : x / y);
+  };
+  const bool exact = is_exact_integer(a) && is_exact_integer(b) && is_exact_integer(apply(a, b));
+  return Value::number(exact ? apply(a, b) : apply(static_cast<double>(a), static_cast<double>(b)));
+}
+
+/// A time that is moved keeps its unit.
+std::optional<TimeUnit> unit_of_result(const Run& run, char op, const Value& a, const Value& b) {
+  if (op != '+' && op != '-') return std::nullopt;
+  const auto left = unit_of(a);
+  const auto right = unit_of(b);
+  check_units(run, left, right);
+  return !right ? left : !left && op == '+' ? right : std::nullopt;
+}
+
+Value repeat_text(Run& run, std::string_view text, long double times) {
+  if (!(times >= 0)) return {};
+  const std::size_t bytes = text.size() * static_cast<std::size_t>(std::min(times, 0x1p31L));
+  char* const out = run.arena.allocate<char>(bytes);
+  for (std::size_t at = 0; at < bytes; at += text.size())
+    text.copy(out + at, text.size());
+  return Value::string({out, bytes});
+}
+
+/// Strings, arrays or objects, all of the kind of `first` or null.
+Value concatenate(Run& run, const Value& first, std::span<const Value> rest) {
+  std::size_t size = first.size;
+  for (const Value& term : rest)
+    size += term.size;
+  const auto joined = [&]<class T>(T* all, auto parts_of) {
+    T* to = std::ranges::copy(std::invoke(parts_of, first), all).out;
+    for (const Value& term : rest)
+      to = std::ranges::copy(std::invoke(parts_of, term), to).out;
+    return std::span(all, size);
+  };
+  if (first.is(Kind::kString))
+    return Value::string({joined(run.arena.allocate<char>(size), &Value::text).data(), size});
+  if (first.is(Kind::kArray))
+    return Value::array(joined(run.arena.allocate<Value>(size), &Value::items));
+  const auto members = joined(run.arena.allocate<Member>(size), &Value::members);
+  // The result keeps the schema's defaults, and a field's other name replaces that field.
+  const auto later = std::ranges::find_if(
+      rest, [](const Value& v) { return v.type != nullptr && v.is(Kind::kObject); });
+  const Value& typed = first.type != nullptr || later == rest.end() ? first : *later;
+  if (typed.type != nullptr)
+    for (Member& member : members)
+      if (const Member* const same = run.find(typed, typed.child(member.name.text()).key))
+        member.name = same->name;
+  Value out = Value::object(members);
+  out.type = typed.type;
+  return out;
+}
+
+Value merge_deeply(Run& run, const Value& a, const Value& b) {
+  run.step();
+  List<Member> changed(run.arena, b.size);
+  for (const auto& [name, value] : b.members()) {
+    Value old = index(run, a, name);
+    if (a.type == nullptr && b.type != nullptr)  // `a` may have the field's other name
+      for (const Member& member : a.members())
+        if (b.child(member.name.text()).key == name.text()) old = member.value;
+    changed.add({name, old.is(Kind::kObject) && value.is(Kind::kObject)
+                           ? merge_deeply(run, old, value)
+                           : value});
+  }
+  Value right = Value::object(changed.all());
+  right.type = b.type;
+  return arithmetic(run, '+', a, right);
+}
+
+Value field_of(Run& run, const Value& object, std::string_view name) {
+  const JsonType::Child child = object.child(name);
+  const Member* member = run.find(object, child.key);
+  if (member == nullptr && child.key != name) member = run.find(object, name);
+  if (member == nullptr && child.if_omitted.empty())
+    return child.is_declared ? Value() : Value::absent();
+  Value out =
+      member != nullptr ? member->value : parse_json(child.if_omitted, run.arena).value_or(Value());
+  if (member == nullptr || object.form == Form::kWritten) out.type = child.type;
+  return out;
+}
+
+Value slice_of(Run& run, const Value& value, const Value& key) {
+  if (value.is(Kind::kArray)) {
+    const auto [start, length] = slice_bounds(run, key, value.size);
+    return Value::array(value.items().subspan(start, length));
+  }
+  std::string_view rest = valid_utf8(run, run.text_of(value));
+  const auto [start, length] = slice_bounds(run, key, count_characters(rest));
+  const auto pass = [&](std::size_t characters) {
+    while (characters-- > 0)
+      take_utf8(rest);
+    return rest.data();
+  };
+  return Value::string({pass(start), pass(length)});
+}
+
+Value positions_of(Run& run, std::span<const Value> whole, std::span<const Value> part) {
+  List<Value> out(run.arena);
+  for (std::size_t at = 0; !part.empty() && at + part.size() <= whole.size(); ++at)
+    if (std::ranges::equal(whole.subspan(at, part.size()), part,
+                           std::bind_front(equal, std::ref(run))))
+      out.add(Value::number(at));
+  return Value::array(out.all());
+}
+
+}  // namespace
+
+Order compare(Run& run, const Value& a, const Value& b) {
+  run.step();
+  if (const auto x = small_natural(a), y = small_natural(b); x && y) return *x <=> *y;
+  return compare_values(run, a, b, true);
+}
+
+std::vector<Member> sorted_members(const Value& object) {
+  std::vector<Member> out(object.fields, object.fields + object.size);
+  std::ranges::sort(out, {}, [](const Member& m) { return m.name.text(); });
+  return out;
+}
+
+std::optional<long double> quantity(Run& run, const Value& value) {
+  if (value.is(Kind::kNumber)) {
+    run.step(value.size / 32);
+    return value.to_number();
+  }
+  if (value.meaning().kind == Meaning::kText) return std::nullopt;
+  if (value.text() == "NaN") return std::nanl("");
+  if (value.text().ends_with("Infinity")) return value.text()[0] == '-' ? -HUGE_VALL : HUGE_VALL;
+  auto units = units_of(value.text(), value.meaning());
+  if (!units) return std::nullopt;
+  constexpr int kIntegerDigits = 20;
+  if (Decimal whole = *units; whole.rescale(0, kIntegerDigits)) units = whole;
+  std::string text = (units->negative ? "-0" : "0") + units->digits;
+  if (units->scale != 0) text += fmt::format("e{}", -units->scale);
+  return Value::of(Kind::kNumber, text, Form::kWritten).to_number();
+}
+
+Value arithmetic(Run& run, char op, const Value& a, const Value& b) {
+  const bool typed = a.type != nullptr || b.type != nullptr;
+  if (typed && (is_decimal(a) || is_decimal(b)))
+    if (const auto exact = exact_result(op, a, b, run.arena)) return *exact;
+  if (const auto m = small_natural(a), n = small_natural(b);
+      m && n && !typed && (op == '+' || op == '*'))
+    return {Kind::kNumber, Form::kNatural, 0, {.magnitude = op == '+' ? *m + *n : *m * *n}};
+  const auto x = quantity(run, a);
+  const auto y = quantity(run, b);
+  if (x && y && typed) return with_unit(calculate(run, op, *x, *y), unit_of_result(run, op, a, b));
+  if (x && y) return calculate(run, op, *x, *y);
+  const auto both = [&](Kind kind) { return a.is(kind) && b.is(kind); };
+  if (op == '+' && (a.is(Kind::kNull) || b.is(Kind::kNull))) return a.is(Kind::kNull) ? b : a;
+  if (op == '+' && a.kind == b.kind && a.kind >= Kind::kString) return concatenate(run, a, {&b, 1});
+  if (op == '*' && a.is(Kind::kString) && y) return repeat_text(run, a.text(), *y);
+  if (op == '*' && b.is(Kind::kString) && x) return repeat_text(run, b.text(), *x);
+  if (op == '*' && both(Kind::kObject)) return merge_deeply(run, a, b);
+  if (op == '/' && both(Kind::kString)) return split_text(run, run.text_of(a), b.text());
+  if (op != '-' || !both(Kind::kArray))
+    return run.raise(
+        fmt::format("cannot apply {} to {} and {}", op, a.description(), b.description()));
+  List<Value> out(run.arena, a.size);
+  const auto removed = b.items();
+  for (const Value& item : a.items())
+    if (std::ranges::none_of(removed, [&](const Value& v) { return equal(run, item, v); }))
+      out.add(item);
+  return Value::array(out.all());
+}
+
+Value sum(Run& run, std::span<const Value> terms) {
+  Value total;
+  while (!terms.empty() && !run.error) {
+    std::size_t alike = 0;
+    if (total.kind >= Kind::kString && total.meaning().kind == Meaning::kText)
+      while (alike < terms.size() && (terms[alike].is(total.kind) || terms[alike].is(Kind::kNull)))
+        ++alike;
+    total = alike > 0 ? concatenate(run, total, terms.first(alike))
+                      : arithmetic(run, '+', total, terms[0]);
+    terms = terms.subspan(std::max<std::size_t>(alike, 1));
+  }
+  // So that the sum of one typed number is a number too.
+  if (is_decimal(total)) return arithmetic(run, '+', total, Value::number(0));
+  if (total.meaning().kind == Meaning::kNumber)
+    if (const auto number = quantity(run, total)) return Value::number(*number);
+  return total;
+}
+
+std::size_t find_text(std::string_view text, std::string_view part, std::size_t from) {
+  constexpr std::size_t kShort = 16;
+  if (part.size() <= kShort || from >= text.size()) return text.find(part, from);
+  const void* const at = ::memmem(text.data() + from, text.size() - from, part.data(), part.size());
+  return at == nullptr ? text.npos
+                       : static_cast<std::size_t>(static_cast<const char*>(at) - text.data());
+}
+
+Value split_text(Run& run, std::string_view text, std::string_view separator) {
+  List<Value> out(run.arena);
+  while (separator.empty() && !text.empty()) {
+    const char* const start = text.data();
+    take_utf8(text);
+    out.add(Value::string({start, text.data()}));
+  }
+  for (std::size_t at = 0; !text.empty() && at <= text.size();) {
+    const std::size_t end = std::min(find_text(text, separator, at), text.size());
+    out.add(Value::string(text.substr(at, end - at)));
+    at = end + separator.size();
+  }
+  return Value::array(out.all());
+}
+
+std::int64_t element_position(long double key, std::size_t size) {
+  if (std::isnan(key)) return -1;
+  const auto position = static_cast<std::int64_t>(std::clamp(key, -0x1p40L, 0x1p40L));
+  return position < 0 ? position + static_cast<std::int64_t>(size) : position;
+}
+
+std::pair<std::size_t, std::size_t> slice_bounds(Run& run, const Value& key, std::size_t size) {
+  const long double all = size;
+  const auto bound = [&](std::string_view name, long double unset) {
+    const Member* const given = run.find(key, name);
+    if (given != nullptr && given->value.is(Kind::kNull)) return unset;
+    const auto n = given != nullptr ? quantity(run, given->value) : std::nullopt;
+    if (!n) run.raise("the ends of a slice must be numbers");
+    return !n || std::isnan(*n) ? unset : std::clamp(*n < 0 ? *n + all : *n, 0.0L, all);
+  };
+  const auto start = static_cast<std::size_t>(bound("start", 0));
+  const auto end = static_cast<std::size_t>(std::ceil(bound("end", all)));
+  return {start, std::max(start, end) - start};
+}
+
+Value index(Run& run, const Value& value, const Value& key) {
+  if (value.is(Kind::kObject) && key.is(Kind::kString)) return field_of(run, value, key.text());
+  if (const auto number = value.is(Kind::kArray) ? quantity(run, key) : std::nullopt) {
+    const std::int64_t at = element_position(*number, value.size);
+    Value out = at >= 0 && at < value.size ? value.elements[at] : Value::absent();
+    if (value.type != nullptr && value.form == Form::kWritten) out.type = value.type->element();
+    return out;
+  }
+  if (key.is(Kind::kObject) && (value.is(Kind::kArray) || value.is(Kind::kString)))
+    return slice_of(run, value, key);
+  if (key.is(Kind::kArray) && value.is(Kind::kArray))
+    return positions_of(run, value.items(), key.items());
+  if (key.kind < Kind::kNumber || key.is(Kind::kArray))
+    return run.raise(fmt::format("cannot use {} as an index", key.description()));
+  if (value.is(Kind::kNull)) return value.is_absent() ? Value::absent() : Value();
+  return run.wrong_type(key.is(Kind::kString)   ? "a field name"
+                        : key.is(Kind::kNumber) ? "an index"
+                                                : "a slice",
+                        value);
+}
+
+}  // namespace spool::jq

@@ -1,0 +1,103 @@
+#pragma once
+/// A parsed program, with all its names resolved.
+
+#include <atomic>
+#include <deque>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "format/jq/json_query.h"
+#include "format/jq/value.h"
+
+namespace spool::jq {
+
+struct Builtin;
+class FieldWatch;
+
+/// The comments list the operands.
+enum class Op : std::uint8_t {
+  kFields,  ///< literal keys, applied to the input in turn; none for `.`
+  kLiteral,
+  kIndex,    ///< value, key
+  kIterate,  ///< value
+  kPipe,     ///< left, right; likewise down to kAssign
+  kComma,
+  kAnd,
+  kOr,
+  kOtherwise,  ///< `//`
+  kCompare,
+  kArithmetic,
+  kAssign,
+  kArray,    ///< contents
+  kObject,   ///< name, value, name, value...
+  kText,     ///< the parts of a string with interpolation
+  kIf,       ///< condition, then, else
+  kTry,      ///< body, and handler if there is one
+  kBinding,  ///< source; names a variable, or without a source a parameter
+  kAs,       ///< bindings..., body
+  kReduce,   ///< bindings..., start, update
+  kForeach,  ///< bindings..., start, update, extract
+  kVariable,
+  kLabel,  ///< body
+  kBreak,
+  kDefine,   ///< parameters..., body, the expression that follows
+  kCall,     ///< arguments
+  kBuiltin,  ///< arguments
+};
+
+/// What evaluation has found at a path, or with the pattern of a capture() or match().
+struct WatchedPath {
+  enum class Met : std::uint8_t { kNothing, kOnlyNull, kValue };
+  std::string text;
+  std::atomic<Met> met = Met::kNothing;  ///< from the whole input
+  // From any value. A field that is null is found.
+  std::atomic<bool> found = false;
+  std::atomic<bool> missed = false;
+  // For FieldWatch.
+  bool is_optional = false;
+  std::uint64_t bit = 0;  ///< in a FieldEvidence, if it is needed
+  std::string nearest;    ///< a similar name in an object that lacks it
+  int searched_objects = 0;
+};
+
+struct Node {
+  Op op = Op::kFields;
+  std::vector<Node*> operands = {};
+  std::string_view name = {};         ///< of an operator, or of what it declares
+  Value literal = {};                 ///< also of arithmetic on literals: its exact result
+  bool optional = false;              ///< kIndex and kIterate with `?`
+  bool raises_input = false;          ///< a bare `error`, whose message may be a part of the record
+  bool is_null_test = false;          ///< a `$value` that is only compared with null
+  const Node* declaration = nullptr;  ///< kVariable, kBreak and kCall
+  const Builtin* builtin = nullptr;
+  WatchedPath* watched = nullptr;  ///< kFields, kIndex with a name, and patterns
+};
+
+/// Threads share it.
+struct Program {
+  std::string text;
+  std::string option;  ///< names it in messages
+  JsonQuery::Role role = JsonQuery::Role::kProgram;
+  const Node* root = nullptr;
+  std::deque<Node> nodes;
+  Arena literals;
+  std::deque<WatchedPath> paths;
+  bool sees_record = false;  ///< it has $key or the like, so the input is parsed on first use
+  mutable std::atomic<bool> compared_numbers = false;
+  mutable std::atomic<bool> compared_digits = false;  ///< a number with a string of digits
+  mutable std::atomic<bool> missed_capture = false;
+  mutable std::atomic<bool> mixed_units = false;
+  // In a job that stores.
+  std::shared_ptr<JsonQuery::Job> job;
+  std::shared_ptr<FieldWatch> watch;
+
+  std::atomic<bool> gave_results = false;
+  std::atomic<std::int64_t> not_json = 0;
+  std::atomic<std::int64_t> failed = 0;
+};
+
+/// Fills in a program that has its text, option and role. Errc::kUsage names the position.
+[[nodiscard]] Result<void> parse(Program& program);
+
+}  // namespace spool::jq

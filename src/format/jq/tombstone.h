@@ -1,0 +1,29 @@
+#pragma once
+/// What a program of -J --jq does with a tombstone. The program cannot run without a value, so this
+/// follows it with the value unknown, and evaluates each part that does not use the value.
+/// `$value == null` is true, and does not count as a use.
+
+#include <optional>
+#include <vector>
+
+#include "format/jq/run.h"
+#include "format/jq/syntax.h"
+
+namespace spool::jq {
+
+/// A result that the deleted record may have had.
+struct TombstoneResult {
+  /// Those of its topic, partition, key and headers that are known.
+  std::vector<Member> fields;
+  /// `$value == null` has chosen a branch that gives a value, so the result is no tombstone.
+  /// `fields` then has all known fields, including that value.
+  bool has_value = false;
+  bool has_unknown_topic = false;
+  bool has_unknown_key = false;
+  bool has_unknown_partition = false;
+};
+
+/// Raises an error if the program fails for every value. `run` must have no value to parse.
+[[nodiscard]] std::vector<TombstoneResult> follow_tombstone(Run& run, const Program& program);
+
+}  // namespace spool::jq

@@ -1,0 +1,119 @@
+#include "format/jq/variables.h"
+
+#include <map>
+#include <mutex>
+#include <unistd.h>
+
+#include <fmt/format.h>
+
+#include "format/escapes.h"
+#include "format/jq/json_text.h"
+
+namespace spool {
+namespace jq {
+namespace {
+
+/// Named values that last as long as the process. Thread-safe once all are added.
+class Variables {
+ public:
+  void add_text(std::string_view name, std::string_view text) {
+    text = arena_.copy(text);
+    texts_[text.data()].size = text.size();
+    members_.add({Value::string(arena_.copy(name)), Value::string(text)});
+  }
+  /// False if `text` is not JSON.
+  [[nodiscard]] bool add_json(std::string_view name, std::string_view text) {
+    const auto value = parse_json(text, arena_);
+    return value && members_.add({Value::string(arena_.copy(name)), *value});
+  }
+  /// After the last one is added.
+  void finish() { object_ = Value::object(members_.all()); }
+  [[nodiscard]] const Value& object() const { return object_; }
+
+  [[nodiscard]] std::optional<Value> parsed(std::string_view text) {
+    const auto found = texts_.find(text.data());
+    if (found == texts_.end() || found->second.size != text.size()) return std::nullopt;
+    Text& known = found->second;
+    std::call_once(known.once, [&] { known.value = parse_json(text, known.arena); });
+    return known.value;
+  }
+
+ private:
+  struct Text {
+    std::size_t size = 0;
+    std::once_flag once;
+    Arena arena;
+    std::optional<Value> value;
+  };
+
+  Arena arena_;
+  List<Member> members_{arena_};
+  Value object_ = Value::of(Kind::kObject);
+  std::map<const char*, Text> texts_;
+};
+
+Variables& from_environment() {
+  static const auto all = [] {
+    auto out = std::make_unique<Variables>();
+    for (char** entry = environ; *entry != nullptr; ++entry) {
+      const std::string_view text = *entry;
+      if (const std::size_t equals = text.find('='); equals != text.npos)
+        out->add_text(text.substr(0, equals), text.substr(equals + 1));
+    }
+    out->finish();
+    return out;
+  }();
+  return *all;
+}
+
+Variables& from_options() {
+  static Variables all;
+  return all;
+}
+
+JsonQuery::Settings& own_settings() {
+  static JsonQuery::Settings settings;
+  return settings;
+}
+
+}  // namespace
+
+const JsonQuery::Settings& command_settings() {
+  return own_settings();
+}
+
+Value environment_variables() {
+  return from_environment().object();
+}
+
+std::optional<Value> given_variable(std::string_view name) {
+  const Value& named = from_options().object();
+  for (const Member& member : named.members())
+    if (member.name.text() == name.substr(1)) return member.value;
+  if (name != "$ARGS") return std::nullopt;
+  static std::array all{Member{Value::string("positional"), Value::array({})},
+                        Member{Value::string("named"), named}};
+  return Value::object(all);
+}
+
+std::optional<Value> parsed_variable(std::string_view text) {
+  const auto given = from_options().parsed(text);
+  return given ? given : from_environment().parsed(text);
+}
+
+}  // namespace jq
+
+Result<void> JsonQuery::configure(Settings settings) {
+  for (const auto& [name, text, is_json] : settings.variables) {
+    if (!is_json) jq::from_options().add_text(name, text);
+    if (is_json && !jq::from_options().add_json(name, text))
+      return fail(Errc::kUsage,
+                  fmt::format("--argjson {}: the value is not one JSON text", in_quotes(name)),
+                  {"for a string, use --arg"});
+  }
+  if (!settings.variables.empty()) jq::from_options().finish();
+  jq::own_settings() = std::move(settings);
+  return {};
+}
+
+}  // namespace spool

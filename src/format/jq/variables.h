@@ -1,0 +1,19 @@
+#pragma once
+/// What all expressions of a command share: the environment, --arg and --argjson.
+
+#include <optional>
+
+#include "format/jq/json_query.h"
+#include "format/jq/value.h"
+
+namespace spool::jq {
+
+/// As JsonQuery::configure() has set them.
+[[nodiscard]] const JsonQuery::Settings& command_settings();
+[[nodiscard]] Value environment_variables();
+/// `name` begins with its `$`. Also knows `$ARGS`.
+[[nodiscard]] std::optional<Value> given_variable(std::string_view name);
+/// For the whole text of one of those: its value as JSON, which is parsed once. Otherwise nullopt.
+[[nodiscard]] std::optional<Value> parsed_variable(std::string_view text);
+
+}  // namespace spool::jq

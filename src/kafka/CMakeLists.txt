@@ -1,2 +1,0 @@
-# Each .cc of messages/ compiles a family of messages, so that no other file pays for the templates.
-spool_library(spool_kafka PUBLIC spool_wire)

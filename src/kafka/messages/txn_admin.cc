@@ -1,8 +1,0 @@
-#include "kafka/messages/txn_admin.h"
-
-#include "wire/instantiate.h"
-
-SPOOL_WIRE_MESSAGE(spool::kafka::ListTransactionsRequest)
-SPOOL_WIRE_MESSAGE(spool::kafka::ListTransactionsResponse)
-SPOOL_WIRE_MESSAGE(spool::kafka::DescribeTransactionsRequest)
-SPOOL_WIRE_MESSAGE(spool::kafka::DescribeTransactionsResponse)

@@ -1,4 +1,0 @@
-spool_library(spool_loading
-  HOT *_intake.cc feed_run.cc input_filter.cc record_loader.cc
-  USES_BACKEND FEWER_CHECKS
-  PUBLIC spool_files spool_pipeline)

@@ -1,5 +1,0 @@
-spool_library(spool_mirror
-  HOT *_sink.cc pacer.cc record_replay.cc replay_follower.cc
-  USES_BACKEND FEWER_CHECKS
-  PUBLIC spool_backup spool_pipeline
-  PRIVATE spool_backend)
