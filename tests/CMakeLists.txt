@@ -98,7 +98,7 @@ add_custom_command(
   VERBATIM)
 add_custom_target(golden ALL DEPENDS ${CMAKE_BINARY_DIR}/golden.stamp)
 
-file(GLOB SPOOL_UNIT_SOURCES CONFIGURE_DEPENDS unit/*_test.cc)
+file(GLOB_RECURSE SPOOL_UNIT_SOURCES CONFIGURE_DEPENDS unit/*_test.cc)
 if(SPOOL_SANITIZE STREQUAL "thread")
   # Only what has threads runs there.
   foreach(source IN LISTS SPOOL_UNIT_SOURCES)

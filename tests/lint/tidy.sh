@@ -1,6 +1,7 @@
 #!/bin/sh
 # clang-tidy with .clang-tidy over the sources and tests that are not exempt, or over the given files.
-# Headers take most of the time, so the C++ files of a folder are checked as one translation unit.
+# Headers take most of the time, so the C++ files of a folder are checked as one translation unit,
+# and so are all unit tests.
 set -eu
 . tests/lint/common.sh
 need clang-tidy-19
@@ -31,6 +32,7 @@ else
 fi | awk '{
 	unit = $0
 	sub(/[^\/]*\.cc$/, "", unit)
+	sub(/^tests\/unit\/.*/, "tests/unit/", unit)
 	line[unit] = line[unit] " " $0
 } END { for (unit in line) print line[unit] }' |
 	python3 tests/lint/cached.py "$salt" sh -c "$check" sh
