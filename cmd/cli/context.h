@@ -13,7 +13,7 @@
 #include "cli/console.h"
 #include "cli/options.h"
 #include "runtime/child.h"
-#include "runtime/common.h"
+#include "runtime/engine_context.h"
 #include "runtime/status.h"
 #include "runtime/write_all.h"
 #include "store/store.h"

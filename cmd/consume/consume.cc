@@ -19,7 +19,7 @@
 #include "endpoint/named_job.h"
 #include "endpoint/offset_reset.h"
 #include "engine/consume/batch_search.h"
-#include "engine/consume/compacted_meanwhile.h"
+#include "engine/consume/compaction_race_check.h"
 #include "engine/consume/consume_ending.h"
 #include "engine/consume/field_notice.h"
 #include "engine/consume/last_per_key.h"

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "cli/progress.h"
-#include "engine/produce/load.h"
+#include "engine/produce/load_attempt.h"
 #include "produce/delivery_reporter.h"
 #include "runtime/child.h"
 #include "runtime/status.h"

@@ -12,8 +12,8 @@
 
 #include "base/shell_words.h"
 #include "cli/console.h"
+#include "engine/files/file_decompressor.h"
 #include "engine/files/input.h"
-#include "engine/files/unpacker.h"
 #include "format/escapes.h"
 #include "format/human_numbers.h"
 #include "format/json_check.h"

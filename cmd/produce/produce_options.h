@@ -2,7 +2,7 @@
 /// Reads the options of produce, and checks them against each other before anything is read.
 
 #include "cli/options.h"
-#include "engine/files/load_notes.h"
+#include "engine/files/file_checkpoint.h"
 #include "engine/produce/produce_options.h"
 
 namespace spool {

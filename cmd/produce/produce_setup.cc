@@ -10,7 +10,7 @@
 #include "endpoint/endpoint.h"
 #include "endpoint/named_job.h"
 #include "endpoint/resuming.h"
-#include "engine/files/load_likeness.h"
+#include "engine/files/load_overlap.h"
 #include "engine/programs/dry_run/printing_producer.h"
 #include "produce/produce.h"
 #include "produce/produce_hints.h"

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "engine/replay/replay_sources.h"
-#include "runtime/common.h"
+#include "runtime/engine_context.h"
 
 namespace spool {
 

@@ -8,7 +8,7 @@
 
 #include "base/ids.h"
 #include "base/reporter.h"
-#include "runtime/log_times.h"
+#include "runtime/last_event_times.h"
 
 namespace spool {
 

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "base/result.h"
-#include "runtime/account.h"
+#include "runtime/record_counters.h"
 
 namespace spool {
 

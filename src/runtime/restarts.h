@@ -14,7 +14,7 @@
 #include <string>
 
 #include "backend/producer.h"
-#include "runtime/common.h"
+#include "runtime/engine_context.h"
 
 namespace spool {
 

@@ -7,7 +7,7 @@
 #include "backend/commit_note.h"
 #include "backend/resume/checkpoint.h"
 #include "base/crc32c.h"
-#include "engine/files/load_notes.h"
+#include "engine/files/file_checkpoint.h"
 #include "engine/replay/offset_ranges.h"
 #include "fuzz/helpers.h"
 #include "fuzz/targets.h"

@@ -5,7 +5,7 @@
 
 #include "backend/directory/directory_backend.h"
 #include "format/jq/json_query.h"
-#include "runtime/common.h"
+#include "runtime/engine_context.h"
 #include "support/log_fixture.h"
 
 namespace spool::test {

@@ -19,7 +19,7 @@
 #include "backend/directory/restore_watch.h"
 #include "backend/directory/resumed_transactions.h"
 #include "backend/producer.h"
-#include "backend/resume/unsaved_tail.h"
+#include "backend/resume/uncheckpointed_tail.h"
 #include "backend/worker.h"
 #include "record/builder.h"
 #include "store/catalogue_watch.h"

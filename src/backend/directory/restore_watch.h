@@ -9,7 +9,7 @@
 #include <array>
 #include <map>
 
-#include "backend/resume/unsaved_tail.h"
+#include "backend/resume/uncheckpointed_tail.h"
 
 namespace spool {
 

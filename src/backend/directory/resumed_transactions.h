@@ -15,7 +15,7 @@
 
 #include "backend/directory/restore_watch.h"
 #include "backend/directory/transaction.h"
-#include "backend/resume/unsaved_tail.h"
+#include "backend/resume/uncheckpointed_tail.h"
 
 namespace spool {
 

@@ -8,7 +8,7 @@
 #include "backend/held_batches.h"
 #include "backend/kafka/sender.h"
 #include "backend/overlapping_producer.h"
-#include "backend/resume/unsaved_tail.h"
+#include "backend/resume/uncheckpointed_tail.h"
 #include "client/cluster/send_window.h"
 
 namespace spool {

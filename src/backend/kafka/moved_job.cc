@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "backend/resume/unsaved_tail.h"
+#include "backend/resume/uncheckpointed_tail.h"
 #include "backend/transactional_id.h"
 
 namespace spool {

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "backend/resume/job_copies.h"
+#include "backend/resume/checkpoint_copies.h"
 #include "store/brokers_file.h"
 
 namespace spool {

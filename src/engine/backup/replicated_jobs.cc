@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "backend/resume/job_copies.h"
+#include "backend/resume/checkpoint_copies.h"
 #include "log/batch_reader.h"
 #include "log/cluster_member.h"
 #include "store/brokers_file.h"

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "backend/directory/node_view.h"
-#include "backend/resume/job_copies.h"
+#include "backend/resume/checkpoint_copies.h"
 #include "base/shell_words.h"
 #include "engine/backup/topic_list.h"
 #include "store/brokers_file.h"

@@ -7,7 +7,7 @@
 
 #include "backend/partition_reader.h"
 #include "engine/consume/record_filter.h"
-#include "runtime/account.h"
+#include "runtime/record_counters.h"
 
 namespace spool {
 

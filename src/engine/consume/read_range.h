@@ -8,7 +8,7 @@
 #include "backend/partition_reader.h"
 #include "engine/consume/consume_options.h"
 #include "engine/consume/printer.h"
-#include "runtime/common.h"
+#include "runtime/engine_context.h"
 
 namespace spool {
 

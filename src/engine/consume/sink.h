@@ -8,7 +8,7 @@
 #include "engine/consume/printer.h"
 #include "engine/consume/record_filter.h"
 #include "engine/consume/subscription.h"
-#include "runtime/common.h"
+#include "runtime/engine_context.h"
 #include "runtime/output.h"
 
 namespace spool {

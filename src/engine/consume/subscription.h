@@ -14,8 +14,8 @@
 #include "base/long_wait.h"
 #include "engine/consume/commit_rule.h"
 #include "engine/consume/consume_options.h"
+#include "engine/consume/move_recorder.h"
 #include "engine/consume/offsets_file.h"
-#include "engine/consume/run_move.h"
 #include "engine/consume/topic_finder.h"
 #include "store/restores.h"
 

@@ -14,7 +14,7 @@
 #include "engine/consume/subscription.h"
 #include "format/human_numbers.h"
 #include "io/posix_fs.h"
-#include "runtime/common.h"
+#include "runtime/engine_context.h"
 
 namespace spool {
 namespace {

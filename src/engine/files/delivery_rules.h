@@ -2,7 +2,7 @@
 /// What decide_identities() requires before it treats a delivery as a rotating log. Dated copies,
 /// temporary files and second downloads are named like rotations, and may begin with the same text.
 
-#include "engine/files/file_kinship.h"
+#include "engine/files/rotation_rules.h"
 
 namespace spool {
 

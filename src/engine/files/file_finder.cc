@@ -7,8 +7,8 @@
 #include <fmt/format.h>
 
 #include "base/shell_words.h"
-#include "engine/files/file_kinship.h"
 #include "engine/files/file_names.h"
+#include "engine/files/rotation_rules.h"
 #include "io/owner.h"
 
 namespace spool {

@@ -7,9 +7,9 @@
 
 #include "base/check.h"
 #include "engine/files/delivery_rules.h"
-#include "engine/files/file_kinship.h"
 #include "engine/files/file_names.h"
 #include "engine/files/identity_decision.h"
+#include "engine/files/rotation_rules.h"
 
 namespace spool {
 namespace {

@@ -10,8 +10,8 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/job_pulse.h"
-#include "engine/files/file_kinship.h"
 #include "engine/files/file_names.h"
+#include "engine/files/rotation_rules.h"
 #include "format/local_zone.h"
 
 namespace spool {

@@ -18,15 +18,15 @@
 #include <string>
 
 #include "backend/producer.h"
-#include "engine/files/delivery_judge.h"
+#include "engine/files/file_checkpoint.h"
 #include "engine/files/file_disposal.h"
 #include "engine/files/file_options.h"
+#include "engine/files/file_validator.h"
 #include "engine/files/file_watch.h"
-#include "engine/files/load_notes.h"
 #include "engine/files/record_numbers.h"
-#include "engine/files/seen_files.h"
 #include "engine/files/text_ending.h"
-#include "engine/files/text_taker.h"
+#include "engine/files/text_sink.h"
+#include "engine/files/unloaded_files.h"
 #include "runtime/commit_policy.h"
 
 namespace spool {
@@ -165,7 +165,7 @@ class FileLoader {
   [[nodiscard]] Result<Next> read_growing(TrackedFile& file);
   [[nodiscard]] Result<bool> is_deliverable(TrackedFile& file);
 
-  // In file_deliveries.cc.
+  // In atomic_load.cc.
   [[nodiscard]] Result<void> apply(TrackedFile& file, const DeliveryJudge::Verdict& verdict);
   [[nodiscard]] Result<void> doubt_encoding(Reading& r);
   [[nodiscard]] Result<Next> commit_delivery(TrackedFile& file);

@@ -8,8 +8,8 @@
 #include "base/backoff.h"
 #include "base/clock.h"
 #include "base/shell_words.h"
-#include "engine/files/file_kinship.h"
 #include "engine/files/file_loader.h"
+#include "engine/files/rotation_rules.h"
 
 namespace spool {
 namespace {

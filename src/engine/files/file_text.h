@@ -10,7 +10,7 @@
 #include <set>
 #include <string>
 
-#include "engine/files/unpacker.h"
+#include "engine/files/file_decompressor.h"
 #include "format/text_decoder.h"
 
 namespace spool {

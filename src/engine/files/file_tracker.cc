@@ -8,10 +8,10 @@
 #include "backend/signals.h"
 #include "base/clock.h"
 #include "base/shell_words.h"
-#include "engine/files/file_kinship.h"
 #include "engine/files/file_names.h"
 #include "engine/files/purged_rotations.h"
-#include "engine/files/stray_rotations.h"
+#include "engine/files/rotation_rules.h"
+#include "engine/files/unmatched_rotations.h"
 
 namespace spool {
 namespace {

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "engine/files/disk_evidence.h"
-#include "runtime/account.h"
+#include "engine/files/disk_inspector.h"
 #include "runtime/job_advice.h"
+#include "runtime/record_counters.h"
 
 namespace spool {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "engine/files/file_identity.h"
-#include "engine/files/file_kinship.h"
+#include "engine/files/rotation_rules.h"
 
 namespace spool {
 

@@ -9,7 +9,7 @@
 
 #include "base/buffer.h"
 #include "base/result.h"
-#include "engine/files/unpacker.h"
+#include "engine/files/file_decompressor.h"
 
 namespace spool {
 

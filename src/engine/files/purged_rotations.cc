@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <map>
 
-#include "engine/files/file_kinship.h"
 #include "engine/files/file_names.h"
+#include "engine/files/rotation_rules.h"
 
 namespace spool {
 namespace {

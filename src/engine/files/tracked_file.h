@@ -7,12 +7,12 @@
 #include <string>
 #include <vector>
 
-#include "engine/files/file_finish.h"
 #include "engine/files/file_text.h"
-#include "engine/files/line_sketch.h"
+#include "engine/files/line_hashes.h"
+#include "engine/files/settle_status.h"
 #include "format/field_evidence.h"
 #include "format/framing.h"
-#include "runtime/doubt.h"
+#include "runtime/keep_reason.h"
 #include "runtime/removed_files.h"
 
 namespace spool {

@@ -11,7 +11,7 @@
 #include <thread>
 
 #include "engine/health/report_process.h"
-#include "engine/health/run_watch.h"
+#include "engine/health/report_tracker.h"
 
 namespace spool {
 

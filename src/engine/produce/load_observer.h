@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "engine/files/text_taker.h"
+#include "engine/files/text_sink.h"
 #include "runtime/progress_meter.h"
 #include "store/store.h"
 

@@ -7,7 +7,7 @@
 #include "engine/files/record_numbers.h"
 #include "engine/produce/load_observer.h"
 #include "engine/produce/produce_options.h"
-#include "engine/produce/retention_tally.h"
+#include "engine/produce/retention_validator.h"
 #include "engine/programs/records/record_shaper.h"
 
 namespace spool {

@@ -4,7 +4,7 @@
 
 #include <optional>
 
-#include "engine/produce/program_intake.h"
+#include "engine/produce/program_load_sink.h"
 #include "engine/produce/record_loader.h"
 #include "format/pattern.h"
 

@@ -6,10 +6,10 @@
 #include <optional>
 #include <string_view>
 
-#include "engine/files/text_taker.h"
+#include "engine/files/text_sink.h"
 #include "engine/produce/input_filter.h"
 #include "engine/produce/input_waiter.h"
-#include "engine/produce/intake.h"
+#include "engine/produce/load_sink.h"
 
 namespace spool {
 

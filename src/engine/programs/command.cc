@@ -21,7 +21,7 @@
 #include "io/nameless_file.h"
 #include "io/pipe_size.h"
 #include "runtime/child.h"
-#include "runtime/common.h"
+#include "runtime/engine_context.h"
 #include "runtime/status.h"
 #include "runtime/write_all.h"
 

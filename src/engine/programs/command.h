@@ -14,7 +14,7 @@
 #include "engine/programs/process.h"
 #include "engine/programs/shell_pipeline.h"
 #include "io/unique_fd.h"
-#include "runtime/common.h"
+#include "runtime/engine_context.h"
 #include "runtime/job_guard.h"
 
 namespace spool {

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "engine/programs/process.h"
-#include "engine/programs/result_records.h"
+#include "engine/programs/result_builder.h"
 
 namespace spool {
 

@@ -10,7 +10,7 @@
 #include "backend/producer.h"
 #include "engine/programs/outcome.h"
 #include "engine/programs/program_input.h"
-#include "runtime/common.h"
+#include "runtime/engine_context.h"
 
 namespace spool {
 

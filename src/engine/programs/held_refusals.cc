@@ -7,8 +7,8 @@
 
 #include <algorithm>
 
+#include "engine/programs/checkpointed_output.h"
 #include "engine/programs/dead_letter.h"
-#include "engine/programs/stage_commits.h"
 
 namespace spool {
 

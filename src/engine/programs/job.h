@@ -11,7 +11,7 @@
 #include "engine/consume/group_options.h"
 #include "engine/programs/outcome.h"
 #include "engine/programs/record_copy.h"
-#include "engine/programs/result_records.h"
+#include "engine/programs/result_builder.h"
 
 namespace spool {
 

@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "engine/programs/process.h"
-#include "runtime/account.h"
+#include "runtime/record_counters.h"
 
 namespace spool {
 

@@ -7,7 +7,7 @@
 #include "base/clock.h"
 #include "engine/consume/record_filter.h"
 #include "engine/programs/failure_hints.h"
-#include "engine/programs/results.h"
+#include "engine/programs/result_transaction.h"
 #include "engine/programs/runner.h"
 #include "engine/programs/transform/jq_pool.h"
 #include "format/json_record.h"

@@ -17,7 +17,7 @@
 #include "engine/programs/failure_hints.h"
 #include "engine/programs/job_log.h"
 #include "engine/programs/pipe_feed.h"
-#include "engine/programs/results.h"
+#include "engine/programs/result_transaction.h"
 #include "engine/programs/runner.h"
 #include "format/human_numbers.h"
 

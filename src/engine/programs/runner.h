@@ -20,9 +20,9 @@
 #include "format/field_evidence.h"
 #include "format/framing.h"
 #include "runtime/commit_policy.h"
-#include "runtime/common.h"
-#include "runtime/doubt.h"
+#include "runtime/engine_context.h"
 #include "runtime/job_advice.h"
+#include "runtime/keep_reason.h"
 
 namespace spool {
 

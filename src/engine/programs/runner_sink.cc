@@ -4,10 +4,10 @@
 
 #include "backend/source_restores.h"
 #include "engine/programs/dead_letter.h"
+#include "engine/programs/external_offsets.h"
 #include "engine/programs/failure_hints.h"
 #include "engine/programs/group_transaction.h"
-#include "engine/programs/kept/kept_jobs.h"
-#include "engine/programs/own_offsets.h"
+#include "engine/programs/kept/finished_job_cache.h"
 #include "engine/programs/program_text.h"
 #include "engine/programs/runner.h"
 #include "format/human_numbers.h"

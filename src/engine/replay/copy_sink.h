@@ -3,7 +3,7 @@
 /// offset, by which a rerun finds what an interrupted run has stored in a directory.
 
 #include "engine/programs/records/record_shaper.h"
-#include "engine/replay/replay_letters.h"
+#include "engine/replay/replay_dead_letters.h"
 #include "format/schema/copied_ids.h"
 
 namespace spool {

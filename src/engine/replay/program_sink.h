@@ -2,7 +2,7 @@
 /// Gives the records of a replay to its program, and says where the results go.
 
 #include "engine/programs/program_text.h"
-#include "engine/replay/replay_letters.h"
+#include "engine/replay/replay_dead_letters.h"
 #include "format/schema/copied_ids.h"
 
 namespace spool {

@@ -6,7 +6,7 @@
 /// Held dead letters are stored first too. The sync of a source directory keeps a power failure
 /// from reusing offsets that count as copied.
 
-#include "engine/programs/program_stage.h"
+#include "engine/programs/program_driver.h"
 #include "engine/replay/replay_sink.h"
 #include "engine/replay/replay_targets.h"
 #include "runtime/commit_policy.h"

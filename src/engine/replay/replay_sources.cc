@@ -8,7 +8,7 @@
 #include "backend/deletion/broker_defaults.h"
 #include "backend/source_restores.h"
 #include "engine/consume/read_range.h"
-#include "engine/replay/restored_letters.h"
+#include "engine/replay/restored_dead_letters.h"
 
 namespace spool {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "backend/admin.h"
 #include "engine/replay/replay_sources.h"
-#include "runtime/common.h"
+#include "runtime/engine_context.h"
 
 namespace spool {
 

@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 
 #include "engine/backup/closing.h"
-#include "engine/consume/compacted_meanwhile.h"
+#include "engine/consume/compaction_race_check.h"
 #include "engine/replay/copied_offsets.h"
 #include "engine/replay/provisional_markers.h"
 

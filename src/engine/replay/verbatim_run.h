@@ -9,7 +9,7 @@
 #include <optional>
 #include <vector>
 
-#include "engine/replay/group_mover.h"
+#include "engine/replay/group_offset_sync.h"
 #include "engine/replay/replay_follower.h"
 #include "engine/replay/replay_verbatim.h"
 

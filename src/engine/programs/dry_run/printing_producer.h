@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "backend/producer.h"
-#include "runtime/common.h"
+#include "runtime/engine_context.h"
 
 namespace spool {
 

@@ -7,8 +7,8 @@
 
 #include "engine/consume/shape_options.h"
 #include "engine/programs/records/field_time.h"
-#include "engine/programs/records/missed_times.h"
-#include "runtime/log_times.h"
+#include "engine/programs/records/unparsed_time_notice.h"
+#include "runtime/last_event_times.h"
 
 namespace spool {
 

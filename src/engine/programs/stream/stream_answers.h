@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "engine/programs/results.h"
+#include "engine/programs/result_transaction.h"
 #include "engine/programs/stream/stream_run.h"
 
 namespace spool {

@@ -13,15 +13,15 @@
 #include <map>
 
 #include "engine/programs/command.h"
-#include "engine/programs/crash_count.h"
 #include "engine/programs/job_log.h"
-#include "engine/programs/results.h"
+#include "engine/programs/poison_pill_detector.h"
+#include "engine/programs/result_transaction.h"
 #include "engine/programs/runner.h"
 #include "engine/programs/stream/stream_answers.h"
 #include "engine/programs/stream/stream_forecast.h"
 #include "engine/programs/stream/stream_run.h"
-#include "engine/programs/stream/stream_steering.h"
-#include "engine/programs/stream/stream_trials.h"
+#include "engine/programs/stream/stream_run_limit.h"
+#include "engine/programs/stream/stream_scheduler.h"
 
 namespace spool {
 

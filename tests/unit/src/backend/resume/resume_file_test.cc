@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-#include "backend/resume/unsaved_tail.h"
+#include "backend/resume/uncheckpointed_tail.h"
 #include "engine/consume/offsets_file.h"
 #include "io/atomic_file.h"
 #include "io/posix_fs.h"

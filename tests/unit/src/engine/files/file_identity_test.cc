@@ -9,9 +9,9 @@
 #include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
-#include "engine/files/file_kinship.h"
 #include "engine/files/file_names.h"
 #include "engine/files/purged_rotations.h"
+#include "engine/files/rotation_rules.h"
 
 namespace spool::identity_table {
 namespace {

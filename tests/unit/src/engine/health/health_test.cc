@@ -7,7 +7,7 @@
 
 #include "base/clock.h"
 #include "engine/health/job_state.h"
-#include "engine/health/run_watch.h"
+#include "engine/health/report_tracker.h"
 #include "runtime/status.h"
 
 namespace spool {

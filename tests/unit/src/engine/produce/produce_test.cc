@@ -1,6 +1,6 @@
 #include <gmock/gmock.h>
 
-#include "engine/produce/load.h"
+#include "engine/produce/load_attempt.h"
 #include "support/engine_fixture.h"
 
 namespace spool::test {

@@ -1,8 +1,8 @@
 #include <gmock/gmock.h>
 
 #include "engine/replay/print_sink.h"
-#include "engine/replay/record_replay.h"
-#include "engine/replay/replayer.h"
+#include "engine/replay/replay_attempt.h"
+#include "engine/replay/replay_loop.h"
 #include "support/engine_fixture.h"
 
 namespace spool::test {

@@ -1,0 +1,74 @@
+#include "engine/consume/compaction_race_check.h"
+
+#include <map>
+
+#include <fmt/format.h>
+
+#include "backend/deletion/uncleanable.h"
+
+namespace spool {
+namespace {
+
+/// nullopt if no key can be missing.
+Result<std::optional<Level>> missed_keys_level(Backend& backend, Consumer& consumer,
+                                               const PartitionOffsets& ends,
+                                               std::int64_t began_ms) {
+  TRY_ASSIGN(TopicInfo topic, consumer.find_topic(ends.begin()->first.topic));
+  if (Store* const store = backend.store(); store != nullptr) {
+    if (topic.dense || (topic.config_known && !topic.config.compacts())) return std::nullopt;
+    // The cleaner takes no update from the active segment.
+    for (const auto& [at, end] : ends) {
+      TRY_ASSIGN(const PartitionView view,
+                 view_partition(store->env(), store->place(topic, at.partition)));
+      if (!view.files.segments.empty() && view.files.segments.back() > end) return Level::kWarning;
+    }
+    return std::nullopt;
+  }
+  std::vector<std::unique_ptr<Fetcher>> owned;
+  std::vector<Fetcher*> logs;
+  for (const auto& [at, end] : ends)
+    logs.push_back(owned.emplace_back(consumer.fetcher(topic, at.partition)).get());
+  TRY(consumer.load_offsets(logs, {}));
+  if (std::ranges::none_of(logs, [&](const Fetcher* f) { return f->last_stable > ends.at(f->at); }))
+    return std::nullopt;
+  TRY(consumer.load_config(topic));
+  if (!topic.config.compacts() || topic.config.min_compaction_lag_ms() > steady_ms() - began_ms)
+    return std::nullopt;
+  const auto safe = are_uncleanable(backend, ends);
+  if (!safe) return Level::kAdvice;
+  return *safe ? std::nullopt : std::optional(Level::kWarning);
+}
+
+}  // namespace
+
+std::vector<Diagnostic> compacted_meanwhile(Backend& backend, Consumer& consumer,
+                                            const PartitionOffsets& ends, std::int64_t began_ms) {
+  std::map<std::string, PartitionOffsets> by_topic;
+  for (const auto& [at, end] : ends)
+    by_topic[at.topic][at] = end;
+  std::vector<Diagnostic> out;
+  // Everything has been read, so a source that is gone by now is no failure.
+  for (const auto& [topic, own] : by_topic)
+    if (const auto level = missed_keys_level(backend, consumer, own, began_ms); level && *level)
+      out.push_back(
+          {**level,
+           fmt::format(
+               "compacted topic '{}' changed while it was read, so updated keys may be missing",
+               topic),
+           {"run the command again; a min.compaction.lag.ms longer than it takes rules this out"}});
+  return out;
+}
+
+void MissedKeys::add(const PartitionReader& reader) {
+  if (reader.end == kNoLimit || reader.start >= reader.limit()) return;
+  offsets_ += reader.limit() - reader.start;
+  if (reader.until >= reader.end) ends_[reader.at()] = reader.end;
+}
+
+void MissedKeys::warn(Backend& backend, Consumer& consumer, const Account& account) const {
+  if (const Account::Totals totals = account.totals(); totals.read + totals.pending < offsets_)
+    for (const Diagnostic& risk : compacted_meanwhile(backend, consumer, ends_, began_ms_))
+      consumer.options.reporter.report(risk);
+}
+
+}  // namespace spool

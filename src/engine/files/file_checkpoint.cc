@@ -1,0 +1,202 @@
+#include "engine/files/file_checkpoint.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "base/text_file.h"
+#include "format/escapes.h"
+#include "format/values.h"
+
+namespace spool {
+namespace {
+
+constexpr std::string_view kSettingsNote = "options ";
+constexpr std::string_view kTimesNote = "began ";
+constexpr std::string_view kDoubtNote = "doubt ";
+constexpr std::string_view kDialectNote = "dialect ";
+constexpr std::string_view kFolderField = "folder=";
+constexpr std::string_view kEncodingField = "encoding=";
+constexpr std::size_t kNotesBeforeFiles = 2;
+
+/// The two numbers after the first word.
+std::optional<std::pair<std::int64_t, std::int64_t>> numbers_of_note(std::string_view note) {
+  std::pair<std::int64_t, std::int64_t> out;
+  (void)take_field(note);
+  if (!number(take_field(note), out.first) || !number(note, out.second)) return std::nullopt;
+  return out;
+}
+
+std::vector<std::uint32_t> folders_of_note(std::string_view note) {
+  std::vector<std::uint32_t> out;
+  for (const std::string_view field : split(note, ' '))
+    if (std::int64_t sum = 0;
+        field.starts_with(kFolderField) && number(field.substr(kFolderField.size()), sum))
+      out.push_back(static_cast<std::uint32_t>(sum));
+  return out;
+}
+
+bool is_late_note(std::string_view note) {
+  return note.starts_with(kDoubtNote) || note.starts_with(kDialectNote) ||
+         note.starts_with(kResendNote);
+}
+
+/// Null if the note is malformed, or its file is forgotten.
+TrackedFile* apply_late_note(std::string_view note, std::vector<TrackedFile>& files) {
+  const bool is_doubt = note.starts_with(kDoubtNote);
+  const bool is_resend = note.starts_with(kResendNote);
+  std::int32_t source = 0;
+  (void)take_field(note);
+  if (!number(take_field(note), source)) return nullptr;
+  const auto file = std::ranges::find(files, source, &TrackedFile::source);
+  if (file == files.end()) return nullptr;
+  if (int why = 0; is_doubt && number(note, why))
+    file->cast_doubt(static_cast<Doubt>(std::clamp(why, 2, static_cast<int>(Doubt::kSeveral))));
+  if (is_resend) file->rewind();
+  if (!is_doubt && !is_resend) file->dialect = unescape(note).value_or("");
+  return &*file;
+}
+
+std::string framing_note(const std::string& framing) {
+  return fmt::format("{}{:08x} ", kSettingsNote, Sample::of(framing).crc);
+}
+
+std::string job_framing_note(const InputProgress::Notes& saved, const LoadSettings& settings) {
+  const std::string usual = framing_note(settings.usual_framing);
+  return !saved.empty() && saved.front().starts_with(usual) ? usual
+                                                            : framing_note(settings.framing.text);
+}
+
+std::string option_word(std::string_view name, const std::string& text) {
+  return fmt::format(" --{}={:08x}", name, Sample::of(text).crc);
+}
+
+std::string escaped_word(std::string_view text) {
+  std::string out;
+  for (const char c : text)
+    out += fmt::format("\\x{:02x}", static_cast<unsigned char>(c));
+  return out;
+}
+
+}  // namespace
+
+std::optional<LoadNotes::Saved> LoadNotes::parse(const InputProgress::Notes& notes,
+                                                 bool old_proof) {
+  Saved out;
+  out.files.reserve(notes.size());
+  for (const std::string& note : notes) {
+    if (note.starts_with(kTimesNote)) {
+      const auto numbers = numbers_of_note(note);
+      if (!numbers) return std::nullopt;
+      out.times = {numbers->first, numbers->second};
+    } else if (is_late_note(note)) {
+      if (apply_late_note(note, out.files) == nullptr && note.starts_with(kResendNote))
+        out.misses_files = true;
+    } else if (note.starts_with(kSettingsNote)) {
+      for (const std::string_view word : split(note, ' ')) {
+        out.deliveries.parse_word(word);
+        out.log_times.parse_word(word);
+        out.removed.parse_word(word);
+      }
+      out.used_folders = folders_of_note(note);
+    } else {
+      auto file = TrackedFile::from_note(note, old_proof);
+      if (!file) return std::nullopt;
+      out.files.push_back(std::move(*file));
+    }
+  }
+  out.deliveries.upgrade_keys(out.files);
+  // Older releases noted no times, but their files show when they had a look.
+  if (!out.times && !out.files.empty())
+    out.times = {std::ranges::min_element(out.files, {}, &TrackedFile::since_ns)->since_ns,
+                 std::ranges::max_element(out.files, {}, [](const auto& f) {
+                   return f.version.modified_ns;
+                 })->version.modified_ns};
+  return out;
+}
+
+std::string LoadNotes::doubt_note(std::int32_t source, Doubt why) {
+  return fmt::format("{}{} {}", kDoubtNote, source, static_cast<int>(why));
+}
+
+std::string LoadNotes::dialect_note(std::int32_t source, const std::string& dialect) {
+  return fmt::format("{}{} {}", kDialectNote, source, escaped_word(dialect));
+}
+
+LoadNotes::LoadNotes(InputProgress::Notes& notes, const LoadSettings& settings,
+                     FileTracker::Times times)
+    : notes_(notes),
+      framing_(job_framing_note(notes, settings)),
+      earlier_framing_(framing_note(settings.earlier_framing)),
+      records_(fmt::format("{}{:08x}", framing_, Sample::of(settings.records.text).crc)),
+      stopping_records_(
+          fmt::format("{}{:08x}", framing_, Sample::of(settings.stopping_records).crc)),
+      contents_(fmt::format(" {:08x}", Sample::of(settings.contents.text).crc)),
+      times_(fmt::format("{}{} {}", kTimesNote, times.job_ns, times.run_ns)) {
+  for (const auto* group : {&settings.framing, &settings.records, &settings.contents})
+    for (const auto& [name, text] : group->options)
+      if (const std::string word = option_word(name, text);
+          !text.empty() && given_.find(word) == std::string::npos)
+        given_ += word;
+  if (!notes.empty()) {
+    for (const std::string_view word : split(notes.front(), ' '))
+      if (word.starts_with(kEncodingField))
+        earlier_encodings_.insert(unescape(word.substr(kEncodingField.size())).value_or(""));
+    // An older release did not save it, and the usual change is to add one.
+    if (earlier_encodings_.empty() && !has_same_records()) earlier_encodings_.emplace();
+  }
+  earlier_encodings_.insert(settings.encoding);
+  for (const std::string& encoding : earlier_encodings_)
+    given_ += fmt::format(" {}{}", kEncodingField, escaped_word(encoding));
+  earlier_encodings_.erase(settings.encoding);
+}
+
+std::string LoadNotes::changes(const LoadSettings::Group& group, std::string_view unknown) const {
+  const auto has = [&](std::string_view word) {
+    return notes_.front().find(word) != std::string::npos;
+  };
+  std::string out;
+  for (const auto& [name, text] : group.options) {
+    const bool was_given = has(fmt::format(" --{}=", name));
+    if (text.empty() ? !was_given : has(option_word(name, text))) continue;
+    out += fmt::format("{}--{} was {}", out.empty() ? "" : ", ", name,
+                       text.empty() ? "removed"
+                       : was_given  ? "changed"
+                                    : "added");
+  }
+  return out.empty() || !has(kEncodingField) ? std::string(unknown) : out;
+}
+
+void LoadNotes::set_used_folders(const std::vector<std::uint32_t>& sums) {
+  used_folders_.clear();
+  for (const std::uint32_t sum : sums)
+    used_folders_ += fmt::format(" {}{}", kFolderField, sum);
+}
+
+void LoadNotes::take_doubts(std::vector<TrackedFile>& files) {
+  std::size_t late = notes_.size();
+  while (late > 0 && is_late_note(notes_[late - 1]))
+    --late;
+  for (std::size_t i = late; i < notes_.size(); ++i)
+    if (const TrackedFile* const file = apply_late_note(notes_[i], files)) touch(*file);
+  notes_.resize(late);
+}
+
+bool LoadNotes::update(std::vector<TrackedFile>& files) {
+  take_doubts(files);
+  bool changed = notes_.size() != files.size() + kNotesBeforeFiles;
+  notes_.resize(files.size() + kNotesBeforeFiles);
+  notes_.set(0,
+             records_ + used_folders_ + deliveries_ + log_times_ + removed_ + given_ + contents_);
+  notes_.set(1, times_);
+  const auto write = [&](const TrackedFile& f) {
+    const std::size_t place = static_cast<std::size_t>(&f - files.data()) + kNotesBeforeFiles;
+    changed = notes_.set(place, f.note()) || changed;
+  };
+  if (!touched_) std::ranges::for_each(files, write);
+  if (touched_) std::ranges::for_each(*touched_, [&](const TrackedFile* f) { write(*f); });
+  touched_.emplace();
+  return changed;
+}
+
+}  // namespace spool

@@ -1,0 +1,135 @@
+#include "engine/files/file_decompressor.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include <fmt/format.h>
+#include <isa-l/igzip_lib.h>
+#include <zstd.h>
+#include <zstd_errors.h>
+
+namespace spool {
+namespace {
+
+class GzipUnpacker final : public Unpacker {
+ public:
+  GzipUnpacker() { begin_member(); }
+
+ private:
+  void begin_member() {
+    ::isal_inflate_init(&stream_);
+    ::isal_gzip_header_init(&header_);
+    stream_.crc_flag = ISAL_GZIP_NO_HDR_VER;
+    in_header_ = true;
+  }
+  Result<Step> step(Bytes in, MutableBytes out, bool first) override {
+    if (first) {
+      // Tape archivers pad a file with zeros.
+      const std::size_t zeros = std::min(as_text(in).find_first_not_of('\0'), in.size());
+      if (zeros > 0) return Step{zeros, 0, true};
+      // ISA-L would wait for ten bytes before it says so.
+      if (in.size() > 1 && !as_text(in).starts_with("\x1f\x8b"))
+        return fail(Errc::kInvalid, "incorrect header check");
+      // It ignores the reserved flags, which may announce a field that it would misread.
+      if (in.size() > 3 && (in[3] & std::byte{0xe0}) != std::byte{0})
+        return fail(Errc::kInvalid, "unknown header flags set");
+      begin_member();
+    }
+    stream_.next_in = const_cast<std::uint8_t*>(reinterpret_cast<const std::uint8_t*>(in.data()));
+    stream_.avail_in = static_cast<std::uint32_t>(in.size());
+    stream_.next_out = reinterpret_cast<std::uint8_t*>(out.data());
+    stream_.avail_out = static_cast<std::uint32_t>(out.size());
+    // isal_inflate() would forget the first part of a header that comes in pieces.
+    int code = in_header_ ? ::isal_read_gzip_header(&stream_, &header_) : ISAL_DECOMP_OK;
+    in_header_ = code != ISAL_DECOMP_OK;
+    if (!in_header_) code = ::isal_inflate(&stream_);
+    if (code < 0)
+      return fail(Errc::kInvalid, in_header_                        ? "incorrect header check"
+                                  : code == ISAL_INCORRECT_CHECKSUM ? "incorrect data check"
+                                                                    : "invalid compressed data");
+    return Step{in.size() - stream_.avail_in, out.size() - stream_.avail_out,
+                stream_.block_state == ISAL_BLOCK_FINISH};
+  }
+
+  inflate_state stream_{};
+  isal_gzip_header header_{};
+  bool in_header_ = true;
+};
+
+class ZstdUnpacker final : public Unpacker {
+ private:
+  Result<Step> step(Bytes in, MutableBytes out, bool /*first*/) override {
+    if (!stream_) throw std::bad_alloc();
+    ZSTD_inBuffer from{in.data(), in.size(), 0};
+    ZSTD_outBuffer to{out.data(), out.size(), 0};
+    const std::size_t code = ::ZSTD_decompressStream(stream_.get(), &to, &from);
+    if (::ZSTD_getErrorCode(code) == ZSTD_error_memory_allocation) throw std::bad_alloc();
+    if (::ZSTD_getErrorCode(code) == ZSTD_error_frameParameter_windowTooLarge)
+      return fail(Errc::kInvalid,
+                  "its window exceeds the limit of 128 MiB; use zstd -dc --long=31");
+    if (::ZSTD_isError(code) != 0) return fail(Errc::kInvalid, ::ZSTD_getErrorName(code));
+    return Step{from.pos, to.pos, code == 0};
+  }
+
+  std::unique_ptr<ZSTD_DCtx, decltype(&::ZSTD_freeDCtx)> stream_{::ZSTD_createDCtx(),
+                                                                 ::ZSTD_freeDCtx};
+};
+
+}  // namespace
+
+std::string_view packing_of(std::string_view start) {
+  using Magic = std::pair<std::string_view, std::string_view>;
+  constexpr auto kMagics = std::to_array<Magic>({{"\x1f\x8b\x08", "gzip"},
+                                                 {"\x28\xb5\x2f\xfd", "zstd"},
+                                                 {"\x50\x2a\x4d\x18", "zstd"},  // as pzstd begins
+                                                 {"\xfd\x37zXZ", "xz"},
+                                                 {"\x04\x22\x4d\x18", "lz4"},
+                                                 {"PK\x03\x04", "zip"},
+                                                 {"PAR1\x15", "Parquet"}});
+  for (const auto& [magic, name] : kMagics)
+    if (start.starts_with(magic)) return name;
+  // The fourth byte is the level.
+  return start.starts_with("BZh") && start.find("1AY&SY") == 4 ? "bzip2" : "";
+}
+
+std::unique_ptr<Unpacker> Unpacker::open(std::string_view start, std::string name) {
+  const std::string_view format = packing_of(start);
+  std::unique_ptr<Unpacker> out;
+  if (format == "gzip") out = std::make_unique<GzipUnpacker>();
+  if (format == "zstd") out = std::make_unique<ZstdUnpacker>();
+  if (!out) return out;
+  out->name_ = std::move(name);
+  out->format_ = format;
+  return out;
+}
+
+Buffer& Unpacker::input() {
+  input_.consume_front(std::exchange(at_, 0));
+  return input_;
+}
+
+Result<void> Unpacker::drain(Buffer& out, std::size_t bytes) {
+  out.make_room(bytes);
+  while (bytes > 0 && !hungry()) {
+    const auto done = step(input_.bytes().subspan(at_), {out.end(), bytes}, complete_);
+    if (!done)
+      return fail(Errc::kInvalid, fmt::format("cannot decompress the {} file '{}': {}", format_,
+                                              name_, done.error().context));
+    at_ += done->read;
+    out.resize(out.size() + done->written);
+    bytes -= done->written;
+    complete_ = done->complete;
+    full_ = bytes == 0 && !complete_;
+    // What is intact is stored before any damage behind it is reported.
+    if (done->written > 0) break;
+  }
+  return {};
+}
+
+Result<void> Unpacker::end() const {
+  if (complete_) return {};
+  return fail(Errc::kInvalid, fmt::format("the {} file '{}' is truncated", format_, name_));
+}
+
+}  // namespace spool

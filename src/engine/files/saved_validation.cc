@@ -1,0 +1,105 @@
+#include "engine/files/saved_validation.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "base/text_file.h"
+#include "format/values.h"
+
+namespace spool {
+namespace {
+
+constexpr std::string_view kHeaderWord = "header=";
+constexpr std::string_view kReviewWord = "review=";
+constexpr std::string_view kConfirmedWord = "confirmed=";
+constexpr std::string_view kNamesWord = "names=";
+constexpr std::size_t kUsualHeadersMax = 16;
+constexpr std::size_t kConfirmedHeadersMax = 256;
+
+void add_latest(std::vector<std::uint32_t>& headers, std::uint32_t header, std::size_t most) {
+  std::erase(headers, header);
+  if (headers.size() == most) headers.erase(headers.begin());
+  headers.push_back(header);
+}
+
+std::string review_key(const FileVersion& v, std::int64_t birth) {
+  return fmt::format("{:x}.{:x}", v.id.inode,
+                     Sample::of(fmt::format("{} {} {}", birth, v.size, v.modified_ns)).crc);
+}
+
+std::string review_key(const FileVersion& v) {
+  return review_key(v, v.id.has_birth() ? v.id.birth : 0);
+}
+
+}  // namespace
+
+void DeliveryNotes::parse_word(std::string_view word) {
+  const auto fields = split(word.substr(word.find('=') + 1), ',');
+  std::int64_t sum = 0;
+  if (fields.empty()) return;
+  if (word.starts_with(kHeaderWord) && number(fields[0], sum))
+    add_usual_header(static_cast<std::uint32_t>(sum));
+  if (word.starts_with(kConfirmedWord) && number(fields[0], sum))
+    confirmed_.push_back(static_cast<std::uint32_t>(sum));
+  if (word.starts_with(kNamesWord) && fields.size() > 2 && number(fields[0], routine.runs) &&
+      (fields[1] == "-1" || number(fields[1], routine.skip_lines)))
+    for (std::size_t i = 2; i < fields.size() && number(fields[i], sum); ++i)
+      routine.names.push_back(static_cast<std::uint32_t>(sum));
+  if (!word.starts_with(kReviewWord)) return;
+  Review r;
+  std::size_t at = 0;
+  for (std::int64_t* field : {&r.refused_for, &r.header, &r.skip_lines, &r.oldest_ms, &r.deleted})
+    if (++at >= fields.size() || (fields[at] != "-1" && !number(fields[at], *field))) return;
+  if (++at < fields.size() && fields[at] != "-1" && !number(fields[at], r.bytes)) return;
+  reviews_[std::string(fields.front())] = r;
+}
+
+std::string DeliveryNotes::words() const {
+  std::string out;
+  for (const std::uint32_t header : headers_)
+    out += fmt::format(" {}{}", kHeaderWord, header);
+  for (const std::uint32_t header : confirmed_)
+    out += fmt::format(" {}{}", kConfirmedWord, header);
+  if (routine.runs > 0)
+    out += fmt::format(" {}{},{},{}", kNamesWord, routine.runs, routine.skip_lines,
+                       fmt::join(routine.names, ","));
+  for (const auto& [key, r] : reviews_)
+    out += fmt::format(" {}{},{},{},{},{},{},{}", kReviewWord, key, r.refused_for, r.header,
+                       r.skip_lines, r.oldest_ms, r.deleted, r.bytes);
+  return out;
+}
+
+void DeliveryNotes::add_usual_header(std::uint32_t header) {
+  add_latest(headers_, header, kUsualHeadersMax);
+  if (headers_.size() > 1) routine = {};
+}
+
+void DeliveryNotes::confirm_header(std::uint32_t header) {
+  add_latest(confirmed_, header, kConfirmedHeadersMax);
+  add_usual_header(header);
+}
+
+DeliveryNotes::Review DeliveryNotes::review(const FileVersion& version) const {
+  const auto found = reviews_.empty() ? reviews_.end() : reviews_.find(review_key(version));
+  return found == reviews_.end() ? Review() : found->second;
+}
+
+void DeliveryNotes::set_review(const FileVersion& version, const Review& review) {
+  reviews_[review_key(version)] = review;
+}
+
+void DeliveryNotes::upgrade_keys(const std::vector<TrackedFile>& files) {
+  if (reviews_.empty()) return;
+  for (const TrackedFile& f : files)
+    if (const auto old = reviews_.extract(review_key(f.version, f.version.id.birth)))
+      set_review(f.version, old.mapped());
+}
+
+void DeliveryNotes::keep_only(const std::vector<TrackedFile>& files) {
+  auto all = std::exchange(reviews_, {});
+  for (const TrackedFile& f : files)
+    if (!all.empty() && !f.gone() && (!f.done() || f.doubt != Doubt::kNone))
+      reviews_.insert(all.extract(review_key(f.version)));
+}
+
+}  // namespace spool

@@ -1,0 +1,246 @@
+#include "engine/files/unloaded_files.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "backend/user_file.h"
+#include "base/shell_words.h"
+#include "engine/files/file_checkpoint.h"
+#include "engine/files/rotation_rules.h"
+#include "format/values.h"
+#include "io/atomic_file.h"
+#include "io/posix_fs.h"
+
+namespace spool {
+namespace {
+
+constexpr std::uint32_t kSeenMode = 0644;
+constexpr std::int64_t kSeenHeadBytes = 4096;
+
+Result<Sample> read_head(const TrackedFile& file, std::int64_t bytes,
+                         const FileText::Decoding& decoding = {true}) {
+  TRY_ASSIGN(const auto open, OpenFile::open(file.path, file.version.id));
+  TRY_ASSIGN(FileText text, FileText::open(*open, decoding));
+  TRY_ASSIGN(const std::string start, text.start(static_cast<std::size_t>(bytes)));
+  return Sample::of(start);
+}
+
+TrackedFile seen_at(const std::string& path) {
+  TrackedFile out;
+  out.home = out.path = path;
+  out.version = version_of(path).value_or(FileVersion());
+  return out;
+}
+
+/// Whether `now` may have all the text of `seen`: as that file, a replacement, or a rotated copy.
+bool may_hold(const TrackedFile& now, const TrackedFile& seen,
+              const FileText::Decoding& decoding = {true}) {
+  if (now.version.id == FileId()) return false;
+  const bool same_time = has_same_time(now.version, seen.version);
+  const bool related = now.path == seen.path || now.home == seen.home ||
+                       (same_time && is_named_like(now.path, seen.home));
+  if (now.version.id != seen.version.id) {
+    if (same_time && (stem_of(seen.path) == now.path || stem_of(now.path) == seen.path))
+      return true;
+    // Without a head, only the time tells a copy from the next file of that name.
+    if (!related || (seen.head.bytes == 0 && !same_time &&
+                     (now.path == seen.path || is_older(now.version, seen.version))))
+      return false;
+    if (same_time && now.path != seen.path && !now.begun() && is_archive_name(now.path))
+      return true;
+  }
+  const bool packed = now.path != seen.path && (unpacked_name(now.path) != now.path ||
+                                                unpacked_name(seen.path) != seen.path);
+  return (packed || now.version.size >= seen.version.size) &&
+         read_head(now, seen.head.bytes, decoding).value_or(seen.head) == seen.head;
+}
+
+/// Finds the tracked files that share the identity or the name of a seen one. Borrows them.
+class SeenRelatives {
+ public:
+  explicit SeenRelatives(const std::vector<TrackedFile>& files) {
+    for (const TrackedFile& f : files) {
+      by_id_.emplace(f.version.id, &f);
+      by_name_.emplace(f.home, &f);
+      if (f.path != f.home) by_name_.emplace(f.path, &f);
+    }
+  }
+  [[nodiscard]] bool any_of(const TrackedFile& seen, const auto& test) const {
+    const auto any = [&](const auto& range) {
+      return std::any_of(range.first, range.second, [&](const auto& f) { return test(*f.second); });
+    };
+    return any(by_id_.equal_range(seen.version.id)) || any(by_name_.equal_range(seen.home)) ||
+           any(by_name_.equal_range(stem_of(seen.path)));
+  }
+
+ private:
+  std::multimap<FileId, const TrackedFile*> by_id_;
+  std::multimap<std::string_view, const TrackedFile*> by_name_;
+};
+
+/// Whether the text is stored, or the tracker itself would report its loss.
+bool is_known(const TrackedFile& seen, const SeenRelatives& tracked) {
+  return tracked.any_of(seen, [&](const TrackedFile& f) {
+    if (f.version.id != seen.version.id)  // a copy
+      return f.done() && has_same_time(seen.version, f.version) &&
+             (seen.path == f.path ? seen.version.size == f.version.size
+                                  : is_rotation_of(seen.path, f.home));
+    const bool is_later = is_before(ctime_of(seen.version), ctime_of(f.version));
+    // A run that --strict has stopped for the loss has saved the text that took its place.
+    if (!f.done()) return !f.gone() && f.version.size > 0 && !is_later;
+    return f.version.size == seen.version.size || is_later;
+  });
+}
+
+Result<void> lose_seen(const FileTracker& tracker, const TrackedFile& seen) {
+  if (seen.stored.bytes > 0)
+    return tracker.lose(
+        fmt::format("'{}' {}; what was loaded from it since the backup is lost", seen.path,
+                    version_of(seen.path) ? "was truncated or replaced" : "is gone"),
+        {"if you have a copy, put it back"});
+  return tracker.lose(
+      fmt::format("'{}' {}; the text that could not be loaded from it earlier is lost", seen.path,
+                  version_of(seen.path) ? "was truncated or replaced" : "is gone"));
+}
+
+}  // namespace
+
+SeenFiles::SeenFiles(const ResumeOptions& resume)
+    : fs_(resume.fs != nullptr ? resume.fs : &posix_fs()),
+      path_(behind_links(resume.path) + kSeenSuffix) {}
+
+Result<SeenFiles> SeenFiles::read(const ResumeOptions& resume,
+                                  const std::vector<TrackedFile>& tracked) {
+  SeenFiles out(resume);
+  if (!out.fs_->stat(out.path_)) return out;
+  TRY_ASSIGN(const std::string text, read_file(*out.fs_, out.path_));
+  const auto unusable = fail(
+      Errc::kConflict, fmt::format("'{}' was written by a newer spool, or is damaged", out.path_),
+      {"it only serves to report lost files; to go on without it, run: rm " +
+       shell_word(out.path_)});
+  const auto body = version_1_body(text, "seen", out.path_);
+  if (!body) return unusable;
+  const SeenRelatives relatives(tracked);
+  for (const std::string_view line : split(*body, '\n')) {
+    if (line.empty()) continue;
+    const auto file = TrackedFile::from_note(std::string(line), false);
+    if (!file) return unusable;
+    if (is_known(*file, relatives)) {
+      out.changed_ = true;
+    } else {
+      out.files_.emplace(file->path, *file);
+    }
+  }
+  return out;
+}
+
+void SeenFiles::add(const TrackedFile& file) {
+  auto [at, end] = files_.equal_range(file.path);
+  if (std::any_of(at, end, [&](const auto& f) { return f.second.version == file.version; })) return;
+  while (at != end)
+    at = may_hold(file, at->second) ? files_.erase(at) : std::next(at);
+  files_.emplace(file.path, file)->second.head = read_head(file, kSeenHeadBytes).value_or(Sample());
+  changed_ = true;
+}
+
+Result<void> SeenFiles::note_failure(const FileOptions& options, const ResumeOptions& resume,
+                                     std::optional<Error>& unsaved) {
+  Fs& fs = *SeenFiles(resume).fs_;
+  TRY(check_replaceable(resume.path));
+  const auto lock = fs.open(resume.path, OpenMode::kReadWrite, kSeenMode);
+  if (lock && !(*lock)->try_lock(LockKind::kExclusive, 0, 0).value_or(false)) return {};
+  TRY_ASSIGN(const auto state, ResumeFile::read(fs, resume.path, resume.kind));
+  const auto saved = state ? LoadNotes::parse(state->done.input.notes, false) : LoadNotes::Saved();
+  if (!saved || (options.skip_existing && !saved->times)) return {};
+  TRY_ASSIGN(SeenFiles seen, read(resume, saved->files));
+  FileFinder finder({options.files, options.excluded, resume.path, true, Reporter()});
+  TRY_ASSIGN(const FileSnapshot snapshot, finder.find(saved->files, false));
+  const SeenRelatives relatives(saved->files);
+  for (const FoundFiles* files : {&snapshot.found, &snapshot.absent})
+    for (const auto& [path, found] : *files) {
+      if (!found.named() || (!found.literal && is_backup_of(path, backup_base(path)))) continue;
+      TrackedFile file = seen_at(path);
+      file.home = found.home;
+      if (file.home != path) file.place = TrackedFile::Place::kRotated;
+      if (file.version.size > 0 && !is_known(file, relatives)) seen.add(file);
+    }
+  // Without its folder there is no job.
+  if (const auto written = seen.save(); !written && written.error().code != Errc::kNotFound)
+    unsaved = written.error();
+  return {};
+}
+
+Result<void> SeenFiles::note_going_back(const ResumeOptions& resume, const InputProgress& from,
+                                        const InputProgress& to) {
+  const auto later = LoadNotes::parse(from.notes, false).value_or(LoadNotes::Saved());
+  const auto restored = LoadNotes::parse(to.notes, false).value_or(LoadNotes::Saved());
+  std::map<std::int32_t, Sample> in_backup;
+  for (const TrackedFile& file : restored.files)
+    in_backup[file.source] = file.stored;
+  TRY_ASSIGN(SeenFiles seen, read(resume, restored.files));
+  for (const TrackedFile& file : later.files) {
+    const bool is_saved =
+        file.stored.bytes == 0 ? !file.begun() : file.stored == in_backup[file.source];
+    if (is_saved) continue;
+    seen.files_.emplace(file.path, file);
+    seen.changed_ = true;
+  }
+  return seen.save();
+}
+
+Result<void> SeenFiles::review(FileTracker& tracker) {
+  if (files_.empty() && tracker.unreadable_paths().empty()) return {};
+  const SeenRelatives relatives(tracker.files());
+  for (auto at = files_.begin(); at != files_.end();) {
+    const TrackedFile& seen = at->second;
+    const auto has_it = [&](const TrackedFile& f) {
+      // The head of a file that was once tracked is that of its converted text.
+      return f.wanted() && (!f.gone() || f.open) &&
+             (may_hold(f, seen) || may_hold(f, seen, tracker.decoding(f)));
+    };
+    if (!relatives.any_of(seen, has_it) && std::ranges::none_of(tracker.files(), has_it)) {
+      const auto is_at = [&](const std::string& path) { return may_hold(seen_at(path), seen); };
+      const bool in_place = is_at(seen.path);
+      if (in_place && tracker.unreadable_paths().contains(seen.path)) {
+        ++at;
+        continue;
+      }
+      // A readable file that is not tracked is a copy, or no longer among the arguments.
+      if (!in_place && std::ranges::none_of(tracker.unreadable_paths(), is_at))
+        TRY(lose_seen(tracker, seen));
+    }
+    at = files_.erase(at);
+    changed_ = true;
+  }
+  for (const std::string& path : tracker.unreadable_paths())
+    if (const TrackedFile file = seen_at(path); file.version.size > 0 && !is_known(file, relatives))
+      add(file);
+  return {};
+}
+
+Result<void> SeenFiles::review_missing(const FileTracker& tracker) {
+  for (auto at = files_.begin(); at != files_.end();) {
+    const TrackedFile& seen = at->second;
+    bool has_trace = version_of(seen.path).has_value();
+    if (!has_trace)
+      list_folder(folder_name(seen.path), [&](const std::string& path, std::uint64_t) {
+        has_trace = has_trace || may_hold(seen_at(path), seen);
+      });
+    if (!has_trace) TRY(lose_seen(tracker, seen));
+    changed_ = changed_ || !has_trace;
+    at = has_trace ? std::next(at) : files_.erase(at);
+  }
+  return save();
+}
+
+Result<void> SeenFiles::save() {
+  if (!std::exchange(changed_, false)) return {};
+  if (files_.empty()) return fs_->stat(path_) ? fs_->unlink(path_) : Result<void>();
+  std::string text = "spool seen 1\n";
+  for (const auto& [path, file] : files_)
+    text += file.note() + '\n';
+  return replace_file(*fs_, path_, with_checksum(std::move(text)), kSeenMode, Durability::kNamed);
+}
+
+}  // namespace spool

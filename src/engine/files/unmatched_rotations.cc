@@ -1,0 +1,53 @@
+#include "engine/files/unmatched_rotations.h"
+
+#include <filesystem>
+
+#include "engine/files/file_names.h"
+#include "engine/files/rotation_rules.h"
+
+namespace spool {
+
+void StrayRotations::list_folders_in(const std::string& parent) {
+  using Entry = std::filesystem::directory_entry;
+  if (!parents_.insert(parent).second) return;
+  const auto each_entry = [&](const std::filesystem::path& folder, const auto& visit) {
+    std::error_code error;
+    for (std::filesystem::directory_iterator at(folder, error);
+         !error && at != end(at) && entries_left_-- > 0; at.increment(error))
+      visit(*at);
+  };
+  std::error_code ignored;
+  each_entry(parent, [&](const Entry& folder) {
+    if (folder.is_symlink(ignored) || !folder.is_directory(ignored)) return;
+    each_entry(folder.path(), [&](const Entry& file) {
+      const std::string path = file.path().string();
+      if (snapshot_.at(path) != nullptr) return;
+      for (const std::string& home : rotation_homes(unpacked_name(path)))
+        by_log_name_.emplace(base_name(home), path);
+    });
+  });
+}
+
+std::optional<StrayRotations::Stray> StrayRotations::find(const TrackedFile& file) {
+  const std::string folder = folder_name(file.home);
+  list_folders_in(folder);
+  list_folders_in(folder_name(folder.substr(0, folder.size() - 1)));
+  const Sample& known = file.begun() ? file.head : file.lead;
+  std::optional<Stray> out;
+  bool confirmed = false;
+  for (auto [at, end] = by_log_name_.equal_range(base_name(file.home)); at != end; ++at) {
+    const std::string& path = at->second;
+    const auto version = version_of(path);
+    if (!version || version->size == 0 || is_older_copy(*version, file.version) ||
+        finder_.excludes(path) || version_of(beside(file.home, path)))  // a log of that folder
+      continue;
+    confirmed =
+        confirmed || known.begins(evidence_.start({path, *version}, known.bytes).value_or(""));
+    const bool grown = unpacked_name(path) == path && version->size > file.version.size;
+    if (!out || !out->has_new_text)
+      out = Stray{path, grown || !file.done() || is_older(file.version, *version)};
+  }
+  return confirmed ? out : std::nullopt;
+}
+
+}  // namespace spool

@@ -1,0 +1,202 @@
+#include "engine/produce/one_pass_input.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <termios.h>
+#include <unistd.h>
+
+#include <fmt/format.h>
+
+#include "engine/files/file_loader.h"
+#include "runtime/write_all.h"
+
+namespace spool {
+namespace {
+
+constexpr int kFeedPause = 16;
+/// Linux keeps so much of a line that is being edited, and drops the rest without a sign.
+constexpr std::size_t kTerminalLineMax = 4095;
+constexpr std::size_t kBufferKeep = std::size_t{1} << 20;
+
+}  // namespace
+
+bool StreamInput::pipes_open_input() const {
+  return options_.piped && !options_.live_pipe && !options_.producer.transactional &&
+         (options_.files.empty() || options_.files == std::vector<std::string>{"-"}) &&
+         !input_.reads_file();
+}
+
+std::string StreamInput::following_hint() const {
+  return fmt::format("with -f{}, results are stored as input arrives, and totals are per run",
+                     options_.files.empty() ? "" : " in place of '-'");
+}
+
+/// A terminal gives one line to each read. One that it has cut is a bad record.
+Result<void> StreamInput::drop_cut_line(std::size_t from) {
+  termios mode{};
+  if (buffer_.size() - from != kTerminalLineMax + 1 || !input_.name().empty() ||
+      ::tcgetattr(STDIN_FILENO, &mode) != 0 || (mode.c_lflag & ICANON) == 0)
+    return {};
+  const std::string line(buffer_.text().substr(from));
+  buffer_.resize(from);
+  return loader_.reject_line(
+      line, {.code = Errc::kTooLarge,
+             .context = fmt::format("the terminal has cut the line at {} bytes", kTerminalLineMax),
+             .hints = {"put it in a file, or pipe it to spool"}});
+}
+
+/// Copies input to stdout. If that fails, this input is still stored, but no more is read.
+void StreamInput::tee(std::string_view text) {
+  if (!options_.tee || text.empty() || write_shown(text)) return;
+  waiter_.note_output_problem(errno);
+  tee_lost_ = text.size();
+}
+
+/// Takes the records in the first `bytes` of the buffer.
+Result<bool> StreamInput::take_buffer(std::size_t bytes, bool eof) {
+  buffer_.make_room(JsonRecordParser::kPadding);
+  TextTaker::Taken taken;
+  auto goes_on = loader_.take_text(buffer_.text().substr(0, bytes), eof, taken);
+  buffer_.consume_front(taken.used);
+  if (buffer_.empty()) buffer_.shrink(kBufferKeep);
+  return goes_on;
+}
+
+/// With -f and --record-start, a pause completes the lines that wait.
+Result<bool> StreamInput::wait_for_text() {
+  if (input_.readable_now()) return true;
+  if (const std::size_t lines = options_.live_pipe ? buffer_.text().rfind('\n') + 1 : 0;
+      lines > 0) {
+    if (!waiter_.wait(steady_ms() + kRecordIdleMs)) return false;
+    if (input_.readable_now()) return true;
+    if (auto goes_on = take_buffer(lines, true); goes_on != true) return goes_on;
+  }
+  // A live input has no end to wait for.
+  if (decoder_.holds_warning()) {
+    if (!waiter_.wait(steady_ms() + kRecordIdleMs)) return false;
+    if (!input_.readable_now()) decoder_.warn();
+  }
+  return waiter_.wait();
+}
+
+/// Stores part of a large file of plain lines on two threads. False if it stored nothing.
+bool StreamInput::feed() {
+  if (options_.tee || !decoder_.text().passes_unchanged()) return false;
+  if (feed_pause_ > 0) {
+    --feed_pause_;
+    return false;
+  }
+  const auto records = loader_.take_in_bulk(input_, buffer_);
+  if (!records) return false;
+  waiter_.note_input();
+  loader_.show_progress(input_.bytes_read(), total_bytes_);
+  if (*records == 0) feed_pause_ = kFeedPause;
+  return *records > 0;
+}
+
+/// After a read, which has added the buffer's bytes from that one on.
+Result<bool> StreamInput::take_fresh(std::size_t from, bool eof) {
+  TRY(drop_cut_line(from));
+  const std::string_view fresh = buffer_.text().substr(from);
+  if (!fresh.empty() && !std::exchange(inspected_, true)) loader_.inspect(input_.name(), fresh);
+  // Whoever reads what is given back may copy it too.
+  std::string held;
+  if (options_.tee && options_.count && input_.gives_back()) {
+    held = fresh;
+  } else {
+    tee(fresh);
+  }
+  decoder_.convert(buffer_, from, eof);
+  auto goes_on = take_buffer(buffer_.size(), eof);
+  if (goes_on == false && loader_.count_reached()) {
+    const std::size_t rest = decoder_.text().input_bytes(buffer_.text());
+    input_.give_back(rest);
+    held.resize(held.size() - std::min(held.size(), rest));
+  }
+  tee(held);
+  return goes_on;
+}
+
+/// Takes what the pipe holds now, which spool would have read before the signal but for its pause.
+Result<void> StreamInput::take_rest_of_pipe() {
+  const std::size_t before = buffer_.size();
+  const std::size_t bytes = input_.left_in_pipe();
+  if (bytes == 0) return {};
+  TRY(input_.read_within(buffer_, bytes));
+  TRY(take_fresh(before, false));
+  if (loader_.count_reached()) buffer_.clear();  // The rest is unwanted, not an unfinished record.
+  return {};
+}
+
+Result<bool> StreamInput::read_file() {
+  InputFile file{input_.name(), {}};
+  if (options_.shape.inherits_times) file.modified = modification_time(file.name);
+  loader_.begin_input(file.name, file);
+  decoder_.begin(file.name);
+  inspected_ = false;
+  for (;;) {
+    TRY_ASSIGN(const bool is_readable, wait_for_text());
+    if (!is_readable || waiter_.must_stop()) {
+      if (waiter_.signalled_after_pause()) TRY(take_rest_of_pipe());
+      return false;
+    }
+    if (feed()) continue;
+    const std::size_t before = buffer_.size();
+    TRY_ASSIGN(const Input::Got got,
+               input_.read(buffer_, options_.rate ? Input::kRatedReadBytes : Input::kReadBytes));
+    if (got == Input::Got::kEnd) return false;
+    const bool eof = got == Input::Got::kFileEnd;
+    if (eof) waiting_.reset();
+    waiter_.note_input();
+    waiter_.note_read(buffer_.text().substr(before));
+    if (auto goes_on = take_fresh(before, eof); goes_on != true) return goes_on;
+    waiter_.downstream().poll();
+    loader_.show_progress(input_.bytes_read(), total_bytes_);
+    const bool enough = loader_.has_had_enough();
+    if (std::string dialect; eof || enough) return loader_.end_run({}, dialect) && !enough;
+  }
+}
+
+Result<void> StreamInput::read_all() {
+  for (;;) {
+    TRY_ASSIGN(const bool goes_on, read_file());
+    if (!goes_on) return {};
+    if (auto opened = input_.open_next(); !opened)
+      return pending_signal() != 0 ? Result<void>() : opened;
+  }
+}
+
+Result<void> StreamInput::run() {
+  TRY(input_.open_next());
+  if (!options_.piped && options_.framing.mode == FramingOptions::Mode::kWhole &&
+      input_.size_hint() > 0)
+    buffer_.reserve(
+        std::min(static_cast<std::size_t>(input_.size_hint()), options_.framing.record_bytes_max) +
+        (std::size_t{1} << 19));
+  if (pipes_open_input() && options_.program.pipes_all())
+    waiting_.emplace(
+        "the end of standard input, before which --pipe stores nothing; " + following_hint(),
+        Level::kRoutine);
+  auto read = read_all();
+  waiting_.reset();
+  decoder_.end();
+  return read;
+}
+
+std::int64_t StreamInput::count_rest() {
+  if (buffer_.empty() || loader_.count_reached()) return 0;
+  framer_.on_skip = nullptr;
+  std::int64_t rest = 0;
+  ParsedRecord record;
+  std::size_t used = 0;
+  for (;;) {
+    const auto step = framer_.next(buffer_.text().substr(used), false, record);
+    if (!step || step->got == Framer::Got::kNeedMore || step->got == Framer::Got::kEnd) break;
+    used += step->consumed;
+    if (step->got == Framer::Got::kRecord) ++rest;
+  }
+  buffer_.consume_front(used);
+  return rest;
+}
+
+}  // namespace spool

@@ -1,0 +1,205 @@
+#include "engine/produce/program_load_sink.h"
+
+#include <fmt/format.h>
+
+#include "base/shell_words.h"
+#include "engine/files/file_checkpoint.h"
+#include "engine/files/file_names.h"
+
+namespace spool {
+namespace {
+
+/// The record that `framer` has just returned, in the form that the results have too. It may
+/// borrow from `scratch`.
+std::string_view text_for_program(const FramingOptions& framing, const Framer& framer,
+                                  const ParsedRecord& parsed, std::string& scratch) {
+  if (framing.key_delimiter) return framer.text();
+  if (framing.mode == FramingOptions::Mode::kJson) {
+    // A string has no raw line end, so these stand between tokens.
+    scratch = framer.text();
+    std::erase_if(scratch, [](char c) { return c == '\n' || c == '\r'; });
+    return scratch;
+  }
+  if (parsed.value) return *parsed.value;
+  return framing.null_marker ? std::string_view(*framing.null_marker) : std::string_view();
+}
+
+}  // namespace
+
+Result<void> ProgramIntake::start(FileLoader* files) {
+  files_ = files;
+  target_.attach(framer_.csv(), false);
+  // With --dead-letter, a failure that stops the program is not that of one record or file.
+  if ((options_.follow || options_.framing.on_bad == FramingOptions::OnBad::kSkip) &&
+      !options_.files.empty() && !options_.names_one_file() && !options_.dead_letter &&
+      !options_.producer.transactional && !common_.account->strict() && !memory_.failure)
+    program_.on_failed_file = std::bind_front(&ProgramIntake::on_failed_file, this);
+  program_.input().has_any_topic = true;
+  const ProgramStage::Partition all{{*options_.topic, PartitionId(0)},
+                                    std::nullopt,
+                                    {&target_.topic(), ResultRoute::Copies::kKeepPartition}};
+  ProgramStage::Job job{rules_.make(), {all}, target_.dead_letters()};
+  if (options_.program.bad_records.skips(RecordFault::kRefused))
+    job.skip_note = [file = program_.resume_file()](std::int32_t source) {
+      return LoadNotes::doubt_note(file->source(source).at.partition.value(),
+                                   Doubt::kSkippedRecord);
+    };
+  if (options_.piped) {
+    // The output of a batch is parsed twice.
+    job.rules.framing.reporter = restarts_.reporter();
+    if (files != nullptr) job.rules.framing.csv.check = files->header_check();
+    job.rules.on_no_results = [this]() -> Result<void> {
+      if (!is_archive_) return {};
+      return fail(Errc::kInvalid,
+                  "--pipe: the command gave no result for a file that spool cannot unpack",
+                  {"make the command unpack it, or leave it out with --exclude " +
+                   shell_word(base_name(file_->locate()))});
+    };
+  }
+  TRY(restarts_.counting(target_.producer(), *common_.account,
+                         [&] { return program_.start(std::move(job)); }));
+  target_.begin_numbering(std::bind_front(&ProgramStage::processed, &program_));
+  if (memory_.failure) program_.leave_unfinished();
+  return {};
+}
+
+void ProgramIntake::begin_file(const InputFile& file, TextTaker::Purpose purpose) {
+  file_ = std::make_shared<InputFile>(file);
+  is_archive_ = purpose == TextTaker::Purpose::kArchive;
+}
+
+Result<bool> ProgramIntake::admit(const ParsedRecord& /*parsed*/, ProducerRecord& record,
+                                  std::string_view /*text*/) {
+  const Error* const refusal = rejects_.broker_refusal();
+  if (refusal == nullptr) return true;
+  TRY(rejects_.refuse(record, *refusal, true));
+  return false;
+}
+
+InputSource ProgramIntake::next_source(std::int64_t line) {
+  const auto [source, number] =
+      target_.numbers ? target_.numbers->upcoming() : std::pair(-1, Offset(taken()));
+  return {{source, number}, file_, line};
+}
+
+bool ProgramIntake::add(const ProducerRecord& record, std::optional<PartitionId> partition,
+                        const Failure* rejected) {
+  const InputQueue::Partition& all = program_.input()[0];
+  headers_.assign(record.headers.begin(), record.headers.end());
+  const RecordView stored{all.end, record.timestamp, record.key, record.value, &headers_};
+  const bool added = program_.add({0, all.at, stored, record.value.value_or(""),
+                                   options_.program_delimiter, record.key, partition},
+                                  next_source(framer_.position().first), rejected);
+  if (target_.numbers) target_.numbers->advance(1);
+  return added;
+}
+
+bool ProgramIntake::send(const ParsedRecord& parsed, ProducerRecord& record, TimestampMs /*now*/) {
+  if (options_.program.jq) target_.shaper()->apply_given(record, file_->name);
+  if (splits_input_ && framer_.position().second > 0) {
+    splits_input_ = false;
+    common_.reporter.warning(
+        "--input json has already split the array, so .[] in --jq splits each of its elements",
+        {"to store each element as a record, leave out .[]"});
+  }
+  if (!options_.program.jq)
+    record.value = text_for_program(options_.framing, framer_, parsed, text_);
+  if (options_.shape.source_key) record.key = file_->name;  // so that -j keeps a file's order
+  if (parsed.partition && target_.topic().obeys_named_partitions() &&
+      std::cmp_greater_equal(parsed.partition->value(), target_.topic().partition_count()) &&
+      !std::exchange(told_of_partitions_, true))
+    common_.reporter.advice(
+        fmt::format("topic '{}' has fewer partitions than the input, so results "
+                    "cannot stay in partition {}",
+                    target_.topic().name(), parsed.partition->value()),
+        {"to preserve the partitions, create the topic with --partitions N"});
+  const bool added = add(record, parsed.partition, nullptr);
+  count(1);
+  return added;
+}
+
+Result<bool> ProgramIntake::send_letter(const Rejects::Letter& letter) {
+  Failure failure{.text = letter.why.message(), .truncated = letter.truncated};
+  // The stage names the place by itself.
+  if (const std::string place = framer_.place() + ": "; failure.text.starts_with(place))
+    failure.text.erase(0, place.size());
+  return add({SystemClock().now(), std::nullopt, letter.text, {}}, std::nullopt, &failure);
+}
+
+LineSpan ProgramIntake::counted(LineSpan lines) {
+  if (target_.numbers) target_.numbers->advance(lines.count);
+  count(lines.count);
+  return lines;
+}
+
+std::optional<LineSpan> ProgramIntake::send_lines(std::string_view text, TimestampMs now) {
+  return send_lines(text, line_bytes_max_, now);
+}
+
+std::optional<LineSpan> ProgramIntake::send_lines(std::string_view text, std::size_t line_max,
+                                                  TimestampMs now) {
+  const auto lines = program_.add_lines(text, line_max, options_.shape.timestamp.value_or(now),
+                                        next_source(framer_.position().first + 1));
+  if (!lines) return std::nullopt;
+  return counted(*lines);
+}
+
+std::optional<LineSpan> ProgramIntake::send_joined(std::string_view text, std::int64_t lines,
+                                                   TimestampMs now) {
+  // A batch counts it as one record, which has the position of its last line.
+  InputSource source = next_source(framer_.position().first + 1);
+  source.origin.offset = source.origin.offset + (lines - 1);
+  text_ = text.substr(0, text.size() - (text.ends_with('\n') ? 1 : 0));
+  headers_.clear();
+  const InputQueue::Partition& all = program_.input()[0];
+  const RecordView stored{all.end, options_.shape.timestamp.value_or(now), std::nullopt, text_,
+                          &headers_};
+  if (!program_.add({0, all.at, stored, text, {}, std::nullopt, std::nullopt}, source))
+    return std::nullopt;
+  return counted({text.size(), lines});
+}
+
+std::optional<LineSpan> ProgramIntake::send_unended(std::string_view text, bool goes_on) {
+  if (!program_.add_unended(text, goes_on, next_source(framer_.position().first + 1)))
+    return std::nullopt;
+  return counted({text.size(), goes_on ? 0 : 1});
+}
+
+bool ProgramIntake::roll_back(std::int64_t records, const std::string& log) {
+  if (!program_.roll_back(target_.numbers->deferred, log)) return false;
+  count(-records);
+  rejects_.count_stored(true);
+  return true;
+}
+
+std::optional<Error> ProgramIntake::program_failure() {
+  if (!program_.program_failed() || pending_signal() != 0) return std::nullopt;
+  return program_.failure();
+}
+
+/// With a resume file the reader's position has to go back, which takes another attempt.
+bool ProgramIntake::on_failed_file(const InputFile& file, const Error& why) {
+  if (memory_.failed_file != Errc::kCancelled) memory_.failed_file = why.code;
+  holds_back_log_ = options_.resume.has_value();
+  if (holds_back_log_ &&
+      !files_->note_failure(rules_.file_number_at(program_.input()[0].committed), why))
+    return false;
+  Diagnostic told{Level::kWarning, why.summary(), why.hints};
+  told.hints.push_back(
+      options_.resume
+          ? fmt::format("other logs go on; the rest of '{}' waits for {}the next run", file.name,
+                        options_.follow ? "a change to the failed file, or " : "")
+          : fmt::format("other files go on, so give another run only the rest of '{}'", file.name));
+  return common_.account->skip_file(std::move(told), {}) && !holds_back_log_;
+}
+
+bool ProgramIntake::must_catch_up(const Error& error) {
+  if (options_.deliveries || options_.cursor || memory_.failure || pending_signal() != 0)
+    return false;
+  if (program_.stopped_within_file() ||
+      (options_.resume && program_.program_failed() && program_.unprocessed() > 0))
+    memory_.failure = error;
+  return memory_.failure.has_value();
+}
+
+}  // namespace spool

@@ -1,0 +1,187 @@
+#include "engine/produce/result_hooks.h"
+
+#include <algorithm>
+#include <fnmatch.h>
+
+#include <fmt/format.h>
+
+#include "engine/files/file_checkpoint.h"
+#include "engine/files/file_names.h"
+
+namespace spool {
+namespace {
+
+FramingOptions framing_of_results(const ProduceOptions& options) {
+  using Mode = FramingOptions::Mode;
+  const FramingOptions& given = options.framing;
+  FramingOptions out;
+  if (options.piped) {
+    out = given;
+    out.skip_lines = 0;
+    out.padded = false;
+    if (options.dead_letter) out.on_bad = FramingOptions::OnBad::kStop;  // its input goes there
+    return out;
+  }
+  if (given.mode == Mode::kJson || given.mode == Mode::kWhole) out.mode = given.mode;
+  if (given.mode != Mode::kWhole) out.delimiter = options.program_delimiter;
+  out.key_delimiter = given.key_delimiter;
+  out.null_marker = given.null_marker;
+  out.schemas = given.schemas;
+  out.tombstones = given.tombstones;
+  if (given.on_bad == FramingOptions::OnBad::kKeyless) out.on_bad = given.on_bad;
+  out.record_bytes_max = given.record_bytes_max;
+  if (options.program.jq) out.bad_hint = given.bad_hint;
+  return out;
+}
+
+/// Also for its rotations and compressed copies.
+bool is_table_name(const std::string& path) {
+  std::vector<std::string> names = rotation_bases(absolute_name(path));
+  names.push_back(path);
+  return std::ranges::any_of(names, [](const std::string& name) {
+    return ::fnmatch("*.[ct]sv", name.c_str(), FNM_CASEFOLD) == 0;
+  });
+}
+
+/// Those that follow from the options alone.
+ProgramRules fixed_rules(const ProduceOptions& options) {
+  ProgramRules rules{.options = options.program,
+                     .follows = options.follow || options.live_pipe,
+                     .is_live = options.follow || options.files.empty(),
+                     .cuts_runs = options.live_pipe,
+                     .delimiter = options.program_delimiter};
+  rules.options.to = options.topic;
+  rules.rerun_repeats = !options.resume && !options.producer.transactional;
+  rules.has_on_bad = options.framing.on_bad != FramingOptions::OnBad::kStop;
+  rules.rerun_keeps_offsets =
+      options.names_one_file() && !options.producer.transactional && !rules.has_on_bad;
+  rules.json = options.framing.mode == FramingOptions::Mode::kJson;
+  rules.reads_table = options.framing.mode == FramingOptions::Mode::kCsv;
+  rules.framing_advice = options.framing.record_start
+                             ? "with -0, a NUL byte ends each record and each result"
+                             : "--pipe gives the command the file as it is";
+  // --pipe would give the command other text than it gets now.
+  if (options.framing.mode != FramingOptions::Mode::kDelimiter || options.framing.record_start)
+    rules.filter_advice =
+        "To drop records, use --grep or --where; --pipe takes any filter, but gives it the file as "
+        "it is, and applies --input and other framing to its output";
+  rules.framing = framing_of_results(options);
+  return rules;
+}
+
+}  // namespace
+
+std::int32_t ResultRules::file_number_at(Offset offset) const {
+  const std::int32_t source = program_.input()[0].origin_of(offset).source;
+  return program_.resume_file()->source(source).at.partition.value();
+}
+
+void ResultRules::doubt_input(Offset offset, Doubt why) {
+  if (!options_.resume || options_.cursor || why == Doubt::kNone) return;
+  const std::string note = LoadNotes::doubt_note(file_number_at(offset), why);
+  // The records of a file may raise several doubts in turn, and each new note is a checkpoint.
+  const InputProgress::Notes& notes = program_.resume_file()->input().notes;
+  auto recent = notes.end();
+  recent.index -= std::min(notes.size(), static_cast<std::size_t>(Doubt::kLast));
+  if (std::find(recent, notes.end(), note) == notes.end()) program_.add_note(note);
+}
+
+void ResultRules::tell_of_start(Offset offset) {
+  const InputPlace place = program_.input().place({}, offset);
+  if (place.line <= options_.framing.skip_lines + 1 || !started_within_.insert(*place.file).second)
+    return;
+  const bool settle_helps =
+      options_.tracks_files() && !options_.settle_given && !options_.program.batched;
+  std::string text = fmt::format(
+      "--pipe: the command is started in the middle of {}, at line {}, so it sees no header or "
+      "earlier line",
+      place.file->empty() ? "the input"
+                          : fmt::format("'{}'", place.path.empty() ? *place.file : place.path),
+      place.line);
+  Hints hints;
+  if (settle_helps)
+    hints.emplace_back("for files that are written once, --settle DUR waits for all of each");
+  if (options_.program.batched)
+    hints.emplace_back("without --batch, one command gets all of the new text");
+  if (!place.file->empty() && is_table_name(*place.file))
+    return common_.reporter.warning(std::move(text), std::move(hints));
+  JobAdvice{common_.reporter, program_.resume_file()}.give("mid-file", std::move(text),
+                                                           std::move(hints));
+}
+
+/// As ProgramRules::select.
+Result<bool> ResultRules::select_result(Offset offset, ProducerRecord& record, bool is_trial) {
+  const InputFile& file = file_at(offset);
+  if (!options_.times_input()) target_.shaper()->times().select(file.log, file.modified, is_trial);
+  const auto time =
+      options_.times_results && !options_.shape.timestamp_from
+          ? target_.shaper()->times().of_line(record.value.value_or(""), record.timestamp)
+          : record.timestamp;
+  record.timestamp = time.value_or(record.timestamp);
+  if (filter_) {
+    target_.shaper()->apply_given(record, file.name);
+    TRY_ASSIGN(const auto verdict, filter_->test(record, *options_.topic, file.evidence.get()));
+    if (verdict == InputFilter::Verdict::kFilteredInDoubt)
+      doubt_input(offset, Doubt::kMistypedFilter);
+    if (verdict != InputFilter::Verdict::kWanted) return false;
+  }
+  TRY(time);
+  return true;
+}
+
+void ResultRules::add_shaping(ProgramRules& rules) {
+  const bool filters = options_.piped && options_.filter;
+  if (filters) filter_.emplace(*options_.filter, rules.reads_table, false);
+  const bool counts_results = options_.after && (options_.filter || options_.follow ||
+                                                 target_.topic().config().retention_bytes() >= 0);
+  rules.shaper = target_.shaper();
+  if (ResumeFile* const file = program_.resume_file())
+    rules.keeps_unchanged_keys = file->keeps_old_rules(
+        options_.shape.key_from &&
+        (rules.json || options_.framing.mode == FramingOptions::Mode::kFormat));
+  if (options_.shape.source_key || options_.shape.source_header)
+    rules.file_name = [this](Offset offset) -> std::string_view { return file_at(offset).name; };
+  if (filters || options_.shape.timestamp_format || options_.shape.timestamp_from)
+    rules.select = std::bind_front(&ResultRules::select_result, this);
+  if (options_.resume && (!target_.shaper()->is_identity() || filters || counts_results ||
+                          rules.framing.mode != FramingOptions::Mode::kDelimiter))
+    rules.on_shaped = [this](const ProducerRecord& record) {
+      doubt_input(
+          record.origin.offset,
+          target_.retention->add({1, record.bytes(), record.timestamp, {}}, SystemClock().now()));
+    };
+}
+
+ProgramRules ResultRules::make() {
+  ProgramRules rules = fixed_rules(options_);
+  target_.attach(rules.framing.csv, true);
+  rules.chooses_singly = options_.chooses_singly();
+  rules.on_doubt = [this](Doubt doubt, Offset from, Offset to) {
+    for (Offset offset = from; offset < to; offset = offset + 1)
+      doubt_input(offset, doubt);
+  };
+  if (options_.resume)
+    rules.evidence = [this](Offset offset) { return file_at(offset).evidence.get(); };
+  add_shaping(rules);
+  rules.on_skip = [this](Offset offset, Error why) {
+    if (!common_.account->strict()) doubt_input(offset, Doubt::kSkippedRecord);
+    common_.account->take();
+    return common_.account->skip(Account::Cause::kBadInput, std::move(why));
+  };
+  if (!options_.piped) return rules;
+
+  rules.on_start = std::bind_front(&ResultRules::tell_of_start, this);
+  if (rules.framing.mode != FramingOptions::Mode::kCsv) return rules;
+  rules.dialect = [this](Offset offset) {
+    return ProgramRules::Dialect{file_at(offset).dialect, program_.input().place({}, offset).line >
+                                                              options_.framing.skip_lines + 1};
+  };
+  rules.keep_dialect = [this](Offset offset, const std::string& dialect) {
+    if (!dialect.empty() && std::exchange(file_at(offset).dialect, dialect) != dialect &&
+        options_.resume)
+      program_.add_note(LoadNotes::dialect_note(file_number_at(offset), dialect));
+  };
+  return rules;
+}
+
+}  // namespace spool

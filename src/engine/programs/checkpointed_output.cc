@@ -1,0 +1,540 @@
+#include "engine/programs/checkpointed_output.h"
+
+#include <algorithm>
+#include <sys/statvfs.h>
+
+#include <fmt/format.h>
+
+#include "base/check.h"
+#include "io/posix_fs.h"
+
+namespace spool {
+namespace {
+
+/// A later checkpoint replaces the last of so many.
+constexpr std::size_t kDeferredMax = 3;
+constexpr std::size_t kWindowMax = std::size_t{24} << 20;
+/// A window is one transaction on a cluster, so it follows the pace of the link.
+constexpr std::size_t kWindowMin = std::size_t{32} << 10;
+constexpr std::size_t kWindowFirst = std::size_t{256} << 10;
+constexpr std::int64_t kWindowCommitMs = 2000;
+/// Of large output, a part is committed after so long.
+constexpr std::int64_t kPartMs = 500;
+constexpr std::size_t kPartCheckBytes = std::size_t{8} << 10;
+/// Results without keys move on to another partition after about a batch.
+constexpr std::size_t kRotateBytes = std::size_t{1} << 20;
+/// A larger file of results is not kept for the next commit.
+constexpr std::int64_t kResultsKeptMax = std::int64_t{64} << 20;
+
+/// The results of a window wait in a file, which must not take the space that storing them needs.
+std::size_t window_for_disk(const ResumeFile* file) {
+  constexpr std::size_t kShareOfFreeSpace = 8;
+  struct statvfs disk{};
+  if (file == nullptr || ::statvfs(parent_path(file->options.path).c_str(), &disk) != 0)
+    return kWindowMax;
+  return std::clamp<std::size_t>(disk.f_bavail * disk.f_frsize / kShareOfFreeSpace, kWindowMin,
+                                 kWindowMax);
+}
+
+bool always_seals(Producer& target) {
+  return target.resume_file() != nullptr && target.directory() != nullptr;
+}
+
+/// Whether the results of an earlier run are numbered, as they are in a directory.
+bool has_numbered_results(const ResumeFile& file) {
+  return !file.is_for_cluster() || !file.target().unsaved.empty();
+}
+
+HeldResults held_results_for(Producer& target, Backend& backend, bool in_parts) {
+  const ResumeFile* const file = target.resume_file();
+  const bool named = always_seals(target) ||
+                     (file != nullptr && (in_parts || !file->target().unsaved.empty() ||
+                                          (file->input().program && file->input().program->held)));
+  HeldResults out(named ? file->fs() : posix_fs(), named ? file->results_path() : "",
+                  backend.scratch_dir(), [&target] { return target.await_checkpoint(); });
+  out.writes_back = always_seals(target);
+  if (named) out.mirror = file->mirror();
+  return out;
+}
+
+/// More commits than can be unsaved at once.
+constexpr std::size_t kCountsKept = 4;
+
+}  // namespace
+
+StageCommits::StageCommits(Producer& target, InputQueue& queue, Backend& backend, bool piped,
+                           const Common& common, ResultRefusal& refusal)
+    : target_(target),
+      queue_(queue),
+      common_(common),
+      refusal_(refusal),
+      file_(target.resume_file()),
+      piped_(piped),
+      follows_link_(file_ != nullptr && backend.store() == nullptr && !piped),
+      window_bytes_(follows_link_ ? kWindowFirst : window_for_disk(file_)),
+      held_(held_results_for(target, backend, piped || refusal.seals_first)) {}
+
+Result<void> StageCommits::load_sealed() {
+  const auto mark = std::exchange(program_.held, std::nullopt);
+  if (held_.path().empty() || (results_ < 0 && !mark)) return {};
+  TRY_ASSIGN(const auto note, held_.load());
+  const auto sealed = parse_resume_state(note.value_or(""), held_.path(), file_->options.kind);
+  Parts parts{file_->input()};
+  parts.before.program = program_;
+  // Otherwise a checkpoint has passed them, or they belong to another job.
+  bool pending = sealed && sealed->done.input.program;
+  if (pending) {
+    parts.sealed = *sealed->done.input.program;
+    if (!parts.sealed.held) parts.sealed.held = InputProgress::Held{0, *held_.seal_id()};
+  }
+  if (mark) {
+    parts.stored = mark->stored;
+    pending = pending && mark->seal == parts.sealed.held->seal;
+    if (!pending)
+      TRY(file_->decide(
+          fmt::format("the target has only a part of the output of --pipe, and '{}' with the rest "
+                      "is missing or has other results",
+                      held_.path()),
+          "run the command again, so that this part is repeated", ""));
+  } else {
+    pending =
+        pending && sealed->done.input.sources.size() == 1 &&
+        sealed->done.input.sources.front().producer_id == file_->source(results_).producer_id &&
+        sealed->done.input.sources.front().next == file_->source(results_).next;
+  }
+  if (!pending) {
+    held_.clear();
+    if (!note) held_.remove();  // it may have filled the disk
+    return {};
+  }
+  parts_ = std::move(parts);
+  program_ = *sealed->done.input.program;
+  program_.held.reset();
+  held_records_ = sealed->done.target.count;
+  sealed_topics_.emplace(sealed->done.input.notes.begin(), sealed->done.input.notes.end());
+  return {};
+}
+
+Result<void> StageCommits::load() {
+  if (file_ == nullptr) return {};
+  auto& sources = file_->input().sources;
+  program_ = file_->input().program.value_or(InputProgress::Program());
+  if (has_numbered_results(*file_)) results_ = file_->input().results_source();
+  TRY(load_sealed());
+  for (const auto& [source, last] : program_.processed) {
+    if (source >= std::ssize(sources))
+      return fail(Errc::kConflict, fmt::format("'{}' is damaged", file_->options.path));
+    if (!is_replay()) unverified_.insert(source);
+  }
+  if (!is_replay()) return {};
+  advance_sources(sources);
+  program_.processed.clear();
+  return {};
+}
+
+Result<void> StageCommits::start(Targets targets) {
+  targets_ = std::move(targets);
+  for (const ResultRoute& route : targets_.routes)
+    if (std::ranges::count(topics_, route.topic) == 0) topics_.push_back(route.topic);
+  if (targets_.dead_letters != nullptr) topics_.push_back(targets_.dead_letters);
+  if (file_ == nullptr) return {};
+  auto stored = store_sealed();
+  if (!stored && target_.refused())
+    stored = fail(stored.error().at(fmt::format("a result that is held in '{}'", held_.path())));
+  return note(stored);
+}
+
+Result<void> StageCommits::store_sealed() {
+  if (always_seals(target_) && results_ < 0) results_ = file_->add_results_source();
+  saved_ = file_->input();
+  const auto unsaved = [&](std::int32_t source) {
+    const auto last = topics_.front()->stored_ahead(source, std::nullopt);
+    return last.value_or(Offset(-1)) + 1 - file_->source(source).next;
+  };
+  for (std::int32_t source = 0; source < std::ssize(saved_.sources); ++source)
+    if (source != results_ && unsaved(source) > 0)
+      return fail(Errc::kConflict,
+                  fmt::format("the {} with '{}' was interrupted, and had no program",
+                              job_of(file_->options.kind), file_->options.path),
+                  {"finish it without a program"});
+  std::int64_t letters = 0;
+  if (sealed_topics_) {
+    std::vector<TopicProducer*> to;
+    for (const std::string& name : *sealed_topics_) {
+      TRY_ASSIGN(to.emplace_back(), name == "-" ? nullptr : target_.open_topic(name));
+    }
+    if (results_ < 0 || file_->is_for_cluster())
+      TRY(save_part(Producer::Save::kNow));  // a cluster's first epoch
+    if (passes_refusals()) TRY(remove_refused(to));
+    TRY_ASSIGN(letters, count_letters(to));
+    numbers_held_ = true;
+    TRY(send(to));
+  }
+  if (const std::int64_t count = results_ < 0 ? 0 : unsaved(results_); count > 0) {
+    TRY(file_->decide(fmt::format("the target has {} results that the file does not know, and '{}' "
+                                  "is missing or has others",
+                                  count, held_.path()),
+                      "process their records again, so that those results may be repeated", ""));
+    file_->source(results_).next = file_->source(results_).next + count;
+  }
+  if (!sealed_topics_) return {};
+  TRY(save(Producer::Save::kNow));
+  count_sealed(letters);
+  return {};
+}
+
+std::optional<Offset> StageCommits::processed(std::int32_t source) const {
+  const auto found = program_.processed.find(source);
+  return found == program_.processed.end() ? std::nullopt : std::optional(found->second.offset);
+}
+
+std::int64_t StageCommits::count_processed() const {
+  std::int64_t sum = 0;
+  for (std::int32_t source = 0; source < std::ssize(saved_.sources); ++source)
+    if (!file_->source(source).is_results)
+      sum +=
+          std::max(file_->source(source).next, processed(source).value_or(Offset(-1)) + 1).value();
+  return sum;
+}
+
+Result<void> StageCommits::verify(const InputSource& source, std::uint64_t checksum) {
+  const Witness last = program_.processed.at(source.origin.source);
+  unverified_.erase(source.origin.source);
+  if (last.value == kAnyRecord || checksum == kAnyRecord || last.value == checksum) return {};
+  TRY(file_->decide(
+      fmt::format("the first {} records of '{}' were processed, but the last of them "
+                  "is now another one, so lines before it were added, removed or changed",
+                  last.offset.value() + 1, source.file->name),
+      "", "continue after that many records"));
+  return {};
+}
+
+void StageCommits::poll() {
+  target_.poll();
+  if (!flushed_) flushed_ = target_.flush();
+  if (status_ && target_.failed()) note(target_.finish());
+}
+
+QueuedHead StageCommits::head_for(TopicProducer& topic, PartitionId partition,
+                                  const RecordOrigin& origin, std::size_t bytes) {
+  if ((unrotated_bytes_ += bytes) >= kRotateBytes) {
+    unrotated_bytes_ = 0;
+    topic.rotate();
+  }
+  return {.offset = origin.offset.value(),
+          .source = origin.source,
+          .partition = partition.value(),
+          .topic = static_cast<std::int32_t>(std::ranges::find(topics_, &topic) - topics_.begin())};
+}
+
+Result<void> StageCommits::add_lines(TopicProducer& topic, PartitionId partition,
+                                     const ResultLines& lines) {
+  QueuedHead head = head_for(topic, partition, lines.first, lines.text.size());
+  head.timestamp = lines.timestamp.value();
+  return held_.add_lines(head, lines.text);
+}
+
+void StageCommits::discard() {
+  held_.clear();
+  // They may have filled the disk. Results that were sealed before them are stored by now.
+  if (piped_ && status_ && note(target_.await_checkpoint())) held_.remove();
+}
+
+std::string StageCommits::seal_note(const std::vector<TopicProducer*>& to,
+                                    const InputProgress::Program& program) const {
+  ResumeState note;
+  note.kind = file_->options.kind;
+  if (results_ >= 0) note.done.input.sources = {file_->source(results_)};
+  note.done.input.program = program;
+  note.done.target.count = held_records_;
+  for (const TopicProducer* topic : to) {
+    const bool is_aside = targets_.aside != nullptr && topic == targets_.dead_letters;
+    note.done.input.notes.push_back(topic == nullptr || is_aside ? "-" : topic->name());
+  }
+  return format_resume_state(note);
+}
+
+Result<void> StageCommits::begin_aside() {
+  if (file_ == nullptr) return {};
+  TRY(target_.await_checkpoint());
+  return file_->begin_dead_letters();
+}
+
+Result<void> StageCommits::send_aside() {
+  bool any = false;
+  TRY(held_.each([&](const QueuedHead& head, const ProducerRecord& record) -> Result<void> {
+    if (head.topic + 1 != std::ssize(topics_)) return {};
+    if (!std::exchange(any, true)) TRY(begin_aside());
+    (void)topics_.back()->send(PartitionId(head.partition), record);  // the checkpoint fails too
+    return {};
+  }));
+  return any ? targets_.aside->checkpoint({}, Producer::Save::kNow) : Result<void>();
+}
+
+Result<void> StageCommits::save_part(Producer::Save save) {
+  if (!held_.seal_id()) TRY(seal());
+  InputProgress::Program& program = *parts_->before.program;
+  if (is_replay()) program.processed.clear();
+  program.held = parts_->sealed.held.value_or(InputProgress::Held{0, *held_.seal_id()});
+  program.held->stored = parts_->stored;
+  return save_as(parts_->before, save);
+}
+
+/// Leaves out the results whose topic is null.
+Result<void> StageCommits::send(const std::vector<TopicProducer*>& to) {
+  traces_input_ = results_ < 0 && target_.directory() == nullptr && !piped_ && !parts_;
+  std::int64_t stored_before = parts_ ? parts_->stored : 0;
+  std::int64_t position = 0;  // a block has fewer lines than bytes, so this can number them
+  std::int64_t part_ms = steady_ms();
+  std::size_t unchecked_bytes = 0;
+  const auto send_one = [&](const QueuedHead& head, ProducerRecord& record) -> Result<void> {
+    if (numbers_held_) record.origin.offset = Offset(position);
+    position += static_cast<std::int64_t>(head.bytes());
+    if (stored_before-- > 0) return {};
+    if (parts_ && unchecked_bytes >= std::min(kPartCheckBytes, common_.part_bytes)) {
+      if (std::exchange(unchecked_bytes, 0) >= common_.part_bytes ||
+          target_.checkpoint_due(steady_ms() - part_ms >= kPartMs)) {
+        TRY(save_part(Producer::Save::kBeside));
+        part_ms = steady_ms();
+      }
+    }
+    unchecked_bytes += head.bytes();
+    if (parts_) ++parts_->stored;
+    TopicProducer* const topic = to.at(static_cast<std::size_t>(head.topic));
+    if (head.partition == kGap && results_ >= 0)
+      file_->source(results_).next = file_->source(results_).next + 1;
+    if (topic == nullptr) return {};
+    if (results_ >= 0) record.origin = {results_, file_->source(results_).next};
+    if (traces_input_) record.origin = queue_[head.source].origin_of(Offset(head.offset));
+    const PartitionId partition(head.partition);
+    const std::int64_t before = results_ >= 0 ? topic->sent() : 0;
+    const auto send_now = [topic, partition,
+                           lines = head.key_bytes == QueuedHead::kLines](const ProducerRecord& r) {
+      return lines ? send_lines(*topic, partition, {*r.value, r.timestamp, r.origin})
+                   : topic->send(partition, r);
+    };
+    const bool sent = deferred_results_ != nullptr && deferred_results_->is_active()
+                          ? deferred_results_->add(record, send_now)
+                          : send_now(record);
+    if (results_ >= 0)
+      file_->source(results_).next = record.origin.offset + (topic->sent() - before);
+    if (sent) return {};
+    TRY(target_.finish());
+    return fail(Errc::kCancelled, "cancelled");
+  };
+  TRY(held_.each(send_one));
+  held_.clear();
+  parts_.reset();
+  return {};
+}
+
+/// Notes the last processed record of each source. Nothing is saved yet.
+Result<void> StageCommits::advance(const InputPositions& positions, const std::string& mark) {
+  if (targets_.before_commit) TRY(targets_.before_commit());
+  for (const auto& [id, next] : positions) {
+    if (file_ != nullptr)
+      queue_.each_last(id, next, [&](const RecordOrigin& origin, std::uint64_t checksum) {
+        program_.processed[origin.source] = {origin.offset, checksum};
+      });
+    if (mark.empty()) program_.marks.erase(queue_[id].at);
+    if (!mark.empty()) program_.marks[queue_[id].at] = mark;
+  }
+  return {};
+}
+
+/// Saves the positions, once their results are sent.
+Result<void> StageCommits::pass(const InputPositions& positions) {
+  for (const auto& [id, next] : positions)
+    queue_.drop(id, next);
+  return file_ != nullptr ? save(Producer::Save::kBeside) : Result<void>();
+}
+
+Result<void> StageCommits::store(const InputPositions& positions) {
+  note_counts();
+  const std::int64_t bytes = held_.bytes();
+  if ((piped_ || refusal_.seals_first) && file_ != nullptr && bytes > 0 &&
+      !target_.is_transactional()) {
+    parts_ = Parts{saved_};
+    parts_->before.program = program_;
+  }
+  TRY(advance(positions, {}));
+  if (bytes > 0) {
+    std::vector<TopicProducer*> to = topics_;
+    if (targets_.aside != nullptr) TRY(send_aside());
+    if (targets_.aside != nullptr) to.back() = nullptr;
+    // The commit point in a directory. It must precede forget_passed(), because a rerun starts
+    // from the checkpoint that the file has now.
+    if (always_seals(target_)) TRY(seal());
+    numbers_held_ = parts_ && refusal_.seals_first;
+    if (numbers_held_) TRY(save_part(Producer::Save::kNow));
+    TRY(send(to));
+  }
+  TRY(pass(positions));
+  if (bytes <= kResultsKeptMax) return {};
+  TRY(target_.await_checkpoint());
+  held_.remove();
+  return {};
+}
+
+Result<ProgramOutput::Commit> StageCommits::commit(const InputPositions& positions) {
+  const std::size_t before = queue_.bytes();
+  const std::int64_t began = steady_ms();
+  if (!status_ || !note(store(positions))) return fail(Errc::kCancelled, "the target has failed");
+  flushed_ = target_.flush();
+  for (TopicProducer* topic : topics_)
+    topic->rotate();
+  const std::size_t bytes = before - queue_.bytes();
+  const std::int64_t ms = std::max<std::int64_t>(steady_ms() - began, 1);
+  if (follows_link_ && (ms > kWindowCommitMs || 2 * bytes >= window_bytes_))
+    window_bytes_ =
+        std::clamp(bytes * kWindowCommitMs / static_cast<std::size_t>(ms), kWindowMin, kWindowMax);
+  return Commit::kDone;
+}
+
+Result<bool> StageCommits::set_mark(int id, Offset position, const std::string& text) {
+  const InputPositions one{{id, position}};
+  if (status_ && note(advance(one, text)) && note(pass(one))) return true;
+  return fail(Errc::kCancelled, "the target has failed");
+}
+
+Result<std::optional<std::string>> StageCommits::mark(int id) {
+  const auto found = program_.marks.find(queue_[id].at);
+  return std::optional(found == program_.marks.end() ? std::string() : found->second);
+}
+
+void StageCommits::defer_checkpoint(const InputProgress& input) {
+  Deferred now{input};
+  for (const InputQueue::Partition& p : queue_.partitions)
+    now.ends.push_back(p.end);
+  if (!deferred_.empty() && (deferred_.size() >= kDeferredMax || deferred_.back().ends == now.ends))
+    deferred_.pop_back();
+  deferred_.push_back(std::move(now));
+}
+
+void StageCommits::add_note(const std::string& text) {
+  if (!status_ || file_ == nullptr ||
+      (!file_->input().notes.empty() && file_->input().notes.back() == text))
+    return;
+  file_->input().notes.push_back(text);
+  saved_.notes.push_back(text);
+  for (Deferred& checkpoint : deferred_)
+    checkpoint.input.notes.push_back(text);
+  if (note(save(Producer::Save::kBeside))) note(target_.await_checkpoint());
+}
+
+bool StageCommits::has_due_checkpoint() const {
+  return !deferred_.empty() &&
+         std::ranges::equal(queue_.partitions, deferred_.front().ends,
+                            [](const auto& p, Offset end) { return p.committed >= end; });
+}
+
+/// A replay can start at any offset, so its checkpoint says all.
+void StageCommits::advance_sources(SharedList<InputProgress::Source>& sources) const {
+  for (const auto& [number, last] : program_.processed)
+    if (InputProgress::Source& source = sources.change(static_cast<std::size_t>(number));
+        source.next <= last.offset) {
+      source.next = last.offset + 1;
+      source.last = last;
+    }
+}
+
+void StageCommits::forget_passed() {
+  std::erase_if(program_.processed, [&](const auto& entry) {
+    const auto& [source, last] = entry;
+    if (last.offset >= saved_.source(source).next) return false;
+    if (unverified_.erase(source) > 0)
+      file_->reporter().warning(
+          fmt::format("a file was replaced or cut after an interrupted run had "
+                      "processed {} of its records; their results stay",
+                      last.offset.value() + 1));
+    return true;
+  });
+}
+
+Result<void> StageCommits::save(Producer::Save save, bool input_ended) {
+  for (; has_due_checkpoint(); deferred_.pop_front())
+    saved_ = std::move(deferred_.front().input);
+  if (file_ == nullptr) return target_.checkpoint(saved_, save);
+  if (is_replay()) advance_sources(saved_.sources);
+  if (!is_replay()) forget_passed();
+  saved_.program = program_;
+  if (is_replay()) saved_.program->processed.clear();
+  const bool last = save == Producer::Save::kLast;
+  const bool settled =
+      last && !is_ahead() && program_.marks.empty() && queue_.uncommitted() == 0 && !unfinished;
+  if (settled) saved_.program.reset();
+  saved_.ended = input_ended && deferred_.empty();
+  TRY(save_as(saved_, save));
+  if (last) held_.remove();
+  return {};
+}
+
+/// Saves `input` with the present count of results.
+Result<void> StageCommits::save_as(InputProgress& input, Producer::Save save) {
+  // A job that has moved from a cluster gains the source of its results while it stores them.
+  for (auto added = static_cast<std::int32_t>(input.sources.size()); added <= results_; ++added)
+    input.sources.push_back(file_->source(added));
+  if (results_ >= 0) input.sources.set(static_cast<std::size_t>(results_), file_->source(results_));
+  file_->end_dead_letters();
+  return target_.checkpoint(input, save);
+}
+
+/// Grows with each commit. It visits only the sources that differ from those of the last call.
+std::int64_t StageCommits::total_progress(const InputProgress& input) {
+  const auto position = [](const InputProgress::Source& s) {
+    return s.is_results ? 0 : s.next.value();
+  };
+  summed_.each_difference(input.sources, [&](std::size_t i) { sum_ -= position(summed_[i]); });
+  input.sources.each_difference(summed_,
+                                [&](std::size_t i) { sum_ += position(input.sources[i]); });
+  summed_ = input.sources;
+  std::int64_t ahead = 0;
+  if (input.program)
+    for (const auto& [number, last] : input.program->processed)
+      if (number < std::ssize(input.sources) && !input.source(number).is_results)
+        ahead += std::max<std::int64_t>(last.offset + 1 - input.source(number).next, 0);
+  return sum_ + ahead;
+}
+
+void StageCommits::note_counts() {
+  // A transaction may span any number of commits, and is undone up to its first.
+  if (file_ != nullptr && target_.is_transactional() && !counts_.empty() &&
+      counts_.back().first >= total_progress(file_->state().done.input))
+    return;
+  if (counts_.size() == kCountsKept) counts_.pop_front();
+  counts_.emplace_back(total_progress(saved_), common_.account->totals());
+}
+
+void StageCommits::uncount_unsaved() {
+  // After an outage a pending commit may turn out to have succeeded.
+  if (file_ == nullptr || (file_->state().pending && !target_.refused())) return;
+  const std::int64_t saved = total_progress(file_->state().done.input);
+  const auto first = std::ranges::find_if(counts_, [&](const auto& c) { return c.first >= saved; });
+  if (first == counts_.end()) return;
+  Account& account = *common_.account;
+  account.drop(first->second.dropped - account.totals().dropped);
+  account.process(first->second.processed - account.totals().processed, 0);
+  account.dead_letter(first->second.dead_lettered - account.totals().dead_lettered);
+  counts_.clear();
+}
+
+Result<std::int64_t> StageCommits::count_letters(const std::vector<TopicProducer*>& to) {
+  std::int64_t count = 0;
+  if (targets_.dead_letters == nullptr) return count;
+  TRY(held_.each([&](const QueuedHead& head, const ProducerRecord& /*record*/) -> Result<void> {
+    const TopicProducer* const topic = to.at(static_cast<std::size_t>(head.topic));
+    if (topic == targets_.dead_letters || (topic == nullptr && head.partition != kGap)) ++count;
+    return {};
+  }));
+  return count;
+}
+
+/// A result that was refused takes the place of one input record.
+void StageCommits::count_sealed(std::int64_t letters) {
+  const std::int64_t records = std::max(held_records_, letters);
+  common_.account->take(records);
+  common_.account->process(records - letters, 0);
+  common_.account->dead_letter(letters);
+}
+
+}  // namespace spool

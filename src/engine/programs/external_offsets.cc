@@ -1,0 +1,84 @@
+#include "engine/programs/external_offsets.h"
+
+#include <fmt/format.h>
+
+#include "backend/signals.h"
+#include "base/clock.h"
+#include "base/job_pulse.h"
+#include "base/long_wait.h"
+#include "base/text_file.h"
+#include "engine/consume/offsets_file.h"
+#include "engine/programs/failure_hints.h"
+#include "format/escapes.h"
+#include "format/values.h"
+#include "runtime/engine_context.h"
+
+namespace spool {
+namespace {
+
+constexpr std::size_t kOwnOffsetsBytesMax = std::size_t{16} << 20;
+constexpr std::size_t kShownLineBytes = 80;
+constexpr int kOwnOffsetsPollMs = 50;
+
+Result<PartitionOffsets> parse_own_offsets(std::string_view text) {
+  PartitionOffsets out;
+  for (const std::string_view line : split(text, '\n')) {
+    if (line.find_first_not_of(" \t\r") == std::string_view::npos) continue;
+    const auto entry = parse_offset_line(line);
+    if (!entry || out.insert(*entry).first->second != entry->second)
+      return fail(
+          Errc::kInvalid,
+          fmt::format("--offsets-from: the line {} {}", in_quotes(line.substr(0, kShownLineBytes)),
+                      entry ? "contradicts an earlier one" : "is not TOPIC PARTITION OFFSET"));
+  }
+  return out;
+}
+
+}  // namespace
+
+OwnOffsets::OwnOffsets(const GroupOptions& options, const Common& common, std::string scratch_dir)
+    : options_(options),
+      reporter_(common.reporter),
+      launcher_(options_, common, std::move(scratch_dir)) {
+  options_.exec = options.offsets_from;
+  options_.run.clear();
+  options_.pipe = false;
+}
+
+Result<std::optional<PartitionOffsets>> OwnOffsets::ask() {
+  if (steady_ms() < due_ms_) return std::nullopt;
+  const std::unique_ptr<Process> process = launcher_.make();
+  Process& command = *process;
+  TRY(command.start(Process::Output::kPipe, {}));
+  command.close_input();
+  const LongWait waiting("the command of --offsets-from", Level::kEvent);
+  Buffer output;
+  for (const std::int64_t since = steady_ms();;) {
+    const bool ended = command.poll().has_value();
+    TRY_ASSIGN(const std::size_t got, command.read(output));
+    if (output.size() > kOwnOffsetsBytesMax)
+      return fail(Errc::kTooLarge, fmt::format("--offsets-from: more than {} MiB of output",
+                                               kOwnOffsetsBytesMax >> 20));
+    if (ended && got == 0) break;
+    if (steady_ms() - since >= options_.exec_timeout_ms.value_or(INT64_MAX)) command.stop(true);
+    WaitSet wait{{}, kOwnOffsetsPollMs};
+    command.prepare_wait(wait, false, true);
+    wait.wait();
+  }
+  const CommandEnd& end = *command.poll();
+  const Outcome outcome = outcome_of(end, options_, pending_signal() != 0);
+  if (outcome == Outcome::kDone) {
+    attempts_ = {};
+    return parse_own_offsets(output.text());
+  }
+  const std::string why = "--offsets-from: " + describe_failure(end, options_, 0, false);
+  if (outcome != Outcome::kTryLater) return fail(program_failure(why));
+  ++attempts_.waits;
+  const std::int64_t delay_ms = attempts_.delay_ms(outcome, options_);
+  reporter_.event(fmt::format("{}; retrying in {} ms", why, delay_ms));
+  job_pulse::note_retry(job_pulse::Retry::kProgram, why, delay_ms);
+  due_ms_ = steady_ms() + delay_ms;
+  return std::nullopt;
+}
+
+}  // namespace spool

@@ -1,0 +1,304 @@
+#include "engine/programs/program_driver.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "engine/programs/failure_hints.h"
+#include "engine/programs/result_builder.h"
+
+namespace spool {
+namespace {
+
+/// The caller waits while so much is not delivered to the program.
+constexpr std::size_t kUndeliveredMax = std::size_t{256} << 10;
+constexpr std::size_t kBlocksPerWindow = 8;
+
+}  // namespace
+
+ProgramStage::ProgramStage(Producer& target, const GroupOptions& options, Backend& backend,
+                           const Common& common, ResultRefusal& refusal)
+    : target_(target),
+      rules_{options},
+      queue_(*common.account, rules_),
+      commits_(target, queue_, backend, options.pipe, common, refusal),
+      wiring_{rules_, common, queue_, commits_, backend.scratch_dir()} {}
+
+Result<std::unique_ptr<ProgramStage>> ProgramStage::open(Producer& target,
+                                                         const GroupOptions& options,
+                                                         Backend& backend, const Common& common,
+                                                         ResultRefusal& refusal) {
+  std::unique_ptr<ProgramStage> out(new ProgramStage(target, options, backend, common, refusal));
+  TRY(out->commits_.load());
+  return out;
+}
+
+Result<void> ProgramStage::start(Job job) {
+  CHECK(phase_ == Phase::kOpening);
+  // No topic has matched yet, and another attempt follows once one has.
+  if (job.partitions.empty()) return {};
+  rules_ = std::move(job.rules);
+  StageCommits::Targets targets{{},
+                                job.dead_letters,
+                                job.aside,
+                                std::move(job.before_commit),
+                                std::move(job.skip_note),
+                                rules_.options.bad_records};
+  for (const Partition& p : job.partitions)
+    targets.routes.push_back(p.route);
+  TRY(with_refusal_hints(commits_.start(std::move(targets))));
+  for (const Partition& p : job.partitions) {
+    queue_.partitions.push_back({p.at, p.start ? *p.start : Offset(commits_.count_processed())});
+    queue_.topics.insert(p.at.topic);
+  }
+  wiring_.late_advice.file = resume_file();
+  runner_ = make_runner(wiring_);
+  TRY(runner_->settle());
+  phase_ = Phase::kRunning;
+  return {};
+}
+
+/// Gives the runner what it takes, and lets it work. Does not block.
+void ProgramStage::step() {
+  while (phase_ == Phase::kRunning && pending_signal() == 0) {
+    const bool expects_more =
+        flowing_ && !queue_.is_pressed &&
+        (queue_.partitions.size() == 1 || queue_.undelivered_bytes() < kUndeliveredMax);
+    if (!queue_.deliver(*runner_, expects_more)) {
+      stop();
+      recover();
+    } else if (const auto polled = runner_->poll(); !polled) {
+      abandon(polled.error());
+    } else if (!queue_.can_deliver(*runner_)) {
+      return;
+    }
+  }
+}
+
+/// Ends the program. What it has completed is committed.
+void ProgramStage::stop() {
+  CHECK(phase_ == Phase::kRunning);
+  phase_ = Phase::kStopped;
+  const auto finished = runner_->finish(program_status_.has_value());
+  const auto cancelled = [](const Result<void>& r) {
+    return !r && r.error().code == Errc::kCancelled;
+  };
+  // Of parallel jobs that have failed, finish() names the one where the results end.
+  const bool parallel = rules_.options.jobs > 1 && !rules_.options.stream;
+  if (program_status_ || (parallel && cancelled(program_status_) && cancelled(finished)))
+    program_status_ = finished;
+  const auto failed = std::exchange(wiring_.failed_record, std::nullopt);
+  if (failed && !program_status_ && resume_file() != nullptr && resume_file()->options.is_users)
+    add_resumed_skip_hint(rules_, *failed, program_status_.error().hints);
+}
+
+void ProgramStage::abandon(const Error& why) {
+  if (phase_ != Phase::kRunning) return;
+  program_status_ = fail(why);
+  stop();
+  recover();
+}
+
+/// After a failure: starts another runner, if on_failed_file lets the other files go on.
+void ProgramStage::recover() {
+  if (!on_failed_file || !program_failed() || pending_signal() != 0) return;
+  const auto file = queue_.first_uncommitted_file();
+  if (!file || (failure().code != Errc::kCancelled && !is_bad_record(failure()))) return;
+  const GroupOptions& options = rules_.options;
+  const bool mixes_files = options.stream || (options.batch > 1 && !options.pipe);
+  if (mixes_files && queue_.separate_files()) {
+    wiring_.reporter().event(
+        "the command has failed on the records of several files; trying each file alone");
+  } else if (on_failed_file(*file, failure())) {
+    queue_.hold_back(file->log);
+  } else {
+    return;
+  }
+  restart_runner();
+}
+
+bool ProgramStage::roll_back(const DeferredRecords& records, const std::string& log) {
+  abandon({Errc::kCancelled, 0, "cancelled"});
+  if (!records.is_active() || !commits_.status() || pending_signal() != 0) return false;
+  queue_.hold_back(log);
+  queue_.release(log);
+  commits_.roll_back();
+  restart_runner();
+  return phase_ == Phase::kRunning;
+}
+
+Result<void> ProgramStage::drain() {
+  press_until([&] { return queue_.uncommitted() == 0; });
+  TRY(status());
+  return queue_.uncommitted() > 0 ? fail(Errc::kCancelled, "cancelled") : Result<void>();
+}
+
+void ProgramStage::restart_runner() {
+  runner_.reset();
+  commits_.discard();
+  wiring_.account().give_back_pending();
+  runner_ = make_runner(wiring_);
+  program_status_ = runner_->settle();
+  if (program_status_) phase_ = Phase::kRunning;
+}
+
+void ProgramStage::run_until(const std::function<bool()>& done) {
+  for (poll(); phase_ == Phase::kRunning && pending_signal() == 0 && !done(); poll()) {
+    WaitSet wait;
+    wait.add(signal_fd());
+    prepare_wait(wait);
+    wait.wait();
+  }
+}
+
+/// Makes the runner commit without waiting for more records.
+void ProgramStage::press_until(const std::function<bool()>& done) {
+  queue_.is_pressed = true;
+  run_until(done);
+  queue_.is_pressed = false;
+}
+
+void ProgramStage::prepare_wait(WaitSet& wait) {
+  target_.prepare_wait(wait);
+  if (phase_ == Phase::kRunning) runner_->prepare_wait(wait);
+}
+
+void ProgramStage::poll() {
+  commits_.poll();
+  if (!commits_.status() && phase_ == Phase::kRunning) stop();
+  step();
+}
+
+bool ProgramStage::flush() {
+  if (std::exchange(flowing_, false)) step();
+  return true;
+}
+
+/// Before a record is added, so that no commit has one that the caller has not counted yet.
+bool ProgramStage::make_room(int id) {
+  if (phase_ != Phase::kRunning) return false;
+  flowing_ = true;
+  if (passes()) {
+    // The output of a run has one target.
+    const TopicProducer* const target = commits_.route(id).topic;
+    if (std::exchange(last_target_, target) != target) runner_->end_run();
+    if (!runner_->accepts(id)) run_until([&] { return runner_->accepts(id); });
+    return phase_ == Phase::kRunning && runner_->accepts(id);
+  }
+  if (queue_.bytes() >= commits_.window_bytes())
+    press_until([&] { return 2 * queue_.bytes() <= commits_.window_bytes(); });
+  if (queue_.undelivered_bytes() >= kUndeliveredMax)
+    run_until([&] { return queue_.undelivered_bytes() < kUndeliveredMax; });
+  return phase_ == Phase::kRunning;
+}
+
+/// For records that an earlier run has processed. `checksum` is that of the last.
+bool ProgramStage::skip(const InputSource& source, std::int64_t count, std::uint64_t checksum) {
+  if (count == commits_.count_repeated(source.origin))
+    if (const auto same = commits_.verify(source, checksum); !same) abandon(same.error());
+  return phase_ == Phase::kRunning;
+}
+
+bool ProgramStage::add(const InputRecord& record, const InputSource& source,
+                       const Failure* rejected) {
+  if (commits_.count_repeated(source.origin) > 0)
+    return skip(source, 1, record_checksum(record.stored.key, record.stored.value));
+  if (!make_room(record.id)) {
+    ++turned_away_;
+    return false;
+  }
+  if (queue_.is_held(source)) return true;
+  if (source.file && record.stored.offset != queue_[0].end) {  // recover() has renumbered the queue
+    RecordView stored = record.stored;
+    stored.offset = queue_[0].end;
+    return add(
+        {0, record.at, stored, record.text, record.ending, record.shown_key, record.partition},
+        source, rejected);
+  }
+  passes() ? queue_.pass(*runner_, record, source) : queue_.add(record, source, rejected);
+  return true;
+}
+
+bool ProgramStage::add_block(std::string_view text, std::int64_t count, TimestampMs timestamp,
+                             const InputSource& source) {
+  if (commits_.count_repeated(source.origin) > 0)
+    return skip(source, count, last_line_checksum(text, rules_.delimiter.front()));
+  if (!make_room(0)) return false;
+  if (queue_.is_held(source)) return true;
+  const InputLines lines{0, queue_[0].at, queue_[0].end, count, timestamp, text, std::nullopt};
+  passes() ? queue_.pass(*runner_, lines, source) : queue_.add(lines, source);
+  return true;
+}
+
+std::optional<LineSpan> ProgramStage::add_lines(std::string_view text, std::size_t line_max,
+                                                TimestampMs timestamp, const InputSource& source) {
+  const char delimiter = rules_.delimiter.front();
+  const std::size_t most = std::min(kUndeliveredMax, commits_.window_bytes() / kBlocksPerWindow);
+  if (const std::size_t end = text.find(delimiter, most); end != std::string_view::npos)
+    text = text.substr(0, end + 1);
+  const std::int64_t repeated = commits_.count_repeated(source.origin);
+  const LineSpan lines =
+      first_lines(text, delimiter, repeated > 0 ? repeated : INT64_MAX, 0, line_max);
+  if (lines.count == 0 || add_block(text.substr(0, lines.bytes), lines.count, timestamp, source))
+    return lines;
+  return std::nullopt;
+}
+
+bool ProgramStage::add_unended(std::string_view text, bool goes_on, const InputSource& source) {
+  CHECK(goes_on ? passes() : rules_.options.pipe);
+  return add_block(text, goes_on ? 0 : 1, SystemClock().now(), source);
+}
+
+void ProgramStage::end_run(bool waits) {
+  run_until([&] { return queue_.undelivered_bytes() == 0; });
+  if (phase_ != Phase::kRunning || pending_signal() != 0) return;
+  runner_->end_run();
+  if (waits || passes()) press_until([&] { return runner_->idle(); });
+}
+
+Result<void> ProgramStage::checkpoint(const InputProgress& input, Save save) {
+  if (phase_ == Phase::kOpening) return commits_.note(target_.checkpoint(input, save));
+  checkpointed_ = true;
+  input_ended_ = input.ended;
+  if (status()) commits_.defer_checkpoint(input);
+  if (save == Save::kLast) return finish();
+  TRY(save == Save::kNow ? drain() : status());
+  return save == Save::kNow || commits_.has_due_checkpoint() ? commits_.note(commits_.save(save))
+                                                             : Result<void>();
+}
+
+void ProgramStage::discard() {
+  target_.discard();
+  if (phase_ == Phase::kRunning) stop();
+}
+
+Result<void> ProgramStage::finish() {
+  // A run that is to get all is complete only by end_run().
+  if (phase_ == Phase::kRunning && !passes()) {
+    flowing_ = false;
+    queue_.is_ended = true;
+    run_until([&] { return queue_.ended() && runner_->idle(); });
+  }
+  if (phase_ == Phase::kRunning) stop();
+  if (std::exchange(phase_, Phase::kSaved) == Phase::kStopped && checkpointed_ && commits_.status())
+    commits_.note(commits_.save(Save::kLast, input_ended_));
+  if (!commits_.note(target_.finish())) commits_.uncount_unsaved();
+  return with_refusal_hints(status());
+}
+
+Result<void> ProgramStage::with_refusal_hints(Result<void> done) {
+  if (done || commits_.status() || !target_.refused() || refused()) return done;
+  Hints& hints = done.error().hints;
+  hints.emplace_back("if the topic should accept this result, change its config and run again");
+  if (resume_file() != nullptr && !target_.is_transactional())
+    std::ranges::copy(refusal_hints(rules_), std::back_inserter(hints));
+  return done;
+}
+
+std::optional<RecordOrigin> ProgramStage::refused() {
+  const auto origin = target_.refused();
+  // The next attempt may even store the result, with a larger limit or another codec.
+  if (origin && origin->source == RecordOrigin::kUntraced) return origin;
+  return rules_.options.batch == 1 && commits_.traces_input() ? origin : std::nullopt;
+}
+
+}  // namespace spool

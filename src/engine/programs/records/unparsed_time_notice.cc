@@ -1,0 +1,52 @@
+#include "engine/programs/records/unparsed_time_notice.h"
+
+#include <fmt/format.h>
+
+namespace spool {
+namespace {
+
+/// Fewer lines say nothing about a log.
+constexpr std::int64_t kMissedAtEnd = 3;
+/// A follower has no end to wait for.
+constexpr std::int64_t kMissedBeforeEnd = 200;
+constexpr std::size_t kCountedLogsMax = 10'000;
+
+std::string counted_log_name(const std::string& log) {
+  return log.empty() ? "the input" : "'" + log + "'";
+}
+
+}  // namespace
+
+void MissedTimes::select(const std::string& log) {
+  if (logs_.size() >= kCountedLogsMax) logs_.clear();
+  log_ = logs_.try_emplace(log).first;
+}
+
+void MissedTimes::note_inherited(std::string_view line, const TimeFormat& format) {
+  if (told_ || !format.occurs_in(line)) return;
+  ++log_->second.missed;
+  told_ = is_json(line) || report_if_most(*log_, kMissedBeforeEnd);
+  if (is_json(line))
+    reporter_.event(fmt::format("--timestamp-format: a JSON line of {} got the time of an earlier "
+                                "line, because its own is beyond the first {} bytes",
+                                counted_log_name(log_->first), TimeFormat::kSearchedBytes),
+                    {kJsonHint});
+}
+
+bool MissedTimes::report_if_most(const Logs::value_type& log, std::int64_t least) const {
+  const auto& [lines, missed] = log.second;
+  if (missed < least || missed * 2 <= lines) return false;
+  reporter_.event(
+      fmt::format("--timestamp-format: {} of {} lines of {} got the time of an earlier line, "
+                  "because they are indented or their own is beyond the first {} bytes",
+                  missed, lines, counted_log_name(log.first), TimeFormat::kSearchedBytes),
+      {R"(to remove padding, load the log with --pipe "sed 's/^ *//'")"});
+  return true;
+}
+
+void MissedTimes::report() const {
+  for (const auto& log : logs_)
+    if (told_ || report_if_most(log, kMissedAtEnd)) return;
+}
+
+}  // namespace spool

@@ -1,0 +1,381 @@
+#include "engine/programs/result_builder.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "base/clock.h"
+#include "engine/programs/failure_hints.h"
+#include "engine/programs/program_state.h"
+#include "format/escapes.h"
+
+namespace spool {
+namespace {
+
+/// About what a batch adds to each record.
+constexpr std::size_t kRecordFraming = 8;
+/// A shorter line may be no result, a tombstone, or the start of indented JSON.
+constexpr std::size_t kPlainValueMin = 2;
+
+ResultKinship kinship_of(const std::optional<std::string_view>& key,
+                         std::optional<PartitionId> named, const ResultOrigin& origin) {
+  const bool is_kept = origin.kept != nullptr && (!key || key == origin.kept->key);
+  if (!is_kept && origin.keys != nullptr) return origin.keys->kinship(key, named);
+  return {
+      .named = named, .input = origin.partition, .has_key = key.has_value(), .same_key = is_kept};
+}
+
+}  // namespace
+
+Hints refusal_hints(const ProgramRules& rules) {
+  const BadRecordPolicy& policy = rules.options.bad_records;
+  if (!policy.stops(RecordFault::kRefused) || !rules.options.to) return {};
+  return {dead_letter_hint(rules, {*rules.options.to, PartitionId(0)}),
+          std::string(policy.skip_hint(RecordFault::kRefused))};
+}
+
+Result<void> ResultRecords::open() {
+  forget_route();
+  if (!rules_.options.to) return {};
+  framing_ = rules_.framing;
+  is_plain_ = framing_.mode == FramingOptions::Mode::kDelimiter && !framing_.key_delimiter &&
+              !framing_.null_marker && !framing_.record_start && !rules_.select &&
+              rules_.shaper->is_identity() && !rules_.on_shaped;
+  TRY(framer());
+  return {};
+}
+
+Result<void> ResultRecords::send(TopicProducer& topic, PartitionId partition,
+                                 const ProducerRecord& record) {
+  added.bytes += record.bytes() + kRecordFraming;
+  return output_.add(topic, partition, record);
+}
+
+Result<ResultRoute> ResultRecords::route_for(const ParsedRecord& parsed, int id) {
+  const ResultRoute& usual = route_of(id);
+  if (!parsed.topic || *parsed.topic == checked_topic_) return usual;
+  if (const auto named = output_.route_to(*parsed.topic, id)) return *named;
+  const std::string name(*parsed.topic);
+  const bool is_unlisted = name != usual.topic->name() && !context_.input.has_topic(name);
+  const bool routes = !rules_.options.other_outputs.empty();
+  if (is_unlisted && routes && context_.account().strict())
+    return fail(Errc::kInvalid,
+                fmt::format("a result names the topic {}, which has no --to", in_quotes(name)),
+                {"add --to for it; without --strict, it goes to the last target"});
+  checked_topic_ = name;
+  if (is_unlisted && is_first(Warning::kTopic) && (!routes || context_.input.is_first_unlisted()))
+    context_.reporter().report(
+        {routes ? Level::kWarning : Level::kEvent,
+         fmt::format("a result names the topic {}, but goes to '{}'", in_quotes(name),
+                     usual.topic->name()),
+         {"consume -g writes to both if it has --to for each, or --state for a state topic",
+          routes ? "--strict makes such a result a bad record" : ""}});
+  return usual;
+}
+
+/// Whether the command has got a tombstone as an empty value, and so cannot print one.
+bool ResultRecords::hides_tombstone(const ResultOrigin& origin) const {
+  return rules_.options.keep_metadata && !rules_.options.stream && origin.kept != nullptr &&
+         origin.kept->is_tombstone && !rules_.json && !framing_.null_marker;
+}
+
+Result<void> ResultRecords::add_no_output(const ResultOrigin& origin, Pass pass) {
+  if (!hides_tombstone(origin)) return {};
+  if (rules_.reads_one_topic) {
+    TRY_ASSIGN(Framer unused, framer());
+    ParsedRecord tombstone;
+    tombstone.value_given = true;
+    return add(tombstone, unused, origin, pass);
+  }
+  // The command may be dropping this topic, whose keys could delete those of another.
+  if (pass == Pass::kAdd && is_first(Warning::kDroppedTombstone))
+    context_.reporter().warning(
+        "the command printed nothing for a tombstone, so its key is not deleted in the target",
+        {"with several input topics, print an empty line to keep a tombstone"});
+  return {};
+}
+
+Result<void> ResultRecords::update_state(const ParsedRecord& parsed, Framer& framer,
+                                         const ResultOrigin& origin, Pass pass) {
+  ProgramState& state = *output_.program_state();
+  ProducerRecord record{kNoTimestamp, parsed.key, parsed.value, {}};
+  if (!parsed.key_given && origin.kept != nullptr) record.key = origin.kept->key;
+  if (const auto valid = state.check(*origin.partition, record); !valid)
+    return framer.bad(valid.error().code, valid.error().context, valid.error().hints);
+  if (pass == Pass::kValidate) return {};
+  if (parsed.key_is_json && is_first(Warning::kStateKey))
+    context_.reporter().warning(
+        fmt::format("the state key {} is not a JSON string, but will be one in SPOOL_STATE",
+                    in_quotes(*record.key)),
+        {"convert keys to strings in the program, so that it finds them"});
+  state.update(*origin.partition, record);
+  ++added.results;
+  return {};
+}
+
+void ResultRecords::warn_of_lost_key() {
+  if (!is_first(Warning::kLostKey)) return;
+  const GroupOptions& options = rules_.options;
+  const bool single = options.batch == 1 && !options.pipe;
+  Hints hints{single ? "--keep-metadata keeps them" : "to keep them, print the field \"key\" too"};
+  if (!single && !rules_.json)
+    hints = {
+        "to keep them, rewrite the command for the whole records of -J: in jq, select(TEST) "
+        "becomes select(.value | fromjson | TEST)"};
+  if (!single && !rules_.json && !rules_.key_delimiter)
+    hints.emplace_back(
+        R"(or add -K '\t', if the command can pass on a key and a tab before each value)");
+  context_.reporter().advice("the input has keys, but results are stored without them",
+                             std::move(hints));
+}
+
+void ResultRecords::warn_of_text_key(std::string_view hint) {
+  if (is_first(Warning::kKeySchema))
+    context_.reporter().warning("the key of a result is stored as text, without --key-schema",
+                                {std::string(hint)});
+}
+
+void ResultRecords::warn_about(const ParsedRecord& parsed, const Framer& framer) {
+  const JsonRecordParser* const json = framer.json();
+  if (rules_.decodes_keys && parsed.key)
+    warn_of_text_key(rules_.options.pipe || rules_.options.batch > 1
+                         ? "to keep the original key, leave out --key-schema, and let "
+                           "the command pass on the field \"key\" of -J"
+                         : "to keep the original key, leave it out of the result and "
+                           "use --stream or --keep-metadata");
+  if (json == nullptr && (parsed.value == "{" || parsed.value == "[") &&
+      is_first(Warning::kFragments))
+    context_.reporter().warning(
+        "the command seems to print indented JSON, and each line of it becomes a record",
+        {"make it print one line for each value, as with jq -c"});
+  if (json != nullptr && !json->warning().empty())
+    context_.reporter().report(json->diagnostic(framer.place()));
+}
+
+Result<void> ResultRecords::skip(Offset offset, Error why) {
+  TRY(rules_.on_skip(offset, std::move(why)));
+  ++added.skipped;
+  return {};
+}
+
+/// For a result that its topic does not accept.
+Result<void> ResultRecords::refuse(Error why, Framer& framer, Offset offset, Pass pass) {
+  const BadRecordPolicy& policy = rules_.options.bad_records;
+  if (policy.skips(RecordFault::kRefused))
+    return pass == Pass::kAdd ? skip(offset, why.at(framer.place())) : Result<void>();
+  // The runner adds the hint for --dead-letter.
+  if (policy.stops(RecordFault::kRefused) && framing_.bad_hint.empty()) {
+    why.hints.emplace_back("correct the command or the topic's config");
+    why.hints.emplace_back(policy.skip_hint(RecordFault::kRefused));
+  }
+  return framer.bad(why.code, why.context, std::move(why.hints));
+}
+
+/// nullopt if a filter drops the result.
+[[gnu::always_inline]] inline Result<std::optional<RecordShaper::Shaped>> ResultRecords::shape(
+    ProducerRecord& record, const TopicProducer& topic, const JsonInput* fields, Pass pass) {
+  const Offset offset = record.origin.offset;
+  if (record.timestamp == kNoTimestamp) record.timestamp = SystemClock().now();
+  if (is_plain_) return std::optional(RecordShaper::Shaped());
+  if (rules_.select) {
+    TRY_ASSIGN(const bool wanted, rules_.select(offset, record, pass == Pass::kValidate));
+    if (!wanted) return std::nullopt;
+  }
+  const std::string_view file = rules_.file_name ? rules_.file_name(offset) : "";
+  TRY_ASSIGN(RecordShaper::Shaped shaped,
+             rules_.shaper->apply(record, {topic.name(), file, fields}));
+  if (rules_.on_shaped) rules_.on_shaped(record);
+  if (shaped.new_key && rules_.decodes_keys)
+    warn_of_text_key(
+        "to encode the new key, pipe consume -J into produce -J --key-from PATH --key-schema "
+        "SCHEMA --partitioner murmur2");
+  if (rules_.keeps_unchanged_keys) shaped.new_key = false;
+  return std::optional(shaped);
+}
+
+Result<ResultRecords::Prepared> ResultRecords::prepare(const InputRecord& input,
+                                                       std::optional<std::string_view> value,
+                                                       const JsonInput& fields,
+                                                       const ParsedRecord* changes) {
+  const RecordView& r = input.stored;
+  TRY_ASSIGN(const ResultRoute route,
+             changes != nullptr ? route_for(*changes, input.id) : route_of(input.id));
+  ProducerRecord record{r.timestamp, r.key, value, *r.headers, {input.id, r.offset}};
+  std::optional<PartitionId> named;
+  if (changes != nullptr) {
+    record.timestamp = changes->timestamp.value_or(r.timestamp);
+    // `key: $key` keeps the bytes of a key that a schema has decoded.
+    if (changes->key_given && changes->key != input.shown_key) record.key = changes->key;
+    if (changes->headers_given) record.headers = changes->headers;
+    if (!rules_.options.shape.key_from) named = changes->partition;
+    if (rules_.decodes_keys && record.key && record.key != r.key)
+      warn_of_text_key("to keep the original key, leave it out of the result");
+  }
+  if (const std::size_t bytes = content_bytes(record.key, value, record.headers);
+      bytes > framing_.record_bytes_max)
+    return fail(Errc::kTooLarge, fmt::format("a result has {} bytes, and {} is {}", bytes,
+                                             framing_.limit_name, framing_.record_bytes_max));
+  TRY_ASSIGN(const auto shaped, shape(record, *route.topic, &fields, Pass::kAdd));
+  CHECK(shaped);  // only the output of --pipe is filtered
+  const ResultKinship kinship{.named = named,
+                              .input = input.partition,
+                              .has_key = record.key.has_value(),
+                              .same_key = record.key == r.key,
+                              .new_key = shaped->new_key};
+  TRY_ASSIGN(const PartitionId partition,
+             route.topic->assign(record, result_partition(route, kinship), {}));
+  return Prepared{*route.topic, partition, record};
+}
+
+Result<void> ResultRecords::add(const ParsedRecord& parsed, Framer& framer,
+                                const ResultOrigin& origin, Pass pass) {
+  const GroupOptions& options = rules_.options;
+  // Another error, such as that of a registry, is not for --on-bad to skip.
+  const auto bad = [&](const Error& error) -> Result<void> {
+    return is_bad_record(error) ? framer.bad(error.code, error.context, error.hints) : fail(error);
+  };
+  if (!parsed.value_given && !framing_.tombstones) {
+    const Error why = framer.missing_value();
+    return framer.bad(why.code, why.context, why.hints);
+  }
+  if (options.state && parsed.topic == *options.state)
+    return update_state(parsed, framer, origin, pass);
+  const auto routed = route_for(parsed, origin.id);
+  if (!routed) return bad(routed.error());
+  const ResultRoute& route = *routed;
+  TopicProducer& topic = *route.topic;
+  ProducerRecord record{parsed.timestamp.value_or(kNoTimestamp),
+                        parsed.key,
+                        parsed.value,
+                        parsed.headers,
+                        {origin.id, origin.offset}};
+  if (const RecordCopy* const kept = origin.kept) {
+    if (!parsed.timestamp) record.timestamp = kept->timestamp;
+    if (!parsed.key_given) record.key = kept->key;
+    if (!parsed.headers_given) record.headers = kept->view(headers_).headers;
+    if (record.value == "" && hides_tombstone(origin)) record.value.reset();
+  }
+  const auto shaped = shape(record, topic, nullptr, pass);
+  if (!shaped) return bad(shaped.error());
+  if (!*shaped) return {};
+  ResultKinship kinship = kinship_of(record.key, parsed.partition, origin);
+  kinship.new_key = (*shaped)->new_key;
+  // In consume and replay, a command cannot choose the partition for a key that it has not seen.
+  if (options.shape.key_from) kinship.named.reset();
+  const auto partition = topic.assign(record, result_partition(route, kinship), {});
+  if (!partition) return refuse(partition.error(), framer, origin.offset, pass);
+  // Time passes between the two passes of a job, and the second must not fail.
+  if (pass == Pass::kValidate || options.stream || options.pipes_all() ||
+      options.bad_records.skips(RecordFault::kRefused))
+    if (const auto timely = topic.check_timestamp(record.timestamp); !timely)
+      return refuse(timely.error(), framer, origin.offset, pass);
+  if (pass == Pass::kValidate) return {};
+
+  warn_about(parsed, framer);
+  if (origin.had_keys && !record.key && !parsed.key_given) warn_of_lost_key();
+  if (kinship.new_key && kinship.named && kinship.named != kinship.input &&
+      record.key != parsed.key && is_first(Warning::kSpreadKey))
+    advise_of_named_partitions(topic, context_.late_advice);
+  // Among several partitions, a changed partition looks like a change to another record's key.
+  if (kinship.same_key && kinship.named && kinship.named != kinship.input &&
+      origin.keys != nullptr && origin.keys->has_several_partitions() &&
+      is_first(Warning::kSpreadKey))
+    context_.reporter().advice(
+        fmt::format(
+            "a result goes to partition {}, which it names, although its key was in partition {}",
+            kinship.named->value(), kinship.input->value()),
+        {"if the command changes keys, remove the field, as with jq's del(.partition)"});
+  ++added.results;
+  return send(topic, *partition, record);
+}
+
+Result<bool> ResultRecords::add_value(std::string_view value, const ResultOrigin& origin) {
+  const RecordCopy& kept = *origin.kept;
+  const ProducerRecord record{kept.timestamp, kept.key, value, {}, {origin.id, origin.offset}};
+  const ResultRoute& route = route_of(origin.id);
+  TopicProducer& topic = *route.topic;
+  if (!is_plain_ || !kept.headers.empty() || kept.timestamp == kNoTimestamp ||
+      value.size() < kPlainValueMin || (!kept.key && topic.needs_key()) ||
+      record.bytes() > std::min(framing_.record_bytes_max, topic.record_bytes_max()))
+    return false;
+  ++added.results;
+  const auto partition = result_partition(route, {.named = std::nullopt,
+                                                  .input = origin.partition,
+                                                  .has_key = kept.key.has_value(),
+                                                  .same_key = true});
+  TRY(send(topic, partition ? *partition : topic.partition_for(record.key), record));
+  return true;
+}
+
+Result<LineSpan> ResultRecords::add_lines(std::string_view text, std::int64_t most,
+                                          const ResultOrigin& origin, Pass pass) {
+  if (!is_plain_ || framing_.delimiter.size() != 1 || rules_.chooses_singly) return LineSpan();
+  const ResultRoute& route = route_of(origin.id);
+  TopicProducer& topic = *route.topic;
+  if (topic.needs_key()) return LineSpan();
+  CHECK(origin.kept == nullptr || (!origin.kept->key && origin.kept->headers.empty()));
+  const LineSpan lines = first_lines(text, framing_.delimiter.front(), most, kPlainValueMin,
+                                     std::min(framing_.record_bytes_max, topic.record_bytes_max()));
+  if (lines.count == 0 || pass == Pass::kValidate) return lines;
+  if (origin.had_keys) warn_of_lost_key();
+  const bool keeps_time = origin.kept != nullptr && origin.kept->timestamp != kNoTimestamp;
+  const auto partition = result_partition(route, kinship_of(std::nullopt, std::nullopt, origin));
+  added.results += lines.count;
+  added.bytes += lines.bytes + static_cast<std::size_t>(lines.count) * (kRecordFraming - 1);
+  TRY(output_.add_lines(topic, partition ? *partition : topic.partition_for(std::nullopt),
+                        {text.substr(0, lines.bytes),
+                         keeps_time ? origin.kept->timestamp : SystemClock().now(),
+                         {origin.id, origin.offset}}));
+  return lines;
+}
+
+bool ResultRecords::needs_keys(int id) {
+  return rules_.options.to &&
+         (framing_.mode == FramingOptions::Mode::kJson || framing_.key_delimiter) &&
+         (!rules_.options.pipes_all() || !rules_.options.other_outputs.empty() ||
+          route_of(id).topic->partition_count() > 1);
+}
+
+void ResultRecords::warn_of_split(const TopicPartition& at, Offset offset) {
+  if (framing_.record_start) return;  // it joins the lines again
+  if (is_first(Warning::kSplit))
+    context_.reporter().warning(
+        fmt::format("{}: the value contains its delimiter, so results may be split there",
+                    context_.place(at, offset)),
+        {std::string(rules_.framing_advice)});
+}
+
+void ResultRecords::warn_of_nulls(const InputRecord& record) {
+  const auto report = [&](Level level, std::string_view what) {
+    context_.reporter().report(
+        {level,
+         fmt::format("{}: -K turns {}", context_.place(record.at, record.stored.offset), what),
+         {"with --null-marker NULL, the command reads and prints a null as that word"}});
+  };
+  if (!record.stored.value && (!rules_.options.keep_metadata || rules_.options.stream) &&
+      is_first(Warning::kTombstone))
+    report(Level::kWarning, "a tombstone into an empty value, which does not delete its key");
+  if (!record.stored.key && is_first(Warning::kNullKey))
+    report(Level::kAdvice, "a null key into an empty key");
+}
+
+void ResultRecords::warn_if_split(const InputRecord& record, bool among_others) {
+  if (!rules_.options.to || rules_.json) return;
+  if (rules_.key_delimiter && (!record.stored.key || !record.stored.value) &&
+      !rules_.framing.null_marker)
+    warn_of_nulls(record);
+  if (rules_.key_delimiter && !rules_.key_delimiter->empty() && record.shown_key &&
+      record.shown_key->find(*rules_.key_delimiter) != std::string_view::npos &&
+      is_first(Warning::kSplit))
+    context_.reporter().warning(
+        fmt::format("{}: the key contains its delimiter, so results may be split there",
+                    context_.place(record.at, record.stored.offset)),
+        {"choose a -K that no key contains, or rewrite the command for -J"});
+  if (!among_others || rules_.delimiter.empty()) return;
+  const std::size_t end = record.text.find(rules_.delimiter);
+  if (end != std::string_view::npos &&
+      end + rules_.delimiter.size() < record.text.size() + record.ending.size())
+    warn_of_split(record.at, record.stored.offset);
+}
+
+}  // namespace spool

@@ -1,0 +1,307 @@
+#include "engine/programs/result_transaction.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/check.h"
+#include "base/clock.h"
+#include "engine/programs/failure_hints.h"
+#include "engine/programs/kept/finished_job_cache.h"
+
+namespace spool {
+namespace {
+
+/// So many failed records in a row are worth a warning.
+constexpr std::int64_t kFailuresWarned = 10;
+/// So many records without a result are worth a warning before the input pauses.
+constexpr std::int64_t kFruitlessRecords = 10'000;
+/// Failures with so many letters of --where among them are not in a row. That bounds the memory.
+constexpr std::int64_t kUncountedHeldMax = 1000;
+
+}  // namespace
+
+Result<void> Results::settle() {
+  records.forget_route();  // the output may replace its topics, and then fail
+  TRY_ASSIGN(const bool took_effect, output_.settle());
+  TRY(records.open());
+  bytes_max_ = output_.bytes_max();
+  if (took_effect) committed();
+  return {};
+}
+
+Result<void> Results::set_aside(Failed letter) {
+  const auto& limit = options_.max_failures;
+  if (!letter.failure.counts) return set_aside_uncounted(std::move(letter));
+  if (++failures_ == kFailuresWarned && !limit)
+    context_.reporter().warning(
+        fmt::format("{} records in a row have failed, and the rest may follow them into '{}'",
+                    failures_, *options_.dead_letter),
+        {"--max-failures N stops instead, and --retry-on waits for an outage"});
+  if (!limit) return add_dead_letter(letter);
+  held_.push_back(std::move(letter));
+  if (failures_ < *limit) {
+    const Failed& last = held_.back();
+    if (failures_ == kFailuresWarned)
+      context_.reporter().warning(fmt::format(
+          "{} records in a row have failed, and --max-failures stops at {}; the last is {}: {}",
+          failures_, *limit, context_.place(last.at, last.record.offset), last.failure.text));
+    if (failures_ == 1 && context_.rules.is_live)
+      context_.reporter().event(
+          fmt::format("{}: {}; it is dead-lettered once another record succeeds",
+                      context_.place(last.at, last.record.offset), last.failure.text));
+    return {};
+  }
+  const auto held = std::exchange(held_, {});
+  return fail(program_failure(
+      fmt::format("--max-failures: {} record{} in a row failed, and none of them is committed "
+                  "or dead-lettered; the first is {}: {}",
+                  failures_, failures_ == 1 ? "" : "s",
+                  context_.place(held.front().at, held.front().record.offset),
+                  held.front().failure.text),
+      {"fix the command or what made it fail, and run again",
+       "if those records are bad, run once without --max-failures"}));
+}
+
+/// It neither ends nor extends a row of failures, but must not be committed before them.
+Result<void> Results::set_aside_uncounted(Failed letter) {
+  if (failures_ == 0 || !options_.max_failures) return add_dead_letter(letter);
+  held_.push_back(std::move(letter));
+  return std::ssize(held_) - failures_ < kUncountedHeldMax ? Result<void>() : end_failures();
+}
+
+Result<void> Results::end_failures() {
+  // Nothing may be committed past the records that have stopped the command.
+  if (failures_ >= options_.max_failures.value_or(INT64_MAX))
+    return fail(Errc::kCancelled, "stopped by --max-failures");
+  failures_ = 0;
+  if (held_.empty()) return {};
+  for (const Failed& letter : std::exchange(held_, {})) {
+    if (!context_.input.find(letter.id)) {
+      context_.input.give_back(1);
+    } else if (const auto added = add_dead_letter(letter); !added) {
+      return spoil(added.error());
+    }
+  }
+  return {};
+}
+
+std::optional<Failure> Results::refusal(const InputRecord& record) const {
+  if (refusals_.empty()) return std::nullopt;
+  const auto found = refusals_.find({record.at, record.stored.offset});
+  return found == refusals_.end() ? std::nullopt : std::optional(Failure{found->second});
+}
+
+/// Whether the records are to be processed again, to find and set aside one whose result a broker
+/// has refused. It refuses whole batches.
+bool Results::trace_refusal(const Error& error) {
+  if (!options_.bad_records.sets_aside(RecordFault::kRefused) || !options_.to ||
+      !is_bad_record(error) || staged_records_ == 0 || pending_signal() != 0)
+    return false;
+  if (staged_records_ > 1) {
+    suspects_ = staged_records_;
+    narrowed_ = std::max<std::int64_t>(std::min(suspects_, narrowed_.value_or(suspects_)) / 2, 1);
+    return true;
+  }
+  narrowed_.reset();
+  return context_.input.find(last_done_.lane) &&
+         refuse(staged_names_.at(last_done_.lane), last_done_.next - 1,
+                "the broker has refused its result: " + error.message());
+}
+
+Result<void> Results::add_dead_letter(const Failed& failed) {
+  const Offset offset = failed.record.offset;
+  const InputPlace place = context_.input.place(failed.at, offset);
+  TopicProducer& topic = *output_.dead_letters();
+  std::vector<HeaderView> headers;
+  auto added = letters_.add(topic, failed.record.view(headers),
+                            {.place = place,
+                             .failure = failed.failure,
+                             .has_program = options_.exec.has_value(),
+                             .group = options_.name ? options_.name : options_.peeked},
+                            {Errc::kInvalid, 0, place.text() + ": " + failed.failure.text},
+                            [&](PartitionId partition, ProducerRecord& letter) {
+                              letter.origin = {failed.id, offset};
+                              return records.send(topic, partition, letter);
+                            });
+  if (!added && is_bad_record(added.error())) added.error().context += "; " + place.uncommitted();
+  TRY(added);
+  complete(failed.id, failed.at, offset + 1, 0);
+  return {};
+}
+
+void Results::complete(int id, const TopicPartition& at, Offset next, std::int64_t count) {
+  CHECK(!sent_ahead());
+  staged_records_ += count;
+  if (count > 0) last_done_ = {id, next};
+  const auto [staged, added] = staged_.try_emplace(id, next);
+  if (added) staged_names_[id] = at;
+  staged->second = std::max(staged->second, next);
+  if (!options_.to && records.added.bytes == 0) committed();
+}
+
+std::int64_t Results::commit_wait_ms(bool caught_up) const {
+  const ProgramInput& input = context_.input;
+  const auto leaves = [&](const auto& staged) {
+    const auto partition = input.find(staged.first);
+    return !partition || partition->revoking;
+  };
+  // The notice of a dead letter is printed only once that is committed. In a backlog it can wait.
+  const bool awaited =
+      !accepts() || full() || options_.commits_each ||
+      (caught_up && (letters_.pending() > 0 || input.ended() || input.pressed())) ||
+      std::ranges::any_of(staged_, leaves);
+  if (sent_ahead() && !awaited) return Committer::kPipeTickMs;
+  return awaited ? 0 : policy_.wait_ms(steady_ms(), caught_up);
+}
+
+Result<void> Results::commit_if_due(bool caught_up) {
+  if (empty()) return {};
+  note_work();
+  return commit_wait_ms(caught_up) == 0 ? commit() : Result<void>();
+}
+
+void Results::prepare_wait(WaitSet& wait, bool caught_up) const {
+  if (!empty()) wait.at_most(accepts() ? commit_wait_ms(caught_up) : Committer::kPipeTickMs);
+}
+
+/// Begins the next transaction.
+void Results::clear() {
+  staged_.clear();
+  staged_names_.clear();
+  letters_.discard();
+  staged_records_ = 0;
+  records.added = {};
+  waiting_.reset();
+  if (state_ == State::kRefused) state_ = State::kOpen;
+}
+
+/// A skipped result counts in place of one of the staged records.
+std::int64_t Results::count_processed() const {
+  return std::max<std::int64_t>(staged_records_ - records.added.skipped, 0);
+}
+
+void Results::committed(std::int64_t took_ms) {
+  ++commits_;
+  output_.release(staged_);
+  records.forget_route();
+  for (const auto& [id, next] : staged_)
+    refusals_.erase(refusals_.lower_bound({staged_names_.at(id), Offset(0)}),
+                    refusals_.lower_bound({staged_names_.at(id), next}));
+  suspects_ -= staged_records_;
+  if (suspects_ <= 0) narrowed_.reset();
+  Account& account = context_.account();
+  // What a command prints by itself is not seen, so each of its records counts as a result.
+  const bool sees_results = options_.to || options_.stream;
+  account.give_back(staged_records_ - count_processed());
+  if (options_.has_program())
+    account.process(count_processed(), sees_results ? records.added.results : staged_records_);
+  if (!options_.has_program()) account.write(staged_records_);
+  account.drop(records.added.dropped);
+  letters_.committed();
+  if (account.totals().processed >= kFruitlessRecords ||
+      (context_.rules.is_live && !context_.input.has_records()))
+    warn_if_fruitless();
+  clear();
+  bytes_max_ = output_.bytes_max();
+  policy_.note_commit(steady_ms(), took_ms);
+}
+
+void Results::warn_if_fruitless() {
+  const Account::Totals t = context_.account().totals();
+  const auto& to = options_.to;
+  if (!to || !options_.exec || options_.pipe || t.processed == 0 || t.written > 0 ||
+      context_.told_of_failed_stage || std::exchange(warned_of_nothing_, true))
+    return;
+  context_.reporter().advice(
+      fmt::format("the command succeeded on {} record{} and printed nothing for '{}'", t.processed,
+                  t.processed == 1 ? "" : "s", *to),
+      {"if it is a shell pipe, only the status of its last program counts, whereas --pipe checks "
+       "each"});
+}
+
+void Results::discard() {
+  output_.discard();
+  records.added = {};
+  if (sent_ahead()) return;
+  context_.input.give_back(staged_records_ + letters_.pending());
+  clear();
+}
+
+Result<void> Results::spoil(const Error& error) {
+  state_ = State::kSpoiled;
+  staged_.clear();
+  return fail(error);
+}
+
+Result<void> Results::try_commit() {
+  using Commit = ProgramOutput::Commit;
+  if (output_.state() != ProgramOutput::State::kReady) TRY(settle());
+  if (staged_.empty()) return {};
+  state_ = State::kRefused;
+  output_.note_records(count_processed() + letters_.pending());
+  const std::int64_t began = steady_ms();
+  auto outcome = output_.commit(staged_);
+  if (!outcome && is_bad_record(outcome.error()) && context_.kept != nullptr)
+    for (const auto& [id, at] : staged_names_)
+      context_.kept->discard(at);
+  if (!outcome && trace_refusal(outcome.error()) && output_.abandon(staged_))
+    outcome = Commit::kAbandoned;
+  if (!outcome && is_bad_record(outcome.error()))
+    std::ranges::copy(refusal_hints(context_.rules), std::back_inserter(outcome.error().hints));
+  TRY(outcome);
+  if (outcome == Commit::kDone) committed(steady_ms() - began);
+  if (outcome == Commit::kAbandoned) discard();
+  return {};
+}
+
+Result<void> Results::commit() {
+  CHECK(!sent_ahead());
+  if (state_ == State::kSpoiled) staged_.clear();
+  if (staged_.empty()) return {};
+  const auto done = try_commit();
+  if (state_ == State::kRefused && !waiting_) waiting_.emplace("the group to accept a commit");
+  return done || output_.outlasts(done.error()) ? Result<void>() : spoil(done.error());
+}
+
+bool Results::send_ahead() {
+  if (!lingers() || options_.commits_each || !output_.send_ahead()) return false;
+  ahead_ = std::exchange(records.added, {});
+  state_ = State::kSentAhead;
+  return true;
+}
+
+Result<bool> Results::commit_ahead() {
+  CHECK(sent_ahead());
+  state_ = State::kOpen;
+  const ResultRecords::Tally next = std::exchange(records.added, ahead_);
+  const std::int64_t before = commits_;
+  const auto done = commit();
+  if (commits_ > before) {
+    records.added = next;
+    return true;
+  }
+  output_.discard();
+  TRY(done);
+  return false;
+}
+
+Result<void> Results::finish() {
+  Result<void> result = commit();
+  for (const std::int64_t since = steady_ms(); result && !empty();) {
+    if (steady_ms() - since > kFinalCommitMs || signal_overdue())
+      return fail(Errc::kTimeout,
+                  "the group is rebalancing: the last results are not stored and their offsets are "
+                  "not committed",
+                  {"run again to retry"});
+    wait_for({}, Committer::kPipeTickMs);
+    result = context_.input.keep_alive();
+    if (result) result = commit();
+  }
+  context_.input.give_back(std::ssize(std::exchange(held_, {})));
+  warn_if_fruitless();
+  return result;
+}
+
+}  // namespace spool

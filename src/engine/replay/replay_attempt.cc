@@ -1,0 +1,164 @@
+#include "engine/replay/replay_attempt.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "base/check.h"
+#include "engine/replay/copy_sink.h"
+#include "engine/replay/program_sink.h"
+#include "engine/replay/replay_loop.h"
+
+namespace spool {
+
+Result<void> Replayer::open(const Printer& printer) {
+  TRY(sources_.open(file_, !checkpoints_.downstream().shows_records_at_once()));
+  if (file_ != nullptr && !options_.verbatim && to_.program == nullptr)
+    ranges_.emplace(*file_, sources_, targets_, options_);
+  TRY(targets_.open());
+  TRY(letters_.open(sources_.from(), common_));
+  if (to_.program != nullptr) {
+    auto sink = std::make_unique<ProgramSink>(*to_.program, sources_, letters_, to_.copied_ids,
+                                              printer, options_, common_);
+    const auto start = std::bind_front(&ProgramSink::start, sink.get());
+    sink_ = std::move(sink);
+    TRY(restarts_.counting(to_.producer, *common_.account, start));
+  } else {
+    sink_ = std::make_unique<CopySink>(checkpoints_, letters_, sources_.tally(), to_.copied_ids,
+                                       options_, common_);
+  }
+  if (!options_.groups.empty()) {
+    const SourceTopics& from = sources_.from();
+    TRY_ASSIGN(groups_,
+               GroupMover::open(*from.backend, to_.backend, options_, from.consumer->options,
+                                std::bind_front(&RecordDecoder::selects, &decoder_), file_));
+  }
+  return file_ != nullptr ? save_start() : Result<void>();
+}
+
+Result<void> Replayer::save_start() {
+  TRY(checkpoints_.save(Downstream::Save::kNow));
+  // Not before the positions that the user has chosen after a loss are saved.
+  if (sources_.note_restores_seen()) TRY(checkpoints_.save(Downstream::Save::kNow));
+  count_stored();
+  // An earlier attempt may have committed without learning so.
+  if (to_.program == nullptr) common_.account->give_back_pending();
+  return {};
+}
+
+/// A verbatim copy counts its batches by itself.
+void Replayer::count_stored() {
+  if (!options_.verbatim) restarts_.count_stored(to_.producer, *common_.account);
+}
+
+Result<void> Replayer::copy() {
+  CHECK(phase_ == Phase::kOpening);
+  phase_ = Phase::kCopying;
+  sources_.tally().begun = true;
+  if (ranges_) ranges_->begin_copying();
+  ReplayFollower follower(sources_, checkpoints_, restarts_, options_, common_.timeout_ms);
+  if (groups_) follower.move_groups = [this] { return move_groups(); };
+  if (options_.verbatim) {
+    verbatim_.emplace(sources_, targets_, checkpoints_, groups_.get(), options_, *common_.account);
+    follower.groups_ready = [this] { return verbatim_->has_offsets(); };
+  }
+  TRY_ASSIGN(const bool complete, verbatim_ ? verbatim_->run(follower) : replay_records(follower));
+  if (complete) phase_ = Phase::kDone;
+  return {};
+}
+
+Result<bool> Replayer::replay_records(ReplayFollower& follower) {
+  RecordReplay replay(sources_, decoder_, *sink_, checkpoints_, options_, common_);
+  if (file_ != nullptr) replay.count_stored(to_.producer.stored_before());
+  if (options_.read.follow) return replay.follow(follower);
+  if (options_.speed && checkpoints_.downstream().shows_records_at_once())
+    TRY(targets_.open_partitions(*to_.producer.directory()));
+  replay.announce_pace(restarts_.reporter());
+  return replay.run(needs_merge());
+}
+
+/// Whether the order between partitions can show. Merging hundreds of them is slow.
+bool Replayer::needs_merge() const {
+  // A command reads what replay would print, and each target topic has a run of its own.
+  if (options_.read.group.pipes_all()) return targets_.size() == 1;
+  return options_.speed || options_.read.count || options_.timestamps_now() ||
+         targets_.merges_topics() || targets_.repartitions();
+}
+
+/// Stores what was taken.
+Result<void> Replayer::store_rest() {
+  if (file_ != nullptr) file_->input().ended = phase_ == Phase::kDone;
+  const bool good = phase_ != Phase::kOpening;
+  auto stored = good ? checkpoints_.save(Downstream::Save::kLast) : Result<void>();
+  const auto closed = to_.producer.close();
+  if (good) count_stored();
+  if (stored || file_ != nullptr || to_.producer.doubt().empty()) return stored ? closed : stored;
+  std::int64_t sent = 0;
+  std::int64_t acknowledged = 0;
+  for (const auto& [name, topic] : to_.producer.topics()) {
+    sent += topic->sent();
+    acknowledged += topic->acknowledged();
+  }
+  const Error& error = stored.error();
+  return fail(
+      error.code == Errc::kCancelled ? Errc::kUnreachable : error.code,
+      fmt::format("{}; {} of {} records were acknowledged", error.summary(), acknowledged, sent),
+      error.hints);
+}
+
+/// Names the record that the target has refused, or else the first that it has not stored.
+Error Replayer::with_first_unstored(Error error) const {
+  if (error.code == Errc::kNoSpace && file_ != nullptr && file_->options.is_users)
+    error.hints.emplace_back("once there is space, run the same command again to store the rest");
+  const auto refused = checkpoints_.downstream().refused();
+  const ReplaySource* first = nullptr;
+  for (const ReplaySource& s : sources_) {
+    if (refused && refused->source == s.number) {
+      error.hints.emplace_back(kRefusalHint);
+      return s.at_offset(refused->offset, error);
+    }
+    if (s.first_unsaved == kNoLimit) continue;
+    const PartitionId partition = s.at().partition;
+    const std::string place =
+        fmt::format("{}-{}", options_.target_name(s.at().topic), partition.value());
+    if (first == nullptr || error.subject == place) first = &s;
+  }
+  if (first == nullptr || to_.program != nullptr || !options_.read.follow ||
+      recovery_of(error.code) != Recovery::kStop || error.code == Errc::kConflict)
+    return error;
+  error.context = "cannot forward: " + error.context;
+  return first->at_offset(first->first_unsaved, error);
+}
+
+Replayer::Outcome Replayer::run(const Printer& printer) {
+  Downstream& downstream = checkpoints_.downstream();
+  auto done = open(printer);
+  if (done) done = copy();
+  // What failed in reading does not touch what was read before; a writer that failed refuses,
+  // and `stored` then has its error again.
+  const bool target_failed =
+      phase_ != Phase::kOpening && (downstream.failed() || letters_.failed());
+  // The last checkpoint notes where the groups were put. If this one fails, that has the error.
+  if (done && groups_ && pending_signal() == 0 && checkpoints_.save(Downstream::Save::kNow))
+    done = move_groups();
+  if (done && options_.read.group.pipe && (phase_ == Phase::kDone || options_.read.follow))
+    to_.program->end_run(false);
+  // A program stores its dead letters during a checkpoint, and only the next one can count them.
+  if (done && phase_ == Phase::kDone && to_.program != nullptr && letters_.topic() != nullptr)
+    (void)checkpoints_.save(Downstream::Save::kNow);  // if it fails, so does the last one
+  const auto stored = store_rest();
+  if (!stored && restarts_.absorb_refusal(downstream, stored.error())) return {};
+  // The start of a program stores the results that an interrupted run has held.
+  if (phase_ == Phase::kOpening && restarts_.absorb_refusal(downstream, done.error())) return {};
+  Outcome out{.errors = {}, .complete = done && stored && phase_ == Phase::kDone};
+  if (!done && (stored || !target_failed)) out.errors.push_back(done.error());
+  const SourceTopics& from = sources_.from();
+  if (!options_.read.follow)
+    for (const auto& [topic, error] : from.refused)
+      out.errors.push_back(error);
+  out.errors.insert(out.errors.end(), from.passed.begin(), from.passed.end());
+  if (!stored) out.errors.push_back(with_first_unstored(stored.error()));
+  return out;
+}
+
+}  // namespace spool

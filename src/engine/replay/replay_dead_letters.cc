@@ -1,0 +1,129 @@
+#include "engine/replay/replay_dead_letters.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "base/check.h"
+#include "engine/programs/dry_run/printing_producer.h"
+#include "engine/replay/restored_dead_letters.h"
+
+namespace spool {
+namespace {
+
+constexpr std::size_t kHeldLetterBytesMax = std::size_t{4} << 20;
+
+}  // namespace
+
+Result<void> ReplayLetters::open(const SourceTopics& from, const Common& common) {
+  if (file_ != nullptr && file_->end_dead_letters() && stored_.empty())
+    file_->reporter().warning(
+        "the replay was interrupted at a dead letter, so its last letters may now come twice or "
+        "also reach the target");
+  if (!options_.dead_letter) return {};
+  CHECK(file_ != nullptr || common.dry_run);
+  ProducerOptions producing;
+  producing.copy = ProducerOptions::Copy::kRecords;
+  producing.reporter = restarts_.reporter();
+  producing.beside_resume = true;
+  TRY_ASSIGN(TopicSpec spec, topic_like(from.topics, {}));
+  TRY_ASSIGN(producer_, open_producer(*from.backend, producing, common));
+  TRY_ASSIGN(topic_, open_dead_letter_topic(*producer_, *options_.dead_letter, std::move(spec)));
+  if (file_ != nullptr && file_->options.is_users) {
+    noted_letters_ = account_.totals().dead_lettered;
+    // Without it, the checkpoint claims less than the topic has.
+    const auto end = dead_letters_end(*from.backend, *options_.dead_letter);
+    end_ = end.value_or(0);
+    // The user may have deleted the topic since.
+    if (end && end_ < file_->value_of(SavedFact::Kind::kLettersEnd))
+      file_->set_value(SavedFact::Kind::kLettersEnd, end_);
+  }
+  checkpoints_.before_save = [this] {
+    auto stored = store_held();
+    note_end();
+    return stored;
+  };
+  return {};
+}
+
+bool ReplayLetters::has_unnoted() const {
+  return end_ && account_.totals().dead_lettered > noted_letters_;
+}
+
+/// Lets the next checkpoint say how far the topic has come, for check_dead_letters().
+void ReplayLetters::note_end() {
+  if (!has_unnoted()) return;
+  const std::int64_t letters = account_.totals().dead_lettered;
+  *end_ += static_cast<std::uint64_t>(letters - std::exchange(noted_letters_, letters));
+  file_->set_value(SavedFact::Kind::kLettersEnd, end_);
+}
+
+Result<void> ReplayLetters::set_aside(ReplaySource& source, const BadRecord& bad) {
+  const Offset offset = source.record().offset;
+  if (!options_.bad_records.sets_aside(bad.fault))
+    return fail(source.at_offset(offset, bad.why).with_hint(kRefusalHint));
+  // Each refusal by a broker aborts a transaction, which must not take this record with it again.
+  const bool by_broker = refusal_of(source) != nullptr;
+  if (by_broker) TRY(checkpoints_.save(Downstream::Save::kNow));  // it may find an earlier one
+  if (const auto held = hold(source, bad); !held)
+    return fail(source.at_offset(offset, held.error()));
+  if (!by_broker && held_bytes_ < kHeldLetterBytesMax) return {};
+  source.done = offset + 1;
+  TRY(checkpoints_.save(Downstream::Save::kNow));
+  restarts_.refusals.erase({source.number, offset});
+  return {};
+}
+
+Result<void> ReplayLetters::hold(const ReplaySource& source, const BadRecord& bad) {
+  const RecordView& record = source.record();
+  const ReplayTally::RecordId id{source.number, record.offset, source_checksum(record)};
+  if (stored_.contains(id)) {
+    account_.give_back(1);
+    return {};
+  }
+  const auto keep = [&](PartitionId partition, const ProducerRecord& letter) {
+    const std::vector<HeaderView> headers(letter.headers.begin(), letter.headers.end());
+    const RecordView view{record.offset, letter.timestamp, letter.key, letter.value, &headers};
+    held_.push_back({&source, id, partition, RecordCopy(view, true)});
+    held_bytes_ += held_.back().letter.bytes();
+    return Result<void>();
+  };
+  return letters_.add(*topic_, {record.timestamp, record.key, record.value, *record.headers},
+                      {{source.at(), record.offset}, Failure::of(bad)},
+                      source.at_offset(record.offset, bad.why), keep);
+}
+
+Result<void> ReplayLetters::send_held() {
+  if (file_ != nullptr) TRY(file_->begin_dead_letters());
+  std::vector<HeaderView> headers;
+  const bool sent = std::ranges::all_of(
+      held_, [&](const Held& h) { return topic_->send(h.partition, h.letter.view(headers)); });
+  if (const auto saved = producer_->checkpoint({}, Producer::Save::kNow); !saved)
+    return fail(held_.front().source->at_offset(
+        held_.front().letter.offset,
+        saved.error().at(fmt::format("--dead-letter: cannot write to '{}'", topic_->name()))));
+  return sent ? Result<void>() : fail(Errc::kCancelled, "cancelled");
+}
+
+Result<void> ReplayLetters::store_held() {
+  if (!status_ || held_.empty()) return status_;
+  // If the target fails, the records come again, so their letters must not be stored yet.
+  TRY(checkpoints_.await_target());
+  status_ = send_held();
+  // After a failure nothing is known of the letters, and the next attempt warns.
+  std::erase_if(stored_, [&](const ReplayTally::RecordId& id) {
+    if (file_ == nullptr) return true;
+    const auto [source, offset, checksum] = id;
+    const InputProgress& saved = file_->state().done.input;
+    return !status_ || source >= std::ssize(saved.sources) || offset < saved.source(source).next;
+  });
+  TRY(status_);
+  for (const Held& held : std::exchange(held_, {}))
+    stored_.insert(held.id);
+  held_bytes_ = 0;
+  letters_.committed();
+  if (file_ != nullptr && !checkpoints_.holds_transaction()) file_->end_dead_letters();
+  return {};
+}
+
+}  // namespace spool

@@ -1,0 +1,192 @@
+#include "engine/replay/replay_loop.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "backend/time_merge.h"
+#include "base/human_time.h"
+#include "engine/consume/compaction_race_check.h"
+#include "engine/consume/read_range.h"
+#include "engine/consume/time_range.h"
+#include "engine/consume/topic_tail.h"
+
+namespace spool {
+namespace {
+
+/// A record that is due waits so long for others to share its batch, where the replay is late.
+constexpr std::int64_t kLingerNs = 2 * kNanosPerMs;
+/// The last part of a wait is slept, and not polled: that is more exact.
+constexpr std::int64_t kSleepNs = 20 * kNanosPerMs;
+/// At full speed the clock is looked at once in so many records. A large one counts as several.
+constexpr std::int64_t kRecordsPerLook = 256;
+constexpr std::int64_t kBytesPerCount = 128;
+constexpr double kAnnouncedSeconds = 5;
+
+}  // namespace
+
+void RecordReplay::announce_pace(const Reporter& reporter) {
+  const Level level = options_.speed_given ? Level::kRoutine : Level::kAdvice;
+  if (!pacer_.paces() || options_.read.skip_damaged || !reporter.shows(level)) return;
+  const double seconds = static_cast<double>(sources_.time_span_ms()) / 1000 / *options_.speed;
+  if (seconds >= kAnnouncedSeconds)
+    reporter.report(
+        {level,
+         fmt::format("replaying at the records' own pace{}, which takes {} {}",
+                     *options_.speed == 1 ? "" : fmt::format(" times {}", *options_.speed),
+                     left_ || decoder_.filter().filters() ? "up to" : "about",
+                     human_seconds(static_cast<std::int64_t>(std::min(seconds, 1e15)))),
+         {"--speed max does not wait"}});
+}
+
+Result<RecordReplay::Flow> RecordReplay::poll_output(bool flushes, bool caught_up) {
+  if (flushes) {
+    open_since_ns_ = 0;
+    TRY_ASSIGN(const bool is_open, output_.flush());
+    if (!is_open) return Flow::kStop;
+  }
+  looks_ %= kRecordsPerLook;
+  has_polled_ = true;
+  TRY_ASSIGN(const bool is_open, output_.poll(caught_up));
+  return is_open ? Flow::kOn : Flow::kStop;
+}
+
+/// After kRecordsPerLook records without a wait.
+Result<RecordReplay::Flow> RecordReplay::end_block() {
+  return poll_output(open_since_ns_ != 0 && Pacer::now_ns() - open_since_ns_ > kLingerNs, false);
+}
+
+Result<RecordReplay::Flow> RecordReplay::wait_until_due(const RecordView& record) {
+  if (!pacer_.is_overdue(record.timestamp)) {
+    const std::int64_t now = Pacer::now_ns();
+    if (const std::int64_t due = pacer_.due_ns(record.timestamp, now); due > now) return wait(due);
+  }
+  looks_ += 1 + (record.value ? std::ssize(*record.value) / kBytesPerCount : 0);
+  return looks_ < kRecordsPerLook ? Flow::kOn : end_block();
+}
+
+/// Waits for the next record's time. The earlier ones can be seen meanwhile.
+Result<RecordReplay::Flow> RecordReplay::wait(std::int64_t due) {
+  const std::int64_t began = Pacer::now_ns();
+  for (bool first = true;; first = false) {
+    TRY_ASSIGN(const Flow flow, poll_output(first, true));
+    const std::int64_t now = Pacer::now_ns();
+    if (flow == Flow::kStop || pending_signal() != 0) return Flow::kStop;
+    if (now >= due) return Flow::kOn;
+    if (due - now <= 2 * kSleepNs) {
+      Pacer::sleep_until(due);
+      continue;
+    }
+    WaitSet set;
+    set.add(signal_fd());
+    set.at_most((due - now - kSleepNs) / kNanosPerMs);
+    if (common_.timeout_ms) {
+      const std::int64_t left_ms = *common_.timeout_ms - (now - began) / kNanosPerMs;
+      sources_.tally().timed_out = left_ms <= 0;
+      if (left_ms <= 0) return Flow::kStop;
+      set.at_most(left_ms);
+    }
+    output_.prepare_wait(set, true);
+    set.wait();
+  }
+}
+
+[[gnu::always_inline]] inline Result<RecordReplay::Flow> RecordReplay::deliver(
+    ReplaySource& source, const RecordView& shown) {
+  TRY_ASSIGN(const bool was_stored, sink_.pass_if_stored(source));
+  if (was_stored) return Flow::kOn;
+  TRY_ASSIGN(const Flow flow, wait_until_due(source.record()));
+  if (flow == Flow::kStop) {
+    common_.account->give_back(1);
+    return flow;
+  }
+  count_record();
+  TRY_ASSIGN(const bool is_open, sink_.take(source, shown));
+  if (pacer_.paces() && open_since_ns_ == 0) open_since_ns_ = Pacer::now_ns();
+  return is_open ? Flow::kOn : Flow::kStop;
+}
+
+Result<RecordReplay::Flow> RecordReplay::handle(ReplaySource& source) {
+  TRY_ASSIGN(const auto selected, decoder_.select(source, *source.counted));
+  if (selected.record != nullptr) {
+    TRY_ASSIGN(const Flow flow, deliver(source, *selected.record));
+    // Only now, because a checkpoint may have come before the record.
+    if (flow == Flow::kOn) sources_.pass_record(source);
+    return flow;
+  }
+  if (const BadRecord* const bad = selected.dead_letter) {
+    if (Failure::of(*bad).counts) count_record();
+    TRY(sink_.reject(source, *bad));
+  }
+  sources_.pass_record(source);
+  return ++looks_ < kRecordsPerLook ? Flow::kOn : end_block();
+}
+
+/// The reader that stands at the next record, one partition after the other; null at the end.
+Result<PartitionReader*> RecordReplay::next_in_order() {
+  for (; turn_ != sources_.end(); ++turn_) {
+    if (!turn_->is_open()) TRY(turn_->open(turn_->start, Access::kScan, 1));
+    TRY_ASSIGN(const bool got, turn_->next());
+    if (got) return &*turn_;
+    turn_->close();
+  }
+  return nullptr;
+}
+
+Result<bool> RecordReplay::run(bool merged) {
+  const SourceTopics& from = sources_.from();
+  std::vector<PartitionReader*> readers;
+  for (ReplaySource& s : sources_)
+    readers.push_back(&s);
+  TimeMerge merge = merge_by_time(readers, options_.read, decoder_);
+  MissedKeys missed_keys;
+  for (ReplaySource& s : sources_) {
+    missed_keys.add(s);
+    if (!merged) s.expect(Access::kScan);
+  }
+  while (!full()) {
+    if (must_stop()) return false;
+    const auto reader = merged ? merge.next() : next_in_order();
+    if (!reader) return fail(read_error(reader.error()));
+    if (*reader == nullptr) break;
+    TRY_ASSIGN(const Flow flow, handle(static_cast<ReplaySource&>(**reader)));
+    if (flow == Flow::kStop) return false;
+  }
+  if (full()) {
+    readers.clear();
+  } else {
+    // The last records may have come from a new topic of the same name.
+    if (const auto deleted = from.consumer->deleted_topics(true); !deleted.empty())
+      return fail(topic_deleted(*deleted.begin()));
+    for (ReplaySource& s : sources_)
+      sources_.pass_to(s, s.position());
+    missed_keys.warn(*from.backend, *from.consumer, *common_.account);
+  }
+  report_unsearched(sources_.reporter(), readers);
+  check_positional_range(*from.backend, *from.consumer, options_.read, decoder_.filter(), readers);
+  return true;
+}
+
+Result<bool> RecordReplay::follow(ReplayFollower& follower) {
+  for (ReplaySource& s : sources_)
+    TRY(s.open(s.start, Access::kInterleaved, sources_.size()));
+  while (!full()) {
+    if (must_stop()) return false;
+    const auto reader = follower.next_in_turn();
+    if (!reader) return fail(read_error(reader.error()));
+    if (*reader != nullptr) {
+      TRY_ASSIGN(const Flow flow, handle(static_cast<ReplaySource&>(**reader)));
+      if (flow == Flow::kStop) return false;
+      continue;
+    }
+    const bool caught_up = std::ranges::all_of(sources_, &ReplaySource::caught_up);
+    has_polled_ = true;
+    if (auto goes_on = follower.end_round(caught_up); goes_on != true) return goes_on;
+    if (std::ranges::any_of(sources_, &ReplaySource::has_news)) continue;
+    if (sources_.size() > 0 && std::ranges::all_of(sources_, &ReplaySource::finished)) break;
+    if (auto goes_on = follower.wait(caught_up); goes_on != true) return goes_on;
+  }
+  return true;
+}
+
+}  // namespace spool

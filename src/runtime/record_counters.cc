@@ -1,0 +1,237 @@
+#include "runtime/record_counters.h"
+
+#include <algorithm>
+#include <csignal>
+#include <sys/eventfd.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
+
+#include <fmt/format.h>
+
+#include "backend/consumer.h"
+#include "backend/signals.h"
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/signals_blocked.h"
+
+namespace spool {
+namespace {
+
+/// Reports come at growing intervals, so that a service's log stays readable.
+constexpr std::int64_t kFirstTallyMs = 5000;
+constexpr std::int64_t kLongestTallyMs = 300'000;
+
+/// By Account::Cause. There are at least two of a kind.
+constexpr auto kTallyTexts = std::to_array<std::string_view>({
+    "skipped {} values that are not JSON",
+    "skipped {} values on which --where or --jq failed",
+    "--csv '*' skipped {} values that are not JSON objects",
+    "{} records that the schema cannot decode were skipped",
+    "--last-per-key skipped {} records without a key",
+    "{} bad records were skipped",
+    "{} records were dead-lettered",
+    "{} records were deleted before they were read",
+});
+
+std::mutex running_account_mutex;
+std::shared_ptr<Account> running_account;
+
+sigset_t summary_signal() {
+  sigset_t set;
+  ::sigemptyset(&set);
+  ::sigaddset(&set, SIGUSR1);
+  return set;
+}
+
+/// A skip is an event only if an option has requested it.
+Level level_of(Account::Cause cause) {
+  const bool requested = cause == Account::Cause::kUndecodable ||
+                         cause == Account::Cause::kBadInput || cause == Account::Cause::kDeadLetter;
+  return requested ? Level::kEvent : Level::kWarning;
+}
+
+Unexpected strictly(Error error, Hints way_past = {}) {
+  error.context += "; stopping here (--strict)";
+  if (way_past.empty()) way_past = {"to accept the loss, run the command once without --strict"};
+  error.hints.insert(error.hints.end(), way_past.begin(), way_past.end());
+  return fail(std::move(error));
+}
+
+}  // namespace
+
+void Account::begin(Options options) {
+  options_ = std::move(options);
+  if (const std::lock_guard guard(running_account_mutex); !time_is_simulated())
+    running_account = shared_from_this();
+  answers_signal_ = options_.print_summary || options_.has_program;
+  if (!answers_signal_) return;
+  const sigset_t set = summary_signal();
+  ::pthread_sigmask(SIG_BLOCK, &set, nullptr);
+  start_thread();
+}
+
+void Account::end() {
+  const std::lock_guard guard(running_account_mutex);
+  const std::shared_ptr<Account> account = std::exchange(running_account, nullptr);
+  if (!account) return;
+  account->stop_thread();
+  account->report_tallies(true);
+  if (account->options_.print_summary) account->print_summary();
+}
+
+void Account::note_first_record() {
+  has_read_ = true;
+  reporter_.note(JobFact::kHasReadRecords);
+}
+
+Result<void> Account::skip(Cause cause, Error why) {
+  if (options_.strict)
+    return strictly(std::move(why), {"to skip such records, run the command without --strict"});
+  skipped_.add(1);
+  note(cause, 1, why.summary() + "; skipped", why.hints, false);
+  return {};
+}
+
+Result<void> Account::lose(const std::string& partition, Offset from, Offset to,
+                           const std::string& message) {
+  const auto [last, first] = last_losses_.try_emplace(partition, from, from);
+  auto& [begin, end] = last->second;
+  // A reader that starts over finds the same gap again.
+  const bool continues = from >= begin && from <= end;
+  if (continues) from = end;
+  if (from >= to) return {};
+  if (options_.strict)
+    return strictly({Errc::kOutOfRange, 0,
+                     fmt::format("{}: offsets {} to {} were deleted before they were read",
+                                 partition, from.value(), to.value() - 1)});
+  if (!continues) begin = from;
+  end = to;
+  lost_.add(to - from);
+  if (!message.empty()) note(Cause::kLost, to - from, message, {}, first);
+  return {};
+}
+
+Result<void> Account::lose_stored(const std::string& partition, Offset from, Offset to) {
+  const std::lock_guard guard(running_account_mutex);
+  if (!running_account) return {};
+  if (running_account->strict())
+    return strictly({Errc::kOutOfRange, 0,
+                     fmt::format("{}: the stored offsets {} to {} are damaged or missing",
+                                 partition, from.value(), to.value() - 1)});
+  // Each appender of the partition may find the same damage.
+  if (running_account->stored_losses_.emplace(partition, from).second)
+    running_account->stored_lost_.add(to - from);
+  return {};
+}
+
+Result<void> Account::skip_file(Diagnostic what, Hints way_past) {
+  if (options_.strict)
+    return strictly(
+        {.code = Errc::kInvalid, .context = std::move(what.text), .hints = std::move(what.hints)},
+        std::move(way_past));
+  files_.add(1);
+  reporter_.report(what);
+  return {};
+}
+
+void Account::note(Cause cause, std::int64_t records, std::string message, Hints hints,
+                   bool at_once) {
+  const std::lock_guard guard(mutex_);
+  Tally& tally = tallies_.at(static_cast<std::size_t>(cause));
+  at_once = at_once || options_.verbose || tally.count == 0;
+  tally.count += records;
+  if (at_once) {
+    tally.reported += records;
+    return reporter_.report({level_of(cause), std::move(message), std::move(hints)});
+  }
+  tally.last = std::move(message);
+  start_thread();
+}
+
+void Account::report_tallies(bool ended) {
+  const std::lock_guard guard(mutex_);
+  for (std::size_t i = 0; i < tallies_.size(); ++i) {
+    Tally& tally = tallies_[i];
+    if (std::exchange(tally.reported, tally.count) == tally.count) continue;
+    // The command gives that total, without the letters that it has rolled back.
+    if (ended && static_cast<Cause>(i) == Cause::kDeadLetter) continue;
+    const std::string text = fmt::format(fmt::runtime(kTallyTexts.at(i)), tally.count);
+    reporter_.report({level_of(static_cast<Cause>(i)),
+                      ended ? text : fmt::format("{} so far; the last: {}", text, tally.last)});
+  }
+}
+
+Account::Totals Account::totals() const {
+  Totals t;
+  const std::int64_t copied = copied_.get();
+  t.written = copied + results_.get();
+  t.processed = processed_.get() - dropped_.get();
+  t.filtered = filtered_.get() + dropped_.get();
+  t.dropped = dropped_.get();
+  t.skipped = skipped_.get();
+  t.dead_lettered = dead_lettered_.get();
+  t.lost = lost_.get() + stored_lost_.get();
+  t.files_skipped = files_.get();
+  t.read = copied + t.processed + t.filtered + t.skipped + t.dead_lettered;
+  t.pending = taken_.get() - t.read;
+  return t;
+}
+
+void Account::check_settled() const {
+  CHECK(totals().pending == 0);
+}
+
+std::string summary_json(const Account::Totals& t) {
+  return fmt::format(R"({{"read":{},"written":{},"filtered":{},"skipped":{},)"
+                     R"("dead_lettered":{},"lost":{},"processed":{},"pending":{},)"
+                     R"("files_skipped":{}}})",
+                     t.read, t.written, t.filtered, t.skipped, t.dead_lettered, t.lost, t.processed,
+                     std::max<std::int64_t>(t.pending, 0), t.files_skipped);
+}
+
+void Account::print_summary() const {
+  options_.print_summary(summary_json(totals()) + '\n');
+}
+
+void Account::start_thread() {
+  if (stop_fd_ >= 0 || time_is_simulated()) return;
+  stop_fd_ = ::eventfd(0, EFD_CLOEXEC);
+  if (stop_fd_ < 0) return;  // the end reports everything
+  const SignalsBlocked blocked;
+  thread_ = std::thread([this] {
+    const sigset_t set = summary_signal();
+    const int signals = answers_signal_ ? ::signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK) : -1;
+    std::int64_t interval = kFirstTallyMs;
+    std::int64_t reported = 0;
+    for (std::int64_t due = steady_ms() + interval;;) {
+      WaitSet wait;
+      wait.add(stop_fd_);
+      wait.add(signals);
+      wait.at_most(due - steady_ms());
+      wait.wait();
+      if (wait.fds.front().revents != 0) break;
+      if (signalfd_siginfo info{}; signals >= 0 && ::read(signals, &info, sizeof info) > 0) {
+        const std::lock_guard guard(status_mutex_);
+        if (print_status_) print_status_();
+        if (options_.print_summary) print_summary();
+      }
+      if (steady_ms() < due) continue;
+      report_tallies(false);
+      const std::int64_t dropped = skipped_.get() + lost_.get() + dead_lettered_.get();
+      interval = std::exchange(reported, dropped) == dropped
+                     ? kFirstTallyMs
+                     : std::min(2 * interval, kLongestTallyMs);
+      due = steady_ms() + interval;
+    }
+    if (signals >= 0) ::close(signals);
+  });
+}
+
+void Account::stop_thread() {
+  if (!thread_.joinable()) return;
+  (void)::eventfd_write(stop_fd_, 1);
+  thread_.join();
+  ::close(stop_fd_);
+}
+
+}  // namespace spool
