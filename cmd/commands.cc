@@ -122,7 +122,7 @@ std::optional<Error> unknown_action(const CommandDef& command, std::string_view 
 
 void end_command(int exit_status) {
   end_named_job(exit_status);
-  Account::end();
+  RecordCounters::end();
   compact_what_was_kept();
 }
 

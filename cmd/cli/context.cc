@@ -76,8 +76,8 @@ int usage_error(std::string_view command, const Error& error) {
   return status::kUsage;
 }
 
-Result<Common> read_common(const Args& args) {
-  Common common(console());
+Result<EngineContext> read_common(const Args& args) {
+  EngineContext common(console());
   common.verbose = args.has("verbose");
   if (const auto text = args.value("timeout")) {
     TRY_ASSIGN(common.timeout_ms, args.named("timeout", parse_duration_ms(*text)));
@@ -104,14 +104,14 @@ Result<Common> read_common(const Args& args) {
   return common;
 }
 
-void begin_account(Account& account, const Args& args, bool has_program) {
+void begin_account(RecordCounters& account, const Args& args, bool has_program) {
   const std::function<void(std::string_view)> print_summary = [](std::string_view line) {
     show_status("");
     (void)write_all(STDERR_FILENO, line);
   };
   loss_observer = [](const PartitionPlace& place, Offset from, Offset to) {
     return is_internal_topic(place.topic) ? Result<void>()
-                                          : Account::lose_stored(place.name(), from, to);
+                                          : RecordCounters::lose_stored(place.name(), from, to);
   };
   account.begin({.strict = args.has("strict"),
                  .verbose = args.has("verbose"),
@@ -138,7 +138,7 @@ void show_checking(const std::string& partition, std::int64_t done, std::int64_t
 
 }  // namespace
 
-Store::Options store_options(const Common& common) {
+Store::Options store_options(const EngineContext& common) {
   static SystemClock clock;
   Store::Options options =
       base_store_options(common.fs != nullptr ? *common.fs : log_dir_fs(), clock);

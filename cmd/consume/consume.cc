@@ -65,7 +65,7 @@ constexpr std::int32_t kExecRebalanceTimeoutMs = 86'400'000;
 
 class ConsumeLoop {
  public:
-  ConsumeLoop(Consumer& consumer, const ConsumeOptions& options, const Common& common,
+  ConsumeLoop(Consumer& consumer, const ConsumeOptions& options, const EngineContext& common,
               const RecordFilter& filter, const Printer& printer, schema::Serdes serdes,
               const Args& args)
       : consumer_(consumer),
@@ -411,7 +411,7 @@ Result<void> ConsumeLoop::run(Backend& backend) {
             "topic '{}' is compacted, so keys that changed after --until may be missing",
             topic.name));
   }
-  MissedKeys missed_keys;
+  CompactionRaceCheck missed_keys;
   // The next run of a group reads the updates.
   if (!group_.name && !group_.commits() && !options_.tail && !options_.from_nth && !options_.last)
     for (const ConsumedPartition& p : subscription_.partitions())

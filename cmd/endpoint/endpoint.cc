@@ -178,7 +178,7 @@ std::size_t erase_registry_properties(remote::Settings& settings) {
 }
 
 Result<Endpoint> directory_endpoint(const Args& args) {
-  TRY_ASSIGN(Common common, read_common(args));
+  TRY_ASSIGN(EngineContext common, read_common(args));
   if (!args.has("dir"))
     common.on_created = [dir = common.dir](const std::string& topic) {
       remote::Settings unused;
@@ -275,7 +275,7 @@ Result<std::optional<remote::Settings>> configured_login(const std::string& serv
 
 /// Settings that were seen to reach the node's cluster.
 Result<remote::Settings> settings_for_node(const NodeView& node, const NodeNeeds& needs,
-                                           const Common& common) {
+                                           const EngineContext& common) {
   remote::Settings anonymous;
   for (const net::Address& broker : node.brokers)
     anonymous.servers += (anonymous.servers.empty() ? "" : ",") + net::format_address(broker);
@@ -295,7 +295,7 @@ Result<remote::Settings> settings_for_node(const NodeView& node, const NodeNeeds
   return *probe.cluster;
 }
 
-LocalNode local_node(const Common& common) {
+LocalNode local_node(const EngineContext& common) {
   const Store::Options options = store_options(common);
   return {common.dir, options, std::bind_front(find_checkpoint_on_node, options, common.dir),
           std::bind_front(locate_current_on_node, options, common.dir)};
@@ -303,7 +303,7 @@ LocalNode local_node(const Common& common) {
 
 /// Such a job stays with its coordinator, which can tell an outdated resume file. So does one that
 /// has lost that file with its machine.
-bool has_committed_on_cluster(const Common& common, const ResumeOptions* job) {
+bool has_committed_on_cluster(const EngineContext& common, const ResumeOptions* job) {
   if (job == nullptr) return false;
   if (const auto state = ResumeFile::read(posix_fs(), job->path, job->kind).value_or(std::nullopt))
     return !state->transactional_id.empty() && has_used_transactional_id(*state);

@@ -23,7 +23,7 @@ namespace spool {
 enum class Intent : std::uint8_t { kRead, kWrite, kCreate };
 
 struct Endpoint {
-  Common common{console()};  ///< without a directory for a cluster
+  EngineContext common{console()};  ///< without a directory for a cluster
   std::optional<remote::Settings> cluster = {};
   bool read_committed = true;  ///< by --isolation-level, else by the client properties
   PartitionerKind partitioner = PartitionerKind::kMurmur2;  ///< by the client properties

@@ -59,7 +59,7 @@ std::vector<std::string> reporting_words(const CommandDef& command,
 
 /// The job's directory or cluster, without what belongs to the job itself.
 Endpoint endpoint_for_reports(const Endpoint& of_job) {
-  Endpoint out{.common = Common(Reporter()), .cluster = of_job.cluster};
+  Endpoint out{.common = EngineContext(Reporter()), .cluster = of_job.cluster};
   out.common.dir = of_job.common.dir;
   out.common.timeout_ms = kReportReachMs;
   if (!out.cluster) return out;
@@ -121,7 +121,7 @@ Result<void> begin_named_job(std::string_view command, const Args& args, const E
   };
   const bool has_resume_file =
       args.has("resume") || args.has("offsets-file") || args.has("offsets-from");
-  named_job = new JobReporter(*name, RunWatch(std::move(report), has_resume_file, steady_ms()),
+  named_job = new JobReporter(*name, ReportTracker(std::move(report), has_resume_file, steady_ms()),
                               endpoint.common.account, console(), {store, compact_what_was_kept});
   return {};
 }

@@ -350,7 +350,7 @@ bool pause_for(std::int64_t ms) {
 }
 
 Result<int> describe_groups(Admin& admin, const Args& args, const GroupsCommand& command,
-                            const Common& common) {
+                            const EngineContext& common) {
   const bool waits = args.has("until-caught-up");
   if (command.watch_ms || waits) install_signals();
   const std::int64_t begin = steady_ms();

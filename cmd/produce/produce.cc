@@ -31,7 +31,7 @@ void ProduceAttempt::inspect(const std::string& path, std::string_view start) {
 }
 
 std::string ProduceAttempt::rerun_hint(const TrackedFile& file,
-                                       const TextTaker::OptionChanges& changes) {
+                                       const TextSink::OptionChanges& changes) {
   return (options_.follow ? "stop this command and run: " : "run: ") +
          command_for_file(options_, args_, file.rotated() ? file.path : file.name, changes);
 }
@@ -161,7 +161,7 @@ void ProduceAttempt::finish(const Result<void>& pumped) {
   }
   if (!stuck) return;
   end_named_job(status::kSignal + pending_signal());
-  Account::end();
+  RecordCounters::end();
   _exit(status::kSignal + pending_signal());
 }
 
@@ -206,7 +206,8 @@ int ProduceAttempt::run() {
   const bool reads_command = !options_.command.empty() && !options_.cursor;
   if (check(load_.open_target()) && (!reads_command || check(command_.start(options_.command)))) {
     warn_of_deletion(options_, args_, producer_.resume_file());
-    const auto pumped = load_.read(options_.tracks_files() ? load_settings(args_) : LoadSettings());
+    const auto pumped =
+        load_.read(options_.tracks_files() ? load_settings(args_) : OptionSignature());
     if (!load_.start_over())
       options_.producer.transactional && !options_.resume ? finish_transaction(pumped)
                                                           : finish(pumped);

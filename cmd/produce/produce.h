@@ -1,6 +1,6 @@
 #pragma once
-/// One attempt of `spool produce`: runs a Load, ends it, and gives its hints, closing messages and
-/// status.
+/// One attempt of `spool produce`: runs a LoadAttempt, ends it, and gives its hints, closing
+/// messages and status.
 
 #include <set>
 #include <string>
@@ -16,7 +16,7 @@ namespace spool {
 
 /// What outlasts the attempts of a command.
 struct ProduceRun {
-  Load::Memory memory;
+  LoadAttempt::RestartState memory;
   bool program_failed = false;            ///< in the last attempt
   std::set<std::string> topics = {};      ///< created, or compared with the options for a new one
   std::vector<std::string> columns = {};  ///< the first distinct names in CSV input
@@ -26,9 +26,9 @@ struct ProduceRun {
 class ProduceAttempt final : private LoadObserver {
  public:
   /// `reporter` is null without --report.
-  ProduceAttempt(const Load::Destination& to, ProduceRun& run, const ProduceOptions& options,
-                 const Common& common, const Args& args, Framer framer, schema::Serdes serdes,
-                 const DeliveryReporter* reporter)
+  ProduceAttempt(const LoadAttempt::Destination& to, ProduceRun& run, const ProduceOptions& options,
+                 const EngineContext& common, const Args& args, Framer framer,
+                 schema::Serdes serdes, const DeliveryReporter* reporter)
       : producer_(to.producer),
         program_(to.program),
         run_(run),
@@ -46,7 +46,7 @@ class ProduceAttempt final : private LoadObserver {
   void on_topic(const TopicInfo& topic) override;
   void on_column(const std::string& name) override;
   void inspect(const std::string& path, std::string_view start) override;
-  std::string rerun_hint(const TrackedFile& file, const TextTaker::OptionChanges& changes) override;
+  std::string rerun_hint(const TrackedFile& file, const TextSink::OptionChanges& changes) override;
   int report_problem() const override {
     return delivery_reporter_ != nullptr ? delivery_reporter_->problem() : 0;
   }
@@ -61,15 +61,15 @@ class ProduceAttempt final : private LoadObserver {
   void finish_transaction(const Result<void>& pumped);
 
   Producer& producer_;
-  ProgramStage* const program_;
+  ProgramDriver* const program_;
   ProduceRun& run_;
   const ProduceOptions& options_;
-  const Common& common_;
-  Account& account_ = *common_.account;
+  const EngineContext& common_;
+  RecordCounters& account_ = *common_.account;
   const Args& args_;
   const DeliveryReporter* const delivery_reporter_;
   InputCommand command_;
-  Load load_;
+  LoadAttempt load_;
   Downstream& downstream_ = load_.waiter().downstream();
   Progress progress_;
   bool interrupted_ = false;  ///< exit by the pending signal, even after an error

@@ -178,7 +178,7 @@ void hint_if_binary(const ProduceOptions& options, std::string_view name,
 }
 
 std::string command_for_file(const ProduceOptions& options, const Args& args,
-                             const std::string& file, TextTaker::OptionChanges changes) {
+                             const std::string& file, TextSink::OptionChanges changes) {
   for (const OptionName name :
        OptionNames{"topic", "follow", "skip-existing", "exclude", "resend-doubtful",
                    "skip-doubtful", "name", "expect-run", "expect-result"})
@@ -238,7 +238,7 @@ void hint_after_input(const ProduceOptions& options, const Args& args, const Fra
 }
 
 void say_stored(Level level, const ProduceOptions& options, const Args& args,
-                const Account& account, const std::vector<std::string>& columns,
+                const RecordCounters& account, const std::vector<std::string>& columns,
                 const std::string& last_hint) {
   if (level == Level::kError && options.previews_resume && args.has("transaction")) {
     console().error(

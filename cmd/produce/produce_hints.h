@@ -37,7 +37,7 @@ void hint_if_binary(const ProduceOptions& options, std::string_view name,
 /// The running command, with these changes, for one pass over only this file.
 [[nodiscard]] std::string command_for_file(const ProduceOptions& options, const Args& args,
                                            const std::string& file,
-                                           TextTaker::OptionChanges changes);
+                                           TextSink::OptionChanges changes);
 
 /// When all is stored: that -k with -Z has ignored its input, that many lines became one record, or
 /// that there was no input where the topic is called like a file. `taken`: records.
@@ -46,7 +46,7 @@ void hint_after_input(const ProduceOptions& options, const Args& args, const Fra
 inline constexpr std::size_t kColumnsShownMax = 12;
 /// At the end: how many records it has stored, and after a success from which `columns`.
 void say_stored(Level level, const ProduceOptions& options, const Args& args,
-                const Account& account, const std::vector<std::string>& columns,
+                const RecordCounters& account, const std::vector<std::string>& columns,
                 const std::string& last_hint);
 /// After a failure: how many of the `read` records are stored, and in which topics.
 void say_counts(Producer& producer, std::int64_t read, bool closing_failed);

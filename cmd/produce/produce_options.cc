@@ -535,7 +535,7 @@ Result<void> make_dry(ProduceOptions& out) {
 }
 
 /// The options with that role, as they would be `without` some.
-LoadSettings::Group settings_group(const Args& args, ResumeRole role, OptionNames without = {}) {
+OptionSignature::Group settings_group(const Args& args, ResumeRole role, OptionNames without = {}) {
   const OptionNames saved_order{
       "delimiter",     "null",      "whole",       "json",         "format",
       "input",         "no-header", "separator",   "skip-lines",   "record-start",
@@ -543,7 +543,7 @@ LoadSettings::Group settings_group(const Args& args, ResumeRole role, OptionName
       "on-bad",        "partition", "partitioner", "value-schema", "timestamp-from",
       "source-header", "subject",   "schema-id",   "columns",      "source-key",
       "dead-letter",   "encoding",  "grep",        "where"};
-  LoadSettings::Group out;
+  OptionSignature::Group out;
   for (const OptionDef* const o : options_with_role("produce", role, saved_order)) {
     if (std::count(without.begin(), without.end(), o->name) > 0) continue;
     // The command may be corrected between runs.
@@ -562,11 +562,11 @@ LoadSettings::Group settings_group(const Args& args, ResumeRole role, OptionName
 
 }  // namespace
 
-LoadSettings load_settings(const Args& args) {
-  LoadSettings out{.framing = settings_group(args, kFramesInput),
-                   .records = settings_group(args, kNumbersRecords),
-                   .contents = settings_group(args, kShapesRecords),
-                   .encoding = args.value("encoding").value_or("")};
+OptionSignature load_settings(const Args& args) {
+  OptionSignature out{.framing = settings_group(args, kFramesInput),
+                      .records = settings_group(args, kNumbersRecords),
+                      .contents = settings_group(args, kShapesRecords),
+                      .encoding = args.value("encoding").value_or("")};
   out.stopping_records = settings_group(args, kNumbersRecords, {"on-bad", "dead-letter"}).text;
   // A stray quote may show only after some rows that a table needs --input tsv-escaped.
   constexpr std::string_view kEscaped = "-escaped";

@@ -12,7 +12,7 @@ namespace spool {
                                                           bool validate_config = true);
 
 /// What a resume file notes of these options.
-[[nodiscard]] LoadSettings load_settings(const Args& args);
+[[nodiscard]] OptionSignature load_settings(const Args& args);
 
 /// "K=V" into a config.
 [[nodiscard]] Result<TopicConfig> read_topic_config(const std::vector<std::string>& pairs,

@@ -57,7 +57,7 @@ Result<void> note_input_to_reload(const ProduceOptions& options, const InputProg
         fmt::format("the target lacks any files that --after has {} since {}",
                     options.after->empty() ? "deleted" : "moved", time),
         {"put back only those files: earlier ones would be stored a second time"});
-  return SeenFiles::note_going_back(*options.producer.resume, from, to);
+  return UnloadedFiles::note_going_back(*options.producer.resume, from, to);
 }
 
 }  // namespace
@@ -89,7 +89,7 @@ int produce_at(const Endpoint& given, const Args& args) {
     const bool is_told = unsaved.has_value();
     // Its other errors repeat the failure that has led here.
     if (options->resume && !options->cursor)
-      (void)SeenFiles::note_failure(*options, *options->producer.resume, unsaved);
+      (void)UnloadedFiles::note_failure(*options, *options->producer.resume, unsaved);
     if (unsaved && !is_told)
       console().warning(
           unsaved->summary() + "; a loss of the files that are not loaded yet would go unreported",
@@ -174,8 +174,8 @@ int produce_at(const Endpoint& given, const Args& args) {
     auto producer = open_producer(**backend, options->producer, endpoint.common);
     if (!producer) return not_opened(producer.error());
     const auto program = options->program.has_program()
-                             ? ProgramStage::open(**producer, options->program, **backend,
-                                                  endpoint.common, restarts.result_refusal)
+                             ? ProgramDriver::open(**producer, options->program, **backend,
+                                                   endpoint.common, restarts.result_refusal)
                              : nullptr;
     if (!program) return not_opened(program.error());
     if (std::exchange(used, true)) {

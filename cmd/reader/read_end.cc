@@ -11,9 +11,9 @@
 
 namespace spool {
 
-void explain_empty(const ConsumeOptions& options, const Common& common, const RecordFilter& filter,
-                   const std::vector<const Fetcher*>& logs) {
-  const Account::Totals t = common.account->totals();
+void explain_empty(const ConsumeOptions& options, const EngineContext& common,
+                   const RecordFilter& filter, const std::vector<const Fetcher*>& logs) {
+  const RecordCounters::Totals t = common.account->totals();
   const auto has_records = [](const Fetcher* log) { return log->high_watermark > log->log_start; };
   // Otherwise the preview looks like a program that gives nothing.
   if (common.dry_run && options.group.peeked && t.read + t.pending == 0 && !options.follow &&
@@ -54,8 +54,8 @@ void explain_empty(const ConsumeOptions& options, const Common& common, const Re
   }
 }
 
-void explain_filtered_tail(std::int64_t tail, const Common& common) {
-  const Account::Totals t = common.account->totals();
+void explain_filtered_tail(std::int64_t tail, const EngineContext& common) {
+  const RecordCounters::Totals t = common.account->totals();
   if (t.filtered == 0) return;
   console().routine(fmt::format("-n counts before the filters, which left {} of the last {}",
                                 human_count(t.read - t.filtered), human_count(t.read)),
@@ -71,7 +71,7 @@ void suggest_time_order(const ConsumeOptions& options) {
                       {"to merge the partitions by timestamp, add --by-time"});
 }
 
-std::string way_past_damage(const ConsumeOptions& options, const Common& common) {
+std::string way_past_damage(const ConsumeOptions& options, const EngineContext& common) {
   const bool strict = common.account->strict();
   if (options.skip_damaged && !strict) return {};
   return fmt::format(
@@ -88,7 +88,7 @@ void report_damages(std::int64_t damages, bool and_more) {
                                     damages, times));
 }
 
-int read_status(const ConsumeOptions& options, const Common& common, std::int64_t damages,
+int read_status(const ConsumeOptions& options, const EngineContext& common, std::int64_t damages,
                 bool timed_out, std::int64_t records, std::string_view awaited) {
   if (const int signal = pending_signal(); signal != 0) die_of(signal);
   common.account->check_settled();

@@ -12,10 +12,10 @@
 namespace spool {
 
 /// Says why no record of these partitions was delivered, if that is so.
-void explain_empty(const ConsumeOptions& options, const Common& common, const RecordFilter& filter,
-                   const std::vector<const Fetcher*>& logs);
+void explain_empty(const ConsumeOptions& options, const EngineContext& common,
+                   const RecordFilter& filter, const std::vector<const Fetcher*>& logs);
 /// After the records of -n: says so if filters have left out some of them.
-void explain_filtered_tail(std::int64_t tail, const Common& common);
+void explain_filtered_tail(std::int64_t tail, const EngineContext& common);
 /// On a terminal, for a command that reads several partitions: suggests --by-time for a time range.
 void suggest_time_order(const ConsumeOptions& options);
 
@@ -27,11 +27,12 @@ void suggest_time_order(const ConsumeOptions& options);
 /// Says how often damage was skipped, if at all. `and_more`: further damage has ended the reading.
 void report_damages(std::int64_t damages, bool and_more);
 /// The hint for damage that has ended the reading; empty if no option helps.
-[[nodiscard]] std::string way_past_damage(const ConsumeOptions& options, const Common& common);
+[[nodiscard]] std::string way_past_damage(const ConsumeOptions& options,
+                                          const EngineContext& common);
 
 /// Where all that was read is printed, stored or committed, and nothing failed: a signal that came
 /// ends the process, then damage, --timeout and --fail-empty have their status.
-[[nodiscard]] int read_status(const ConsumeOptions& options, const Common& common,
+[[nodiscard]] int read_status(const ConsumeOptions& options, const EngineContext& common,
                               std::int64_t damages, bool timed_out, std::int64_t records,
                               std::string_view awaited = "record");
 

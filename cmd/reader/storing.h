@@ -15,7 +15,7 @@ namespace spool {
 /// and `resume` may be null.
 void watch_expressions(std::string_view command, const Args& args, const RecordFilter* filter,
                        GroupOptions& program, const ShapeOptions& shape, ResumeOptions* resume);
-/// With --dry-run, sets Common::dry_run. After the endpoint has its final schemas.
+/// With --dry-run, sets EngineContext::dry_run. After the endpoint has its final schemas.
 [[nodiscard]] Result<void> prepare_dry_run(const Args& args, Endpoint& endpoint);
 
 }  // namespace spool

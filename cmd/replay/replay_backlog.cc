@@ -24,7 +24,7 @@ Result<PartitionOffsets> checkpointed_offsets(const SourceTopics& ends, const st
 }
 
 Result<PartitionOffsets> copied_offsets(const SourceTopics& ends, const ReplayOptions& options,
-                                        Common common) {
+                                        EngineContext common) {
   common.dir = options.to_dir.value_or(common.dir);
   PartitionOffsets out;
   const auto copy = Endpoint{common}.open(Intent::kRead);
@@ -48,7 +48,7 @@ Result<PartitionOffsets> copied_offsets(const SourceTopics& ends, const ReplayOp
 }  // namespace
 
 Result<std::vector<Backlog>> read_backlog(const SourceTopics& ends, const ReplayOptions& options,
-                                          const Common& common) {
+                                          const EngineContext& common) {
   TRY_ASSIGN(const PartitionOffsets done, options.verbatim
                                               ? copied_offsets(ends, options, common)
                                               : checkpointed_offsets(ends, options.resume->path));

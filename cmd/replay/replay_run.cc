@@ -151,9 +151,9 @@ class ReplayCommand {
   Result<void> discover_readable(Source& source) const;
   Result<std::unique_ptr<Backend>> open_destination(const SourceTopics& source);
   Result<void> pin_ranges(const SourceTopics& ends);
-  Result<Replayer::Outcome> print(ReplaySources& sources, RecordDecoder& decoder);
-  Result<Replayer::Outcome> store(ReplaySources& sources, RecordDecoder& decoder);
-  Result<Replayer::Outcome> attempt();
+  Result<ReplayAttempt::Outcome> print(ReplaySources& sources, RecordDecoder& decoder);
+  Result<ReplayAttempt::Outcome> store(ReplaySources& sources, RecordDecoder& decoder);
+  Result<ReplayAttempt::Outcome> attempt();
   Result<std::vector<Backlog>> backlog();
   void show_backlog();
 
@@ -330,7 +330,7 @@ Result<void> ReplayCommand::pin_ranges(const SourceTopics& ends) {
     return {};
   TRY_ASSIGN(auto readers, selected_ranges(ends, read));
   TRY_ASSIGN(schema::Serdes serdes, schema::open_serdes(from_.schemas, from_.common.reporter));
-  Account& account = *from_.common.account;
+  RecordCounters& account = *from_.common.account;
   RecordDecoder decoder(std::move(serdes), filter_, read.group.bad_records, account);
   std::map<std::string, std::vector<PartitionReader*>> topics;
   for (PartitionReader& r : readers)
@@ -354,20 +354,22 @@ Result<void> ReplayCommand::pin_ranges(const SourceTopics& ends) {
   return {};
 }
 
-Result<Replayer::Outcome> ReplayCommand::print(ReplaySources& sources, RecordDecoder& decoder) {
+Result<ReplayAttempt::Outcome> ReplayCommand::print(ReplaySources& sources,
+                                                    RecordDecoder& decoder) {
   TRY(sources.open(nullptr, false));
   PrintSink sink(sources, options_, filter_, printer_, *from_.common.account);
-  RecordReplay replay(sources, decoder, sink, sink, options_, from_.common);
+  ReplayLoop replay(sources, decoder, sink, sink, options_, from_.common);
   replay.announce_pace(from_.common.reporter);
   const auto complete = replay.run(/*merged=*/true);
   const std::optional<int> problem = sink.finish();
   progress_.clear();
   TRY(complete);
   if (problem && pending_signal() == 0) status_ = report_unwritten(*problem);
-  return Replayer::Outcome{{}, *complete};
+  return ReplayAttempt::Outcome{{}, *complete};
 }
 
-Result<Replayer::Outcome> ReplayCommand::store(ReplaySources& sources, RecordDecoder& decoder) {
+Result<ReplayAttempt::Outcome> ReplayCommand::store(ReplaySources& sources,
+                                                    RecordDecoder& decoder) {
   const SourceTopics& ends = sources.from();
   const ConsumeOptions& read = options_.read;
   std::unique_ptr<Backend> destination;
@@ -393,16 +395,16 @@ Result<Replayer::Outcome> ReplayCommand::store(ReplaySources& sources, RecordDec
       options_.verbatim ? ProducerOptions::Copy::kBatches : ProducerOptions::Copy::kRecords;
   writing.reporter = restarts_.reporter();
   TRY_ASSIGN(const auto producer, open_producer(backend, writing, from_.common));
-  std::unique_ptr<ProgramStage> program;
+  std::unique_ptr<ProgramDriver> program;
   if (read.group.has_program()) {
-    TRY_ASSIGN(program, ProgramStage::open(*producer, read.group, backend, from_.common,
-                                           restarts_.result_refusal));
+    TRY_ASSIGN(program, ProgramDriver::open(*producer, read.group, backend, from_.common,
+                                            restarts_.result_refusal));
   }
-  const Replayer::Destination to{backend, *producer, program.get(), copied_ids_.get()};
-  return Replayer(sources, decoder, to, restarts_, options_, from_.common).run(printer_);
+  const ReplayAttempt::Destination to{backend, *producer, program.get(), copied_ids_.get()};
+  return ReplayAttempt(sources, decoder, to, restarts_, options_, from_.common).run(printer_);
 }
 
-Result<Replayer::Outcome> ReplayCommand::attempt() {
+Result<ReplayAttempt::Outcome> ReplayCommand::attempt() {
   TRY_ASSIGN(schema::Serdes serdes, schema::open_serdes(from_.schemas, from_.common.reporter));
   // The source is checked before anything is created at the destination.
   Source source;
@@ -416,11 +418,11 @@ Result<Replayer::Outcome> ReplayCommand::attempt() {
                missing_groups(*ends.backend, ends.topics, options_, ends.consumer->options));
     if (!ends.passed.empty() && !options_.verbatim) return fail(ends.passed.front());
   }
-  Account& account = *from_.common.account;
+  RecordCounters& account = *from_.common.account;
   account.give_back_pending();  // by an earlier attempt
   RecordDecoder decoder(std::move(serdes), filter_, read.group.bad_records, account);
   ReplaySources sources(ends, read, tally_, progress_);
-  TRY_ASSIGN(Replayer::Outcome outcome,
+  TRY_ASSIGN(ReplayAttempt::Outcome outcome,
              options_.to_target() ? store(sources, decoder) : print(sources, decoder));
   if (outcome.complete && !options_.verbatim) {
     std::vector<const Fetcher*> logs;
@@ -468,10 +470,10 @@ void ReplayCommand::show_backlog() {
 }
 
 int ReplayCommand::run() {
-  Replayer::Outcome outcome;
+  ReplayAttempt::Outcome outcome;
   const auto once = [&] {
     auto attempted = attempt();
-    outcome = attempted ? std::move(*attempted) : Replayer::Outcome{{attempted.error()}};
+    outcome = attempted ? std::move(*attempted) : ReplayAttempt::Outcome{{attempted.error()}};
     const auto lasts = [](const Error& e) { return recovery_of(e.code) == Recovery::kStop; };
     const auto absorbed = [&](const Error& e) { return restarts_.absorb(e); };
     if ((options_.resume || options_.read.follow) && std::ranges::none_of(outcome.errors, lasts) &&
@@ -505,7 +507,7 @@ int ReplayCommand::run() {
                                   from_.common.dry_run ? "would replay" : "replayed",
                                   human_count(n), n == 1 ? "" : "s"));
   // Unlike in consume, a record that is left out does not restart --timeout.
-  const Account::Totals totals = from_.common.account->totals();
+  const RecordCounters::Totals totals = from_.common.account->totals();
   const bool left_out = totals.filtered > totals.dropped || totals.skipped > 0;
   return read_status(options_.read, from_.common, damages_, tally_.timed_out, tally_.records,
                      left_out ? "matching record" : "record");

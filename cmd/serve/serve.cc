@@ -132,7 +132,7 @@ void log_diagnostic(const Diagnostic& diagnostic) {
   log_if_shown(level, diagnostic.line());
 }
 
-int leave_cluster(const Common& common) {
+int leave_cluster(const EngineContext& common) {
   const auto store = Store::open_for_writing(store_options(common), common.dir, false);
   if (!store) return report_open_error(store.error(), common.dir);
   Result<void> done = (*store)->env().locks.take_over({});

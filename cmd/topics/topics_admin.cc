@@ -150,7 +150,7 @@ void add_counts_to_moves(Table& moves, std::map<TopicPartition, RetentionChange:
   }
 }
 
-bool is_node_directory(const Common& common) {
+bool is_node_directory(const EngineContext& common) {
   const auto store = Store::open(store_options(common), common.dir);
   return store && is_cluster_node((*store)->env());
 }

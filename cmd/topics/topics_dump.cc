@@ -189,7 +189,7 @@ int dump_file(Fs& fs, const std::string& path, bool records, DumpOut& out) {
 }
 
 /// The files that a word means: a file, the .log files of a topic, or of one partition.
-Result<std::vector<std::string>> files_of(const std::string& word, const Common& common) {
+Result<std::vector<std::string>> files_of(const std::string& word, const EngineContext& common) {
   Fs& fs = posix_fs();
   const auto st = fs.stat(word);
   if (st && !st->is_dir) return std::vector<std::string>{word};

@@ -13,7 +13,7 @@
 namespace spool {
 
 inline constexpr std::string_view kCrashesWord = "spool.crashes=";
-/// The token of KeptJobs. CommitNote must not have it, or a reset would keep it.
+/// The token of FinishedJobCache. CommitNote must not have it, or a reset would keep it.
 inline constexpr std::string_view kKeptWord = "spool.kept=";
 /// In a verbatim copy this replaces empty metadata, to mark a copied offset. It is
 /// base64, because Kafka Streams decodes metadata.

@@ -23,7 +23,8 @@ enum class RecordFault : std::uint8_t {
 struct BadRecord {
   RecordFault fault;
   Error why;
-  Account::Cause tally = Account::Cause::kBadInput;  ///< how consume and replay report its skip
+  RecordCounters::Cause tally =
+      RecordCounters::Cause::kBadInput;  ///< how consume and replay report its skip
 };
 
 /// The fields are the options that have a say.
@@ -34,7 +35,7 @@ struct BadRecordPolicy {
   bool skip_undecodable = false;
   bool strict = false;
 
-  /// Under --strict, Account::skip() turns kSkip into a stop.
+  /// Under --strict, RecordCounters::skip() turns kSkip into a stop.
   enum class Action : std::uint8_t { kStop, kSkip, kDeadLetter };
   [[nodiscard]] Action action(RecordFault fault) const;
   [[nodiscard]] bool stops(RecordFault fault) const { return action(fault) == Action::kStop; }

@@ -141,7 +141,7 @@ void JobGuard::watch(const std::string& id, int pid, int input) const {
   }
 }
 
-Result<void> SignalWitness::start() {
+Result<void> SignalCanary::start() {
   std::array<int, 2> ends{};
   if (::pipe2(ends.data(), O_CLOEXEC) != 0)
     return fail(system_error(errno, "cannot create a pipe"));
@@ -152,7 +152,7 @@ Result<void> SignalWitness::start() {
   return {};
 }
 
-bool SignalWitness::was_signalled() {
+bool SignalCanary::was_signalled() {
   if (fd_ >= 0) ::close(std::exchange(fd_, -1));
   if (pid_ <= 0) return signalled_;
   ::kill(pid_, SIGCONT);  // it is stopped with the group, but may not be continued with it

@@ -52,12 +52,12 @@ class JobGuard {
 
 /// An idle process beside the jobs. If a signal for spool has ended it too, the signal went to the
 /// whole process group or service, as from a terminal or systemd, and so to the jobs.
-class SignalWitness {
+class SignalCanary {
  public:
-  SignalWitness() = default;
-  ~SignalWitness() { (void)was_signalled(); }
-  SignalWitness(const SignalWitness&) = delete;
-  SignalWitness& operator=(const SignalWitness&) = delete;
+  SignalCanary() = default;
+  ~SignalCanary() { (void)was_signalled(); }
+  SignalCanary(const SignalCanary&) = delete;
+  SignalCanary& operator=(const SignalCanary&) = delete;
 
   [[nodiscard]] Result<void> start();
   /// Ends it, so the first answer stands.

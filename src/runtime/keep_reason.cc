@@ -6,63 +6,65 @@
 namespace spool {
 namespace {
 
-using DoubtRank = DoubtRow::Rank;
+using DoubtRank = KeepReasonRow::Rank;
 
-constexpr auto kDoubtRows = std::to_array<DoubtRow>({
-    {Doubt::kNone, DoubtRank::kNone, Level::kWarning, ""},
-    {Doubt::kHeaderOnly, DoubtRank::kUntilRow, Level::kRoutine,
+constexpr auto kDoubtRows = std::to_array<KeepReasonRow>({
+    {KeepReason::kNone, DoubtRank::kNone, Level::kWarning, ""},
+    {KeepReason::kHeaderOnly, DoubtRank::kUntilRow, Level::kRoutine,
      "its text was skipped as a header, and no row was stored"},
-    {Doubt::kSkippedRecord, DoubtRank::kUntilMoved, Level::kEvent, "a bad record was skipped"},
-    {Doubt::kPartialDeadLetter, DoubtRank::kForGood, Level::kWarning,
+    {KeepReason::kSkippedRecord, DoubtRank::kUntilMoved, Level::kEvent, "a bad record was skipped"},
+    {KeepReason::kPartialDeadLetter, DoubtRank::kForGood, Level::kWarning,
      "a dead letter does not have all of a bad record, or a JSON array has no end"},
-    {Doubt::kGuessedForm, DoubtRank::kUntilConfirmed, Level::kWarning,
+    {KeepReason::kGuessedForm, DoubtRank::kUntilConfirmed, Level::kWarning,
      "of a warning about its header or its quotes"},
-    {Doubt::kDroppedField, DoubtRank::kForGood, Level::kWarning, "-J has left out a field of it"},
-    {Doubt::kEncoding, DoubtRank::kForGood, Level::kWarning, "of a warning about its encoding"},
-    {Doubt::kExpired, DoubtRank::kUntilRetained, Level::kWarning,
+    {KeepReason::kDroppedField, DoubtRank::kForGood, Level::kWarning,
+     "-J has left out a field of it"},
+    {KeepReason::kEncoding, DoubtRank::kForGood, Level::kWarning,
+     "of a warning about its encoding"},
+    {KeepReason::kExpired, DoubtRank::kUntilRetained, Level::kWarning,
      "a record of it is older than the topic's retention"},
-    {Doubt::kUnreadByProgram, DoubtRank::kForGood, Level::kWarning,
+    {KeepReason::kUnreadByProgram, DoubtRank::kForGood, Level::kWarning,
      "the program did not read all of it"},
-    {Doubt::kSkippedDoubtful, DoubtRank::kForGood, Level::kWarning,
+    {KeepReason::kSkippedDoubtful, DoubtRank::kForGood, Level::kWarning,
      "--skip-doubtful may have left out records of it"},
-    {Doubt::kSplitRecord, DoubtRank::kForGood, Level::kWarning,
+    {KeepReason::kSplitRecord, DoubtRank::kForGood, Level::kWarning,
      "a record of it was stored in two parts"},
-    {Doubt::kOlderRelease, DoubtRank::kForGood, Level::kWarning,
+    {KeepReason::kOlderRelease, DoubtRank::kForGood, Level::kWarning,
      "an older release of spool loaded it, and kept no proof that all of it is stored"},
-    {Doubt::kVanishedFailure, DoubtRank::kForGood, Level::kWarning,
+    {KeepReason::kVanishedFailure, DoubtRank::kForGood, Level::kWarning,
      "a stage or a batch of the command failed on it, and no record was set aside"},
-    {Doubt::kMistypedFilter, DoubtRank::kUntilMoved, Level::kWarning,
+    {KeepReason::kMistypedFilter, DoubtRank::kUntilMoved, Level::kWarning,
      "--where or --jq looked mistyped when it was loaded: a field or variable was missing, "
      "capture() did not match, or text was compared with a number"},
-    {Doubt::kOversized, DoubtRank::kUntilRoom, Level::kWarning,
+    {KeepReason::kOversized, DoubtRank::kUntilRoom, Level::kWarning,
      "its load exceeded the topic's retention.bytes, so its records may be deleted"},
-    {Doubt::kSeveral, DoubtRank::kForGood, Level::kWarning,
+    {KeepReason::kSeveral, DoubtRank::kForGood, Level::kWarning,
      "a record of it was skipped or filtered in doubt, and there was a warning about its header, "
      "its quotes or the topic's retention"},
-    {Doubt::kNoData, DoubtRank::kUntilMoved, Level::kWarning,
+    {KeepReason::kNoData, DoubtRank::kUntilMoved, Level::kWarning,
      "it gave no data when it was loaded, and none of its records had a field or a pattern that "
      "--where or --jq needed"},
 });
 
 static_assert(
     [] {
-      for (std::size_t i = 0; i <= static_cast<std::size_t>(Doubt::kLast); ++i)
-        if (kDoubtRows.at(i).doubt != static_cast<Doubt>(i)) return false;
+      for (std::size_t i = 0; i <= static_cast<std::size_t>(KeepReason::kLast); ++i)
+        if (kDoubtRows.at(i).doubt != static_cast<KeepReason>(i)) return false;
       return true;
     }(),
     "each Doubt needs its row, in order");
 
 }  // namespace
 
-const DoubtRow& row_of(Doubt doubt) {
+const KeepReasonRow& row_of(KeepReason doubt) {
   return kDoubtRows.at(static_cast<std::size_t>(doubt));
 }
 
-Doubt harder(Doubt first, Doubt second) {
+KeepReason harder(KeepReason first, KeepReason second) {
   const auto [low, high] = std::minmax(row_of(first).rank, row_of(second).rank);
   // Otherwise --after move would overlook the lower one.
   if (high == DoubtRank::kUntilMoved && low > DoubtRank::kUntilRow && low < high)
-    return Doubt::kSeveral;
+    return KeepReason::kSeveral;
   return row_of(first).rank == high ? first : second;
 }
 

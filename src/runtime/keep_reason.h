@@ -10,7 +10,7 @@
 namespace spool {
 
 /// Why a file's records may not have all that its text says. The numbers are saved.
-enum class Doubt : std::uint8_t {
+enum class KeepReason : std::uint8_t {
   kNone = 0,
   kHeaderOnly = 1,  ///< later text can clear it
   kSkippedRecord = 2,
@@ -31,7 +31,7 @@ enum class Doubt : std::uint8_t {
   kLast = kNoData,
 };
 
-struct DoubtRow {
+struct KeepReasonRow {
   /// A higher one is harder to clear.
   enum class Rank : std::uint8_t {
     kNone,
@@ -42,17 +42,17 @@ struct DoubtRow {
     kUntilMoved,  ///< the user has asked for what is missing, so --after move takes the file
     kForGood,
   };
-  Doubt doubt;
+  KeepReason doubt;
   Rank rank;
   Level level;              ///< of the message that the file stays
   std::string_view reason;  ///< completes "the file stays, because"
 };
 
-[[nodiscard]] const DoubtRow& row_of(Doubt doubt);
+[[nodiscard]] const KeepReasonRow& row_of(KeepReason doubt);
 /// The one doubt that stands for both. Of two equal ranks, `first`.
-[[nodiscard]] Doubt harder(Doubt first, Doubt second);
-[[nodiscard]] inline bool allows_move(Doubt doubt) {
-  return row_of(doubt).rank == DoubtRow::Rank::kUntilMoved;
+[[nodiscard]] KeepReason harder(KeepReason first, KeepReason second);
+[[nodiscard]] inline bool allows_move(KeepReason doubt) {
+  return row_of(doubt).rank == KeepReasonRow::Rank::kUntilMoved;
 }
 
 }  // namespace spool

@@ -20,28 +20,28 @@ constexpr auto kByTime = [](const auto& a, const auto& b) { return a.second < b.
 
 }  // namespace
 
-std::uint32_t LogTimes::key_of(std::string_view log) {
+std::uint32_t LastEventTimes::key_of(std::string_view log) {
   return crc32c(as_bytes(log));
 }
 
-void LogTimes::set(std::uint32_t log, TimestampMs time) {
+void LastEventTimes::set(std::uint32_t log, TimestampMs time) {
   if (times_.size() >= kLogsMax && !times_.contains(log))
     times_.erase(std::ranges::min_element(times_, kByTime));
   times_[log] = time;
   latest_.reset();
 }
 
-std::optional<TimestampMs> LogTimes::of(std::uint32_t log) const {
+std::optional<TimestampMs> LastEventTimes::of(std::uint32_t log) const {
   const auto found = times_.find(log);
   return found != times_.end() ? std::optional(found->second) : std::nullopt;
 }
 
-std::optional<TimestampMs> LogTimes::latest() {
+std::optional<TimestampMs> LastEventTimes::latest() {
   if (!latest_ && !times_.empty()) latest_ = std::ranges::max_element(times_, kByTime)->second;
   return latest_;
 }
 
-std::string LogTimes::words() const {
+std::string LastEventTimes::words() const {
   std::string out;
   for (const auto& [log, time] : times_)
     out += fmt::format(" {}{},{}", kTimeField, log, time.value());
@@ -52,7 +52,7 @@ std::string LogTimes::words() const {
   return out;
 }
 
-void LogTimes::parse_word(std::string_view word) {
+void LastEventTimes::parse_word(std::string_view word) {
   if (word.starts_with(kZoneField)) {
     word.remove_prefix(kZoneField.size());
     zone.has_read_local = take_field(word, ',') == "1";

@@ -18,7 +18,7 @@ struct JobZone {
   bool has_read_local = false;
 };
 
-class LogTimes {
+class LastEventTimes {
  public:
   JobZone zone;
 

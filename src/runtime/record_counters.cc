@@ -21,7 +21,7 @@ namespace {
 constexpr std::int64_t kFirstTallyMs = 5000;
 constexpr std::int64_t kLongestTallyMs = 300'000;
 
-/// By Account::Cause. There are at least two of a kind.
+/// By RecordCounters::Cause. There are at least two of a kind.
 constexpr auto kTallyTexts = std::to_array<std::string_view>({
     "skipped {} values that are not JSON",
     "skipped {} values on which --where or --jq failed",
@@ -34,7 +34,7 @@ constexpr auto kTallyTexts = std::to_array<std::string_view>({
 });
 
 std::mutex running_account_mutex;
-std::shared_ptr<Account> running_account;
+std::shared_ptr<RecordCounters> running_account;
 
 sigset_t summary_signal() {
   sigset_t set;
@@ -44,9 +44,10 @@ sigset_t summary_signal() {
 }
 
 /// A skip is an event only if an option has requested it.
-Level level_of(Account::Cause cause) {
-  const bool requested = cause == Account::Cause::kUndecodable ||
-                         cause == Account::Cause::kBadInput || cause == Account::Cause::kDeadLetter;
+Level level_of(RecordCounters::Cause cause) {
+  const bool requested = cause == RecordCounters::Cause::kUndecodable ||
+                         cause == RecordCounters::Cause::kBadInput ||
+                         cause == RecordCounters::Cause::kDeadLetter;
   return requested ? Level::kEvent : Level::kWarning;
 }
 
@@ -59,7 +60,7 @@ Unexpected strictly(Error error, Hints way_past = {}) {
 
 }  // namespace
 
-void Account::begin(Options options) {
+void RecordCounters::begin(Options options) {
   options_ = std::move(options);
   if (const std::lock_guard guard(running_account_mutex); !time_is_simulated())
     running_account = shared_from_this();
@@ -70,21 +71,21 @@ void Account::begin(Options options) {
   start_thread();
 }
 
-void Account::end() {
+void RecordCounters::end() {
   const std::lock_guard guard(running_account_mutex);
-  const std::shared_ptr<Account> account = std::exchange(running_account, nullptr);
+  const std::shared_ptr<RecordCounters> account = std::exchange(running_account, nullptr);
   if (!account) return;
   account->stop_thread();
   account->report_tallies(true);
   if (account->options_.print_summary) account->print_summary();
 }
 
-void Account::note_first_record() {
+void RecordCounters::note_first_record() {
   has_read_ = true;
   reporter_.note(JobFact::kHasReadRecords);
 }
 
-Result<void> Account::skip(Cause cause, Error why) {
+Result<void> RecordCounters::skip(Cause cause, Error why) {
   if (options_.strict)
     return strictly(std::move(why), {"to skip such records, run the command without --strict"});
   skipped_.add(1);
@@ -92,8 +93,8 @@ Result<void> Account::skip(Cause cause, Error why) {
   return {};
 }
 
-Result<void> Account::lose(const std::string& partition, Offset from, Offset to,
-                           const std::string& message) {
+Result<void> RecordCounters::lose(const std::string& partition, Offset from, Offset to,
+                                  const std::string& message) {
   const auto [last, first] = last_losses_.try_emplace(partition, from, from);
   auto& [begin, end] = last->second;
   // A reader that starts over finds the same gap again.
@@ -111,7 +112,7 @@ Result<void> Account::lose(const std::string& partition, Offset from, Offset to,
   return {};
 }
 
-Result<void> Account::lose_stored(const std::string& partition, Offset from, Offset to) {
+Result<void> RecordCounters::lose_stored(const std::string& partition, Offset from, Offset to) {
   const std::lock_guard guard(running_account_mutex);
   if (!running_account) return {};
   if (running_account->strict())
@@ -124,7 +125,7 @@ Result<void> Account::lose_stored(const std::string& partition, Offset from, Off
   return {};
 }
 
-Result<void> Account::skip_file(Diagnostic what, Hints way_past) {
+Result<void> RecordCounters::skip_file(Diagnostic what, Hints way_past) {
   if (options_.strict)
     return strictly(
         {.code = Errc::kInvalid, .context = std::move(what.text), .hints = std::move(what.hints)},
@@ -134,8 +135,8 @@ Result<void> Account::skip_file(Diagnostic what, Hints way_past) {
   return {};
 }
 
-void Account::note(Cause cause, std::int64_t records, std::string message, Hints hints,
-                   bool at_once) {
+void RecordCounters::note(Cause cause, std::int64_t records, std::string message, Hints hints,
+                          bool at_once) {
   const std::lock_guard guard(mutex_);
   Tally& tally = tallies_.at(static_cast<std::size_t>(cause));
   at_once = at_once || options_.verbose || tally.count == 0;
@@ -148,7 +149,7 @@ void Account::note(Cause cause, std::int64_t records, std::string message, Hints
   start_thread();
 }
 
-void Account::report_tallies(bool ended) {
+void RecordCounters::report_tallies(bool ended) {
   const std::lock_guard guard(mutex_);
   for (std::size_t i = 0; i < tallies_.size(); ++i) {
     Tally& tally = tallies_[i];
@@ -161,7 +162,7 @@ void Account::report_tallies(bool ended) {
   }
 }
 
-Account::Totals Account::totals() const {
+RecordCounters::Totals RecordCounters::totals() const {
   Totals t;
   const std::int64_t copied = copied_.get();
   t.written = copied + results_.get();
@@ -177,11 +178,11 @@ Account::Totals Account::totals() const {
   return t;
 }
 
-void Account::check_settled() const {
+void RecordCounters::check_settled() const {
   CHECK(totals().pending == 0);
 }
 
-std::string summary_json(const Account::Totals& t) {
+std::string summary_json(const RecordCounters::Totals& t) {
   return fmt::format(R"({{"read":{},"written":{},"filtered":{},"skipped":{},)"
                      R"("dead_lettered":{},"lost":{},"processed":{},"pending":{},)"
                      R"("files_skipped":{}}})",
@@ -189,11 +190,11 @@ std::string summary_json(const Account::Totals& t) {
                      std::max<std::int64_t>(t.pending, 0), t.files_skipped);
 }
 
-void Account::print_summary() const {
+void RecordCounters::print_summary() const {
   options_.print_summary(summary_json(totals()) + '\n');
 }
 
-void Account::start_thread() {
+void RecordCounters::start_thread() {
   if (stop_fd_ >= 0 || time_is_simulated()) return;
   stop_fd_ = ::eventfd(0, EFD_CLOEXEC);
   if (stop_fd_ < 0) return;  // the end reports everything
@@ -227,7 +228,7 @@ void Account::start_thread() {
   });
 }
 
-void Account::stop_thread() {
+void RecordCounters::stop_thread() {
   if (!thread_.joinable()) return;
   (void)::eventfd_write(stop_fd_, 1);
   thread_.join();

@@ -25,7 +25,7 @@
 namespace spool {
 
 /// One thread counts. Another prints the reports that fall due, and answers SIGUSR1.
-class Account : public std::enable_shared_from_this<Account> {
+class RecordCounters : public std::enable_shared_from_this<RecordCounters> {
  public:
   enum class Cause : std::uint8_t {
     kNotJson,
@@ -58,10 +58,10 @@ class Account : public std::enable_shared_from_this<Account> {
     std::function<void(std::string_view)> print_summary;
   };
 
-  explicit Account(Reporter reporter) : reporter_(std::move(reporter)) {}
-  ~Account() { stop_thread(); }
-  Account(const Account&) = delete;
-  Account& operator=(const Account&) = delete;
+  explicit RecordCounters(Reporter reporter) : reporter_(std::move(reporter)) {}
+  ~RecordCounters() { stop_thread(); }
+  RecordCounters(const RecordCounters&) = delete;
+  RecordCounters& operator=(const RecordCounters&) = delete;
 
   /// Call it before any thread is started.
   void begin(Options options);
@@ -159,6 +159,6 @@ class Account : public std::enable_shared_from_this<Account> {
 };
 
 /// The object of --summary.
-[[nodiscard]] std::string summary_json(const Account::Totals& totals);
+[[nodiscard]] std::string summary_json(const RecordCounters::Totals& totals);
 
 }  // namespace spool

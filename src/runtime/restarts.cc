@@ -70,7 +70,7 @@ bool Restarts::absorb_refusal(Downstream& producer, const Error& error) {
   return true;
 }
 
-void Restarts::count_stored(Producer& producer, Account& account) {
+void Restarts::count_stored(Producer& producer, RecordCounters& account) {
   std::int64_t stored = 0;
   if (const ResumeFile* const file = producer.resume_file()) {
     stored = std::max(file->state().done.target.count, producer.stored_before());
@@ -84,7 +84,7 @@ void Restarts::count_stored(Producer& producer, Account& account) {
   account.set_written(stored);
 }
 
-Result<void> Restarts::counting(Producer& producer, Account& account,
+Result<void> Restarts::counting(Producer& producer, RecordCounters& account,
                                 const std::function<Result<void>()>& work) {
   count_stored(producer, account);
   auto done = work();

@@ -23,7 +23,7 @@ class Restarts {
  public:
   /// Only a command that `follows` waits for the end of an outage. `activity` is "loading" or the
   /// like.
-  Restarts(const Common& common, bool follows, std::string activity)
+  Restarts(const EngineContext& common, bool follows, std::string activity)
       : reporter_(common.reporter),
         strict_(common.account->strict()),
         follows_(follows),
@@ -58,9 +58,9 @@ class Restarts {
   }
   /// Sets the account's written records to what the target has from this command. Call it once the
   /// topics are open, and again when the producer has finished.
-  void count_stored(Producer& producer, Account& account);
+  void count_stored(Producer& producer, RecordCounters& account);
   /// Counts what `work` stores, as the start of a program does with held results.
-  [[nodiscard]] Result<void> counting(Producer& producer, Account& account,
+  [[nodiscard]] Result<void> counting(Producer& producer, RecordCounters& account,
                                       const std::function<Result<void>()>& work);
   bool dead_letters_in_target = false;  ///< which count_stored() then leaves out
   [[nodiscard]] bool follows() const { return follows_; }

@@ -48,9 +48,9 @@ void check_saving(const ResumeState& state) {
   CHECK(!parse_resume_state(text, "f", state.kind));
 }
 
-InputProgress::Notes notes_of(LoadNotes::Saved saved) {
+InputProgress::Notes notes_of(FileCheckpoint::Saved saved) {
   InputProgress::Notes notes;
-  LoadNotes writer(notes, {}, saved.times.value_or(FileTracker::Times{}));
+  FileCheckpoint writer(notes, {}, saved.times.value_or(FileTracker::Times{}));
   writer.set_used_folders(saved.used_folders);
   writer.set_deliveries(saved.deliveries);
   writer.update(saved.files);
@@ -58,12 +58,12 @@ InputProgress::Notes notes_of(LoadNotes::Saved saved) {
 }
 
 void check_produce_notes(const InputProgress::Notes& notes) {
-  const auto saved = LoadNotes::parse(notes, notes.size() % 2 == 0);
+  const auto saved = FileCheckpoint::parse(notes, notes.size() % 2 == 0);
   if (!saved) return;
   for (const TrackedFile& file : saved->files)
     file.check_invariants();
   const InputProgress::Notes written = notes_of(*saved);
-  const auto same = LoadNotes::parse(written, false);
+  const auto same = FileCheckpoint::parse(written, false);
   CHECK(same && notes_of(*same) == written);
 }
 
@@ -93,11 +93,11 @@ void check_notes(const InputProgress& progress, ResumeKind kind) {
 }
 
 ResumeState produce_seed() {
-  LoadNotes::Saved saved;
+  FileCheckpoint::Saved saved;
   TrackedFile& file = saved.files.emplace_back();
   file.name = "a b.csv";
   file.origin = file.home = file.path = "/a b.csv";
-  file.stored = file.lead = file.head = file.tail = Sample::of("a,b\n");
+  file.stored = file.lead = file.head = file.tail = TextChecksum::of("a,b\n");
   saved.used_folders = {7};
   saved.deliveries.add_usual_header(9);
   saved.deliveries.set_review(file.version, {.skip_lines = 2});
@@ -105,8 +105,8 @@ ResumeState produce_seed() {
   ResumeState state;
   state.kind = ResumeKind::kProduce;
   InputProgress::Notes& notes = state.done.input.notes = notes_of(saved);
-  notes.push_back(LoadNotes::doubt_note(0, Doubt::kEncoding));
-  notes.push_back(LoadNotes::dialect_note(0, ",a"));
+  notes.push_back(FileCheckpoint::doubt_note(0, KeepReason::kEncoding));
+  notes.push_back(FileCheckpoint::dialect_note(0, ",a"));
   notes.push_back(std::string(kResendNote) + "1");
   state.advised = {"advice"};
   state.facts = {{SavedFact::Kind::kNumbered}, {SavedFact::Kind::kRefusedSize, 100}};
@@ -161,7 +161,7 @@ FuzzSeeds resume_seeds() {
   }
   for (const std::string& seed : seeds) {
     const auto produce = parse_resume_state(seed, "f", ResumeKind::kProduce);
-    CHECK(produce ? LoadNotes::parse(produce->done.input.notes, false).has_value()
+    CHECK(produce ? FileCheckpoint::parse(produce->done.input.notes, false).has_value()
                   : parse_resume_state(seed, "f", ResumeKind::kReplay).has_value());
   }
   return seeds;

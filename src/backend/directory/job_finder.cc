@@ -82,14 +82,14 @@ void JobFinder::look_at_cluster(CheckpointSearch& search) {
   const auto cluster = BrokersFile::read(fs_, root_);
   search.has_quorum = has_quorum && cluster;
   search.cluster = cluster.value_or(BrokersFile());
-  for (const JobCopy& copy : search.copies)
+  for (const CheckpointCopy& copy : search.copies)
     if (search.has_quorum && copy.file.resume_path == search.resume_path && !search.is_own(copy) &&
         !search.is_lost(copy) && !records_.node_answers(copy.node))
       search.silent.insert(copy.node);
 }
 
 /// Fills in what choose_checkpoint() needs to recognize the job of `file`, which is missing.
-void compare_with_job(JobCopy& copy, const ResumeFile& file) {
+void compare_with_job(CheckpointCopy& copy, const ResumeFile& file) {
   const ResumeOptions& job = file.options;
   const std::string& path = copy.file.resume_path;
   if (!job.likeness ||
@@ -113,18 +113,18 @@ Result<CheckpointSearch> JobFinder::search(const ResumeFile& file, const Reporte
     reporter.warning(fmt::format("cannot tell whether another node has a checkpoint for '{}': {}",
                                  file.options.path, records.error().summary()),
                      {kJobsRightsHint});
-  std::vector<JobCopy> all;
+  std::vector<CheckpointCopy> all;
   // A broker's clients may be unable to list its directory.
   if (store_ != nullptr)
     if (auto files = read_job_files(store_->env()))
       for (auto& [name, saved] : *files)
-        all.push_back(JobCopy::of_file(name, std::move(saved)));
+        all.push_back(CheckpointCopy::of_file(name, std::move(saved)));
   for (auto& [job, record] : std::move(records).value_or(ReplicatedJobs()))
-    all.push_back(JobCopy::of_record(job, std::move(record)));
-  for (JobCopy& copy : all) {
+    all.push_back(CheckpointCopy::of_record(job, std::move(record)));
+  for (CheckpointCopy& copy : all) {
     // An offer waits for a topic that is not restored yet.
     bool applies = shares_target(copy.file, file.options, target_);
-    if (applies && copy.place != JobCopy::Place::kOffer) {
+    if (applies && copy.place != CheckpointCopy::Place::kOffer) {
       TRY_ASSIGN(applies, has_current_target(copy.file, file.options));
     }
     if (applies && !file.loaded()) compare_with_job(copy, file);
@@ -139,12 +139,12 @@ Result<CheckpointSearch> JobFinder::search(const ResumeFile& file, const Reporte
 std::vector<std::int64_t> replaced_records(const CheckpointSearch& search,
                                            const std::vector<JobFileName>& spent) {
   std::set<std::int64_t> jobs;
-  for (const JobCopy& copy : search.copies)
-    if (copy.place == JobCopy::Place::kRecord && copy.file.resume_path == search.resume_path &&
-        search.is_own(copy))
+  for (const CheckpointCopy& copy : search.copies)
+    if (copy.place == CheckpointCopy::Place::kRecord &&
+        copy.file.resume_path == search.resume_path && search.is_own(copy))
       jobs.insert(copy.job);
-  for (const JobCopy& copy : search.copies)
-    if (copy.place == JobCopy::Place::kOffer &&
+  for (const CheckpointCopy& copy : search.copies)
+    if (copy.place == CheckpointCopy::Place::kOffer &&
         std::ranges::count(spent, copy.job, &JobFileName::job) == 0)
       jobs.erase(copy.job);
   return {jobs.begin(), jobs.end()};

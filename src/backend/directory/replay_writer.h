@@ -111,7 +111,7 @@ class ReplayWriter final : public Producer {
   DirectoryBatches batches_{store_};
   DirLocks::ByteLock resume_lock_;
   DirLocks::ByteLock job_lock_;                      ///< shared by all copies of the resume file
-  std::optional<UnsavedTail> tail_;                  ///< with a resume file
+  std::optional<UncheckpointedTail> tail_;           ///< with a resume file
   std::optional<RestoreWatch> watch_;                ///< the same
   std::optional<ResumedTransactions> transactions_;  ///< if that is transactional
   bool discarded_ = false;

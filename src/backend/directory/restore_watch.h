@@ -16,10 +16,10 @@ namespace spool {
 /// For one thread. Borrows everything.
 class RestoreWatch {
  public:
-  RestoreWatch(Store& store, ResumeFile& file, const UnsavedTail& tail)
+  RestoreWatch(Store& store, ResumeFile& file, const UncheckpointedTail& tail)
       : store_(store), file_(file), tail_(tail) {}
 
-  /// Just before UnsavedTail::add_target().
+  /// Just before UncheckpointedTail::add_target().
   void add(const TopicInfo& topic);
   [[nodiscard]] Result<void> check(const TopicPartition& at);
   /// For records that were appended at `base`, and that the tail has yet to note.
@@ -41,7 +41,7 @@ class RestoreWatch {
 
   Store& store_;
   ResumeFile& file_;
-  const UnsavedTail& tail_;
+  const UncheckpointedTail& tail_;
   std::map<std::string, TopicInfo> topics_;
   std::map<TopicPartition, Watched> watched_;
   std::map<std::string, Stamp> restores_read_;  ///< by topic: the directory at that time

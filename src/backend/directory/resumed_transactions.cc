@@ -74,7 +74,7 @@ Result<void> settle_transactions(Store& store, ResumeFile& file) {
   return {};
 }
 
-ResumedTransactions::ResumedTransactions(Store& store, ResumeFile& file, UnsavedTail& tail,
+ResumedTransactions::ResumedTransactions(Store& store, ResumeFile& file, UncheckpointedTail& tail,
                                          RestoreWatch& watch)
     : store_(store),
       file_(file),

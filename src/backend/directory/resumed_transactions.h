@@ -8,8 +8,8 @@
 ///
 /// A run that finds a pending checkpoint reads the outcome from the marker after those offsets.
 ///
-/// These batches have the producer id of their transaction, so UnsavedTail cannot tell from them
-/// that a resume file is outdated. The directory has a count of the job's commits for that.
+/// These batches have the producer id of their transaction, so UncheckpointedTail cannot tell from
+/// them that a resume file is outdated. The directory has a count of the job's commits for that.
 
 #include <map>
 
@@ -26,7 +26,8 @@ namespace spool {
 /// For one thread. Borrows everything.
 class ResumedTransactions {
  public:
-  ResumedTransactions(Store& store, ResumeFile& file, UnsavedTail& tail, RestoreWatch& watch);
+  ResumedTransactions(Store& store, ResumeFile& file, UncheckpointedTail& tail,
+                      RestoreWatch& watch);
 
   [[nodiscard]] Result<void> hold(const TopicInfo& topic, PartitionId partition, Bytes batch);
   [[nodiscard]] bool holds_records() const { return !transaction_.empty(); }
@@ -42,7 +43,7 @@ class ResumedTransactions {
 
   Store& store_;
   ResumeFile& file_;
-  UnsavedTail& tail_;
+  UncheckpointedTail& tail_;
   RestoreWatch& watch_;
   client::Transaction transaction_;
   std::map<TopicPartition, std::int64_t> uncounted_;  ///< held records that `tail_` has not counted

@@ -56,7 +56,7 @@ class KafkaProducer : public Producer, public OverlappingProducer {
   std::unique_ptr<Sender> sender_;
   Result<void> status_;  ///< the first failure
   /// What an interrupted run in a directory has stored already; see TargetProgress::unsaved.
-  std::optional<UnsavedTail> tail_;
+  std::optional<UncheckpointedTail> tail_;
 
  private:
   class Topic;

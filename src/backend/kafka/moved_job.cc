@@ -44,7 +44,7 @@ Result<void> warn_of_later_transactions(const ResumeFile& file, TargetLog& log,
 Result<void> move_to_cluster(ResumeFile& file, TargetLog& log,
                              const std::vector<TopicInfo>& targets) {
   TRY(settle_by_markers(log, file, targets));
-  UnsavedTail tail(log, file, true);
+  UncheckpointedTail tail(log, file, true);
   for (const TopicInfo& topic : targets)
     TRY(tail.add_target(topic));
   for (const TopicInfo& topic : targets)

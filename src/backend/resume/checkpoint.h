@@ -134,7 +134,7 @@ struct ResumeState {
 };
 
 /// How a checkpoint that another resume file has saved compares with a job that is about to start.
-enum class JobLikeness : std::uint8_t {
+enum class JobOverlap : std::uint8_t {
   kOtherInput,
   kSameInput,    ///< it has stored some of that job's input
   kSameOptions,  ///< and had that job's options, apart from the program

@@ -16,8 +16,8 @@
 namespace spool {
 
 struct CheckpointSearch {
-  std::string resume_path;           ///< absolute
-  std::vector<JobCopy> copies = {};  ///< those with the job's target, under any path
+  std::string resume_path;                  ///< absolute
+  std::vector<CheckpointCopy> copies = {};  ///< those with the job's target, under any path
   /// nullopt for a standalone directory, whose former peers count as lost.
   std::optional<BrokersFile> cluster = {};
   bool has_quorum = true;              ///< so that `cluster` is current
@@ -25,9 +25,9 @@ struct CheckpointSearch {
 
   /// nullopt for a standalone directory.
   [[nodiscard]] std::optional<Uuid> own_directory() const;
-  [[nodiscard]] bool is_own(const JobCopy& copy) const;
+  [[nodiscard]] bool is_own(const CheckpointCopy& copy) const;
   /// Whether the node of a record is down, replaced or removed.
-  [[nodiscard]] bool is_lost(const JobCopy& record) const;
+  [[nodiscard]] bool is_lost(const CheckpointCopy& record) const;
 };
 
 struct CheckpointChoice {
@@ -48,9 +48,9 @@ struct CheckpointChoice {
   };
   Action action = Action::kStart;
   /// Those that the action is about. They point into the search.
-  std::vector<const JobCopy*> copies = {};
+  std::vector<const CheckpointCopy*> copies = {};
   /// Restored checkpoints under other paths. A job that starts from the beginning warns of them.
-  std::vector<const JobCopy*> unused = {};
+  std::vector<const CheckpointCopy*> unused = {};
 };
 
 [[nodiscard]] CheckpointChoice choose_checkpoint(const CheckpointSearch& search);

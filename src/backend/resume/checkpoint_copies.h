@@ -11,7 +11,7 @@
 
 namespace spool {
 
-struct JobCopy {
+struct CheckpointCopy {
   enum class Place : std::uint8_t { kOffer, kMirror, kRecord };
   Place place = Place::kMirror;
   std::int64_t job = 0;
@@ -25,24 +25,24 @@ struct JobCopy {
   std::set<SavedFact> facts = {};
   bool has_cursor = false;
   // For a job without a resume file, if this copy has the same file name.
-  JobLikeness likeness = JobLikeness::kOtherInput;
+  JobOverlap likeness = JobOverlap::kOtherInput;
   bool has_same_program = false;
   bool was_file_deleted = false;  ///< as seen from this machine
 
-  [[nodiscard]] static JobCopy of_file(const JobFileName& name, JobFile file);
-  [[nodiscard]] static JobCopy of_record(std::int64_t job, ReplicatedJob record);
+  [[nodiscard]] static CheckpointCopy of_file(const JobFileName& name, JobFile file);
+  [[nodiscard]] static CheckpointCopy of_record(std::int64_t job, ReplicatedJob record);
   /// Without `file`.
-  [[nodiscard]] static JobCopy of_state(const ResumeState& state);
+  [[nodiscard]] static CheckpointCopy of_state(const ResumeState& state);
 
   /// Whether it comes from a backup, and no job has saved it since.
   [[nodiscard]] bool is_restored() const { return file.taken.has_value(); }
   /// Whether this is a record that a later run of the same job has saved.
-  [[nodiscard]] bool continues(const JobCopy& earlier) const;
+  [[nodiscard]] bool continues(const CheckpointCopy& earlier) const;
 };
 
 /// Those that no other copy has replaced, in their order. `node_directory` is the directory's ID,
 /// or nullopt if it is standalone.
-[[nodiscard]] std::vector<const JobCopy*> latest_copies(const std::vector<JobCopy>& copies,
-                                                        const std::optional<Uuid>& node_directory);
+[[nodiscard]] std::vector<const CheckpointCopy*> latest_copies(
+    const std::vector<CheckpointCopy>& copies, const std::optional<Uuid>& node_directory);
 
 }  // namespace spool

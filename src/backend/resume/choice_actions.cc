@@ -23,7 +23,7 @@ std::string unescaped_note(std::string_view word) {
   return out;
 }
 
-Result<bool> adopt_record(const JobCopy& record, ResumeFile& file) {
+Result<bool> adopt_record(const CheckpointCopy& record, ResumeFile& file) {
   TRY_ASSIGN(ResumeState state,
              parse_resume_state(record.file.checkpoint, kJobsTopic, file.options.kind));
   const std::string text =
@@ -54,22 +54,22 @@ Result<bool> start_only_if_told(ResumeFile& file, const std::string& doubt,
 }
 
 /// Names a twin, and says what it has done.
-std::string twin_text(const JobCopy& twin) {
+std::string twin_text(const CheckpointCopy& twin) {
   const std::string place = twin.is_restored() ? " in a backup"
-                            : twin.place == JobCopy::Place::kRecord
+                            : twin.place == CheckpointCopy::Place::kRecord
                                 ? fmt::format(" on node {}", twin.node)
                                 : "";
   return fmt::format("the job with '{}'{} has stored {} in this target", twin.file.resume_path,
                      place, twin.has_cursor ? "the output of the same command" : "the same input");
 }
 
-Result<bool> refuse_twin(const JobCopy& twin, ResumeFile& file) {
+Result<bool> refuse_twin(const CheckpointCopy& twin, ResumeFile& file) {
   return start_only_if_told(
       file, twin_text(twin),
       fmt::format("to continue that job, use --resume {}", shell_word(twin.file.resume_path)));
 }
 
-void warn_of_twin(const JobCopy& twin, const ResumeFile& file) {
+void warn_of_twin(const CheckpointCopy& twin, const ResumeFile& file) {
   const bool can_continue = !twin.was_file_deleted || twin.is_restored();
   file.reporter().warning(
       fmt::format("'{}' starts from the beginning, although {}", file.options.path,
@@ -135,7 +135,7 @@ Result<bool> act_on_choice(const CheckpointChoice& choice, ResumeFile& file) {
 }
 
 void warn_of_unused_offers(const CheckpointChoice& choice, const ResumeFile& file) {
-  for (const JobCopy* offer : choice.unused)
+  for (const CheckpointCopy* offer : choice.unused)
     file.reporter().warning(
         fmt::format("'{}' starts from the beginning, but its target has an unused checkpoint from "
                     "a backup, for '{}'",
@@ -146,12 +146,12 @@ void warn_of_unused_offers(const CheckpointChoice& choice, const ResumeFile& fil
 }
 
 std::string way_to_current_checkpoint(const CheckpointSearch& search, const ResumeFile& file) {
-  const JobCopy own = JobCopy::of_state(file.state());
+  const CheckpointCopy own = CheckpointCopy::of_state(file.state());
   const CheckpointChoice choice = choose_checkpoint(search);
   if (choice.action == CheckpointChoice::Action::kTakeOver && choice.copies.front()->continues(own))
     return fmt::format("delete '{}' to continue from the later checkpoint of node {}",
                        file.options.path, choice.copies.front()->node);
-  const auto is_its_offer = [&](const JobCopy* c) {
+  const auto is_its_offer = [&](const CheckpointCopy* c) {
     return c->job == own.job || c->job == own.moved_from;
   };
   if (choice.action == CheckpointChoice::Action::kOfferElsewhere &&
@@ -160,8 +160,8 @@ std::string way_to_current_checkpoint(const CheckpointSearch& search, const Resu
         "node {} has the job's checkpoint from a backup; move this file there, and run the job "
         "there once",
         choice.copies.front()->node);
-  const auto later =
-      std::ranges::find_if(search.copies, [&](const JobCopy& c) { return c.continues(own); });
+  const auto later = std::ranges::find_if(
+      search.copies, [&](const CheckpointCopy& c) { return c.continues(own); });
   if (later == search.copies.end()) return {};
   if (search.is_own(*later))
     return fmt::format("the current file was last saved on this node, as '{}'; put it back",

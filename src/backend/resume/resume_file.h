@@ -50,7 +50,7 @@ struct ResumeOptions {
   /// Each replaces the saved fact of its kind.
   std::vector<SavedFact> identity = {};
   /// For a job without a file. If it is empty, the job is not recognized under another path.
-  std::function<JobLikeness(const ResumeState&)> likeness = {};
+  std::function<JobOverlap(const ResumeState&)> likeness = {};
   /// Called before the file goes back to the checkpoint of a backup, which was taken at `time`.
   std::function<Result<void>(const InputProgress& from, const InputProgress& to,
                              const std::string& time)>

@@ -39,7 +39,7 @@ Offset offset_of(std::int32_t sequence, Offset near) {
   return near + (ahead < kSequenceReach ? ahead : ahead - 2 * kSequenceReach);
 }
 
-UnsavedTail::UnsavedTail(StoredBatches& log, ResumeFile& file, bool marked)
+UncheckpointedTail::UncheckpointedTail(StoredBatches& log, ResumeFile& file, bool marked)
     : log_(log),
       file_(file),
       marked_(marked),
@@ -52,7 +52,7 @@ UnsavedTail::UnsavedTail(StoredBatches& log, ResumeFile& file, bool marked)
   if (file.is_for_cluster()) by_producer_.erase(0);  // sources that began there mark no batches
 }
 
-Result<std::vector<PartitionId>> UnsavedTail::add_target(const TopicInfo& topic) {
+Result<std::vector<PartitionId>> UncheckpointedTail::add_target(const TopicInfo& topic) {
   std::vector<PartitionId> grown;
   const std::int64_t count_before = count_;
   bool widened = false;
@@ -79,7 +79,7 @@ Result<std::vector<PartitionId>> UnsavedTail::add_target(const TopicInfo& topic)
   return grown;
 }
 
-Result<void> UnsavedTail::add_moved_target(const TopicInfo& topic) {
+Result<void> UncheckpointedTail::add_moved_target(const TopicInfo& topic) {
   for (const auto& [at, from] : file_.target().unsaved) {
     if (at.topic != topic.name) continue;
     TRY_ASSIGN(const auto log, log_.bounds(topic, at.partition));
@@ -88,7 +88,7 @@ Result<void> UnsavedTail::add_moved_target(const TopicInfo& topic) {
   return {};
 }
 
-Result<void> UnsavedTail::check_for_transactions() const {
+Result<void> UncheckpointedTail::check_for_transactions() const {
   if (!has_unpassed(file_.input())) return {};
   return fail(Errc::kConflict,
               fmt::format("the job with '{}' was interrupted, and had no --transaction",
@@ -98,7 +98,7 @@ Result<void> UnsavedTail::check_for_transactions() const {
 
 /// Whether the topic still has what the checkpoint saw. If the user goes on without lost records,
 /// the ends become what it has now.
-Result<void> UnsavedTail::check_ends(const TopicInfo& topic, const Bounds& bounds) {
+Result<void> UncheckpointedTail::check_ends(const TopicInfo& topic, const Bounds& bounds) {
   TargetLoss loss{topic.name};
   TRY_ASSIGN(Restores restores, log_.restores(topic.name));
   const UnseenRestores unseen(file_, std::move(restores));
@@ -133,8 +133,8 @@ Result<void> UnsavedTail::check_ends(const TopicInfo& topic, const Bounds& bound
 }
 
 /// Reads each partition up to its end or its first damage.
-Result<void> UnsavedTail::find_remains(const TopicInfo& topic, const Bounds& bounds,
-                                       TargetLoss& loss) {
+Result<void> UncheckpointedTail::find_remains(const TopicInfo& topic, const Bounds& bounds,
+                                              TargetLoss& loss) {
   for (const PartitionId partition : topic.partitions) {
     const auto visit = [&](const BatchView& batch) -> Result<bool> {
       const BatchHeader& h = batch.header;
@@ -155,8 +155,8 @@ Result<void> UnsavedTail::find_remains(const TopicInfo& topic, const Bounds& bou
   return {};
 }
 
-Result<void> UnsavedTail::scan(const TopicInfo& topic, PartitionId number, Offset from,
-                               Offset log_start) {
+Result<void> UncheckpointedTail::scan(const TopicInfo& topic, PartitionId number, Offset from,
+                                      Offset log_start) {
   const TopicPartition at{topic.name, number};
   Partition& partition = partitions_[at];
   Offset due = from;
@@ -201,8 +201,8 @@ Result<void> UnsavedTail::scan(const TopicInfo& topic, PartitionId number, Offse
   return {};
 }
 
-std::optional<Offset> UnsavedTail::last_stored(std::int32_t source, const std::string& topic,
-                                               std::optional<PartitionId> partition) const {
+std::optional<Offset> UncheckpointedTail::last_stored(std::int32_t source, const std::string& topic,
+                                                      std::optional<PartitionId> partition) const {
   const auto ahead = ahead_.find(source);
   if (ahead == ahead_.end()) return std::nullopt;
   if (!partition) return ahead->second.last;
@@ -212,7 +212,7 @@ std::optional<Offset> UnsavedTail::last_stored(std::int32_t source, const std::s
 }
 
 /// Reads the checksums of the first batch, unless it has lost records since the scan.
-Result<void> UnsavedTail::load(const TopicInfo& topic, PartitionId partition, Found& found) {
+Result<void> UncheckpointedTail::load(const TopicInfo& topic, PartitionId partition, Found& found) {
   found.loaded = true;
   found.checksums.clear();
   const Offset base = found.batches.front().base;
@@ -235,8 +235,9 @@ Result<void> UnsavedTail::load(const TopicInfo& topic, PartitionId partition, Fo
 
 /// Moves to the batch that would hold the record; null if there is none. Its checksums are loaded
 /// only if they are to be compared.
-Result<UnsavedTail::Found*> UnsavedTail::seek(const TopicInfo& topic, PartitionId partition,
-                                              const RecordOrigin& origin) {
+Result<UncheckpointedTail::Found*> UncheckpointedTail::seek(const TopicInfo& topic,
+                                                            PartitionId partition,
+                                                            const RecordOrigin& origin) {
   const TopicPartition at{topic.name, partition};
   Ahead& ahead = ahead_.at(origin.source);
   const auto in_partition = ahead.partitions.find(at);
@@ -252,8 +253,8 @@ Result<UnsavedTail::Found*> UnsavedTail::seek(const TopicInfo& topic, PartitionI
   return &found;
 }
 
-Result<EarlierFate> UnsavedTail::fate_of(const TopicInfo& topic, PartitionId partition,
-                                         const ProducerRecord& record) {
+Result<EarlierFate> UncheckpointedTail::fate_of(const TopicInfo& topic, PartitionId partition,
+                                                const ProducerRecord& record) {
   if (!is_ahead(record.origin)) return EarlierFate::kUnknown;
   TRY_ASSIGN(Found* const found, seek(topic, partition, record.origin));
   if (found == nullptr || !found->loaded) return EarlierFate::kUnknown;
@@ -267,8 +268,8 @@ Result<EarlierFate> UnsavedTail::fate_of(const TopicInfo& topic, PartitionId par
 }
 
 /// The partition with a batch whose last record has this origin.
-std::optional<PartitionId> UnsavedTail::batch_ending_at(const TopicInfo& topic,
-                                                        const RecordOrigin& origin) const {
+std::optional<PartitionId> UncheckpointedTail::batch_ending_at(const TopicInfo& topic,
+                                                               const RecordOrigin& origin) const {
   for (const auto& [at, found] : ahead_.at(origin.source).partitions) {
     if (at.topic != topic.name || partitions_.at(at).thinned) continue;
     const auto batch = std::ranges::find_if(
@@ -278,8 +279,8 @@ std::optional<PartitionId> UnsavedTail::batch_ending_at(const TopicInfo& topic,
   return std::nullopt;
 }
 
-Result<void> UnsavedTail::note_left_out(const TopicInfo& topic, PartitionId partition,
-                                        const RecordOrigin& origin) {
+Result<void> UncheckpointedTail::note_left_out(const TopicInfo& topic, PartitionId partition,
+                                               const RecordOrigin& origin) {
   if (!is_ahead(origin) || ahead_.at(origin.source).trusted) return {};
   if (const auto stored_in = batch_ending_at(topic, origin)) {
     TRY(accept_change(topic, *stored_in, origin, origin.offset));
@@ -292,8 +293,8 @@ Result<void> UnsavedTail::note_left_out(const TopicInfo& topic, PartitionId part
   return {};
 }
 
-Result<bool> UnsavedTail::has(const TopicInfo& topic, PartitionId partition,
-                              const ProducerRecord& record) {
+Result<bool> UncheckpointedTail::has(const TopicInfo& topic, PartitionId partition,
+                                     const ProducerRecord& record) {
   const RecordOrigin& origin = record.origin;
   TRY_ASSIGN(Found* const covering, seek(topic, partition, origin));
   if (covering == nullptr) return false;
@@ -316,8 +317,8 @@ Result<bool> UnsavedTail::has(const TopicInfo& topic, PartitionId partition,
 
 /// A record from `changed` up to `origin` is not the stored one. Returns whether to drop it and all
 /// that were found after it, if the user has chosen.
-Result<bool> UnsavedTail::accept_change(const TopicInfo& topic, PartitionId partition,
-                                        const RecordOrigin& origin, Offset changed) {
+Result<bool> UncheckpointedTail::accept_change(const TopicInfo& topic, PartitionId partition,
+                                               const RecordOrigin& origin, Offset changed) {
   Ahead& ahead = ahead_.at(origin.source);
   const TopicPartition& source = file_.source(origin.source).at;
   const std::string which = file_.options.kind == ResumeKind::kProduce
@@ -338,12 +339,12 @@ Result<bool> UnsavedTail::accept_change(const TopicInfo& topic, PartitionId part
   return false;
 }
 
-void UnsavedTail::mark(BatchBuilder& batch, const RecordOrigin& last) {
+void UncheckpointedTail::mark(BatchBuilder& batch, const RecordOrigin& last) {
   batch.set_producer(file_.source(last.source).producer_id, 0,
                      sequence_of(last.offset - (batch.count() - 1)));
 }
 
-void UnsavedTail::note_stored(const StoredRun& run) {
+void UncheckpointedTail::note_stored(const StoredRun& run) {
   Partition& partition = partitions_.at(run.at);
   const Offset end = run.base + run.records;
   partition.end = {
@@ -353,19 +354,20 @@ void UnsavedTail::note_stored(const StoredRun& run) {
   if (file_.on_stored) file_.on_stored(run);
 }
 
-void UnsavedTail::note_transaction(const TopicPartition& at, Witness last, std::int64_t records) {
+void UncheckpointedTail::note_transaction(const TopicPartition& at, Witness last,
+                                          std::int64_t records) {
   Partition& partition = partitions_.at(at);
   partition.end = {last.offset + 1, last};
   partition.records += records;
   count_ += records;
 }
 
-bool UnsavedTail::has_unpassed(const InputProgress& input) const {
+bool UncheckpointedTail::has_unpassed(const InputProgress& input) const {
   return std::ranges::any_of(
       ahead_, [&](const auto& a) { return a.second.last >= input.source(a.first).next; });
 }
 
-void UnsavedTail::update_target(const InputProgress& input) {
+void UncheckpointedTail::update_target(const InputProgress& input) {
   if (file_.before_checkpoint) file_.before_checkpoint();
   TargetProgress& next = file_.target();
   std::set<TopicPartition> unpassed;  // what was found there must be found again

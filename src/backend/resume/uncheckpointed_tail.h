@@ -30,10 +30,10 @@ namespace spool {
 [[nodiscard]] Offset offset_of(std::int32_t sequence, Offset near);
 
 /// For one thread. Borrows everything.
-class UnsavedTail {
+class UncheckpointedTail {
  public:
   /// `marked` is false if batches are copied unchanged, and so cannot be found.
-  UnsavedTail(StoredBatches& log, ResumeFile& file, bool marked);
+  UncheckpointedTail(StoredBatches& log, ResumeFile& file, bool marked);
 
   /// Checks the topic against the checkpoint, and searches what follows that. Returns the
   /// partitions that must be synced before the next checkpoint is saved.

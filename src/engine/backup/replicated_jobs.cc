@@ -31,22 +31,23 @@ Result<void> add_replicated_jobs(const LogEnv& source, Snapshot& snapshot) {
   const auto log = snapshot.partitions.find(fmt::format("{}-0", kJobsTopic));
   if (log == snapshot.partitions.end()) return {};
   TRY_ASSIGN(ReplicatedJobs records, read_job_records(source.fs, log->second));
-  std::vector<JobCopy> copies;
+  std::vector<CheckpointCopy> copies;
   SourceJobs files;  // the others stay, so that the backup reports them
   for (const auto& [id, job] : snapshot.jobs)
     if (auto file = JobFile::parse(job.text, job.path)) {
-      copies.push_back(JobCopy::of_file({id, job.path.ends_with(kOfferSuffix)}, std::move(*file)));
+      copies.push_back(
+          CheckpointCopy::of_file({id, job.path.ends_with(kOfferSuffix)}, std::move(*file)));
       files.emplace(id, job);
     }
   std::erase_if(snapshot.jobs, [&](const auto& job) { return files.contains(job.first); });
   for (auto& [id, record] : records)
-    copies.push_back(JobCopy::of_record(id, std::move(record)));
+    copies.push_back(CheckpointCopy::of_record(id, std::move(record)));
   std::optional<Uuid> directory;
   if (is_cluster_node(source))
     directory = BrokersFile::read(source.fs, source.root).value_or(BrokersFile()).own_directory();
-  for (const JobCopy* copy : latest_copies(copies, directory)) {
+  for (const CheckpointCopy* copy : latest_copies(copies, directory)) {
     const auto [entry, is_new] = snapshot.jobs.try_emplace(copy->job);
-    if (copy->place != JobCopy::Place::kRecord) {
+    if (copy->place != CheckpointCopy::Place::kRecord) {
       entry->second = files.at(copy->job);
     } else if (is_new) {
       entry->second.path = kJobsTopic;

@@ -24,15 +24,15 @@ void report_single_copies(const Store::Options& options, const std::string& root
                       spool_command(fmt::format("topics reassign -r {} --execute",
                                                 std::min<std::size_t>(cluster->nodes.size(), 3)))});
   const LogEnv& env = (*store)->env();
-  std::vector<JobCopy> copies;
+  std::vector<CheckpointCopy> copies;
   if (auto files = read_job_files(env))
     for (auto& [name, file] : *files)
-      copies.push_back(JobCopy::of_file(name, std::move(file)));
+      copies.push_back(CheckpointCopy::of_file(name, std::move(file)));
   for (auto& [job, record] : read_jobs_topic(**store).value_or(ReplicatedJobs()))
-    copies.push_back(JobCopy::of_record(job, std::move(record)));
-  for (const JobCopy* copy : latest_copies(copies, cluster->own_directory()))
-    if (copy->place == JobCopy::Place::kOffer ||
-        (copy->place == JobCopy::Place::kMirror && env.fs.stat(copy->file.resume_path)))
+    copies.push_back(CheckpointCopy::of_record(job, std::move(record)));
+  for (const CheckpointCopy* copy : latest_copies(copies, cluster->own_directory()))
+    if (copy->place == CheckpointCopy::Place::kOffer ||
+        (copy->place == CheckpointCopy::Place::kMirror && env.fs.stat(copy->file.resume_path)))
       reporter.warning(
           fmt::format("the checkpoint of '{}' is only on this machine", copy->file.resume_path),
           {"when its topics have replicas, run it once, or restart it if it follows its input",

@@ -59,14 +59,16 @@ std::vector<Diagnostic> compacted_meanwhile(Backend& backend, Consumer& consumer
   return out;
 }
 
-void MissedKeys::add(const PartitionReader& reader) {
+void CompactionRaceCheck::add(const PartitionReader& reader) {
   if (reader.end == kNoLimit || reader.start >= reader.limit()) return;
   offsets_ += reader.limit() - reader.start;
   if (reader.until >= reader.end) ends_[reader.at()] = reader.end;
 }
 
-void MissedKeys::warn(Backend& backend, Consumer& consumer, const Account& account) const {
-  if (const Account::Totals totals = account.totals(); totals.read + totals.pending < offsets_)
+void CompactionRaceCheck::warn(Backend& backend, Consumer& consumer,
+                               const RecordCounters& account) const {
+  if (const RecordCounters::Totals totals = account.totals();
+      totals.read + totals.pending < offsets_)
     for (const Diagnostic& risk : compacted_meanwhile(backend, consumer, ends_, began_ms_))
       consumer.options.reporter.report(risk);
 }

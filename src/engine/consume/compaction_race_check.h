@@ -18,12 +18,12 @@ namespace spool {
                                                           std::int64_t began_ms);
 
 /// Reports that for a command that reads records.
-class MissedKeys {
+class CompactionRaceCheck {
  public:
   /// Before the reader begins.
   void add(const PartitionReader& reader);
   /// Once all have ended. Asks the source only if some offset had no record.
-  void warn(Backend& backend, Consumer& consumer, const Account& account) const;
+  void warn(Backend& backend, Consumer& consumer, const RecordCounters& account) const;
 
  private:
   PartitionOffsets ends_;

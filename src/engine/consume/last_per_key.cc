@@ -62,7 +62,7 @@ class KeyTable {
 
 Result<void> LastPerKey::skip_keyless(const PartitionReader& reader) {
   account_.take();
-  return account_.skip(Account::Cause::kKeyless,
+  return account_.skip(RecordCounters::Cause::kKeyless,
                        {Errc::kInvalid, 0,
                         fmt::format("{} offset {}: --last-per-key: the record has no key",
                                     reader.name(), reader.record().offset.value())});

@@ -15,7 +15,7 @@ namespace spool {
 class LastPerKey {
  public:
   /// The records that are not selected are settled here.
-  explicit LastPerKey(Account& account) : account_(account) {}
+  explicit LastPerKey(RecordCounters& account) : account_(account) {}
 
   /// Reads the range of each partition of one topic, and moves its start to the first record to
   /// print. A key that is in several partitions counts where its timestamp is newest.
@@ -39,7 +39,7 @@ class LastPerKey {
   };
   [[nodiscard]] Result<void> skip_keyless(const PartitionReader& reader);
 
-  Account& account_;
+  RecordCounters& account_;
   std::map<const PartitionReader*, Current> partitions_;
 };
 

@@ -35,7 +35,7 @@ OffsetsBefore untargeted_offsets(const OffsetsBefore& offsets,
 
 }  // namespace
 
-RunMove::RunMove(Backend& backend, const GroupOptions& options, Reporter reporter)
+MoveRecorder::MoveRecorder(Backend& backend, const GroupOptions& options, Reporter reporter)
     : backend_(backend),
       options_(options),
       group_(*options.name),
@@ -45,7 +45,7 @@ RunMove::RunMove(Backend& backend, const GroupOptions& options, Reporter reporte
 }
 
 /// Adds the group's offsets in other partitions to `before`, if only they can show that it exists.
-Result<void> RunMove::open(OffsetsBefore& before) {
+Result<void> MoveRecorder::open(OffsetsBefore& before) {
   const auto has_offset = [](const auto& entry) { return entry.second.offset.has_value(); };
   TRY_ASSIGN(admin_, backend_.admin());
   // A directory has told all of them already.
@@ -60,7 +60,7 @@ Result<void> RunMove::open(OffsetsBefore& before) {
   return {};
 }
 
-Result<void> RunMove::assigned(const OffsetsBefore& before, const PartitionOffsets& starts) {
+Result<void> MoveRecorder::assigned(const OffsetsBefore& before, const PartitionOffsets& starts) {
   OffsetsBefore known = before;
   // Nothing is committed before the first assignment, so no other thread needs the members yet.
   if (auto opened = opened_ ? Result<void>() : open(known); !opened) {
@@ -76,7 +76,8 @@ Result<void> RunMove::assigned(const OffsetsBefore& before, const PartitionOffse
   return {};
 }
 
-Result<void> RunMove::set_undo_point(const OffsetsBefore& before, const PartitionOffsets& starts) {
+Result<void> MoveRecorder::set_undo_point(const OffsetsBefore& before,
+                                          const PartitionOffsets& starts) {
   OffsetsBefore chosen;
   for (const auto& [at, start] : starts)
     chosen[at] = before.at(at);
@@ -90,7 +91,7 @@ Result<void> RunMove::set_undo_point(const OffsetsBefore& before, const Partitio
   return {};
 }
 
-bool RunMove::check_target(const OffsetsBefore& before, const std::set<std::string>& topics) {
+bool MoveRecorder::check_target(const OffsetsBefore& before, const std::set<std::string>& topics) {
   const std::lock_guard guard(mutex_);
   // A start that the options give is a reset.
   if (std::exchange(checked_target_, true) || targets_.empty() || !at_starts_.empty() || !admin_)
@@ -110,7 +111,7 @@ bool RunMove::check_target(const OffsetsBefore& before, const std::set<std::stri
 }
 
 /// The hint that takes the group back to before its latest runs without --to.
-std::string RunMove::way_back_to_target(const OffsetsBefore& untargeted) const {
+std::string MoveRecorder::way_back_to_target(const OffsetsBefore& untargeted) const {
   const auto contents = history_ ? history_->read() : Result<MoveHistory::Contents>();
   const std::vector<Move> moves = contents.value_or(MoveHistory::Contents()).moves;
   const auto is_untargeted = [&](const auto& entry) { return untargeted.contains(entry.first); };
@@ -139,14 +140,14 @@ std::string RunMove::way_back_to_target(const OffsetsBefore& untargeted) const {
          spool_command(reset + " --to-earliest");
 }
 
-bool RunMove::was_reset_to(const TopicPartition& at, Offset offset) {
+bool MoveRecorder::was_reset_to(const TopicPartition& at, Offset offset) {
   if (!admin_) return false;
   const auto point = UndoPoint(*admin_, group_).read();
   return point && point->offsets.contains(at) &&
          point->offsets.at(at).offset.value_or(offset) >= offset;
 }
 
-void RunMove::will_commit(const PartitionOffsets& offsets) {
+void MoveRecorder::will_commit(const PartitionOffsets& offsets) {
   const std::lock_guard guard(mutex_);
   if (creates_group_ && !sets_undo_point_) return;
   OffsetsBefore joining;
@@ -169,7 +170,7 @@ void RunMove::will_commit(const PartitionOffsets& offsets) {
 }
 
 /// After one failure the run stays unrecorded, so that no move lacks its first partitions.
-Result<void> RunMove::record(const OffsetsBefore& joining) {
+Result<void> MoveRecorder::record(const OffsetsBefore& joining) {
   if (unrecorded_) return fail(*unrecorded_);
   if (number_) return history_->join(*number_, joining);
   std::string command(kPlainRun);
@@ -182,7 +183,7 @@ Result<void> RunMove::record(const OffsetsBefore& joining) {
 }
 
 /// The text of the warning, or empty.
-std::string RunMove::suspicion(const OffsetsBefore& joining) {
+std::string MoveRecorder::suspicion(const OffsetsBefore& joining) {
   for (const auto& [at, entry] : joining)
     for (const std::string& target : note_of(entry).targets)
       if (!targets_.contains(target))
@@ -201,7 +202,7 @@ std::string RunMove::suspicion(const OffsetsBefore& joining) {
       group_);
 }
 
-void RunMove::warn(const std::string& text, bool recorded) const {
+void MoveRecorder::warn(const std::string& text, bool recorded) const {
   Hints hints{"to read without committing, add --peek"};
   // Results that this run commits change the state, which no undo restores.
   if (!options_.state)
@@ -216,7 +217,7 @@ void RunMove::warn(const std::string& text, bool recorded) const {
   reporter_.warning(text, hints);
 }
 
-void RunMove::committed(const PartitionOffsets& offsets) {
+void MoveRecorder::committed(const PartitionOffsets& offsets) {
   const std::lock_guard guard(mutex_);
   for (const auto& [at, offset] : offsets)
     if (joined_.contains(at)) after_[at] = offset;
@@ -224,7 +225,7 @@ void RunMove::committed(const PartitionOffsets& offsets) {
 
 /// If this fails, the move looks like a killed one, whose undo point is judged when it is next
 /// used.
-void RunMove::finish() {
+void MoveRecorder::finish() {
   const std::lock_guard guard(mutex_);
   if (number_) (void)history_->end(*number_, after_);
   if (point_ && after_.size() == joined_.size())

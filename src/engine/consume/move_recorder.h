@@ -20,10 +20,10 @@
 
 namespace spool {
 
-class RunMove {
+class MoveRecorder {
  public:
   /// Borrows `options`, which have a group.
-  RunMove(Backend& backend, const GroupOptions& options, Reporter reporter);
+  MoveRecorder(Backend& backend, const GroupOptions& options, Reporter reporter);
 
   /// Call before newly assigned partitions can be committed. `before` has at least those, and
   /// `starts` are the ones that the options choose. Files that cannot be written are no error.

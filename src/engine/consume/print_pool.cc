@@ -239,7 +239,7 @@ class PrintPool::Hand {
   }
 
   [[nodiscard]] bool give_parts() {
-    Account& account = pool_.context_.account();
+    RecordCounters& account = pool_.context_.account();
     std::size_t begin = 0;
     for (Part& part : parts_) {
       account.take(part.printed + part.filtered);

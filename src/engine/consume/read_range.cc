@@ -121,13 +121,13 @@ void advise_of_markers(const Reporter& reporter, const ConsumeOptions& options,
 
 }  // namespace
 
-ConsumerOptions consumer_options(const ConsumeOptions& options, const Common& common,
+ConsumerOptions consumer_options(const ConsumeOptions& options, const EngineContext& common,
                                  const Printer& printer, std::int64_t& damages) {
   ConsumerOptions out;
   out.read_committed = options.read_committed;
   out.control = options.control;
   out.skip_damaged = options.skip_damaged && !common.account->strict();
-  out.on_loss = std::bind_front(&Account::lose, common.account);
+  out.on_loss = std::bind_front(&RecordCounters::lose, common.account);
   out.follow = options.follow;
   out.batch_headers = printer.prints_batch_header();
   out.last_stable = options.format && options.format->find("%|") != std::string::npos;

@@ -13,8 +13,9 @@
 namespace spool {
 
 /// `damages` counts what --skip-damaged skips, and must outlive the consumer.
-[[nodiscard]] ConsumerOptions consumer_options(const ConsumeOptions& options, const Common& common,
-                                               const Printer& printer, std::int64_t& damages);
+[[nodiscard]] ConsumerOptions consumer_options(const ConsumeOptions& options,
+                                               const EngineContext& common, const Printer& printer,
+                                               std::int64_t& damages);
 
 /// The partitions of a topic that the options select. Errc::kNotFound for one that it lacks,
 /// unless only --include selects the topic.

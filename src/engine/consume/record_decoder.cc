@@ -71,7 +71,7 @@ Result<RecordDecoder::Verdict> RecordDecoder::decode(const FetchedRecord& stored
                                 stored.log.at.topic, stored.log.at.partition.value(),
                                 record_.offset.value(), part, error.context);
     if (error.code != Errc::kInvalid) return fail(std::move(error));
-    bad_ = {RecordFault::kUndecodable, std::move(error), Account::Cause::kUndecodable};
+    bad_ = {RecordFault::kUndecodable, std::move(error), RecordCounters::Cause::kUndecodable};
     return policy_.skips(bad_.fault) ? Verdict::kBad : Verdict::kUnknown;
   };
   shown_ = &record_;

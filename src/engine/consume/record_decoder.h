@@ -16,7 +16,7 @@ namespace spool {
 class RecordDecoder {
  public:
   RecordDecoder(schema::Serdes serdes, const RecordFilter& filter, BadRecordPolicy policy,
-                Account& account)
+                RecordCounters& account)
       : serdes_(std::move(serdes)), filter_(filter), policy_(policy), account_(account) {}
 
   /// If set, it sees each selected record under --strict, and its error stops the command.
@@ -76,7 +76,7 @@ class RecordDecoder {
   schema::Serdes serdes_;
   const RecordFilter& filter_;
   const BadRecordPolicy policy_;
-  Account& account_;
+  RecordCounters& account_;
   const RecordView* shown_ = nullptr;
   RecordView record_;
   std::string key_;

@@ -138,7 +138,7 @@ bool RecordFilter::passes_grep(const RecordView& record) const {
 }
 
 RecordFilter::Outcome RecordFilter::test_json(const JsonInput& input) const {
-  using Tally = Account::Cause;
+  using Tally = RecordCounters::Cause;
   const bool is_tombstone = !input.record->value;
   const auto unselected = [&](const JsonQuery::Match& match, RecordFault fault) -> Outcome {
     if (match.has_value() || is_tombstone) return false;

@@ -16,7 +16,7 @@ namespace spool {
 /// What the loop shares with its sink.
 struct SinkContext {
   const ConsumeOptions& options;
-  const Common& common;
+  const EngineContext& common;
   const RecordFilter& filter;
   const Printer& printer;
   Output& output;
@@ -27,7 +27,7 @@ struct SinkContext {
   std::int64_t activity_ms = 0;  ///< of the last record or acknowledgement, for --timeout
 
   /// The loop takes each record that it delivers; the sink settles it or gives it back.
-  [[nodiscard]] Account& account() const { return *common.account; }
+  [[nodiscard]] RecordCounters& account() const { return *common.account; }
   [[nodiscard]] const Reporter& reporter() const { return common.reporter; }
   /// Whether each record is selected, and printed as its value and a one-byte delimiter.
   [[nodiscard]] bool plain() const { return printer.plain() && filter.is_idle(); }

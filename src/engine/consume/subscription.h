@@ -91,7 +91,7 @@ class Subscription {
   Subscription(Consumer& consumer, const ConsumeOptions& options, Committer& committer);
 
   /// Set if commits move a group, before any partition is started.
-  std::optional<RunMove> undo;
+  std::optional<MoveRecorder> undo;
   CommitObserver* observer = nullptr;  ///< set before any partition is started
   /// The offsets of the group of --peek; set before discover().
   PartitionOffsets peeked;

@@ -279,7 +279,7 @@ TimeMerge merge_by_time(std::vector<PartitionReader*> readers, const ConsumeOpti
 Result<std::int64_t> start_near_end(Consumer& consumer,
                                     const std::vector<PartitionReader*>& readers,
                                     const ConsumeOptions& options, RecordDecoder& decoder,
-                                    Account& account) {
+                                    RecordCounters& account) {
   const auto count = options.tail ? options.tail : options.last;
   if (!count) return std::max<std::int64_t>(options.from_nth.value_or(0) - 1, 0);
   std::int64_t offsets = 0;

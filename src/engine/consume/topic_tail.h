@@ -21,7 +21,7 @@ namespace spool {
 [[nodiscard]] Result<std::int64_t> start_near_end(Consumer& consumer,
                                                   const std::vector<PartitionReader*>& readers,
                                                   const ConsumeOptions& options,
-                                                  RecordDecoder& decoder, Account& account);
+                                                  RecordDecoder& decoder, RecordCounters& account);
 
 /// With -n or --last, this merge has the order that start_near_end() assumes.
 [[nodiscard]] TimeMerge merge_by_time(std::vector<PartitionReader*> readers,

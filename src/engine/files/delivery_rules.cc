@@ -40,7 +40,7 @@ bool may_continue_delivery(const LostFile& lost, TrackedVerdict::Loss loss, cons
 }
 
 Result<bool> is_rotation_of_unread(const TrackedFile& file, const TrackedVerdict& verdict,
-                                   const FoundFile& found, FileEvidence& evidence) {
+                                   const FoundFile& found, FileInspector& evidence) {
   const FoundFile* const now = verdict.at;
   if (now == nullptr ? unpacked_name(found.path) == found.path
                      : now->path != file.home || now->version.has_same_text(file.version))

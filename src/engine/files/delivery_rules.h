@@ -19,7 +19,7 @@ namespace spool {
 /// `found`, which has the name of a rotation, was made from it by copytruncate or compression.
 [[nodiscard]] Result<bool> is_rotation_of_unread(const TrackedFile& file,
                                                  const TrackedVerdict& verdict,
-                                                 const FoundFile& found, FileEvidence& evidence);
+                                                 const FoundFile& found, FileInspector& evidence);
 /// Whether `log` was there before `copy` and was written afterwards, as with copytruncate.
 [[nodiscard]] bool has_outlived(const FileVersion& log, const FileVersion& copy);
 

@@ -32,8 +32,8 @@ Result<std::size_t> read_intact(FileText& text, Buffer& out, std::size_t bytes) 
 
 }  // namespace
 
-FileText::Decoding DiskEvidence::decoding(const std::string& path, bool at_home,
-                                          const std::optional<std::string>& encoding) const {
+FileText::Decoding DiskInspector::decoding(const std::string& path, bool at_home,
+                                           const std::optional<std::string>& encoding) const {
   FileText::Decoding out = decoding_;
   out.unpack = out.unpack || (!at_home && !whole_ && unpacked_name(path) != path);
   if (!encoding) return out;
@@ -42,26 +42,26 @@ FileText::Decoding DiskEvidence::decoding(const std::string& path, bool at_home,
   return out;
 }
 
-void DiskEvidence::end_look() {
+void DiskInspector::end_look() {
   first_look_ = false;
   forget_file();
 }
 
-Result<std::shared_ptr<OpenFile>> DiskEvidence::open(const FoundFile& file) {
+Result<std::shared_ptr<OpenFile>> DiskInspector::open(const FoundFile& file) {
   if (last_.open && last_.id == file.version.id) return last_.open;
   TRY_ASSIGN(auto opened, OpenFile::open(file.path, file.version.id));
   last_ = {file.version.id, std::move(opened), {}};
   return last_.open;
 }
 
-Result<FileText> DiskEvidence::text_of(const OpenFile& open, const FoundFile& file,
-                                       const std::optional<std::string>& encoding) const {
+Result<FileText> DiskInspector::text_of(const OpenFile& open, const FoundFile& file,
+                                        const std::optional<std::string>& encoding) const {
   const bool at_home =
       decoding_.unpack || file.path == file.home || !homes_.with(file.path).empty();
   return FileText::open(open, decoding(file.path, at_home, encoding));
 }
 
-Result<std::string_view> DiskEvidence::start(const FoundFile& file, std::int64_t bytes) {
+Result<std::string_view> DiskInspector::start(const FoundFile& file, std::int64_t bytes) {
   TRY_ASSIGN(const auto opened, open(file));
   if (bytes > last_.asked) {
     TRY_ASSIGN(FileText text, text_of(*opened, file));
@@ -71,22 +71,23 @@ Result<std::string_view> DiskEvidence::start(const FoundFile& file, std::int64_t
   return std::string_view(last_.start).substr(0, static_cast<std::size_t>(bytes));
 }
 
-Result<FileEvidence::Comparison> DiskEvidence::compare(const FoundFile& file, Sample wanted) {
+Result<FileInspector::Comparison> DiskInspector::compare(const FoundFile& file,
+                                                         TextChecksum wanted) {
   using Kind = Comparison::Kind;
   TRY_ASSIGN(const auto opened, open(file));
   TRY_ASSIGN(FileText text, text_of(*opened, file));
   if (text.plain() && file.version.size < wanted.bytes) return Comparison{Kind::kShorter};
-  Sample all;
+  TextChecksum all;
   const auto tail = text.skip_to(wanted.bytes, &all);
   if (!tail && tail.error().code != Errc::kInvalid) return fail(tail.error());
   if (!tail || all.bytes < wanted.bytes) return Comparison{Kind::kShorter};
   if (all != wanted) return Comparison{Kind::kDiffers};
   Buffer more;
   return Comparison{text.read(more, 1).value_or(1) == 0 ? Kind::kEqual : Kind::kLonger,
-                    Sample::of(*tail)};
+                    TextChecksum::of(*tail)};
 }
 
-Result<std::optional<FileEvidence::EarlierEncoding>> DiskEvidence::earlier_encoding(
+Result<std::optional<FileInspector::EarlierEncoding>> DiskInspector::earlier_encoding(
     const FoundFile& file, const TrackedFile& known) {
   if (known.stored.bytes == 0) return std::nullopt;
   for (const std::string& name : earlier_encodings) {
@@ -95,7 +96,7 @@ Result<std::optional<FileEvidence::EarlierEncoding>> DiskEvidence::earlier_encod
     TRY_ASSIGN(const std::string start, text.start(static_cast<std::size_t>(known.head.bytes)));
     if (!known.head.begins(start)) continue;
     TRY_ASSIGN(FileText again, text_of(*opened, file, name));
-    Sample all;
+    TextChecksum all;
     if (const auto tail = again.skip_to(known.stored.bytes, &all);
         !tail && tail.error().code != Errc::kInvalid)
       return fail(tail.error());
@@ -105,15 +106,15 @@ Result<std::optional<FileEvidence::EarlierEncoding>> DiskEvidence::earlier_encod
   return std::nullopt;
 }
 
-Result<bool> DiskEvidence::has_tail(const FoundFile& file, std::int64_t end, Sample tail) {
+Result<bool> DiskInspector::has_tail(const FoundFile& file, std::int64_t end, TextChecksum tail) {
   TRY_ASSIGN(const auto opened, open(file));
   TRY_ASSIGN(FileText text, text_of(*opened, file));
   const auto found = text.skip_to(end);
   if (!found && found.error().code != Errc::kInvalid) return fail(found.error());
-  return found && text.position() == end && Sample::of(*found) == tail;
+  return found && text.position() == end && TextChecksum::of(*found) == tail;
 }
 
-bool DiskEvidence::affords_check(const FoundFile& file, std::int64_t bytes, Activity activity) {
+bool DiskInspector::affords_check(const FoundFile& file, std::int64_t bytes, Activity activity) {
   if (first_look_) return bytes <= kFirstCheckBytesMax;
   const std::int64_t now = steady_ms();
   if (bytes > kLaterCheckBytesMax ||
@@ -125,9 +126,9 @@ bool DiskEvidence::affords_check(const FoundFile& file, std::int64_t bytes, Acti
   return true;
 }
 
-Result<std::optional<FileEvidence::Copy>> DiskEvidence::as_copy(const FoundFile& copy,
-                                                                const FoundFile& original,
-                                                                std::int64_t unchanged) {
+Result<std::optional<FileInspector::Copy>> DiskInspector::as_copy(const FoundFile& copy,
+                                                                  const FoundFile& original,
+                                                                  std::int64_t unchanged) {
   const std::pair key(copy.version.id, original.version.id);
   const auto earlier = copies_.find(key);
   const ComparedCopy* const before = earlier != copies_.end() ? &earlier->second : nullptr;
@@ -173,12 +174,12 @@ Result<std::optional<FileEvidence::Copy>> DiskEvidence::as_copy(const FoundFile&
   return result;
 }
 
-Result<bool> DiskEvidence::is_being_written(const FoundFile& file) {
+Result<bool> DiskInspector::is_being_written(const FoundFile& file) {
   TRY_ASSIGN(const auto opened, open(file));
   return opened->writers() == OpenFile::Writers::kSome || opened->version() != file.version;
 }
 
-Result<bool> DiskEvidence::may_be_written(const FoundFile& file) {
+Result<bool> DiskInspector::may_be_written(const FoundFile& file) {
   constexpr std::int64_t kPackingMs = 60'000;
   TRY_ASSIGN(const auto opened, open(file));
   const std::int64_t idle_ms = SystemClock().now().value() - file.version.modified_ns / 1'000'000;
@@ -188,7 +189,7 @@ Result<bool> DiskEvidence::may_be_written(const FoundFile& file) {
   return is_being_written(file);
 }
 
-Result<bool> DiskEvidence::is_settling(const FoundFile& file, const TrackedFile* known) {
+Result<bool> DiskInspector::is_settling(const FoundFile& file, const TrackedFile* known) {
   if (!settle_ms_) return false;
   TRY_ASSIGN(const auto opened, open(file));
   const bool unchanged = known != nullptr && !known->is_changed(file.version, file.path);

@@ -1,5 +1,5 @@
 #pragma once
-/// FileEvidence from the files themselves, at a bounded cost.
+/// FileInspector from the files themselves, at a bounded cost.
 
 #include <map>
 #include <optional>
@@ -11,11 +11,11 @@
 namespace spool {
 
 /// For one thread.
-class DiskEvidence final : public FileEvidence {
+class DiskInspector final : public FileInspector {
  public:
   /// Borrows `homes`.
-  DiskEvidence(FileText::Decoding decoding, bool whole, std::optional<std::int64_t> settle_ms,
-               const HomeIndex& homes)
+  DiskInspector(FileText::Decoding decoding, bool whole, std::optional<std::int64_t> settle_ms,
+                const ActivePathIndex& homes)
       : decoding_(std::move(decoding)), whole_(whole), settle_ms_(settle_ms), homes_(homes) {}
 
   /// A packed rotation is unpacked even if the framing takes named files as they are. An
@@ -27,10 +27,10 @@ class DiskEvidence final : public FileEvidence {
   void end_look();
 
   Result<std::string_view> start(const FoundFile& file, std::int64_t bytes) override;
-  Result<Comparison> compare(const FoundFile& file, Sample text) override;
+  Result<Comparison> compare(const FoundFile& file, TextChecksum text) override;
   Result<std::optional<EarlierEncoding>> earlier_encoding(const FoundFile& file,
                                                           const TrackedFile& known) override;
-  Result<bool> has_tail(const FoundFile& file, std::int64_t end, Sample tail) override;
+  Result<bool> has_tail(const FoundFile& file, std::int64_t end, TextChecksum tail) override;
   bool affords_check(const FoundFile& file, std::int64_t bytes, Activity activity) override;
   Result<std::optional<Copy>> as_copy(const FoundFile& copy, const FoundFile& original,
                                       std::int64_t unchanged) override;
@@ -65,7 +65,7 @@ class DiskEvidence final : public FileEvidence {
   const FileText::Decoding decoding_;
   const bool whole_;
   const std::optional<std::int64_t> settle_ms_;
-  const HomeIndex& homes_;
+  const ActivePathIndex& homes_;
   LastFile last_;
   std::map<std::pair<FileId, FileId>, ComparedCopy> copies_;
   bool first_look_ = true;

@@ -51,24 +51,25 @@ TrackedFile* apply_late_note(std::string_view note, std::vector<TrackedFile>& fi
   const auto file = std::ranges::find(files, source, &TrackedFile::source);
   if (file == files.end()) return nullptr;
   if (int why = 0; is_doubt && number(note, why))
-    file->cast_doubt(static_cast<Doubt>(std::clamp(why, 2, static_cast<int>(Doubt::kSeveral))));
+    file->cast_doubt(
+        static_cast<KeepReason>(std::clamp(why, 2, static_cast<int>(KeepReason::kSeveral))));
   if (is_resend) file->rewind();
   if (!is_doubt && !is_resend) file->dialect = unescape(note).value_or("");
   return &*file;
 }
 
 std::string framing_note(const std::string& framing) {
-  return fmt::format("{}{:08x} ", kSettingsNote, Sample::of(framing).crc);
+  return fmt::format("{}{:08x} ", kSettingsNote, TextChecksum::of(framing).crc);
 }
 
-std::string job_framing_note(const InputProgress::Notes& saved, const LoadSettings& settings) {
+std::string job_framing_note(const InputProgress::Notes& saved, const OptionSignature& settings) {
   const std::string usual = framing_note(settings.usual_framing);
   return !saved.empty() && saved.front().starts_with(usual) ? usual
                                                             : framing_note(settings.framing.text);
 }
 
 std::string option_word(std::string_view name, const std::string& text) {
-  return fmt::format(" --{}={:08x}", name, Sample::of(text).crc);
+  return fmt::format(" --{}={:08x}", name, TextChecksum::of(text).crc);
 }
 
 std::string escaped_word(std::string_view text) {
@@ -80,8 +81,8 @@ std::string escaped_word(std::string_view text) {
 
 }  // namespace
 
-std::optional<LoadNotes::Saved> LoadNotes::parse(const InputProgress::Notes& notes,
-                                                 bool old_proof) {
+std::optional<FileCheckpoint::Saved> FileCheckpoint::parse(const InputProgress::Notes& notes,
+                                                           bool old_proof) {
   Saved out;
   out.files.reserve(notes.size());
   for (const std::string& note : notes) {
@@ -115,23 +116,23 @@ std::optional<LoadNotes::Saved> LoadNotes::parse(const InputProgress::Notes& not
   return out;
 }
 
-std::string LoadNotes::doubt_note(std::int32_t source, Doubt why) {
+std::string FileCheckpoint::doubt_note(std::int32_t source, KeepReason why) {
   return fmt::format("{}{} {}", kDoubtNote, source, static_cast<int>(why));
 }
 
-std::string LoadNotes::dialect_note(std::int32_t source, const std::string& dialect) {
+std::string FileCheckpoint::dialect_note(std::int32_t source, const std::string& dialect) {
   return fmt::format("{}{} {}", kDialectNote, source, escaped_word(dialect));
 }
 
-LoadNotes::LoadNotes(InputProgress::Notes& notes, const LoadSettings& settings,
-                     FileTracker::Times times)
+FileCheckpoint::FileCheckpoint(InputProgress::Notes& notes, const OptionSignature& settings,
+                               FileTracker::Times times)
     : notes_(notes),
       framing_(job_framing_note(notes, settings)),
       earlier_framing_(framing_note(settings.earlier_framing)),
-      records_(fmt::format("{}{:08x}", framing_, Sample::of(settings.records.text).crc)),
+      records_(fmt::format("{}{:08x}", framing_, TextChecksum::of(settings.records.text).crc)),
       stopping_records_(
-          fmt::format("{}{:08x}", framing_, Sample::of(settings.stopping_records).crc)),
-      contents_(fmt::format(" {:08x}", Sample::of(settings.contents.text).crc)),
+          fmt::format("{}{:08x}", framing_, TextChecksum::of(settings.stopping_records).crc)),
+      contents_(fmt::format(" {:08x}", TextChecksum::of(settings.contents.text).crc)),
       times_(fmt::format("{}{} {}", kTimesNote, times.job_ns, times.run_ns)) {
   for (const auto* group : {&settings.framing, &settings.records, &settings.contents})
     for (const auto& [name, text] : group->options)
@@ -151,7 +152,8 @@ LoadNotes::LoadNotes(InputProgress::Notes& notes, const LoadSettings& settings,
   earlier_encodings_.erase(settings.encoding);
 }
 
-std::string LoadNotes::changes(const LoadSettings::Group& group, std::string_view unknown) const {
+std::string FileCheckpoint::changes(const OptionSignature::Group& group,
+                                    std::string_view unknown) const {
   const auto has = [&](std::string_view word) {
     return notes_.front().find(word) != std::string::npos;
   };
@@ -167,13 +169,13 @@ std::string LoadNotes::changes(const LoadSettings::Group& group, std::string_vie
   return out.empty() || !has(kEncodingField) ? std::string(unknown) : out;
 }
 
-void LoadNotes::set_used_folders(const std::vector<std::uint32_t>& sums) {
+void FileCheckpoint::set_used_folders(const std::vector<std::uint32_t>& sums) {
   used_folders_.clear();
   for (const std::uint32_t sum : sums)
     used_folders_ += fmt::format(" {}{}", kFolderField, sum);
 }
 
-void LoadNotes::take_doubts(std::vector<TrackedFile>& files) {
+void FileCheckpoint::take_doubts(std::vector<TrackedFile>& files) {
   std::size_t late = notes_.size();
   while (late > 0 && is_late_note(notes_[late - 1]))
     --late;
@@ -182,7 +184,7 @@ void LoadNotes::take_doubts(std::vector<TrackedFile>& files) {
   notes_.resize(late);
 }
 
-bool LoadNotes::update(std::vector<TrackedFile>& files) {
+bool FileCheckpoint::update(std::vector<TrackedFile>& files) {
   take_doubts(files);
   bool changed = notes_.size() != files.size() + kNotesBeforeFiles;
   notes_.resize(files.size() + kNotesBeforeFiles);

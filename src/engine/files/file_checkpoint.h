@@ -17,7 +17,7 @@
 namespace spool {
 
 /// Options in any spelling that is the same for each run.
-struct LoadSettings {
+struct OptionSignature {
   struct Group {
     std::string text;                                 ///< decides whether the group has changed
     std::map<std::string_view, std::string> options;  ///< by name; empty if it is not given
@@ -32,14 +32,14 @@ struct LoadSettings {
   std::string usual_framing = {};    ///< likewise, but a job that has it keeps it
 };
 
-class LoadNotes {
+class FileCheckpoint {
  public:
   struct Saved {
     std::vector<TrackedFile> files;
     std::optional<FileTracker::Times> times;  ///< nullopt if no run has saved anything
     std::vector<std::uint32_t> used_folders;  ///< of the FileFinder
-    DeliveryNotes deliveries;
-    LogTimes log_times;
+    SavedValidation deliveries;
+    LastEventTimes log_times;
     RemovedFiles removed;
     bool misses_files = false;  ///< files that are to be stored again have been forgotten
   };
@@ -47,11 +47,12 @@ class LoadNotes {
   [[nodiscard]] static std::optional<Saved> parse(const InputProgress::Notes& notes,
                                                   bool old_proof);
   /// To be appended to the notes while records of that file are under way.
-  [[nodiscard]] static std::string doubt_note(std::int32_t source, Doubt why);
+  [[nodiscard]] static std::string doubt_note(std::int32_t source, KeepReason why);
   [[nodiscard]] static std::string dialect_note(std::int32_t source, const std::string& dialect);
 
   /// Borrows `notes`.
-  LoadNotes(InputProgress::Notes& notes, const LoadSettings& settings, FileTracker::Times times);
+  FileCheckpoint(InputProgress::Notes& notes, const OptionSignature& settings,
+                 FileTracker::Times times);
 
   // Whether the last run had the same settings. Only before the first update().
   [[nodiscard]] bool has_same_framing() const {
@@ -62,7 +63,7 @@ class LoadNotes {
   }
   [[nodiscard]] bool has_same_contents() const { return notes_.front().ends_with(contents_); }
   /// Such as "--pipe was added". Older releases saved no names, and then it is `unknown`.
-  [[nodiscard]] std::string changes(const LoadSettings::Group& group,
+  [[nodiscard]] std::string changes(const OptionSignature::Group& group,
                                     std::string_view unknown) const;
   /// The job's other encodings so far; "" stands for none.
   [[nodiscard]] const std::set<std::string>& earlier_encodings() const {
@@ -72,8 +73,8 @@ class LoadNotes {
   /// For --after, which forgets the files. Older releases ignore the part of the note that has
   /// them.
   void set_used_folders(const std::vector<std::uint32_t>& sums);
-  void set_deliveries(const DeliveryNotes& notes) { deliveries_ = notes.words(); }
-  void set_log_times(const LogTimes& times) { log_times_ = times.words(); }
+  void set_deliveries(const SavedValidation& notes) { deliveries_ = notes.words(); }
+  void set_log_times(const LastEventTimes& times) { log_times_ = times.words(); }
   void set_removed(const RemovedFiles& files) { removed_ = files.words(); }
   /// The file's note may be out of date.
   void touch(const TrackedFile& file) {

@@ -12,7 +12,7 @@
 namespace spool {
 namespace {
 
-class GzipUnpacker final : public Unpacker {
+class GzipUnpacker final : public FileDecompressor {
  public:
   GzipUnpacker() { begin_member(); }
 
@@ -57,7 +57,7 @@ class GzipUnpacker final : public Unpacker {
   bool in_header_ = true;
 };
 
-class ZstdUnpacker final : public Unpacker {
+class ZstdUnpacker final : public FileDecompressor {
  private:
   Result<Step> step(Bytes in, MutableBytes out, bool /*first*/) override {
     if (!stream_) throw std::bad_alloc();
@@ -93,9 +93,9 @@ std::string_view packing_of(std::string_view start) {
   return start.starts_with("BZh") && start.find("1AY&SY") == 4 ? "bzip2" : "";
 }
 
-std::unique_ptr<Unpacker> Unpacker::open(std::string_view start, std::string name) {
+std::unique_ptr<FileDecompressor> FileDecompressor::open(std::string_view start, std::string name) {
   const std::string_view format = packing_of(start);
-  std::unique_ptr<Unpacker> out;
+  std::unique_ptr<FileDecompressor> out;
   if (format == "gzip") out = std::make_unique<GzipUnpacker>();
   if (format == "zstd") out = std::make_unique<ZstdUnpacker>();
   if (!out) return out;
@@ -104,12 +104,12 @@ std::unique_ptr<Unpacker> Unpacker::open(std::string_view start, std::string nam
   return out;
 }
 
-Buffer& Unpacker::input() {
+Buffer& FileDecompressor::input() {
   input_.consume_front(std::exchange(at_, 0));
   return input_;
 }
 
-Result<void> Unpacker::drain(Buffer& out, std::size_t bytes) {
+Result<void> FileDecompressor::drain(Buffer& out, std::size_t bytes) {
   out.make_room(bytes);
   while (bytes > 0 && !hungry()) {
     const auto done = step(input_.bytes().subspan(at_), {out.end(), bytes}, complete_);
@@ -127,7 +127,7 @@ Result<void> Unpacker::drain(Buffer& out, std::size_t bytes) {
   return {};
 }
 
-Result<void> Unpacker::end() const {
+Result<void> FileDecompressor::end() const {
   if (complete_) return {};
   return fail(Errc::kInvalid, fmt::format("the {} file '{}' is truncated", format_, name_));
 }

@@ -13,11 +13,12 @@ namespace spool {
 /// The name of the compression or archive format that `start` begins with; empty if there is none.
 [[nodiscard]] std::string_view packing_of(std::string_view start);
 
-class Unpacker {
+class FileDecompressor {
  public:
   /// Null unless `start` begins a gzip or zstd file. `name` is for messages.
-  [[nodiscard]] static std::unique_ptr<Unpacker> open(std::string_view start, std::string name);
-  virtual ~Unpacker() = default;
+  [[nodiscard]] static std::unique_ptr<FileDecompressor> open(std::string_view start,
+                                                              std::string name);
+  virtual ~FileDecompressor() = default;
 
   /// Whether drain() can make no progress until more is appended to input().
   [[nodiscard]] bool hungry() const { return at_ == input_.size() && !full_; }

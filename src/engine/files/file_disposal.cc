@@ -89,7 +89,7 @@ Result<bool> is_all_stored(const TrackedFile& file, const OpenFile& open,
                            const FileText::Decoding& decoding) {
   TRY_ASSIGN(FileText text, FileText::open(open, decoding));
   text.set_finished();
-  Sample all;
+  TextChecksum all;
   const auto read = text.skip_to(INT64_MAX, &all);
   if (!read && read.error().code != Errc::kInvalid) return fail(read.error());
   return read && text.end() && all == file.stored;
@@ -133,8 +133,8 @@ bool FileDisposal::applies_to(const TrackedFile& file) {
 }
 
 std::string_view FileDisposal::missing_proof(const TrackedFile& file, bool moved) {
-  const Doubt doubt = file.hardest_doubt();
-  if (doubt != Doubt::kNone && !(moved && allows_move(doubt))) return row_of(doubt).reason;
+  const KeepReason doubt = file.hardest_doubt();
+  if (doubt != KeepReason::kNone && !(moved && allows_move(doubt))) return row_of(doubt).reason;
   // A skipped record is such text.
   const bool is_explained = file.accounted == file.stored.bytes || allows_move(file.doubt);
   return is_explained ? "" : "some of its text is in no record";

@@ -114,14 +114,14 @@ void FileFinder::report_once(const Diagnostic& diagnostic) {
 }
 
 void FileFinder::note_used(const std::string& name) {
-  const std::uint32_t sum = Sample::of(name).crc;
+  const std::uint32_t sum = TextChecksum::of(name).crc;
   std::erase(used_folders_, sum);
   if (used_folders_.size() >= kUsedFoldersMax) used_folders_.erase(used_folders_.begin());
   used_folders_.push_back(sum);
 }
 
 bool FileFinder::was_used(const std::string& name) const {
-  return std::ranges::count(used_folders_, Sample::of(name).crc) > 0;
+  return std::ranges::count(used_folders_, TextChecksum::of(name).crc) > 0;
 }
 
 /// A job that works elsewhere may name a folder before it exists, such as that of a new day.

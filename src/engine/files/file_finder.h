@@ -14,7 +14,7 @@
 
 namespace spool {
 
-/// Of the file of SeenFiles, beside the resume file.
+/// Of the file of UnloadedFiles, beside the resume file.
 inline constexpr const char* kSeenSuffix = ".seen";
 
 struct FoundFile {

@@ -99,7 +99,7 @@ Result<void> IdentityDecision::leave_unpacking() {
 
 void IdentityDecision::index_lost_files() {
   if (unknown_.empty()) return;
-  std::optional<RestoredHomes> restored;
+  std::optional<RelocatedFiles> restored;
   for (const TrackedFile& f : files_) {
     if (const FoundFile* const unpacked = find_unpacked(f, snapshot_)) unpacked_.insert(unpacked);
     if (!f.begun() || f.progress == TrackedFile::Progress::kLeaving) continue;
@@ -110,7 +110,7 @@ void IdentityDecision::index_lost_files() {
       if (restored->find(f) != nullptr) lost_by_head_[f.head] = &f;
     }
     if (verdict_of(f).kind != Kind::kLost) continue;
-    const bool has_no_rows = f.doubt == Doubt::kHeaderOnly && f.done();
+    const bool has_no_rows = f.doubt == KeepReason::kHeaderOnly && f.done();
     if (!has_no_rows && (!rules_.deliveries || !has_left(f))) lost_by_head_[f.head] = &f;
     if (moved_away_.contains(&f)) continue;
     if (!f.wanted() && !restored) restored.emplace(files_, snapshot_);
@@ -174,7 +174,7 @@ Result<bool> IdentityDecision::is_short_copy(const TrackedFile& file, const Foun
   TrackedVerdict& verdict = verdict_of(file);
   if (rules_.whole || verdict.copied.bytes == 0) return false;
   TRY_ASSIGN(const auto compared, evidence_.compare(found, verdict.copied));
-  if (compared.kind != FileEvidence::Comparison::Kind::kEqual) return false;
+  if (compared.kind != FileInspector::Comparison::Kind::kEqual) return false;
   verdict.copied_tail = compared.tail;
   return true;
 }
@@ -382,7 +382,7 @@ Result<bool> IdentityDecision::must_wait(const FoundFile& found) {
     };
     if (!saved && std::ranges::any_of(unknown_, is_rotation)) continue;
     TRY_ASSIGN(const std::string_view start, evidence_.start(found, TrackedFile::kHeadBytes));
-    const auto differs = [&](const Sample& s) {
+    const auto differs = [&](const TextChecksum& s) {
       return s.bytes <= std::ssize(start) && !s.begins(start);
     };
     const bool short_line =
@@ -391,7 +391,7 @@ Result<bool> IdentityDecision::must_wait(const FoundFile& found) {
     const bool empty = start.empty();
     if (std::ssize(start) >= f.head.bytes) {
       TRY_ASSIGN(const auto compared, evidence_.compare(found, f.stored));
-      if (compared.kind != FileEvidence::Comparison::Kind::kShorter) continue;
+      if (compared.kind != FileInspector::Comparison::Kind::kShorter) continue;
     }
     TRY_ASSIGN(const bool settling, evidence_.is_settling(found, owner_of(found)));
     TRY_ASSIGN(const bool written, evidence_.is_being_written(found));
@@ -619,7 +619,7 @@ Result<void> IdentityDecision::note_likeness(FoundVerdict& verdict) {
   TRY_ASSIGN(const TrackedFile* alike, find_returned(*verdict.file));
   if (lost_by_head_.empty() && alike == nullptr) return {};
   TRY_ASSIGN(const std::string_view start, evidence_.start(*verdict.file, TrackedFile::kHeadBytes));
-  Sample head;
+  TextChecksum head;
   for (auto next = lost_by_head_.lower_bound({1, 0});
        next != lost_by_head_.end() && next->first.bytes <= std::ssize(start);
        next = lost_by_head_.lower_bound({head.bytes + 1, 0})) {
@@ -702,9 +702,9 @@ void IdentityDecision::check_invariants() const {
     CHECK(verdict.tracked == (owner_of(*verdict.file) != nullptr));
 }
 
-Result<Identities> decide_identities(const std::vector<TrackedFile>& files, const HomeIndex& homes,
-                                     const FileSnapshot& snapshot, const IdentityRules& rules,
-                                     FileEvidence& evidence) {
+Result<Identities> decide_identities(const std::vector<TrackedFile>& files,
+                                     const ActivePathIndex& homes, const FileSnapshot& snapshot,
+                                     const IdentityRules& rules, FileInspector& evidence) {
   return IdentityDecision(files, homes, snapshot, rules, evidence).run();
 }
 

@@ -1,6 +1,6 @@
 #pragma once
 /// Decides which of the files on disk are the ones already read, and which are new. It changes
-/// nothing, and reads only through FileEvidence.
+/// nothing, and reads only through FileInspector.
 ///
 /// 1. A file with a known inode and birth time is the same file, whatever its name, if it still has
 ///    the stored text.
@@ -27,9 +27,9 @@
 namespace spool {
 
 /// What the files contain. Errc::kDeleted means that one has changed since the snapshot.
-class FileEvidence {
+class FileInspector {
  public:
-  virtual ~FileEvidence() = default;
+  virtual ~FileInspector() = default;
 
   /// Up to so many bytes at the start of the text. Valid until the next call.
   [[nodiscard]] virtual Result<std::string_view> start(const FoundFile& file,
@@ -38,14 +38,14 @@ class FileEvidence {
   struct Comparison {
     enum class Kind : std::uint8_t { kDiffers, kShorter, kEqual, kLonger };
     Kind kind = Kind::kDiffers;  ///< a shorter text is not compared
-    Sample tail = {};            ///< of the compared part
+    TextChecksum tail = {};      ///< of the compared part
 
     [[nodiscard]] bool begins_with_it() const {
       return kind == Kind::kEqual || kind == Kind::kLonger;
     }
   };
   /// Reads all the bytes that `text` stands for.
-  [[nodiscard]] virtual Result<Comparison> compare(const FoundFile& file, Sample text) = 0;
+  [[nodiscard]] virtual Result<Comparison> compare(const FoundFile& file, TextChecksum text) = 0;
   struct EarlierEncoding {
     std::string name;
     bool has_more = false;  ///< text follows what is stored
@@ -57,14 +57,14 @@ class FileEvidence {
   }
   /// Whether the bytes before position `end` are those of `tail`.
   [[nodiscard]] virtual Result<bool> has_tail(const FoundFile& file, std::int64_t end,
-                                              Sample tail) = 0;
+                                              TextChecksum tail) = 0;
   enum class Activity : std::uint8_t { kGrown, kUnchanged };
   /// Whether there is time now to compare() so many bytes of a file whose samples were right.
   [[nodiscard]] virtual bool affords_check(const FoundFile& file, std::int64_t bytes,
                                            Activity activity) = 0;
 
   struct Copy {
-    Sample text;
+    TextChecksum text;
     bool whole = false;   ///< the original has no more than that
     bool sealed = false;  ///< it is packed, and its packer has finished
   };
@@ -119,8 +119,8 @@ struct TrackedVerdict {
   TrackedFile::Checked checked = TrackedFile::Checked::kAllText;
   const FoundFile* at = nullptr;
   const FoundFile* restored_home = nullptr;  ///< after a move of the job
-  Sample copied = {};
-  Sample copied_tail = {};  ///< with Reason::kShortCopy
+  TextChecksum copied = {};
+  TextChecksum copied_tail = {};  ///< with Reason::kShortCopy
 };
 
 /// For a file that continues no other. Those that plainly do not matter get none.
@@ -153,19 +153,19 @@ struct Identities {
 };
 
 [[nodiscard]] Result<Identities> decide_identities(const std::vector<TrackedFile>& files,
-                                                   const HomeIndex& homes,
+                                                   const ActivePathIndex& homes,
                                                    const FileSnapshot& snapshot,
                                                    const IdentityRules& rules,
-                                                   FileEvidence& evidence);
+                                                   FileInspector& evidence);
 
 /// Whether `found` begins with all that is known of the text of `file`, or `exactly` is that text.
 [[nodiscard]] Result<bool> holds_text(const FoundFile& found, const TrackedFile& file, bool exactly,
-                                      FileEvidence& evidence);
+                                      FileInspector& evidence);
 
 /// Rule 1 alone, for a file with the identity of `file`. nullopt if it lacks the stored text.
 [[nodiscard]] Result<std::optional<TrackedFile::Checked>> check_in_place(const TrackedFile& file,
                                                                          const FoundFile& found,
                                                                          bool whole,
-                                                                         FileEvidence& evidence);
+                                                                         FileInspector& evidence);
 
 }  // namespace spool

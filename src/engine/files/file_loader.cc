@@ -53,7 +53,7 @@ bool has_text(const TrackedFile& f, std::int64_t now_ms) {
 
 }  // namespace
 
-FileLoader::FileLoader(const Parts& parts, LoadNotes::Saved saved)
+FileLoader::FileLoader(const Parts& parts, FileCheckpoint::Saved saved)
     : options_(parts.options),
       whole_(options_.framing.mode == FramingOptions::Mode::kWhole),
       unpacks_(parts.decoding.unpack),
@@ -77,18 +77,18 @@ FileLoader::FileLoader(const Parts& parts, LoadNotes::Saved saved)
       watch_(tracker_.finder(), options_.follow),
       removed_(std::move(saved.removed)),
       judge_(options_, parts.account.strict(), std::move(saved.deliveries), tracker_.files(),
-             memory_.judge, std::bind_front(&TextTaker::rerun_hint, &taker_)) {
+             memory_.judge, std::bind_front(&TextSink::rerun_hint, &taker_)) {
   for (TrackedFile& f : tracker_.files())
-    f.has_records = f.stored.bytes > 0 && f.doubt != Doubt::kHeaderOnly;
+    f.has_records = f.stored.bytes > 0 && f.doubt != KeepReason::kHeaderOnly;
   taker_.log_times() = std::move(saved.log_times);
   if (options_.after) disposal_.emplace(*options_.after, tracker_.finder());
 }
 
 Result<std::unique_ptr<FileLoader>> FileLoader::open(const Parts& parts) {
   const ResumeFile* const resume = parts.producer.resume_file();
-  auto saved = resume != nullptr ? LoadNotes::parse(resume->input().notes,
-                                                    had_sound_proof(parts.options, *resume))
-                                 : LoadNotes::Saved();
+  auto saved = resume != nullptr ? FileCheckpoint::parse(resume->input().notes,
+                                                         had_sound_proof(parts.options, *resume))
+                                 : FileCheckpoint::Saved();
   if (!saved && resume->input().notes.front().starts_with(kCursorNote))
     return fail(Errc::kConflict,
                 fmt::format("'{}' belongs to a job with --cursor-from", *parts.options.resume));
@@ -109,7 +109,7 @@ Result<std::unique_ptr<FileLoader>> FileLoader::open(const Parts& parts) {
   if (parts.options.skip_existing && (resume == nullptr || resume->input().notes.empty()))
     out->skipped_.emplace();
   if (resume != nullptr) {
-    TRY_ASSIGN(out->seen_, SeenFiles::read(resume->options, out->tracker_.files()));
+    TRY_ASSIGN(out->seen_, UnloadedFiles::read(resume->options, out->tracker_.files()));
   }
   const auto checked = out->tracker_.check();
   if (!checked && out->seen_) TRY(out->seen_->review_missing(out->tracker_));
@@ -130,12 +130,12 @@ void FileLoader::touch(const TrackedFile& file) {
 void FileLoader::begin_evidence(TrackedFile& f) {
   if (!notes_ || f.evidence) return;
   using Earlier = FieldEvidence::Earlier;
-  const TextTaker::Expressions expressions = taker_.expressions();
+  const TextSink::Expressions expressions = taker_.expressions();
   // What corrected expressions make of the rest does not bring back the records before it.
   if (expressions.lacks_variable || (expressions.are_new && f.lacks_data))
-    f.cast_doubt(Doubt::kMistypedFilter);
+    f.cast_doubt(KeepReason::kMistypedFilter);
   if (expressions.needed == 0) return;
-  const bool has_no_record = f.stored.bytes == 0 || f.doubt == Doubt::kHeaderOnly;
+  const bool has_no_record = f.stored.bytes == 0 || f.doubt == KeepReason::kHeaderOnly;
   f.evidence =
       std::make_shared<FieldEvidence>(FieldEvidence{.earlier = f.lacks_data ? Earlier::kLackedData
                                                                : has_no_record ? Earlier::kNoText
@@ -162,7 +162,7 @@ Result<void> FileLoader::checkpoint(Save save) {
   // Which files have lost records is not known.
   if (std::exchange(file.skipped_doubtful, false)) {
     for (TrackedFile& f : tracker_.files())
-      if (f.begun()) f.cast_doubt(Doubt::kSkippedDoubtful);
+      if (f.begun()) f.cast_doubt(KeepReason::kSkippedDoubtful);
     notes_->touch_all();
   }
   if (disposal_) notes_->set_used_folders(tracker_.finder().used_folders());
@@ -261,13 +261,13 @@ Result<void> FileLoader::set_aside(const Error& why, const TrackedFile* file) {
 }
 
 /// The one rule for --settle, --complete, -w and deliveries.
-Finish FileLoader::judge(const TrackedFile& file, const OpenFile& open) {
-  const Finish finish =
+SettleStatus FileLoader::judge(const TrackedFile& file, const OpenFile& open) {
+  const SettleStatus finish =
       judge_finish(open, file.version, file.last_change, options_.settle_ms.value_or(0));
   // Its sender may have deleted it, and only then closed it, since the look.
   if (finish.finished() && options_.follow && !file.gone())
     if (const auto now = version_of(file.path); !now || now->id != file.version.id)
-      return {Finish::State::kRecent, kWriterPollMs, finish.writers_unseen};
+      return {SettleStatus::State::kRecent, kWriterPollMs, finish.writers_unseen};
   if (!finish.writers_unseen || (options_.deliveries && !options_.settle_given)) return finish;
   constexpr const char* kWhoCanSee = "only its owner and root can see that, on a local file system";
   if (options_.settle_given && options_.settle_ms > 0) {
@@ -302,10 +302,10 @@ void FileLoader::look_again(TrackedFile& file, std::int64_t in_ms) {
   timers_.emplace(file.due_ms, file.path);
 }
 
-void FileLoader::await_finish(TrackedFile& file, const Finish& finish) {
+void FileLoader::await_finish(TrackedFile& file, const SettleStatus& finish) {
   const std::int64_t poll_ms =
       std::max(kWriterPollMs, std::ssize(tracker_.files()) * kWriterPollMsPerFile);
-  look_again(file, finish.state == Finish::State::kRecent ? finish.wait_ms : poll_ms);
+  look_again(file, finish.state == SettleStatus::State::kRecent ? finish.wait_ms : poll_ms);
 }
 
 /// Whether an error of a file lets the others go on.
@@ -321,7 +321,7 @@ Result<FileLoader::Next> FileLoader::read_growing(TrackedFile& f) {
     TRY_ASSIGN(const bool ready, is_deliverable(f));
     if (!ready) return Next::kOn;
   }
-  const bool had_no_record = f.stored.bytes == 0 || f.doubt == Doubt::kHeaderOnly;
+  const bool had_no_record = f.stored.bytes == 0 || f.doubt == KeepReason::kHeaderOnly;
   has_record_ = false;
   const auto next = read(f);
   const bool moved = !next && next.error().code == Errc::kDeleted;
@@ -385,7 +385,7 @@ Result<bool> FileLoader::is_deliverable(TrackedFile& f) {
     memory_.rejected.erase(rejected);
   }
   TRY_ASSIGN(const auto open, open_file(f));
-  const Finish finish = judge(f, *open);
+  const SettleStatus finish = judge(f, *open);
   if (finish.writers_unseen && !options_.settle_given && options_.deliveries) {
     f.progress = Progress::kRefused;
     TRY(set_aside(
@@ -398,10 +398,10 @@ Result<bool> FileLoader::is_deliverable(TrackedFile& f) {
     return false;
   }
   // A writer that never closes a rotated file must not hold up its log.
-  f.finishing = finish.state == Finish::State::kRecent ||
+  f.finishing = finish.state == SettleStatus::State::kRecent ||
                 (!finish.finished() && f.last_change.until_idle(kRecentChangeMs) > 0);
   if (finish.finished()) return true;
-  const Sample lead = f.lead;
+  const TextChecksum lead = f.lead;
   tracker_.sample_unfinished(f, *open);
   if (f.lead != lead) sync_source(f);  // its rotation is recognized by that text
   await_finish(f, finish);
@@ -565,7 +565,7 @@ Result<FileLoader::Next> FileLoader::read_all(const Written& written) {
 /// If not, sees to it that it is looked at again.
 Result<bool> FileLoader::is_finished(TrackedFile& f) {
   TRY_ASSIGN(const auto open, open_file(f));
-  const Finish finish = judge(f, *open);
+  const SettleStatus finish = judge(f, *open);
   if (finish.finished()) return true;
   await_finish(f, finish);
   if (!options_.follow)
@@ -577,7 +577,7 @@ Result<bool> FileLoader::is_finished(TrackedFile& f) {
 
 /// For a file that is all stored. If it stays, says why, or sees to it that it is looked at again.
 Result<bool> FileLoader::may_leave(TrackedFile& f) {
-  auto review = judge_.review(f, std::bind_front(&TextTaker::retention_risk, &taker_));
+  auto review = judge_.review(f, std::bind_front(&TextSink::retention_risk, &taker_));
   f.doubt = review.doubt;
   if (review.has_changed) touch(f);
   const auto stays = [&](const Diagnostic& why) -> Result<bool> {
@@ -642,7 +642,8 @@ Result<void> FileLoader::dispose(const std::vector<TrackedFile*>& files) {
       TRY(set_aside(done.error(), f));
       f->due_ms = TrackedFile::kNever;
     }
-    if (const Doubt doubt = f->hardest_doubt(); done && f->gone() && doubt != Doubt::kNone)
+    if (const KeepReason doubt = f->hardest_doubt();
+        done && f->gone() && doubt != KeepReason::kNone)
       reporter_.warning(fmt::format("--after: moved '{}' to '{}', although {}", path,
                                     options_.after.value_or(""), row_of(doubt).reason));
   }
@@ -703,7 +704,7 @@ Result<void> FileLoader::load() {
   }
 }
 
-Result<void> FileLoader::check_settings(const LoadSettings& settings) {
+Result<void> FileLoader::check_settings(const OptionSignature& settings) {
   for (const TrackedFile& f : tracker_.files()) {
     numbers_->add(f.source);
     if (f.stored.bytes > 0 && !notes_->has_same_framing())
@@ -731,7 +732,7 @@ Result<void> FileLoader::check_settings(const LoadSettings& settings) {
   return {};
 }
 
-Result<void> FileLoader::run(const LoadSettings& settings, RecordNumbers* numbers) {
+Result<void> FileLoader::run(const OptionSignature& settings, RecordNumbers* numbers) {
   numbers_ = numbers;
   if (numbers_ == nullptr) return load();
   notes_.emplace(producer_.resume_file()->input().notes, settings, tracker_.times());

@@ -45,7 +45,7 @@ class FileLoader {
     std::int64_t retry_ms = 0;  ///< by the steady clock
   };
   /// What outlasts a restart of the command.
-  struct Memory {
+  struct RestartState {
     /// The open files by TrackedFile::source, in case they were deleted.
     std::map<std::int32_t, std::shared_ptr<OpenFile>> handles;
     std::map<FileId, FileVersion> rejected;  ///< deliveries
@@ -53,7 +53,7 @@ class FileLoader {
     /// With --strict: the bad delivery at which to stop, once those before it are stored.
     std::optional<std::pair<FileId, Error>> stop;
     std::set<std::string> told;
-    DeliveryJudge::Memory judge;
+    FileValidator::RestartState judge;
     std::optional<Errc> failure;  ///< of a file or folder that did not stop the others
   };
   /// Borrows all of it.
@@ -61,17 +61,17 @@ class FileLoader {
     const FileOptions& options;
     FileText::Decoding decoding;
     Framer& framer;
-    TextTaker& taker;
+    TextSink& taker;
     Downstream& producer;
-    Account& account;
-    Memory& memory;
+    RecordCounters& account;
+    RestartState& memory;
     Reporter reporter;
   };
   /// Fails if a named file cannot be read.
   [[nodiscard]] static Result<std::unique_ptr<FileLoader>> open(const Parts& parts);
 
   /// `numbers` is null without --resume.
-  [[nodiscard]] Result<void> run(const LoadSettings& settings, RecordNumbers* numbers);
+  [[nodiscard]] Result<void> run(const OptionSignature& settings, RecordNumbers* numbers);
   /// The source of the delivery that run() has given up, so that the command must start over.
   [[nodiscard]] std::optional<std::int32_t> dropped_delivery() const { return dropped_; }
   /// The program has failed on this file. After a restart, its log is held back from there on.
@@ -90,10 +90,11 @@ class FileLoader {
     TrackedFile& file;
     const OpenFile& open;
     FileText text;
-    Sample used;         ///< all that the framer has consumed
+    TextChecksum used;   ///< all that the framer has consumed
     std::string recent;  ///< the end of that
     std::int64_t guard_at = 0;
-    Sample guard;  ///< of the bytes read last, which change if the file is truncated and refilled
+    TextChecksum
+        guard;  ///< of the bytes read last, which change if the file is truncated and refilled
     bool doubted_encoding = false;
   };
   enum class Next : std::uint8_t {
@@ -103,14 +104,14 @@ class FileLoader {
     kStop,
   };
   /// No checkpoint may be saved unless it is kNone.
-  enum class Delivery : std::uint8_t { kNone, kReading, kAbandoned };
+  enum class AtomicLoadState : std::uint8_t { kNone, kReading, kAbandoned };
   /// Without -f, a record that will be complete in a moment gets one more pass.
   enum class LastPass : std::uint8_t { kNotNeeded, kNeeded, kBegun };
   using Progress = TrackedFile::Progress;
   using Written = std::optional<std::set<std::string>>;  ///< as FileWatch::take_written()
 
-  FileLoader(const Parts& parts, LoadNotes::Saved saved);
-  [[nodiscard]] bool in_delivery() const { return delivery_ != Delivery::kNone; }
+  FileLoader(const Parts& parts, FileCheckpoint::Saved saved);
+  [[nodiscard]] bool in_delivery() const { return delivery_ != AtomicLoadState::kNone; }
   void begin_evidence(TrackedFile& file);
   void weigh_results(TrackedFile& file, bool waits);
   [[nodiscard]] Result<void> checkpoint(Producer::Save save);
@@ -123,9 +124,9 @@ class FileLoader {
   [[nodiscard]] Result<std::shared_ptr<OpenFile>> open_file(TrackedFile& file);
   void keep_recent_open();
   void sync_source(TrackedFile& file);
-  [[nodiscard]] Finish judge(const TrackedFile& file, const OpenFile& open);
+  [[nodiscard]] SettleStatus judge(const TrackedFile& file, const OpenFile& open);
   void look_again(TrackedFile& file, std::int64_t in_ms);
-  void await_finish(TrackedFile& file, const Finish& finish);
+  void await_finish(TrackedFile& file, const SettleStatus& finish);
 
   // In file_refusals.cc.
   [[nodiscard]] static bool is_withdrawn(const TrackedFile& file);
@@ -136,24 +137,23 @@ class FileLoader {
   [[nodiscard]] std::optional<Error> archive_refusal(const TrackedFile& file,
                                                      std::string_view packing) const;
 
-  [[nodiscard]] Result<TextTaker::Purpose> purpose_of(const TrackedFile& file,
-                                                      const OpenFile& open);
+  [[nodiscard]] Result<TextSink::Purpose> purpose_of(const TrackedFile& file, const OpenFile& open);
   [[nodiscard]] Result<bool> fingerprint(TrackedFile& file);
   [[nodiscard]] bool plan_cut(TrackedFile& file);
-  void advance(Reading& r, const TextTaker::Taken& taken);
+  void advance(Reading& r, const TextSink::ParseProgress& taken);
   [[nodiscard]] Result<bool> take(Reading& r, std::size_t bytes, bool eof);
   [[nodiscard]] Result<void> read_more(Reading& r, std::size_t& got);
   [[nodiscard]] Result<Next> await_packed_rest(Reading& r, const Error& truncated);
   [[nodiscard]] Result<Next> finish_text(Reading& r);
   [[nodiscard]] Result<Next> load_tail(Reading& r, const TextEnding& end, TextState state,
-                                       const std::optional<Finish>& finish);
+                                       const std::optional<SettleStatus>& finish);
   [[nodiscard]] Result<Next> update_progress(Reading& r, TextState state,
-                                             const std::optional<Finish>& finish, bool joins);
+                                             const std::optional<SettleStatus>& finish, bool joins);
   [[nodiscard]] bool has_tail(const Reading& r) const {
     return !buffer_.empty() || !framer_.at_record() || r.text.holds_back();
   }
   void report_held_back(Reading& r);
-  void hold_back(Reading& r, const std::optional<Finish>& finish, bool joins);
+  void hold_back(Reading& r, const std::optional<SettleStatus>& finish, bool joins);
   /// Whether the file that is being read was finished before that began.
   [[nodiscard]] bool reads_finished() const {
     return in_delivery() || (options_.piped && options_.settle_ms && !skipped_);
@@ -166,11 +166,11 @@ class FileLoader {
   [[nodiscard]] Result<bool> is_deliverable(TrackedFile& file);
 
   // In atomic_load.cc.
-  [[nodiscard]] Result<void> apply(TrackedFile& file, const DeliveryJudge::Verdict& verdict);
+  [[nodiscard]] Result<void> apply(TrackedFile& file, const FileValidator::Verdict& verdict);
   [[nodiscard]] Result<void> doubt_encoding(Reading& r);
   [[nodiscard]] Result<Next> commit_delivery(TrackedFile& file);
   void refuse(const TrackedFile& file, const Error& why);
-  void uncount_repeated(const Account::Totals& counts);
+  void uncount_repeated(const RecordCounters::Totals& counts);
   [[nodiscard]] Result<Next> deliver(TrackedFile& file);
 
   [[nodiscard]] Result<std::vector<TrackedFile*>> look_at_all();
@@ -189,15 +189,15 @@ class FileLoader {
   [[nodiscard]] Result<void> dispose(const std::vector<TrackedFile*>& files);
   [[nodiscard]] bool wait(Written& written);
   [[nodiscard]] Result<void> load();
-  [[nodiscard]] Result<void> check_settings(const LoadSettings& settings);
+  [[nodiscard]] Result<void> check_settings(const OptionSignature& settings);
 
   const FileOptions& options_;
   const bool whole_;
   const bool unpacks_;
   Framer& framer_;
-  TextTaker& taker_;
+  TextSink& taker_;
   Downstream& producer_;
-  Memory& memory_;
+  RestartState& memory_;
   const Reporter reporter_;
   /// For --skip-existing, until the first checkpoint: the sources whose text is yet to be skipped.
   std::optional<std::set<std::int32_t>> skipped_;
@@ -208,13 +208,13 @@ class FileLoader {
   RemovedFiles removed_;
   // With --resume.
   RecordNumbers* numbers_ = nullptr;
-  std::optional<LoadNotes> notes_;
-  std::optional<SeenFiles> seen_;
+  std::optional<FileCheckpoint> notes_;
+  std::optional<UnloadedFiles> seen_;
   CommitPolicy policy_ = CommitPolicy::for_checkpoints(options_.follow, options_.commit_linger_ms);
 
-  DeliveryJudge judge_;
-  Delivery delivery_ = Delivery::kNone;
-  Account::Totals committed_counts_;  ///< at the last checkpoint
+  FileValidator judge_;
+  AtomicLoadState delivery_ = AtomicLoadState::kNone;
+  RecordCounters::Totals committed_counts_;  ///< at the last checkpoint
 
   Buffer buffer_;
   /// In a pass over many files: the file systems that were synced since its look.

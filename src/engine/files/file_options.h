@@ -28,8 +28,9 @@ struct FileOptions {
   std::optional<double> rate;  ///< records a second
   /// With --pipe, each reading of a file is one run of a command, and so must not be divided.
   bool piped = false;
-  bool only_jq = false;         ///< the program is --jq, which has no side effects
-  bool times_results = false;   ///< LogTimes come from a program's results, so they lag the input
+  bool only_jq = false;  ///< the program is --jq, which has no side effects
+  bool times_results =
+      false;  ///< LastEventTimes come from a program's results, so they lag the input
   bool pipes_records = false;   ///< with `piped`: a run ends only between records of --record-start
   bool pipes_archives = false;  ///< the command gets a delivery that spool cannot unpack, whole
   bool pipes_table = false;     ///< the output of the command has a header

@@ -74,8 +74,8 @@ Result<bool> FileLoader::fingerprint(TrackedFile& file) {
   }
   if (!start.empty() && !file.begun()) taker_.inspect(file.path, start);
   file.lead = TrackedFile::lead_of(start);
-  file.head = Sample::of(start);
-  if (!options_.deliveries && !whole_) file.sketch = LineSketch::of(start);
+  file.head = TextChecksum::of(start);
+  if (!options_.deliveries && !whole_) file.sketch = LineHashes::of(start);
   return true;
 }
 
@@ -102,7 +102,7 @@ bool FileLoader::plan_cut(TrackedFile& f) {
 }
 
 /// Moves the file's position behind what was taken.
-void FileLoader::advance(Reading& r, const TextTaker::Taken& taken) {
+void FileLoader::advance(Reading& r, const TextSink::ParseProgress& taken) {
   const auto pass = [&](std::string_view text) {
     r.used.extend(text);
     r.recent = last_bytes(r.recent + std::string(last_bytes(text)));
@@ -118,7 +118,7 @@ void FileLoader::advance(Reading& r, const TextTaker::Taken& taken) {
     touch(f);
     f.stored = r.used;
     f.accounted += static_cast<std::int64_t>(taken.accounted);
-    f.tail = Sample::of(r.recent);
+    f.tail = TextChecksum::of(r.recent);
     f.mark = *taken.mark;
     if (!options_.piped) f.dialect = framer_.dialect();
     if (f.stored.bytes <= std::int64_t{TrackedFile::kHeadBytes} && f.stored.bytes > f.head.bytes)
@@ -133,7 +133,7 @@ void FileLoader::advance(Reading& r, const TextTaker::Taken& taken) {
 Result<bool> FileLoader::take(Reading& r, std::size_t bytes, bool eof) {
   buffer_.make_room(JsonRecordParser::kPadding);
   for (;;) {
-    TextTaker::Taken taken;
+    TextSink::ParseProgress taken;
     auto more = taker_.take(buffer_.text().substr(0, bytes), eof, taken);
     advance(r, taken);
     if (!more || !*more) return more;
@@ -159,11 +159,11 @@ Result<void> FileLoader::read_more(Reading& r, std::size_t& got) {
   if (!r.text.plain()) return {};
   Buffer again;
   TRY(r.open.read(r.guard_at, static_cast<std::size_t>(r.guard.bytes), again));
-  if (Sample::of(again.text()) != r.guard ||
+  if (TextChecksum::of(again.text()) != r.guard ||
       (got == 0 && bytes > 0 && r.text.position() < r.file.version.size))
     return fail(Errc::kDeleted, "truncated");
   if (got == 0) return {};
-  r.guard = Sample::of(last_bytes(buffer_.text()));
+  r.guard = TextChecksum::of(last_bytes(buffer_.text()));
   r.guard_at = r.text.position() - r.guard.bytes;
   return {};
 }
@@ -172,7 +172,7 @@ Result<void> FileLoader::read_more(Reading& r, std::size_t& got) {
 Result<FileLoader::Next> FileLoader::await_packed_rest(Reading& r, const Error& truncated) {
   TrackedFile& f = r.file;
   if (reads_finished()) return fail(truncated);
-  const Finish finish =
+  const SettleStatus finish =
       judge_finish(r.open, f.version, f.last_change, options_.settle_ms.value_or(0));
   const bool arriving = !finish.finished() || (finish.writers_unseen && !options_.settle_given &&
                                                f.last_change.until_idle(kArrivingMs) > 0);
@@ -207,7 +207,7 @@ Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
                        .resumed = f.cut > f.stored.bytes && f.cut == r.text.position(),
                        .has_tail = has_tail(r),
                        .deleted = f.gone()};
-  std::optional<Finish> finish;
+  std::optional<SettleStatus> finish;
   if (needs_finish_check(end)) finish = judge(f, r.open);
   TextState state = decide_text_state(end, finish && finish->finished());
   if (state == TextState::kAbandoned) {
@@ -230,7 +230,7 @@ Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
 
 /// Loads as much of the tail as plan_tail() allows.
 Result<FileLoader::Next> FileLoader::load_tail(Reading& r, const TextEnding& end, TextState state,
-                                               const std::optional<Finish>& finish) {
+                                               const std::optional<SettleStatus>& finish) {
   TrackedFile& f = r.file;
   const bool joins = framer_.joins_lines() || options_.pipes_records;
   const std::size_t lines = joins ? buffer_.text().rfind('\n') + 1 : 0;
@@ -263,7 +263,7 @@ Result<FileLoader::Next> FileLoader::load_tail(Reading& r, const TextEnding& end
 
 /// Marks the file as stored, or holds back what remains of its tail. `joins`: as for hold_back().
 Result<FileLoader::Next> FileLoader::update_progress(Reading& r, TextState state,
-                                                     const std::optional<Finish>& finish,
+                                                     const std::optional<SettleStatus>& finish,
                                                      bool joins) {
   TrackedFile& f = r.file;
   // Of the records that a program has processed, only the last can be compared.
@@ -295,7 +295,7 @@ Result<FileLoader::Next> FileLoader::update_progress(Reading& r, TextState state
 }
 
 /// Leaves the unfinished record at the end for later. `joins`: a pause is about to complete it.
-void FileLoader::hold_back(Reading& r, const std::optional<Finish>& finish, bool joins) {
+void FileLoader::hold_back(Reading& r, const std::optional<SettleStatus>& finish, bool joins) {
   TrackedFile& f = r.file;
   f.progress = Progress::kHeldBack;
   // A follower gives a writer a moment to finish its line before it says anything.
@@ -336,8 +336,8 @@ void FileLoader::report_held_back(Reading& r) {
   if (is_first(f, "held")) tracker_.advice().give("held", text, hints);
 }
 
-Result<TextTaker::Purpose> FileLoader::purpose_of(const TrackedFile& f, const OpenFile& open) {
-  using Purpose = TextTaker::Purpose;
+Result<TextSink::Purpose> FileLoader::purpose_of(const TrackedFile& f, const OpenFile& open) {
+  using Purpose = TextSink::Purpose;
   if (skipped_) return Purpose::kSkip;
   if (is_held(f)) return Purpose::kCatchUp;
   if (!options_.pipes_archives) return Purpose::kLoad;
@@ -354,7 +354,7 @@ Result<TextTaker::Purpose> FileLoader::purpose_of(const TrackedFile& f, const Op
 /// Positions count converted text, so a file can go on in another encoding only if that gives the
 /// same stored text.
 Result<void> FileLoader::check_encoding(TrackedFile& f) {
-  DiskEvidence& evidence = tracker_.evidence();
+  DiskInspector& evidence = tracker_.evidence();
   f.encoding.reset();
   f.fits_encoding = f.fits_encoding || f.stored.bytes == 0;
   if (f.fits_encoding || f.gone() || evidence.earlier_encodings.empty()) return {};
@@ -387,14 +387,14 @@ Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
   if (f.stored.bytes == 0) text_index_.files.erase(f.version.id);
   TRY_ASSIGN(std::string recent, text.skip_to(f.stored.bytes));
   bytes_done_ += text.file_position();
-  if (Sample::of(recent) != f.tail) {
+  if (TextChecksum::of(recent) != f.tail) {
     text_index_.files.erase(f.version.id);
     if (!f.gone()) return changed_since_look(f);
     f.open.reset();
     return Next::kOn;
   }
   if (in_delivery()) text.set_finished();
-  const Sample guard = f.stored.bytes > 0 ? f.tail : f.head;
+  const TextChecksum guard = f.stored.bytes > 0 ? f.tail : f.head;
   Reading r{
       f, *open, std::move(text), f.stored, std::move(recent), f.stored.bytes - f.tail.bytes, guard};
   buffer_.clear();
@@ -405,10 +405,10 @@ Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
   // After copytruncate, a writer without O_APPEND goes on at its old position and leaves a hole.
   // A rotation must give the same records after it is compressed.
   bool in_hole = before != nullptr && (!r.text.packed() || f.rotated()) && unpacks_;
-  TRY_ASSIGN(const TextTaker::Purpose purpose, purpose_of(f, *open));
+  TRY_ASSIGN(const TextSink::Purpose purpose, purpose_of(f, *open));
   framer_.csv().check =
       in_delivery() && (!options_.piped || options_.pipes_table) ? &judge_.header_check() : nullptr;
-  if (purpose != TextTaker::Purpose::kSkip) begin_evidence(f);
+  if (purpose != TextSink::Purpose::kSkip) begin_evidence(f);
   taker_.begin_file(f, purpose);
   if (options_.piped) taker_.begin_run(f.dialect.empty() ? framer_.csv().inherited : f.dialect);
   // Reaching the position in a compressed file again costs as much as the turn.
@@ -429,9 +429,9 @@ Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
       advance(r, {.used = zeros, .settled = zeros, .mark = framer_.mark(), .accounted = zeros});
       in_hole = buffer_.empty();
     }
-    if (std::exchange(was_ended, false) && purpose != TextTaker::Purpose::kArchive &&
+    if (std::exchange(was_ended, false) && purpose != TextSink::Purpose::kArchive &&
         splits_record(options_.framing, r.recent, buffer_.text())) {
-      f.cast_doubt(Doubt::kSplitRecord);
+      f.cast_doubt(KeepReason::kSplitRecord);
       report_once(f, "grew",
                   {Level::kWarning,
                    fmt::format("'{}' grew after its unfinished last record was stored; the "

@@ -155,16 +155,16 @@ std::string present_name(FileId id, const std::string& name, const std::string& 
   return found.empty() ? path : found;
 }
 
-Sample Sample::of(std::string_view text) {
+TextChecksum TextChecksum::of(std::string_view text) {
   return {std::ssize(text), crc32c(as_bytes(text))};
 }
 
-void Sample::extend(std::string_view text) {
+void TextChecksum::extend(std::string_view text) {
   bytes += std::ssize(text);
   crc = crc32c_extend(crc, as_bytes(text));
 }
 
-bool Sample::begins(std::string_view text) const {
+bool TextChecksum::begins(std::string_view text) const {
   return of(text.substr(0, static_cast<std::size_t>(bytes))) == *this;
 }
 
@@ -172,7 +172,7 @@ Result<FileText> FileText::open(const OpenFile& file, const Decoding& decoding, 
   FileText text(file, size);
   Buffer magic;
   TRY(file.read(0, kMagicBytes, magic));
-  if (decoding.unpack) text.unpacker_ = Unpacker::open(magic.text(), file.path());
+  if (decoding.unpack) text.unpacker_ = FileDecompressor::open(magic.text(), file.path());
   if (decoding.keeps_archives && !text.unpacker_ && !packing_of(magic.text()).empty()) return text;
   if (text.unpacker_ || TextDecoder::converts(decoding.text, magic.text()))
     text.decoder_.emplace(text.options_ = decoding.text);
@@ -184,11 +184,11 @@ Result<FileText> FileText::open(const OpenFile& file, const Decoding& decoding, 
   return text;
 }
 
-Result<Sample> FileText::sample_before(std::int64_t file_position) const {
+Result<TextChecksum> FileText::sample_before(std::int64_t file_position) const {
   const std::int64_t bytes = std::min(file_position, kIndexSampleBytes);
   Buffer text;
   TRY(file_->read(file_position - bytes, static_cast<std::size_t>(bytes), text));
-  return Sample::of(text.text());
+  return TextChecksum::of(text.text());
 }
 
 Result<void> FileText::add_to_index() {
@@ -199,7 +199,7 @@ Result<void> FileText::add_to_index() {
   if (entries.upper_bound(at - kIndexSpacingBytes) != entries.upper_bound(at)) return {};
   auto state = decoder_->state();
   if (!state) return {};
-  TRY_ASSIGN(const Sample before, sample_before(read_));
+  TRY_ASSIGN(const TextChecksum before, sample_before(read_));
   entries.emplace(at, TextIndex::Entry{read_, before, std::move(*state)});
   if (entries.size() > kIndexEntriesMax) entries.erase(entries.begin());
   return {};
@@ -214,7 +214,7 @@ Result<void> FileText::jump_towards(std::int64_t position) {
   if (after == entries.begin()) return {};
   const auto& [at, entry] = *std::prev(after);
   if (at <= position_ || entry.file_position > size_) return {};
-  TRY_ASSIGN(const Sample before, sample_before(entry.file_position));
+  TRY_ASSIGN(const TextChecksum before, sample_before(entry.file_position));
   if (before != entry.before) {
     entries.clear();
     return {};
@@ -315,7 +315,7 @@ Result<std::string> FileText::start(std::size_t bytes) {
   }
 }
 
-Result<std::string> FileText::skip_to(std::int64_t position, Sample* all) {
+Result<std::string> FileText::skip_to(std::int64_t position, TextChecksum* all) {
   if (all == nullptr) TRY(jump_towards(position - std::int64_t{kTailBytes}));
   skipping_ = true;
   Buffer piece;

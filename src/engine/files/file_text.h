@@ -78,14 +78,14 @@ class OpenFile {
                                        const OpenFile* open);
 
 /// The CRC-32C of so many bytes.
-struct Sample {
+struct TextChecksum {
   std::int64_t bytes = 0;
   std::uint32_t crc = 0;
 
-  [[nodiscard]] static Sample of(std::string_view text);
+  [[nodiscard]] static TextChecksum of(std::string_view text);
   void extend(std::string_view text);
   [[nodiscard]] bool begins(std::string_view text) const;
-  auto operator<=>(const Sample&) const = default;
+  auto operator<=>(const TextChecksum&) const = default;
 };
 
 /// The latest places at which the conversion of each file can continue, so that reaching the end of
@@ -93,7 +93,7 @@ struct Sample {
 struct TextIndex {
   struct Entry {
     std::int64_t file_position = 0;
-    Sample before;  ///< the bytes of the file that end there
+    TextChecksum before;  ///< the bytes of the file that end there
     TextDecoder::State decoder;
   };
   std::map<FileId, std::map<std::int64_t, Entry>> files;  ///< by position in the text
@@ -125,7 +125,7 @@ class FileText {
   [[nodiscard]] Result<std::string> start(std::size_t bytes);
   /// Moves forward to `position`, or to the end if that comes first. Returns the last kTailBytes
   /// passed. With `all`, reads every byte on the way and adds it to that sample.
-  [[nodiscard]] Result<std::string> skip_to(std::int64_t position, Sample* all = nullptr);
+  [[nodiscard]] Result<std::string> skip_to(std::int64_t position, TextChecksum* all = nullptr);
   /// After read() has returned 0: an error if the text is cut off inside a compressed block.
   [[nodiscard]] Result<void> end() const { return unpacker_ ? unpacker_->end() : Result<void>(); }
   /// As TextDecoder::doubt(), for the text that was read and not skipped. If that looks like UTF-8,
@@ -140,7 +140,7 @@ class FileText {
  private:
   FileText(const OpenFile& file, std::int64_t size) : file_(&file), size_(size) {}
   [[nodiscard]] Result<bool> convert_more(std::size_t bytes);
-  [[nodiscard]] Result<Sample> sample_before(std::int64_t file_position) const;
+  [[nodiscard]] Result<TextChecksum> sample_before(std::int64_t file_position) const;
   [[nodiscard]] Result<void> add_to_index();
   [[nodiscard]] Result<void> jump_towards(std::int64_t position);
   [[nodiscard]] Result<bool> rest_is_utf8() const;
@@ -151,7 +151,7 @@ class FileText {
   std::int64_t size_;
   std::int64_t read_ = 0;
   std::int64_t position_ = 0;
-  std::unique_ptr<Unpacker> unpacker_;
+  std::unique_ptr<FileDecompressor> unpacker_;
   std::optional<TextDecoder> decoder_;
   Buffer transcoded_;  ///< not returned yet
   bool finished_ = false;

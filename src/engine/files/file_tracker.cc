@@ -37,7 +37,7 @@ void sample_if_deleted(TrackedFile& f, const FileSnapshot& snapshot,
   auto text = FileText::open(*f.open, decoding);
   const std::string start = text ? text->start(TrackedFile::kHeadBytes).value_or("") : "";
   f.lead = TrackedFile::lead_of(start);
-  f.head = Sample::of(start);
+  f.head = TextChecksum::of(start);
 }
 
 /// Whether a refused delivery has been renamed so that no argument matches it.
@@ -279,9 +279,11 @@ Result<void> FileTracker::report_loss(const FileSnapshot& snapshot, const Tracke
                     replaced && !account().strict() ? "; storing all of it as a new file" : ""));
   if (!replaced && !overwritten) return {};
   const Reporter& reporter = options_.finder.reporter;
-  const bool invites_correction =
-      f.doubt != Doubt::kNone && f.doubt != Doubt::kHeaderOnly && f.doubt != Doubt::kOlderRelease &&
-      (options_.disposes || f.doubt == Doubt::kSkippedRecord || f.doubt == Doubt::kEncoding);
+  const bool invites_correction = f.doubt != KeepReason::kNone &&
+                                  f.doubt != KeepReason::kHeaderOnly &&
+                                  f.doubt != KeepReason::kOlderRelease &&
+                                  (options_.disposes || f.doubt == KeepReason::kSkippedRecord ||
+                                   f.doubt == KeepReason::kEncoding);
   if (was_loaded_as_finished(f) && invites_correction) {
     reporter.warning(
         fmt::format("'{}' was replaced; storing all of it as a new file, so if it is a correction, "
@@ -321,7 +323,7 @@ void FileTracker::report_strays(const FileSnapshot& snapshot, const Identities& 
     if (verdict.relative != nullptr && verdict.relative->home != verdict.file->path)
       rotated.insert(verdict.relative->home);
   }
-  StrayRotations strays(finder_, snapshot, evidence_);
+  UnmatchedRotations strays(finder_, snapshot, evidence_);
   const Reporter& reporter = options_.finder.reporter;
   for (std::size_t i = 0; i < files_.size(); ++i) {
     const TrackedFile& f = files_[i];
@@ -489,7 +491,7 @@ void FileTracker::apply(TrackedFile& f, const TrackedVerdict& verdict, const Fil
   }
   const FoundFile& at = *verdict.at;
   f.checked = verdict.checked;
-  f.copied = verdict.kind == Kind::kContinued ? Sample() : verdict.copied;
+  f.copied = verdict.kind == Kind::kContinued ? TextChecksum() : verdict.copied;
   if (verdict.reason == TrackedVerdict::Reason::kShortCopy) {
     f.cut = 0;
     if (verdict.copied.bytes < f.stored.bytes) {
@@ -700,8 +702,8 @@ void FileTracker::sample_unfinished(TrackedFile& file, const OpenFile& open) con
   auto text = FileText::open(open, decoding(file), file.version.size);
   const std::string start = text ? text->start(kUnfinishedSampleBytes).value_or("") : "";
   // It may have been truncated since the look.
-  file.lead = open.version() == file.version ? Sample::of(start) : Sample();
-  if (file.sketch.bits != 0) file.sketch = LineSketch::of(start);
+  file.lead = open.version() == file.version ? TextChecksum::of(start) : TextChecksum();
+  if (file.sketch.bits != 0) file.sketch = LineHashes::of(start);
 }
 
 void FileTracker::sketch_refused(TrackedFile& file) const {
@@ -709,7 +711,7 @@ void FileTracker::sketch_refused(TrackedFile& file) const {
   const auto open = OpenFile::open(file.path, file.version.id);
   if (!open) return;
   auto text = FileText::open(**open, decoding(file), file.version.size);
-  file.sketch = LineSketch::of(text ? text->start(TrackedFile::kHeadBytes).value_or("") : "");
+  file.sketch = LineHashes::of(text ? text->start(TrackedFile::kHeadBytes).value_or("") : "");
 }
 
 bool FileTracker::may_be_draft(const TrackedFile& file, std::string_view start) const {
@@ -721,7 +723,7 @@ bool FileTracker::may_be_draft(const TrackedFile& file, std::string_view start) 
   const std::int64_t born_ns =
       file.version.id.has_birth() ? file.version.id.birth : file.version.modified_ns;
   const std::int64_t age_ms = SystemClock().now().value() - born_ns / 1'000'000;
-  const Sample lead = TrackedFile::lead_of(start);
+  const TextChecksum lead = TrackedFile::lead_of(start);
   return std::ranges::any_of(files_, [&](const TrackedFile& f) {
     return f.lead == lead && f.stored.bytes > 0 && !f.rotated() &&
            (std::abs(age_ms) < kDraftMs ||

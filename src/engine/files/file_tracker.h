@@ -20,7 +20,7 @@ class FileTracker {
     FileText::Decoding decoding;
     bool whole = false;  ///< each file is one record, so a grown file is a new one
     std::optional<std::int64_t> settle_ms;
-    Account* account = nullptr;
+    RecordCounters* account = nullptr;
     JobAdvice advice = {};
     bool awaits_finish = false;  ///< nothing of a file is read until it is finished
     bool deliveries = false;
@@ -66,7 +66,7 @@ class FileTracker {
   [[nodiscard]] bool has_named_copy(const TrackedFile& file) const {
     return copied_.contains(file.path);
   }
-  [[nodiscard]] Account& account() const { return *options_.account; }
+  [[nodiscard]] RecordCounters& account() const { return *options_.account; }
   [[nodiscard]] const JobAdvice& advice() const { return options_.advice; }
   /// Tells the account of text that is gone, and was not stored.
   [[nodiscard]] Result<void> lose(std::string what, Hints hints = {}) const;
@@ -76,7 +76,7 @@ class FileTracker {
   [[nodiscard]] FileText::Decoding decoding(const TrackedFile& file) const {
     return evidence_.decoding(file.path, file.path == file.home, file.encoding);
   }
-  [[nodiscard]] DiskEvidence& evidence() { return evidence_; }
+  [[nodiscard]] DiskInspector& evidence() { return evidence_; }
   /// Whether a file that has just appeared with this `start` may be about to replace another one,
   /// as with sed -i. A follower then waits a moment.
   [[nodiscard]] bool may_be_draft(const TrackedFile& file, std::string_view start) const;
@@ -110,8 +110,8 @@ class FileTracker {
   const Options options_;
   FileFinder finder_;
   std::vector<TrackedFile> files_;
-  HomeIndex homes_{files_};
-  DiskEvidence evidence_;
+  ActivePathIndex homes_{files_};
+  DiskInspector evidence_;
   Times times_;
   IdentityRules rules_;
   std::vector<std::size_t> seen_;  ///< hashes of the last look's paths, sorted

@@ -22,17 +22,17 @@ Error refusal_for(Diagnostic what) {
 }
 
 /// The doubt that the causes in a review add up to.
-Doubt doubt_of_review(const DeliveryNotes::Review& review, Doubt saved) {
-  if (review.skip_lines >= 0) return Doubt::kGuessedForm;
-  if (review.bytes >= 0 && saved == Doubt::kOversized) return Doubt::kOversized;
-  if (review.oldest_ms >= 0) return Doubt::kExpired;
-  return review.header >= 0 ? Doubt::kHeaderOnly : Doubt::kNone;
+KeepReason doubt_of_review(const SavedValidation::Review& review, KeepReason saved) {
+  if (review.skip_lines >= 0) return KeepReason::kGuessedForm;
+  if (review.bytes >= 0 && saved == KeepReason::kOversized) return KeepReason::kOversized;
+  if (review.oldest_ms >= 0) return KeepReason::kExpired;
+  return review.header >= 0 ? KeepReason::kHeaderOnly : KeepReason::kNone;
 }
 
 }  // namespace
 
-DeliveryJudge::DeliveryJudge(const FileOptions& options, bool strict, DeliveryNotes notes,
-                             const std::vector<TrackedFile>& files, Memory& memory,
+FileValidator::FileValidator(const FileOptions& options, bool strict, SavedValidation notes,
+                             const std::vector<TrackedFile>& files, RestartState& memory,
                              RerunHint rerun_hint)
     : options_(options),
       strict_(strict),
@@ -42,43 +42,43 @@ DeliveryJudge::DeliveryJudge(const FileOptions& options, bool strict, DeliveryNo
   // An older release has noted headers only with their files.
   if (options_.deliveries && notes_.usual_headers().empty())
     for (const TrackedFile& f : files)
-      if (f.doubt == Doubt::kNone && !f.dialect.empty())
+      if (f.doubt == KeepReason::kNone && !f.dialect.empty())
         notes_.add_usual_header(header_of_dialect(f.dialect));
   for (const auto& [version, doubt] : memory_.doubted)
     notes_.set_review(version, {.refused_for = static_cast<int>(doubt)});
 }
 
-void DeliveryJudge::note_look(const std::vector<TrackedFile>& all,
+void FileValidator::note_look(const std::vector<TrackedFile>& all,
                               const std::vector<TrackedFile*>& found) {
   notes_.keep_only(all);
   // This run's --skip-lines may confirm the header of a file that is stored already.
   for (const TrackedFile* f : found) {
-    if (f->doubt != Doubt::kGuessedForm || f->dialect.empty() || !FileDisposal::applies_to(*f))
+    if (f->doubt != KeepReason::kGuessedForm || f->dialect.empty() || !FileDisposal::applies_to(*f))
       continue;
-    const DeliveryNotes::Review review = notes_.review(f->version);
+    const SavedValidation::Review review = notes_.review(f->version);
     if (review.header < 0 && confirms_header(*f, review.skip_lines))
       notes_.confirm_header(header_of_dialect(f->dialect));
   }
 }
 
-std::string DeliveryJudge::move_hint(const TrackedFile& f) const {
+std::string FileValidator::move_hint(const TrackedFile& f) const {
   return "to release it without deleting it, " + rerun_hint_(f, {{"after", "move=kept"}});
 }
 
-std::string DeliveryJudge::skip_lines_hint(const TrackedFile& f, std::int64_t lines) const {
+std::string FileValidator::skip_lines_hint(const TrackedFile& f, std::int64_t lines) const {
   return rerun_hint_(f, {{"skip-lines", std::to_string(lines)}});
 }
 
-Doubt DeliveryJudge::advance(const TrackedFile& f, const TextTaker::Taken& taken) {
-  Doubt doubt = taken.has_header ? harder(f.doubt, Doubt::kHeaderOnly) : f.doubt;
-  if (taken.has_record && doubt == Doubt::kHeaderOnly) doubt = Doubt::kNone;
+KeepReason FileValidator::advance(const TrackedFile& f, const TextSink::ParseProgress& taken) {
+  KeepReason doubt = taken.has_header ? harder(f.doubt, KeepReason::kHeaderOnly) : f.doubt;
+  if (taken.has_record && doubt == KeepReason::kHeaderOnly) doubt = KeepReason::kNone;
   doubt = harder(doubt, taken.doubt);
   if (options_.after && taken.has_header) memory_.header_only.insert(f.version.id);
-  if (doubt != Doubt::kHeaderOnly) memory_.header_only.erase(f.version.id);
+  if (doubt != KeepReason::kHeaderOnly) memory_.header_only.erase(f.version.id);
   return doubt;
 }
 
-void DeliveryJudge::raise_in(Verdict& v, const TrackedFile& f, Doubt doubt, Diagnostic what,
+void FileValidator::raise_in(Verdict& v, const TrackedFile& f, KeepReason doubt, Diagnostic what,
                              bool in_delivery) {
   if (in_delivery && (options_.after || strict_)) {
     refused_for_ = doubt;
@@ -88,45 +88,45 @@ void DeliveryJudge::raise_in(Verdict& v, const TrackedFile& f, Doubt doubt, Diag
     return;
   }
   // The producer warns of old records, and the reader of its guesses.
-  const bool is_told = doubt == Doubt::kExpired || v.doubt == doubt ||
-                       (doubt == Doubt::kGuessedForm && header_check_.is_guess());
+  const bool is_told = doubt == KeepReason::kExpired || v.doubt == doubt ||
+                       (doubt == KeepReason::kGuessedForm && header_check_.is_guess());
   if (!is_told) v.messages.push_back({what.text, {Level::kWarning, what.text}});
   if (notes_.review(f.version).refused_for != static_cast<int>(doubt))
     v.doubt = harder(v.doubt, doubt);
 }
 
-DeliveryJudge::Verdict DeliveryJudge::raise(const TrackedFile& f, Doubt doubt,
+FileValidator::Verdict FileValidator::raise(const TrackedFile& f, KeepReason doubt,
                                             const Diagnostic& what, bool in_delivery) {
   Verdict out{f.doubt};
   raise_in(out, f, doubt, what, in_delivery);
   return out;
 }
 
-void DeliveryJudge::begin(const TrackedFile& f) {
+void FileValidator::begin(const TrackedFile& f) {
   const FramingOptions& framing = options_.framing;
   header_check_ = HeaderCheck(notes_.usual_headers(), notes_.confirmed_headers(),
                               options_.pipes_table || (framing.mode == FramingOptions::Mode::kCsv &&
                                                        framing.csv.has_header));
   is_appended_ = f.stored.bytes > 0;
-  refused_for_ = Doubt::kNone;
+  refused_for_ = KeepReason::kNone;
 }
 
-std::int64_t DeliveryJudge::lines_above_header() const {
+std::int64_t FileValidator::lines_above_header() const {
   return header_check_.header_line() - 1 + (options_.piped ? options_.framing.skip_lines : 0);
 }
 
-bool DeliveryJudge::has_routine() const {
+bool FileValidator::has_routine() const {
   return notes_.routine.runs >= kRoutineRuns && !memory_.counted_run;
 }
 
 /// A --skip-lines that the job always has says nothing about a file, unless only that is named.
-bool DeliveryJudge::confirms_header(const TrackedFile& f, std::int64_t lines_above) const {
+bool FileValidator::confirms_header(const TrackedFile& f, std::int64_t lines_above) const {
   if (!options_.skip_lines_given || options_.framing.skip_lines != lines_above) return false;
   return !has_routine() || notes_.routine.skip_lines != lines_above ||
          (options_.files.size() == 1 && base_name(options_.files[0]) == base_name(f.path));
 }
 
-bool DeliveryJudge::has_foreign_header(const TrackedFile& f) const {
+bool FileValidator::has_foreign_header(const TrackedFile& f) const {
   const auto& names = header_check_.names();
   return has_routine() && !names.empty() && !header_check_.mistake() &&
          std::ranges::find_first_of(names, notes_.routine.names) == names.end() &&
@@ -134,21 +134,21 @@ bool DeliveryJudge::has_foreign_header(const TrackedFile& f) const {
 }
 
 /// Notes the header under which the rows of this delivery are stored.
-void DeliveryJudge::learn_header(const TrackedFile& f, std::uint32_t header) {
+void FileValidator::learn_header(const TrackedFile& f, std::uint32_t header) {
   // With a mistake, the user has chosen to store the file as it is.
   if (header_check_.mistake() || confirms_header(f, lines_above_header()))
     notes_.confirm_header(header);
   else if (header_check_.suspect() || header_check_.is_like_row())
     return;
   notes_.add_usual_header(header);
-  DeliveryNotes::Routine& routine = notes_.routine;
+  SavedValidation::ExpectedColumns& routine = notes_.routine;
   if (notes_.usual_headers().size() == 1 && !header_check_.names().empty() &&
       routine.runs < kRoutineRuns && !std::exchange(memory_.counted_run, true))
     routine = {routine.runs + 1, options_.skip_lines_given ? options_.framing.skip_lines : -1,
                header_check_.names()};
 }
 
-void DeliveryJudge::judge_foreign_header(const TrackedFile& f, Verdict& v) const {
+void FileValidator::judge_foreign_header(const TrackedFile& f, Verdict& v) const {
   const std::int64_t above = lines_above_header();
   Diagnostic what{Level::kWarning,
                   fmt::format("'{}' line {}: the header has none of the job's usual column names",
@@ -163,7 +163,7 @@ void DeliveryJudge::judge_foreign_header(const TrackedFile& f, Verdict& v) const
   }
 }
 
-void DeliveryJudge::judge_header(const TrackedFile& f, Verdict& v) {
+void FileValidator::judge_header(const TrackedFile& f, Verdict& v) {
   if (has_foreign_header(f)) return judge_foreign_header(f, v);
   if (const auto line = header_check_.suspect())
     v.messages.push_back(
@@ -191,18 +191,19 @@ void DeliveryJudge::judge_header(const TrackedFile& f, Verdict& v) {
   what.hints = {fmt::format("if this line is the header{}, {}",
                             in_output ? " and the title is in the file" : "",
                             skip_lines_hint(f, above))};
-  raise_in(v, f, Doubt::kGuessedForm, std::move(what), true);
+  raise_in(v, f, KeepReason::kGuessedForm, std::move(what), true);
 }
 
 /// For a new file whose records have given no result.
-void DeliveryJudge::judge_expressions(const TrackedFile& f, Verdict& v) {
-  const Doubt doubt = v.doubt == Doubt::kNone && f.lacks_data ? Doubt::kNoData : v.doubt;
+void FileValidator::judge_expressions(const TrackedFile& f, Verdict& v) {
+  const KeepReason doubt =
+      v.doubt == KeepReason::kNone && f.lacks_data ? KeepReason::kNoData : v.doubt;
   if (!options_.after || moves_files()) return;
-  if (doubt != Doubt::kMistypedFilter && doubt != Doubt::kNoData) return;
-  refused_for_ = Doubt::kMistypedFilter;
+  if (doubt != KeepReason::kMistypedFilter && doubt != KeepReason::kNoData) return;
+  refused_for_ = KeepReason::kMistypedFilter;
   v.refusal = refusal_for(
       {.text = fmt::format("--after: '{}' stays, because {}", f.path, row_of(doubt).reason),
-       .hints = {doubt == Doubt::kNoData
+       .hints = {doubt == KeepReason::kNoData
                      ? "check the names of the fields; write ? after one that is optional"
                      : "check the name of the column; give it a type with --columns, or compare "
                        "(.field | tonumber)",
@@ -211,37 +212,37 @@ void DeliveryJudge::judge_expressions(const TrackedFile& f, Verdict& v) {
 }
 
 /// These doubts only keep the file, and a later run may clear them.
-void DeliveryJudge::add_clearable_doubts(const TrackedFile& f, const Yield& yield, bool is_foreign,
-                                         Verdict& v) {
-  const bool is_clear = v.doubt == Doubt::kNone || v.doubt == Doubt::kHeaderOnly;
-  DeliveryNotes::Review review;
-  if (const auto header = header_check_.header(); header && v.doubt == Doubt::kHeaderOnly)
+void FileValidator::add_clearable_doubts(const TrackedFile& f, const LoadStats& yield,
+                                         bool is_foreign, Verdict& v) {
+  const bool is_clear = v.doubt == KeepReason::kNone || v.doubt == KeepReason::kHeaderOnly;
+  SavedValidation::Review review;
+  if (const auto header = header_check_.header(); header && v.doubt == KeepReason::kHeaderOnly)
     review.header = *header;
   if (is_foreign || (header_check_.is_guess() && !header_check_.mistake())) {
-    v.doubt = harder(v.doubt, Doubt::kGuessedForm);
+    v.doubt = harder(v.doubt, KeepReason::kGuessedForm);
     review.skip_lines = lines_above_header();
   }
   if (yield.oldest_ms >= 0 && !yield.expiry) {
-    v.doubt = harder(v.doubt, Doubt::kExpired);
+    v.doubt = harder(v.doubt, KeepReason::kExpired);
     review.oldest_ms = yield.oldest_ms;
   }
   if (yield.bytes > yield.bytes_max) {
-    v.doubt = harder(v.doubt, Doubt::kOversized);
+    v.doubt = harder(v.doubt, KeepReason::kOversized);
     review.bytes = yield.bytes;
   }
   if (options_.after && yield.bytes >= 0) memory_.backlog[f.version] = yield;
   review.deleted = yield.deleted;
-  if (v.doubt != Doubt::kNone)
-    notes_.set_review(f.version, is_clear ? review : DeliveryNotes::Review());
+  if (v.doubt != KeepReason::kNone)
+    notes_.set_review(f.version, is_clear ? review : SavedValidation::Review());
 }
 
-DeliveryJudge::Verdict DeliveryJudge::end(const TrackedFile& f, const Yield& yield,
+FileValidator::Verdict FileValidator::end(const TrackedFile& f, const LoadStats& yield,
                                           bool has_record) {
   Verdict v{f.doubt};
   judge_header(f, v);
   if (!v.refusal && yield.expiry)
     raise_in(
-        v, f, Doubt::kExpired,
+        v, f, KeepReason::kExpired,
         {.text = fmt::format("'{}': {}", f.path, yield.expiry->text), .hints = yield.expiry->hints},
         true);
   if (!v.refusal && yield.records == 0 && has_record && !is_appended_) judge_expressions(f, v);
@@ -251,21 +252,22 @@ DeliveryJudge::Verdict DeliveryJudge::end(const TrackedFile& f, const Yield& yie
   if (options_.piped && header && !header_check_.has_rows() && !is_appended_ &&
       f.mark.number <= options_.framing.skip_lines + 1) {
     has_record = false;
-    v.doubt = harder(v.doubt, Doubt::kHeaderOnly);
+    v.doubt = harder(v.doubt, KeepReason::kHeaderOnly);
     if (options_.after) memory_.header_only.insert(f.version.id);
   }
   const bool is_foreign = has_foreign_header(f);
-  if (header && has_record && !is_foreign && (!header_check_.mistake() || v.doubt == Doubt::kNone))
+  if (header && has_record && !is_foreign &&
+      (!header_check_.mistake() || v.doubt == KeepReason::kNone))
     learn_header(f, *header);
   add_clearable_doubts(f, yield, is_foreign, v);
   return v;
 }
 
-DeliveryJudge::Refusal DeliveryJudge::refuse(const TrackedFile& f, Error why) {
+FileValidator::Refusal FileValidator::refuse(const TrackedFile& f, Error why) {
   // Added to the job's own command, these options would rename the columns of other files too.
   if (const auto& r = header_check_.renaming;
       r && !why.hints.empty() && options_.framing.on_bad != FramingOptions::OnBad::kSkip) {
-    TextTaker::OptionChanges changes{
+    TextSink::OptionChanges changes{
         {"skip-lines", std::to_string(r->skip_lines)}, {"no-header", ""}, {"columns", r->columns}};
     if (!r->separator.empty()) changes["separator"] = r->separator;
     why.hints.front() = fmt::format("if line {} is the header, {}", r->skip_lines,
@@ -273,11 +275,11 @@ DeliveryJudge::Refusal DeliveryJudge::refuse(const TrackedFile& f, Error why) {
   }
   // The wrong header explains a bad row, and storing the file as it is would not help.
   if (const auto mistake = header_check_.mistake();
-      refused_for_ == Doubt::kNone && mistake && !options_.piped)
+      refused_for_ == KeepReason::kNone && mistake && !options_.piped)
     why.hints = {fmt::format("if line {} is the header, {}", mistake->line,
                              skip_lines_hint(f, mistake->line - 1))};
-  if (refused_for_ == Doubt::kMistypedFilter) return {std::move(why), false};
-  if (refused_for_ != Doubt::kNone) {
+  if (refused_for_ == KeepReason::kMistypedFilter) return {std::move(why), false};
+  if (refused_for_ != KeepReason::kNone) {
     memory_.doubted[f.version] = refused_for_;
     notes_.set_review(f.version, {.refused_for = static_cast<int>(refused_for_)});
   }
@@ -287,32 +289,32 @@ DeliveryJudge::Refusal DeliveryJudge::refuse(const TrackedFile& f, Error why) {
            .hints = why.hints}};
 }
 
-std::vector<std::pair<TrackedFile*, Doubt>> DeliveryJudge::review_backlog(
+std::vector<std::pair<TrackedFile*, KeepReason>> FileValidator::review_backlog(
     const std::vector<TrackedFile*>& files) {
   const auto backlog = std::exchange(memory_.backlog, {});
-  std::vector<std::pair<TrackedFile*, Doubt>> out;
+  std::vector<std::pair<TrackedFile*, KeepReason>> out;
   std::int64_t bytes = 0;
   for (std::size_t i = files.size(); i-- > 0;) {
     const TrackedFile& f = *files[i];
     const auto stored = backlog.find(f.version);
     if (stored == backlog.end() || !f.done()) continue;
-    const Yield& yield = stored->second;
+    const LoadStats& yield = stored->second;
     bytes += yield.bytes;
     if (bytes <= yield.bytes_max) continue;
-    DeliveryNotes::Review review = notes_.review(f.version);
-    if (f.doubt == Doubt::kNone) review = {.deleted = yield.deleted};
+    SavedValidation::Review review = notes_.review(f.version);
+    if (f.doubt == KeepReason::kNone) review = {.deleted = yield.deleted};
     review.bytes = bytes;
     notes_.set_review(f.version, review);
-    out.emplace_back(files[i], harder(f.doubt, Doubt::kOversized));
+    out.emplace_back(files[i], harder(f.doubt, KeepReason::kOversized));
   }
   return out;
 }
 
-DeliveryJudge::Review DeliveryJudge::review(const TrackedFile& f,
+FileValidator::Review FileValidator::review(const TrackedFile& f,
                                             const RetentionRisk& retention_risk) {
-  if (!options_.deliveries || f.doubt == Doubt::kNone) return {f.doubt};
-  DeliveryNotes::Review review = notes_.review(f.version);
-  if (f.doubt == Doubt::kHeaderOnly && review.header < 0 && !f.dialect.empty())
+  if (!options_.deliveries || f.doubt == KeepReason::kNone) return {f.doubt};
+  SavedValidation::Review review = notes_.review(f.version);
+  if (f.doubt == KeepReason::kHeaderOnly && review.header < 0 && !f.dialect.empty())
     review.header = header_of_dialect(f.dialect);
   if (f.doubt != doubt_of_review(review, f.doubt) ||
       (review.header >= 0 && std::ranges::count(notes_.usual_headers(), review.header) == 0))
@@ -323,23 +325,23 @@ DeliveryJudge::Review DeliveryJudge::review(const TrackedFile& f,
             false,
             {fmt::format("its rows are stored; if line {} is its header, {}", review.skip_lines + 1,
                          skip_lines_hint(f, review.skip_lines))}};
-  TextTaker::Risk risk = retention_risk(
+  TextSink::Risk risk = retention_risk(
       {.oldest_ms = review.oldest_ms, .deleted = review.deleted, .bytes = review.bytes});
   review.skip_lines = -1;
   notes_.set_review(f.version, review);
   return {risk.doubt, true, std::move(risk.remedies)};
 }
 
-std::string_view DeliveryJudge::missing_proof(const TrackedFile& f) const {
+std::string_view FileValidator::missing_proof(const TrackedFile& f) const {
   return FileDisposal::missing_proof(f, moves_files());
 }
 
-Diagnostic DeliveryJudge::explain_stay(const TrackedFile& f, Hints remedies) {
-  const DoubtRow& row = row_of(f.hardest_doubt());
+Diagnostic FileValidator::explain_stay(const TrackedFile& f, Hints remedies) {
+  const KeepReasonRow& row = row_of(f.hardest_doubt());
   Diagnostic out{row.level,
                  fmt::format("--after: '{}' stays, because {}", f.path, missing_proof(f)),
                  std::move(remedies)};
-  if (row.doubt == Doubt::kHeaderOnly && memory_.header_only.erase(f.version.id) > 0)
+  if (row.doubt == KeepReason::kHeaderOnly && memory_.header_only.erase(f.version.id) > 0)
     out.level = Level::kEvent;
   if (!out.hints.empty()) return out;
   // The job does not read this file again, so a corrected expression would not release it.

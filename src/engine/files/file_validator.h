@@ -1,6 +1,7 @@
 #pragma once
-/// Decides whether a delivery is rolled back, and which Doubt keeps a file from --after. It opens
-/// no file, reads no clock and prints nothing: FileLoader gives it facts and applies its verdicts.
+/// Decides whether a delivery is rolled back, and which KeepReason keeps a file from --after. It
+/// opens no file, reads no clock and prints nothing: FileLoader gives it facts and applies its
+/// verdicts.
 
 #include <functional>
 #include <map>
@@ -16,46 +17,46 @@
 
 namespace spool {
 
-class DeliveryJudge {
+class FileValidator {
  public:
-  using Yield = TextTaker::Yield;
+  using LoadStats = TextSink::LoadStats;
   /// What outlasts a restart of the command.
-  struct Memory {
-    std::map<FileVersion, Doubt> doubted;  ///< the deliveries that were refused for a doubt
-    bool counted_run = false;              ///< in DeliveryNotes::Routine
+  struct RestartState {
+    std::map<FileVersion, KeepReason> doubted;  ///< the deliveries that were refused for a doubt
+    bool counted_run = false;                   ///< in SavedValidation::ExpectedColumns
     std::set<FileId> header_only;  ///< with --after: read by this command, and without a row so far
     /// The deliveries of this pass, if the topic has retention.bytes.
-    std::map<FileVersion, Yield> backlog;
+    std::map<FileVersion, LoadStats> backlog;
   };
   struct Verdict {
     struct Message {
       std::string topic;  ///< a file gets one message for each
       Diagnostic diagnostic;
     };
-    Doubt doubt = Doubt::kNone;         ///< the file's, from now on
-    std::optional<Error> refusal = {};  ///< roll the delivery back
+    KeepReason doubt = KeepReason::kNone;  ///< the file's, from now on
+    std::optional<Error> refusal = {};     ///< roll the delivery back
     std::vector<Message> messages = {};
   };
-  /// As TextTaker::rerun_hint().
-  using RerunHint = std::function<std::string(const TrackedFile&, TextTaker::OptionChanges)>;
-  /// As TextTaker::retention_risk().
-  using RetentionRisk = std::function<TextTaker::Risk(const Yield&)>;
+  /// As TextSink::rerun_hint().
+  using RerunHint = std::function<std::string(const TrackedFile&, TextSink::OptionChanges)>;
+  /// As TextSink::retention_risk().
+  using RetentionRisk = std::function<TextSink::Risk(const LoadStats&)>;
 
   /// Borrows `options` and `memory`. `files` are those of the checkpoint that has `notes`.
-  DeliveryJudge(const FileOptions& options, bool strict, DeliveryNotes notes,
-                const std::vector<TrackedFile>& files, Memory& memory, RerunHint rerun_hint);
-  DeliveryJudge(const DeliveryJudge&) = delete;  // a CSV reader points to header_check()
-  DeliveryJudge& operator=(const DeliveryJudge&) = delete;
+  FileValidator(const FileOptions& options, bool strict, SavedValidation notes,
+                const std::vector<TrackedFile>& files, RestartState& memory, RerunHint rerun_hint);
+  FileValidator(const FileValidator&) = delete;  // a CSV reader points to header_check()
+  FileValidator& operator=(const FileValidator&) = delete;
 
-  [[nodiscard]] const DeliveryNotes& notes() const { return notes_; }
+  [[nodiscard]] const SavedValidation& notes() const { return notes_; }
   /// After a look, which has `found` some of `all` files.
   void note_look(const std::vector<TrackedFile>& all, const std::vector<TrackedFile*>& found);
 
   // For any file that is being read.
-  [[nodiscard]] Doubt advance(const TrackedFile& file, const TextTaker::Taken& taken);
+  [[nodiscard]] KeepReason advance(const TrackedFile& file, const TextSink::ParseProgress& taken);
   /// Refuses a delivery if the options ask for that; the hints of `what` are for that case.
   /// Otherwise warns, and keeps the file from --after unless this run confirms it.
-  [[nodiscard]] Verdict raise(const TrackedFile& file, Doubt doubt, const Diagnostic& what,
+  [[nodiscard]] Verdict raise(const TrackedFile& file, KeepReason doubt, const Diagnostic& what,
                               bool in_delivery);
 
   // For a delivery, in this order.
@@ -64,7 +65,7 @@ class DeliveryJudge {
   /// Whether earlier text of its file is stored.
   [[nodiscard]] bool is_appended() const { return is_appended_; }
   /// After all of its text is read.
-  [[nodiscard]] Verdict end(const TrackedFile& file, const Yield& yield, bool has_record);
+  [[nodiscard]] Verdict end(const TrackedFile& file, const LoadStats& yield, bool has_record);
   /// For one that is rolled back, for whatever cause. Adds what its header explains.
   struct Refusal {
     Error why;
@@ -74,10 +75,10 @@ class DeliveryJudge {
 
   // For --after, once files are all stored.
   /// The deliveries that later ones of the same pass may push out of the topic, with their doubts.
-  [[nodiscard]] std::vector<std::pair<TrackedFile*, Doubt>> review_backlog(
+  [[nodiscard]] std::vector<std::pair<TrackedFile*, KeepReason>> review_backlog(
       const std::vector<TrackedFile*>& files);
   struct Review {
-    Doubt doubt = Doubt::kNone;
+    KeepReason doubt = KeepReason::kNone;
     bool has_changed = false;  ///< the doubt or the notes
     Hints remedies = {};
   };
@@ -92,7 +93,7 @@ class DeliveryJudge {
   [[nodiscard]] bool moves_files() const { return options_.after && !options_.after->empty(); }
   [[nodiscard]] std::string move_hint(const TrackedFile& file) const;
   [[nodiscard]] std::string skip_lines_hint(const TrackedFile& file, std::int64_t lines) const;
-  void raise_in(Verdict& verdict, const TrackedFile& file, Doubt doubt, Diagnostic what,
+  void raise_in(Verdict& verdict, const TrackedFile& file, KeepReason doubt, Diagnostic what,
                 bool in_delivery);
   [[nodiscard]] std::int64_t lines_above_header() const;
   [[nodiscard]] bool has_routine() const;
@@ -102,18 +103,18 @@ class DeliveryJudge {
   void judge_foreign_header(const TrackedFile& file, Verdict& verdict) const;
   void judge_header(const TrackedFile& file, Verdict& verdict);
   void judge_expressions(const TrackedFile& file, Verdict& verdict);
-  void add_clearable_doubts(const TrackedFile& file, const Yield& yield, bool is_foreign,
+  void add_clearable_doubts(const TrackedFile& file, const LoadStats& yield, bool is_foreign,
                             Verdict& verdict);
 
   const FileOptions& options_;
   const bool strict_;
-  DeliveryNotes notes_;
-  Memory& memory_;
+  SavedValidation notes_;
+  RestartState& memory_;
   const RerunHint rerun_hint_;
   // Of the present delivery.
   HeaderCheck header_check_;
   bool is_appended_ = false;
-  Doubt refused_for_ = Doubt::kNone;
+  KeepReason refused_for_ = KeepReason::kNone;
 };
 
 }  // namespace spool

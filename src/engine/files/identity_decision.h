@@ -13,8 +13,9 @@ namespace spool {
 
 class IdentityDecision {
  public:
-  IdentityDecision(const std::vector<TrackedFile>& files, const HomeIndex& homes,
-                   const FileSnapshot& snapshot, const IdentityRules& rules, FileEvidence& evidence)
+  IdentityDecision(const std::vector<TrackedFile>& files, const ActivePathIndex& homes,
+                   const FileSnapshot& snapshot, const IdentityRules& rules,
+                   FileInspector& evidence)
       : files_(files), homes_(homes), snapshot_(snapshot), rules_(rules), evidence_(evidence) {}
 
   Result<Identities> run() && {
@@ -83,10 +84,10 @@ class IdentityDecision {
   void check_invariants() const;
 
   const std::vector<TrackedFile>& files_;
-  const HomeIndex& homes_;
+  const ActivePathIndex& homes_;
   const FileSnapshot& snapshot_;
   const IdentityRules& rules_;
-  FileEvidence& evidence_;
+  FileInspector& evidence_;
   Identities out_;
   std::map<const FoundFile*, const TrackedFile*> owners_;
   /// Oldest first. It includes the files of entries that have nothing stored, which may yet turn
@@ -98,7 +99,7 @@ class IdentityDecision {
   /// Places in `lost_`: by the unpacked home and path, by the base name of the home, by the head.
   std::multimap<std::string, std::size_t, std::less<>> lost_by_path_;
   std::multimap<std::string, std::size_t, std::less<>> lost_by_name_;
-  std::map<Sample, const TrackedFile*> lost_by_head_;
+  std::map<TextChecksum, const TrackedFile*> lost_by_head_;
   /// By their stems, the homes whose files have left them in this look.
   std::map<std::string_view, const TrackedFile*> vacated_;
   /// Homes, and the folders in which tracked files confirm FileSnapshot::logs.

@@ -176,7 +176,7 @@ Result<Input::Got> Input::read(Buffer& buffer, std::size_t bytes) {
     TRY_ASSIGN(const Got got, read_raw(buffer, bytes));
     if (buffer.size() == before || std::exchange(begun_, true) || !unpack_ || name_.empty())
       return got;
-    unpacker_ = Unpacker::open(buffer.text().substr(before), name_);
+    unpacker_ = FileDecompressor::open(buffer.text().substr(before), name_);
     if (!unpacker_) return got;
     unpacker_->input().append(buffer.bytes().subspan(before));
     buffer.resize(before);

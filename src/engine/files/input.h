@@ -77,7 +77,7 @@ class Input {
 
   std::vector<std::string> paths_;
   const bool unpack_;
-  std::unique_ptr<Unpacker> unpacker_;
+  std::unique_ptr<FileDecompressor> unpacker_;
   bool begun_ = false;  ///< something was read from the open file
   std::size_t next_ = 0;
   int fd_ = -1;

@@ -24,7 +24,7 @@ std::vector<std::int64_t> line_sums(std::string_view text, std::size_t most) {
   for (const char c : text) {
     if (is_digit(c) || ((c | ' ') >= 'a' && (c | ' ') <= 'z')) line += c;
     if ((c != '\n' && c != '\r') || line.empty()) continue;
-    const std::int64_t sum = Sample::of(line).crc % kSketchSumMax + 1;
+    const std::int64_t sum = TextChecksum::of(line).crc % kSketchSumMax + 1;
     if (std::ranges::count(out, sum) == 0) out.push_back(sum);
     if (out.size() == most) break;
     line.clear();
@@ -34,17 +34,17 @@ std::vector<std::int64_t> line_sums(std::string_view text, std::size_t most) {
 
 }  // namespace
 
-LineSketch LineSketch::of(std::string_view start) {
+LineHashes LineHashes::of(std::string_view start) {
   std::vector<std::int64_t> sums = line_sums(start, kSketchedLines);
   if (sums.size() > 2) sums.erase(sums.begin());  // other text may have the same header
   const std::size_t count = std::min(sums.size(), kSketchSums);
-  LineSketch out;
+  LineHashes out;
   for (std::size_t i = 1; i <= count; ++i)
     out.bits = (out.bits << kSketchSumBits) | sums[i * sums.size() / count - 1];
   return out;
 }
 
-LineSketch::Match LineSketch::find_in(std::string_view start) const {
+LineHashes::Match LineHashes::find_in(std::string_view start) const {
   const std::vector<std::int64_t> sums = line_sums(start, kSearchedLines);
   Match out;
   for (std::int64_t rest = bits; rest > 0; rest >>= kSketchSumBits)

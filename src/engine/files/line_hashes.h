@@ -8,10 +8,10 @@
 
 namespace spool {
 
-struct LineSketch {
+struct LineHashes {
   std::int64_t bits = 0;  ///< saved: up to four checksums of 15 bits, none of them 0
 
-  [[nodiscard]] static LineSketch of(std::string_view start);
+  [[nodiscard]] static LineHashes of(std::string_view start);
   struct Match {
     int kept = 0;
     int missing = 0;

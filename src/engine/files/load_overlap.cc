@@ -11,7 +11,7 @@ namespace spool {
 namespace {
 
 Result<bool> has_beginning(const std::string& path, const FileText::Decoding& decoding,
-                           const Sample& head) {
+                           const TextChecksum& head) {
   TRY_ASSIGN(const FileVersion version, version_of(path));
   TRY_ASSIGN(const auto open, OpenFile::open(path, version.id));
   TRY_ASSIGN(FileText text, FileText::open(*open, decoding));
@@ -41,11 +41,11 @@ class LongerNames {
 
 }  // namespace
 
-JobLikeness likeness_of_load(const FileOptions& options, const LoadSettings& settings,
-                             const FileText::Decoding& decoding, const ResumeState& saved) {
+JobOverlap likeness_of_load(const FileOptions& options, const OptionSignature& settings,
+                            const FileText::Decoding& decoding, const ResumeState& saved) {
   InputProgress::Notes notes = saved.pending.value_or(saved.done).input.notes;
-  const auto load = LoadNotes::parse(notes, false);
-  if (!load) return JobLikeness::kOtherInput;
+  const auto load = FileCheckpoint::parse(notes, false);
+  if (!load) return JobOverlap::kOtherInput;
   const FileFinder finder({options.files, options.excluded, "", false, Reporter()});
   LongerNames rotations;
   const auto is_input = [&](const TrackedFile& f) {
@@ -55,15 +55,15 @@ JobLikeness likeness_of_load(const FileOptions& options, const LoadSettings& set
     return f.head.bytes > 0 &&
            (is_at(f.origin) || is_at(f.path) || std::ranges::any_of(rotations.of(f.origin), is_at));
   };
-  if (std::ranges::none_of(load->files, is_input)) return JobLikeness::kOtherInput;
-  const LoadNotes compared(notes, settings, {});
+  if (std::ranges::none_of(load->files, is_input)) return JobOverlap::kOtherInput;
+  const FileCheckpoint compared(notes, settings, {});
   return compared.has_same_framing() && compared.has_same_records() && compared.has_same_contents()
-             ? JobLikeness::kSameOptions
-             : JobLikeness::kSameInput;
+             ? JobOverlap::kSameOptions
+             : JobOverlap::kSameInput;
 }
 
-JobLikeness likeness_of_cursor_job(const std::vector<SavedFact>& identity,
-                                   const ResumeState& saved) {
+JobOverlap likeness_of_cursor_job(const std::vector<SavedFact>& identity,
+                                  const ResumeState& saved) {
   // Older releases saved the command, but not the options.
   const bool has_options =
       std::ranges::count(saved.facts, SavedFact::Kind::kSelection, &SavedFact::kind) > 0;
@@ -71,8 +71,8 @@ JobLikeness likeness_of_cursor_job(const std::vector<SavedFact>& identity,
     return saved.facts.contains(fact) || (fact.kind == SavedFact::Kind::kSelection && !has_options);
   };
   const bool has_stored = saved.pending.value_or(saved.done).target.count > 0;
-  return has_stored && std::ranges::all_of(identity, matches) ? JobLikeness::kSameOptions
-                                                              : JobLikeness::kOtherInput;
+  return has_stored && std::ranges::all_of(identity, matches) ? JobOverlap::kSameOptions
+                                                              : JobOverlap::kOtherInput;
 }
 
 }  // namespace spool

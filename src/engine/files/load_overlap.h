@@ -11,13 +11,14 @@ namespace spool {
 
 /// For ResumeOptions::likeness. A file is the same if it has the same beginning,
 /// and the same path or that of a rotation.
-[[nodiscard]] JobLikeness likeness_of_load(const FileOptions& options, const LoadSettings& settings,
-                                           const FileText::Decoding& decoding,
-                                           const ResumeState& saved);
+[[nodiscard]] JobOverlap likeness_of_load(const FileOptions& options,
+                                          const OptionSignature& settings,
+                                          const FileText::Decoding& decoding,
+                                          const ResumeState& saved);
 
 /// Likewise, with the ResumeOptions::identity of a new job with --cursor-from. Only its command and
 /// its options tell what such a job reads.
-[[nodiscard]] JobLikeness likeness_of_cursor_job(const std::vector<SavedFact>& identity,
-                                                 const ResumeState& saved);
+[[nodiscard]] JobOverlap likeness_of_cursor_job(const std::vector<SavedFact>& identity,
+                                                const ResumeState& saved);
 
 }  // namespace spool

@@ -35,7 +35,8 @@ bool is_copy_of_unread(const TrackedFile& log, const Rotations& added,
 }  // namespace
 
 std::vector<RotationGap> find_rotation_gaps(const std::vector<TrackedFile>& files,
-                                            const HomeIndex& homes, const FileSnapshot& snapshot,
+                                            const ActivePathIndex& homes,
+                                            const FileSnapshot& snapshot,
                                             const Identities& identities, bool finished) {
   std::map<std::string_view, Rotations> logs;
   for (const FoundVerdict& verdict : identities.found) {

@@ -15,7 +15,7 @@ struct RotationGap {
 
 /// `finished`: the files may be uploads, whose numbers and dates do not make them rotations.
 [[nodiscard]] std::vector<RotationGap> find_rotation_gaps(const std::vector<TrackedFile>& files,
-                                                          const HomeIndex& homes,
+                                                          const ActivePathIndex& homes,
                                                           const FileSnapshot& snapshot,
                                                           const Identities& identities,
                                                           bool finished);

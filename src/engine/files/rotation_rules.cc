@@ -261,7 +261,7 @@ bool is_packed_log(const FoundFile& found, const TrackedFile& log) {
 }
 
 bool is_packed_rotation(const FoundFile& found, std::string_view path, const FileVersion& copy,
-                        const HomeIndex& homes, const FileSnapshot& snapshot) {
+                        const ActivePathIndex& homes, const FileSnapshot& snapshot) {
   const auto is_log = [&](const std::string& home) { return !homes.with(home).empty(); };
   // A rename would have advanced the ctime.
   return is_backdated(found, copy) && is_no_later(ctime_of(copy), copy.modified_ns) &&
@@ -330,7 +330,8 @@ const FoundFile* find_unpacked(const TrackedFile& archive, const FileSnapshot& s
   return found != nullptr && has_same_time(found->version, archive.version) ? found : nullptr;
 }
 
-RestoredHomes::RestoredHomes(const std::vector<TrackedFile>& files, const FileSnapshot& snapshot) {
+RelocatedFiles::RelocatedFiles(const std::vector<TrackedFile>& files,
+                               const FileSnapshot& snapshot) {
   std::set<std::string_view> taken;
   for (const TrackedFile& f : files) {
     if (f.wanted()) taken.insert(f.home);
@@ -346,7 +347,7 @@ RestoredHomes::RestoredHomes(const std::vector<TrackedFile>& files, const FileSn
         same->second.named.push_back(&file);
 }
 
-const FoundFile* RestoredHomes::find(const TrackedFile& file) const {
+const FoundFile* RelocatedFiles::find(const TrackedFile& file) const {
   const Namesakes& same = by_name_.at(plain_name(file.home));
   // The shell may have expanded a wildcard, so with several such names their folders count too.
   const int least = same.several_tracked || same.named.size() > 1 ? 1 : 0;

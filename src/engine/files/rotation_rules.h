@@ -41,7 +41,7 @@ enum class TimePrecision : std::uint8_t {
 [[nodiscard]] bool is_packed_log(const FoundFile& found, const TrackedFile& log);
 /// The same for the plain copy of a log at `path`.
 [[nodiscard]] bool is_packed_rotation(const FoundFile& found, std::string_view path,
-                                      const FileVersion& copy, const HomeIndex& homes,
+                                      const FileVersion& copy, const ActivePathIndex& homes,
                                       const FileSnapshot& snapshot);
 /// With the mtime of `other`.
 [[nodiscard]] FoundFile dated_as(FoundFile found, const FileVersion& other);
@@ -96,10 +96,10 @@ void update_devices(std::vector<TrackedFile>& files, const FileSnapshot& snapsho
 
 /// Finds where the homes of dormant files are now, if the job was moved or restored. The name and
 /// every folder that a wildcard matched must be the same.
-class RestoredHomes {
+class RelocatedFiles {
  public:
   /// Borrows both.
-  RestoredHomes(const std::vector<TrackedFile>& files, const FileSnapshot& snapshot);
+  RelocatedFiles(const std::vector<TrackedFile>& files, const FileSnapshot& snapshot);
   /// Null unless exactly one fits.
   [[nodiscard]] const FoundFile* find(const TrackedFile& file) const;
 

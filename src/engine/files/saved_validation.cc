@@ -24,7 +24,7 @@ void add_latest(std::vector<std::uint32_t>& headers, std::uint32_t header, std::
 
 std::string review_key(const FileVersion& v, std::int64_t birth) {
   return fmt::format("{:x}.{:x}", v.id.inode,
-                     Sample::of(fmt::format("{} {} {}", birth, v.size, v.modified_ns)).crc);
+                     TextChecksum::of(fmt::format("{} {} {}", birth, v.size, v.modified_ns)).crc);
 }
 
 std::string review_key(const FileVersion& v) {
@@ -33,7 +33,7 @@ std::string review_key(const FileVersion& v) {
 
 }  // namespace
 
-void DeliveryNotes::parse_word(std::string_view word) {
+void SavedValidation::parse_word(std::string_view word) {
   const auto fields = split(word.substr(word.find('=') + 1), ',');
   std::int64_t sum = 0;
   if (fields.empty()) return;
@@ -54,7 +54,7 @@ void DeliveryNotes::parse_word(std::string_view word) {
   reviews_[std::string(fields.front())] = r;
 }
 
-std::string DeliveryNotes::words() const {
+std::string SavedValidation::words() const {
   std::string out;
   for (const std::uint32_t header : headers_)
     out += fmt::format(" {}{}", kHeaderWord, header);
@@ -69,36 +69,36 @@ std::string DeliveryNotes::words() const {
   return out;
 }
 
-void DeliveryNotes::add_usual_header(std::uint32_t header) {
+void SavedValidation::add_usual_header(std::uint32_t header) {
   add_latest(headers_, header, kUsualHeadersMax);
   if (headers_.size() > 1) routine = {};
 }
 
-void DeliveryNotes::confirm_header(std::uint32_t header) {
+void SavedValidation::confirm_header(std::uint32_t header) {
   add_latest(confirmed_, header, kConfirmedHeadersMax);
   add_usual_header(header);
 }
 
-DeliveryNotes::Review DeliveryNotes::review(const FileVersion& version) const {
+SavedValidation::Review SavedValidation::review(const FileVersion& version) const {
   const auto found = reviews_.empty() ? reviews_.end() : reviews_.find(review_key(version));
   return found == reviews_.end() ? Review() : found->second;
 }
 
-void DeliveryNotes::set_review(const FileVersion& version, const Review& review) {
+void SavedValidation::set_review(const FileVersion& version, const Review& review) {
   reviews_[review_key(version)] = review;
 }
 
-void DeliveryNotes::upgrade_keys(const std::vector<TrackedFile>& files) {
+void SavedValidation::upgrade_keys(const std::vector<TrackedFile>& files) {
   if (reviews_.empty()) return;
   for (const TrackedFile& f : files)
     if (const auto old = reviews_.extract(review_key(f.version, f.version.id.birth)))
       set_review(f.version, old.mapped());
 }
 
-void DeliveryNotes::keep_only(const std::vector<TrackedFile>& files) {
+void SavedValidation::keep_only(const std::vector<TrackedFile>& files) {
   auto all = std::exchange(reviews_, {});
   for (const TrackedFile& f : files)
-    if (!all.empty() && !f.gone() && (!f.done() || f.doubt != Doubt::kNone))
+    if (!all.empty() && !f.gone() && (!f.done() || f.doubt != KeepReason::kNone))
       reviews_.insert(all.extract(review_key(f.version)));
 }
 

@@ -10,11 +10,11 @@
 
 namespace spool {
 
-class DeliveryNotes {
+class SavedValidation {
  public:
   /// About one version of a file. -1 stands for none.
   struct Review {
-    /// It was rolled back for this Doubt, so a run that stores it all the same confirms it.
+    /// It was rolled back for this KeepReason, so a run that stores it all the same confirms it.
     std::int64_t refused_for = -1;
     // It is stored, and its doubt ends once all of these are settled.
     std::int64_t header = -1;      ///< it has only this header, which has to be a usual one
@@ -25,12 +25,12 @@ class DeliveryNotes {
   };
 
   /// The first runs that stored rows while the job had only one header.
-  struct Routine {
+  struct ExpectedColumns {
     std::int64_t runs = 0;
     std::int64_t skip_lines = -1;      ///< of the last of them; -1 without the option
     std::vector<std::uint32_t> names;  ///< HeaderCheck::names()
   };
-  Routine routine;
+  ExpectedColumns routine;
 
   /// Ignores a word that it does not know.
   void parse_word(std::string_view word);

@@ -23,7 +23,7 @@ struct LastChange {
   [[nodiscard]] std::int64_t until_idle(std::int64_t ms) const;
 };
 
-struct Finish {
+struct SettleStatus {
   enum class State : std::uint8_t {
     kFinished,
     kRecent,  ///< it has changed less than the settling time ago
@@ -37,7 +37,7 @@ struct Finish {
 };
 
 /// `version` is that of the last look.
-[[nodiscard]] Finish judge_finish(const OpenFile& file, const FileVersion& version,
-                                  const LastChange& change, std::int64_t settle_ms);
+[[nodiscard]] SettleStatus judge_finish(const OpenFile& file, const FileVersion& version,
+                                        const LastChange& change, std::int64_t settle_ms);
 
 }  // namespace spool

@@ -5,13 +5,13 @@
 namespace spool {
 
 Result<bool> holds_text(const FoundFile& found, const TrackedFile& file, bool exactly,
-                        FileEvidence& evidence) {
+                        FileInspector& evidence) {
   TRY_ASSIGN(const std::string_view start, evidence.start(found, file.head.bytes));
   if (file.head.begins(start)) {
     if (file.stored.bytes == 0 || (file.stored == file.head && !exactly)) return true;
     TRY_ASSIGN(const auto compared, evidence.compare(found, file.stored));
     if (compared.begins_with_it())
-      return !exactly || compared.kind == FileEvidence::Comparison::Kind::kEqual;
+      return !exactly || compared.kind == FileInspector::Comparison::Kind::kEqual;
   }
   TRY_ASSIGN(const auto earlier, evidence.earlier_encoding(found, file));
   return earlier && !(exactly && earlier->has_more);
@@ -19,9 +19,9 @@ Result<bool> holds_text(const FoundFile& found, const TrackedFile& file, bool ex
 
 Result<std::optional<TrackedFile::Checked>> check_in_place(const TrackedFile& file,
                                                            const FoundFile& found, bool whole,
-                                                           FileEvidence& evidence) {
+                                                           FileInspector& evidence) {
   using Checked = TrackedFile::Checked;
-  using Activity = FileEvidence::Activity;
+  using Activity = FileInspector::Activity;
   if (!file.begun()) return Checked::kAllText;
   // Without a birth time, only the text tells a file that returns from a new one with its inode.
   const bool changed =

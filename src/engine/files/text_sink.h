@@ -13,9 +13,9 @@
 
 namespace spool {
 
-class TextTaker {
+class TextSink {
  public:
-  struct Taken {
+  struct ParseProgress {
     std::size_t used = 0;
     std::size_t settled = 0;           ///< the part of that which ends between records
     std::optional<Framer::Mark> mark;  ///< at `settled`; nullopt if no such place was reached
@@ -29,14 +29,14 @@ class TextTaker {
     std::size_t accounted = 0;
     bool has_header = false;
     bool has_record = false;
-    Doubt doubt = Doubt::kNone;
+    KeepReason doubt = KeepReason::kNone;
 
     void settle(const Framer& framer) {
       settled = used;
       mark = framer.mark();
     }
   };
-  virtual ~TextTaker() = default;
+  virtual ~TextSink() = default;
 
   enum class Purpose : std::uint8_t {
     kLoad,
@@ -46,11 +46,12 @@ class TextTaker {
   };
   virtual void begin_file(const TrackedFile& file, Purpose purpose) = 0;
   /// The loader sets them from the checkpoint, and saves them.
-  [[nodiscard]] virtual LogTimes& log_times() = 0;
+  [[nodiscard]] virtual LastEventTimes& log_times() = 0;
   /// Looks for mistakes in the first bytes of a file.
   virtual void inspect(const std::string& path, std::string_view start) = 0;
   /// False to stop. `taken` is valid even after an error.
-  [[nodiscard]] virtual Result<bool> take(std::string_view text, bool eof, Taken& taken) = 0;
+  [[nodiscard]] virtual Result<bool> take(std::string_view text, bool eof,
+                                          ParseProgress& taken) = 0;
   /// With FileOptions::piped, after begin_file(). `dialect` is that of the command's earlier output
   /// for this file, or else for the one that was rotated away.
   virtual void begin_run(const std::string& dialect) = 0;
@@ -60,7 +61,7 @@ class TextTaker {
   /// Before begin_file(). `defers`: try to make roll_back() possible.
   virtual void begin_delivery(const TrackedFile& file, bool defers) = 0;
   /// What has become of the text of a delivery.
-  struct Yield {
+  struct LoadStats {
     std::int64_t records = 0;
     std::int64_t oldest_ms = -1;  ///< of the records that are older than the retention, if any
     std::int64_t deleted = -1;    ///< records that the topic can lose before any at risk, if known
@@ -69,15 +70,16 @@ class TextTaker {
     std::optional<Diagnostic> expiry = {};  ///< if retention would remove all of them at once
   };
   /// After all of its text. Waits for the results of a program.
-  [[nodiscard]] virtual Result<Yield> end_delivery() = 0;
+  [[nodiscard]] virtual Result<LoadStats> end_delivery() = 0;
   /// Forgets the records of the delivery. False if that takes a restart of the command.
   [[nodiscard]] virtual bool roll_back(const TrackedFile& file) = 0;
   struct Risk {
-    Doubt doubt = Doubt::kNone;
+    KeepReason doubt = KeepReason::kNone;
     Hints remedies = {};
   };
-  /// For an earlier Yield: no doubt if those records are still in the topic, and now stay there.
-  [[nodiscard]] virtual Risk retention_risk(const Yield& stored) = 0;
+  /// For an earlier LoadStats: no doubt if those records are still in the topic, and now stay
+  /// there.
+  [[nodiscard]] virtual Risk retention_risk(const LoadStats& stored) = 0;
   /// A long option without its dashes, and its value, if any; or nullopt to leave the option out.
   using OptionChanges = std::map<std::string_view, std::optional<std::string>>;
   /// The end of a hint: "run: ", and this command for only that file.

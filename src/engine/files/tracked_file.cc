@@ -93,13 +93,13 @@ void read_old_note(NoteReader& reader, TrackedFile& out, bool old_proof) {
   out.place = gone ? Place::kGone : out.path == out.home ? Place::kHome : Place::kRotated;
   out.progress = fate == 2 ? Progress::kLeaving : done ? Progress::kStored : Progress::kUnread;
   out.accounted = out.stored.bytes;
-  if (fate == 1 || (out.stored.bytes > 0 && !old_proof)) out.doubt = Doubt::kOlderRelease;
+  if (fate == 1 || (out.stored.bytes > 0 && !old_proof)) out.doubt = KeepReason::kOlderRelease;
 }
 
 }  // namespace
 
-Sample TrackedFile::lead_of(std::string_view start) {
-  return Sample::of(start.substr(0, std::min(start.find('\n'), kLeadBytes - 1) + 1));
+TextChecksum TrackedFile::lead_of(std::string_view start) {
+  return TextChecksum::of(start.substr(0, std::min(start.find('\n'), kLeadBytes - 1) + 1));
 }
 
 bool TrackedFile::is_changed(const FileVersion& now, const std::string& now_path) const {
@@ -126,7 +126,7 @@ void TrackedFile::rewind() {
   accounted = cut = 0;
   mark = {};
   dialect.clear();
-  doubt = Doubt::kNone;
+  doubt = KeepReason::kNone;
   lacks_data = false;
   evidence.reset();
   progress = Progress::kUnread;
@@ -168,20 +168,20 @@ std::optional<TrackedFile> TrackedFile::from_note(const std::string& note, bool 
   }
   if (!reader.good || !reader.ended() || out.source > kSourceIdBits || out.place > Place::kGone ||
       out.progress > Progress::kAbandoned || out.checked > Checked::kSamples ||
-      out.doubt >= Doubt::kNoData || out.accounted > out.stored.bytes ||
+      out.doubt >= KeepReason::kNoData || out.accounted > out.stored.bytes ||
       out.tail.bytes > out.stored.bytes || (out.place == Place::kHome && out.path != out.home))
     return std::nullopt;
   return out;
 }
 
-void HomeIndex::update() {
+void ActivePathIndex::update() {
   order_.resize(files_.size());
   std::iota(order_.begin(), order_.end(), 0);
   std::ranges::stable_sort(order_, {},
                            [&](std::uint32_t i) { return std::string_view(files_[i].home); });
 }
 
-std::span<const std::uint32_t> HomeIndex::with(std::string_view home) const {
+std::span<const std::uint32_t> ActivePathIndex::with(std::string_view home) const {
   return std::ranges::equal_range(
       order_, home, {}, [&](std::uint32_t i) { return std::string_view(files_[i].home); });
 }

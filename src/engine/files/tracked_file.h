@@ -51,8 +51,8 @@ struct TrackedFile {
   Place place = Place::kHome;
   Progress progress = Progress::kUnread;
   Checked checked = Checked::kAllText;
-  Doubt doubt = Doubt::kNone;
-  bool lacks_data = false;  ///< Doubt::kNoData
+  KeepReason doubt = KeepReason::kNone;
+  bool lacks_data = false;  ///< KeepReason::kNoData
   std::string name;         ///< as the user gave it
   std::string origin;       ///< its absolute form
   std::string home;         ///< where that name led; rotation moves the file away from there
@@ -62,16 +62,16 @@ struct TrackedFile {
   /// Rotated files of its home that are older than this predate the job, and are not loaded.
   std::int64_t since_ns = 0;
 
-  Sample stored;  ///< of all the text that has become records; its size is the position
+  TextChecksum stored;  ///< of all the text that has become records; its size is the position
   /// Of the first line, up to kLeadBytes. Of a longer start while a delivery is not begun().
-  Sample lead;
-  Sample head;    ///< of up to kHeadBytes at the start; saved before the first record is sent
-  Sample tail;    ///< of the last bytes of `stored`
-  Sample copied;  ///< of a rotated copy, all of which was compared with this file
+  TextChecksum lead;
+  TextChecksum head;    ///< of up to kHeadBytes at the start; saved before the first record is sent
+  TextChecksum tail;    ///< of the last bytes of `stored`
+  TextChecksum copied;  ///< of a rotated copy, all of which was compared with this file
   /// The bytes of `stored` that are in a record, in a whole dead letter, or framing.
   std::int64_t accounted = 0;
   Framer::Mark mark;
-  LineSketch sketch;  ///< while nothing is stored; it is saved in place of the number of `mark`
+  LineHashes sketch;  ///< while nothing is stored; it is saved in place of the number of `mark`
   std::string dialect;
   /// Where a record was ended by a pause or a rotation, and not by the text. It is saved before
   /// that record is sent, so that a rerun ends it at the same place.
@@ -96,7 +96,7 @@ struct TrackedFile {
   /// waiting.
   std::int64_t wait_ends_ms = 0;
 
-  [[nodiscard]] static Sample lead_of(std::string_view start);
+  [[nodiscard]] static TextChecksum lead_of(std::string_view start);
   [[nodiscard]] bool wanted() const { return scope != Scope::kDormant; }
   [[nodiscard]] bool rotated() const { return place != Place::kHome; }
   [[nodiscard]] bool gone() const { return place == Place::kGone; }
@@ -109,9 +109,9 @@ struct TrackedFile {
   [[nodiscard]] bool is_changed(const FileVersion& now, const std::string& now_path) const;
   /// Takes the version and the path that a look has found.
   void observe(const FileVersion& now, const std::string& now_path);
-  void cast_doubt(Doubt why) { doubt = harder(doubt, why); }
-  [[nodiscard]] Doubt hardest_doubt() const {
-    return lacks_data ? harder(doubt, Doubt::kNoData) : doubt;
+  void cast_doubt(KeepReason why) { doubt = harder(doubt, why); }
+  [[nodiscard]] KeepReason hardest_doubt() const {
+    return lacks_data ? harder(doubt, KeepReason::kNoData) : doubt;
   }
   void refuse_delivery() {
     progress = Progress::kRefused;
@@ -121,7 +121,7 @@ struct TrackedFile {
     return progress == Progress::kAbandoned || (refused && !done());
   }
   [[nodiscard]] RemovedFiles::File as_removed() const {
-    return {Sample::of(origin).crc, stored.bytes, stored.crc};
+    return {TextChecksum::of(origin).crc, stored.bytes, stored.crc};
   }
   /// Forgets what was stored, but not how the text begins.
   void rewind();
@@ -135,9 +135,9 @@ struct TrackedFile {
 };
 
 /// Finds tracked files by their homes. Borrows them.
-class HomeIndex {
+class ActivePathIndex {
  public:
-  explicit HomeIndex(const std::vector<TrackedFile>& files) : files_(files) { update(); }
+  explicit ActivePathIndex(const std::vector<TrackedFile>& files) : files_(files) { update(); }
   /// After the files or their homes have changed.
   void update();
   /// Their places in the vector, in ascending order.

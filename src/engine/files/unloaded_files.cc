@@ -18,12 +18,12 @@ namespace {
 constexpr std::uint32_t kSeenMode = 0644;
 constexpr std::int64_t kSeenHeadBytes = 4096;
 
-Result<Sample> read_head(const TrackedFile& file, std::int64_t bytes,
-                         const FileText::Decoding& decoding = {true}) {
+Result<TextChecksum> read_head(const TrackedFile& file, std::int64_t bytes,
+                               const FileText::Decoding& decoding = {true}) {
   TRY_ASSIGN(const auto open, OpenFile::open(file.path, file.version.id));
   TRY_ASSIGN(FileText text, FileText::open(*open, decoding));
   TRY_ASSIGN(const std::string start, text.start(static_cast<std::size_t>(bytes)));
-  return Sample::of(start);
+  return TextChecksum::of(start);
 }
 
 TrackedFile seen_at(const std::string& path) {
@@ -106,13 +106,13 @@ Result<void> lose_seen(const FileTracker& tracker, const TrackedFile& seen) {
 
 }  // namespace
 
-SeenFiles::SeenFiles(const ResumeOptions& resume)
+UnloadedFiles::UnloadedFiles(const ResumeOptions& resume)
     : fs_(resume.fs != nullptr ? resume.fs : &posix_fs()),
       path_(behind_links(resume.path) + kSeenSuffix) {}
 
-Result<SeenFiles> SeenFiles::read(const ResumeOptions& resume,
-                                  const std::vector<TrackedFile>& tracked) {
-  SeenFiles out(resume);
+Result<UnloadedFiles> UnloadedFiles::read(const ResumeOptions& resume,
+                                          const std::vector<TrackedFile>& tracked) {
+  UnloadedFiles out(resume);
   if (!out.fs_->stat(out.path_)) return out;
   TRY_ASSIGN(const std::string text, read_file(*out.fs_, out.path_));
   const auto unusable = fail(
@@ -135,25 +135,27 @@ Result<SeenFiles> SeenFiles::read(const ResumeOptions& resume,
   return out;
 }
 
-void SeenFiles::add(const TrackedFile& file) {
+void UnloadedFiles::add(const TrackedFile& file) {
   auto [at, end] = files_.equal_range(file.path);
   if (std::any_of(at, end, [&](const auto& f) { return f.second.version == file.version; })) return;
   while (at != end)
     at = may_hold(file, at->second) ? files_.erase(at) : std::next(at);
-  files_.emplace(file.path, file)->second.head = read_head(file, kSeenHeadBytes).value_or(Sample());
+  files_.emplace(file.path, file)->second.head =
+      read_head(file, kSeenHeadBytes).value_or(TextChecksum());
   changed_ = true;
 }
 
-Result<void> SeenFiles::note_failure(const FileOptions& options, const ResumeOptions& resume,
-                                     std::optional<Error>& unsaved) {
-  Fs& fs = *SeenFiles(resume).fs_;
+Result<void> UnloadedFiles::note_failure(const FileOptions& options, const ResumeOptions& resume,
+                                         std::optional<Error>& unsaved) {
+  Fs& fs = *UnloadedFiles(resume).fs_;
   TRY(check_replaceable(resume.path));
   const auto lock = fs.open(resume.path, OpenMode::kReadWrite, kSeenMode);
   if (lock && !(*lock)->try_lock(LockKind::kExclusive, 0, 0).value_or(false)) return {};
   TRY_ASSIGN(const auto state, ResumeFile::read(fs, resume.path, resume.kind));
-  const auto saved = state ? LoadNotes::parse(state->done.input.notes, false) : LoadNotes::Saved();
+  const auto saved =
+      state ? FileCheckpoint::parse(state->done.input.notes, false) : FileCheckpoint::Saved();
   if (!saved || (options.skip_existing && !saved->times)) return {};
-  TRY_ASSIGN(SeenFiles seen, read(resume, saved->files));
+  TRY_ASSIGN(UnloadedFiles seen, read(resume, saved->files));
   FileFinder finder({options.files, options.excluded, resume.path, true, Reporter()});
   TRY_ASSIGN(const FileSnapshot snapshot, finder.find(saved->files, false));
   const SeenRelatives relatives(saved->files);
@@ -171,14 +173,14 @@ Result<void> SeenFiles::note_failure(const FileOptions& options, const ResumeOpt
   return {};
 }
 
-Result<void> SeenFiles::note_going_back(const ResumeOptions& resume, const InputProgress& from,
-                                        const InputProgress& to) {
-  const auto later = LoadNotes::parse(from.notes, false).value_or(LoadNotes::Saved());
-  const auto restored = LoadNotes::parse(to.notes, false).value_or(LoadNotes::Saved());
-  std::map<std::int32_t, Sample> in_backup;
+Result<void> UnloadedFiles::note_going_back(const ResumeOptions& resume, const InputProgress& from,
+                                            const InputProgress& to) {
+  const auto later = FileCheckpoint::parse(from.notes, false).value_or(FileCheckpoint::Saved());
+  const auto restored = FileCheckpoint::parse(to.notes, false).value_or(FileCheckpoint::Saved());
+  std::map<std::int32_t, TextChecksum> in_backup;
   for (const TrackedFile& file : restored.files)
     in_backup[file.source] = file.stored;
-  TRY_ASSIGN(SeenFiles seen, read(resume, restored.files));
+  TRY_ASSIGN(UnloadedFiles seen, read(resume, restored.files));
   for (const TrackedFile& file : later.files) {
     const bool is_saved =
         file.stored.bytes == 0 ? !file.begun() : file.stored == in_backup[file.source];
@@ -189,7 +191,7 @@ Result<void> SeenFiles::note_going_back(const ResumeOptions& resume, const Input
   return seen.save();
 }
 
-Result<void> SeenFiles::review(FileTracker& tracker) {
+Result<void> UnloadedFiles::review(FileTracker& tracker) {
   if (files_.empty() && tracker.unreadable_paths().empty()) return {};
   const SeenRelatives relatives(tracker.files());
   for (auto at = files_.begin(); at != files_.end();) {
@@ -219,7 +221,7 @@ Result<void> SeenFiles::review(FileTracker& tracker) {
   return {};
 }
 
-Result<void> SeenFiles::review_missing(const FileTracker& tracker) {
+Result<void> UnloadedFiles::review_missing(const FileTracker& tracker) {
   for (auto at = files_.begin(); at != files_.end();) {
     const TrackedFile& seen = at->second;
     bool has_trace = version_of(seen.path).has_value();
@@ -234,7 +236,7 @@ Result<void> SeenFiles::review_missing(const FileTracker& tracker) {
   return save();
 }
 
-Result<void> SeenFiles::save() {
+Result<void> UnloadedFiles::save() {
   if (!std::exchange(changed_, false)) return {};
   if (files_.empty()) return fs_->stat(path_) ? fs_->unlink(path_) : Result<void>();
   std::string text = "spool seen 1\n";

@@ -14,11 +14,11 @@
 
 namespace spool {
 
-class SeenFiles {
+class UnloadedFiles {
  public:
   /// The caller holds the lock of the resume file, whose files are `tracked`.
-  [[nodiscard]] static Result<SeenFiles> read(const ResumeOptions& resume,
-                                              const std::vector<TrackedFile>& tracked);
+  [[nodiscard]] static Result<UnloadedFiles> read(const ResumeOptions& resume,
+                                                  const std::vector<TrackedFile>& tracked);
   /// After a failed attempt has closed the resume file: saves what the arguments name now. Does
   /// nothing while another run has the lock. `unsaved` gets the error of the write, if that fails.
   [[nodiscard]] static Result<void> note_failure(const FileOptions& options,
@@ -37,7 +37,7 @@ class SeenFiles {
   [[nodiscard]] Result<void> save();
 
  private:
-  explicit SeenFiles(const ResumeOptions& resume);
+  explicit UnloadedFiles(const ResumeOptions& resume);
   void add(const TrackedFile& file);
 
   Fs* fs_;

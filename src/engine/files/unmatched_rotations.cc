@@ -7,7 +7,7 @@
 
 namespace spool {
 
-void StrayRotations::list_folders_in(const std::string& parent) {
+void UnmatchedRotations::list_folders_in(const std::string& parent) {
   using Entry = std::filesystem::directory_entry;
   if (!parents_.insert(parent).second) return;
   const auto each_entry = [&](const std::filesystem::path& folder, const auto& visit) {
@@ -28,11 +28,11 @@ void StrayRotations::list_folders_in(const std::string& parent) {
   });
 }
 
-std::optional<StrayRotations::Stray> StrayRotations::find(const TrackedFile& file) {
+std::optional<UnmatchedRotations::Stray> UnmatchedRotations::find(const TrackedFile& file) {
   const std::string folder = folder_name(file.home);
   list_folders_in(folder);
   list_folders_in(folder_name(folder.substr(0, folder.size() - 1)));
-  const Sample& known = file.begun() ? file.head : file.lead;
+  const TextChecksum& known = file.begun() ? file.head : file.lead;
   std::optional<Stray> out;
   bool confirmed = false;
   for (auto [at, end] = by_log_name_.equal_range(base_name(file.home)); at != end; ++at) {

@@ -12,9 +12,10 @@
 namespace spool {
 
 /// For one look. Borrows its arguments.
-class StrayRotations {
+class UnmatchedRotations {
  public:
-  StrayRotations(const FileFinder& finder, const FileSnapshot& snapshot, FileEvidence& evidence)
+  UnmatchedRotations(const FileFinder& finder, const FileSnapshot& snapshot,
+                     FileInspector& evidence)
       : finder_(finder), snapshot_(snapshot), evidence_(evidence) {}
 
   struct Stray {
@@ -29,7 +30,7 @@ class StrayRotations {
 
   const FileFinder& finder_;
   const FileSnapshot& snapshot_;
-  FileEvidence& evidence_;
+  FileInspector& evidence_;
   int entries_left_ = 10'000;  ///< bounds the cost beside a large archive
   std::set<std::string> parents_;
   std::multimap<std::string, std::string, std::less<>> by_log_name_;

@@ -27,8 +27,9 @@ Result<void> no_answer_within(std::int64_t ms) {
 
 }  // namespace
 
-JobReporter::JobReporter(std::string name, RunWatch watch, std::shared_ptr<const Account> account,
-                         Reporter reporter, const ReportProcess::Work& work)
+JobReporter::JobReporter(std::string name, ReportTracker watch,
+                         std::shared_ptr<const RecordCounters> account, Reporter reporter,
+                         const ReportProcess::Work& work)
     : name_(std::move(name)),
       account_(std::move(account)),
       reporter_(std::move(reporter)),

@@ -19,7 +19,7 @@ namespace spool {
 class JobReporter {
  public:
   /// Call it before any thread is started.
-  JobReporter(std::string name, RunWatch watch, std::shared_ptr<const Account> account,
+  JobReporter(std::string name, ReportTracker watch, std::shared_ptr<const RecordCounters> account,
               Reporter reporter, const ReportProcess::Work& work);
   ~JobReporter() { stop_thread(); }
   JobReporter(const JobReporter&) = delete;
@@ -36,12 +36,12 @@ class JobReporter {
   void stop_thread();
 
   const std::string name_;
-  const std::shared_ptr<const Account> account_;
+  const std::shared_ptr<const RecordCounters> account_;
   const Reporter reporter_;
   ReportProcess process_;
   std::mutex mutex_;  ///< guards `watch_` and `stopping_`, while the thread runs
   std::condition_variable stop_;
-  RunWatch watch_;
+  ReportTracker watch_;
   bool stopping_ = false;
   bool warned_ = false;  ///< since a report was last stored
   std::int64_t sent_ms_ = 0;

@@ -10,25 +10,25 @@ namespace {
 
 constexpr std::int64_t kReportEveryMs = 60'000;
 
-std::int64_t results_of(const Account::Totals& totals) {
+std::int64_t results_of(const RecordCounters::Totals& totals) {
   return totals.written + totals.processed;
 }
 
 }  // namespace
 
 // No report is due at the start, where it would hide a crash loop.
-RunWatch::RunWatch(JobReport report, bool has_resume_file, std::int64_t now_ms)
+ReportTracker::ReportTracker(JobReport report, bool has_resume_file, std::int64_t now_ms)
     : report_(std::move(report)),
       has_resume_file_(has_resume_file),
       due_ms_(now_ms + kReportEveryMs) {}
 
-bool RunWatch::has_progress(const Account::Totals& totals) const {
+bool ReportTracker::has_progress(const RecordCounters::Totals& totals) const {
   return results_of(totals) > results_of(totals_) || totals.dead_lettered > totals_.dead_lettered ||
          totals.dropped > totals_.dropped;
 }
 
-void RunWatch::observe(const Account::Totals& totals, const job_pulse::Reading& pulse,
-                       TimestampMs now) {
+void ReportTracker::observe(const RecordCounters::Totals& totals, const job_pulse::Reading& pulse,
+                            TimestampMs now) {
   if (totals.read > totals_.read) report_.last_activity = now;
   totals_ = totals;
   pulse_ = pulse;
@@ -51,7 +51,7 @@ void RunWatch::observe(const Account::Totals& totals, const job_pulse::Reading& 
   report_.refused_file = pulse.refused_file;
 }
 
-std::optional<JobReport> RunWatch::take_due(std::int64_t now_ms) {
+std::optional<JobReport> ReportTracker::take_due(std::int64_t now_ms) {
   const UrgentFacts facts{.follower_caught_up = report_.job.follow && pulse_.has_caught_up,
                           .retries_in_vain = report_.retrying_ms >= kFailingRetryMs,
                           .has_refused_file = report_.refused_file.has_value(),
@@ -64,7 +64,7 @@ std::optional<JobReport> RunWatch::take_due(std::int64_t now_ms) {
   return out;
 }
 
-JobReport RunWatch::final_report(int exit_status) const {
+JobReport ReportTracker::final_report(int exit_status) const {
   using Run = JobReport::Run;
   JobReport out = report_;
   out.exit_status = exit_status;

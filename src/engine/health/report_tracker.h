@@ -13,17 +13,18 @@
 
 namespace spool {
 
-class RunWatch {
+class ReportTracker {
  public:
   /// `report` has what follows from the command line. `has_resume_file` says that the job keeps its
   /// position even without a group. Times in `_ms` are of the steady clock.
-  RunWatch(JobReport report, bool has_resume_file, std::int64_t now_ms);
+  ReportTracker(JobReport report, bool has_resume_file, std::int64_t now_ms);
 
   void describe(JobDescription job) { report_.job = std::move(job); }
   /// Whether records were settled since the last observe().
-  [[nodiscard]] bool has_progress(const Account::Totals& totals) const;
+  [[nodiscard]] bool has_progress(const RecordCounters::Totals& totals) const;
   /// Call it often: a result gets the time of the first call that sees it.
-  void observe(const Account::Totals& totals, const job_pulse::Reading& pulse, TimestampMs now);
+  void observe(const RecordCounters::Totals& totals, const job_pulse::Reading& pulse,
+               TimestampMs now);
 
   /// The report of a running job, if one is due. It then counts as sent.
   [[nodiscard]] std::optional<JobReport> take_due(std::int64_t now_ms);
@@ -43,7 +44,7 @@ class RunWatch {
 
   JobReport report_;
   const bool has_resume_file_;
-  Account::Totals totals_;
+  RecordCounters::Totals totals_;
   job_pulse::Reading pulse_;
   std::int64_t results_ = 0;       ///< the greatest count that `last_result` stands for
   bool error_is_outdated_ = true;  ///< a result has followed it, so the next error replaces it

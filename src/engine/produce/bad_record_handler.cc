@@ -42,18 +42,19 @@ std::string_view without_framing(std::string_view text, const FramingOptions& fr
 
 }  // namespace
 
-Rejects::Rejects(Framer& framer, LoadTarget& target, RejectTally& tally, Restarts& restarts,
-                 const ProduceOptions& options, Account& account)
+BadRecordHandler::BadRecordHandler(Framer& framer, LoadTarget& target, CountedBadRecords& tally,
+                                   Restarts& restarts, const ProduceOptions& options,
+                                   RecordCounters& account)
     : framer_(framer),
       target_(target),
       tally_(tally),
       restarts_(restarts),
       options_(options),
       account_(account) {
-  framer_.on_skip = std::bind_front(&Rejects::pass_over, this);
+  framer_.on_skip = std::bind_front(&BadRecordHandler::pass_over, this);
 }
 
-void Rejects::begin_attempt() {
+void BadRecordHandler::begin_attempt() {
   std::erase_if(restarts_.refusals, [&](const auto& refusal) {
     return refusal.first.second < file().source(refusal.first.first).next;
   });
@@ -61,20 +62,20 @@ void Rejects::begin_attempt() {
   tally_.begin_attempt(file().input());
 }
 
-void Rejects::begin_file(bool is_ignored) {
+void BadRecordHandler::begin_file(bool is_ignored) {
   is_ignored_ = is_ignored;
   letter_.reset();
   framer_.set_on_bad(is_ignored ? FramingOptions::OnBad::kSkip : options_.framing.on_bad);
   framer_.set_cut_hint(is_ignored ? "" : options_.framing.cut_hint);
 }
 
-const Error* Rejects::broker_refusal() const {
+const Error* BadRecordHandler::broker_refusal() const {
   if (!expects_refusals()) return nullptr;
   const auto found = restarts_.refusals.find(target_.numbers->upcoming());
   return found == restarts_.refusals.end() ? nullptr : &found->second;
 }
 
-bool Rejects::is_of_refused_kind(const ProducerRecord& record) const {
+bool BadRecordHandler::is_of_refused_kind(const ProducerRecord& record) const {
   if (file().remembers(kRefusedFact) || (!record.key && file().remembers(kRefusedKeylessFact)))
     return true;
   for (std::size_t bytes = record.bytes(); bytes > 0; bytes /= 2)
@@ -82,7 +83,8 @@ bool Rejects::is_of_refused_kind(const ProducerRecord& record) const {
   return false;
 }
 
-Result<void> Rejects::refuse(const ProducerRecord& record, const Error& why, bool chose_partition) {
+Result<void> BadRecordHandler::refuse(const ProducerRecord& record, const Error& why,
+                                      bool chose_partition) {
   at_refusal_ = true;
   saves_refusal_ = broker_refusal() != nullptr;
   TRY(reject(why));
@@ -99,14 +101,14 @@ Result<void> Rejects::refuse(const ProducerRecord& record, const Error& why, boo
 }
 
 /// False if an earlier attempt has counted this bad record.
-bool Rejects::is_new() {
+bool BadRecordHandler::is_new() {
   if (!target_.numbers) return true;
-  const RejectTally::Number number = target_.numbers->upcoming();
+  const CountedBadRecords::Number number = target_.numbers->upcoming();
   return at_refusal_ ? tally_.add_refused(number, saved())
                      : tally_.add_malformed(number.first, framer_.position());
 }
 
-Result<void> Rejects::pass_over(Error why) {
+Result<void> BadRecordHandler::pass_over(Error why) {
   if (is_ignored_) return {};
   if (on_bad) on_bad();
   if (options_.program.bad_records.sets_aside(at_refusal_ ? RecordFault::kRefused
@@ -115,13 +117,13 @@ Result<void> Rejects::pass_over(Error why) {
     letter_->why = std::move(why);
     return {};
   }
-  if (!account_.strict()) cast_doubt(Doubt::kSkippedRecord);
+  if (!account_.strict()) cast_doubt(KeepReason::kSkippedRecord);
   if (!is_new()) return {};
   account_.take();
-  return account_.skip(Account::Cause::kBadInput, std::move(why));
+  return account_.skip(RecordCounters::Cause::kBadInput, std::move(why));
 }
 
-void Rejects::add_text(std::string_view text) {
+void BadRecordHandler::add_text(std::string_view text) {
   // The first piece may begin with blanks, and the last end in a delimiter.
   const std::size_t most =
       options_.framing.record_bytes_max + options_.framing.delimiter.size() + Input::kReadBytes;
@@ -130,14 +132,14 @@ void Rejects::add_text(std::string_view text) {
   letter_->bytes += text.size();
 }
 
-std::string_view Rejects::letter_value(std::string_view text) const {
+std::string_view BadRecordHandler::letter_value(std::string_view text) const {
   const std::size_t limit = target_.dead_letters()->record_bytes_max();
   const std::size_t room = limit - std::min(limit / 2, kDeadLetterFactsBytes);
   return without_framing(text, options_.framing)
       .substr(0, std::min(options_.framing.record_bytes_max, room));
 }
 
-Result<void> Rejects::finish_letter(Letter& letter) {
+Result<void> BadRecordHandler::finish_letter(Letter& letter) {
   if (broker_refusal() != nullptr &&
       tally_.count_attempt(target_.numbers->upcoming()) > kRefusedLettersMax)
     return fail(Errc::kConflict,
@@ -149,12 +151,12 @@ Result<void> Rejects::finish_letter(Letter& letter) {
                      value.size() < without_framing(letter.text, options_.framing).size();
   // An empty letter in JSON is for an array that has lost its end.
   if (letter.truncated || (value.empty() && framer_.transcodes()))
-    cast_doubt(Doubt::kPartialDeadLetter);
+    cast_doubt(KeepReason::kPartialDeadLetter);
   letter.text.assign(value);
   return {};
 }
 
-bool Rejects::count_letter() {
+bool BadRecordHandler::count_letter() {
   if (!is_new()) return false;
   account_.take();
   if (target_.numbers) tally_.add_letter(target_.numbers->upcoming());
@@ -162,14 +164,14 @@ bool Rejects::count_letter() {
   return true;
 }
 
-void Rejects::count_stored(bool goes_on) {
+void BadRecordHandler::count_stored(bool goes_on) {
   const std::int64_t unsaved = unsaved_letters();
   account_.dead_letter(-unsaved);
   restarts_.count_stored(target_.producer(), account_);
   if (goes_on) account_.dead_letter(unsaved);
 }
 
-void Rejects::forget_delivery(std::int32_t source) {
+void BadRecordHandler::forget_delivery(std::int32_t source) {
   unsaved_letters();  // the others stay counted
   account_.dead_letter(-tally_.forget_source(source));
   std::erase_if(restarts_.refusals,

@@ -16,16 +16,16 @@
 namespace spool {
 
 /// For one thread. Borrows everything. Each call is about the framer's last record.
-class Rejects {
+class BadRecordHandler {
  public:
   /// It also gets the records that the framer itself finds bad.
-  Rejects(Framer& framer, LoadTarget& target, RejectTally& tally, Restarts& restarts,
-          const ProduceOptions& options, Account& account);
+  BadRecordHandler(Framer& framer, LoadTarget& target, CountedBadRecords& tally, Restarts& restarts,
+                   const ProduceOptions& options, RecordCounters& account);
 
-  std::function<void()> on_bad;  ///< may be empty
-  Doubt doubt = Doubt::kNone;    ///< about the text that is being taken
-  void cast_doubt(Doubt why) {
-    if (why != Doubt::kNone) doubt = harder(doubt, why);
+  std::function<void()> on_bad;          ///< may be empty
+  KeepReason doubt = KeepReason::kNone;  ///< about the text that is being taken
+  void cast_doubt(KeepReason why) {
+    if (why != KeepReason::kNone) doubt = harder(doubt, why);
   }
 
   /// With --resume, once the records are numbered.
@@ -85,10 +85,10 @@ class Rejects {
 
   Framer& framer_;
   LoadTarget& target_;
-  RejectTally& tally_;
+  CountedBadRecords& tally_;
   Restarts& restarts_;
   const ProduceOptions& options_;
-  Account& account_;
+  RecordCounters& account_;
   std::optional<Letter> letter_;
   bool is_ignored_ = false;
   bool at_refusal_ = false;     ///< the topic has refused the present record

@@ -12,7 +12,7 @@
 namespace spool {
 
 /// Outlasts the attempts of a command.
-class RejectTally {
+class CountedBadRecords {
  public:
   using Number = std::pair<std::int32_t, Offset>;       ///< a source, and a record's number in it
   using Place = std::pair<std::int64_t, std::int64_t>;  ///< as Framer::position()

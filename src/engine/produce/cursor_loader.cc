@@ -29,7 +29,7 @@ Result<void> CursorLoader::take_output(Buffer& text, std::size_t old, bool eof) 
   decoder_.convert(text, old, eof);
   text.make_room(JsonRecordParser::kPadding);
   std::size_t used = 0;
-  for (Taken taken{.mark = {}, .partial = true}; std::exchange(taken, {}).partial;
+  for (ParseProgress taken{.mark = {}, .partial = true}; std::exchange(taken, {}).partial;
        used += taken.used) {
     TRY_ASSIGN(const bool goes_on, take_text(text.text().substr(used), eof, taken));
     if (!goes_on) return fail(Errc::kCancelled, "cancelled");

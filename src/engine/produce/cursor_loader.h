@@ -9,7 +9,7 @@ namespace spool {
 
 class CursorLoader final : public RecordLoader {
  public:
-  CursorLoader(const Parts& parts, CursorCommand& command, RejectTally& tally)
+  CursorLoader(const Parts& parts, CursorCommand& command, CountedBadRecords& tally)
       : RecordLoader(parts),
         command_(command),
         tally_(tally),
@@ -24,7 +24,7 @@ class CursorLoader final : public RecordLoader {
   [[nodiscard]] Result<void> take_output(Buffer& text, std::size_t old, bool eof);
 
   CursorCommand& command_;
-  RejectTally& tally_;
+  CountedBadRecords& tally_;
   InputDecoder decoder_;
 };
 

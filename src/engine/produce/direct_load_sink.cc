@@ -14,7 +14,7 @@ constexpr TopicProducer::Remedies kProduceRemedies{
 
 }  // namespace
 
-Result<void> DirectIntake::start(FileLoader* /*files*/) {
+Result<void> DirectLoadSink::start(FileLoader* /*files*/) {
   target_.attach(framer_.csv(), true);
   if (ResumeFile* const file = target_.producer().resume_file())
     rejects_tombstones_ =
@@ -25,7 +25,7 @@ Result<void> DirectIntake::start(FileLoader* /*files*/) {
   return {};
 }
 
-Result<void> DirectIntake::shape(const ParsedRecord& parsed, ProducerRecord& record) {
+Result<void> DirectLoadSink::shape(const ParsedRecord& parsed, ProducerRecord& record) {
   TRY_ASSIGN(const auto shaped,
              target_.shaper()->apply(record, {target_.topic().name(), file_name_}));
   // Storing it would give the following records other numbers than an interrupted run gave them.
@@ -40,8 +40,8 @@ Result<void> DirectIntake::shape(const ParsedRecord& parsed, ProducerRecord& rec
   return {};
 }
 
-Result<bool> DirectIntake::admit(const ParsedRecord& parsed, ProducerRecord& record,
-                                 std::string_view text) {
+Result<bool> DirectLoadSink::admit(const ParsedRecord& parsed, ProducerRecord& record,
+                                   std::string_view text) {
   if (!target_.shaper()->is_identity())
     if (const auto shaped = shape(parsed, record); !shaped) {
       TRY(is_bad_record(shaped.error()) ? rejects_.reject(shaped.error()) : shaped);
@@ -63,7 +63,7 @@ Result<bool> DirectIntake::admit(const ParsedRecord& parsed, ProducerRecord& rec
 
 /// The topic's configs may have changed since an earlier attempt or run, so what happened to the
 /// record then comes first.
-Result<bool> DirectIntake::admit_numbered(ProducerRecord& record, std::string_view text) {
+Result<bool> DirectLoadSink::admit_numbered(ProducerRecord& record, std::string_view text) {
   const auto [source, number] = numbers_->upcoming();
   record.origin = {source, number};
   if (const Error* const refusal = rejects_.broker_refusal()) return refuse(record, *refusal);
@@ -79,14 +79,14 @@ Result<bool> DirectIntake::admit_numbered(ProducerRecord& record, std::string_vi
   return refuse(record, {Errc::kInvalid, 0, "the interrupted load went on without this record"});
 }
 
-Result<bool> DirectIntake::refuse(const ProducerRecord& record, const Error& why) {
+Result<bool> DirectLoadSink::refuse(const ProducerRecord& record, const Error& why) {
   TRY(target_.topic().leave_out(partition_, record.origin));
   TRY(rejects_.refuse(record, why, true));
   return false;
 }
 
 /// Whether an interrupted run has stored the record that was read from `text` as a dead letter.
-Result<bool> DirectIntake::has_dead_letter(const ProducerRecord& record, std::string_view text) {
+Result<bool> DirectLoadSink::has_dead_letter(const ProducerRecord& record, std::string_view text) {
   TopicProducer* const topic = target_.dead_letters();
   if (topic == nullptr) return false;
   const PartitionId partition = topic->info().partitions.front();
@@ -97,7 +97,7 @@ Result<bool> DirectIntake::has_dead_letter(const ProducerRecord& record, std::st
   return fate == EarlierFate::kStored;
 }
 
-bool DirectIntake::send(const ParsedRecord& /*parsed*/, ProducerRecord& record, TimestampMs now) {
+bool DirectLoadSink::send(const ParsedRecord& /*parsed*/, ProducerRecord& record, TimestampMs now) {
   if (target_.retention)
     rejects_.cast_doubt(
         target_.retention->add({1, record.bytes(), record.timestamp, partition_}, now));
@@ -107,7 +107,7 @@ bool DirectIntake::send(const ParsedRecord& /*parsed*/, ProducerRecord& record, 
                   : target_.topic().send(partition_, record);
 }
 
-Result<bool> DirectIntake::send_letter(const Rejects::Letter& letter) {
+Result<bool> DirectLoadSink::send_letter(const BadRecordHandler::Letter& letter) {
   TopicProducer& topic = *target_.dead_letters();
   // A rerun looks for the letter, so the partitioner has no say.
   const PartitionId partition = topic.info().partitions.front();
@@ -130,12 +130,12 @@ Result<bool> DirectIntake::send_letter(const Rejects::Letter& letter) {
   return sent;
 }
 
-std::optional<std::size_t> DirectIntake::line_bytes_max() const {
+std::optional<std::size_t> DirectLoadSink::line_bytes_max() const {
   if (target_.topic().needs_key()) return std::nullopt;
   return std::min(options_.framing.record_bytes_max, target_.topic().record_bytes_max());
 }
 
-std::optional<LineSpan> DirectIntake::send_lines(std::string_view text, TimestampMs now) {
+std::optional<LineSpan> DirectLoadSink::send_lines(std::string_view text, TimestampMs now) {
   const auto send_by = [&](auto& sender, auto... origin) {
     return sender.send_delimited(options_.shape.timestamp, text, options_.framing.delimiter.front(),
                                  line_bytes_max().value_or(0), origin...);
@@ -151,7 +151,7 @@ std::optional<LineSpan> DirectIntake::send_lines(std::string_view text, Timestam
   return LineSpan{sent->bytes, sent->records};
 }
 
-bool DirectIntake::roll_back(std::int64_t records, const std::string& /*log*/) {
+bool DirectLoadSink::roll_back(std::int64_t records, const std::string& /*log*/) {
   count(-records);
   return true;
 }

@@ -1,5 +1,5 @@
 #pragma once
-/// The Intake without a program: it shapes each record, chooses its partition and sends it.
+/// The LoadSink without a program: it shapes each record, chooses its partition and sends it.
 
 #include <string>
 
@@ -9,10 +9,10 @@
 namespace spool {
 
 /// Borrows everything.
-class DirectIntake final : public Intake {
+class DirectLoadSink final : public LoadSink {
  public:
-  DirectIntake(Framer& framer, LoadTarget& target, Rejects& rejects, const ProduceOptions& options,
-               const Common& common)
+  DirectLoadSink(Framer& framer, LoadTarget& target, BadRecordHandler& rejects,
+                 const ProduceOptions& options, const EngineContext& common)
       : framer_(framer),
         target_(target),
         rejects_(rejects),
@@ -24,15 +24,15 @@ class DirectIntake final : public Intake {
   Result<bool> admit(const ParsedRecord& parsed, ProducerRecord& record,
                      std::string_view text) override;
   bool send(const ParsedRecord& parsed, ProducerRecord& record, TimestampMs now) override;
-  Result<bool> send_letter(const Rejects::Letter& letter) override;
+  Result<bool> send_letter(const BadRecordHandler::Letter& letter) override;
   std::optional<LineSpan> send_lines(std::string_view text, TimestampMs now) override;
   bool roll_back(std::int64_t records, const std::string& log) override;
-  void begin_file(const InputFile& file, TextTaker::Purpose /*purpose*/) override {
+  void begin_file(const InputFile& file, TextSink::Purpose /*purpose*/) override {
     file_name_ = file.name;
   }
   std::optional<std::size_t> line_bytes_max() const override;
   void count(std::int64_t records) override {
-    Intake::count(records);
+    LoadSink::count(records);
     account_.take(records);
     account_.write(records);
   }
@@ -46,9 +46,9 @@ class DirectIntake final : public Intake {
   Framer& framer_;
   LoadTarget& target_;
   std::optional<RecordNumbers>& numbers_ = target_.numbers;
-  Rejects& rejects_;
+  BadRecordHandler& rejects_;
   const ProduceOptions& options_;
-  Account& account_;
+  RecordCounters& account_;
   const JobAdvice advice_;
   DeadLetters letters_{account_};
   std::string file_name_;

@@ -13,7 +13,7 @@ Result<InputFilter::Verdict> InputFilter::test(const ProducerRecord& record, std
   if (wanted == true && evidence != nullptr && !has_jq_) evidence->gave_data = true;
   if (wanted == true) return Verdict::kWanted;
   // jq passes over a blank line too.
-  if (!wanted && (wanted.error().tally != Account::Cause::kNotJson ||
+  if (!wanted && (wanted.error().tally != RecordCounters::Cause::kNotJson ||
                   record.value->find_first_not_of(" \t\r") != std::string_view::npos))
     return fail(wanted.error().why);
   return JsonQuery::doubts_in_thread().suggest_typo(before, reads_table_)

@@ -7,8 +7,9 @@
 
 namespace spool {
 
-Load::Load(const Destination& to, Framer framer, schema::Serdes serdes, Memory& memory,
-           const ProduceOptions& options, const Common& common, LoadObserver& observer)
+LoadAttempt::LoadAttempt(const Destination& to, Framer framer, schema::Serdes serdes,
+                         RestartState& memory, const ProduceOptions& options,
+                         const EngineContext& common, LoadObserver& observer)
     : memory_(memory),
       options_(options),
       common_(common),
@@ -17,10 +18,10 @@ Load::Load(const Destination& to, Framer framer, schema::Serdes serdes, Memory& 
       waiter_(input_, to.program != nullptr ? static_cast<Downstream&>(*to.program) : to.producer,
               options, common.timeout_ms, observer) {
   if (to.program != nullptr) {
-    intake_ = std::make_unique<ProgramIntake>(*to.program, framer_, target_, rejects_,
-                                              memory.program, memory.restarts, options, common);
+    intake_ = std::make_unique<ProgramLoadSink>(*to.program, framer_, target_, rejects_,
+                                                memory.program, memory.restarts, options, common);
   } else {
-    intake_ = std::make_unique<DirectIntake>(framer_, target_, rejects_, options, common);
+    intake_ = std::make_unique<DirectLoadSink>(framer_, target_, rejects_, options, common);
   }
   const RecordLoader::Parts parts{framer_,         *intake_, rejects_, target_, waiter_,
                                   memory.restarts, observer, options,  common};
@@ -28,7 +29,7 @@ Load::Load(const Destination& to, Framer framer, schema::Serdes serdes, Memory& 
     if (!memory.cursor) memory.cursor.emplace(*options.cursor, common, to.backend.scratch_dir());
     loader_ = std::make_unique<CursorLoader>(parts, *memory.cursor, memory.rejects);
   } else if (options.piped) {
-    loader_ = std::make_unique<PipeLoader>(parts, static_cast<ProgramIntake&>(*intake_));
+    loader_ = std::make_unique<PipeLoader>(parts, static_cast<ProgramLoadSink&>(*intake_));
   } else {
     loader_ = std::make_unique<RecordLoader>(parts);
   }
@@ -36,7 +37,7 @@ Load::Load(const Destination& to, Framer framer, schema::Serdes serdes, Memory& 
   stream_.emplace(input_, framer_, *loader_, waiter_, options, common.reporter);
 }
 
-Result<void> Load::open_input() {
+Result<void> LoadAttempt::open_input() {
   if (!options_.read_input || !options_.command.empty()) return {};
   if (!options_.tracks_files()) return input_.open_next();
   const FileText::Decoding decoding = options_.file_decoding(framer_);
@@ -46,7 +47,7 @@ Result<void> Load::open_input() {
   return {};
 }
 
-Result<void> Load::open_target() {
+Result<void> LoadAttempt::open_target() {
   TRY(target_.open());
   TRY(intake_->start(files_.get()));
   const ResumeFile* const file = target_.producer().resume_file();
@@ -62,10 +63,10 @@ Result<void> Load::open_target() {
   return {};
 }
 
-Result<void> Load::read_source(const LoadSettings& settings) {
+Result<void> LoadAttempt::read_source(const OptionSignature& settings) {
   if (options_.cursor) {
     auto done = static_cast<CursorLoader&>(*loader_).run();
-    if (options_.program.jq) static_cast<ProgramIntake&>(*intake_).program().uncount_unsaved();
+    if (options_.program.jq) static_cast<ProgramLoadSink&>(*intake_).program().uncount_unsaved();
     return done;
   }
   if (!options_.read_input) return loader_->take_given();
@@ -75,14 +76,14 @@ Result<void> Load::read_source(const LoadSettings& settings) {
                 : stream_->run();
 }
 
-Result<void> Load::read(const LoadSettings& settings) {
+Result<void> LoadAttempt::read(const OptionSignature& settings) {
   auto done = read_source(settings);
   if (std::string dialect; waiter_.timed_out()) (void)loader_->end_run(done, dialect);
   if (memory_.program.failure) return fail(*memory_.program.failure);
   return done;
 }
 
-bool Load::start_over() {
+bool LoadAttempt::start_over() {
   const auto dropped = files_ ? files_->dropped_delivery() : std::nullopt;
   if (!dropped) return false;
   (void)waiter_.downstream().finish();
@@ -94,7 +95,7 @@ bool Load::start_over() {
   return true;
 }
 
-bool Load::absorb(const Error& error) {
+bool LoadAttempt::absorb(const Error& error) {
   Restarts& restarts = memory_.restarts;
   if (!intake_->holds_back_log()) {
     if (restarts.absorb_refusal(waiter_.downstream(), error)) return true;
@@ -106,11 +107,11 @@ bool Load::absorb(const Error& error) {
   return true;
 }
 
-void Load::prepare_restart() {
+void LoadAttempt::prepare_restart() {
   if (files_) files_->remember_handles();
 }
 
-void Load::report_mistakes() const {
+void LoadAttempt::report_mistakes() const {
   if (options_.filter) options_.filter->report_mistakes(common_.reporter);
   if (options_.program.jq) options_.program.jq->report_mistakes(common_.reporter);
   target_.shaper()->times().report();

@@ -18,10 +18,10 @@ class LoadObserver {
   virtual void on_topic(const TopicInfo& /*topic*/) {}
   /// For each name in the header of a table.
   virtual void on_column(const std::string& /*name*/) {}
-  // As those of TextTaker.
+  // As those of TextSink.
   virtual void inspect(const std::string& /*path*/, std::string_view /*start*/) {}
   [[nodiscard]] virtual std::string rerun_hint(const TrackedFile& /*file*/,
-                                               const TextTaker::OptionChanges& /*changes*/) {
+                                               const TextSink::OptionChanges& /*changes*/) {
     return {};
   }
   /// The errno with which --report has failed to write, or 0.

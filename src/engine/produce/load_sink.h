@@ -1,6 +1,6 @@
 #pragma once
 /// Where the records of produce go once they are parsed and selected: straight to the producer
-/// (DirectIntake), or to a program (ProgramIntake). With --resume, an intake uses up one record
+/// (DirectLoadSink), or to a program (ProgramLoadSink). With --resume, an intake uses up one record
 /// number for each record or dead letter that it takes.
 
 #include <optional>
@@ -16,21 +16,22 @@ class FileLoader;
 
 /// For one thread. A false or nullopt from a function that sends means that the Downstream has
 /// failed. `now` is when the text was read.
-class Intake {
+class LoadSink {
  public:
-  virtual ~Intake() = default;
+  virtual ~LoadSink() = default;
 
   /// After LoadTarget::open(). Calls LoadTarget::begin_numbering(). `files` is null for a stream.
   [[nodiscard]] virtual Result<void> start(FileLoader* files) = 0;
-  virtual void begin_file(const InputFile& file, TextTaker::Purpose purpose) = 0;
+  virtual void begin_file(const InputFile& file, TextSink::Purpose purpose) = 0;
 
-  /// Prepares the record that was read from `text`. False if it has gone to the Rejects instead.
+  /// Prepares the record that was read from `text`. False if it has gone to the BadRecordHandler
+  /// instead.
   [[nodiscard]] virtual Result<bool> admit(const ParsedRecord& parsed, ProducerRecord& record,
                                            std::string_view text) = 0;
   /// After that has returned true.
   [[nodiscard]] virtual bool send(const ParsedRecord& parsed, ProducerRecord& record,
                                   TimestampMs now) = 0;
-  [[nodiscard]] virtual Result<bool> send_letter(const Rejects::Letter& letter) = 0;
+  [[nodiscard]] virtual Result<bool> send_letter(const BadRecordHandler::Letter& letter) = 0;
 
   /// The longest line that needs no admit(); nullopt if each one does.
   [[nodiscard]] virtual std::optional<std::size_t> line_bytes_max() const = 0;
@@ -51,7 +52,7 @@ class Intake {
   /// Forgets the last `records`, which are of that log. False if the target has some of them.
   [[nodiscard]] virtual bool roll_back(std::int64_t records, const std::string& log) = 0;
 
-  /// As TextTaker::program_failure().
+  /// As TextSink::program_failure().
   [[nodiscard]] virtual std::optional<Error> program_failure() { return std::nullopt; }
   /// Whether another attempt must go on without the log on which the program has failed.
   [[nodiscard]] virtual bool holds_back_log() const { return false; }

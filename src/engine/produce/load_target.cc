@@ -5,7 +5,8 @@
 namespace spool {
 
 LoadTarget::LoadTarget(Backend& backend, Producer& producer, schema::Serdes serdes,
-                       const ProduceOptions& options, const Common& common, LoadObserver& observer)
+                       const ProduceOptions& options, const EngineContext& common,
+                       LoadObserver& observer)
     : backend_(backend),
       producer_(producer),
       options_(options),

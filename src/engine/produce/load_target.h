@@ -16,7 +16,7 @@ namespace spool {
 class LoadTarget {
  public:
   LoadTarget(Backend& backend, Producer& producer, schema::Serdes serdes,
-             const ProduceOptions& options, const Common& common, LoadObserver& observer);
+             const ProduceOptions& options, const EngineContext& common, LoadObserver& observer);
 
   /// Opens the topics that the command line names.
   [[nodiscard]] Result<void> open();
@@ -35,7 +35,7 @@ class LoadTarget {
 
   // Set by begin_numbering().
   std::optional<RecordNumbers> numbers;
-  std::optional<RetentionTally> retention;
+  std::optional<RetentionValidator> retention;
 
  private:
   Backend& backend_;

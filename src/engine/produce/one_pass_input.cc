@@ -20,19 +20,19 @@ constexpr std::size_t kBufferKeep = std::size_t{1} << 20;
 
 }  // namespace
 
-bool StreamInput::pipes_open_input() const {
+bool OnePassInput::pipes_open_input() const {
   return options_.piped && !options_.live_pipe && !options_.producer.transactional &&
          (options_.files.empty() || options_.files == std::vector<std::string>{"-"}) &&
          !input_.reads_file();
 }
 
-std::string StreamInput::following_hint() const {
+std::string OnePassInput::following_hint() const {
   return fmt::format("with -f{}, results are stored as input arrives, and totals are per run",
                      options_.files.empty() ? "" : " in place of '-'");
 }
 
 /// A terminal gives one line to each read. One that it has cut is a bad record.
-Result<void> StreamInput::drop_cut_line(std::size_t from) {
+Result<void> OnePassInput::drop_cut_line(std::size_t from) {
   termios mode{};
   if (buffer_.size() - from != kTerminalLineMax + 1 || !input_.name().empty() ||
       ::tcgetattr(STDIN_FILENO, &mode) != 0 || (mode.c_lflag & ICANON) == 0)
@@ -46,16 +46,16 @@ Result<void> StreamInput::drop_cut_line(std::size_t from) {
 }
 
 /// Copies input to stdout. If that fails, this input is still stored, but no more is read.
-void StreamInput::tee(std::string_view text) {
+void OnePassInput::tee(std::string_view text) {
   if (!options_.tee || text.empty() || write_shown(text)) return;
   waiter_.note_output_problem(errno);
   tee_lost_ = text.size();
 }
 
 /// Takes the records in the first `bytes` of the buffer.
-Result<bool> StreamInput::take_buffer(std::size_t bytes, bool eof) {
+Result<bool> OnePassInput::take_buffer(std::size_t bytes, bool eof) {
   buffer_.make_room(JsonRecordParser::kPadding);
-  TextTaker::Taken taken;
+  TextSink::ParseProgress taken;
   auto goes_on = loader_.take_text(buffer_.text().substr(0, bytes), eof, taken);
   buffer_.consume_front(taken.used);
   if (buffer_.empty()) buffer_.shrink(kBufferKeep);
@@ -63,7 +63,7 @@ Result<bool> StreamInput::take_buffer(std::size_t bytes, bool eof) {
 }
 
 /// With -f and --record-start, a pause completes the lines that wait.
-Result<bool> StreamInput::wait_for_text() {
+Result<bool> OnePassInput::wait_for_text() {
   if (input_.readable_now()) return true;
   if (const std::size_t lines = options_.live_pipe ? buffer_.text().rfind('\n') + 1 : 0;
       lines > 0) {
@@ -80,7 +80,7 @@ Result<bool> StreamInput::wait_for_text() {
 }
 
 /// Stores part of a large file of plain lines on two threads. False if it stored nothing.
-bool StreamInput::feed() {
+bool OnePassInput::feed() {
   if (options_.tee || !decoder_.text().passes_unchanged()) return false;
   if (feed_pause_ > 0) {
     --feed_pause_;
@@ -95,7 +95,7 @@ bool StreamInput::feed() {
 }
 
 /// After a read, which has added the buffer's bytes from that one on.
-Result<bool> StreamInput::take_fresh(std::size_t from, bool eof) {
+Result<bool> OnePassInput::take_fresh(std::size_t from, bool eof) {
   TRY(drop_cut_line(from));
   const std::string_view fresh = buffer_.text().substr(from);
   if (!fresh.empty() && !std::exchange(inspected_, true)) loader_.inspect(input_.name(), fresh);
@@ -118,7 +118,7 @@ Result<bool> StreamInput::take_fresh(std::size_t from, bool eof) {
 }
 
 /// Takes what the pipe holds now, which spool would have read before the signal but for its pause.
-Result<void> StreamInput::take_rest_of_pipe() {
+Result<void> OnePassInput::take_rest_of_pipe() {
   const std::size_t before = buffer_.size();
   const std::size_t bytes = input_.left_in_pipe();
   if (bytes == 0) return {};
@@ -128,7 +128,7 @@ Result<void> StreamInput::take_rest_of_pipe() {
   return {};
 }
 
-Result<bool> StreamInput::read_file() {
+Result<bool> OnePassInput::read_file() {
   InputFile file{input_.name(), {}};
   if (options_.shape.inherits_times) file.modified = modification_time(file.name);
   loader_.begin_input(file.name, file);
@@ -157,7 +157,7 @@ Result<bool> StreamInput::read_file() {
   }
 }
 
-Result<void> StreamInput::read_all() {
+Result<void> OnePassInput::read_all() {
   for (;;) {
     TRY_ASSIGN(const bool goes_on, read_file());
     if (!goes_on) return {};
@@ -166,7 +166,7 @@ Result<void> StreamInput::read_all() {
   }
 }
 
-Result<void> StreamInput::run() {
+Result<void> OnePassInput::run() {
   TRY(input_.open_next());
   if (!options_.piped && options_.framing.mode == FramingOptions::Mode::kWhole &&
       input_.size_hint() > 0)
@@ -183,7 +183,7 @@ Result<void> StreamInput::run() {
   return read;
 }
 
-std::int64_t StreamInput::count_rest() {
+std::int64_t OnePassInput::count_rest() {
   if (buffer_.empty() || loader_.count_reached()) return 0;
   framer_.on_skip = nullptr;
   std::int64_t rest = 0;

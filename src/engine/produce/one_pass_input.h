@@ -12,10 +12,10 @@
 namespace spool {
 
 /// For one thread. Borrows everything.
-class StreamInput {
+class OnePassInput {
  public:
-  StreamInput(Input& input, Framer& framer, RecordLoader& loader, InputWaiter& waiter,
-              const ProduceOptions& options, const Reporter& reporter)
+  OnePassInput(Input& input, Framer& framer, RecordLoader& loader, InputWaiter& waiter,
+               const ProduceOptions& options, const Reporter& reporter)
       : input_(input),
         framer_(framer),
         loader_(loader),

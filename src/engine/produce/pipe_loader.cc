@@ -4,7 +4,7 @@
 
 namespace spool {
 
-PipeLoader::PipeLoader(const Parts& parts, ProgramIntake& command)
+PipeLoader::PipeLoader(const Parts& parts, ProgramLoadSink& command)
     : RecordLoader(parts),
       command_(command),
       gets_all_(!options_.program.batched &&
@@ -54,7 +54,7 @@ std::optional<LineSpan> PipeLoader::feed(std::string_view text, std::size_t line
 }
 
 /// --skip-lines. False if the text ends before the last of them.
-Result<bool> PipeLoader::skip_first_lines(std::string_view text, bool eof, Taken& taken) {
+Result<bool> PipeLoader::skip_first_lines(std::string_view text, bool eof, ParseProgress& taken) {
   const std::int64_t skip_lines = purpose_ == Purpose::kArchive ? 0 : options_.framing.skip_lines;
   for (ParsedRecord none; framer_.position().first < skip_lines;) {
     TRY_ASSIGN(const Framer::Step step, framer_.next(text.substr(taken.used), eof, none));
@@ -67,7 +67,7 @@ Result<bool> PipeLoader::skip_first_lines(std::string_view text, bool eof, Taken
   return true;
 }
 
-Result<bool> PipeLoader::take_records(std::string_view text, bool eof, Taken& taken) {
+Result<bool> PipeLoader::take_records(std::string_view text, bool eof, ParseProgress& taken) {
   if (purpose_ == Purpose::kSkip) return RecordLoader::take_records(text, eof, taken);
   TRY_ASSIGN(const bool skipped, skip_first_lines(text, eof, taken));
   if (!skipped) return true;

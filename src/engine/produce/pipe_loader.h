@@ -13,7 +13,7 @@ namespace spool {
 class PipeLoader final : public RecordLoader {
  public:
   /// `command` is Parts::intake.
-  PipeLoader(const Parts& parts, ProgramIntake& command);
+  PipeLoader(const Parts& parts, ProgramLoadSink& command);
 
   void begin_input(const std::string& path, const InputFile& file, Purpose purpose) override;
   /// As in `yes | head`, a command that has had enough ends an endless input.
@@ -27,12 +27,13 @@ class PipeLoader final : public RecordLoader {
   bool roll_back(const TrackedFile& file) override;
 
  private:
-  Result<bool> take_records(std::string_view text, bool eof, Taken& taken) override;
-  [[nodiscard]] Result<bool> skip_first_lines(std::string_view text, bool eof, Taken& taken);
+  Result<bool> take_records(std::string_view text, bool eof, ParseProgress& taken) override;
+  [[nodiscard]] Result<bool> skip_first_lines(std::string_view text, bool eof,
+                                              ParseProgress& taken);
   [[nodiscard]] std::optional<LineSpan> feed(std::string_view text, std::size_t line_max, bool eof);
   [[nodiscard]] std::optional<LineSpan> feed_joined(std::string_view text, bool eof);
 
-  ProgramIntake& command_;
+  ProgramLoadSink& command_;
   const std::size_t line_bytes_max_ = *command_.line_bytes_max();
   const bool gets_all_;  ///< one run gets the input up to its end, so a line may have any length
   std::optional<Regex> record_start_;

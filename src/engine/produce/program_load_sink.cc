@@ -26,23 +26,23 @@ std::string_view text_for_program(const FramingOptions& framing, const Framer& f
 
 }  // namespace
 
-Result<void> ProgramIntake::start(FileLoader* files) {
+Result<void> ProgramLoadSink::start(FileLoader* files) {
   files_ = files;
   target_.attach(framer_.csv(), false);
   // With --dead-letter, a failure that stops the program is not that of one record or file.
   if ((options_.follow || options_.framing.on_bad == FramingOptions::OnBad::kSkip) &&
       !options_.files.empty() && !options_.names_one_file() && !options_.dead_letter &&
       !options_.producer.transactional && !common_.account->strict() && !memory_.failure)
-    program_.on_failed_file = std::bind_front(&ProgramIntake::on_failed_file, this);
+    program_.on_failed_file = std::bind_front(&ProgramLoadSink::on_failed_file, this);
   program_.input().has_any_topic = true;
-  const ProgramStage::Partition all{{*options_.topic, PartitionId(0)},
-                                    std::nullopt,
-                                    {&target_.topic(), ResultRoute::Copies::kKeepPartition}};
-  ProgramStage::Job job{rules_.make(), {all}, target_.dead_letters()};
+  const ProgramDriver::Partition all{{*options_.topic, PartitionId(0)},
+                                     std::nullopt,
+                                     {&target_.topic(), ResultRoute::Copies::kKeepPartition}};
+  ProgramDriver::Job job{rules_.make(), {all}, target_.dead_letters()};
   if (options_.program.bad_records.skips(RecordFault::kRefused))
     job.skip_note = [file = program_.resume_file()](std::int32_t source) {
-      return LoadNotes::doubt_note(file->source(source).at.partition.value(),
-                                   Doubt::kSkippedRecord);
+      return FileCheckpoint::doubt_note(file->source(source).at.partition.value(),
+                                        KeepReason::kSkippedRecord);
     };
   if (options_.piped) {
     // The output of a batch is parsed twice.
@@ -58,32 +58,32 @@ Result<void> ProgramIntake::start(FileLoader* files) {
   }
   TRY(restarts_.counting(target_.producer(), *common_.account,
                          [&] { return program_.start(std::move(job)); }));
-  target_.begin_numbering(std::bind_front(&ProgramStage::processed, &program_));
+  target_.begin_numbering(std::bind_front(&ProgramDriver::processed, &program_));
   if (memory_.failure) program_.leave_unfinished();
   return {};
 }
 
-void ProgramIntake::begin_file(const InputFile& file, TextTaker::Purpose purpose) {
+void ProgramLoadSink::begin_file(const InputFile& file, TextSink::Purpose purpose) {
   file_ = std::make_shared<InputFile>(file);
-  is_archive_ = purpose == TextTaker::Purpose::kArchive;
+  is_archive_ = purpose == TextSink::Purpose::kArchive;
 }
 
-Result<bool> ProgramIntake::admit(const ParsedRecord& /*parsed*/, ProducerRecord& record,
-                                  std::string_view /*text*/) {
+Result<bool> ProgramLoadSink::admit(const ParsedRecord& /*parsed*/, ProducerRecord& record,
+                                    std::string_view /*text*/) {
   const Error* const refusal = rejects_.broker_refusal();
   if (refusal == nullptr) return true;
   TRY(rejects_.refuse(record, *refusal, true));
   return false;
 }
 
-InputSource ProgramIntake::next_source(std::int64_t line) {
+InputSource ProgramLoadSink::next_source(std::int64_t line) {
   const auto [source, number] =
       target_.numbers ? target_.numbers->upcoming() : std::pair(-1, Offset(taken()));
   return {{source, number}, file_, line};
 }
 
-bool ProgramIntake::add(const ProducerRecord& record, std::optional<PartitionId> partition,
-                        const Failure* rejected) {
+bool ProgramLoadSink::add(const ProducerRecord& record, std::optional<PartitionId> partition,
+                          const Failure* rejected) {
   const InputQueue::Partition& all = program_.input()[0];
   headers_.assign(record.headers.begin(), record.headers.end());
   const RecordView stored{all.end, record.timestamp, record.key, record.value, &headers_};
@@ -94,7 +94,8 @@ bool ProgramIntake::add(const ProducerRecord& record, std::optional<PartitionId>
   return added;
 }
 
-bool ProgramIntake::send(const ParsedRecord& parsed, ProducerRecord& record, TimestampMs /*now*/) {
+bool ProgramLoadSink::send(const ParsedRecord& parsed, ProducerRecord& record,
+                           TimestampMs /*now*/) {
   if (options_.program.jq) target_.shaper()->apply_given(record, file_->name);
   if (splits_input_ && framer_.position().second > 0) {
     splits_input_ = false;
@@ -118,7 +119,7 @@ bool ProgramIntake::send(const ParsedRecord& parsed, ProducerRecord& record, Tim
   return added;
 }
 
-Result<bool> ProgramIntake::send_letter(const Rejects::Letter& letter) {
+Result<bool> ProgramLoadSink::send_letter(const BadRecordHandler::Letter& letter) {
   Failure failure{.text = letter.why.message(), .truncated = letter.truncated};
   // The stage names the place by itself.
   if (const std::string place = framer_.place() + ": "; failure.text.starts_with(place))
@@ -126,26 +127,26 @@ Result<bool> ProgramIntake::send_letter(const Rejects::Letter& letter) {
   return add({SystemClock().now(), std::nullopt, letter.text, {}}, std::nullopt, &failure);
 }
 
-LineSpan ProgramIntake::counted(LineSpan lines) {
+LineSpan ProgramLoadSink::counted(LineSpan lines) {
   if (target_.numbers) target_.numbers->advance(lines.count);
   count(lines.count);
   return lines;
 }
 
-std::optional<LineSpan> ProgramIntake::send_lines(std::string_view text, TimestampMs now) {
+std::optional<LineSpan> ProgramLoadSink::send_lines(std::string_view text, TimestampMs now) {
   return send_lines(text, line_bytes_max_, now);
 }
 
-std::optional<LineSpan> ProgramIntake::send_lines(std::string_view text, std::size_t line_max,
-                                                  TimestampMs now) {
+std::optional<LineSpan> ProgramLoadSink::send_lines(std::string_view text, std::size_t line_max,
+                                                    TimestampMs now) {
   const auto lines = program_.add_lines(text, line_max, options_.shape.timestamp.value_or(now),
                                         next_source(framer_.position().first + 1));
   if (!lines) return std::nullopt;
   return counted(*lines);
 }
 
-std::optional<LineSpan> ProgramIntake::send_joined(std::string_view text, std::int64_t lines,
-                                                   TimestampMs now) {
+std::optional<LineSpan> ProgramLoadSink::send_joined(std::string_view text, std::int64_t lines,
+                                                     TimestampMs now) {
   // A batch counts it as one record, which has the position of its last line.
   InputSource source = next_source(framer_.position().first + 1);
   source.origin.offset = source.origin.offset + (lines - 1);
@@ -159,26 +160,26 @@ std::optional<LineSpan> ProgramIntake::send_joined(std::string_view text, std::i
   return counted({text.size(), lines});
 }
 
-std::optional<LineSpan> ProgramIntake::send_unended(std::string_view text, bool goes_on) {
+std::optional<LineSpan> ProgramLoadSink::send_unended(std::string_view text, bool goes_on) {
   if (!program_.add_unended(text, goes_on, next_source(framer_.position().first + 1)))
     return std::nullopt;
   return counted({text.size(), goes_on ? 0 : 1});
 }
 
-bool ProgramIntake::roll_back(std::int64_t records, const std::string& log) {
+bool ProgramLoadSink::roll_back(std::int64_t records, const std::string& log) {
   if (!program_.roll_back(target_.numbers->deferred, log)) return false;
   count(-records);
   rejects_.count_stored(true);
   return true;
 }
 
-std::optional<Error> ProgramIntake::program_failure() {
+std::optional<Error> ProgramLoadSink::program_failure() {
   if (!program_.program_failed() || pending_signal() != 0) return std::nullopt;
   return program_.failure();
 }
 
 /// With a resume file the reader's position has to go back, which takes another attempt.
-bool ProgramIntake::on_failed_file(const InputFile& file, const Error& why) {
+bool ProgramLoadSink::on_failed_file(const InputFile& file, const Error& why) {
   if (memory_.failed_file != Errc::kCancelled) memory_.failed_file = why.code;
   holds_back_log_ = options_.resume.has_value();
   if (holds_back_log_ &&
@@ -193,7 +194,7 @@ bool ProgramIntake::on_failed_file(const InputFile& file, const Error& why) {
   return common_.account->skip_file(std::move(told), {}) && !holds_back_log_;
 }
 
-bool ProgramIntake::must_catch_up(const Error& error) {
+bool ProgramLoadSink::must_catch_up(const Error& error) {
   if (options_.deliveries || options_.cursor || memory_.failure || pending_signal() != 0)
     return false;
   if (program_.stopped_within_file() ||

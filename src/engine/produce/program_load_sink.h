@@ -1,5 +1,5 @@
 #pragma once
-/// The Intake with --exec, --pipe or --jq: it gives the records to a ProgramStage, as one
+/// The LoadSink with --exec, --pipe or --jq: it gives the records to a ProgramDriver, as one
 /// partition. If the program fails on one of several logs, it lets the others go on.
 
 #include <memory>
@@ -14,19 +14,19 @@
 namespace spool {
 
 /// Borrows everything.
-class ProgramIntake final : public Intake {
+class ProgramLoadSink final : public LoadSink {
  public:
   /// What outlasts a restart of the command.
-  struct Memory {
+  struct RestartState {
     /// The last attempt reads up to the record that has failed, so that the checkpoint is exactly
     /// there, and the file may be corrected from there on.
     std::optional<Error> failure;
     std::optional<Errc> failed_file;       ///< how the program failed on one, while others went on
-    std::set<std::string> started_within;  ///< for ResultRules
+    std::set<std::string> started_within;  ///< for ResultHooks
   };
-  ProgramIntake(ProgramStage& program, Framer& framer, LoadTarget& target, Rejects& rejects,
-                Memory& memory, Restarts& restarts, const ProduceOptions& options,
-                const Common& common)
+  ProgramLoadSink(ProgramDriver& program, Framer& framer, LoadTarget& target,
+                  BadRecordHandler& rejects, RestartState& memory, Restarts& restarts,
+                  const ProduceOptions& options, const EngineContext& common)
       : program_(program),
         framer_(framer),
         target_(target),
@@ -40,10 +40,10 @@ class ProgramIntake final : public Intake {
   Result<bool> admit(const ParsedRecord& parsed, ProducerRecord& record,
                      std::string_view text) override;
   bool send(const ParsedRecord& parsed, ProducerRecord& record, TimestampMs now) override;
-  Result<bool> send_letter(const Rejects::Letter& letter) override;
+  Result<bool> send_letter(const BadRecordHandler::Letter& letter) override;
   std::optional<LineSpan> send_lines(std::string_view text, TimestampMs now) override;
   bool roll_back(std::int64_t records, const std::string& log) override;
-  void begin_file(const InputFile& file, TextTaker::Purpose purpose) override;
+  void begin_file(const InputFile& file, TextSink::Purpose purpose) override;
   std::optional<std::size_t> line_bytes_max() const override { return line_bytes_max_; }
   void begin_deferring() override { program_.defer_to(target_.numbers->deferred); }
   Result<void> drain() override { return program_.drain(); }
@@ -57,9 +57,9 @@ class ProgramIntake final : public Intake {
   /// So many lines as one record of a --batch.
   [[nodiscard]] std::optional<LineSpan> send_joined(std::string_view text, std::int64_t lines,
                                                     TimestampMs now);
-  /// As ProgramStage::add_unended().
+  /// As ProgramDriver::add_unended().
   [[nodiscard]] std::optional<LineSpan> send_unended(std::string_view text, bool goes_on);
-  [[nodiscard]] ProgramStage& program() const { return program_; }
+  [[nodiscard]] ProgramDriver& program() const { return program_; }
   [[nodiscard]] InputFile& file() const { return *file_; }
 
  private:
@@ -69,16 +69,16 @@ class ProgramIntake final : public Intake {
   [[nodiscard]] LineSpan counted(LineSpan lines);
   [[nodiscard]] bool on_failed_file(const InputFile& file, const Error& why);
 
-  ProgramStage& program_;
+  ProgramDriver& program_;
   Framer& framer_;
   LoadTarget& target_;
-  Rejects& rejects_;
-  Memory& memory_;
+  BadRecordHandler& rejects_;
+  RestartState& memory_;
   Restarts& restarts_;
   const ProduceOptions& options_;
-  const Common& common_;
+  const EngineContext& common_;
   const std::size_t line_bytes_max_ = options_.of_input().framing.record_bytes_max;
-  ResultRules rules_{program_, target_, memory_.started_within, options_, common_};
+  ResultHooks rules_{program_, target_, memory_.started_within, options_, common_};
   std::shared_ptr<InputFile> file_ = std::make_shared<InputFile>();  ///< of the next record
   bool is_archive_ = false;
   FileLoader* files_ = nullptr;

@@ -74,7 +74,7 @@ void RecordLoader::warn_about(const ParsedRecord& parsed) {
   if (const auto* json = framer_.json(); json != nullptr && !json->warning().empty())
     common_.reporter.report(json->diagnostic(framer_.place()));
   if (framer_.json() != nullptr && !options_.program.exec && framer_.json()->drops_field())
-    rejects_.cast_doubt(Doubt::kDroppedField);
+    rejects_.cast_doubt(KeepReason::kDroppedField);
   if (options_.shape.timestamp_from || options_.shape.timestamp_format) return;
   const std::int64_t ms =
       parsed.timestamp && !options_.shape.timestamp ? parsed.timestamp->value() : 0;
@@ -91,7 +91,7 @@ Result<bool> RecordLoader::reject(const Error& why) {
   return true;
 }
 
-Result<bool> RecordLoader::send_letter(Rejects::Letter letter) {
+Result<bool> RecordLoader::send_letter(BadRecordHandler::Letter letter) {
   TRY(stop_if_caught_up());
   TRY(rejects_.finish_letter(letter));
   return intake_.send_letter(letter);
@@ -105,7 +105,7 @@ Result<bool> RecordLoader::passes_filter(const ParsedRecord& parsed, ProducerRec
                            evidence_.get()));
   if (verdict == InputFilter::Verdict::kWanted) return true;
   if (verdict == InputFilter::Verdict::kFilteredInDoubt)
-    rejects_.cast_doubt(Doubt::kMistypedFilter);
+    rejects_.cast_doubt(KeepReason::kMistypedFilter);
   ++filtered_;
   common_.account->take();
   common_.account->filter();
@@ -158,11 +158,11 @@ Result<bool> RecordLoader::take_record(const ParsedRecord& parsed, std::string_v
 }
 
 /// `text` is what the step has consumed. Each kind of step that stores or explains it counts it in
-/// Taken::accounted.
+/// ParseProgress::accounted.
 [[gnu::always_inline]] inline Result<bool> RecordLoader::take_step(const Framer::Step& step,
                                                                    std::string_view text,
                                                                    const ParsedRecord& record,
-                                                                   Taken& taken) {
+                                                                   ParseProgress& taken) {
   bool goes_on = true;
   std::size_t accounted = 0;
   bool settles = !text.empty();
@@ -177,7 +177,7 @@ Result<bool> RecordLoader::take_record(const ParsedRecord& parsed, std::string_v
   if (rejects_.has_letter()) {
     rejects_.add_text(text);
     if (framer_.at_record() || step.got == Framer::Got::kEnd) {
-      Rejects::Letter letter = rejects_.take_letter();
+      BadRecordHandler::Letter letter = rejects_.take_letter();
       accounted = letter.bytes;
       settles = true;
       TRY_ASSIGN(const bool is_unseen,
@@ -196,7 +196,7 @@ Result<bool> RecordLoader::take_record(const ParsedRecord& parsed, std::string_v
   return goes_on;
 }
 
-Result<bool> RecordLoader::take_next(std::string_view text, bool eof, Taken& taken) {
+Result<bool> RecordLoader::take_next(std::string_view text, bool eof, ParseProgress& taken) {
   ParsedRecord record;
   TRY_ASSIGN(const Framer::Step step, framer_.next(text, eof, record));
   return take_step(step, text.substr(0, step.consumed), record, taken);
@@ -209,7 +209,7 @@ bool RecordLoader::at_plain_lines() const {
 }
 
 /// Sends lines a batch at a time. The framer handles whatever this leaves in the buffer.
-bool RecordLoader::take_plain_lines(std::string_view text, Taken& taken) {
+bool RecordLoader::take_plain_lines(std::string_view text, ParseProgress& taken) {
   for (;;) {
     const auto sent = intake_.send_lines(text.substr(taken.used), now_);
     if (!sent || sent->count == 0) return sent.has_value();
@@ -236,7 +236,7 @@ std::optional<std::int64_t> RecordLoader::take_in_bulk(Input& input, Buffer& buf
   return records;
 }
 
-Result<bool> RecordLoader::take_records(std::string_view text, bool eof, Taken& taken) {
+Result<bool> RecordLoader::take_records(std::string_view text, bool eof, ParseProgress& taken) {
   if (at_plain_lines() && !take_plain_lines(text, taken)) return false;
   if (taken.partial) return true;
   ParsedRecord record;
@@ -254,20 +254,20 @@ Result<bool> RecordLoader::take_records(std::string_view text, bool eof, Taken& 
   }
 }
 
-Result<bool> RecordLoader::take_text(std::string_view text, bool eof, Taken& taken) {
+Result<bool> RecordLoader::take_text(std::string_view text, bool eof, ParseProgress& taken) {
   now_ = SystemClock().now();
   target_.producer().follow_partitions();
   return take_records(text, eof, taken);
 }
 
-Result<bool> RecordLoader::take(std::string_view text, bool eof, Taken& taken) {
+Result<bool> RecordLoader::take(std::string_view text, bool eof, ParseProgress& taken) {
   // A delivery and a run of --pipe have no checkpoint within them, nor has skipped text.
   if (!options_.deliveries && !options_.piped && purpose_ != Purpose::kSkip &&
       stops_for_partitions())
     return false;
   const auto goes_on = take_text(text, eof, taken);
-  if (framer_.take_risky_guess()) rejects_.cast_doubt(Doubt::kGuessedForm);
-  taken.doubt = std::exchange(rejects_.doubt, Doubt::kNone);
+  if (framer_.take_risky_guess()) rejects_.cast_doubt(KeepReason::kGuessedForm);
+  taken.doubt = std::exchange(rejects_.doubt, KeepReason::kNone);
   TRY(goes_on);
   if (taken.used > 0) waiter_.note_input();
   waiter_.downstream().poll();
@@ -316,12 +316,12 @@ void RecordLoader::begin_delivery(const TrackedFile& file, bool defers) {
   intake_.begin_deferring();
 }
 
-Result<TextTaker::Yield> RecordLoader::end_delivery() {
+Result<TextSink::LoadStats> RecordLoader::end_delivery() {
   TRY(intake_.drain());
   return target_.retention->yield();
 }
 
-TextTaker::Expressions RecordLoader::expressions() {
+TextSink::Expressions RecordLoader::expressions() {
   const FieldNotice* const notice = options_.program.notice.get();
   if (notice == nullptr) return {.are_new = true};
   return {notice->needed(), notice->lacks_variable() && (options_.filter || options_.program.jq),

@@ -1,6 +1,6 @@
 #pragma once
 /// Makes records of the text of produce, wherever that comes from. It asks the Framer for each
-/// record, applies -c, the filters and --rate, and gives it to the Intake. Plain lines go in
+/// record, applies -c, the filters and --rate, and gives it to the LoadSink. Plain lines go in
 /// blocks.
 
 #include <optional>
@@ -14,19 +14,19 @@
 namespace spool {
 
 /// For one thread. A function that takes text returns false if the load is to stop.
-class RecordLoader : public TextTaker {
+class RecordLoader : public TextSink {
  public:
   /// Borrows all of it.
   struct Parts {
     Framer& framer;
-    Intake& intake;
-    Rejects& rejects;
+    LoadSink& intake;
+    BadRecordHandler& rejects;
     LoadTarget& target;
     InputWaiter& waiter;
     Restarts& restarts;
     LoadObserver& observer;
     const ProduceOptions& options;
-    const Common& common;
+    const EngineContext& common;
   };
   explicit RecordLoader(const Parts& parts);
 
@@ -41,7 +41,7 @@ class RecordLoader : public TextTaker {
                            Purpose purpose = Purpose::kLoad);
   /// Takes the records that `text` holds. JsonRecordParser::kPadding bytes after it must be
   /// readable.
-  [[nodiscard]] Result<bool> take_text(std::string_view text, bool eof, Taken& taken);
+  [[nodiscard]] Result<bool> take_text(std::string_view text, bool eof, ParseProgress& taken);
   /// Takes the records that stand on the command line.
   [[nodiscard]] Result<void> take_given();
   /// For a line that the framer must not see.
@@ -52,17 +52,17 @@ class RecordLoader : public TextTaker {
   [[nodiscard]] virtual bool has_had_enough() const { return false; }
 
   void begin_file(const TrackedFile& file, Purpose purpose) override;
-  LogTimes& log_times() override { return target_.shaper()->times().logs; }
+  LastEventTimes& log_times() override { return target_.shaper()->times().logs; }
   void inspect(const std::string& path, std::string_view start) override {
     observer_.inspect(path, start);
   }
-  Result<bool> take(std::string_view text, bool eof, Taken& taken) override;
+  Result<bool> take(std::string_view text, bool eof, ParseProgress& taken) override;
   void begin_run(const std::string& /*dialect*/) override {}
   bool end_run(const Result<void>& /*read*/, std::string& /*dialect*/) override { return true; }
   void begin_delivery(const TrackedFile& file, bool defers) override;
-  Result<Yield> end_delivery() override;
+  Result<LoadStats> end_delivery() override;
   bool roll_back(const TrackedFile& file) override;
-  Risk retention_risk(const Yield& stored) override { return target_.retention->risk(stored); }
+  Risk retention_risk(const LoadStats& stored) override { return target_.retention->risk(stored); }
   std::string rerun_hint(const TrackedFile& file, OptionChanges changes) override {
     return observer_.rerun_hint(file, changes);
   }
@@ -81,9 +81,10 @@ class RecordLoader : public TextTaker {
 
  protected:
   /// The work of take_text().
-  [[nodiscard]] virtual Result<bool> take_records(std::string_view text, bool eof, Taken& taken);
+  [[nodiscard]] virtual Result<bool> take_records(std::string_view text, bool eof,
+                                                  ParseProgress& taken);
   /// Takes what the framer finds at the front of `text`.
-  [[nodiscard]] Result<bool> take_next(std::string_view text, bool eof, Taken& taken);
+  [[nodiscard]] Result<bool> take_next(std::string_view text, bool eof, ParseProgress& taken);
   // For an input that repeats records. False drops one, or text that is no record.
   [[nodiscard]] virtual Result<bool> is_new(const ParsedRecord& /*parsed*/) { return true; }
   [[nodiscard]] virtual Result<bool> is_new_text(std::string_view /*text*/) { return true; }
@@ -99,7 +100,7 @@ class RecordLoader : public TextTaker {
   [[nodiscard]] bool stops_for_partitions();
 
   Framer& framer_;
-  Rejects& rejects_;
+  BadRecordHandler& rejects_;
   LoadTarget& target_;
   InputWaiter& waiter_;
   const ProduceOptions& options_;
@@ -111,21 +112,21 @@ class RecordLoader : public TextTaker {
     return only_catches_up_ || purpose_ == Purpose::kCatchUp;
   }
   [[nodiscard]] bool at_plain_lines() const;
-  [[nodiscard]] bool take_plain_lines(std::string_view text, Taken& taken);
+  [[nodiscard]] bool take_plain_lines(std::string_view text, ParseProgress& taken);
   [[nodiscard]] Result<bool> take_step(const Framer::Step& step, std::string_view text,
-                                       const ParsedRecord& record, Taken& taken);
+                                       const ParsedRecord& record, ParseProgress& taken);
   [[nodiscard]] Result<bool> take_record(const ParsedRecord& parsed, std::string_view text = {});
   [[nodiscard]] Result<bool> passes_filter(const ParsedRecord& parsed, ProducerRecord record);
   [[nodiscard]] Result<bool> send(const ParsedRecord& parsed, ProducerRecord& record,
                                   std::string_view text);
   [[nodiscard]] Result<bool> reject(const Error& why);
-  [[nodiscard]] Result<bool> send_letter(Rejects::Letter letter);
+  [[nodiscard]] Result<bool> send_letter(BadRecordHandler::Letter letter);
   void warn_about(const ParsedRecord& parsed);
 
-  Intake& intake_;
+  LoadSink& intake_;
   Restarts& restarts_;
   LoadObserver& observer_;
-  const Common& common_;
+  const EngineContext& common_;
   std::optional<InputFilter> filter_;
   std::string file_name_;
   std::shared_ptr<FieldEvidence> evidence_;  ///< of the present file, if that has one

@@ -44,12 +44,12 @@ bool is_table_name(const std::string& path) {
 }
 
 /// Those that follow from the options alone.
-ProgramRules fixed_rules(const ProduceOptions& options) {
-  ProgramRules rules{.options = options.program,
-                     .follows = options.follow || options.live_pipe,
-                     .is_live = options.follow || options.files.empty(),
-                     .cuts_runs = options.live_pipe,
-                     .delimiter = options.program_delimiter};
+RunnerOptions fixed_rules(const ProduceOptions& options) {
+  RunnerOptions rules{.options = options.program,
+                      .follows = options.follow || options.live_pipe,
+                      .is_live = options.follow || options.files.empty(),
+                      .cuts_runs = options.live_pipe,
+                      .delimiter = options.program_delimiter};
   rules.options.to = options.topic;
   rules.rerun_repeats = !options.resume && !options.producer.transactional;
   rules.has_on_bad = options.framing.on_bad != FramingOptions::OnBad::kStop;
@@ -71,22 +71,22 @@ ProgramRules fixed_rules(const ProduceOptions& options) {
 
 }  // namespace
 
-std::int32_t ResultRules::file_number_at(Offset offset) const {
+std::int32_t ResultHooks::file_number_at(Offset offset) const {
   const std::int32_t source = program_.input()[0].origin_of(offset).source;
   return program_.resume_file()->source(source).at.partition.value();
 }
 
-void ResultRules::doubt_input(Offset offset, Doubt why) {
-  if (!options_.resume || options_.cursor || why == Doubt::kNone) return;
-  const std::string note = LoadNotes::doubt_note(file_number_at(offset), why);
+void ResultHooks::doubt_input(Offset offset, KeepReason why) {
+  if (!options_.resume || options_.cursor || why == KeepReason::kNone) return;
+  const std::string note = FileCheckpoint::doubt_note(file_number_at(offset), why);
   // The records of a file may raise several doubts in turn, and each new note is a checkpoint.
   const InputProgress::Notes& notes = program_.resume_file()->input().notes;
   auto recent = notes.end();
-  recent.index -= std::min(notes.size(), static_cast<std::size_t>(Doubt::kLast));
+  recent.index -= std::min(notes.size(), static_cast<std::size_t>(KeepReason::kLast));
   if (std::find(recent, notes.end(), note) == notes.end()) program_.add_note(note);
 }
 
-void ResultRules::tell_of_start(Offset offset) {
+void ResultHooks::tell_of_start(Offset offset) {
   const InputPlace place = program_.input().place({}, offset);
   if (place.line <= options_.framing.skip_lines + 1 || !started_within_.insert(*place.file).second)
     return;
@@ -109,8 +109,8 @@ void ResultRules::tell_of_start(Offset offset) {
                                                            std::move(hints));
 }
 
-/// As ProgramRules::select.
-Result<bool> ResultRules::select_result(Offset offset, ProducerRecord& record, bool is_trial) {
+/// As RunnerOptions::select.
+Result<bool> ResultHooks::select_result(Offset offset, ProducerRecord& record, bool is_trial) {
   const InputFile& file = file_at(offset);
   if (!options_.times_input()) target_.shaper()->times().select(file.log, file.modified, is_trial);
   const auto time =
@@ -122,14 +122,14 @@ Result<bool> ResultRules::select_result(Offset offset, ProducerRecord& record, b
     target_.shaper()->apply_given(record, file.name);
     TRY_ASSIGN(const auto verdict, filter_->test(record, *options_.topic, file.evidence.get()));
     if (verdict == InputFilter::Verdict::kFilteredInDoubt)
-      doubt_input(offset, Doubt::kMistypedFilter);
+      doubt_input(offset, KeepReason::kMistypedFilter);
     if (verdict != InputFilter::Verdict::kWanted) return false;
   }
   TRY(time);
   return true;
 }
 
-void ResultRules::add_shaping(ProgramRules& rules) {
+void ResultHooks::add_shaping(RunnerOptions& rules) {
   const bool filters = options_.piped && options_.filter;
   if (filters) filter_.emplace(*options_.filter, rules.reads_table, false);
   const bool counts_results = options_.after && (options_.filter || options_.follow ||
@@ -142,7 +142,7 @@ void ResultRules::add_shaping(ProgramRules& rules) {
   if (options_.shape.source_key || options_.shape.source_header)
     rules.file_name = [this](Offset offset) -> std::string_view { return file_at(offset).name; };
   if (filters || options_.shape.timestamp_format || options_.shape.timestamp_from)
-    rules.select = std::bind_front(&ResultRules::select_result, this);
+    rules.select = std::bind_front(&ResultHooks::select_result, this);
   if (options_.resume && (!target_.shaper()->is_identity() || filters || counts_results ||
                           rules.framing.mode != FramingOptions::Mode::kDelimiter))
     rules.on_shaped = [this](const ProducerRecord& record) {
@@ -152,11 +152,11 @@ void ResultRules::add_shaping(ProgramRules& rules) {
     };
 }
 
-ProgramRules ResultRules::make() {
-  ProgramRules rules = fixed_rules(options_);
+RunnerOptions ResultHooks::make() {
+  RunnerOptions rules = fixed_rules(options_);
   target_.attach(rules.framing.csv, true);
   rules.chooses_singly = options_.chooses_singly();
-  rules.on_doubt = [this](Doubt doubt, Offset from, Offset to) {
+  rules.on_doubt = [this](KeepReason doubt, Offset from, Offset to) {
     for (Offset offset = from; offset < to; offset = offset + 1)
       doubt_input(offset, doubt);
   };
@@ -164,22 +164,22 @@ ProgramRules ResultRules::make() {
     rules.evidence = [this](Offset offset) { return file_at(offset).evidence.get(); };
   add_shaping(rules);
   rules.on_skip = [this](Offset offset, Error why) {
-    if (!common_.account->strict()) doubt_input(offset, Doubt::kSkippedRecord);
+    if (!common_.account->strict()) doubt_input(offset, KeepReason::kSkippedRecord);
     common_.account->take();
-    return common_.account->skip(Account::Cause::kBadInput, std::move(why));
+    return common_.account->skip(RecordCounters::Cause::kBadInput, std::move(why));
   };
   if (!options_.piped) return rules;
 
-  rules.on_start = std::bind_front(&ResultRules::tell_of_start, this);
+  rules.on_start = std::bind_front(&ResultHooks::tell_of_start, this);
   if (rules.framing.mode != FramingOptions::Mode::kCsv) return rules;
   rules.dialect = [this](Offset offset) {
-    return ProgramRules::Dialect{file_at(offset).dialect, program_.input().place({}, offset).line >
-                                                              options_.framing.skip_lines + 1};
+    return RunnerOptions::Dialect{file_at(offset).dialect, program_.input().place({}, offset).line >
+                                                               options_.framing.skip_lines + 1};
   };
   rules.keep_dialect = [this](Offset offset, const std::string& dialect) {
     if (!dialect.empty() && std::exchange(file_at(offset).dialect, dialect) != dialect &&
         options_.resume)
-      program_.add_note(LoadNotes::dialect_note(file_number_at(offset), dialect));
+      program_.add_note(FileCheckpoint::dialect_note(file_number_at(offset), dialect));
   };
   return rules;
 }

@@ -14,11 +14,11 @@
 namespace spool {
 
 /// For one thread. Borrows everything.
-class ResultRules {
+class ResultHooks {
  public:
   /// `started_within` has the files of which the user knows that --pipe began in their middle.
-  ResultRules(ProgramStage& program, LoadTarget& target, std::set<std::string>& started_within,
-              const ProduceOptions& options, const Common& common)
+  ResultHooks(ProgramDriver& program, LoadTarget& target, std::set<std::string>& started_within,
+              const ProduceOptions& options, const EngineContext& common)
       : program_(program),
         target_(target),
         started_within_(started_within),
@@ -26,7 +26,7 @@ class ResultRules {
         common_(common) {}
 
   /// Once the topic is open. The rules borrow this object.
-  [[nodiscard]] ProgramRules make();
+  [[nodiscard]] RunnerOptions make();
   /// The TrackedFile::source of the program's input at that offset. Requires a resume file.
   [[nodiscard]] std::int32_t file_number_at(Offset offset) const;
 
@@ -34,16 +34,16 @@ class ResultRules {
   [[nodiscard]] InputFile& file_at(Offset offset) const {
     return *program_.input()[0].span_of(offset).source.file;
   }
-  void add_shaping(ProgramRules& rules);
-  void doubt_input(Offset offset, Doubt why);
+  void add_shaping(RunnerOptions& rules);
+  void doubt_input(Offset offset, KeepReason why);
   void tell_of_start(Offset offset);
   [[nodiscard]] Result<bool> select_result(Offset offset, ProducerRecord& record, bool is_trial);
 
-  ProgramStage& program_;
+  ProgramDriver& program_;
   LoadTarget& target_;
   std::set<std::string>& started_within_;
   const ProduceOptions& options_;
-  const Common& common_;
+  const EngineContext& common_;
   std::optional<InputFilter> filter_;  ///< with --pipe, whose output is filtered
 };
 

@@ -29,7 +29,7 @@ std::int64_t retained_bytes(const TopicInfo& topic) {
 }  // namespace
 
 /// The producer follows only the configs of a directory.
-void RetentionTally::follow_config() {
+void RetentionValidator::follow_config() {
   if (!guards_ || topic_.info().ours || !topic_.info().config_known ||
       steady_ms() - configured_ms_ < kRereadConfigMs)
     return;
@@ -41,7 +41,7 @@ void RetentionTally::follow_config() {
   configured_ms_ = steady_ms();
 }
 
-void RetentionTally::begin() {
+void RetentionValidator::begin() {
   follow_config();
   const TopicInfo& topic = info();
   age_max_ms_ = retained_age_ms(topic);
@@ -58,7 +58,7 @@ void RetentionTally::begin() {
   yield_.bytes_max = bytes_max_;
 }
 
-RetentionTally::Deleted RetentionTally::count_deleted() {
+RetentionValidator::Deleted RetentionValidator::count_deleted() {
   if (!admin_) admin_ = backend_.admin().value_or(nullptr);
   if (!admin_) return {};
   const auto ranges = admin_->log_ranges(topic_.info(), topic_.info().partitions);
@@ -73,12 +73,12 @@ RetentionTally::Deleted RetentionTally::count_deleted() {
   return {sum, sum + shortest};
 }
 
-std::string RetentionTally::unlimit_command(std::string_view config) const {
+std::string RetentionValidator::unlimit_command(std::string_view config) const {
   return options_.command(
       fmt::format("topics alter {} -c {}=-1", shell_word(topic_.info().name), config));
 }
 
-Doubt RetentionTally::add_at_risk(const Records& records, TimestampMs now) {
+KeepReason RetentionValidator::add_at_risk(const Records& records, TimestampMs now) {
   const bool is_old = now - records.timestamp > age_max_ms_;
   if (is_old && options_.transactional) {
     if (expired_ == 0 && bytes_max_ < 0) yield_.deleted = count_deleted().harmless;
@@ -91,17 +91,17 @@ Doubt RetentionTally::add_at_risk(const Records& records, TimestampMs now) {
     const std::int64_t bytes = bytes_[partition] +=
         static_cast<std::int64_t>(records.bytes) + records.count * kUsualRecordOverhead;
     const std::int64_t each = bytes / (partition ? 1 : std::ssize(topic_.info().partitions));
-    if (each > bytes_max_ && !options_.transactional) return Doubt::kOversized;
+    if (each > bytes_max_ && !options_.transactional) return KeepReason::kOversized;
     yield_.bytes = std::max(yield_.bytes, each);
   }
-  return is_old && !options_.transactional ? Doubt::kExpired : Doubt::kNone;
+  return is_old && !options_.transactional ? KeepReason::kExpired : KeepReason::kNone;
 }
 
-TextTaker::Yield RetentionTally::yield() const {
+TextSink::LoadStats RetentionValidator::yield() const {
   const TopicInfo& topic = info();
   // Only a broker applies the default retention.
   const bool applies = !topic.ours || topic.served || topic.config.is_set("retention.ms");
-  TextTaker::Yield out = yield_;
+  TextSink::LoadStats out = yield_;
   if (expired_ > 0 && expired_ == out.records && applies)
     out.expiry =
         Diagnostic{.text = fmt::format("every record is older than the retention of topic '{}', {}",
@@ -111,20 +111,20 @@ TextTaker::Yield RetentionTally::yield() const {
   return out;
 }
 
-TextTaker::Risk RetentionTally::risk(const TextTaker::Yield& stored) {
+TextSink::Risk RetentionValidator::risk(const TextSink::LoadStats& stored) {
   if (stored.oldest_ms < 0 && stored.bytes < 0) return {};
   follow_config();
   const TopicInfo& topic = info();
-  const auto limited_by = [&](Doubt doubt, std::string_view config) {
-    return TextTaker::Risk{
+  const auto limited_by = [&](KeepReason doubt, std::string_view config) {
+    return TextSink::Risk{
         doubt, {"to keep its records, so that it can leave, run: " + unlimit_command(config)}};
   };
   if (const std::int64_t most = retained_bytes(topic); most >= 0 && stored.bytes > most)
-    return limited_by(Doubt::kOversized, "retention.bytes");
+    return limited_by(KeepReason::kOversized, "retention.bytes");
   if (stored.oldest_ms >= 0 &&
       SystemClock().now().value() - stored.oldest_ms > retained_age_ms(topic))
-    return limited_by(Doubt::kExpired, "retention.ms");
-  const Doubt doubt = stored.bytes >= 0 ? Doubt::kOversized : Doubt::kExpired;
+    return limited_by(KeepReason::kExpired, "retention.ms");
+  const KeepReason doubt = stored.bytes >= 0 ? KeepReason::kOversized : KeepReason::kExpired;
   const std::int64_t deleted = count_deleted().now;
   if (deleted < 0 || stored.deleted < 0 || !topic.config_known) return {doubt};
   if (deleted <= stored.deleted) return {};

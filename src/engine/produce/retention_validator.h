@@ -13,11 +13,11 @@
 
 namespace spool {
 
-class RetentionTally {
+class RetentionValidator {
  public:
   /// Borrows the first three. `guards`: a file or a status depends on the result.
-  RetentionTally(Backend& backend, const TopicProducer& topic, const ProducerOptions& options,
-                 bool guards)
+  RetentionValidator(Backend& backend, const TopicProducer& topic, const ProducerOptions& options,
+                     bool guards)
       : backend_(backend), topic_(topic), options_(options), guards_(guards) {}
 
   /// Starts anew, with the topic's present configs.
@@ -29,17 +29,17 @@ class RetentionTally {
     std::optional<PartitionId> partition;  ///< if it is unknown, they count as evenly spread
   };
   /// The age and size of a delivery are left to yield().
-  [[nodiscard]] Doubt add(const Records& records, TimestampMs now) {
+  [[nodiscard]] KeepReason add(const Records& records, TimestampMs now) {
     yield_.records += records.count;
-    return bytes_max_ < 0 && now - records.timestamp <= age_max_ms_ ? Doubt::kNone
+    return bytes_max_ < 0 && now - records.timestamp <= age_max_ms_ ? KeepReason::kNone
                                                                     : add_at_risk(records, now);
   }
-  [[nodiscard]] TextTaker::Yield yield() const;
-  /// As TextTaker::retention_risk().
-  [[nodiscard]] TextTaker::Risk risk(const TextTaker::Yield& stored);
+  [[nodiscard]] TextSink::LoadStats yield() const;
+  /// As TextSink::retention_risk().
+  [[nodiscard]] TextSink::Risk risk(const TextSink::LoadStats& stored);
 
  private:
-  [[nodiscard]] Doubt add_at_risk(const Records& records, TimestampMs now);
+  [[nodiscard]] KeepReason add_at_risk(const Records& records, TimestampMs now);
   /// -1 if they are unknown.
   struct Deleted {
     std::int64_t now = -1;       ///< the sum of the log start offsets
@@ -59,7 +59,7 @@ class RetentionTally {
   std::unique_ptr<Admin> admin_;  ///< once it is needed
   std::int64_t age_max_ms_ = INT64_MAX;
   std::int64_t bytes_max_ = -1;  ///< of a partition
-  TextTaker::Yield yield_;
+  TextSink::LoadStats yield_;
   std::int64_t harmless_ = -1;
   std::int64_t recount_ms_ = 0;  ///< by the steady clock
   std::int64_t expired_ = 0;

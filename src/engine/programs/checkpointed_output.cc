@@ -62,8 +62,9 @@ constexpr std::size_t kCountsKept = 4;
 
 }  // namespace
 
-StageCommits::StageCommits(Producer& target, InputQueue& queue, Backend& backend, bool piped,
-                           const Common& common, ResultRefusal& refusal)
+CheckpointedOutput::CheckpointedOutput(Producer& target, InputQueue& queue, Backend& backend,
+                                       bool piped, const EngineContext& common,
+                                       ResultRefusal& refusal)
     : target_(target),
       queue_(queue),
       common_(common),
@@ -74,7 +75,7 @@ StageCommits::StageCommits(Producer& target, InputQueue& queue, Backend& backend
       window_bytes_(follows_link_ ? kWindowFirst : window_for_disk(file_)),
       held_(held_results_for(target, backend, piped || refusal.seals_first)) {}
 
-Result<void> StageCommits::load_sealed() {
+Result<void> CheckpointedOutput::load_sealed() {
   const auto mark = std::exchange(program_.held, std::nullopt);
   if (held_.path().empty() || (results_ < 0 && !mark)) return {};
   TRY_ASSIGN(const auto note, held_.load());
@@ -115,7 +116,7 @@ Result<void> StageCommits::load_sealed() {
   return {};
 }
 
-Result<void> StageCommits::load() {
+Result<void> CheckpointedOutput::load() {
   if (file_ == nullptr) return {};
   auto& sources = file_->input().sources;
   program_ = file_->input().program.value_or(InputProgress::Program());
@@ -132,7 +133,7 @@ Result<void> StageCommits::load() {
   return {};
 }
 
-Result<void> StageCommits::start(Targets targets) {
+Result<void> CheckpointedOutput::start(Targets targets) {
   targets_ = std::move(targets);
   for (const ResultRoute& route : targets_.routes)
     if (std::ranges::count(topics_, route.topic) == 0) topics_.push_back(route.topic);
@@ -144,7 +145,7 @@ Result<void> StageCommits::start(Targets targets) {
   return note(stored);
 }
 
-Result<void> StageCommits::store_sealed() {
+Result<void> CheckpointedOutput::store_sealed() {
   if (always_seals(target_) && results_ < 0) results_ = file_->add_results_source();
   saved_ = file_->input();
   const auto unsaved = [&](std::int32_t source) {
@@ -183,12 +184,12 @@ Result<void> StageCommits::store_sealed() {
   return {};
 }
 
-std::optional<Offset> StageCommits::processed(std::int32_t source) const {
+std::optional<Offset> CheckpointedOutput::processed(std::int32_t source) const {
   const auto found = program_.processed.find(source);
   return found == program_.processed.end() ? std::nullopt : std::optional(found->second.offset);
 }
 
-std::int64_t StageCommits::count_processed() const {
+std::int64_t CheckpointedOutput::count_processed() const {
   std::int64_t sum = 0;
   for (std::int32_t source = 0; source < std::ssize(saved_.sources); ++source)
     if (!file_->source(source).is_results)
@@ -197,7 +198,7 @@ std::int64_t StageCommits::count_processed() const {
   return sum;
 }
 
-Result<void> StageCommits::verify(const InputSource& source, std::uint64_t checksum) {
+Result<void> CheckpointedOutput::verify(const InputSource& source, std::uint64_t checksum) {
   const Witness last = program_.processed.at(source.origin.source);
   unverified_.erase(source.origin.source);
   if (last.value == kAnyRecord || checksum == kAnyRecord || last.value == checksum) return {};
@@ -209,14 +210,14 @@ Result<void> StageCommits::verify(const InputSource& source, std::uint64_t check
   return {};
 }
 
-void StageCommits::poll() {
+void CheckpointedOutput::poll() {
   target_.poll();
   if (!flushed_) flushed_ = target_.flush();
   if (status_ && target_.failed()) note(target_.finish());
 }
 
-QueuedHead StageCommits::head_for(TopicProducer& topic, PartitionId partition,
-                                  const RecordOrigin& origin, std::size_t bytes) {
+QueuedHead CheckpointedOutput::head_for(TopicProducer& topic, PartitionId partition,
+                                        const RecordOrigin& origin, std::size_t bytes) {
   if ((unrotated_bytes_ += bytes) >= kRotateBytes) {
     unrotated_bytes_ = 0;
     topic.rotate();
@@ -227,21 +228,21 @@ QueuedHead StageCommits::head_for(TopicProducer& topic, PartitionId partition,
           .topic = static_cast<std::int32_t>(std::ranges::find(topics_, &topic) - topics_.begin())};
 }
 
-Result<void> StageCommits::add_lines(TopicProducer& topic, PartitionId partition,
-                                     const ResultLines& lines) {
+Result<void> CheckpointedOutput::add_lines(TopicProducer& topic, PartitionId partition,
+                                           const ResultLines& lines) {
   QueuedHead head = head_for(topic, partition, lines.first, lines.text.size());
   head.timestamp = lines.timestamp.value();
   return held_.add_lines(head, lines.text);
 }
 
-void StageCommits::discard() {
+void CheckpointedOutput::discard() {
   held_.clear();
   // They may have filled the disk. Results that were sealed before them are stored by now.
   if (piped_ && status_ && note(target_.await_checkpoint())) held_.remove();
 }
 
-std::string StageCommits::seal_note(const std::vector<TopicProducer*>& to,
-                                    const InputProgress::Program& program) const {
+std::string CheckpointedOutput::seal_note(const std::vector<TopicProducer*>& to,
+                                          const InputProgress::Program& program) const {
   ResumeState note;
   note.kind = file_->options.kind;
   if (results_ >= 0) note.done.input.sources = {file_->source(results_)};
@@ -254,13 +255,13 @@ std::string StageCommits::seal_note(const std::vector<TopicProducer*>& to,
   return format_resume_state(note);
 }
 
-Result<void> StageCommits::begin_aside() {
+Result<void> CheckpointedOutput::begin_aside() {
   if (file_ == nullptr) return {};
   TRY(target_.await_checkpoint());
   return file_->begin_dead_letters();
 }
 
-Result<void> StageCommits::send_aside() {
+Result<void> CheckpointedOutput::send_aside() {
   bool any = false;
   TRY(held_.each([&](const QueuedHead& head, const ProducerRecord& record) -> Result<void> {
     if (head.topic + 1 != std::ssize(topics_)) return {};
@@ -271,7 +272,7 @@ Result<void> StageCommits::send_aside() {
   return any ? targets_.aside->checkpoint({}, Producer::Save::kNow) : Result<void>();
 }
 
-Result<void> StageCommits::save_part(Producer::Save save) {
+Result<void> CheckpointedOutput::save_part(Producer::Save save) {
   if (!held_.seal_id()) TRY(seal());
   InputProgress::Program& program = *parts_->before.program;
   if (is_replay()) program.processed.clear();
@@ -281,7 +282,7 @@ Result<void> StageCommits::save_part(Producer::Save save) {
 }
 
 /// Leaves out the results whose topic is null.
-Result<void> StageCommits::send(const std::vector<TopicProducer*>& to) {
+Result<void> CheckpointedOutput::send(const std::vector<TopicProducer*>& to) {
   traces_input_ = results_ < 0 && target_.directory() == nullptr && !piped_ && !parts_;
   std::int64_t stored_before = parts_ ? parts_->stored : 0;
   std::int64_t position = 0;  // a block has fewer lines than bytes, so this can number them
@@ -329,7 +330,7 @@ Result<void> StageCommits::send(const std::vector<TopicProducer*>& to) {
 }
 
 /// Notes the last processed record of each source. Nothing is saved yet.
-Result<void> StageCommits::advance(const InputPositions& positions, const std::string& mark) {
+Result<void> CheckpointedOutput::advance(const InputPositions& positions, const std::string& mark) {
   if (targets_.before_commit) TRY(targets_.before_commit());
   for (const auto& [id, next] : positions) {
     if (file_ != nullptr)
@@ -343,13 +344,13 @@ Result<void> StageCommits::advance(const InputPositions& positions, const std::s
 }
 
 /// Saves the positions, once their results are sent.
-Result<void> StageCommits::pass(const InputPositions& positions) {
+Result<void> CheckpointedOutput::pass(const InputPositions& positions) {
   for (const auto& [id, next] : positions)
     queue_.drop(id, next);
   return file_ != nullptr ? save(Producer::Save::kBeside) : Result<void>();
 }
 
-Result<void> StageCommits::store(const InputPositions& positions) {
+Result<void> CheckpointedOutput::store(const InputPositions& positions) {
   note_counts();
   const std::int64_t bytes = held_.bytes();
   if ((piped_ || refusal_.seals_first) && file_ != nullptr && bytes > 0 &&
@@ -376,7 +377,7 @@ Result<void> StageCommits::store(const InputPositions& positions) {
   return {};
 }
 
-Result<ProgramOutput::Commit> StageCommits::commit(const InputPositions& positions) {
+Result<ProgramOutput::Commit> CheckpointedOutput::commit(const InputPositions& positions) {
   const std::size_t before = queue_.bytes();
   const std::int64_t began = steady_ms();
   if (!status_ || !note(store(positions))) return fail(Errc::kCancelled, "the target has failed");
@@ -391,18 +392,18 @@ Result<ProgramOutput::Commit> StageCommits::commit(const InputPositions& positio
   return Commit::kDone;
 }
 
-Result<bool> StageCommits::set_mark(int id, Offset position, const std::string& text) {
+Result<bool> CheckpointedOutput::set_mark(int id, Offset position, const std::string& text) {
   const InputPositions one{{id, position}};
   if (status_ && note(advance(one, text)) && note(pass(one))) return true;
   return fail(Errc::kCancelled, "the target has failed");
 }
 
-Result<std::optional<std::string>> StageCommits::mark(int id) {
+Result<std::optional<std::string>> CheckpointedOutput::mark(int id) {
   const auto found = program_.marks.find(queue_[id].at);
   return std::optional(found == program_.marks.end() ? std::string() : found->second);
 }
 
-void StageCommits::defer_checkpoint(const InputProgress& input) {
+void CheckpointedOutput::defer_checkpoint(const InputProgress& input) {
   Deferred now{input};
   for (const InputQueue::Partition& p : queue_.partitions)
     now.ends.push_back(p.end);
@@ -411,7 +412,7 @@ void StageCommits::defer_checkpoint(const InputProgress& input) {
   deferred_.push_back(std::move(now));
 }
 
-void StageCommits::add_note(const std::string& text) {
+void CheckpointedOutput::add_note(const std::string& text) {
   if (!status_ || file_ == nullptr ||
       (!file_->input().notes.empty() && file_->input().notes.back() == text))
     return;
@@ -422,14 +423,14 @@ void StageCommits::add_note(const std::string& text) {
   if (note(save(Producer::Save::kBeside))) note(target_.await_checkpoint());
 }
 
-bool StageCommits::has_due_checkpoint() const {
+bool CheckpointedOutput::has_due_checkpoint() const {
   return !deferred_.empty() &&
          std::ranges::equal(queue_.partitions, deferred_.front().ends,
                             [](const auto& p, Offset end) { return p.committed >= end; });
 }
 
 /// A replay can start at any offset, so its checkpoint says all.
-void StageCommits::advance_sources(SharedList<InputProgress::Source>& sources) const {
+void CheckpointedOutput::advance_sources(SharedList<InputProgress::Source>& sources) const {
   for (const auto& [number, last] : program_.processed)
     if (InputProgress::Source& source = sources.change(static_cast<std::size_t>(number));
         source.next <= last.offset) {
@@ -438,7 +439,7 @@ void StageCommits::advance_sources(SharedList<InputProgress::Source>& sources) c
     }
 }
 
-void StageCommits::forget_passed() {
+void CheckpointedOutput::forget_passed() {
   std::erase_if(program_.processed, [&](const auto& entry) {
     const auto& [source, last] = entry;
     if (last.offset >= saved_.source(source).next) return false;
@@ -451,7 +452,7 @@ void StageCommits::forget_passed() {
   });
 }
 
-Result<void> StageCommits::save(Producer::Save save, bool input_ended) {
+Result<void> CheckpointedOutput::save(Producer::Save save, bool input_ended) {
   for (; has_due_checkpoint(); deferred_.pop_front())
     saved_ = std::move(deferred_.front().input);
   if (file_ == nullptr) return target_.checkpoint(saved_, save);
@@ -470,7 +471,7 @@ Result<void> StageCommits::save(Producer::Save save, bool input_ended) {
 }
 
 /// Saves `input` with the present count of results.
-Result<void> StageCommits::save_as(InputProgress& input, Producer::Save save) {
+Result<void> CheckpointedOutput::save_as(InputProgress& input, Producer::Save save) {
   // A job that has moved from a cluster gains the source of its results while it stores them.
   for (auto added = static_cast<std::int32_t>(input.sources.size()); added <= results_; ++added)
     input.sources.push_back(file_->source(added));
@@ -480,7 +481,7 @@ Result<void> StageCommits::save_as(InputProgress& input, Producer::Save save) {
 }
 
 /// Grows with each commit. It visits only the sources that differ from those of the last call.
-std::int64_t StageCommits::total_progress(const InputProgress& input) {
+std::int64_t CheckpointedOutput::total_progress(const InputProgress& input) {
   const auto position = [](const InputProgress::Source& s) {
     return s.is_results ? 0 : s.next.value();
   };
@@ -496,7 +497,7 @@ std::int64_t StageCommits::total_progress(const InputProgress& input) {
   return sum_ + ahead;
 }
 
-void StageCommits::note_counts() {
+void CheckpointedOutput::note_counts() {
   // A transaction may span any number of commits, and is undone up to its first.
   if (file_ != nullptr && target_.is_transactional() && !counts_.empty() &&
       counts_.back().first >= total_progress(file_->state().done.input))
@@ -505,20 +506,20 @@ void StageCommits::note_counts() {
   counts_.emplace_back(total_progress(saved_), common_.account->totals());
 }
 
-void StageCommits::uncount_unsaved() {
+void CheckpointedOutput::uncount_unsaved() {
   // After an outage a pending commit may turn out to have succeeded.
   if (file_ == nullptr || (file_->state().pending && !target_.refused())) return;
   const std::int64_t saved = total_progress(file_->state().done.input);
   const auto first = std::ranges::find_if(counts_, [&](const auto& c) { return c.first >= saved; });
   if (first == counts_.end()) return;
-  Account& account = *common_.account;
+  RecordCounters& account = *common_.account;
   account.drop(first->second.dropped - account.totals().dropped);
   account.process(first->second.processed - account.totals().processed, 0);
   account.dead_letter(first->second.dead_lettered - account.totals().dead_lettered);
   counts_.clear();
 }
 
-Result<std::int64_t> StageCommits::count_letters(const std::vector<TopicProducer*>& to) {
+Result<std::int64_t> CheckpointedOutput::count_letters(const std::vector<TopicProducer*>& to) {
   std::int64_t count = 0;
   if (targets_.dead_letters == nullptr) return count;
   TRY(held_.each([&](const QueuedHead& head, const ProducerRecord& /*record*/) -> Result<void> {
@@ -530,7 +531,7 @@ Result<std::int64_t> StageCommits::count_letters(const std::vector<TopicProducer
 }
 
 /// A result that was refused takes the place of one input record.
-void StageCommits::count_sealed(std::int64_t letters) {
+void CheckpointedOutput::count_sealed(std::int64_t letters) {
   const std::int64_t records = std::max(held_records_, letters);
   common_.account->take(records);
   common_.account->process(records - letters, 0);

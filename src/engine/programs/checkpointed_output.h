@@ -25,11 +25,11 @@
 namespace spool {
 
 /// For one thread. Nothing may be stored or saved after an error.
-class StageCommits final : public ProgramOutput {
+class CheckpointedOutput final : public ProgramOutput {
  public:
   /// Borrows everything. `piped`: a commit may have any size.
-  StageCommits(Producer& target, InputQueue& queue, Backend& backend, bool piped,
-               const Common& common, ResultRefusal& refusal);
+  CheckpointedOutput(Producer& target, InputQueue& queue, Backend& backend, bool piped,
+                     const EngineContext& common, ResultRefusal& refusal);
 
   bool unfinished = false;  ///< records are left for a program, although none is queued
 
@@ -155,7 +155,7 @@ class StageCommits final : public ProgramOutput {
 
   Producer& target_;
   InputQueue& queue_;
-  const Common& common_;
+  const EngineContext& common_;
   ResultRefusal& refusal_;
   ResumeFile* const file_;
   const bool piped_;
@@ -172,7 +172,7 @@ class StageCommits final : public ProgramOutput {
   Result<void> status_;
   std::int64_t held_records_ = 0;  ///< the input records that `held_` settles
   /// The account before each of the last commits, with the progress of the input then.
-  std::deque<std::pair<std::int64_t, Account::Totals>> counts_;
+  std::deque<std::pair<std::int64_t, RecordCounters::Totals>> counts_;
   SharedList<InputProgress::Source> summed_;  ///< by total_progress()
   std::int64_t sum_ = 0;                      ///< of their positions
 

@@ -164,7 +164,7 @@ bool has_xargs_placeholder(const GroupOptions& options) {
 
 }  // namespace
 
-Result<void> prepare_program(const GroupOptions& options, const Common& common) {
+Result<void> prepare_program(const GroupOptions& options, const EngineContext& common) {
   if (options.grace_ms) set_signal_grace(*options.grace_ms);
   std::signal(SIGPIPE, SIG_IGN);
   if (has_xargs_placeholder(options))
@@ -203,7 +203,7 @@ std::unique_ptr<Process> CommandLauncher::make() {
   return common_.make_process ? common_.make_process() : std::make_unique<Command>(*this);
 }
 
-CommandLauncher::CommandLauncher(const GroupOptions& options, const Common& common,
+CommandLauncher::CommandLauncher(const GroupOptions& options, const EngineContext& common,
                                  std::string scratch_dir)
     : options_(options),
       common_(common),

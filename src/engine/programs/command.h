@@ -22,7 +22,8 @@ namespace spool {
 /// What all runs share. It must outlive them. Not thread-safe.
 class CommandLauncher {
  public:
-  CommandLauncher(const GroupOptions& options, const Common& common, std::string scratch_dir);
+  CommandLauncher(const GroupOptions& options, const EngineContext& common,
+                  std::string scratch_dir);
   ~CommandLauncher();
   CommandLauncher(const CommandLauncher&) = delete;
   CommandLauncher& operator=(const CommandLauncher&) = delete;
@@ -40,14 +41,14 @@ class CommandLauncher {
   [[nodiscard]] std::optional<Buffer> lend_block();
 
   const GroupOptions& options_;
-  const Common& common_;
+  const EngineContext& common_;
   const std::string scratch_dir_;
   const ShellPipeline pipeline_;  ///< unless --run
   const bool uses_bash_;
   std::string reporting_;  ///< the command, if it is rewritten to report the statuses of its stages
   std::vector<char*> environment_;  ///< ours, without the variables of a job
   std::optional<JobGuard> guard_;
-  SignalWitness witness_;
+  SignalCanary witness_;
   std::int64_t started_ = 0;
   std::vector<int> daemon_fds_;
   std::vector<Buffer> spare_blocks_;
@@ -56,7 +57,8 @@ class CommandLauncher {
 };
 
 /// Sets up the signals. Errc::kUsage for an empty command or a shell syntax error.
-[[nodiscard]] Result<void> prepare_program(const GroupOptions& options, const Common& common);
+[[nodiscard]] Result<void> prepare_program(const GroupOptions& options,
+                                           const EngineContext& common);
 
 /// For input that the command has left unread, which is the very purpose of head(1).
 [[nodiscard]] Level level_of_unread_input(const GroupOptions& options);

@@ -31,9 +31,9 @@ Error line_limit_error(std::string_view flag, const FramingOptions& framing) {
 
 Result<void> CommandOutput::begin() {
   TRY_ASSIGN(framer_, records_.framer());
-  if (rules_.on_skip && pass_ == ResultRecords::Pass::kAdd)
-    framer_->on_skip = std::bind_front(&ResultRecords::skip, &records_, origin_.offset);
-  const auto dialect = rules_.dialect ? rules_.dialect(origin_.offset) : ProgramRules::Dialect();
+  if (rules_.on_skip && pass_ == ResultBuilder::Pass::kAdd)
+    framer_->on_skip = std::bind_front(&ResultBuilder::skip, &records_, origin_.offset);
+  const auto dialect = rules_.dialect ? rules_.dialect(origin_.offset) : RunnerOptions::Dialect();
   if (!dialect.continued) framer_->csv().inherited = dialect.text;
   framer_->begin_file(std::string(rules_.options.flag()));
   if (!dialect.continued || dialect.text.empty()) return {};
@@ -42,8 +42,8 @@ Result<void> CommandOutput::begin() {
   return {};
 }
 
-void CommandOutput::note_doubt(Doubt doubt) const {
-  if (rules_.on_doubt && rules_.options.pipe && pass_ == ResultRecords::Pass::kAdd)
+void CommandOutput::note_doubt(KeepReason doubt) const {
+  if (rules_.on_doubt && rules_.options.pipe && pass_ == ResultBuilder::Pass::kAdd)
     rules_.on_doubt(doubt, origin_.offset, origin_.offset + 1);
 }
 
@@ -72,7 +72,7 @@ Result<void> CommandOutput::take(Buffer& text, bool eof) {
     if (step.got == Framer::Got::kRecord) {
       TRY(records_.add(record, *framer_, origin_, pass_));
       if (framer_->json() != nullptr && framer_->json()->drops_field())
-        note_doubt(Doubt::kDroppedField);
+        note_doubt(KeepReason::kDroppedField);
     }
     rest.remove_prefix(step.consumed);
     mid_record_ = step.got == Framer::Got::kNeedMore;
@@ -80,8 +80,8 @@ Result<void> CommandOutput::take(Buffer& text, bool eof) {
   }
   text.consume_front(text.size() - rest.size());
   if (!eof) return {};
-  if (framer_->take_risky_guess()) note_doubt(Doubt::kGuessedForm);
-  if (rules_.keep_dialect && pass_ == ResultRecords::Pass::kAdd)
+  if (framer_->take_risky_guess()) note_doubt(KeepReason::kGuessedForm);
+  if (rules_.keep_dialect && pass_ == ResultBuilder::Pass::kAdd)
     rules_.keep_dialect(origin_.offset, framer_->dialect());
   return {};
 }

@@ -12,8 +12,8 @@ namespace spool {
 /// Borrows everything. Not thread-safe.
 class CommandOutput {
  public:
-  CommandOutput(const ProgramRules& rules, ResultRecords& records, const ResultOrigin& origin,
-                ResultRecords::Pass pass)
+  CommandOutput(const RunnerOptions& rules, ResultBuilder& records, const ResultOrigin& origin,
+                ResultBuilder::Pass pass)
       : rules_(rules), records_(records), origin_(origin), pass_(pass) {}
 
   /// Removes the whole records from the front of `text`, and with `eof` all of it.
@@ -21,12 +21,12 @@ class CommandOutput {
 
  private:
   [[nodiscard]] Result<void> begin();
-  void note_doubt(Doubt doubt) const;
+  void note_doubt(KeepReason doubt) const;
 
-  const ProgramRules& rules_;
-  ResultRecords& records_;
+  const RunnerOptions& rules_;
+  ResultBuilder& records_;
   const ResultOrigin& origin_;
-  const ResultRecords::Pass pass_;
+  const ResultBuilder::Pass pass_;
   std::optional<Framer> framer_;  ///< from the first byte on
   std::string header_;            ///< of an earlier run's CSV, until the first line is seen
   bool mid_record_ = false;       ///< the framer has searched the start of the text already

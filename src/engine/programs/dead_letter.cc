@@ -109,7 +109,7 @@ void DeadLetters::announce() {
   pending_.clear();
 }
 
-void report_dead_letters(const Common& common, const std::optional<std::string>& topic) {
+void report_dead_letters(const EngineContext& common, const std::optional<std::string>& topic) {
   if (const std::int64_t n = common.account->totals().dead_lettered; n > 0)
     common.reporter.event(fmt::format("{} record{} {}dead-lettered to '{}'", n, n == 1 ? "" : "s",
                                       common.dry_run ? "would be " : "", *topic));

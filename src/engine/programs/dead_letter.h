@@ -24,7 +24,7 @@ namespace spool {
 /// Makes, counts and reports dead letters. Their owner sends and commits them, by its own protocol.
 class DeadLetters {
  public:
-  explicit DeadLetters(Account& account) : account_(account) {}
+  explicit DeadLetters(RecordCounters& account) : account_(account) {}
 
   /// What the headers say.
   struct Facts {
@@ -49,11 +49,11 @@ class DeadLetters {
   void discard() { pending_.clear(); }
 
  private:
-  Account& account_;
+  RecordCounters& account_;
   std::vector<Diagnostic> pending_;
 };
 
 /// At the end of a command: says how many dead letters it has stored, if any.
-void report_dead_letters(const Common& common, const std::optional<std::string>& topic);
+void report_dead_letters(const EngineContext& common, const std::optional<std::string>& topic);
 
 }  // namespace spool

@@ -84,11 +84,11 @@ class ExecRunner final : public Runner {
   Result<void> finish(bool clean) override;
 
  private:
-  using Job = LaneJob;
-  using Stage = LaneJob::Stage;
-  using Pass = ResultRecords::Pass;
+  using Job = QueuedJob;
+  using Stage = QueuedJob::Stage;
+  using Pass = ResultBuilder::Pass;
 
-  static bool fills(const JobLane& lane) {
+  static bool fills(const PartitionJobs& lane) {
     return !lane.jobs.empty() && lane.jobs.back().stage == Stage::kNew && !lane.jobs.back().full();
   }
   bool caught_up() const { return lanes_.empty() && !context_.input.has_records(); }
@@ -96,42 +96,42 @@ class ExecRunner final : public Runner {
   std::size_t open_jobs_max() const {
     return static_cast<std::size_t>(options_.jobs.value_or(0)) * kOpenJobsPerCommand;
   }
-  Job& filling_job(JobLane& lane, const TopicPartition& at);
-  void note_added(int id, JobLane& lane, Job& job);
-  bool has_room(const JobLane& lane, bool retries_make_room) const;
+  Job& filling_job(PartitionJobs& lane, const TopicPartition& at);
+  void note_added(int id, PartitionJobs& lane, Job& job);
+  bool has_room(const PartitionJobs& lane, bool retries_make_room) const;
   void offer_trial();
   void count_failure(Job& job);
-  void find_runnable(int id, JobLane& lane, std::vector<std::pair<Job*, int>>& out);
+  void find_runnable(int id, PartitionJobs& lane, std::vector<std::pair<Job*, int>>& out);
   bool reuse(int id, Job& job);
   Result<void> start_jobs();
-  Result<void> start(JobLane& lane, Job& job);
+  Result<void> start(PartitionJobs& lane, Job& job);
   Result<void> collect();
-  Result<void> poll_command(int id, JobLane& lane, Job& job);
+  Result<void> poll_command(int id, PartitionJobs& lane, Job& job);
   Result<void> check_input_was_read(Job& job);
   Result<void> on_failure(Job& job, Outcome outcome, const CommandEnd& end, std::string why);
-  Result<void> complete_front(int id, JobLane& lane);
-  void tell_of_front(JobLane& lane);
+  Result<void> complete_front(int id, PartitionJobs& lane);
+  void tell_of_front(PartitionJobs& lane);
   bool will_repeat(const Job& job) const;
   void warn_of_repeated_jobs(std::int64_t finished) const;
   void warn_of_vanished_failure(const Job& job);
-  Result<void> settle_doubt(int id, JobLane& lane);
+  Result<void> settle_doubt(int id, PartitionJobs& lane);
   bool in_order() const { return !options_.jobs || options_.commits_each || own_offsets_; }
   bool awaits_commit(int id) const;
-  Result<void> validate_output(int id, JobLane& lane, Job& job);
+  Result<void> validate_output(int id, PartitionJobs& lane, Job& job);
   Result<void> refuse_output(Job& job, Error why);
-  void note_end(int id, JobLane& lane, Job& job);
+  void note_end(int id, PartitionJobs& lane, Job& job);
   Result<void> add_output(int id, Job& job, Pass pass);
 
   RunnerContext& context_;
   const GroupOptions& options_;
   CommandLauncher launcher_;
-  Results results_;
-  CrashCount crashes_;
+  ResultTransaction results_;
+  PoisonPillDetector crashes_;
   JobLog log_;
-  OwnOffsets* const own_offsets_ = context_.own_offsets;
-  KeptJobs* const kept_ = context_.kept;
+  ExternalOffsets* const own_offsets_ = context_.own_offsets;
+  FinishedJobCache* const kept_ = context_.kept;
   ProgramState* const state_ = context_.output.program_state();
-  std::map<int, JobLane> lanes_;  ///< by assignment; none is empty
+  std::map<int, PartitionJobs> lanes_;  ///< by assignment; none is empty
   std::int64_t serial_ = 0;
   std::int64_t running_ = 0;
   CircuitBreaker breaker_{open_jobs_max(), retry_backoff(options_)};
@@ -146,7 +146,7 @@ class ExecRunner final : public Runner {
   std::map<std::int64_t, Result<void>> stops_;  ///< the failures that end the run, by serial
 };
 
-LaneJob& ExecRunner::filling_job(JobLane& lane, const TopicPartition& at) {
+QueuedJob& ExecRunner::filling_job(PartitionJobs& lane, const TopicPartition& at) {
   if (!fills(lane)) lane.add(options_, at, ++serial_).reuse(std::exchange(spare_, {}));
   return lane.jobs.back();
 }
@@ -157,7 +157,7 @@ bool ExecRunner::take(const InputRecord& record) {
     return true;
   }
   results_.records.warn_if_split(record, options_.batch > 1);
-  JobLane& lane = lanes_[record.id];
+  PartitionJobs& lane = lanes_[record.id];
   if (kept_ != nullptr && fills(lane) && kept_->ends_before(lane.jobs.back(), record.stored.offset))
     lane.jobs.back().close();
   Job& job = filling_job(lane, record.at);
@@ -177,13 +177,13 @@ std::int64_t ExecRunner::lines_wanted(int id) const {
 }
 
 void ExecRunner::take_lines(const InputLines& lines) {
-  JobLane& lane = lanes_[lines.id];
+  PartitionJobs& lane = lanes_[lines.id];
   Job& job = filling_job(lane, lines.at);
   job.add_lines(lines, context_.rules.delimiter.front());
   note_added(lines.id, lane, job);
 }
 
-void ExecRunner::note_added(int id, JobLane& lane, Job& job) {
+void ExecRunner::note_added(int id, PartitionJobs& lane, Job& job) {
   // A job that waits for its key cannot serve as a trial.
   if (job.blockers == 0) breaker_.on_new_job(id);
   lane.recount(job);
@@ -194,7 +194,7 @@ void ExecRunner::note_added(int id, JobLane& lane, Job& job) {
 }
 
 void ExecRunner::reject(const InputRecord& record, const Failure& why) {
-  JobLane& lane = lanes_[record.id];
+  PartitionJobs& lane = lanes_[record.id];
   Job& job = lane.add(options_, record.at, ++serial_);
   job.add(record, false);
   job.failure = why;
@@ -213,7 +213,7 @@ bool ExecRunner::accepts(int id) const {
 
 /// Whether the partition may add a job. With `retries_make_room`, the jobs that wait for a retry do
 /// not count.
-bool ExecRunner::has_room(const JobLane& lane, bool retries_make_room) const {
+bool ExecRunner::has_room(const PartitionJobs& lane, bool retries_make_room) const {
   const std::size_t room = open_jobs_max() + (retries_make_room ? lane.retrying : 0);
   // Each has its share, so that one that is held up leaves room for the others.
   return lane.open.size() < room && lane.bytes < kJobsAheadBytes / lanes_.size();
@@ -246,7 +246,7 @@ void ExecRunner::count_failure(Job& job) {
 bool ExecRunner::busy(int id) const {
   const auto found = lanes_.find(id);
   if (results_.has(id) || found == lanes_.end()) return results_.has(id);
-  const JobLane& lane = found->second;
+  const PartitionJobs& lane = found->second;
   if (std::ranges::any_of(lane.open, [](const auto& job) { return job.second->running(); }))
     return true;
   const Job& front = lane.jobs.front();
@@ -263,7 +263,8 @@ bool ExecRunner::awaits_commit(int id) const {
 }
 
 /// A new job is ready when it is full, or its partition has no more records and --linger is over.
-void ExecRunner::find_runnable(int id, JobLane& lane, std::vector<std::pair<Job*, int>>& out) {
+void ExecRunner::find_runnable(int id, PartitionJobs& lane,
+                               std::vector<std::pair<Job*, int>>& out) {
   const std::int64_t now = steady_ms();
   const ProgramInput::Status p = *context_.input.find(id);
   const bool revoked = !finishing_ && p.revoking;
@@ -286,7 +287,7 @@ void ExecRunner::find_runnable(int id, JobLane& lane, std::vector<std::pair<Job*
   }
 }
 
-Result<void> ExecRunner::start(JobLane& lane, Job& job) {
+Result<void> ExecRunner::start(PartitionJobs& lane, Job& job) {
   const bool captured = options_.to || options_.pipe || options_.jobs > 1;
   job.command = launcher_.make();
   if (options_.to) job.command->line_limit = line_limit_of(context_.rules.framing);
@@ -351,7 +352,7 @@ Result<void> ExecRunner::start_jobs() {
   if (cautious && running_ == 0) TRY(results_.commit());
   for (const auto& [job, id] : runnable) {
     if (running_ >= (cautious ? 1 : commands_max()) || steady_ns() < next_start_ns_) break;
-    JobLane& lane = lanes_.at(id);
+    PartitionJobs& lane = lanes_.at(id);
     if (!context_.input.find(id) || (cautious && (!results_.empty() || job != &lane.jobs.front())))
       continue;
     TRY_ASSIGN(const bool ready, state_ ? state_->prepare() : true);
@@ -360,9 +361,9 @@ Result<void> ExecRunner::start_jobs() {
     if (crashes_.suspects(id)) job->limit(crashes_.limit(id));
     TRY_ASSIGN(const auto verdict,
                crashes_.begin(id, job->first(), job->count(), results_.holds_back()));
-    if (verdict == CrashCount::Verdict::kRun) TRY(start(lane, *job));
-    if (verdict != CrashCount::Verdict::kDeadLetter) continue;
-    job->failure = CrashCount::crash();
+    if (verdict == PoisonPillDetector::Verdict::kRun) TRY(start(lane, *job));
+    if (verdict != PoisonPillDetector::Verdict::kDeadLetter) continue;
+    job->failure = PoisonPillDetector::crash();
     job->schedule(Stage::kDone);
   }
   return {};
@@ -388,7 +389,7 @@ Result<void> ExecRunner::check_input_was_read(Job& job) {
   if (options_.pipe || (count > 1 && (read + 1 < count || exactly)))
     TRY(context_.skip_unread(what, job.at, job.first()));
   if (context_.rules.on_doubt)
-    context_.rules.on_doubt(Doubt::kUnreadByProgram, job.first() + read, job.next());
+    context_.rules.on_doubt(KeepReason::kUnreadByProgram, job.first() + read, job.next());
   return {};
 }
 
@@ -429,7 +430,7 @@ Result<void> ExecRunner::on_failure(Job& job, Outcome outcome, const CommandEnd&
                                end)));
 }
 
-Result<void> ExecRunner::poll_command(int id, JobLane& lane, Job& job) {
+Result<void> ExecRunner::poll_command(int id, PartitionJobs& lane, Job& job) {
   Process& command = *job.command;
   const std::string_view input = job.text();
   job.written += command.write(input.substr(job.written));
@@ -478,7 +479,7 @@ Result<void> ExecRunner::poll_command(int id, JobLane& lane, Job& job) {
 }
 
 /// Before it is added, because the transaction also has the results of earlier jobs.
-Result<void> ExecRunner::validate_output(int id, JobLane& lane, Job& job) {
+Result<void> ExecRunner::validate_output(int id, PartitionJobs& lane, Job& job) {
   const bool waits = context_.rules.dialect && &job != &lane.jobs.front();
   job.stage = waits ? Stage::kUnparsed : Stage::kDone;
   if (waits) return {};
@@ -497,7 +498,7 @@ Result<void> ExecRunner::refuse_output(Job& job, Error why) {
 }
 
 /// After poll_command(), and before the job log shows that the command has ended.
-void ExecRunner::note_end(int id, JobLane& lane, Job& job) {
+void ExecRunner::note_end(int id, PartitionJobs& lane, Job& job) {
   if ((job.stage != Stage::kDone && job.stage != Stage::kSignalled) || !context_.input.find(id))
     return;
   if (job.failure && options_.max_failures) lane.note_failure(job, *options_.max_failures);
@@ -507,7 +508,7 @@ void ExecRunner::note_end(int id, JobLane& lane, Job& job) {
 }
 
 Result<void> ExecRunner::add_output(int id, Job& job, Pass pass) {
-  ResultRecords& records = results_.records;
+  ResultBuilder& records = results_.records;
   const ResultOrigin origin = job.origin(id);
   CommandOutput output(context_.rules, records, origin, pass);
   const std::int64_t before = records.added.results;
@@ -533,10 +534,10 @@ void ExecRunner::warn_of_vanished_failure(const Job& job) {
                   context_.place(job.at, job.next() - 1)),
       {"if the command needs a header or earlier lines, their results are wrong"});
   if (context_.rules.on_doubt)
-    context_.rules.on_doubt(Doubt::kVanishedFailure, job.next() - 1, job.next());
+    context_.rules.on_doubt(KeepReason::kVanishedFailure, job.next() - 1, job.next());
 }
 
-Result<void> ExecRunner::complete_front(int id, JobLane& lane) {
+Result<void> ExecRunner::complete_front(int id, PartitionJobs& lane) {
   Job& job = lane.jobs.front();
   job.stage = Stage::kFailed;  // unless all of this succeeds
   if (job.failure) {
@@ -564,7 +565,7 @@ Result<void> ExecRunner::complete_front(int id, JobLane& lane) {
 }
 
 /// Before a failed batch runs again or is set aside: skips what its store has all the same.
-Result<void> ExecRunner::settle_doubt(int id, JobLane& lane) {
+Result<void> ExecRunner::settle_doubt(int id, PartitionJobs& lane) {
   Job& job = lane.jobs.front();
   if (!job.doubtful || job.stage == Stage::kSignalled || pending_signal() != 0 ||
       (job.stage == Stage::kWaiting && job.due_ms > steady_ms()))
@@ -587,7 +588,7 @@ Result<void> ExecRunner::settle_doubt(int id, JobLane& lane) {
   return {};
 }
 
-void ExecRunner::tell_of_front(JobLane& lane) {
+void ExecRunner::tell_of_front(PartitionJobs& lane) {
   if (lane.jobs.empty() || lane.told_of_front || steady_ms() - lane.front_ms < kHoldsUpMs) return;
   const Job& front = lane.jobs.front();
   if (lane.last_begun <= front.serial || front.stage == Stage::kDone) return;

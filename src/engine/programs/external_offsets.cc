@@ -36,7 +36,8 @@ Result<PartitionOffsets> parse_own_offsets(std::string_view text) {
 
 }  // namespace
 
-OwnOffsets::OwnOffsets(const GroupOptions& options, const Common& common, std::string scratch_dir)
+ExternalOffsets::ExternalOffsets(const GroupOptions& options, const EngineContext& common,
+                                 std::string scratch_dir)
     : options_(options),
       reporter_(common.reporter),
       launcher_(options_, common, std::move(scratch_dir)) {
@@ -45,7 +46,7 @@ OwnOffsets::OwnOffsets(const GroupOptions& options, const Common& common, std::s
   options_.pipe = false;
 }
 
-Result<std::optional<PartitionOffsets>> OwnOffsets::ask() {
+Result<std::optional<PartitionOffsets>> ExternalOffsets::ask() {
   if (steady_ms() < due_ms_) return std::nullopt;
   const std::unique_ptr<Process> process = launcher_.make();
   Process& command = *process;

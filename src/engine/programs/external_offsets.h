@@ -9,9 +9,10 @@
 
 namespace spool {
 
-class OwnOffsets {
+class ExternalOffsets {
  public:
-  OwnOffsets(const GroupOptions& options, const Common& common, std::string scratch_dir);
+  ExternalOffsets(const GroupOptions& options, const EngineContext& common,
+                  std::string scratch_dir);
 
   /// Runs the command to its end. nullopt while a status of --retry-on is being waited out.
   [[nodiscard]] Result<std::optional<PartitionOffsets>> ask();

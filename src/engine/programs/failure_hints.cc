@@ -13,7 +13,7 @@ bool runs_for_each_record(const GroupOptions& options) {
   return options.batch == 1 && !options.stream && !options.pipes_all();
 }
 
-std::string mend_hint(const ProgramRules& rules, const InputPlace& first, Outcome outcome,
+std::string mend_hint(const RunnerOptions& rules, const InputPlace& first, Outcome outcome,
                       const CommandEnd& end) {
   std::string_view cure = "fix the command or what made it fail";
   if (first.file) cure = "fix the command, or the input from that line on";
@@ -42,7 +42,7 @@ std::string skipping_program(bool piped, Offset offset) {
 
 }  // namespace
 
-std::string dead_letter_hint(const ProgramRules& rules, const TopicPartition& at) {
+std::string dead_letter_hint(const RunnerOptions& rules, const TopicPartition& at) {
   const GroupOptions& options = rules.options;
   if (options.dead_letter || options.offsets_file || (!options.name && !options.to)) return {};
   // A failed batch runs again in parts, and spool can take back only the results for --to.
@@ -56,7 +56,7 @@ std::string dead_letter_hint(const ProgramRules& rules, const TopicPartition& at
                      rules.has_on_bad ? " in place of --on-bad" : "");
 }
 
-Hints hints_for_failure(const ProgramRules& rules, const InputPlace& first, Outcome outcome,
+Hints hints_for_failure(const RunnerOptions& rules, const InputPlace& first, Outcome outcome,
                         const CommandEnd& end) {
   if (outcome == Outcome::kInterrupted) return {};
   Hints out{mend_hint(rules, first, outcome, end)};
@@ -91,7 +91,7 @@ std::string skip_hint(const ConsumeOptions& options, const InputPlace& record,
 }
 
 /// No command moves the position in a resume file, but a program can.
-void add_resumed_skip_hint(const ProgramRules& rules, const InputPlace& record, Hints& hints) {
+void add_resumed_skip_hint(const RunnerOptions& rules, const InputPlace& record, Hints& hints) {
   const std::string bypass = bypass_hint(rules.options, record);
   if (!bypass.empty() && std::ranges::count(hints, bypass) > 0) return;
   const GroupOptions& options = rules.options;

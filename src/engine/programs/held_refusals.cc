@@ -1,5 +1,5 @@
-/// StageCommits: results that the target refuses after they were validated, because its config is
-/// hidden or has changed.
+/// CheckpointedOutput: results that the target refuses after they were validated, because its
+/// config is hidden or has changed.
 ///
 /// Their run may be partly stored, so it cannot be repeated. Instead the sealed results are
 /// replaced by a copy that has a gap for each refused one, and the dead letters at its end. All
@@ -12,7 +12,7 @@
 
 namespace spool {
 
-bool StageCommits::retries_refusal() {
+bool CheckpointedOutput::retries_refusal() {
   if (retries_ || status_ || !is_bad_record(status_.error()) || !passes_refusals()) return retries_;
   const auto origin = target_.refused();
   const auto& saved = file_->state().done.input.program;
@@ -26,8 +26,9 @@ bool StageCommits::retries_refusal() {
 }
 
 /// Calls `kept` or `refused` for each sealed entry, or for each line of a block that is not stored.
-Result<void> StageCommits::judge_sealed(const std::vector<TopicProducer*>& to,
-                                        const HeldResults::Each& kept, const OnRefused& refused) {
+Result<void> CheckpointedOutput::judge_sealed(const std::vector<TopicProducer*>& to,
+                                              const HeldResults::Each& kept,
+                                              const OnRefused& refused) {
   std::int64_t stored_before = parts_->stored;
   std::int64_t position = 0;
   Offset number = results_ >= 0 ? file_->source(results_).next : Offset(0);
@@ -74,17 +75,18 @@ Result<void> StageCommits::judge_sealed(const std::vector<TopicProducer*>& to,
 
 /// Skips a refused result, or makes its dead letter. That goes into `letters` with `head`, unless
 /// another producer takes it.
-Result<void> StageCommits::pass_refused(const TopicProducer& topic, const ProducerRecord& record,
-                                        const Error& why, QueuedHead head, HeldResults& letters) {
+Result<void> CheckpointedOutput::pass_refused(const TopicProducer& topic,
+                                              const ProducerRecord& record, const Error& why,
+                                              QueuedHead head, HeldResults& letters) {
   const Error error = why.at("a held result");
-  Account& account = *common_.account;
+  RecordCounters& account = *common_.account;
   const bool skips = targets_.bad_records.skips(RecordFault::kRefused);
   // A letter that joins the sealed results is counted with them.
   if (skips || targets_.aside != nullptr) {
     account.take();
     held_records_ = std::max<std::int64_t>(held_records_ - 1, 0);
   }
-  if (skips) return account.skip(Account::Cause::kBadInput, error);
+  if (skips) return account.skip(RecordCounters::Cause::kBadInput, error);
   TopicProducer& dead = *targets_.dead_letters;
   DeadLetters writer(account);
   const auto send_letter = [&](PartitionId partition,
@@ -101,7 +103,7 @@ Result<void> StageCommits::pass_refused(const TopicProducer& topic, const Produc
 }
 
 /// Saves that the files of the sealed results are not stored whole, so that --after keeps them.
-Result<void> StageCommits::note_skipped() {
+Result<void> CheckpointedOutput::note_skipped() {
   for (const auto& [source, last] : program_.processed)
     for (InputProgress* input : {&file_->input(), &saved_, &parts_->before})
       input->notes.push_back(targets_.skip_note(source));
@@ -109,7 +111,7 @@ Result<void> StageCommits::note_skipped() {
 }
 
 /// `to` has the topics of the sealed results, and gains those of the gaps and the dead letters.
-Result<void> StageCommits::remove_refused(std::vector<TopicProducer*>& to) {
+Result<void> CheckpointedOutput::remove_refused(std::vector<TopicProducer*>& to) {
   bool any = false;
   TRY(judge_sealed(
       to, [](const auto&...) { return Result<void>(); },

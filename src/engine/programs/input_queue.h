@@ -19,7 +19,7 @@ namespace spool {
 /// What the results of a file's records need to know of it.
 struct InputFile {
   std::string name;                          ///< empty for standard input
-  std::string dialect;                       ///< as ProgramRules::Dialect::text
+  std::string dialect;                       ///< as RunnerOptions::Dialect::text
   std::string log = name;                    ///< the same for a file and its rotations
   std::function<std::string()> locate = {};  ///< for InputPlace::path
   std::optional<TimestampMs> modified = {};  ///< for times without a year
@@ -74,7 +74,8 @@ class InputQueue final : public ProgramInput {
   };
 
   /// Borrows both.
-  InputQueue(Account& account, const ProgramRules& rules) : account_(account), rules_(rules) {}
+  InputQueue(RecordCounters& account, const RunnerOptions& rules)
+      : account_(account), rules_(rules) {}
 
   std::vector<Partition> partitions;
   std::set<std::string, std::less<>> topics;  ///< for has_topic()
@@ -142,8 +143,8 @@ class InputQueue final : public ProgramInput {
   [[nodiscard]] bool deliver_record(Runner& runner, int id, const Entry& entry);
   [[nodiscard]] bool deliver_lines(Runner& runner, int id, const Entry& entry);
 
-  Account& account_;
-  const ProgramRules& rules_;
+  RecordCounters& account_;
+  const RunnerOptions& rules_;
   std::vector<std::shared_ptr<const JsonType>> types_;  ///< of the queued records
   std::vector<HeaderView> headers_;
   std::set<std::string> held_logs_;

@@ -32,7 +32,7 @@ class ExecJob {
   const TopicPartition at;
   [[nodiscard]] std::string name() const;
 
-  /// Only before the first run. `traces_key`: as ResultRecords::needs_keys().
+  /// Only before the first run. `traces_key`: as ResultBuilder::needs_keys().
   void add(const InputRecord& record, bool traces_key);
   /// As add(), for at most lines_wanted() records. Not with --dead-letter or --keep-metadata.
   void add_lines(const InputLines& lines, char delimiter);

@@ -14,7 +14,7 @@
 
 namespace spool {
 
-JobLog::JobLog(Account& account, Reporter reporter)
+JobLog::JobLog(RecordCounters& account, Reporter reporter)
     : account_(account), reporter_(std::move(reporter)) {
   account.set_status([this] { list(); });
 }

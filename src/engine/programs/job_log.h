@@ -16,7 +16,7 @@ namespace spool {
 /// For one thread; the account's thread lists the running jobs.
 class JobLog {
  public:
-  JobLog(Account& account, Reporter reporter);
+  JobLog(RecordCounters& account, Reporter reporter);
   ~JobLog();
   JobLog(const JobLog&) = delete;
   JobLog& operator=(const JobLog&) = delete;
@@ -42,7 +42,7 @@ class JobLog {
   };
   void list();
 
-  Account& account_;
+  RecordCounters& account_;
   const Reporter reporter_;
   std::string path_;
   int fd_ = -1;

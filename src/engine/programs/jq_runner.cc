@@ -72,7 +72,7 @@ class JqRunner final : public Runner {
   }
 
  private:
-  using Prepared = ResultRecords::Prepared;
+  using Prepared = ResultBuilder::Prepared;
   /// What the results of -J have done with the keys of their records so far.
   enum class Keys : std::uint8_t { kNoResult, kKept, kChanged };
 
@@ -188,7 +188,7 @@ class JqRunner final : public Runner {
     const auto outcome = rules_.options.jq->transform(input_, values_);
     if (outcome == false && rules_.on_doubt &&
         JsonQuery::doubts_in_thread().suggest_typo(before, rules_.reads_table))
-      rules_.on_doubt(Doubt::kMistypedFilter, shown_.offset, shown_.offset + 1);
+      rules_.on_doubt(KeepReason::kMistypedFilter, shown_.offset, shown_.offset + 1);
     evaluated_ = {&values_, values_.entries};
     if (outcome) return values_.entries.size();
     if (!outcome.error().is_not_json) return fail(outcome.error().error());
@@ -299,8 +299,8 @@ class JqRunner final : public Runner {
   }
 
   RunnerContext& context_;
-  const ProgramRules& rules_;
-  Results results_;
+  const RunnerOptions& rules_;
+  ResultTransaction results_;
   Result<void> status_;
   const bool only_copies_ = !rules_.options.has_program();
   const bool selects_by_metadata_ = rules_.options.jq && rules_.options.jq->selects_by_metadata();

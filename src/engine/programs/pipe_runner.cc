@@ -124,10 +124,10 @@ class PipeRunner final : public Runner {
   [[nodiscard]] Result<void> step();
 
   RunnerContext& context_;
-  const ProgramRules& rules_;
+  const RunnerOptions& rules_;
   const GroupOptions& options_;
   CommandLauncher launcher_;
-  Results results_;
+  ResultTransaction results_;
   JobLog log_;
   Phase phase_ = Phase::kIdle;
   std::optional<Work> run_;  ///< unless kIdle
@@ -230,7 +230,7 @@ Result<void> PipeRunner::start() {
   run.due_ms = steady_ms();
   output_.clear();
   if (options_.to)
-    run.output.emplace(rules_, results_.records, run.origin, ResultRecords::Pass::kAdd);
+    run.output.emplace(rules_, results_.records, run.origin, ResultBuilder::Pass::kAdd);
   return {};
 }
 
@@ -308,7 +308,8 @@ Result<void> PipeRunner::complete() {
                                          context_.place(first.at, first.first),
                                          human_bytes(run.bytes - unread), human_bytes(run.bytes)),
                              first.at, first.first));
-    if (rules_.on_doubt) rules_.on_doubt(Doubt::kUnreadByProgram, first.first, first.first + 1);
+    if (rules_.on_doubt)
+      rules_.on_doubt(KeepReason::kUnreadByProgram, first.first, first.first + 1);
   }
   if (run.keys.overflowed() && !std::exchange(told_of_keys_, true))
     context_.reporter().event(

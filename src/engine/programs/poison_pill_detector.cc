@@ -22,13 +22,13 @@ std::string crash_mark(std::int64_t crashes) {
 
 }  // namespace
 
-Result<bool> CrashCount::mark(int id, Offset offset, const std::string& metadata) {
+Result<bool> PoisonPillDetector::mark(int id, Offset offset, const std::string& metadata) {
   TRY_ASSIGN(const bool marked, context_.output.set_mark(id, offset, metadata));
   if (marked) lanes_[id].marked = offset;
   return marked;
 }
 
-Result<bool> CrashCount::enter(int id, const TopicPartition& at) {
+Result<bool> PoisonPillDetector::enter(int id, const TopicPartition& at) {
   const GroupOptions& options = context_.rules.options;
   if (!options.dead_letter || lanes_.contains(id)) return true;
   TRY_ASSIGN(const auto metadata, context_.output.mark(id));
@@ -61,19 +61,19 @@ Result<bool> CrashCount::enter(int id, const TopicPartition& at) {
   return true;
 }
 
-bool CrashCount::suspects(int id) const {
+bool PoisonPillDetector::suspects(int id) const {
   return suspects_.contains(id);
 }
 
-bool CrashCount::cautious() const {
+bool PoisonPillDetector::cautious() const {
   return std::ranges::any_of(suspects_, [&](int id) {
     const auto p = context_.input.find(id);
     return p && (p->in_flight || !p->caught_up);
   });
 }
 
-Result<CrashCount::Verdict> CrashCount::begin(int id, Offset first, std::int64_t records,
-                                              bool held) {
+Result<PoisonPillDetector::Verdict> PoisonPillDetector::begin(int id, Offset first,
+                                                              std::int64_t records, bool held) {
   if (!suspects(id) || held) return Verdict::kRun;
   Lane& lane = lanes_.at(id);
   if (first != lane.marked) {
@@ -85,7 +85,7 @@ Result<CrashCount::Verdict> CrashCount::begin(int id, Offset first, std::int64_t
   return marked ? Verdict::kRun : Verdict::kNotNow;
 }
 
-void CrashCount::survived(int id, std::int64_t records) {
+void PoisonPillDetector::survived(int id, std::int64_t records) {
   if (!suspects(id)) return;
   Lane& lane = lanes_.at(id);
   lane.crashes = 0;
@@ -94,14 +94,14 @@ void CrashCount::survived(int id, std::int64_t records) {
   if (lane.cautious_for <= 0 && steady_ms() >= lane.cautious_until_ms) suspects_.erase(id);
 }
 
-Failure CrashCount::crash() {
+Failure PoisonPillDetector::crash() {
   return {
       fmt::format("spool was killed {} times in a row while it ran this record alone", kCrashesMax),
       {status::kSignal + SIGKILL},
       kCrashesMax};
 }
 
-void CrashCount::leave(int id) {
+void PoisonPillDetector::leave(int id) {
   const auto left = lanes_.extract(id);
   suspects_.erase(id);
   // After a transaction in doubt, this commit could rewind the group.
@@ -112,7 +112,7 @@ void CrashCount::leave(int id) {
     own_marks_.erase(lane.at);
 }
 
-void CrashCount::finish() {
+void PoisonPillDetector::finish() {
   // If this fails, the next run is merely cautious.
   for (const auto& [id, lane] : lanes_)
     if (context_.input.find(id) && context_.output.position(id) <= lane.marked)

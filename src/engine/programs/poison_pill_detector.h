@@ -17,11 +17,11 @@
 
 namespace spool {
 
-class CrashCount {
+class PoisonPillDetector {
  public:
   static constexpr std::int64_t kCrashesMax = 5;
 
-  explicit CrashCount(RunnerContext& context) : context_(context) {}
+  explicit PoisonPillDetector(RunnerContext& context) : context_(context) {}
 
   /// Before the partition's records are run. False: not now, because the group is rebalancing.
   [[nodiscard]] Result<bool> enter(int id, const TopicPartition& at);

@@ -15,34 +15,35 @@ constexpr std::size_t kBlocksPerWindow = 8;
 
 }  // namespace
 
-ProgramStage::ProgramStage(Producer& target, const GroupOptions& options, Backend& backend,
-                           const Common& common, ResultRefusal& refusal)
+ProgramDriver::ProgramDriver(Producer& target, const GroupOptions& options, Backend& backend,
+                             const EngineContext& common, ResultRefusal& refusal)
     : target_(target),
       rules_{options},
       queue_(*common.account, rules_),
       commits_(target, queue_, backend, options.pipe, common, refusal),
       wiring_{rules_, common, queue_, commits_, backend.scratch_dir()} {}
 
-Result<std::unique_ptr<ProgramStage>> ProgramStage::open(Producer& target,
-                                                         const GroupOptions& options,
-                                                         Backend& backend, const Common& common,
-                                                         ResultRefusal& refusal) {
-  std::unique_ptr<ProgramStage> out(new ProgramStage(target, options, backend, common, refusal));
+Result<std::unique_ptr<ProgramDriver>> ProgramDriver::open(Producer& target,
+                                                           const GroupOptions& options,
+                                                           Backend& backend,
+                                                           const EngineContext& common,
+                                                           ResultRefusal& refusal) {
+  std::unique_ptr<ProgramDriver> out(new ProgramDriver(target, options, backend, common, refusal));
   TRY(out->commits_.load());
   return out;
 }
 
-Result<void> ProgramStage::start(Job job) {
+Result<void> ProgramDriver::start(Job job) {
   CHECK(phase_ == Phase::kOpening);
   // No topic has matched yet, and another attempt follows once one has.
   if (job.partitions.empty()) return {};
   rules_ = std::move(job.rules);
-  StageCommits::Targets targets{{},
-                                job.dead_letters,
-                                job.aside,
-                                std::move(job.before_commit),
-                                std::move(job.skip_note),
-                                rules_.options.bad_records};
+  CheckpointedOutput::Targets targets{{},
+                                      job.dead_letters,
+                                      job.aside,
+                                      std::move(job.before_commit),
+                                      std::move(job.skip_note),
+                                      rules_.options.bad_records};
   for (const Partition& p : job.partitions)
     targets.routes.push_back(p.route);
   TRY(with_refusal_hints(commits_.start(std::move(targets))));
@@ -58,7 +59,7 @@ Result<void> ProgramStage::start(Job job) {
 }
 
 /// Gives the runner what it takes, and lets it work. Does not block.
-void ProgramStage::step() {
+void ProgramDriver::step() {
   while (phase_ == Phase::kRunning && pending_signal() == 0) {
     const bool expects_more =
         flowing_ && !queue_.is_pressed &&
@@ -75,7 +76,7 @@ void ProgramStage::step() {
 }
 
 /// Ends the program. What it has completed is committed.
-void ProgramStage::stop() {
+void ProgramDriver::stop() {
   CHECK(phase_ == Phase::kRunning);
   phase_ = Phase::kStopped;
   const auto finished = runner_->finish(program_status_.has_value());
@@ -91,7 +92,7 @@ void ProgramStage::stop() {
     add_resumed_skip_hint(rules_, *failed, program_status_.error().hints);
 }
 
-void ProgramStage::abandon(const Error& why) {
+void ProgramDriver::abandon(const Error& why) {
   if (phase_ != Phase::kRunning) return;
   program_status_ = fail(why);
   stop();
@@ -99,7 +100,7 @@ void ProgramStage::abandon(const Error& why) {
 }
 
 /// After a failure: starts another runner, if on_failed_file lets the other files go on.
-void ProgramStage::recover() {
+void ProgramDriver::recover() {
   if (!on_failed_file || !program_failed() || pending_signal() != 0) return;
   const auto file = queue_.first_uncommitted_file();
   if (!file || (failure().code != Errc::kCancelled && !is_bad_record(failure()))) return;
@@ -116,7 +117,7 @@ void ProgramStage::recover() {
   restart_runner();
 }
 
-bool ProgramStage::roll_back(const DeferredRecords& records, const std::string& log) {
+bool ProgramDriver::roll_back(const DeferredRecords& records, const std::string& log) {
   abandon({Errc::kCancelled, 0, "cancelled"});
   if (!records.is_active() || !commits_.status() || pending_signal() != 0) return false;
   queue_.hold_back(log);
@@ -126,13 +127,13 @@ bool ProgramStage::roll_back(const DeferredRecords& records, const std::string& 
   return phase_ == Phase::kRunning;
 }
 
-Result<void> ProgramStage::drain() {
+Result<void> ProgramDriver::drain() {
   press_until([&] { return queue_.uncommitted() == 0; });
   TRY(status());
   return queue_.uncommitted() > 0 ? fail(Errc::kCancelled, "cancelled") : Result<void>();
 }
 
-void ProgramStage::restart_runner() {
+void ProgramDriver::restart_runner() {
   runner_.reset();
   commits_.discard();
   wiring_.account().give_back_pending();
@@ -141,7 +142,7 @@ void ProgramStage::restart_runner() {
   if (program_status_) phase_ = Phase::kRunning;
 }
 
-void ProgramStage::run_until(const std::function<bool()>& done) {
+void ProgramDriver::run_until(const std::function<bool()>& done) {
   for (poll(); phase_ == Phase::kRunning && pending_signal() == 0 && !done(); poll()) {
     WaitSet wait;
     wait.add(signal_fd());
@@ -151,30 +152,30 @@ void ProgramStage::run_until(const std::function<bool()>& done) {
 }
 
 /// Makes the runner commit without waiting for more records.
-void ProgramStage::press_until(const std::function<bool()>& done) {
+void ProgramDriver::press_until(const std::function<bool()>& done) {
   queue_.is_pressed = true;
   run_until(done);
   queue_.is_pressed = false;
 }
 
-void ProgramStage::prepare_wait(WaitSet& wait) {
+void ProgramDriver::prepare_wait(WaitSet& wait) {
   target_.prepare_wait(wait);
   if (phase_ == Phase::kRunning) runner_->prepare_wait(wait);
 }
 
-void ProgramStage::poll() {
+void ProgramDriver::poll() {
   commits_.poll();
   if (!commits_.status() && phase_ == Phase::kRunning) stop();
   step();
 }
 
-bool ProgramStage::flush() {
+bool ProgramDriver::flush() {
   if (std::exchange(flowing_, false)) step();
   return true;
 }
 
 /// Before a record is added, so that no commit has one that the caller has not counted yet.
-bool ProgramStage::make_room(int id) {
+bool ProgramDriver::make_room(int id) {
   if (phase_ != Phase::kRunning) return false;
   flowing_ = true;
   if (passes()) {
@@ -192,14 +193,14 @@ bool ProgramStage::make_room(int id) {
 }
 
 /// For records that an earlier run has processed. `checksum` is that of the last.
-bool ProgramStage::skip(const InputSource& source, std::int64_t count, std::uint64_t checksum) {
+bool ProgramDriver::skip(const InputSource& source, std::int64_t count, std::uint64_t checksum) {
   if (count == commits_.count_repeated(source.origin))
     if (const auto same = commits_.verify(source, checksum); !same) abandon(same.error());
   return phase_ == Phase::kRunning;
 }
 
-bool ProgramStage::add(const InputRecord& record, const InputSource& source,
-                       const Failure* rejected) {
+bool ProgramDriver::add(const InputRecord& record, const InputSource& source,
+                        const Failure* rejected) {
   if (commits_.count_repeated(source.origin) > 0)
     return skip(source, 1, record_checksum(record.stored.key, record.stored.value));
   if (!make_room(record.id)) {
@@ -218,8 +219,8 @@ bool ProgramStage::add(const InputRecord& record, const InputSource& source,
   return true;
 }
 
-bool ProgramStage::add_block(std::string_view text, std::int64_t count, TimestampMs timestamp,
-                             const InputSource& source) {
+bool ProgramDriver::add_block(std::string_view text, std::int64_t count, TimestampMs timestamp,
+                              const InputSource& source) {
   if (commits_.count_repeated(source.origin) > 0)
     return skip(source, count, last_line_checksum(text, rules_.delimiter.front()));
   if (!make_room(0)) return false;
@@ -229,8 +230,8 @@ bool ProgramStage::add_block(std::string_view text, std::int64_t count, Timestam
   return true;
 }
 
-std::optional<LineSpan> ProgramStage::add_lines(std::string_view text, std::size_t line_max,
-                                                TimestampMs timestamp, const InputSource& source) {
+std::optional<LineSpan> ProgramDriver::add_lines(std::string_view text, std::size_t line_max,
+                                                 TimestampMs timestamp, const InputSource& source) {
   const char delimiter = rules_.delimiter.front();
   const std::size_t most = std::min(kUndeliveredMax, commits_.window_bytes() / kBlocksPerWindow);
   if (const std::size_t end = text.find(delimiter, most); end != std::string_view::npos)
@@ -243,19 +244,19 @@ std::optional<LineSpan> ProgramStage::add_lines(std::string_view text, std::size
   return std::nullopt;
 }
 
-bool ProgramStage::add_unended(std::string_view text, bool goes_on, const InputSource& source) {
+bool ProgramDriver::add_unended(std::string_view text, bool goes_on, const InputSource& source) {
   CHECK(goes_on ? passes() : rules_.options.pipe);
   return add_block(text, goes_on ? 0 : 1, SystemClock().now(), source);
 }
 
-void ProgramStage::end_run(bool waits) {
+void ProgramDriver::end_run(bool waits) {
   run_until([&] { return queue_.undelivered_bytes() == 0; });
   if (phase_ != Phase::kRunning || pending_signal() != 0) return;
   runner_->end_run();
   if (waits || passes()) press_until([&] { return runner_->idle(); });
 }
 
-Result<void> ProgramStage::checkpoint(const InputProgress& input, Save save) {
+Result<void> ProgramDriver::checkpoint(const InputProgress& input, Save save) {
   if (phase_ == Phase::kOpening) return commits_.note(target_.checkpoint(input, save));
   checkpointed_ = true;
   input_ended_ = input.ended;
@@ -266,12 +267,12 @@ Result<void> ProgramStage::checkpoint(const InputProgress& input, Save save) {
                                                              : Result<void>();
 }
 
-void ProgramStage::discard() {
+void ProgramDriver::discard() {
   target_.discard();
   if (phase_ == Phase::kRunning) stop();
 }
 
-Result<void> ProgramStage::finish() {
+Result<void> ProgramDriver::finish() {
   // A run that is to get all is complete only by end_run().
   if (phase_ == Phase::kRunning && !passes()) {
     flowing_ = false;
@@ -285,7 +286,7 @@ Result<void> ProgramStage::finish() {
   return with_refusal_hints(status());
 }
 
-Result<void> ProgramStage::with_refusal_hints(Result<void> done) {
+Result<void> ProgramDriver::with_refusal_hints(Result<void> done) {
   if (done || commits_.status() || !target_.refused() || refused()) return done;
   Hints& hints = done.error().hints;
   hints.emplace_back("if the topic should accept this result, change its config and run again");
@@ -294,7 +295,7 @@ Result<void> ProgramStage::with_refusal_hints(Result<void> done) {
   return done;
 }
 
-std::optional<RecordOrigin> ProgramStage::refused() {
+std::optional<RecordOrigin> ProgramDriver::refused() {
   const auto origin = target_.refused();
   // The next attempt may even store the result, with a larger limit or another codec.
   if (origin && origin->source == RecordOrigin::kUntraced) return origin;

@@ -1,6 +1,7 @@
 #pragma once
-/// How produce and replay give their records to a Runner, between an InputQueue and StageCommits.
-/// The runner works on the caller's thread: while that adds records, polls or waits.
+/// How produce and replay give their records to a Runner, between an InputQueue and
+/// CheckpointedOutput. The runner works on the caller's thread: while that adds records, polls or
+/// waits.
 
 #include <memory>
 #include <optional>
@@ -12,14 +13,14 @@
 
 namespace spool {
 
-class ProgramStage final : public Downstream {
+class ProgramDriver final : public Downstream {
  public:
   /// Before the target's topics are opened. Borrows everything but `options`.
-  [[nodiscard]] static Result<std::unique_ptr<ProgramStage>> open(Producer& target,
-                                                                  const GroupOptions& options,
-                                                                  Backend& backend,
-                                                                  const Common& common,
-                                                                  ResultRefusal& refusal);
+  [[nodiscard]] static Result<std::unique_ptr<ProgramDriver>> open(Producer& target,
+                                                                   const GroupOptions& options,
+                                                                   Backend& backend,
+                                                                   const EngineContext& common,
+                                                                   ResultRefusal& refusal);
 
   struct Partition {
     TopicPartition at;
@@ -28,13 +29,13 @@ class ProgramStage final : public Downstream {
     ResultRoute route;
   };
   struct Job {
-    ProgramRules rules;
+    RunnerOptions rules;
     std::vector<Partition> partitions;  ///< their places are their ids
     TopicProducer* dead_letters = nullptr;
     Producer* aside = nullptr;  ///< has `dead_letters`, unless the target has
     /// Makes the records that were read durable at their source.
     std::function<Result<void>()> before_commit = {};
-    StageCommits::SkipNote skip_note = {};
+    CheckpointedOutput::SkipNote skip_note = {};
   };
   /// After the topics are open, and before the first checkpoint.
   [[nodiscard]] Result<void> start(Job job);
@@ -60,7 +61,7 @@ class ProgramStage final : public Downstream {
   void abandon(const Error& why);
   /// Waits for the results of all records.
   [[nodiscard]] Result<void> drain();
-  /// As StageCommits::defer_to(), before the records of a delivery.
+  /// As CheckpointedOutput::defer_to(), before the records of a delivery.
   void defer_to(DeferredRecords& records) { commits_.defer_to(records); }
   /// Forgets that delivery, and starts another runner. False if the target has some of its results.
   [[nodiscard]] bool roll_back(const DeferredRecords& records, const std::string& log);
@@ -71,7 +72,7 @@ class ProgramStage final : public Downstream {
 
   [[nodiscard]] InputQueue& input() { return queue_; }
   void note_input(CommitPolicy::Input input) { wiring_.latest_input = input; }
-  /// As StageCommits::processed().
+  /// As CheckpointedOutput::processed().
   [[nodiscard]] std::optional<Offset> processed(std::int32_t source) const {
     return commits_.processed(source);
   }
@@ -107,8 +108,8 @@ class ProgramStage final : public Downstream {
     kSaved,    ///< the last checkpoint was tried
   };
 
-  ProgramStage(Producer& target, const GroupOptions& options, Backend& backend,
-               const Common& common, ResultRefusal& refusal);
+  ProgramDriver(Producer& target, const GroupOptions& options, Backend& backend,
+                const EngineContext& common, ResultRefusal& refusal);
   [[nodiscard]] const Result<void>& status() const {
     return commits_.status() ? program_status_ : commits_.status();
   }
@@ -127,9 +128,9 @@ class ProgramStage final : public Downstream {
   void restart_runner();
 
   Producer& target_;
-  ProgramRules rules_;
+  RunnerOptions rules_;
   InputQueue queue_;
-  StageCommits commits_;
+  CheckpointedOutput commits_;
   RunnerContext wiring_;
   std::unique_ptr<Runner> runner_;  ///< from kRunning on
   Phase phase_ = Phase::kOpening;

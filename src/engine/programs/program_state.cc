@@ -172,7 +172,7 @@ std::vector<int> ProgramState::assignment() const {
 
 Result<void> ProgramState::each_current(
     PartitionReader& reader, const std::function<Result<void>(const RecordView&)>& call) {
-  Account unused(context_.reporter());
+  RecordCounters unused(context_.reporter());
   TRY_ASSIGN(const RecordFilter all, RecordFilter::make({}));
   LastPerKey last(unused);
   reader.start = reader.fetcher->log_start;

@@ -17,8 +17,8 @@ constexpr std::size_t kRecordFraming = 8;
 /// A shorter line may be no result, a tombstone, or the start of indented JSON.
 constexpr std::size_t kPlainValueMin = 2;
 
-ResultKinship kinship_of(const std::optional<std::string_view>& key,
-                         std::optional<PartitionId> named, const ResultOrigin& origin) {
+PartitioningFacts kinship_of(const std::optional<std::string_view>& key,
+                             std::optional<PartitionId> named, const ResultOrigin& origin) {
   const bool is_kept = origin.kept != nullptr && (!key || key == origin.kept->key);
   if (!is_kept && origin.keys != nullptr) return origin.keys->kinship(key, named);
   return {
@@ -27,14 +27,14 @@ ResultKinship kinship_of(const std::optional<std::string_view>& key,
 
 }  // namespace
 
-Hints refusal_hints(const ProgramRules& rules) {
+Hints refusal_hints(const RunnerOptions& rules) {
   const BadRecordPolicy& policy = rules.options.bad_records;
   if (!policy.stops(RecordFault::kRefused) || !rules.options.to) return {};
   return {dead_letter_hint(rules, {*rules.options.to, PartitionId(0)}),
           std::string(policy.skip_hint(RecordFault::kRefused))};
 }
 
-Result<void> ResultRecords::open() {
+Result<void> ResultBuilder::open() {
   forget_route();
   if (!rules_.options.to) return {};
   framing_ = rules_.framing;
@@ -45,13 +45,13 @@ Result<void> ResultRecords::open() {
   return {};
 }
 
-Result<void> ResultRecords::send(TopicProducer& topic, PartitionId partition,
+Result<void> ResultBuilder::send(TopicProducer& topic, PartitionId partition,
                                  const ProducerRecord& record) {
   added.bytes += record.bytes() + kRecordFraming;
   return output_.add(topic, partition, record);
 }
 
-Result<ResultRoute> ResultRecords::route_for(const ParsedRecord& parsed, int id) {
+Result<ResultRoute> ResultBuilder::route_for(const ParsedRecord& parsed, int id) {
   const ResultRoute& usual = route_of(id);
   if (!parsed.topic || *parsed.topic == checked_topic_) return usual;
   if (const auto named = output_.route_to(*parsed.topic, id)) return *named;
@@ -74,12 +74,12 @@ Result<ResultRoute> ResultRecords::route_for(const ParsedRecord& parsed, int id)
 }
 
 /// Whether the command has got a tombstone as an empty value, and so cannot print one.
-bool ResultRecords::hides_tombstone(const ResultOrigin& origin) const {
+bool ResultBuilder::hides_tombstone(const ResultOrigin& origin) const {
   return rules_.options.keep_metadata && !rules_.options.stream && origin.kept != nullptr &&
          origin.kept->is_tombstone && !rules_.json && !framing_.null_marker;
 }
 
-Result<void> ResultRecords::add_no_output(const ResultOrigin& origin, Pass pass) {
+Result<void> ResultBuilder::add_no_output(const ResultOrigin& origin, Pass pass) {
   if (!hides_tombstone(origin)) return {};
   if (rules_.reads_one_topic) {
     TRY_ASSIGN(Framer unused, framer());
@@ -95,7 +95,7 @@ Result<void> ResultRecords::add_no_output(const ResultOrigin& origin, Pass pass)
   return {};
 }
 
-Result<void> ResultRecords::update_state(const ParsedRecord& parsed, Framer& framer,
+Result<void> ResultBuilder::update_state(const ParsedRecord& parsed, Framer& framer,
                                          const ResultOrigin& origin, Pass pass) {
   ProgramState& state = *output_.program_state();
   ProducerRecord record{kNoTimestamp, parsed.key, parsed.value, {}};
@@ -113,7 +113,7 @@ Result<void> ResultRecords::update_state(const ParsedRecord& parsed, Framer& fra
   return {};
 }
 
-void ResultRecords::warn_of_lost_key() {
+void ResultBuilder::warn_of_lost_key() {
   if (!is_first(Warning::kLostKey)) return;
   const GroupOptions& options = rules_.options;
   const bool single = options.batch == 1 && !options.pipe;
@@ -129,13 +129,13 @@ void ResultRecords::warn_of_lost_key() {
                              std::move(hints));
 }
 
-void ResultRecords::warn_of_text_key(std::string_view hint) {
+void ResultBuilder::warn_of_text_key(std::string_view hint) {
   if (is_first(Warning::kKeySchema))
     context_.reporter().warning("the key of a result is stored as text, without --key-schema",
                                 {std::string(hint)});
 }
 
-void ResultRecords::warn_about(const ParsedRecord& parsed, const Framer& framer) {
+void ResultBuilder::warn_about(const ParsedRecord& parsed, const Framer& framer) {
   const JsonRecordParser* const json = framer.json();
   if (rules_.decodes_keys && parsed.key)
     warn_of_text_key(rules_.options.pipe || rules_.options.batch > 1
@@ -152,14 +152,14 @@ void ResultRecords::warn_about(const ParsedRecord& parsed, const Framer& framer)
     context_.reporter().report(json->diagnostic(framer.place()));
 }
 
-Result<void> ResultRecords::skip(Offset offset, Error why) {
+Result<void> ResultBuilder::skip(Offset offset, Error why) {
   TRY(rules_.on_skip(offset, std::move(why)));
   ++added.skipped;
   return {};
 }
 
 /// For a result that its topic does not accept.
-Result<void> ResultRecords::refuse(Error why, Framer& framer, Offset offset, Pass pass) {
+Result<void> ResultBuilder::refuse(Error why, Framer& framer, Offset offset, Pass pass) {
   const BadRecordPolicy& policy = rules_.options.bad_records;
   if (policy.skips(RecordFault::kRefused))
     return pass == Pass::kAdd ? skip(offset, why.at(framer.place())) : Result<void>();
@@ -172,7 +172,7 @@ Result<void> ResultRecords::refuse(Error why, Framer& framer, Offset offset, Pas
 }
 
 /// nullopt if a filter drops the result.
-[[gnu::always_inline]] inline Result<std::optional<RecordShaper::Shaped>> ResultRecords::shape(
+[[gnu::always_inline]] inline Result<std::optional<RecordShaper::Shaped>> ResultBuilder::shape(
     ProducerRecord& record, const TopicProducer& topic, const JsonInput* fields, Pass pass) {
   const Offset offset = record.origin.offset;
   if (record.timestamp == kNoTimestamp) record.timestamp = SystemClock().now();
@@ -193,7 +193,7 @@ Result<void> ResultRecords::refuse(Error why, Framer& framer, Offset offset, Pas
   return std::optional(shaped);
 }
 
-Result<ResultRecords::Prepared> ResultRecords::prepare(const InputRecord& input,
+Result<ResultBuilder::Prepared> ResultBuilder::prepare(const InputRecord& input,
                                                        std::optional<std::string_view> value,
                                                        const JsonInput& fields,
                                                        const ParsedRecord* changes) {
@@ -217,17 +217,17 @@ Result<ResultRecords::Prepared> ResultRecords::prepare(const InputRecord& input,
                                              framing_.limit_name, framing_.record_bytes_max));
   TRY_ASSIGN(const auto shaped, shape(record, *route.topic, &fields, Pass::kAdd));
   CHECK(shaped);  // only the output of --pipe is filtered
-  const ResultKinship kinship{.named = named,
-                              .input = input.partition,
-                              .has_key = record.key.has_value(),
-                              .same_key = record.key == r.key,
-                              .new_key = shaped->new_key};
+  const PartitioningFacts kinship{.named = named,
+                                  .input = input.partition,
+                                  .has_key = record.key.has_value(),
+                                  .same_key = record.key == r.key,
+                                  .new_key = shaped->new_key};
   TRY_ASSIGN(const PartitionId partition,
              route.topic->assign(record, result_partition(route, kinship), {}));
   return Prepared{*route.topic, partition, record};
 }
 
-Result<void> ResultRecords::add(const ParsedRecord& parsed, Framer& framer,
+Result<void> ResultBuilder::add(const ParsedRecord& parsed, Framer& framer,
                                 const ResultOrigin& origin, Pass pass) {
   const GroupOptions& options = rules_.options;
   // Another error, such as that of a registry, is not for --on-bad to skip.
@@ -258,7 +258,7 @@ Result<void> ResultRecords::add(const ParsedRecord& parsed, Framer& framer,
   const auto shaped = shape(record, topic, nullptr, pass);
   if (!shaped) return bad(shaped.error());
   if (!*shaped) return {};
-  ResultKinship kinship = kinship_of(record.key, parsed.partition, origin);
+  PartitioningFacts kinship = kinship_of(record.key, parsed.partition, origin);
   kinship.new_key = (*shaped)->new_key;
   // In consume and replay, a command cannot choose the partition for a key that it has not seen.
   if (options.shape.key_from) kinship.named.reset();
@@ -289,7 +289,7 @@ Result<void> ResultRecords::add(const ParsedRecord& parsed, Framer& framer,
   return send(topic, *partition, record);
 }
 
-Result<bool> ResultRecords::add_value(std::string_view value, const ResultOrigin& origin) {
+Result<bool> ResultBuilder::add_value(std::string_view value, const ResultOrigin& origin) {
   const RecordCopy& kept = *origin.kept;
   const ProducerRecord record{kept.timestamp, kept.key, value, {}, {origin.id, origin.offset}};
   const ResultRoute& route = route_of(origin.id);
@@ -307,7 +307,7 @@ Result<bool> ResultRecords::add_value(std::string_view value, const ResultOrigin
   return true;
 }
 
-Result<LineSpan> ResultRecords::add_lines(std::string_view text, std::int64_t most,
+Result<LineSpan> ResultBuilder::add_lines(std::string_view text, std::int64_t most,
                                           const ResultOrigin& origin, Pass pass) {
   if (!is_plain_ || framing_.delimiter.size() != 1 || rules_.chooses_singly) return LineSpan();
   const ResultRoute& route = route_of(origin.id);
@@ -329,14 +329,14 @@ Result<LineSpan> ResultRecords::add_lines(std::string_view text, std::int64_t mo
   return lines;
 }
 
-bool ResultRecords::needs_keys(int id) {
+bool ResultBuilder::needs_keys(int id) {
   return rules_.options.to &&
          (framing_.mode == FramingOptions::Mode::kJson || framing_.key_delimiter) &&
          (!rules_.options.pipes_all() || !rules_.options.other_outputs.empty() ||
           route_of(id).topic->partition_count() > 1);
 }
 
-void ResultRecords::warn_of_split(const TopicPartition& at, Offset offset) {
+void ResultBuilder::warn_of_split(const TopicPartition& at, Offset offset) {
   if (framing_.record_start) return;  // it joins the lines again
   if (is_first(Warning::kSplit))
     context_.reporter().warning(
@@ -345,7 +345,7 @@ void ResultRecords::warn_of_split(const TopicPartition& at, Offset offset) {
         {std::string(rules_.framing_advice)});
 }
 
-void ResultRecords::warn_of_nulls(const InputRecord& record) {
+void ResultBuilder::warn_of_nulls(const InputRecord& record) {
   const auto report = [&](Level level, std::string_view what) {
     context_.reporter().report(
         {level,
@@ -359,7 +359,7 @@ void ResultRecords::warn_of_nulls(const InputRecord& record) {
     report(Level::kAdvice, "a null key into an empty key");
 }
 
-void ResultRecords::warn_if_split(const InputRecord& record, bool among_others) {
+void ResultBuilder::warn_if_split(const InputRecord& record, bool among_others) {
   if (!rules_.options.to || rules_.json) return;
   if (rules_.key_delimiter && (!record.stored.key || !record.stored.value) &&
       !rules_.framing.null_marker)

@@ -23,14 +23,14 @@ struct ResultOrigin {
 };
 
 /// The options that get past a result which the target refuses; none if one of them is given.
-[[nodiscard]] Hints refusal_hints(const ProgramRules& rules);
+[[nodiscard]] Hints refusal_hints(const RunnerOptions& rules);
 
 /// Not thread-safe.
-class ResultRecords {
+class ResultBuilder {
  public:
   enum class Pass : std::uint8_t { kValidate, kAdd };
 
-  explicit ResultRecords(RunnerContext& context)
+  explicit ResultBuilder(RunnerContext& context)
       : context_(context), rules_(context.rules), output_(context.output) {}
 
   /// After each ProgramOutput::settle().
@@ -81,7 +81,7 @@ class ResultRecords {
     std::int64_t dropped = 0;  ///< records for which --jq gives no result
   };
   Tally added;
-  /// Leaves out a bad result of the record at `offset`. Requires ProgramRules::on_skip.
+  /// Leaves out a bad result of the record at `offset`. Requires RunnerOptions::on_skip.
   [[nodiscard]] Result<void> skip(Offset offset, Error why);
 
  private:
@@ -121,7 +121,7 @@ class ResultRecords {
   void warn_of_nulls(const InputRecord& record);
 
   RunnerContext& context_;
-  const ProgramRules& rules_;
+  const RunnerOptions& rules_;
   ProgramOutput& output_;
   FramingOptions framing_;
   bool is_plain_ = false;                      ///< a line is a value, and needs no further look

@@ -18,7 +18,8 @@ std::uint64_t entry_of_key(std::string_view key) {
 
 }  // namespace
 
-std::optional<PartitionId> result_partition(const ResultRoute& route, const ResultKinship& result) {
+std::optional<PartitionId> result_partition(const ResultRoute& route,
+                                            const PartitioningFacts& result) {
   using Copies = ResultRoute::Copies;
   if (!result.input) return result.named;
   const bool exists = std::ranges::binary_search(route.topic->info().partitions, *result.input);
@@ -65,9 +66,9 @@ void InputKeys::add(std::optional<PartitionId> partition,
   insert(entry_of_key(*key) | number);
 }
 
-ResultKinship InputKeys::kinship(const std::optional<std::string_view>& key,
-                                 std::optional<PartitionId> named) const {
-  ResultKinship out{.named = named, .input = std::nullopt, .has_key = key.has_value()};
+PartitioningFacts InputKeys::kinship(const std::optional<std::string_view>& key,
+                                     std::optional<PartitionId> named) const {
+  PartitioningFacts out{.named = named, .input = std::nullopt, .has_key = key.has_value()};
   if (partitions_.size() == 1) out.input = partitions_.front();
   if (named && std::ranges::binary_search(partitions_, *named)) out.input = named;
   if (!key || slots_.empty()) return out;

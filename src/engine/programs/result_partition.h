@@ -28,7 +28,7 @@ struct ResultRoute {
 };
 
 /// How a result relates to its input.
-struct ResultKinship {
+struct PartitioningFacts {
   std::optional<PartitionId> named;  ///< by the result
   std::optional<PartitionId> input;  ///< unless that is unknown
   bool has_key = false;
@@ -40,7 +40,7 @@ struct ResultKinship {
 
 /// nullopt leaves the choice to the topic's partitioner.
 [[nodiscard]] std::optional<PartitionId> result_partition(const ResultRoute& route,
-                                                          const ResultKinship& result);
+                                                          const PartitioningFacts& result);
 
 /// For produce, where a record keeps the partition that it names although its key has changed.
 void advise_of_named_partitions(const TopicProducer& topic, const JobAdvice& advice);
@@ -53,8 +53,8 @@ class InputKeys {
 
   /// Without `key`, only the partition is noted.
   void add(std::optional<PartitionId> partition, const std::optional<std::string_view>& key = {});
-  [[nodiscard]] ResultKinship kinship(const std::optional<std::string_view>& key,
-                                      std::optional<PartitionId> named) const;
+  [[nodiscard]] PartitioningFacts kinship(const std::optional<std::string_view>& key,
+                                          std::optional<PartitionId> named) const;
   [[nodiscard]] bool overflowed() const { return used_ >= kKeysMax; }
   [[nodiscard]] bool has_several_partitions() const { return partitions_.size() > 1; }
   [[nodiscard]] std::size_t bytes() const { return slots_.size() * sizeof(std::uint64_t); }

@@ -22,7 +22,7 @@ constexpr std::int64_t kUncountedHeldMax = 1000;
 
 }  // namespace
 
-Result<void> Results::settle() {
+Result<void> ResultTransaction::settle() {
   records.forget_route();  // the output may replace its topics, and then fail
   TRY_ASSIGN(const bool took_effect, output_.settle());
   TRY(records.open());
@@ -31,7 +31,7 @@ Result<void> Results::settle() {
   return {};
 }
 
-Result<void> Results::set_aside(Failed letter) {
+Result<void> ResultTransaction::set_aside(Failed letter) {
   const auto& limit = options_.max_failures;
   if (!letter.failure.counts) return set_aside_uncounted(std::move(letter));
   if (++failures_ == kFailuresWarned && !limit)
@@ -65,13 +65,13 @@ Result<void> Results::set_aside(Failed letter) {
 }
 
 /// It neither ends nor extends a row of failures, but must not be committed before them.
-Result<void> Results::set_aside_uncounted(Failed letter) {
+Result<void> ResultTransaction::set_aside_uncounted(Failed letter) {
   if (failures_ == 0 || !options_.max_failures) return add_dead_letter(letter);
   held_.push_back(std::move(letter));
   return std::ssize(held_) - failures_ < kUncountedHeldMax ? Result<void>() : end_failures();
 }
 
-Result<void> Results::end_failures() {
+Result<void> ResultTransaction::end_failures() {
   // Nothing may be committed past the records that have stopped the command.
   if (failures_ >= options_.max_failures.value_or(INT64_MAX))
     return fail(Errc::kCancelled, "stopped by --max-failures");
@@ -87,7 +87,7 @@ Result<void> Results::end_failures() {
   return {};
 }
 
-std::optional<Failure> Results::refusal(const InputRecord& record) const {
+std::optional<Failure> ResultTransaction::refusal(const InputRecord& record) const {
   if (refusals_.empty()) return std::nullopt;
   const auto found = refusals_.find({record.at, record.stored.offset});
   return found == refusals_.end() ? std::nullopt : std::optional(Failure{found->second});
@@ -95,7 +95,7 @@ std::optional<Failure> Results::refusal(const InputRecord& record) const {
 
 /// Whether the records are to be processed again, to find and set aside one whose result a broker
 /// has refused. It refuses whole batches.
-bool Results::trace_refusal(const Error& error) {
+bool ResultTransaction::trace_refusal(const Error& error) {
   if (!options_.bad_records.sets_aside(RecordFault::kRefused) || !options_.to ||
       !is_bad_record(error) || staged_records_ == 0 || pending_signal() != 0)
     return false;
@@ -110,7 +110,7 @@ bool Results::trace_refusal(const Error& error) {
                 "the broker has refused its result: " + error.message());
 }
 
-Result<void> Results::add_dead_letter(const Failed& failed) {
+Result<void> ResultTransaction::add_dead_letter(const Failed& failed) {
   const Offset offset = failed.record.offset;
   const InputPlace place = context_.input.place(failed.at, offset);
   TopicProducer& topic = *output_.dead_letters();
@@ -131,7 +131,8 @@ Result<void> Results::add_dead_letter(const Failed& failed) {
   return {};
 }
 
-void Results::complete(int id, const TopicPartition& at, Offset next, std::int64_t count) {
+void ResultTransaction::complete(int id, const TopicPartition& at, Offset next,
+                                 std::int64_t count) {
   CHECK(!sent_ahead());
   staged_records_ += count;
   if (count > 0) last_done_ = {id, next};
@@ -141,7 +142,7 @@ void Results::complete(int id, const TopicPartition& at, Offset next, std::int64
   if (!options_.to && records.added.bytes == 0) committed();
 }
 
-std::int64_t Results::commit_wait_ms(bool caught_up) const {
+std::int64_t ResultTransaction::commit_wait_ms(bool caught_up) const {
   const ProgramInput& input = context_.input;
   const auto leaves = [&](const auto& staged) {
     const auto partition = input.find(staged.first);
@@ -156,18 +157,18 @@ std::int64_t Results::commit_wait_ms(bool caught_up) const {
   return awaited ? 0 : policy_.wait_ms(steady_ms(), caught_up);
 }
 
-Result<void> Results::commit_if_due(bool caught_up) {
+Result<void> ResultTransaction::commit_if_due(bool caught_up) {
   if (empty()) return {};
   note_work();
   return commit_wait_ms(caught_up) == 0 ? commit() : Result<void>();
 }
 
-void Results::prepare_wait(WaitSet& wait, bool caught_up) const {
+void ResultTransaction::prepare_wait(WaitSet& wait, bool caught_up) const {
   if (!empty()) wait.at_most(accepts() ? commit_wait_ms(caught_up) : Committer::kPipeTickMs);
 }
 
 /// Begins the next transaction.
-void Results::clear() {
+void ResultTransaction::clear() {
   staged_.clear();
   staged_names_.clear();
   letters_.discard();
@@ -178,11 +179,11 @@ void Results::clear() {
 }
 
 /// A skipped result counts in place of one of the staged records.
-std::int64_t Results::count_processed() const {
+std::int64_t ResultTransaction::count_processed() const {
   return std::max<std::int64_t>(staged_records_ - records.added.skipped, 0);
 }
 
-void Results::committed(std::int64_t took_ms) {
+void ResultTransaction::committed(std::int64_t took_ms) {
   ++commits_;
   output_.release(staged_);
   records.forget_route();
@@ -191,7 +192,7 @@ void Results::committed(std::int64_t took_ms) {
                     refusals_.lower_bound({staged_names_.at(id), next}));
   suspects_ -= staged_records_;
   if (suspects_ <= 0) narrowed_.reset();
-  Account& account = context_.account();
+  RecordCounters& account = context_.account();
   // What a command prints by itself is not seen, so each of its records counts as a result.
   const bool sees_results = options_.to || options_.stream;
   account.give_back(staged_records_ - count_processed());
@@ -208,8 +209,8 @@ void Results::committed(std::int64_t took_ms) {
   policy_.note_commit(steady_ms(), took_ms);
 }
 
-void Results::warn_if_fruitless() {
-  const Account::Totals t = context_.account().totals();
+void ResultTransaction::warn_if_fruitless() {
+  const RecordCounters::Totals t = context_.account().totals();
   const auto& to = options_.to;
   if (!to || !options_.exec || options_.pipe || t.processed == 0 || t.written > 0 ||
       context_.told_of_failed_stage || std::exchange(warned_of_nothing_, true))
@@ -221,7 +222,7 @@ void Results::warn_if_fruitless() {
        "each"});
 }
 
-void Results::discard() {
+void ResultTransaction::discard() {
   output_.discard();
   records.added = {};
   if (sent_ahead()) return;
@@ -229,13 +230,13 @@ void Results::discard() {
   clear();
 }
 
-Result<void> Results::spoil(const Error& error) {
+Result<void> ResultTransaction::spoil(const Error& error) {
   state_ = State::kSpoiled;
   staged_.clear();
   return fail(error);
 }
 
-Result<void> Results::try_commit() {
+Result<void> ResultTransaction::try_commit() {
   using Commit = ProgramOutput::Commit;
   if (output_.state() != ProgramOutput::State::kReady) TRY(settle());
   if (staged_.empty()) return {};
@@ -256,7 +257,7 @@ Result<void> Results::try_commit() {
   return {};
 }
 
-Result<void> Results::commit() {
+Result<void> ResultTransaction::commit() {
   CHECK(!sent_ahead());
   if (state_ == State::kSpoiled) staged_.clear();
   if (staged_.empty()) return {};
@@ -265,17 +266,17 @@ Result<void> Results::commit() {
   return done || output_.outlasts(done.error()) ? Result<void>() : spoil(done.error());
 }
 
-bool Results::send_ahead() {
+bool ResultTransaction::send_ahead() {
   if (!lingers() || options_.commits_each || !output_.send_ahead()) return false;
   ahead_ = std::exchange(records.added, {});
   state_ = State::kSentAhead;
   return true;
 }
 
-Result<bool> Results::commit_ahead() {
+Result<bool> ResultTransaction::commit_ahead() {
   CHECK(sent_ahead());
   state_ = State::kOpen;
-  const ResultRecords::Tally next = std::exchange(records.added, ahead_);
+  const ResultBuilder::Tally next = std::exchange(records.added, ahead_);
   const std::int64_t before = commits_;
   const auto done = commit();
   if (commits_ > before) {
@@ -287,7 +288,7 @@ Result<bool> Results::commit_ahead() {
   return false;
 }
 
-Result<void> Results::finish() {
+Result<void> ResultTransaction::finish() {
   Result<void> result = commit();
   for (const std::int64_t since = steady_ms(); result && !empty();) {
     if (steady_ms() - since > kFinalCommitMs || signal_overdue())

@@ -17,16 +17,16 @@
 namespace spool {
 
 /// While it holds no record, positions are only released. Not thread-safe.
-class Results {
+class ResultTransaction {
  public:
-  explicit Results(RunnerContext& context)
+  explicit ResultTransaction(RunnerContext& context)
       : records(context),
         context_(context),
         options_(context.rules.options),
         output_(context.output),
         policy_(CommitPolicy::for_results(context.rules.follows, linger_ms(options_))) {}
 
-  ResultRecords records;
+  ResultBuilder records;
 
   /// As Runner::settle().
   [[nodiscard]] Result<void> settle();
@@ -139,7 +139,7 @@ class Results {
   std::map<int, TopicPartition> staged_names_;
   DeadLetters letters_{context_.account()};
   std::int64_t staged_records_ = 0;
-  ResultRecords::Tally ahead_;
+  ResultBuilder::Tally ahead_;
   std::int64_t commits_ = 0;
   std::size_t bytes_max_ = SIZE_MAX;
   bool warned_of_nothing_ = false;

@@ -21,8 +21,8 @@ Result<void> open_result_encoder(const schema::SerdeOptions& schemas, bool json_
   return out.encoder->prepare(*out.to);
 }
 
-ProgramRules rules_for_topics(const ConsumeOptions& options, const Reporter& reporter) {
-  ProgramRules out{.options = options.group, .follows = options.follow, .is_live = options.follow};
+RunnerOptions rules_for_topics(const ConsumeOptions& options, const Reporter& reporter) {
+  RunnerOptions out{.options = options.group, .follows = options.follow, .is_live = options.follow};
   out.shaper = std::make_shared<RecordShaper>(options.group.shape, options.group.encoder, reporter);
   // A time without a year is dated by its record, as a line is by its file.
   if (options.group.shape.timestamp_format)
@@ -82,7 +82,7 @@ void RunnerContext::report_ignored_failure(const CommandEnd& end, const TopicPar
             : end.hints);
   reporter().warning(text + ", but the run counts as successful",
                      end.hints.empty() ? Hints{kPipefailHint} : end.hints);
-  if (rules.on_doubt) rules.on_doubt(Doubt::kVanishedFailure, first, first + 1);
+  if (rules.on_doubt) rules.on_doubt(KeepReason::kVanishedFailure, first, first + 1);
 }
 
 Result<void> RunnerContext::skip_unread(const std::string& what, const TopicPartition& at,

@@ -26,11 +26,11 @@
 
 namespace spool {
 
-class KeptJobs;
-class OwnOffsets;
+class FinishedJobCache;
+class ExternalOffsets;
 
 /// What a command's options say about the program, its text and its results.
-struct ProgramRules {
+struct RunnerOptions {
   GroupOptions options;
   bool follows = false;        ///< -f
   bool is_live = false;        ///< the input may pause for long: -f, or standard input
@@ -89,7 +89,7 @@ struct ProgramRules {
   /// A run of --pipe without --batch has succeeded without a result. An error keeps it uncommitted.
   std::function<Result<void>()> on_no_results = {};
   /// The results of the records [from, to) may not have all that those say.
-  std::function<void(Doubt, Offset from, Offset to)> on_doubt = {};
+  std::function<void(KeepReason, Offset from, Offset to)> on_doubt = {};
   /// Of the record's file; null if that has none.
   std::function<FieldEvidence*(Offset)> evidence = {};
 };
@@ -100,21 +100,21 @@ struct ProgramRules {
                                                bool json_records, const Reporter& reporter,
                                                GroupOptions& out);
 /// For a program that reads the records of a topic.
-[[nodiscard]] ProgramRules rules_for_topics(const ConsumeOptions& options,
-                                            const Reporter& reporter);
+[[nodiscard]] RunnerOptions rules_for_topics(const ConsumeOptions& options,
+                                             const Reporter& reporter);
 
 /// Borrows everything.
 struct RunnerContext {
-  const ProgramRules& rules;
-  const Common& common;
+  const RunnerOptions& rules;
+  const EngineContext& common;
   ProgramInput& input;
   ProgramOutput& output;
   std::string scratch_dir;
   // Set if results are printed.
   Output* printed = nullptr;
   const Delivery* delivery = nullptr;
-  OwnOffsets* own_offsets = nullptr;  ///< with --offsets-from
-  KeptJobs* kept = nullptr;           ///< with consume -g -j
+  ExternalOffsets* own_offsets = nullptr;  ///< with --offsets-from
+  FinishedJobCache* kept = nullptr;        ///< with consume -g -j
   JobAdvice late_advice{common.reporter};
   /// After Runner::finish(): a record that has failed alone, if all before it are processed.
   std::optional<InputPlace> failed_record = {};
@@ -134,7 +134,7 @@ struct RunnerContext {
   [[nodiscard]] Result<void> skip_unread(const std::string& what, const TopicPartition& at,
                                          Offset first) const;
 
-  [[nodiscard]] Account& account() const { return *common.account; }
+  [[nodiscard]] RecordCounters& account() const { return *common.account; }
   [[nodiscard]] const Reporter& reporter() const { return common.reporter; }
   [[nodiscard]] std::string place(const TopicPartition& at, Offset offset) const {
     return input.place(at, offset).text();

@@ -118,11 +118,11 @@ class RunnerSink final : public Sink {
   [[nodiscard]] bool deliver_lines(ConsumedPartition& p, std::int64_t wanted);
 
   SinkContext& context_;
-  ProgramRules rules_;
+  RunnerOptions rules_;
   SubscribedInput input_;
   GroupTransaction output_;
-  std::optional<OwnOffsets> own_offsets_;
-  std::unique_ptr<KeptJobs> kept_;
+  std::optional<ExternalOffsets> own_offsets_;
+  std::unique_ptr<FinishedJobCache> kept_;
   RunnerContext wiring_;
   std::unique_ptr<Runner> runner_;
   ProgramText text_;
@@ -135,7 +135,7 @@ RunnerSink::RunnerSink(SinkContext& context, Backend& backend)
       rules_(rules_for_topics(context.options, context.reporter())),
       input_(context),
       output_(context, backend),
-      kept_(KeptJobs::open(context, output_, backend)),
+      kept_(FinishedJobCache::open(context, output_, backend)),
       wiring_{rules_, context.common, input_, output_, backend.scratch_dir()},
       text_(context.printer, context.options) {
   if (context.options.csv) rules_.heading = [this] { return context_.printer.heading(); };
@@ -147,7 +147,7 @@ RunnerSink::RunnerSink(SinkContext& context, Backend& backend)
   if (rules_.options.offsets_from) {
     wiring_.own_offsets =
         &own_offsets_.emplace(rules_.options, context.common, wiring_.scratch_dir);
-    context.subscription.own_offsets = std::bind_front(&OwnOffsets::ask, wiring_.own_offsets);
+    context.subscription.own_offsets = std::bind_front(&ExternalOffsets::ask, wiring_.own_offsets);
     context.subscription.restores = [&backend](const TopicInfo& topic) -> Result<Restores> {
       TRY_ASSIGN(RestoresByTopic all, restores_of(backend, {topic}));
       return std::move(all[topic.name]);

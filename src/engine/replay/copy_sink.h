@@ -12,8 +12,8 @@ namespace spool {
 class CopySink final : public ReplaySink {
  public:
   /// `copied_ids` is null unless the target has another schema registry.
-  CopySink(ReplayCheckpoints& checkpoints, ReplayLetters& letters, ReplayTally& tally,
-           schema::CopiedIds* copied_ids, const ReplayOptions& options, const Common& common)
+  CopySink(ReplayCheckpoints& checkpoints, ReplayDeadLetters& letters, ReplayTally& tally,
+           schema::CopiedIds* copied_ids, const ReplayOptions& options, const EngineContext& common)
       : checkpoints_(checkpoints),
         file_(checkpoints.downstream().resume_file()),
         letters_(letters),
@@ -38,10 +38,10 @@ class CopySink final : public ReplaySink {
 
   ReplayCheckpoints& checkpoints_;
   ResumeFile* const file_;  ///< null without --resume
-  ReplayLetters& letters_;
+  ReplayDeadLetters& letters_;
   ReplayTally& tally_;
   schema::CopiedIds* const copied_ids_;
-  Account& account_;
+  RecordCounters& account_;
   RecordShaper shaper_;
   std::optional<OriginHeaders> origin_headers_;
   PartitionId partition_;  ///< of the target, for the current record

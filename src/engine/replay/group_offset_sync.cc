@@ -57,12 +57,12 @@ Result<std::vector<Error>> missing_groups(Backend& source, const std::vector<Top
   return out;
 }
 
-Result<std::unique_ptr<GroupMover>> GroupMover::open(Backend& from, Backend& to,
-                                                     const ReplayOptions& options,
-                                                     const ConsumerOptions& reading,
-                                                     OffsetTranslator::Selects selects,
-                                                     ResumeFile* file) {
-  std::unique_ptr<GroupMover> out(new GroupMover(options, reading.reporter, file));
+Result<std::unique_ptr<GroupOffsetSync>> GroupOffsetSync::open(Backend& from, Backend& to,
+                                                               const ReplayOptions& options,
+                                                               const ConsumerOptions& reading,
+                                                               OffsetTranslator::Selects selects,
+                                                               ResumeFile* file) {
+  std::unique_ptr<GroupOffsetSync> out(new GroupOffsetSync(options, reading.reporter, file));
   TRY_ASSIGN(out->source_, from.admin());
   TRY_ASSIGN(out->target_, to.admin());
   ConsumerOptions searching;
@@ -78,8 +78,8 @@ Result<std::unique_ptr<GroupMover>> GroupMover::open(Backend& from, Backend& to,
   return out;
 }
 
-Result<bool> GroupMover::move(const GroupOffsets& offsets,
-                              const std::vector<CopiedPartition>& copies, Notes& notes) {
+Result<bool> GroupOffsetSync::move(const GroupOffsets& offsets,
+                                   const std::vector<CopiedPartition>& copies, Notes& notes) {
   bool changed = false;
   for (const auto& [name, record] : offsets) {
     Group& group = groups_[name];
@@ -118,8 +118,8 @@ Result<bool> GroupMover::move(const GroupOffsets& offsets,
 }
 
 /// Whether it has committed anything. Errc::kConflict if the group has members.
-Result<bool> GroupMover::commit(const std::string& name, Group& group, const std::vector<Due>& due,
-                                Notes& notes) {
+Result<bool> GroupOffsetSync::commit(const std::string& name, Group& group,
+                                     const std::vector<Due>& due, Notes& notes) {
   std::set<std::string> topics;
   OffsetUpdate update;
   for (const Due& d : due)
@@ -178,9 +178,9 @@ Result<bool> GroupMover::commit(const std::string& name, Group& group, const std
 
 /// Whether the translated offset replaces the one that the group has on the target. That is `ours`
 /// if it was translated too.
-Result<bool> GroupMover::replaces(const std::string& name, const CopiedPartition& copy,
-                                  Offset present, OffsetTranslator::Place place, bool ours,
-                                  bool first) {
+Result<bool> GroupOffsetSync::replaces(const std::string& name, const CopiedPartition& copy,
+                                       Offset present, OffsetTranslator::Place place, bool ours,
+                                       bool first) {
   const auto leave = [&](std::string_view why) {
     const std::string text = fmt::format("group '{}' keeps offset {} of {}, because {}", name,
                                          present.value(), target_place(copy), why);

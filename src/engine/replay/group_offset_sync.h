@@ -16,13 +16,11 @@
 namespace spool {
 
 /// For one thread. Borrows the backends and the options.
-class GroupMover {
+class GroupOffsetSync {
  public:
-  [[nodiscard]] static Result<std::unique_ptr<GroupMover>> open(Backend& from, Backend& to,
-                                                                const ReplayOptions& options,
-                                                                const ConsumerOptions& reading,
-                                                                OffsetTranslator::Selects selects,
-                                                                ResumeFile* file);
+  [[nodiscard]] static Result<std::unique_ptr<GroupOffsetSync>> open(
+      Backend& from, Backend& to, const ReplayOptions& options, const ConsumerOptions& reading,
+      OffsetTranslator::Selects selects, ResumeFile* file);
   /// The offsets that were committed on the target, which tells them from those of its consumers.
   using Notes = std::map<std::string, std::string>;
   /// Does nothing on the target for a group whose position and copy have not changed. True if it
@@ -48,7 +46,7 @@ class GroupMover {
     std::string metadata;
   };
 
-  GroupMover(const ReplayOptions& options, Reporter reporter, ResumeFile* file)
+  GroupOffsetSync(const ReplayOptions& options, Reporter reporter, ResumeFile* file)
       : options_(options), reporter_(std::move(reporter)), file_(file) {}
   [[nodiscard]] Result<bool> commit(const std::string& name, Group& group,
                                     const std::vector<Due>& due, Notes& notes);

@@ -35,8 +35,8 @@ bool is_backup_with_groups(Store& store) {
 
 }  // namespace
 
-CopiedRanges::CopiedRanges(ResumeFile& file, ReplaySources& sources, const ReplayTargets& targets,
-                           const ReplayOptions& options)
+OffsetSyncStore::OffsetSyncStore(ResumeFile& file, ReplaySources& sources,
+                                 const ReplayTargets& targets, const ReplayOptions& options)
     : file_(file),
       sources_(sources),
       targets_(targets),
@@ -68,11 +68,11 @@ CopiedRanges::CopiedRanges(ResumeFile& file, ReplaySources& sources, const Repla
                           OffsetPair{file_.source(s.number).next, end->second.offset},
                           options_.filter);
   }
-  file_.on_stored = std::bind_front(&CopiedRanges::note_stored, this);
+  file_.on_stored = std::bind_front(&OffsetSyncStore::note_stored, this);
   file_.before_checkpoint = [this] { write_notes(); };
 }
 
-void CopiedRanges::note_stored(const StoredRun& run) {
+void OffsetSyncStore::note_stored(const StoredRun& run) {
   const auto source = by_number_.find(run.source);
   if (source == by_number_.end()) return;
   Copy& copy = copies_[source->second->index];
@@ -83,7 +83,7 @@ void CopiedRanges::note_stored(const StoredRun& run) {
   copy.ranges->shrink(ranges_max(sources_.size()));
 }
 
-void CopiedRanges::write_notes() {
+void OffsetSyncStore::write_notes() {
   InputProgress::Notes& notes = file_.input().notes;
   notes = {};
   for (const auto& [key, text] : notes_)
@@ -107,7 +107,7 @@ void CopiedRanges::write_notes() {
 
 /// A restored topic takes the place of its original, so consumers come back with its old offsets.
 /// Nobody expects those to hold in any other copy.
-void CopiedRanges::warn_of_changed_offsets() {
+void OffsetSyncStore::warn_of_changed_offsets() {
   Store* const source = sources_.from().backend->store();
   if (!options_.to_cluster || source == nullptr || !is_backup_with_groups(*source)) return;
   for (const ReplaySource& s : sources_) {
@@ -127,7 +127,7 @@ void CopiedRanges::warn_of_changed_offsets() {
   }
 }
 
-Result<void> CopiedRanges::move_groups(GroupMover& groups) {
+Result<void> OffsetSyncStore::move_groups(GroupOffsetSync& groups) {
   std::vector<CopiedPartition> partitions;
   for (const ReplaySource& s : sources_) {
     auto& ranges = copies_[s.index].ranges;

@@ -17,17 +17,17 @@
 namespace spool {
 
 /// For one thread. Borrows everything.
-class CopiedRanges {
+class OffsetSyncStore {
  public:
   /// After the sources are opened, and before the targets, because that tells what a killed run has
   /// stored. From then on the resume file keeps this up to date.
-  CopiedRanges(ResumeFile& file, ReplaySources& sources, const ReplayTargets& targets,
-               const ReplayOptions& options);
+  OffsetSyncStore(ResumeFile& file, ReplaySources& sources, const ReplayTargets& targets,
+                  const ReplayOptions& options);
 
   /// What is stored from now on is this run's.
   void begin_copying() { is_opening_ = false; }
   /// Everything below ReplaySource::done must be in a durable checkpoint.
-  [[nodiscard]] Result<void> move_groups(GroupMover& groups);
+  [[nodiscard]] Result<void> move_groups(GroupOffsetSync& groups);
 
  private:
   struct Copy {
@@ -44,7 +44,7 @@ class CopiedRanges {
   const ReplayOptions& options_;
   std::vector<Copy> copies_;  ///< by ReplaySource::index
   std::map<std::int32_t, ReplaySource*> by_number_;
-  GroupMover::Notes notes_;  ///< of the resume file, but for the ranges of `copies_`
+  GroupOffsetSync::Notes notes_;  ///< of the resume file, but for the ranges of `copies_`
   std::uint32_t killed_filter_ = options_.filter;
   bool is_opening_ = true;
 };

@@ -14,7 +14,7 @@ constexpr std::int64_t kSearchFlushMs = 2;
 }  // namespace
 
 PrintSink::PrintSink(ReplaySources& sources, const ReplayOptions& options,
-                     const RecordFilter& filter, const Printer& printer, Account& account)
+                     const RecordFilter& filter, const Printer& printer, RecordCounters& account)
     : sources_(sources),
       options_(options),
       filter_(filter),

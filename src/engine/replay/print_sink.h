@@ -11,10 +11,10 @@
 namespace spool {
 
 /// For one thread. Borrows everything.
-class PrintSink final : public ReplaySink, public ReplayOutput {
+class PrintSink final : public ReplaySink, public ReplayFlusher {
  public:
   PrintSink(ReplaySources& sources, const ReplayOptions& options, const RecordFilter& filter,
-            const Printer& printer, Account& account);
+            const Printer& printer, RecordCounters& account);
 
   Result<bool> take(ReplaySource& source, const RecordView& shown) override;
   Result<void> reject(ReplaySource& /*source*/, const BadRecord& bad) override {
@@ -31,7 +31,7 @@ class PrintSink final : public ReplaySink, public ReplayOutput {
   const ReplayOptions& options_;
   const RecordFilter& filter_;
   const Printer& printer_;
-  Account& account_;
+  RecordCounters& account_;
   Output output_;
   std::string piece_;            ///< of the output
   bool has_waited_ = false;      ///< since the last poll()

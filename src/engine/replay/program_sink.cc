@@ -7,11 +7,11 @@ namespace spool {
 Result<void> ProgramSink::start() {
   using Copies = ResultRoute::Copies;
   ConsumeOptions options = options_.read;
-  ProgramStage::Job job{.rules = {},
-                        .partitions = {},
-                        .dead_letters = letters_.topic(),
-                        .aside = letters_.producer(),
-                        .before_commit = std::bind_front(&ReplaySources::sync, &sources_)};
+  ProgramDriver::Job job{.rules = {},
+                         .partitions = {},
+                         .dead_letters = letters_.topic(),
+                         .aside = letters_.producer(),
+                         .before_commit = std::bind_front(&ReplaySources::sync, &sources_)};
   for (ReplaySource& s : sources_) {
     // The saved rule may be older than the partitions that only the source has gained.
     const bool keeps = s.rule->keep && s.info->partitions.size() <= s.target->partition_count();

@@ -11,9 +11,9 @@ namespace spool {
 class ProgramSink final : public ReplaySink {
  public:
   /// `copied_ids` is null unless the target has another schema registry.
-  ProgramSink(ProgramStage& program, ReplaySources& sources, ReplayLetters& letters,
+  ProgramSink(ProgramDriver& program, ReplaySources& sources, ReplayDeadLetters& letters,
               schema::CopiedIds* copied_ids, const Printer& printer, const ReplayOptions& options,
-              const Common& common)
+              const EngineContext& common)
       : program_(program),
         sources_(sources),
         letters_(letters),
@@ -22,7 +22,7 @@ class ProgramSink final : public ReplaySink {
         common_(common),
         text_(printer, options.read) {}
 
-  /// As ProgramStage::start().
+  /// As ProgramDriver::start().
   [[nodiscard]] Result<void> start();
   Result<bool> take(ReplaySource& source, const RecordView& shown) override;
   Result<void> reject(ReplaySource& source, const BadRecord& bad) override {
@@ -33,12 +33,12 @@ class ProgramSink final : public ReplaySink {
   [[nodiscard]] Result<void> feed(ReplaySource& source, const RecordView& shown,
                                   const BadRecord* bad);
 
-  ProgramStage& program_;
+  ProgramDriver& program_;
   ReplaySources& sources_;
-  ReplayLetters& letters_;
+  ReplayDeadLetters& letters_;
   schema::CopiedIds* const copied_ids_;
   const ReplayOptions& options_;
-  const Common& common_;
+  const EngineContext& common_;
   ProgramText text_;
   OriginHeaders origin_headers_;
 };

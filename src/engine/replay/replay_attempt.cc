@@ -11,7 +11,7 @@
 
 namespace spool {
 
-Result<void> Replayer::open(const Printer& printer) {
+Result<void> ReplayAttempt::open(const Printer& printer) {
   TRY(sources_.open(file_, !checkpoints_.downstream().shows_records_at_once()));
   if (file_ != nullptr && !options_.verbatim && to_.program == nullptr)
     ranges_.emplace(*file_, sources_, targets_, options_);
@@ -30,13 +30,13 @@ Result<void> Replayer::open(const Printer& printer) {
   if (!options_.groups.empty()) {
     const SourceTopics& from = sources_.from();
     TRY_ASSIGN(groups_,
-               GroupMover::open(*from.backend, to_.backend, options_, from.consumer->options,
-                                std::bind_front(&RecordDecoder::selects, &decoder_), file_));
+               GroupOffsetSync::open(*from.backend, to_.backend, options_, from.consumer->options,
+                                     std::bind_front(&RecordDecoder::selects, &decoder_), file_));
   }
   return file_ != nullptr ? save_start() : Result<void>();
 }
 
-Result<void> Replayer::save_start() {
+Result<void> ReplayAttempt::save_start() {
   TRY(checkpoints_.save(Downstream::Save::kNow));
   // Not before the positions that the user has chosen after a loss are saved.
   if (sources_.note_restores_seen()) TRY(checkpoints_.save(Downstream::Save::kNow));
@@ -47,11 +47,11 @@ Result<void> Replayer::save_start() {
 }
 
 /// A verbatim copy counts its batches by itself.
-void Replayer::count_stored() {
+void ReplayAttempt::count_stored() {
   if (!options_.verbatim) restarts_.count_stored(to_.producer, *common_.account);
 }
 
-Result<void> Replayer::copy() {
+Result<void> ReplayAttempt::copy() {
   CHECK(phase_ == Phase::kOpening);
   phase_ = Phase::kCopying;
   sources_.tally().begun = true;
@@ -67,8 +67,8 @@ Result<void> Replayer::copy() {
   return {};
 }
 
-Result<bool> Replayer::replay_records(ReplayFollower& follower) {
-  RecordReplay replay(sources_, decoder_, *sink_, checkpoints_, options_, common_);
+Result<bool> ReplayAttempt::replay_records(ReplayFollower& follower) {
+  ReplayLoop replay(sources_, decoder_, *sink_, checkpoints_, options_, common_);
   if (file_ != nullptr) replay.count_stored(to_.producer.stored_before());
   if (options_.read.follow) return replay.follow(follower);
   if (options_.speed && checkpoints_.downstream().shows_records_at_once())
@@ -78,7 +78,7 @@ Result<bool> Replayer::replay_records(ReplayFollower& follower) {
 }
 
 /// Whether the order between partitions can show. Merging hundreds of them is slow.
-bool Replayer::needs_merge() const {
+bool ReplayAttempt::needs_merge() const {
   // A command reads what replay would print, and each target topic has a run of its own.
   if (options_.read.group.pipes_all()) return targets_.size() == 1;
   return options_.speed || options_.read.count || options_.timestamps_now() ||
@@ -86,7 +86,7 @@ bool Replayer::needs_merge() const {
 }
 
 /// Stores what was taken.
-Result<void> Replayer::store_rest() {
+Result<void> ReplayAttempt::store_rest() {
   if (file_ != nullptr) file_->input().ended = phase_ == Phase::kDone;
   const bool good = phase_ != Phase::kOpening;
   auto stored = good ? checkpoints_.save(Downstream::Save::kLast) : Result<void>();
@@ -107,7 +107,7 @@ Result<void> Replayer::store_rest() {
 }
 
 /// Names the record that the target has refused, or else the first that it has not stored.
-Error Replayer::with_first_unstored(Error error) const {
+Error ReplayAttempt::with_first_unstored(Error error) const {
   if (error.code == Errc::kNoSpace && file_ != nullptr && file_->options.is_users)
     error.hints.emplace_back("once there is space, run the same command again to store the rest");
   const auto refused = checkpoints_.downstream().refused();
@@ -130,7 +130,7 @@ Error Replayer::with_first_unstored(Error error) const {
   return first->at_offset(first->first_unsaved, error);
 }
 
-Replayer::Outcome Replayer::run(const Printer& printer) {
+ReplayAttempt::Outcome ReplayAttempt::run(const Printer& printer) {
   Downstream& downstream = checkpoints_.downstream();
   auto done = open(printer);
   if (done) done = copy();

@@ -1,6 +1,6 @@
 #pragma once
 /// One attempt of a replay with a target. It opens the parts in the order that a resume needs, runs
-/// a VerbatimRun or a RecordReplay, and saves the last checkpoint. It fails in an outage; Restarts
+/// a VerbatimRun or a ReplayLoop, and saves the last checkpoint. It fails in an outage; Restarts
 /// may then start another, which resumes.
 
 #include <memory>
@@ -17,16 +17,16 @@
 namespace spool {
 
 /// For one thread. Borrows everything.
-class Replayer {
+class ReplayAttempt {
  public:
   struct Destination {
     Backend& backend;
     Producer& producer;
-    ProgramStage* program = nullptr;          ///< in front of the producer
+    ProgramDriver* program = nullptr;         ///< in front of the producer
     schema::CopiedIds* copied_ids = nullptr;  ///< between two registries
   };
-  Replayer(ReplaySources& sources, RecordDecoder& decoder, const Destination& to,
-           Restarts& restarts, const ReplayOptions& options, const Common& common)
+  ReplayAttempt(ReplaySources& sources, RecordDecoder& decoder, const Destination& to,
+                Restarts& restarts, const ReplayOptions& options, const EngineContext& common)
       : sources_(sources),
         decoder_(decoder),
         to_(to),
@@ -65,14 +65,14 @@ class Replayer {
   const Destination to_;
   Restarts& restarts_;
   const ReplayOptions& options_;
-  const Common& common_;
+  const EngineContext& common_;
   ResumeFile* const file_ = to_.producer.resume_file();  ///< null without --resume
   ReplayTargets targets_{to_.backend, to_.producer, sources_, options_, common_};
   ReplayCheckpoints checkpoints_{sources_, targets_, to_.program, restarts_, options_.read};
-  ReplayLetters letters_{checkpoints_, sources_.tally(), restarts_, options_.read.group,
-                         *common_.account};
-  std::optional<CopiedRanges> ranges_;  ///< of a plain copy with a resume file
-  std::unique_ptr<GroupMover> groups_;
+  ReplayDeadLetters letters_{checkpoints_, sources_.tally(), restarts_, options_.read.group,
+                             *common_.account};
+  std::optional<OffsetSyncStore> ranges_;  ///< of a plain copy with a resume file
+  std::unique_ptr<GroupOffsetSync> groups_;
   std::unique_ptr<ReplaySink> sink_;
   std::optional<VerbatimRun> verbatim_;
   Phase phase_ = Phase::kOpening;

@@ -13,7 +13,7 @@ constexpr std::int64_t kSettleMs = 500;
 }  // namespace
 
 ReplayCheckpoints::ReplayCheckpoints(ReplaySources& sources, ReplayTargets& targets,
-                                     ProgramStage* program, Restarts& restarts,
+                                     ProgramDriver* program, Restarts& restarts,
                                      const ConsumeOptions& options)
     : sources_(sources),
       targets_(targets),

@@ -15,10 +15,10 @@
 namespace spool {
 
 /// For one thread. Borrows everything.
-class ReplayCheckpoints final : public ReplayOutput {
+class ReplayCheckpoints final : public ReplayFlusher {
  public:
   /// `program` is null unless one stands in front of the target.
-  ReplayCheckpoints(ReplaySources& sources, ReplayTargets& targets, ProgramStage* program,
+  ReplayCheckpoints(ReplaySources& sources, ReplayTargets& targets, ProgramDriver* program,
                     Restarts& restarts, const ConsumeOptions& options);
 
   /// If set, it comes first in each save(), and its error prevents that.
@@ -55,7 +55,7 @@ class ReplayCheckpoints final : public ReplayOutput {
  private:
   ReplaySources& sources_;
   ReplayTargets& targets_;
-  ProgramStage* const program_;
+  ProgramDriver* const program_;
   Downstream& downstream_;
   Restarts& restarts_;
   const bool saves_in_background_;

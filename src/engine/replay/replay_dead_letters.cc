@@ -15,7 +15,7 @@ constexpr std::size_t kHeldLetterBytesMax = std::size_t{4} << 20;
 
 }  // namespace
 
-Result<void> ReplayLetters::open(const SourceTopics& from, const Common& common) {
+Result<void> ReplayDeadLetters::open(const SourceTopics& from, const EngineContext& common) {
   if (file_ != nullptr && file_->end_dead_letters() && stored_.empty())
     file_->reporter().warning(
         "the replay was interrupted at a dead letter, so its last letters may now come twice or "
@@ -46,19 +46,19 @@ Result<void> ReplayLetters::open(const SourceTopics& from, const Common& common)
   return {};
 }
 
-bool ReplayLetters::has_unnoted() const {
+bool ReplayDeadLetters::has_unnoted() const {
   return end_ && account_.totals().dead_lettered > noted_letters_;
 }
 
 /// Lets the next checkpoint say how far the topic has come, for check_dead_letters().
-void ReplayLetters::note_end() {
+void ReplayDeadLetters::note_end() {
   if (!has_unnoted()) return;
   const std::int64_t letters = account_.totals().dead_lettered;
   *end_ += static_cast<std::uint64_t>(letters - std::exchange(noted_letters_, letters));
   file_->set_value(SavedFact::Kind::kLettersEnd, end_);
 }
 
-Result<void> ReplayLetters::set_aside(ReplaySource& source, const BadRecord& bad) {
+Result<void> ReplayDeadLetters::set_aside(ReplaySource& source, const BadRecord& bad) {
   const Offset offset = source.record().offset;
   if (!options_.bad_records.sets_aside(bad.fault))
     return fail(source.at_offset(offset, bad.why).with_hint(kRefusalHint));
@@ -74,7 +74,7 @@ Result<void> ReplayLetters::set_aside(ReplaySource& source, const BadRecord& bad
   return {};
 }
 
-Result<void> ReplayLetters::hold(const ReplaySource& source, const BadRecord& bad) {
+Result<void> ReplayDeadLetters::hold(const ReplaySource& source, const BadRecord& bad) {
   const RecordView& record = source.record();
   const ReplayTally::RecordId id{source.number, record.offset, source_checksum(record)};
   if (stored_.contains(id)) {
@@ -93,7 +93,7 @@ Result<void> ReplayLetters::hold(const ReplaySource& source, const BadRecord& ba
                       source.at_offset(record.offset, bad.why), keep);
 }
 
-Result<void> ReplayLetters::send_held() {
+Result<void> ReplayDeadLetters::send_held() {
   if (file_ != nullptr) TRY(file_->begin_dead_letters());
   std::vector<HeaderView> headers;
   const bool sent = std::ranges::all_of(
@@ -105,7 +105,7 @@ Result<void> ReplayLetters::send_held() {
   return sent ? Result<void>() : fail(Errc::kCancelled, "cancelled");
 }
 
-Result<void> ReplayLetters::store_held() {
+Result<void> ReplayDeadLetters::store_held() {
   if (!status_ || held_.empty()) return status_;
   // If the target fails, the records come again, so their letters must not be stored yet.
   TRY(checkpoints_.await_target());

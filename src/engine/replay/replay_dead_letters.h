@@ -16,10 +16,10 @@ namespace spool {
 inline constexpr const char* kRefusalHint = "--dead-letter TOPIC sets such records aside";
 
 /// For one thread. Borrows everything.
-class ReplayLetters {
+class ReplayDeadLetters {
  public:
-  ReplayLetters(ReplayCheckpoints& checkpoints, ReplayTally& tally, Restarts& restarts,
-                const GroupOptions& options, Account& account)
+  ReplayDeadLetters(ReplayCheckpoints& checkpoints, ReplayTally& tally, Restarts& restarts,
+                    const GroupOptions& options, RecordCounters& account)
       : checkpoints_(checkpoints),
         file_(checkpoints.downstream().resume_file()),
         stored_(tally.stored_letters),
@@ -28,7 +28,7 @@ class ReplayLetters {
         account_(account) {}
 
   /// Before the first checkpoint.
-  [[nodiscard]] Result<void> open(const SourceTopics& from, const Common& common);
+  [[nodiscard]] Result<void> open(const SourceTopics& from, const EngineContext& common);
   // Null without --dead-letter.
   [[nodiscard]] Producer* producer() const { return producer_.get(); }
   [[nodiscard]] TopicProducer* topic() const { return topic_; }
@@ -62,7 +62,7 @@ class ReplayLetters {
   std::set<ReplayTally::RecordId>& stored_;
   Restarts& restarts_;
   const GroupOptions& options_;
-  Account& account_;
+  RecordCounters& account_;
   std::unique_ptr<Producer> producer_;
   TopicProducer* topic_ = nullptr;
   DeadLetters letters_{account_};

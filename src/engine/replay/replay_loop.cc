@@ -25,7 +25,7 @@ constexpr double kAnnouncedSeconds = 5;
 
 }  // namespace
 
-void RecordReplay::announce_pace(const Reporter& reporter) {
+void ReplayLoop::announce_pace(const Reporter& reporter) {
   const Level level = options_.speed_given ? Level::kRoutine : Level::kAdvice;
   if (!pacer_.paces() || options_.read.skip_damaged || !reporter.shows(level)) return;
   const double seconds = static_cast<double>(sources_.time_span_ms()) / 1000 / *options_.speed;
@@ -39,7 +39,7 @@ void RecordReplay::announce_pace(const Reporter& reporter) {
          {"--speed max does not wait"}});
 }
 
-Result<RecordReplay::Flow> RecordReplay::poll_output(bool flushes, bool caught_up) {
+Result<ReplayLoop::Flow> ReplayLoop::poll_output(bool flushes, bool caught_up) {
   if (flushes) {
     open_since_ns_ = 0;
     TRY_ASSIGN(const bool is_open, output_.flush());
@@ -52,11 +52,11 @@ Result<RecordReplay::Flow> RecordReplay::poll_output(bool flushes, bool caught_u
 }
 
 /// After kRecordsPerLook records without a wait.
-Result<RecordReplay::Flow> RecordReplay::end_block() {
+Result<ReplayLoop::Flow> ReplayLoop::end_block() {
   return poll_output(open_since_ns_ != 0 && Pacer::now_ns() - open_since_ns_ > kLingerNs, false);
 }
 
-Result<RecordReplay::Flow> RecordReplay::wait_until_due(const RecordView& record) {
+Result<ReplayLoop::Flow> ReplayLoop::wait_until_due(const RecordView& record) {
   if (!pacer_.is_overdue(record.timestamp)) {
     const std::int64_t now = Pacer::now_ns();
     if (const std::int64_t due = pacer_.due_ns(record.timestamp, now); due > now) return wait(due);
@@ -66,7 +66,7 @@ Result<RecordReplay::Flow> RecordReplay::wait_until_due(const RecordView& record
 }
 
 /// Waits for the next record's time. The earlier ones can be seen meanwhile.
-Result<RecordReplay::Flow> RecordReplay::wait(std::int64_t due) {
+Result<ReplayLoop::Flow> ReplayLoop::wait(std::int64_t due) {
   const std::int64_t began = Pacer::now_ns();
   for (bool first = true;; first = false) {
     TRY_ASSIGN(const Flow flow, poll_output(first, true));
@@ -91,7 +91,7 @@ Result<RecordReplay::Flow> RecordReplay::wait(std::int64_t due) {
   }
 }
 
-[[gnu::always_inline]] inline Result<RecordReplay::Flow> RecordReplay::deliver(
+[[gnu::always_inline]] inline Result<ReplayLoop::Flow> ReplayLoop::deliver(
     ReplaySource& source, const RecordView& shown) {
   TRY_ASSIGN(const bool was_stored, sink_.pass_if_stored(source));
   if (was_stored) return Flow::kOn;
@@ -106,7 +106,7 @@ Result<RecordReplay::Flow> RecordReplay::wait(std::int64_t due) {
   return is_open ? Flow::kOn : Flow::kStop;
 }
 
-Result<RecordReplay::Flow> RecordReplay::handle(ReplaySource& source) {
+Result<ReplayLoop::Flow> ReplayLoop::handle(ReplaySource& source) {
   TRY_ASSIGN(const auto selected, decoder_.select(source, *source.counted));
   if (selected.record != nullptr) {
     TRY_ASSIGN(const Flow flow, deliver(source, *selected.record));
@@ -123,7 +123,7 @@ Result<RecordReplay::Flow> RecordReplay::handle(ReplaySource& source) {
 }
 
 /// The reader that stands at the next record, one partition after the other; null at the end.
-Result<PartitionReader*> RecordReplay::next_in_order() {
+Result<PartitionReader*> ReplayLoop::next_in_order() {
   for (; turn_ != sources_.end(); ++turn_) {
     if (!turn_->is_open()) TRY(turn_->open(turn_->start, Access::kScan, 1));
     TRY_ASSIGN(const bool got, turn_->next());
@@ -133,13 +133,13 @@ Result<PartitionReader*> RecordReplay::next_in_order() {
   return nullptr;
 }
 
-Result<bool> RecordReplay::run(bool merged) {
+Result<bool> ReplayLoop::run(bool merged) {
   const SourceTopics& from = sources_.from();
   std::vector<PartitionReader*> readers;
   for (ReplaySource& s : sources_)
     readers.push_back(&s);
   TimeMerge merge = merge_by_time(readers, options_.read, decoder_);
-  MissedKeys missed_keys;
+  CompactionRaceCheck missed_keys;
   for (ReplaySource& s : sources_) {
     missed_keys.add(s);
     if (!merged) s.expect(Access::kScan);
@@ -167,7 +167,7 @@ Result<bool> RecordReplay::run(bool merged) {
   return true;
 }
 
-Result<bool> RecordReplay::follow(ReplayFollower& follower) {
+Result<bool> ReplayLoop::follow(ReplayFollower& follower) {
   for (ReplaySource& s : sources_)
     TRY(s.open(s.start, Access::kInterleaved, sources_.size()));
   while (!full()) {

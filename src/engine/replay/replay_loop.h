@@ -12,11 +12,11 @@
 namespace spool {
 
 /// For one thread. Borrows everything.
-class RecordReplay {
+class ReplayLoop {
  public:
   /// The sources must be open.
-  RecordReplay(ReplaySources& sources, RecordDecoder& decoder, ReplaySink& sink,
-               ReplayOutput& output, const ReplayOptions& options, const Common& common)
+  ReplayLoop(ReplaySources& sources, RecordDecoder& decoder, ReplaySink& sink,
+             ReplayFlusher& output, const ReplayOptions& options, const EngineContext& common)
       : sources_(sources),
         decoder_(decoder),
         sink_(sink),
@@ -64,9 +64,9 @@ class RecordReplay {
   ReplaySources& sources_;
   RecordDecoder& decoder_;
   ReplaySink& sink_;
-  ReplayOutput& output_;
+  ReplayFlusher& output_;
   const ReplayOptions& options_;
-  const Common& common_;
+  const EngineContext& common_;
   Pacer pacer_;
   std::optional<std::int64_t> left_;  ///< of --count
   std::list<ReplaySource>::iterator turn_ = sources_.begin();

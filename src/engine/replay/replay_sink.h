@@ -1,5 +1,5 @@
 #pragma once
-/// What RecordReplay writes to. A ReplaySink takes the records, and a ReplayOutput does what is due
+/// What ReplayLoop writes to. A ReplaySink takes the records, and a ReplayFlusher does what is due
 /// from time to time. For printing they are one object; with a target, all sinks share
 /// ReplayCheckpoints as their output.
 
@@ -27,9 +27,9 @@ class ReplaySink {
 };
 
 /// The functions that return a Result give false if the output is closed.
-class ReplayOutput {
+class ReplayFlusher {
  public:
-  virtual ~ReplayOutput() = default;
+  virtual ~ReplayFlusher() = default;
 
   /// Sends partially filled batches, or prints what is buffered.
   [[nodiscard]] virtual Result<bool> flush() = 0;

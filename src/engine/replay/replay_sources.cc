@@ -317,8 +317,8 @@ std::int64_t ReplaySources::time_span_ms() {
   return first ? *last - *first : 0;
 }
 
-JobLikeness likeness_of_replay(const std::vector<TopicInfo>& topics,
-                               const std::vector<SavedFact>& identity, const ResumeState& saved) {
+JobOverlap likeness_of_replay(const std::vector<TopicInfo>& topics,
+                              const std::vector<SavedFact>& identity, const ResumeState& saved) {
   const ResumePoint& point = saved.pending ? *saved.pending : saved.done;
   const auto is_read = [&](const InputProgress::Source& s) {
     return s.id && std::ranges::count(topics, s.id, &TopicInfo::id) > 0;
@@ -326,13 +326,13 @@ JobLikeness likeness_of_replay(const std::vector<TopicInfo>& topics,
   // A killed run may have stored records beyond its checkpoint.
   if (std::ranges::none_of(point.input.sources, is_read) ||
       (point.target.count == 0 && !point.target.unfinished()))
-    return JobLikeness::kOtherInput;
+    return JobOverlap::kOtherInput;
   // The selection has the partitions. Older releases saved none.
   const auto selection =
       std::ranges::find(saved.facts, SavedFact::Kind::kSelection, &SavedFact::kind);
   const bool is_same =
       selection == saved.facts.end() || std::ranges::count(identity, *selection) > 0;
-  return is_same ? JobLikeness::kSameOptions : JobLikeness::kSameInput;
+  return is_same ? JobOverlap::kSameOptions : JobOverlap::kSameInput;
 }
 
 }  // namespace spool

@@ -159,8 +159,8 @@ class ReplaySources {
 };
 
 /// For ResumeOptions::likeness, with the topics and the ResumeOptions::identity of a new replay.
-[[nodiscard]] JobLikeness likeness_of_replay(const std::vector<TopicInfo>& topics,
-                                             const std::vector<SavedFact>& identity,
-                                             const ResumeState& saved);
+[[nodiscard]] JobOverlap likeness_of_replay(const std::vector<TopicInfo>& topics,
+                                            const std::vector<SavedFact>& identity,
+                                            const ResumeState& saved);
 
 }  // namespace spool

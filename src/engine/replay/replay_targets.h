@@ -16,7 +16,7 @@ namespace spool {
 class ReplayTargets {
  public:
   ReplayTargets(Backend& backend, Producer& producer, ReplaySources& sources,
-                const ReplayOptions& options, const Common& common)
+                const ReplayOptions& options, const EngineContext& common)
       : backend_(backend),
         producer_(producer),
         file_(producer.resume_file()),
@@ -56,7 +56,7 @@ class ReplayTargets {
   ReplaySources& sources_;
   const std::vector<TopicInfo>& topics_;  ///< of the sources
   const ReplayOptions& options_;
-  const Common& common_;
+  const EngineContext& common_;
   std::map<std::string, PartitionRule> rules_;  ///< by target topic; addresses stay
   std::unique_ptr<Admin> admin_;                ///< once it is needed
 };

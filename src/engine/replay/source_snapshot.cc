@@ -46,10 +46,10 @@ std::vector<std::string> moved_groups(const GroupOffsets& before, const GroupOff
   return out;
 }
 
-Result<SourceMoment> read_moment(Admin& admin, const std::vector<std::string>& groups,
-                                 Consumer& consumer, const std::vector<Fetcher*>& fetchers,
-                                 Store* directory) {
-  SourceMoment moment;
+Result<SourceSnapshot> read_moment(Admin& admin, const std::vector<std::string>& groups,
+                                   Consumer& consumer, const std::vector<Fetcher*>& fetchers,
+                                   Store* directory) {
+  SourceSnapshot moment;
   const auto read = [&]() -> Result<void> {
     TRY_ASSIGN(moment.groups, read_group_offsets(admin, groups));
     TRY(consumer.load_offsets(fetchers, {}));

@@ -15,7 +15,7 @@ namespace spool {
 /// By group; nullopt for an unknown one.
 using GroupOffsets = std::map<std::string, std::optional<GroupRecord>>;
 
-struct SourceMoment {
+struct SourceSnapshot {
   GroupOffsets groups;
   PartitionOffsets ends;
   /// No transaction or offset was committed in between. So the ends have no further results, and
@@ -31,9 +31,10 @@ struct SourceMoment {
 
 /// Loads the offsets of the fetchers. Only with the source's `directory`, whose writers are then
 /// paused, can the moment be exact.
-[[nodiscard]] Result<SourceMoment> read_moment(Admin& admin, const std::vector<std::string>& groups,
-                                               Consumer& consumer,
-                                               const std::vector<Fetcher*>& fetchers,
-                                               Store* directory);
+[[nodiscard]] Result<SourceSnapshot> read_moment(Admin& admin,
+                                                 const std::vector<std::string>& groups,
+                                                 Consumer& consumer,
+                                                 const std::vector<Fetcher*>& fetchers,
+                                                 Store* directory);
 
 }  // namespace spool

@@ -24,8 +24,8 @@ bool concerns_one_topic(const Error& error) {
 }
 
 VerbatimRun::VerbatimRun(ReplaySources& sources, ReplayTargets& targets,
-                         ReplayCheckpoints& checkpoints, GroupMover* groups,
-                         const ReplayOptions& options, Account& account)
+                         ReplayCheckpoints& checkpoints, GroupOffsetSync* groups,
+                         const ReplayOptions& options, RecordCounters& account)
     : sources_(sources),
       targets_(targets),
       checkpoints_(checkpoints),

@@ -1,6 +1,6 @@
 #pragma once
 /// `replay --verbatim`: copies the batches of all sources to a directory, in rounds. With --groups,
-/// the offsets of a SourceMoment are saved only once every partition is copied and stable up to
+/// the offsets of a SourceSnapshot are saved only once every partition is copied and stable up to
 /// that moment's end.
 ///
 /// If compaction removes a key during a run, the run continues to the key's newer value. A copy
@@ -23,7 +23,7 @@ class VerbatimRun {
  public:
   /// The sources and targets must be open. `groups` is null without --groups.
   VerbatimRun(ReplaySources& sources, ReplayTargets& targets, ReplayCheckpoints& checkpoints,
-              GroupMover* groups, const ReplayOptions& options, Account& account);
+              GroupOffsetSync* groups, const ReplayOptions& options, RecordCounters& account);
 
   /// Returns whether all is copied, which with -f it never is.
   [[nodiscard]] Result<bool> run(ReplayFollower& follower);
@@ -57,16 +57,16 @@ class VerbatimRun {
   Store& store_ = *targets_.backend().store();
   ReplayWriter& writer_ = *targets_.producer().directory();
   ReplayCheckpoints& checkpoints_;
-  GroupMover* const groups_;
+  GroupOffsetSync* const groups_;
   const ReplayOptions& options_;
-  Account& account_;
+  RecordCounters& account_;
   VerbatimCopy copy_;
   ReplaySource* current_ = nullptr;
   std::vector<Copied> copied_;  ///< by ReplaySource::index
   std::int64_t counted_records_ = 0;
   std::int64_t counted_bytes_ = 0;
-  std::optional<SourceMoment> moment_;  ///< the offsets that are to be saved next
-  bool committed_late_ = false;         ///< a provisional marker has committed a transaction
+  std::optional<SourceSnapshot> moment_;  ///< the offsets that are to be saved next
+  bool committed_late_ = false;           ///< a provisional marker has committed a transaction
 };
 
 }  // namespace spool

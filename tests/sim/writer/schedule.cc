@@ -78,10 +78,10 @@ class Schedule {
   bool caught_up_ = false;        ///< the follower was stopped with everything copied
   std::set<std::string> advice_;  ///< the options for the next run
   std::set<std::string> doubts_;
-  std::vector<std::string> past_refusals_;  ///< the options that get past a refused result
-  int truncations_ = 0;                     ///< before the running command started
-  std::shared_ptr<Account> account_;        ///< of the last command
-  bool settled_ = true;                     ///< no earlier command has a commit under way
+  std::vector<std::string> past_refusals_;   ///< the options that get past a refused result
+  int truncations_ = 0;                      ///< before the running command started
+  std::shared_ptr<RecordCounters> account_;  ///< of the last command
+  bool settled_ = true;                      ///< no earlier command has a commit under way
 };
 
 Schedule::Schedule(World& world, const Plan& plan, const std::string& folder)
@@ -214,7 +214,7 @@ int Schedule::execute(std::vector<std::string> words) {
         value == std::string::npos ? line.size() : line.find('"', value + kValue.size()),
         kNonce + std::to_string(world_.pick(100, 999)));
   };
-  return run_spool(world_, plan_.job_name(), words, [&](Common& common) {
+  return run_spool(world_, plan_.job_name(), words, [&](EngineContext& common) {
     account_ = common.account;
     if (habits_.piped && world_.chance(70)) common.part_bytes = world_.pick<std::size_t>(100, 1000);
     common.transport = network_ ? &*network_ : nullptr;
@@ -235,7 +235,7 @@ std::int64_t Schedule::stored() {
 
 /// After status 0. Unless it ran `alone`, the command may have completed an earlier one's commit.
 void Schedule::judge_account(std::int64_t stored_before, bool alone) {
-  const Account::Totals t = account_->totals();
+  const RecordCounters::Totals t = account_->totals();
   const std::int64_t gained = stored() - stored_before;
   if (nemesis_->truncations() == 0 && (alone ? t.written != gained : t.written > gained))
     throw Broken{fmt::format("the account has {} written, the target {}", t.written, gained)};

@@ -176,7 +176,7 @@ std::unique_ptr<Process> make_worker(World& world, const Habits& habits,
 }
 
 int run_spool(World& world, const std::string& name, const std::vector<std::string>& words,
-              const std::function<void(Common&)>& prepare) {
+              const std::function<void(EngineContext&)>& prepare) {
   world.trace("$ spool {} -q {}", name, fmt::join(words, " "));
   static std::map<std::vector<std::string>, Args> parsed;  // parsing is slower than most runs
   if (!parsed.contains(words)) {

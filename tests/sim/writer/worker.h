@@ -48,6 +48,6 @@ struct Logic {
 /// Runs produce, consume or replay on the simulated disk, and returns its status.
 [[nodiscard]] int run_spool(World& world, const std::string& name,
                             const std::vector<std::string>& words,
-                            const std::function<void(Common&)>& prepare);
+                            const std::function<void(EngineContext&)>& prepare);
 
 }  // namespace spool::sim

@@ -36,7 +36,7 @@ struct CursorOptions {
 class CursorCommand {
  public:
   /// Borrows `options` and `common`.
-  CursorCommand(const CursorOptions& options, const Common& common, std::string scratch_dir)
+  CursorCommand(const CursorOptions& options, const EngineContext& common, std::string scratch_dir)
       : options_(options),
         common_(common),
         launcher_(options.program, common, std::move(scratch_dir)) {}
@@ -73,7 +73,7 @@ class CursorCommand {
   void end_process();
 
   const CursorOptions& options_;
-  const Common& common_;
+  const EngineContext& common_;
   CommandLauncher launcher_;
   std::unique_ptr<Process> process_;
   InputProgress::Notes started_at_;  ///< the notes that it was started for

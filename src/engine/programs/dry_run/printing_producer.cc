@@ -131,7 +131,7 @@ class UncreatedDirectory final : public Backend {
 }  // namespace
 
 Result<std::unique_ptr<Producer>> open_producer(Backend& backend, const ProducerOptions& options,
-                                                const Common& common) {
+                                                const EngineContext& common) {
   if (!common.dry_run) return backend.producer(options);
   CHECK(!options.resume);
   auto admin = backend.admin();

@@ -9,10 +9,10 @@
 
 namespace spool {
 
-/// The backend's own producer, or with Common::dry_run the printing one.
+/// The backend's own producer, or with EngineContext::dry_run the printing one.
 [[nodiscard]] Result<std::unique_ptr<Producer>> open_producer(Backend& backend,
                                                               const ProducerOptions& options,
-                                                              const Common& common);
+                                                              const EngineContext& common);
 /// Stands for a directory that only a real run would create. It has no topics.
 [[nodiscard]] std::unique_ptr<Backend> uncreated_directory();
 

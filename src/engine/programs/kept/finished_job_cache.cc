@@ -72,7 +72,7 @@ std::uint64_t recipe_of(const ConsumeOptions& o) {
   return out;
 }
 
-KeptFile::Job identity_of(const ExecJob& job) {
+FinishedJobFile::Job identity_of(const ExecJob& job) {
   const JobVariables seen = job.variables();
   const std::string environment =
       fmt::format("{} {} {}", job.count(), seen.timestamp.value(), seen.key.value_or(""));
@@ -81,19 +81,20 @@ KeptFile::Job identity_of(const ExecJob& job) {
 
 }  // namespace
 
-std::unique_ptr<KeptJobs> KeptJobs::open(SinkContext& context, ProgramOutput& output,
-                                         Backend& backend) {
+std::unique_ptr<FinishedJobCache> FinishedJobCache::open(SinkContext& context,
+                                                         ProgramOutput& output, Backend& backend) {
   const GroupOptions& o = context.options.group;
   if (!o.name || o.offsets_file || o.commit != CommitRule::kReported || !o.exec) return nullptr;
   const auto admin = backend.admin();
   if (!admin) return nullptr;
   const auto undo = (*admin)->undo_file(*o.name);
   if (!undo) return nullptr;
-  return std::unique_ptr<KeptJobs>(
-      new KeptJobs(context, output, undo->fs, parent_path(undo->path)));
+  return std::unique_ptr<FinishedJobCache>(
+      new FinishedJobCache(context, output, undo->fs, parent_path(undo->path)));
 }
 
-KeptJobs::KeptJobs(SinkContext& context, ProgramOutput& output, Fs& fs, std::string folder)
+FinishedJobCache::FinishedJobCache(SinkContext& context, ProgramOutput& output, Fs& fs,
+                                   std::string folder)
     : context_(context),
       output_(output),
       fs_(fs),
@@ -104,13 +105,13 @@ KeptJobs::KeptJobs(SinkContext& context, ProgramOutput& output, Fs& fs, std::str
   context.subscription.observer = this;
 }
 
-std::string KeptJobs::word() const {
+std::string FinishedJobCache::word() const {
   return keeps_ ? fmt::format("{}{}", kKeptWord, token_) : "";
 }
 
 /// `names` are the kept files of the folder.
-Result<void> KeptJobs::inherit(const ConsumedPartition& p, const std::vector<std::string>& names,
-                               Inherited& tally) {
+Result<void> FinishedJobCache::inherit(const ConsumedPartition& p,
+                                       const std::vector<std::string>& names, Inherited& tally) {
   const std::string stem = kept_file_stem(*context_.options.group.name, p.at());
   Partition fresh{{fs_, join_path(folder_, stem + token_), recipe_, p.start}};
   std::int64_t found = 0;  // a kill can leave two files with the same jobs
@@ -136,7 +137,7 @@ Result<void> KeptJobs::inherit(const ConsumedPartition& p, const std::vector<std
   return {};
 }
 
-Result<void> KeptJobs::assigned(const std::vector<ConsumedPartition*>& partitions) {
+Result<void> FinishedJobCache::assigned(const std::vector<ConsumedPartition*>& partitions) {
   std::vector<std::string> names;
   for (const DirEntry& entry : fs_.list(folder_).value_or(std::vector<DirEntry>()))
     if (entry.name.starts_with(kKeptPrefix)) names.push_back(entry.name);
@@ -152,13 +153,14 @@ Result<void> KeptJobs::assigned(const std::vector<ConsumedPartition*>& partition
   return {};
 }
 
-void KeptJobs::report_discarded(std::int64_t jobs, std::string_view why, Level level) const {
+void FinishedJobCache::report_discarded(std::int64_t jobs, std::string_view why,
+                                        Level level) const {
   if (jobs > 0)
     context_.reporter().report(
         {level, fmt::format("-j: {} will run again, because {}", finished_jobs(jobs), why)});
 }
 
-void KeptJobs::report_handovers(bool ends) {
+void FinishedJobCache::report_handovers(bool ends) {
   const std::int64_t now = steady_ms();
   if (!keeps_ || (!ends && now - polled_ms_ < Committer::kTickMs)) return;
   polled_ms_ = now;
@@ -177,12 +179,12 @@ void KeptJobs::report_handovers(bool ends) {
   }
 }
 
-std::int64_t KeptJobs::jobs_of(const TopicPartition& at) {
+std::int64_t FinishedJobCache::jobs_of(const TopicPartition& at) {
   const std::lock_guard guard(mutex_);
   return partitions_.at(at).file.jobs();
 }
 
-Result<bool> KeptJobs::enter(const std::set<int>& ids) {
+Result<bool> FinishedJobCache::enter(const std::set<int>& ids) {
   Subscription& subscription = context_.subscription;
   const auto state_of = [&](int id) -> auto& {
     return partitions_.at(subscription.find(id)->at()).state;
@@ -215,43 +217,43 @@ Result<bool> KeptJobs::enter(const std::set<int>& ids) {
   return true;
 }
 
-bool KeptJobs::expects_records(int id) {
+bool FinishedJobCache::expects_records(int id) {
   const ConsumedPartition& p = *context_.subscription.find(id);
   const std::lock_guard guard(mutex_);
   const Offset end = partitions_.at(p.at()).file.inherited_end();
   return end > p.start && p.delivered <= end;
 }
 
-bool KeptJobs::next_precedes_finished(int id) {
+bool FinishedJobCache::next_precedes_finished(int id) {
   const ConsumedPartition* const p = context_.subscription.find(id);
   const std::lock_guard guard(mutex_);
   return p != nullptr && p->delivered < partitions_.at(p->at()).file.inherited_end();
 }
 
-bool KeptJobs::precedes_finished(const ExecJob& job) {
+bool FinishedJobCache::precedes_finished(const ExecJob& job) {
   const std::lock_guard guard(mutex_);
   return job.first() < partitions_.at(job.at).file.inherited_end();
 }
 
-bool KeptJobs::ends_before(const ExecJob& job, Offset offset) {
+bool FinishedJobCache::ends_before(const ExecJob& job, Offset offset) {
   const std::lock_guard guard(mutex_);
-  const KeptFile& file = partitions_.at(job.at).file;
+  const FinishedJobFile& file = partitions_.at(job.at).file;
   return job.first() < file.inherited_end() && file.separates(job.next() - 1, offset);
 }
 
-std::unique_ptr<Process> KeptJobs::reuse(const ExecJob& job) {
+std::unique_ptr<Process> FinishedJobCache::reuse(const ExecJob& job) {
   const std::lock_guard guard(mutex_);
-  KeptFile& file = partitions_.at(job.at).file;
+  FinishedJobFile& file = partitions_.at(job.at).file;
   const std::int64_t before = file.jobs();
   auto output = job.first() < file.inherited_end() ? file.reuse(identity_of(job)) : std::nullopt;
   report_discarded(before - file.jobs(), "the command now gets other input for their records");
   return output ? std::make_unique<KeptOutput>(std::move(*output)) : nullptr;
 }
 
-void KeptJobs::keep(ExecJob& job, Process& command) {
+void FinishedJobCache::keep(ExecJob& job, Process& command) {
   Result<std::size_t> got = 1;
   command.rewind();
-  for (text_.clear(); got && *got > 0 && text_.size() <= KeptFile::kOutputBytesMax;)
+  for (text_.clear(); got && *got > 0 && text_.size() <= FinishedJobFile::kOutputBytesMax;)
     got = command.read(text_);
   command.rewind();
   {
@@ -269,25 +271,25 @@ void KeptJobs::keep(ExecJob& job, Process& command) {
   leave_out(job);
 }
 
-void KeptJobs::leave_out(ExecJob& job) {
+void FinishedJobCache::leave_out(ExecJob& job) {
   const std::lock_guard guard(mutex_);
   for (auto& unkept = partitions_.at(job.at).unkept; const std::size_t key : job.keys())
     unkept[key] = job.next();
 }
 
-bool KeptJobs::has(const ExecJob& job) {
+bool FinishedJobCache::has(const ExecJob& job) {
   const std::lock_guard guard(mutex_);
   return partitions_.at(job.at).file.has(job.first());
 }
 
-void KeptJobs::discard(const TopicPartition& at) {
+void FinishedJobCache::discard(const TopicPartition& at) {
   const std::lock_guard guard(mutex_);
   report_discarded(partitions_.at(at).file.jobs(),
                    "the target refuses a result of their partition");
   partitions_.at(at).file.clear();
 }
 
-void KeptJobs::committed(const PartitionOffsets& offsets) {
+void FinishedJobCache::committed(const PartitionOffsets& offsets) {
   const std::lock_guard guard(mutex_);
   for (const auto& [at, next] : offsets) {
     Partition& p = partitions_.at(at);
@@ -297,7 +299,7 @@ void KeptJobs::committed(const PartitionOffsets& offsets) {
   }
 }
 
-void KeptJobs::finish() {
+void FinishedJobCache::finish() {
   if (!keeps_) return;
   report_handovers(true);
   const std::lock_guard guard(mutex_);

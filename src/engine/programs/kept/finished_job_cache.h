@@ -20,12 +20,13 @@
 namespace spool {
 
 /// For the runner's thread, except for committed().
-class KeptJobs final : private CommitObserver {
+class FinishedJobCache final : private CommitObserver {
  public:
   /// Null if no command runs for a group, or there is no folder for its jobs. Must outlive the last
   /// commit.
-  [[nodiscard]] static std::unique_ptr<KeptJobs> open(SinkContext& context, ProgramOutput& output,
-                                                      Backend& backend);
+  [[nodiscard]] static std::unique_ptr<FinishedJobCache> open(SinkContext& context,
+                                                              ProgramOutput& output,
+                                                              Backend& backend);
 
   /// If not, it only reports the jobs of earlier runs that this one discards.
   [[nodiscard]] bool keeps() const { return keeps_; }
@@ -63,7 +64,7 @@ class KeptJobs final : private CommitObserver {
       kKeeping,
       kRefused,  ///< the group's offset does not have the token
     };
-    KeptFile file;
+    FinishedJobFile file;
     State state = State::kAssigned;
     std::string earlier_path = {};  ///< of the old token, which counts until the first commit
     /// By the hash of a key: the end of its last job that was left out.
@@ -78,7 +79,7 @@ class KeptJobs final : private CommitObserver {
     std::int64_t moved = 0;    ///< discarded with the group's offset
   };
 
-  KeptJobs(SinkContext& context, ProgramOutput& output, Fs& fs, std::string folder);
+  FinishedJobCache(SinkContext& context, ProgramOutput& output, Fs& fs, std::string folder);
   [[nodiscard]] std::string word() const override;
   [[nodiscard]] Result<void> assigned(const std::vector<ConsumedPartition*>& partitions) override;
   void committed(const PartitionOffsets& offsets) override;

@@ -17,7 +17,7 @@ constexpr std::size_t kEntryLineMax = 96;
 /// A smaller file is not worth rewriting.
 constexpr std::int64_t kRewrittenBytesMin = std::int64_t{1} << 20;
 
-std::string entry_text(const KeptFile::Job& job, std::string_view output) {
+std::string entry_text(const FinishedJobFile::Job& job, std::string_view output) {
   const std::string body = fmt::format("{} {} {} {}\n{}", job.first.value(), job.next.value(),
                                        job.checksum, output.size(), output);
   return fmt::format("{:08x} {}", crc32c(as_bytes(body)), body);
@@ -36,13 +36,14 @@ std::string text_at(File& file, std::int64_t at, std::size_t bytes) {
 
 }  // namespace
 
-KeptFile::KeptFile(Fs& fs, std::string path, std::uint64_t recipe, Offset committed)
+FinishedJobFile::FinishedJobFile(Fs& fs, std::string path, std::uint64_t recipe, Offset committed)
     : fs_(fs),
       path_(std::move(path)),
       head_(fmt::format("spool kept 1\n{:016x}\n", recipe)),
       committed_(committed) {}
 
-std::optional<KeptFile::Entry> KeptFile::read(File& file, std::int64_t at, std::string& output) {
+std::optional<FinishedJobFile::Entry> FinishedJobFile::read(File& file, std::int64_t at,
+                                                            std::string& output) {
   const std::string start = text_at(file, at, kEntryLineMax);
   const std::string_view line = std::string_view(start).substr(0, start.find('\n') + 1);
   std::string_view rest = line;
@@ -61,7 +62,7 @@ std::optional<KeptFile::Entry> KeptFile::read(File& file, std::int64_t at, std::
   return Entry{job, at, std::ssize(line) + std::ssize(output), true};
 }
 
-std::size_t KeptFile::inherit(const std::string& from) {
+std::size_t FinishedJobFile::inherit(const std::string& from) {
   const auto file = fs_.open(from, OpenMode::kRead, 0);
   std::string output;
   if (file && text_at(**file, 0, head_.size()) == head_)
@@ -80,7 +81,7 @@ std::size_t KeptFile::inherit(const std::string& from) {
   return entries_.size();
 }
 
-std::int64_t KeptFile::jobs_in(const std::string& other, Offset from) const {
+std::int64_t FinishedJobFile::jobs_in(const std::string& other, Offset from) const {
   const auto file = fs_.open(other, OpenMode::kRead, 0);
   if (!file) return 0;
   std::set<Offset> firsts;
@@ -94,13 +95,13 @@ std::int64_t KeptFile::jobs_in(const std::string& other, Offset from) const {
   return std::distance(firsts.lower_bound(from), firsts.end());
 }
 
-bool KeptFile::separates(Offset previous, Offset offset) const {
+bool FinishedJobFile::separates(Offset previous, Offset offset) const {
   const auto after = entries_.upper_bound(previous);
   return has(offset) ||
          (after != entries_.begin() && std::prev(after)->second.job.next == previous + 1);
 }
 
-Result<void> KeptFile::copy_entries(const std::string& from, const std::string& to) {
+Result<void> FinishedJobFile::copy_entries(const std::string& from, const std::string& to) {
   TRY_ASSIGN(const auto source, fs_.open(from, OpenMode::kRead, 0));
   TRY_ASSIGN(const auto target, fs_.open(to, OpenMode::kReplace, kKeptMode));
   const std::string start = head_ + commit_text(committed_);
@@ -116,7 +117,7 @@ Result<void> KeptFile::copy_entries(const std::string& from, const std::string& 
 }
 
 /// Replaces the file by one that has only `entries_`, which are read from `from`.
-void KeptFile::rewrite(const std::string& from) {
+void FinishedJobFile::rewrite(const std::string& from) {
   if (entries_.empty()) return clear();
   const std::string temporary = path_ + ".new";
   if (copy_entries(from, temporary) && fs_.rename(temporary, path_)) return;
@@ -125,7 +126,7 @@ void KeptFile::rewrite(const std::string& from) {
 }
 
 /// After a failure, the next text overwrites the torn one.
-Result<void> KeptFile::append(std::string_view text) {
+Result<void> FinishedJobFile::append(std::string_view text) {
   if (size_ == 0) TRY(make_private_dirs(fs_, parent_path(path_)));
   TRY_ASSIGN(const auto file,
              fs_.open(path_, size_ == 0 ? OpenMode::kReplace : OpenMode::kReadWrite, kKeptMode));
@@ -134,7 +135,7 @@ Result<void> KeptFile::append(std::string_view text) {
   return {};
 }
 
-bool KeptFile::add(const Job& job, std::string_view output) {
+bool FinishedJobFile::add(const Job& job, std::string_view output) {
   if (output.size() > kOutputBytesMax) return false;
   const std::string text = entry_text(job, output);
   if ((size_ == 0 && !append(head_ + commit_text(committed_))) || !append(text)) return false;
@@ -143,7 +144,7 @@ bool KeptFile::add(const Job& job, std::string_view output) {
   return true;
 }
 
-std::optional<std::string> KeptFile::reuse(const Job& job) {
+std::optional<std::string> FinishedJobFile::reuse(const Job& job) {
   const auto after = entries_.lower_bound(job.next);
   if (after == entries_.begin()) return std::nullopt;
   Entry& entry = std::prev(after)->second;
@@ -161,7 +162,7 @@ std::optional<std::string> KeptFile::reuse(const Job& job) {
   return std::nullopt;
 }
 
-void KeptFile::note_commit(Offset next) {
+void FinishedJobFile::note_commit(Offset next) {
   if (next <= committed_) return;
   committed_ = next;
   for (; !entries_.empty() && entries_.begin()->first < next; entries_.erase(entries_.begin()))
@@ -170,7 +171,7 @@ void KeptFile::note_commit(Offset next) {
   if (size_ > 0) (void)append(commit_text(next));
 }
 
-void KeptFile::clear() {
+void FinishedJobFile::clear() {
   for (const auto& [first, entry] : entries_)
     if (!entry.is_inherited) lost_end_ = std::max(lost_end_, entry.job.next);
   entries_.clear();
@@ -178,7 +179,7 @@ void KeptFile::clear() {
   (void)fs_.unlink(path_);
 }
 
-void KeptFile::close() {
+void FinishedJobFile::close() {
   if (entries_.empty()) return clear();
   if (const auto file = fs_.open(path_, OpenMode::kReadWrite, 0); file && (*file)->sync())
     (void)fs_.sync_dir(parent_path(path_));

@@ -14,7 +14,7 @@
 namespace spool {
 
 /// Not thread-safe. Keeps no descriptor open, because a group may have thousands of partitions.
-class KeptFile {
+class FinishedJobFile {
  public:
   static constexpr std::size_t kOutputBytesMax = std::size_t{1} << 20;
   struct Job {
@@ -26,7 +26,7 @@ class KeptFile {
 
   /// Empty, and not on disk before its first job. `recipe` is a checksum of the command, and
   /// `committed` is the group's position.
-  KeptFile(Fs& fs, std::string path, std::uint64_t recipe, Offset committed);
+  FinishedJobFile(Fs& fs, std::string path, std::uint64_t recipe, Offset committed);
 
   [[nodiscard]] const std::string& path() const { return path_; }
   [[nodiscard]] Offset committed() const { return committed_; }

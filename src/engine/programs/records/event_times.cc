@@ -33,7 +33,7 @@ std::optional<TimestampMs> modification_time(const std::string& path) {
 void EventTimes::select(const std::string& log, std::optional<TimestampMs> modified,
                         bool is_trial) {
   if (log != log_name_) {
-    log_ = LogTimes::key_of(log_name_ = log);
+    log_ = LastEventTimes::key_of(log_name_ = log);
     missed_.select(log);
   }
   modified_ = modified;
@@ -136,7 +136,7 @@ Result<TimestampMs> EventTimes::of_line(std::string_view line, TimestampMs usual
                 : fmt::format("no time in the first {} bytes", TimeFormat::kSearchedBytes);
   return keep_or_fail({.code = Errc::kInvalid,
                        .context = "--timestamp-format: " + why + ", and no earlier line has a time",
-                       .hints = {MissedTimes::is_json(line)         ? MissedTimes::kJsonHint
+                       .hints = {UnparsedTimeNotice::is_json(line)  ? UnparsedTimeNotice::kJsonHint
                                  : !continues && format_->is_auto() ? kFormatHint
                                                                     : ""}},
                       usual);

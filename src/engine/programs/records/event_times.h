@@ -25,7 +25,7 @@ class EventTimes {
   std::function<Result<void>(TimestampMs)> check_target;
   /// Fields that were bad records up to 0.7.0 stay so, to keep the numbers of a job's records.
   bool keeps_old_shapes = false;
-  LogTimes logs;
+  LastEventTimes logs;
 
   /// Where the next records are from. `modified` is unset for a pipe. `is_trial`: they are only
   /// checked, and come again.
@@ -54,7 +54,7 @@ class EventTimes {
   const Reporter reporter_;
   std::optional<TimeFormat> format_;
   FieldTimes fields_;
-  MissedTimes missed_{reporter_};
+  UnparsedTimeNotice missed_{reporter_};
   bool told_of_unread_text_ = false;
   bool told_of_refusal_ = false;
   std::string field_text_;

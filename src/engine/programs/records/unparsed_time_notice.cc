@@ -17,12 +17,12 @@ std::string counted_log_name(const std::string& log) {
 
 }  // namespace
 
-void MissedTimes::select(const std::string& log) {
+void UnparsedTimeNotice::select(const std::string& log) {
   if (logs_.size() >= kCountedLogsMax) logs_.clear();
   log_ = logs_.try_emplace(log).first;
 }
 
-void MissedTimes::note_inherited(std::string_view line, const TimeFormat& format) {
+void UnparsedTimeNotice::note_inherited(std::string_view line, const TimeFormat& format) {
   if (told_ || !format.occurs_in(line)) return;
   ++log_->second.missed;
   told_ = is_json(line) || report_if_most(*log_, kMissedBeforeEnd);
@@ -33,7 +33,7 @@ void MissedTimes::note_inherited(std::string_view line, const TimeFormat& format
                     {kJsonHint});
 }
 
-bool MissedTimes::report_if_most(const Logs::value_type& log, std::int64_t least) const {
+bool UnparsedTimeNotice::report_if_most(const Logs::value_type& log, std::int64_t least) const {
   const auto& [lines, missed] = log.second;
   if (missed < least || missed * 2 <= lines) return false;
   reporter_.event(
@@ -44,7 +44,7 @@ bool MissedTimes::report_if_most(const Logs::value_type& log, std::int64_t least
   return true;
 }
 
-void MissedTimes::report() const {
+void UnparsedTimeNotice::report() const {
   for (const auto& log : logs_)
     if (told_ || report_if_most(log, kMissedAtEnd)) return;
 }

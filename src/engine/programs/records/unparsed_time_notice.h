@@ -11,7 +11,7 @@
 namespace spool {
 
 /// Not thread-safe.
-class MissedTimes {
+class UnparsedTimeNotice {
  public:
   static constexpr const char* kJsonHint =
       "for JSON lines, name the field, as in --timestamp-from .time";
@@ -19,7 +19,7 @@ class MissedTimes {
     return line.starts_with("{\"") || line.starts_with("{ \"");
   }
 
-  explicit MissedTimes(Reporter reporter) : reporter_(std::move(reporter)) { select({}); }
+  explicit UnparsedTimeNotice(Reporter reporter) : reporter_(std::move(reporter)) { select({}); }
 
   /// The log of the next lines.
   void select(const std::string& log);

@@ -15,7 +15,7 @@ ResultOrigin origin_of(const StreamRun::Sent& sent) {
 
 }  // namespace
 
-StreamAnswers::StreamAnswers(RunnerContext& context, Results& results)
+StreamAnswers::StreamAnswers(RunnerContext& context, ResultTransaction& results)
     : delimiter(context.rules.delimiter),
       context_(context),
       results_(results),
@@ -31,7 +31,7 @@ Result<void> StreamAnswers::open() {
 }
 
 Result<void> StreamAnswers::check(const InputRecord& record) const {
-  const ProgramRules& rules = context_.rules;
+  const RunnerOptions& rules = context_.rules;
   if (rules.json) return {};
   const std::size_t size = record.text.size() + record.ending.size();
   // A longer delimiter may begin in the text and end after it.
@@ -79,7 +79,7 @@ Result<void> StreamAnswers::print(const StreamRun::Sent& sent, std::string_view 
 /// Unless it is to `send`, it only validates, but for an answer that is one record.
 Result<void> StreamAnswers::add_json(const StreamRun::Sent& sent, std::string_view answer,
                                      bool send) {
-  using Pass = ResultRecords::Pass;
+  using Pass = ResultBuilder::Pass;
   framer_->begin_file({});
   if (framer_->take_json_line(answer, parsed_))
     return results_.records.add(parsed_, *framer_, origin_of(sent), Pass::kAdd);

@@ -13,11 +13,11 @@ namespace spool {
 
 class StreamAnswers {
  public:
-  StreamAnswers(RunnerContext& context, Results& results);
+  StreamAnswers(RunnerContext& context, ResultTransaction& results);
 
   const std::string delimiter;
 
-  /// After Results::settle().
+  /// After ResultTransaction::settle().
   [[nodiscard]] Result<void> open();
   /// Errc::kInvalid if the record's text is not one line that an answer could repeat, and
   /// Errc::kUsage if that of no record would be.
@@ -39,7 +39,7 @@ class StreamAnswers {
                                       bool send);
 
   RunnerContext& context_;
-  Results& results_;
+  ResultTransaction& results_;
   const GroupOptions& options_;
   std::optional<Framer> framer_;
   ParsedRecord parsed_;

@@ -14,9 +14,9 @@
 namespace spool {
 
 /// Counts are since the last commit, and times are in milliseconds.
-class StreamPace {
+class StreamFlowControl {
  public:
-  explicit StreamPace(std::int64_t commands)
+  explicit StreamFlowControl(std::int64_t commands)
       : least_(commands), round_(commands), allowed_(commands) {}
 
   /// No more than so many are to be sent.

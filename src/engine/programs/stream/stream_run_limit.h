@@ -13,11 +13,11 @@
 
 namespace spool {
 
-class StreamTrials {
+class StreamRunLimit {
  public:
   static constexpr std::int64_t kFirstTrial = 16;
 
-  StreamTrials(bool tagged, bool follows) : follows_(follows), verified_(tagged) {}
+  StreamRunLimit(bool tagged, bool follows) : follows_(follows), verified_(tagged) {}
 
   /// nullopt if the run flows.
   [[nodiscard]] std::optional<std::int64_t> trial() const {

@@ -372,7 +372,7 @@ Result<void> StreamRunner::on_end() {
   return done;
 }
 
-/// Commits the marks of the CrashCount before the command sees the records.
+/// Commits the marks of the PoisonPillDetector before the command sees the records.
 Result<void> StreamRunner::admit() {
   for (const auto& [id, lane] : lanes_) {
     TRY_ASSIGN(const bool entered, crashes_.enter(id, lane.at));
@@ -390,11 +390,12 @@ Result<void> StreamRunner::admit() {
     }
     TRY_ASSIGN(const auto verdict,
                crashes_.begin(id, suspect->second.first, sent_, results_.holds_back()));
-    if (verdict == CrashCount::Verdict::kDeadLetter) {
-      retries_.insert_or_assign(id, Retry{first_->record.offset, {}, 0, CrashCount::crash()});
+    if (verdict == PoisonPillDetector::Verdict::kDeadLetter) {
+      retries_.insert_or_assign(id,
+                                Retry{first_->record.offset, {}, 0, PoisonPillDetector::crash()});
       start_over();
     }
-    if (verdict != CrashCount::Verdict::kRun) return {};
+    if (verdict != PoisonPillDetector::Verdict::kRun) return {};
     trials_.limit(sent_);
   }
   phase_ = Phase::kRunning;
@@ -403,9 +404,9 @@ Result<void> StreamRunner::admit() {
   return {};
 }
 
-StreamSteering::Sight StreamRunner::sight(bool delivered) {
-  StreamSteering::Sight s{taken_,     sent_,      answered_, reads(), run_->has_read_all(),
-                          has_room(), has_input()};
+StreamScheduler::StreamStatus StreamRunner::sight(bool delivered) {
+  StreamScheduler::StreamStatus s{taken_,     sent_,      answered_, reads(), run_->has_read_all(),
+                                  has_room(), has_input()};
   const auto trial = trials_.trial();
   const std::int64_t now = steady_ms();
   const bool retry_due = !only_lane_ && std::ranges::any_of(retries_, [&](const auto& r) {
@@ -427,10 +428,10 @@ StreamSteering::Sight StreamRunner::sight(bool delivered) {
 }
 
 Result<void> StreamRunner::steer(bool delivered) {
-  using Step = StreamSteering::Step;
+  using Step = StreamScheduler::Step;
   if (steering_.is_fast() || run_->answers() > kFastAnswers) run_->widen_pipes();
   if (taken_ > 0) results_.note_work();
-  const StreamSteering::Sight seen = sight(delivered);
+  const StreamScheduler::StreamStatus seen = sight(delivered);
   const Step step = steering_.steer(seen, steady_ms());
   settled_ = steering_.is_settled(seen, steady_ms());
   if (step == Step::kClose && seen.pressed && seen.verified && !seen.must_end &&

@@ -2,8 +2,8 @@
 /// --exec --stream: keeps commands running, and commits what they have answered.
 ///
 /// The window is what was taken since the last commit. Its results and dead letters are in the open
-/// transaction, and are committed or dropped together; a dropped window is read again. StreamTrials
-/// says how many records a run gets, and StreamSteering when it commits or ends.
+/// transaction, and are committed or dropped together; a dropped window is read again.
+/// StreamRunLimit says how many records a run gets, and StreamScheduler when it commits or ends.
 ///
 /// With a backlog on a cluster, a window is sent while the next one fills. That next one is only
 /// held until the first is committed, and is dropped if that commit fails in any way.
@@ -51,7 +51,7 @@ class StreamRunner final : public Runner {
            (sent_ > 0 && (context_.input.has_records() || run_->closing()));
   }
   bool only_awaits_commit() const override {
-    return options_.to && taken_ > 0 && steering_.state() == StreamSteering::State::kAnswered;
+    return options_.to && taken_ > 0 && steering_.state() == StreamScheduler::State::kAnswered;
   }
   Result<void> settle() override;
   Result<void> poll() override;
@@ -65,7 +65,7 @@ class StreamRunner final : public Runner {
 
   enum class Phase : std::uint8_t {
     kIdle,       ///< no run, and the window has at most dead letters
-    kAdmitting,  ///< the window has a partition that the CrashCount has yet to mark
+    kAdmitting,  ///< the window has a partition that the PoisonPillDetector has yet to mark
     kRunning,
     kProbing,  ///< a command whose lines cannot be counted gets no input, to show whether it greets
   };
@@ -80,7 +80,7 @@ class StreamRunner final : public Runner {
   struct Letter {
     std::int64_t after = 0;  ///< so many sent records of the window precede it
     bool was_sent = false;
-    Results::Failed letter;
+    ResultTransaction::Failed letter;
   };
   /// A record that has failed alone. It holds up its partition until `due_ms`.
   struct Retry {
@@ -141,7 +141,7 @@ class StreamRunner final : public Runner {
   void choose_lane();
   Result<void> admit();
   Result<void> pump();
-  StreamSteering::Sight sight(bool delivered);
+  StreamScheduler::StreamStatus sight(bool delivered);
   Result<void> steer(bool delivered);
   Result<void> on_end();
   Result<void> on_failure(const CommandEnd& end);
@@ -155,12 +155,12 @@ class StreamRunner final : public Runner {
   RunnerContext& context_;
   const GroupOptions& options_;
   CommandLauncher launcher_;
-  Results results_;
-  CrashCount crashes_;
+  ResultTransaction results_;
+  PoisonPillDetector crashes_;
   JobLog log_;
   StreamAnswers answers_;
-  StreamTrials trials_;
-  StreamSteering steering_;
+  StreamRunLimit trials_;
+  StreamScheduler steering_;
   StreamForecast forecast_;
   Phase phase_ = Phase::kIdle;
   std::optional<StreamRun> run_;               ///< unless kIdle

@@ -21,35 +21,35 @@ constexpr std::int64_t kUncommittedCloseMs = 10'000;
 /// A command that outlives its input by that time, and this many of its silences, will not exit.
 constexpr std::int64_t kSilencesBeforeProbe = 4;
 
-bool awaits_answers(const StreamSteering::Sight& s) {
+bool awaits_answers(const StreamScheduler::StreamStatus& s) {
   return s.answered < s.sent && s.reads;
 }
 
 }  // namespace
 
-void StreamSteering::begin_run(std::int64_t now) {
+void StreamScheduler::begin_run(std::int64_t now) {
   state_ = State::kAnswered;
   heard_ms_ = now;
   pace_.restart(false);
   pace_.forget_tests();
 }
 
-void StreamSteering::heard(std::int64_t now) {
+void StreamScheduler::heard(std::int64_t now) {
   longest_silence_ms_ = std::max(longest_silence_ms_, now - std::exchange(heard_ms_, now));
 }
 
-void StreamSteering::committed(std::int64_t now) {
+void StreamScheduler::committed(std::int64_t now) {
   CHECK(rules_.tagged || state_ != State::kOwing);
   window_ms_ = now;
   pace_.restart(true);
 }
 
-bool StreamSteering::is_overdue(const Sight& s, std::int64_t now) const {
+bool StreamScheduler::is_overdue(const StreamStatus& s, std::int64_t now) const {
   return awaits_answers(s) && s.has_read_all &&
          now - (rules_.follows ? window_ms_ + rules_.linger_ms : heard_ms_) >= kUncommittedCloseMs;
 }
 
-void StreamSteering::warn_of_silence(const Sight& s, std::int64_t now) {
+void StreamScheduler::warn_of_silence(const StreamStatus& s, std::int64_t now) {
   if (!awaits_answers(s)) return;
   const std::int64_t silent_ms = now - heard_ms_;
   if (!s.has_read_all && silent_ms >= kUncommittedCloseMs && !std::exchange(told_unread_, true))
@@ -64,7 +64,7 @@ void StreamSteering::warn_of_silence(const Sight& s, std::int64_t now) {
          "if it reads further records while it works on one, use --tagged"});
 }
 
-bool StreamSteering::must_close(const Sight& s, std::int64_t now) const {
+bool StreamScheduler::must_close(const StreamStatus& s, std::int64_t now) const {
   // A tagged command that has no room is more likely to be slow than to buffer.
   const bool blocked = s.revoked || ((!s.has_room || s.pressed) && !rules_.tagged);
   const bool buffers = s.pressed && pace_.allowed() == INT64_MAX;
@@ -79,7 +79,7 @@ bool StreamSteering::must_close(const Sight& s, std::int64_t now) const {
   return s.must_end || stuck || is_overdue(s, now);
 }
 
-StreamSteering::Step StreamSteering::steer_closed(const Sight& s, std::int64_t now) {
+StreamScheduler::Step StreamScheduler::steer_closed(const StreamStatus& s, std::int64_t now) {
   const bool lingers =
       s.answered == s.sent && s.sent > 0 &&
       now - heard_ms_ >= kUncommittedCloseMs + kSilencesBeforeProbe * longest_silence_ms_;
@@ -91,7 +91,7 @@ StreamSteering::Step StreamSteering::steer_closed(const Sight& s, std::int64_t n
 }
 
 /// Each answer names its record, so those before the first missing one can be committed any time.
-StreamSteering::Step StreamSteering::steer_tagged(const Sight& s, std::int64_t now) const {
+StreamScheduler::Step StreamScheduler::steer_tagged(const StreamStatus& s, std::int64_t now) const {
   if (!s.delivered) return Step::kWait;
   if (revoked_ms_ && now - *revoked_ms_ >= kRevokedJobMs) return Step::kYield;
   const bool all = s.answered == s.sent;
@@ -100,7 +100,7 @@ StreamSteering::Step StreamSteering::steer_tagged(const Sight& s, std::int64_t n
 }
 
 /// Tells a slow command from one that buffers, when a round stays unanswered.
-void StreamSteering::test_pace(const Sight& s, std::int64_t now) {
+void StreamScheduler::test_pace(const StreamStatus& s, std::int64_t now) {
   if (!s.has_read_all) stalled_ms_ = now;
   const std::int64_t patience_ms =
       std::min(pace_.patience_ms(), rules_.timeout_ms.value_or(INT64_MAX) / 4);
@@ -111,7 +111,7 @@ void StreamSteering::test_pace(const Sight& s, std::int64_t now) {
   stalled_ms_ = now;
 }
 
-StreamSteering::Step StreamSteering::steer_answered(const Sight& s, std::int64_t now) {
+StreamScheduler::Step StreamScheduler::steer_answered(const StreamStatus& s, std::int64_t now) {
   pace_.answered(s.sent, s.has_input && s.sent >= pace_.allowed(), heard_ms_);
   if (!s.verified || now < commit_ms_) {
     pace_.resume(s.sent);
@@ -120,13 +120,13 @@ StreamSteering::Step StreamSteering::steer_answered(const Sight& s, std::int64_t
   return is_settled(s, now) ? Step::kCommit : Step::kWait;
 }
 
-bool StreamSteering::is_settled(const Sight& s, std::int64_t now) const {
+bool StreamScheduler::is_settled(const StreamStatus& s, std::int64_t now) const {
   if (state_ != State::kAnswered || !s.verified || s.taken == 0 || !s.delivered) return false;
   // A command that prints too many lines also passes through this state, but does not stay there.
   return rules_.tagged || (!s.is_trial && now - heard_ms_ >= pace_.quiet_ms() && s.has_read_all);
 }
 
-StreamSteering::Step StreamSteering::steer(const Sight& s, std::int64_t now) {
+StreamScheduler::Step StreamScheduler::steer(const StreamStatus& s, std::int64_t now) {
   CHECK(s.answered <= s.sent && s.sent <= s.taken);
   if (!s.reads) heard_ms_ = now;
   revoked_ms_ = s.revoked ? std::optional(revoked_ms_.value_or(now)) : std::nullopt;
@@ -153,7 +153,7 @@ StreamSteering::Step StreamSteering::steer(const Sight& s, std::int64_t now) {
   return Step::kWait;
 }
 
-std::int64_t StreamSteering::wait_ms(std::int64_t sent, std::int64_t now) const {
+std::int64_t StreamScheduler::wait_ms(std::int64_t sent, std::int64_t now) const {
   if (state_ == State::kAnswered)
     return std::clamp<std::int64_t>(std::max(heard_ms_ + pace_.quiet_ms(), commit_ms_) - now, 1,
                                     kStreamPollMs);

@@ -16,7 +16,7 @@
 
 namespace spool {
 
-class StreamSteering {
+class StreamScheduler {
  public:
   struct Rules {
     std::int64_t commands = 1;
@@ -32,7 +32,7 @@ class StreamSteering {
     kClosed,    ///< its input; then only begin_run() changes the state
   };
   /// Counts are since the last commit.
-  struct Sight {
+  struct StreamStatus {
     std::int64_t taken = 0;  ///< records, with those that are set aside unsent
     std::int64_t sent = 0;
     std::int64_t answered = 0;
@@ -47,7 +47,7 @@ class StreamSteering {
     bool revoked = false;             ///< the group waits for one of its partitions
     bool pressed = false;             ///< no record comes until there is a commit
     bool delivered = true;            ///< the reader of standard output has all results
-    std::int64_t commit_wait_ms = 0;  ///< as Results::commit_wait_ms()
+    std::int64_t commit_wait_ms = 0;  ///< as ResultTransaction::commit_wait_ms()
     std::function<bool()> reads_ahead = {};
   };
   enum class Step : std::uint8_t {
@@ -59,15 +59,15 @@ class StreamSteering {
     kProbe,    ///< it does not exit, so its count must be checked in another way
   };
 
-  explicit StreamSteering(Rules rules) : rules_(std::move(rules)), pace_(rules_.commands) {}
+  explicit StreamScheduler(Rules rules) : rules_(std::move(rules)), pace_(rules_.commands) {}
 
-  [[nodiscard]] Step steer(const Sight& sight, std::int64_t now);
+  [[nodiscard]] Step steer(const StreamStatus& sight, std::int64_t now);
   [[nodiscard]] State state() const { return state_; }
   /// No more than so many are to be sent since the last commit.
   [[nodiscard]] std::int64_t allowed() const { return rules_.tagged ? INT64_MAX : pace_.allowed(); }
   [[nodiscard]] bool is_fast() const { return pace_.is_fast(); }
   /// Whether all records are answered, and could be committed if that were due.
-  [[nodiscard]] bool is_settled(const Sight& sight, std::int64_t now) const;
+  [[nodiscard]] bool is_settled(const StreamStatus& sight, std::int64_t now) const;
   /// Until steer() should be called again, if nothing happens.
   [[nodiscard]] std::int64_t wait_ms(std::int64_t sent, std::int64_t now) const;
 
@@ -81,16 +81,16 @@ class StreamSteering {
   void committed(std::int64_t now);
 
  private:
-  void warn_of_silence(const Sight& sight, std::int64_t now);
-  [[nodiscard]] bool is_overdue(const Sight& sight, std::int64_t now) const;
-  [[nodiscard]] bool must_close(const Sight& sight, std::int64_t now) const;
-  [[nodiscard]] Step steer_closed(const Sight& sight, std::int64_t now);
-  [[nodiscard]] Step steer_tagged(const Sight& sight, std::int64_t now) const;
-  void test_pace(const Sight& sight, std::int64_t now);
-  [[nodiscard]] Step steer_answered(const Sight& sight, std::int64_t now);
+  void warn_of_silence(const StreamStatus& sight, std::int64_t now);
+  [[nodiscard]] bool is_overdue(const StreamStatus& sight, std::int64_t now) const;
+  [[nodiscard]] bool must_close(const StreamStatus& sight, std::int64_t now) const;
+  [[nodiscard]] Step steer_closed(const StreamStatus& sight, std::int64_t now);
+  [[nodiscard]] Step steer_tagged(const StreamStatus& sight, std::int64_t now) const;
+  void test_pace(const StreamStatus& sight, std::int64_t now);
+  [[nodiscard]] Step steer_answered(const StreamStatus& sight, std::int64_t now);
 
   const Rules rules_;
-  StreamPace pace_;
+  StreamFlowControl pace_;
   State state_ = State::kAnswered;
   std::int64_t window_ms_ = 0;
   std::int64_t commit_ms_ = 0;  ///< no commit is wanted before then, as of the last steer()

@@ -29,7 +29,7 @@ class JqPool {
   static constexpr std::size_t kPieceBytes = std::size_t{16} << 10;
   using OnRecord = std::function<void(const InputRecord&, const Evaluated&)>;
 
-  /// `reads_table` is as in ProgramRules.
+  /// `reads_table` is as in RunnerOptions.
   JqPool(const JsonQuery& query, bool reads_table, OnRecord on_record);
   ~JqPool();
   JqPool(const JqPool&) = delete;

@@ -219,7 +219,7 @@ class GzipFile : public ::testing::Test {
   /// Reads `first` bytes, and then `each` at a time. Each drain() may give `room` bytes.
   [[nodiscard]] Unpacked unpack(std::string_view in, std::size_t first = kMiB,
                                 std::size_t each = kMiB, std::size_t room = 4096) const {
-    const auto unpacker = Unpacker::open(file, "f");
+    const auto unpacker = FileDecompressor::open(file, "f");
     Buffer out;
     Result<void> done;
     for (std::size_t at = 0, bytes = first; done && at < in.size(); at += bytes, bytes = each) {

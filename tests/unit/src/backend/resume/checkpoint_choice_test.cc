@@ -13,7 +13,7 @@ namespace spool::test {
 namespace {
 
 using Choice = CheckpointChoice::Action;
-using CopyPlace = JobCopy::Place;
+using CopyPlace = CheckpointCopy::Place;
 
 // This is node 1. Node 2 runs, 3 is down, 4 does not answer, 5 was replaced and 6 removed.
 constexpr int kThisNode = 1;
@@ -34,7 +34,7 @@ Uuid directory_of(int node) {
 
 enum class Where : std::uint8_t { kStandalone, kNode, kStoppedNode };
 
-CheckpointSearch search_among(std::vector<JobCopy> copies, Where where) {
+CheckpointSearch search_among(std::vector<CheckpointCopy> copies, Where where) {
   CheckpointSearch out{"/state", std::move(copies)};
   if (where == Where::kStandalone) return out;
   BrokersFile& cluster = out.cluster.emplace();
@@ -47,23 +47,23 @@ CheckpointSearch search_among(std::vector<JobCopy> copies, Where where) {
   return out;
 }
 
-JobCopy mirror_of(std::int64_t job) {
+CheckpointCopy mirror_of(std::int64_t job) {
   return {CopyPlace::kMirror, job, JobFile{"/state", {{"t", std::nullopt}}}};
 }
 
-JobCopy as_restored(JobCopy copy) {
+CheckpointCopy as_restored(CheckpointCopy copy) {
   copy.file.taken = TimestampMs(1);
   return copy;
 }
 
-JobCopy offer_of(std::int64_t job) {
-  JobCopy out = as_restored(mirror_of(job));
+CheckpointCopy offer_of(std::int64_t job) {
+  CheckpointCopy out = as_restored(mirror_of(job));
   out.place = CopyPlace::kOffer;
   return out;
 }
 
-JobCopy record_of(std::int64_t job, int node, std::int64_t stored = 0) {
-  JobCopy out = mirror_of(job);
+CheckpointCopy record_of(std::int64_t job, int node, std::int64_t stored = 0) {
+  CheckpointCopy out = mirror_of(job);
   out.place = CopyPlace::kRecord;
   out.node = node;
   out.directory = directory_of(node);
@@ -71,29 +71,30 @@ JobCopy record_of(std::int64_t job, int node, std::int64_t stored = 0) {
   return out;
 }
 
-JobCopy as_moved_from(std::int64_t job, JobCopy copy) {
+CheckpointCopy as_moved_from(std::int64_t job, CheckpointCopy copy) {
   copy.moved_from = job;
   return copy;
 }
 
-JobCopy as_run_here(JobCopy copy) {
+CheckpointCopy as_run_here(CheckpointCopy copy) {
   copy.facts.insert({SavedFact::Kind::kRanOnNode, kThisNode});
   return copy;
 }
 
-JobCopy under_other_path(JobCopy copy) {
+CheckpointCopy under_other_path(CheckpointCopy copy) {
   copy.file.resume_path = "/other";
   return copy;
 }
 
-JobCopy with_same_input(JobCopy copy) {
-  copy.likeness = JobLikeness::kSameInput;
+CheckpointCopy with_same_input(CheckpointCopy copy) {
+  copy.likeness = JobOverlap::kSameInput;
   return copy;
 }
 
-JobCopy as_twin(JobCopy copy, bool has_same_program = true, bool was_file_deleted = false) {
+CheckpointCopy as_twin(CheckpointCopy copy, bool has_same_program = true,
+                       bool was_file_deleted = false) {
   copy.file.resume_path = "/other/state";
-  copy.likeness = JobLikeness::kSameOptions;
+  copy.likeness = JobOverlap::kSameOptions;
   copy.has_same_program = has_same_program;
   copy.was_file_deleted = was_file_deleted;
   return copy;
@@ -105,7 +106,7 @@ TEST(CheckpointChoice, Table) {
   struct Row {
     const char* name;
     Where where;
-    std::vector<JobCopy> copies;
+    std::vector<CheckpointCopy> copies;
     Choice action;
     std::size_t unused = 0;
   };
@@ -218,7 +219,7 @@ TEST(CheckpointChoice, Table) {
 TEST(CheckpointChoice, AJobStartsOverOnlyWhereItLastRan) {
   std::mt19937 random(1);  // NOLINT(cert-msc51-cpp, cert-msc32-c): repeatable
   for (int round = 0; round < 2000; ++round) {
-    std::vector<JobCopy> copies{random() % 2 == 0 ? mirror_of(1) : offer_of(1)};
+    std::vector<CheckpointCopy> copies{random() % 2 == 0 ? mirror_of(1) : offer_of(1)};
     if (random() % 2 == 0) {
       copies.push_back(record_of(1, kThisNode));
       copies.back().file = copies.front().file;

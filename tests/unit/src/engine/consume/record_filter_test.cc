@@ -52,7 +52,7 @@ TEST(RecordFilter, NamesTheFaultOfABadRecord) {
   options.where = {".n"};
   options.jq = JsonQuery::compile(".n[]", "--jq", JsonQuery::Role::kProgram).value();
   const auto filter = RecordFilter::make(options, /*needs_objects=*/true).value();
-  using Tally = Account::Cause;
+  using Tally = RecordCounters::Cause;
   for (const auto& [value, fault, tally, option] :
        {std::tuple("oops", RecordFault::kUntestable, Tally::kNotJson, "--where"),
         std::tuple("[1]", RecordFault::kUntestable, Tally::kWrongType, "--where"),

@@ -60,20 +60,20 @@ FileVersion version(const Input& file) {
           nanos(std::max(file.born, file.written))};
 }
 
-class MemoryEvidence final : public FileEvidence {
+class MemoryEvidence final : public FileInspector {
  public:
   explicit MemoryEvidence(const std::vector<Input>& disk) : disk_(disk) {}
 
   Result<std::string_view> start(const FoundFile& file, std::int64_t bytes) override {
     return std::string_view(at(file).text).substr(0, static_cast<std::size_t>(bytes));
   }
-  Result<Comparison> compare(const FoundFile& file, Sample text) override {
+  Result<Comparison> compare(const FoundFile& file, TextChecksum text) override {
     using Kind = Comparison::Kind;
     if (file.version.size < text.bytes) return Comparison{Kind::kShorter};
     if (!text.begins(at(file).text)) return Comparison{Kind::kDiffers};
     return Comparison{file.version.size == text.bytes ? Kind::kEqual : Kind::kLonger, text};
   }
-  Result<bool> has_tail(const FoundFile& file, std::int64_t end, Sample tail) override {
+  Result<bool> has_tail(const FoundFile& file, std::int64_t end, TextChecksum tail) override {
     return tail.begins(at(file).text.substr(static_cast<std::size_t>(end - tail.bytes)));
   }
   bool affords_check(const FoundFile& /*file*/, std::int64_t /*bytes*/,
@@ -84,7 +84,7 @@ class MemoryEvidence final : public FileEvidence {
                                       std::int64_t /*unchanged*/) override {
     const std::string& text = at(copy).text;
     if (!at(original).text.starts_with(text)) return std::nullopt;
-    return Copy{Sample::of(text), text == at(original).text,
+    return Copy{TextChecksum::of(text), text == at(original).text,
                 unpacked_name(copy.path) != copy.path && !at(copy).is(kOpen)};
   }
   Result<bool> is_being_written(const FoundFile& file) override { return at(file).is(kOpen); }
@@ -112,11 +112,11 @@ TrackedFile track(const Input& file) {
   out.version = version(file);
   out.since_ns = nanos(0);
   out.refused = file.is(kRefused);
-  out.lead = Sample::of(file.text);
+  out.lead = TextChecksum::of(file.text);
   if (file.is(kInterrupted)) out.head = out.lead;
   if (file.is(kUnread) || file.is(kInterrupted) || out.refused) return out;
   out.progress = file.is(kLeaving) ? Progress::kLeaving : Progress::kStored;
-  out.stored = out.head = out.tail = Sample::of(file.text);
+  out.stored = out.head = out.tail = TextChecksum::of(file.text);
   out.lead = TrackedFile::lead_of(file.text);
   return out;
 }
@@ -156,12 +156,13 @@ void check(IdentityRules rules, const std::vector<Row>& rows) {
     snapshot.assign_homes(files);
     update_devices(files, snapshot);
     MemoryEvidence evidence(row.disk);
-    const auto identities = decide_identities(files, HomeIndex(files), snapshot, rules, evidence);
+    const auto identities =
+        decide_identities(files, ActivePathIndex(files), snapshot, rules, evidence);
     ASSERT_TRUE(identities) << row.cause;
     EXPECT_EQ(describe(*identities), row.verdicts) << row.cause;
     std::string gaps;
     for (const RotationGap& gap :
-         find_rotation_gaps(files, HomeIndex(files), snapshot, *identities, rules.deliveries))
+         find_rotation_gaps(files, ActivePathIndex(files), snapshot, *identities, rules.deliveries))
       gaps += gap.first_new->path.substr(1);
     EXPECT_EQ(gaps, row.gaps) << row.cause;
   }

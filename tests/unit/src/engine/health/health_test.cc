@@ -114,9 +114,9 @@ TEST(JobState, ExemptsAJobThatWaitsForStandardInput) {
   EXPECT_EQ(job_state(&report, nullptr, nullptr, {}, at_minute(9)).state, JobState::kLate);
 }
 
-TEST(RunWatch, ReportsAtTheCatchUpAndEachMinute) {
+TEST(ReportTracker, ReportsAtTheCatchUpAndEachMinute) {
   for (const bool follow : {false, true}) {
-    RunWatch watch({.job = {.follow = follow}}, false, 0);
+    ReportTracker watch({.job = {.follow = follow}}, false, 0);
     watch.observe({}, {}, at_minute(0));
     EXPECT_FALSE(watch.take_due(0));
     watch.observe({}, {.has_caught_up = true}, at_minute(0));
@@ -126,8 +126,8 @@ TEST(RunWatch, ReportsAtTheCatchUpAndEachMinute) {
   }
 }
 
-TEST(RunWatch, CountsNoResultThatIsTakenBack) {
-  RunWatch watch({}, false, 0);
+TEST(ReportTracker, CountsNoResultThatIsTakenBack) {
+  ReportTracker watch({}, false, 0);
   watch.observe({.written = 5}, {}, at_minute(1));
   watch.observe({.written = 0, .dead_lettered = 3}, {}, at_minute(2));
   watch.observe({.written = 5}, {.restarting = true}, at_minute(3));
@@ -181,7 +181,7 @@ struct JobModel {
 
 /// Lets random things happen in one minute of a run.
 void live_a_minute(std::mt19937& random, std::int64_t minute, JobModel& model,
-                   Account::Totals& totals, job_pulse::Reading& pulse) {
+                   RecordCounters::Totals& totals, job_pulse::Reading& pulse) {
   const auto happens = [&](unsigned one_in) { return random() % one_in == 0; };
   if (happens(8)) {
     const bool is_result = happens(2);
@@ -214,10 +214,10 @@ TEST(JobState, FollowsAnyHistoryOfRuns) {
     std::optional<JobReport> stored;
     std::int64_t minute = 1;
     for (int run = 0; run < 12; ++run) {
-      RunWatch watch(
+      ReportTracker watch(
           {.job = {.follow = model.follows}, .expect_run_ms = JobModel::kExpectRun * kOneMinuteMs},
           model.has_position, (minute - 1) * kOneMinuteMs);
-      Account::Totals totals;
+      RecordCounters::Totals totals;
       job_pulse::Reading pulse;
       const int ending = kEndings.at(random() % kEndings.size());
       for (auto left = 1 + random() % 6; left > 0; --left, ++minute) {

@@ -12,8 +12,8 @@ InputProgress saved_up_to(std::int64_t next) {
   return out;
 }
 
-TEST(RejectTally, CountsAMalformedRecordInOneAttemptOnly) {
-  RejectTally tally;
+TEST(CountedBadRecords, CountsAMalformedRecordInOneAttemptOnly) {
+  CountedBadRecords tally;
   EXPECT_TRUE(tally.add_malformed(0, {3, 0}));
   tally.begin_attempt(saved_up_to(0));
   EXPECT_FALSE(tally.add_malformed(0, {3, 0}));
@@ -24,16 +24,16 @@ TEST(RejectTally, CountsAMalformedRecordInOneAttemptOnly) {
   EXPECT_TRUE(tally.add_malformed(0, {1, 0}));
 }
 
-TEST(RejectTally, TakesRefusalsInAnyOrder) {
-  RejectTally tally;
+TEST(CountedBadRecords, TakesRefusalsInAnyOrder) {
+  CountedBadRecords tally;
   EXPECT_TRUE(tally.add_refused({0, Offset(9)}, saved_up_to(0)));
   tally.begin_attempt(saved_up_to(0));
   EXPECT_TRUE(tally.add_refused({0, Offset(4)}, saved_up_to(0)));
   EXPECT_FALSE(tally.add_refused({0, Offset(9)}, saved_up_to(5)));
 }
 
-TEST(RejectTally, RollsBackOnlyUnsavedLetters) {
-  RejectTally tally;
+TEST(CountedBadRecords, RollsBackOnlyUnsavedLetters) {
+  CountedBadRecords tally;
   for (const int number : {1, 5, 6})
     tally.add_letter({0, Offset(number)});
   tally.add_letter({1, Offset(0)});
@@ -83,15 +83,15 @@ class LoadTest : public EngineTest {
     std::ofstream(path, std::ios::app) << text;
     const auto backend = open_backend();
     const auto producer = must(backend->producer(options.producer));
-    Load::Memory memory{Restarts(common, false, "loading")};
-    std::unique_ptr<ProgramStage> program;
+    LoadAttempt::RestartState memory{Restarts(common, false, "loading")};
+    std::unique_ptr<ProgramDriver> program;
     if (options.program.has_program())
-      program = must(ProgramStage::open(*producer, options.program, *backend, common,
-                                        memory.restarts.result_refusal));
+      program = must(ProgramDriver::open(*producer, options.program, *backend, common,
+                                         memory.restarts.result_refusal));
     LoadObserver observer;
-    Load attempt({*backend, *producer, program.get()},
-                 must(Framer::make(options.of_input().framing)), {}, memory, options, common,
-                 observer);
+    LoadAttempt attempt({*backend, *producer, program.get()},
+                        must(Framer::make(options.of_input().framing)), {}, memory, options, common,
+                        observer);
     TRY(attempt.open_input());
     TRY(attempt.open_target());
     auto read = attempt.read({});

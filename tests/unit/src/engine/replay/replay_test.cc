@@ -71,13 +71,13 @@ class MirrorTest : public EngineTest {
     const auto producer = must(attempt.backend->producer(writing));
     if (options.read.follow) common.timeout_ms = 0;
     Restarts restarts(common, options.read.follow, "forwarding");
-    std::unique_ptr<ProgramStage> program;
+    std::unique_ptr<ProgramDriver> program;
     if (options.read.group.has_program())
-      program = must(ProgramStage::open(*producer, options.read.group, *attempt.backend, common,
-                                        restarts.result_refusal));
+      program = must(ProgramDriver::open(*producer, options.read.group, *attempt.backend, common,
+                                         restarts.result_refusal));
     const auto outcome =
-        Replayer(attempt.sources, attempt.decoder, {*attempt.backend, *producer, program.get()},
-                 restarts, options, common)
+        ReplayAttempt(attempt.sources, attempt.decoder,
+                      {*attempt.backend, *producer, program.get()}, restarts, options, common)
             .run(attempt.printer);
     if (!outcome.errors.empty()) return fail(outcome.errors.front());
     return outcome.complete;
@@ -108,7 +108,7 @@ TEST_F(MirrorTest, RecordReplayMergesOnlyIfAsked) {
     testing::internal::CaptureStdout();
     PrintSink sink(attempt.sources, options, attempt.filter, attempt.printer, *common.account);
     const auto complete =
-        RecordReplay(attempt.sources, attempt.decoder, sink, sink, options, common).run(merged);
+        ReplayLoop(attempt.sources, attempt.decoder, sink, sink, options, common).run(merged);
     const auto problem = sink.finish();
     EXPECT_EQ(testing::internal::GetCapturedStdout(), merged ? "1\n2\n3\n" : "2\n4\n1\n");
     EXPECT_TRUE(complete == true && !problem);
