@@ -43,7 +43,7 @@ std::string message_line(std::string_view prefix, int color, std::string_view te
 
 void print_diagnostic(const Diagnostic& diagnostic) {
   constexpr int kRed = 31, kYellow = 33, kCyan = 36;
-  if (diagnostic.level == Level::kError) job_pulse::note_error(diagnostic.text);
+  if (diagnostic.level == Level::kError) job_pulse::on_error(diagnostic.text);
   std::string lines =
       message_line("spool:", diagnostic.level == Level::kError ? kRed : kYellow,
                    (diagnostic.level == Level::kWarning ? "warning: " : "") + diagnostic.text);

@@ -76,16 +76,16 @@ int usage_error(std::string_view command, const Error& error) {
   return status::kUsage;
 }
 
-Result<EngineContext> read_common(const Args& args) {
-  EngineContext common(console());
-  common.verbose = args.has("verbose");
+Result<EngineContext> read_engine_context(const Args& args) {
+  EngineContext engine(console());
+  engine.verbose = args.has("verbose");
   if (const auto text = args.value("timeout")) {
-    TRY_ASSIGN(common.timeout_ms, args.named("timeout", parse_duration_ms(*text)));
+    TRY_ASSIGN(engine.timeout_ms, args.named("timeout", parse_duration_ms(*text)));
   }
   if (const auto dir = args.value("dir")) {
     if (dir->empty()) return fail(Errc::kUsage, "--dir needs a directory, not ''");
-    common.dir = *dir;
-    return common;
+    engine.dir = *dir;
+    return engine;
   }
   // It asks for a cluster: a directory instead would be a silent guess.
   if (environment("SPOOL_BOOTSTRAP_SERVER"))
@@ -93,18 +93,18 @@ Result<EngineContext> read_common(const Args& args) {
                 "SPOOL_BOOTSTRAP_SERVER is set, but this command needs a log directory",
                 {"use --dir DIR"});
   if (const auto dir = environment("SPOOL_DIR")) {
-    common.dir = *dir;
+    engine.dir = *dir;
   } else if (const auto state = environment("XDG_STATE_HOME")) {
-    common.dir = *state + "/spool";
+    engine.dir = *state + "/spool";
   } else if (const auto home = environment("HOME")) {
-    common.dir = *home + "/.local/state/spool";
+    engine.dir = *home + "/.local/state/spool";
   } else {
     return fail(Errc::kUsage, "no log directory", {"use --dir, or set SPOOL_DIR or HOME"});
   }
-  return common;
+  return engine;
 }
 
-void begin_account(RecordCounters& account, const Args& args, bool has_program) {
+void begin_counters(RecordCounters& counters, const Args& args, bool has_program) {
   const std::function<void(std::string_view)> print_summary = [](std::string_view line) {
     show_status("");
     (void)write_all(STDERR_FILENO, line);
@@ -113,10 +113,10 @@ void begin_account(RecordCounters& account, const Args& args, bool has_program) 
     return is_internal_topic(place.topic) ? Result<void>()
                                           : RecordCounters::lose_stored(place.name(), from, to);
   };
-  account.begin({.strict = args.has("strict"),
-                 .verbose = args.has("verbose"),
-                 .has_program = has_program,
-                 .print_summary = args.has("summary") ? print_summary : nullptr});
+  counters.begin({.strict = args.has("strict"),
+                  .verbose = args.has("verbose"),
+                  .has_program = has_program,
+                  .print_summary = args.has("summary") ? print_summary : nullptr});
 }
 
 namespace {
@@ -138,11 +138,11 @@ void show_checking(const std::string& partition, std::int64_t done, std::int64_t
 
 }  // namespace
 
-Store::Options store_options(const EngineContext& common) {
+Store::Options store_options(const EngineContext& engine) {
   static SystemClock clock;
   Store::Options options =
-      base_store_options(common.fs != nullptr ? *common.fs : log_dir_fs(), clock);
-  options.reporter = common.reporter;
+      base_store_options(engine.fs != nullptr ? *engine.fs : log_dir_fs(), clock);
+  options.reporter = engine.reporter;
   options.home = environment("HOME").value_or("");
   options.any_fs = environment("SPOOL_ANY_FS") == "1";
   options.stop = [] { return pending_signal() != 0; };

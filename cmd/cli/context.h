@@ -32,12 +32,12 @@ namespace spool {
 extern std::string_view typed_action;
 [[nodiscard]] int usage_error(std::string_view command, const Error& error);
 
-[[nodiscard]] Result<EngineContext> read_common(const Args& args);
+[[nodiscard]] Result<EngineContext> read_engine_context(const Args& args);
 /// Applies --strict, --summary and -v. Call it before any thread is started.
-void begin_account(RecordCounters& account, const Args& args, bool has_program);
+void begin_counters(RecordCounters& counters, const Args& args, bool has_program);
 
 /// Real file system and clock, and the command's reporter.
-[[nodiscard]] Store::Options store_options(const EngineContext& common);
+[[nodiscard]] Store::Options store_options(const EngineContext& engine);
 
 /// Says so if the directory could not be opened because it is a dangling link.
 [[nodiscard]] Error explain_open_error(const Error& error, const std::string& dir);

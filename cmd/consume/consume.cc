@@ -65,13 +65,13 @@ constexpr std::int32_t kExecRebalanceTimeoutMs = 86'400'000;
 
 class ConsumeLoop {
  public:
-  ConsumeLoop(Consumer& consumer, const ConsumeOptions& options, const EngineContext& common,
+  ConsumeLoop(Consumer& consumer, const ConsumeOptions& options, const EngineContext& engine,
               const RecordFilter& filter, const Printer& printer, schema::Serdes serdes,
               const Args& args)
       : consumer_(consumer),
         options_(options),
         group_(options.group),
-        decoder_(std::move(serdes), filter, group_.bad_records, *common.account),
+        decoder_(std::move(serdes), filter, group_.bad_records, *engine.counters),
         output_(::isatty(STDOUT_FILENO) == 1 && !options.raw && !options.pretty),
         delivery_(output_),
         shares_stdout_(!group_.to && !stdout_is_file()),
@@ -82,8 +82,8 @@ class ConsumeLoop {
             [this](const auto& commits) { return subscription_.commit(commits); },
             group_.commit_linger_ms),
         subscription_(consumer, options, committer_),
-        context_{options, common, filter, printer, output_, delivery_, committer_, subscription_},
-        last_per_key_(*common.account) {
+        context_{options, engine, filter, printer, output_, delivery_, committer_, subscription_},
+        last_per_key_(*engine.counters) {
     if (options.csv)
       decoder_.strict_check = [&](const RecordView& record) {
         return printer.check_fields(record, filter.results());
@@ -99,10 +99,10 @@ class ConsumeLoop {
   bool stopping() const {
     // A stream may have to read its records again.
     return stop_ || pending_signal() != 0 ||
-           (context_.counted() && (!group_.stream || sink_->idle()));
+           (context_.count_reached() && (!group_.stream || sink_->idle()));
   }
   bool readable(const ConsumedPartition& p) const {
-    return p.readable() && !context_.counted() && sink_->accepts(p);
+    return p.readable() && !context_.count_reached() && sink_->accepts(p);
   }
   Result<void> first_pass();
   Result<void> merge_backlog(const std::vector<PartitionReader*>& readers);
@@ -116,13 +116,13 @@ class ConsumeLoop {
   Result<void> read_turn(ReadTurn& turn);
   Result<void> read_round();
   Result<void> start_assigned() {
-    return subscription_.start_assigned([this] { return sink_->settle(); });
+    return subscription_.start_assigned([this] { return sink_->resolve_commit(); });
   }
-  /// The first settle() fences the previous owner of a static member's transactional ID.
-  Result<void> settle_if_due() {
-    if (!settle_due_ || consumer_.awaits_instance_id()) return {};
-    settle_due_ = false;
-    return sink_->settle();
+  /// The first resolve_commit() fences the previous owner of a static member's transactional ID.
+  Result<void> resolve_commit_if_due() {
+    if (!resolve_commit_due_ || consumer_.awaits_instance_id()) return {};
+    resolve_commit_due_ = false;
+    return sink_->resolve_commit();
   }
   Result<void> step();
   void flush();
@@ -159,7 +159,7 @@ class ConsumeLoop {
   /// While -f -c --timeout waits for matches: how many it has, and since when.
   std::optional<std::pair<std::int64_t, std::int64_t>> search_;
   std::int64_t flushed_ms_ = steady_ms();  ///< by between_turns()
-  bool settle_due_ = false;
+  bool resolve_commit_due_ = false;
   bool stop_ = false;
   bool timed_out_ = false;
   bool stdout_closed_ = false;
@@ -179,7 +179,7 @@ Result<void> ConsumeLoop::first_pass() {
     if (options_.last_per_key)
       TRY(last_per_key_.scan(readers, context_.filter, !options_.schemas.key));
     TRY_ASSIGN(const std::int64_t surplus,
-               start_near_end(consumer_, readers, options_, decoder_, context_.account()));
+               start_near_end(consumer_, readers, options_, decoder_, context_.counters()));
     if (surplus > 0) skips_[topic] = surplus;
     if (!options_.by_time && !options_.last_per_key) TRY(merge_backlog(readers));
     all.insert(all.end(), readers.begin(), readers.end());
@@ -254,7 +254,7 @@ Result<bool> ConsumeLoop::read_records(ReadTurn& turn) {
   Offset searched(-1);
   const auto may_match = [&] {
     const RecordIterator* const rest =
-        searches && context_.account().has_taken() ? p.rest_of_batch() : nullptr;
+        searches && context_.counters().has_read_any() ? p.rest_of_batch() : nullptr;
     if (rest == nullptr) return true;
     if (const Offset base = p.batch().base_offset; std::exchange(searched, base) != base)
       search = BatchSearch(required);
@@ -263,7 +263,7 @@ Result<bool> ConsumeLoop::read_records(ReadTurn& turn) {
   for (bool more = turn.left > 0; more;) {
     auto next = p.next();
     // The sink completes the records before a loss that --strict does not pass.
-    if (!next && next.error().code == Errc::kOutOfRange && context_.account().strict()) {
+    if (!next && next.error().code == Errc::kOutOfRange && context_.counters().strict()) {
       decode_error_ = next.error();
       stop_ = true;
       break;
@@ -288,7 +288,7 @@ Result<bool> ConsumeLoop::read_records(ReadTurn& turn) {
 Result<void> ConsumeLoop::read_turn(ReadTurn& turn) {
   TRY_ASSIGN(const bool pooled, read_records(turn));
   if (!pooled) {
-    turn.pass(subscription_.partitions().size());
+    turn.advance(subscription_.partitions().size());
     return {};
   }
   const std::int64_t printed = context_.records;
@@ -332,7 +332,7 @@ Result<void> ConsumeLoop::step() {
   std::erase_if(skips_,
                 [&](const auto& skip) { return subscription_.readers(skip.first).empty(); });
   TRY(subscription_.poll());
-  TRY(settle_if_due());
+  TRY(resolve_commit_if_due());
   if (subscription_.has_assigned()) TRY(start_assigned());
   TRY(read_round());
   if (stopping()) return {};
@@ -356,7 +356,7 @@ Result<void> ConsumeLoop::step() {
   if (!stop_ && group_.commits() && committer_.due()) TRY(committer_.commit_now());
   if (!stop_ && sink_->idle()) {
     TRY_ASSIGN(stop_, subscription_.exhausted());
-    if (options_.follow && subscription_.is_caught_up()) note_caught_up(group_);
+    if (options_.follow && subscription_.is_caught_up()) on_caught_up(group_);
   }
   if (!stopping()) wait();
   return {};
@@ -366,7 +366,7 @@ void ConsumeLoop::wait() {
   WaitSet wait;
   wait.fds.push_back({group_.to || (group_.exec && !group_.stream) ? -1 : STDOUT_FILENO, 0, 0});
   wait.add(signal_fd());
-  if (const auto& timeout = context_.common.timeout_ms; timeout && !sink_->working()) {
+  if (const auto& timeout = context_.engine.timeout_ms; timeout && !sink_->working()) {
     const std::int64_t left = context_.activity_ms + *timeout - steady_ms();
     stop_ = timed_out_ = left <= 0;
     if (stop_) return;
@@ -395,13 +395,13 @@ Result<void> ConsumeLoop::run(Backend& backend) {
     committer_.on_tick = [this] { report_blocked(); };
   }
   // The threads would only add a copy to the plain output of a cluster's records.
-  if (sink_->takes_text() && (backend.store() != nullptr || !context_.plain()))
+  if (sink_->accepts_text() && (backend.store() != nullptr || !context_.plain()))
     pool_.emplace(context_, *sink_, decoder_, [this] { make_way(); });
   if (group_.name && !group_.offsets_file && group_.commit != CommitRule::kNever)
-    subscription_.undo.emplace(backend, group_, console());
+    subscription_.move_recorder.emplace(backend, group_, console());
   TRY(discover_with_group(backend, group_, subscription_));
-  settle_due_ = !subscription_.partitions().empty();
-  TRY(settle_if_due());
+  resolve_commit_due_ = !subscription_.partitions().empty();
+  TRY(resolve_commit_if_due());
   if (!group_.exec) output_.text() += context_.printer.heading();
   if (options_.last_per_key && (options_.until || options_.before)) {
     TRY_ASSIGN(const auto topics, subscription_.topics_with_configs());
@@ -423,12 +423,12 @@ Result<void> ConsumeLoop::run(Backend& backend) {
   if (several && options_.follow) suggest_time_order(options_);
   if (options_.tail && !group_.exec && !stopping()) {
     flush();
-    explain_filtered_tail(*options_.tail, context_.common);
+    explain_filtered_tail(*options_.tail, context_.engine);
   }
   // Even with -c 0, so that an offsets file records the start.
   if (!group_.name && (group_.commits() || !stopping())) TRY(start_assigned());
   context_.activity_ms = steady_ms();
-  if (options_.follow && options_.count && context_.common.timeout_ms > 0 &&
+  if (options_.follow && options_.count && context_.engine.timeout_ms > 0 &&
       context_.filter.filters())
     search_.emplace(context_.records, context_.activity_ms);
   committer_.start();
@@ -436,7 +436,8 @@ Result<void> ConsumeLoop::run(Backend& backend) {
     TRY(step());
   if (several && !options_.follow && context_.records > 1 && pending_signal() == 0)
     unordered_ = true;
-  const bool complete = subscription_.all_finished() && !context_.counted() && !options_.follow;
+  const bool complete =
+      subscription_.all_finished() && !context_.count_reached() && !options_.follow;
   if (const std::int64_t n = last_per_key_.missed();
       n > 0 && complete && !output_.failed() && !decode_error_)
     return fail(
@@ -445,7 +446,7 @@ Result<void> ConsumeLoop::run(Backend& backend) {
             "compaction or retention removed the records of {} keys while they were being read", n),
         {"run the command again"});
   if (complete && !output_.failed() && !decode_error_)
-    missed_keys.warn(backend, consumer_, context_.account());
+    missed_keys.warn(backend, consumer_, context_.counters());
   if (!output_.failed() && !decode_error_) check_time_range(backend, complete);
   return {};
 }
@@ -491,14 +492,14 @@ void ConsumeLoop::show_progress() {
   // Matches are few, so they must not wait in the buffer, where they would come out mid-line.
   if (searches && shares_stdout_) flush();
   progress_.update(searches || group_.exec ? 0 : output_.bytes(),
-                   context_.account().totals().read + ahead, part);
+                   context_.counters().totals().read + ahead, part);
 }
 
 void ConsumeLoop::explain_long_search() {
   auto& [matches, since_ms] = *search_;
   if (std::exchange(matches, context_.records) != context_.records || sink_->working())
     since_ms = steady_ms();
-  const std::int64_t timeout_ms = *context_.common.timeout_ms;
+  const std::int64_t timeout_ms = *context_.engine.timeout_ms;
   if (context_.activity_ms - since_ms < timeout_ms) return;
   search_.reset();
   console().advice("still waiting for a match, because every record restarts --timeout",
@@ -527,7 +528,7 @@ std::int64_t ConsumeLoop::await_pipe_reader() {
     if (left == 0 || !delivery_.is_pipe() || gone || taken >= output_.written()) return left;
     if (std::exchange(before, taken) != taken) since = steady_ms();
     // A reader that has begun is busy with a record. Any other may be waiting for spool to exit.
-    const auto& timeout = context_.common.timeout_ms;
+    const auto& timeout = context_.engine.timeout_ms;
     const std::int64_t limit = pending_signal() != 0 ? kPipeStallSignalMs
                                : taken <= 0          ? std::max(kPipeStallMs, timeout.value_or(0))
                                                      : timeout.value_or(INT64_MAX);
@@ -611,7 +612,7 @@ ConsumeEnding ConsumeLoop::shut_down(Result<void> done) {
   committer_.stop();
   if (subscription_.observer != nullptr) subscription_.observer->finish();
   if (end.committed) explain_early_exit(end.reader_gone && delivery_.taken() > 0);
-  if (subscription_.undo) subscription_.undo->finish();
+  if (subscription_.move_recorder) subscription_.move_recorder->finish();
   // The last records may have come from a new topic of the same name.
   if (end.done && end.committed)
     for (const std::string& topic : consumer_.deleted_topics(!plan.interrupted && !timed_out_)) {
@@ -634,9 +635,9 @@ int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
     for (const ConsumedPartition& p : subscription_.partitions())
       logs.push_back(p.fetcher.get());
     if (options_.tail && group_.exec && !options_.follow)
-      explain_filtered_tail(*options_.tail, context_.common);
+      explain_filtered_tail(*options_.tail, context_.engine);
     if (unordered_) suggest_time_order(options_);
-    explain_empty(options_, context_.common, context_.filter, logs);
+    explain_empty(options_, context_.engine, context_.filter, logs);
   }
 
   end.signal = pending_signal();  // one may have arrived during the shutdown
@@ -647,8 +648,8 @@ int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
       cancelled || how == ConsumeExit::kFailed) {
     Error error = ending_error(end, group_);
     if (error.code == Errc::kCorrupt && !subscription_.partitions().empty())
-      error.hints.push_back(way_past_damage(options_, context_.common));
-    if (end.committed && sink_) error.hints.push_back(sink_->way_past_failure());
+      error.hints.push_back(way_past_damage(options_, context_.engine));
+    if (end.committed && sink_) error.hints.push_back(sink_->skip_failure_hint());
     const int result = cancelled ? report_error(error) : report_failure("consume", error);
     if (result == status::kDamaged) report_damages(damages, true);
     if (cancelled) die_of(end.signal);
@@ -660,7 +661,7 @@ int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
     return status::kFailure;
   }
   if (how == ConsumeExit::kLeaveFailed) return report_error(end.left_group.error());
-  return read_status(options_, context_.common, damages, timed_out_, context_.records);
+  return read_status(options_, context_.engine, damages, timed_out_, context_.records);
 }
 
 /// With --retry, waits for a directory that does not exist yet.
@@ -673,7 +674,7 @@ Result<std::unique_ptr<Backend>> open_source(const Endpoint& endpoint,
     wait.add(signal_fd());
     wait.wait();
     if (pending_signal() != 0) die_of(pending_signal());
-    if (const auto& timeout = endpoint.common.timeout_ms;
+    if (const auto& timeout = endpoint.engine.timeout_ms;
         timeout && steady_ms() - since >= *timeout)
       return fail(Errc::kTimeout, fmt::format("no record for {} ms", *timeout));
   }
@@ -733,7 +734,7 @@ int consume_at(const Endpoint& given, const Args& args) {
   describe_named_job(reading_job(*options));
   if (const auto routed = follow_group_leaders(endpoint, *options, args); !routed)
     return report_failure("consume", routed.error());
-  begin_account(*endpoint.common.account, args, options->group.has_program());
+  begin_counters(*endpoint.engine.counters, args, options->group.has_program());
   options->read_committed = endpoint.read_committed;
   apply_offset_reset(args, endpoint, options->group);
   warn_of_auto_commit(args, options->group);
@@ -752,7 +753,7 @@ int consume_at(const Endpoint& given, const Args& args) {
   if (!serdes) return report_failure("consume", serdes.error());
 
   if (options->group.exec)
-    if (const auto valid = prepare_program(options->group, endpoint.common); !valid)
+    if (const auto valid = prepare_program(options->group, endpoint.engine); !valid)
       return report_failure("consume", valid.error());
 
   if (const auto opened =
@@ -766,7 +767,7 @@ int consume_at(const Endpoint& given, const Args& args) {
   const auto backend = open_source(endpoint, *options);
   if (!backend) return report_failure("consume", backend.error());
   std::int64_t damages = 0;
-  ConsumerOptions reading = consumer_options(*options, endpoint.common, *printer, damages);
+  ConsumerOptions reading = consumer_options(*options, endpoint.engine, *printer, damages);
   reading.record_headers =
       !printer->value_as_it_stands() || !options->headers.empty() ||
       std::ranges::any_of(filter->where(), [](const JsonQuery& q) { return q.uses("$headers"); });
@@ -775,7 +776,7 @@ int consume_at(const Endpoint& given, const Args& args) {
   if (options->group.exec) reading.rebalance_timeout_ms = kExecRebalanceTimeoutMs;
   const auto consumer = (*backend)->consumer(reading);
   if (!consumer) return report_failure("consume", consumer.error());
-  ConsumeLoop loop(**consumer, *options, endpoint.common, *filter, *printer, std::move(*serdes),
+  ConsumeLoop loop(**consumer, *options, endpoint.engine, *filter, *printer, std::move(*serdes),
                    args);
   return loop.finish(loop.run(**backend), damages);
 }

@@ -40,20 +40,20 @@ class StdoutSink final : public Sink {
     if (!print_record(record_context(p, record, ++context_.records), context_.filter.results(),
                       context_.printer, output_))
       return false;
-    context_.account().write();
+    context_.counters().write();
     mark(p, record.offset + 1);
     if (!pass_on(context_.options.unbuffered)) return false;
     return !bulk || !plain_ || print_rest_of_batch(p);
   }
 
-  bool takes_text() const override {
+  bool accepts_text() const override {
     // count_partly_written() can find the record boundaries only in plain output.
     return (!marks_ || plain_) && !mark_each_ && output_.blocks();
   }
   bool deliver_text(ConsumedPartition& p, std::string_view text, std::int64_t records,
                     Offset next) override {
     context_.records += records;
-    context_.account().write(records);
+    context_.counters().write(records);
     mark(p, next, text.size());
     if (text.size() <= kBufferedTextMax || output_.escapes()) {
       output_.text() += text;
@@ -86,7 +86,7 @@ class StdoutSink final : public Sink {
     }
     if (output_.finish()) return clean && acks_ ? await_acks() : Result<void>();
     output_.note_records(context_.records);
-    context_.account().set_written(output_.written_records());
+    context_.counters().set_written(output_.written_records());
     // If this fails too, the next run prints those records again.
     if (context_.options.group.rule() == CommitRule::kWritten) (void)count_partly_written();
     return {};
@@ -109,8 +109,8 @@ class StdoutSink final : public Sink {
   /// For records that the loop has not seen.
   void count_printed(std::int64_t records) {
     context_.records += records;
-    context_.account().take(records);
-    context_.account().write(records);
+    context_.counters().count_read(records);
+    context_.counters().write(records);
   }
   bool print_rest_of_batch(ConsumedPartition& p);
   Result<void> count_partly_written();
@@ -195,7 +195,7 @@ Result<void> StdoutSink::read_acks() {
 Result<void> StdoutSink::await_acks() {
   ::close(STDOUT_FILENO);  // the reader may wait for end of file before its last acknowledgement
   context_.activity_ms = steady_ms();
-  const auto& timeout = context_.common.timeout_ms;
+  const auto& timeout = context_.engine.timeout_ms;
   const LongWait waiting("the last acknowledgements on --ack-fd", Level::kRoutine);
   for (;;) {
     TRY(read_acks());

@@ -29,7 +29,7 @@ auto StoredNames::look_up(const NamePlace& place, const Query& query) {
     TRY_ASSIGN(const Args args, parse_options(CommandDef{}, words));
     configure_console("", args);
     TRY_ASSIGN(Endpoint endpoint, read_endpoint("", args));
-    endpoint.common.reporter = {};
+    endpoint.engine.reporter = {};
     if (endpoint.cluster) {
       used_network_ = true;
       (void)std::signal(SIGALRM, [](int) { ::_exit(0); });

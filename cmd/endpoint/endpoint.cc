@@ -128,9 +128,9 @@ Result<Endpoint> endpoint_from(const Args& args, remote::Settings given,
                                const std::optional<std::string>& servers) {
   Endpoint out;
   remote::Settings& settings = out.cluster.emplace(std::move(given));
-  out.common.verbose = args.has("verbose");
+  out.engine.verbose = args.has("verbose");
   if (const auto text = args.value("timeout")) {
-    TRY_ASSIGN(out.common.timeout_ms, args.named("timeout", parse_duration_ms(*text)));
+    TRY_ASSIGN(out.engine.timeout_ms, args.named("timeout", parse_duration_ms(*text)));
   }
   TRY_ASSIGN(out.read_committed,
              remote::resolve_read_committed(settings, args.value("isolation-level")));
@@ -178,9 +178,9 @@ std::size_t erase_registry_properties(remote::Settings& settings) {
 }
 
 Result<Endpoint> directory_endpoint(const Args& args) {
-  TRY_ASSIGN(EngineContext common, read_common(args));
+  TRY_ASSIGN(EngineContext engine, read_engine_context(args));
   if (!args.has("dir"))
-    common.on_created = [dir = common.dir](const std::string& topic) {
+    engine.on_created = [dir = engine.dir](const std::string& topic) {
       remote::Settings unused;
       const bool brokers = read_settings_file({}, {}, unused) && !unused.servers.empty();
       const std::string text = fmt::format("created topic '{}' in the directory '{}'", topic, dir);
@@ -188,7 +188,7 @@ Result<Endpoint> directory_endpoint(const Args& args) {
       console().event(text,
                       {"for the config file's cluster, give -b " + shell_word(unused.servers)});
     };
-  return Endpoint{common, std::nullopt, args.value("isolation-level") != "read_uncommitted"};
+  return Endpoint{engine, std::nullopt, args.value("isolation-level") != "read_uncommitted"};
 }
 
 /// With a schema, the client properties also configure the registry, even for a directory.
@@ -275,14 +275,14 @@ Result<std::optional<remote::Settings>> configured_login(const std::string& serv
 
 /// Settings that were seen to reach the node's cluster.
 Result<remote::Settings> settings_for_node(const NodeView& node, const NodeNeeds& needs,
-                                           const EngineContext& common) {
+                                           const EngineContext& engine) {
   remote::Settings anonymous;
   for (const net::Address& broker : node.brokers)
     anonymous.servers += (anonymous.servers.empty() ? "" : ",") + net::format_address(broker);
   const auto admitted = check_anonymous_access(node, needs);
   if (admitted) return anonymous;
   if (admitted.error().code == Errc::kConflict) return fail(admitted.error());
-  Endpoint probe{common};
+  Endpoint probe{engine};
   probe.reporter = Reporter();
   TRY_ASSIGN(probe.cluster, configured_login(anonymous.servers));
   if (!probe.cluster)
@@ -295,19 +295,19 @@ Result<remote::Settings> settings_for_node(const NodeView& node, const NodeNeeds
   return *probe.cluster;
 }
 
-LocalNode local_node(const EngineContext& common) {
-  const Store::Options options = store_options(common);
-  return {common.dir, options, std::bind_front(find_checkpoint_on_node, options, common.dir),
-          std::bind_front(locate_current_on_node, options, common.dir)};
+LocalNode local_node(const EngineContext& engine) {
+  const Store::Options options = store_options(engine);
+  return {engine.dir, options, std::bind_front(find_checkpoint_on_node, options, engine.dir),
+          std::bind_front(locate_current_on_node, options, engine.dir)};
 }
 
 /// Such a job stays with its coordinator, which can tell an outdated resume file. So does one that
 /// has lost that file with its machine.
-bool has_committed_on_cluster(const EngineContext& common, const ResumeOptions* job) {
+bool has_committed_on_cluster(const EngineContext& engine, const ResumeOptions* job) {
   if (job == nullptr) return false;
   if (const auto state = ResumeFile::read(posix_fs(), job->path, job->kind).value_or(std::nullopt))
     return !state->transactional_id.empty() && has_used_transactional_id(*state);
-  const auto store = Store::open(store_options(common), common.dir);
+  const auto store = Store::open(store_options(engine), engine.dir);
   return store && has_record_of_cluster_job(**store, *job);
 }
 
@@ -331,30 +331,30 @@ std::vector<std::string> profiles_in(const std::optional<std::string>& file) {
 }
 
 Result<void> Endpoint::follow_leaders(const NodeNeeds& needs) {
-  if (cluster || common.fs != nullptr) return {};
+  if (cluster || engine.fs != nullptr) return {};
   const auto use = [this](remote::Settings settings) -> Result<void> {
-    common.reporter.detail(
-        fmt::format("using the cluster of '{}' at {}", common.dir, settings.servers));
+    engine.reporter.detail(
+        fmt::format("using the cluster of '{}' at {}", engine.dir, settings.servers));
     cluster = std::move(settings);
     through_node = true;
     return {};
   };
-  if (const auto others = view_stopped_node(posix_fs(), common.dir, needs)) {
-    auto settings = settings_for_node(*others, needs, common);
+  if (const auto others = view_stopped_node(posix_fs(), engine.dir, needs)) {
+    auto settings = settings_for_node(*others, needs, engine);
     if (settings) return use(std::move(*settings));
-    common.reporter.advice(fmt::format("cannot use the other nodes in place of '{}': {}",
-                                       common.dir, settings.error().summary()));
+    engine.reporter.advice(fmt::format("cannot use the other nodes in place of '{}': {}",
+                                       engine.dir, settings.error().summary()));
   }
-  const auto node = view_node(posix_fs(), common.dir, with_checkpoint_search(needs));
+  const auto node = view_node(posix_fs(), engine.dir, with_checkpoint_search(needs));
   if (!node) return {};
   const bool alone = !node->shared || (needs.prefers_directory && node->obstacle.empty());
-  if (alone && !has_committed_on_cluster(common, needs.resume)) return {};
-  auto settings = settings_for_node(*node, needs, common);
+  if (alone && !has_committed_on_cluster(engine, needs.resume)) return {};
+  auto settings = settings_for_node(*node, needs, engine);
   if (!settings && node->obstacle.empty()) return {};
   if (!settings)
     return fail(Errc::kConflict,
                 fmt::format("the node of '{}' needs its cluster, because {}; nothing was stored",
-                            common.dir, node->obstacle),
+                            engine.dir, node->obstacle),
                 {settings.error().message(),
                  fmt::format("put a login into '{}', or use -b with --command-config",
                              default_settings_file().value_or("$SPOOL_CONFIG"))});
@@ -366,29 +366,29 @@ Result<std::unique_ptr<Backend>> Endpoint::open(Intent mode) const {
     TRY_ASSIGN(const NativeClient native, read_native_client());
     remote::Client::Options client;
     client.settings = *cluster;
-    client.reporter = reporter.value_or(common.reporter);
+    client.reporter = reporter.value_or(engine.reporter);
     client.on_outage = on_outage;
-    client.log = common.verbose;
-    client.transport = common.transport;
+    client.log = engine.verbose;
+    client.transport = engine.transport;
     client.give_up = [] { return pending_signal() != 0; };
-    if (common.timeout_ms) client.reach_ms = *common.timeout_ms;
+    if (engine.timeout_ms) client.reach_ms = *engine.timeout_ms;
     if (on_outage) client.write_patience_ms = client.reach_ms;
     auto backend = std::make_unique<KafkaBackend>(std::move(client), native,
                                                   environment("TMPDIR").value_or("/tmp"),
-                                                  cluster_undo_dir(), common.timeout_ms);
-    if (through_node) backend->node = std::make_shared<LocalNode>(local_node(common));
+                                                  cluster_undo_dir(), engine.timeout_ms);
+    if (through_node) backend->node = std::make_shared<LocalNode>(local_node(engine));
     backend->may_create_targets = may_create_targets;
     return backend;
   }
-  const Store::Options options = store_options(common);
-  auto store = mode == Intent::kRead || common.dry_run
-                   ? Store::open(options, common.dir)
-                   : Store::open_for_writing(options, common.dir, mode == Intent::kCreate);
-  if (!store && store.error().code == Errc::kNotFound && common.dry_run && mode == Intent::kCreate)
+  const Store::Options options = store_options(engine);
+  auto store = mode == Intent::kRead || engine.dry_run
+                   ? Store::open(options, engine.dir)
+                   : Store::open_for_writing(options, engine.dir, mode == Intent::kCreate);
+  if (!store && store.error().code == Errc::kNotFound && engine.dry_run && mode == Intent::kCreate)
     return uncreated_directory();
-  if (!store) return fail(explain_open_error(store.error(), common.dir));
+  if (!store) return fail(explain_open_error(store.error(), engine.dir));
   if (mode == Intent::kRead) warn_if_node_stopped((*store)->env());
-  return std::make_unique<DirectoryBackend>(std::move(*store), options, common.verbose);
+  return std::make_unique<DirectoryBackend>(std::move(*store), options, engine.verbose);
 }
 
 Result<bool> asks_for_cluster(std::string_view command, const Args& args) {
@@ -495,7 +495,7 @@ std::unique_ptr<schema::CopiedIds> watch_copied_ids(const Args& args, const Endp
   };
   return schema::CopiedIds::between(registry(read_client_settings(args, true), url),
                                     registry(read_target_settings(args, source, true), {}),
-                                    source.common.reporter);
+                                    source.engine.reporter);
 }
 
 int print_properties() {

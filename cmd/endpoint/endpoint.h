@@ -23,7 +23,7 @@ namespace spool {
 enum class Intent : std::uint8_t { kRead, kWrite, kCreate };
 
 struct Endpoint {
-  EngineContext common{console()};  ///< without a directory for a cluster
+  EngineContext engine{console()};  ///< without a directory for a cluster
   std::optional<remote::Settings> cluster = {};
   bool read_committed = true;  ///< by --isolation-level, else by the client properties
   PartitionerKind partitioner = PartitionerKind::kMurmur2;  ///< by the client properties
@@ -40,7 +40,7 @@ struct Endpoint {
   [[nodiscard]] Result<void> follow_leaders(const NodeNeeds& needs);
   [[nodiscard]] Result<std::unique_ptr<Backend>> open(Intent mode) const;
   [[nodiscard]] PlaceName place() const {
-    return cluster ? PlaceName::of_cluster(cluster->servers) : PlaceName::of_directory(common.dir);
+    return cluster ? PlaceName::of_cluster(cluster->servers) : PlaceName::of_directory(engine.dir);
   }
 };
 

@@ -12,7 +12,7 @@ namespace spool {
 /// A file or a dangling link in the directory's place is still an error.
 [[nodiscard]] inline bool excuses_missing_directory(const Args& args, const Endpoint& endpoint) {
   if (!args.has("if-exists") || endpoint.cluster) return false;
-  std::string path = endpoint.common.dir;
+  std::string path = endpoint.engine.dir;
   while (path.size() > 1 && path.ends_with('/'))
     path.pop_back();
   struct stat found{};

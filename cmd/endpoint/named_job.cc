@@ -59,9 +59,9 @@ std::vector<std::string> reporting_words(const CommandDef& command,
 
 /// The job's directory or cluster, without what belongs to the job itself.
 Endpoint endpoint_for_reports(const Endpoint& of_job) {
-  Endpoint out{.common = EngineContext(Reporter()), .cluster = of_job.cluster};
-  out.common.dir = of_job.common.dir;
-  out.common.timeout_ms = kReportReachMs;
+  Endpoint out{.engine = EngineContext(Reporter()), .cluster = of_job.cluster};
+  out.engine.dir = of_job.engine.dir;
+  out.engine.timeout_ms = kReportReachMs;
   if (!out.cluster) return out;
   // These would fence the job, or let a report be lost or wait.
   constexpr auto kOfJob = std::to_array<std::string_view>(
@@ -122,7 +122,7 @@ Result<void> begin_named_job(std::string_view command, const Args& args, const E
   const bool has_resume_file =
       args.has("resume") || args.has("offsets-file") || args.has("offsets-from");
   named_job = new JobReporter(*name, ReportTracker(std::move(report), has_resume_file, steady_ms()),
-                              endpoint.common.account, console(), {store, compact_what_was_kept});
+                              endpoint.engine.counters, console(), {store, compact_what_was_kept});
   return {};
 }
 

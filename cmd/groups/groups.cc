@@ -350,7 +350,7 @@ bool pause_for(std::int64_t ms) {
 }
 
 Result<int> describe_groups(Admin& admin, const Args& args, const GroupsCommand& command,
-                            const EngineContext& common) {
+                            const EngineContext& engine) {
   const bool waits = args.has("until-caught-up");
   if (command.watch_ms || waits) install_signals();
   const std::int64_t begin = steady_ms();
@@ -360,8 +360,8 @@ Result<int> describe_groups(Admin& admin, const Args& args, const GroupsCommand&
   for (;;) {
     TRY_ASSIGN(Look seen, look(admin, probe, args, command, before ? &*before : nullptr));
     if (const auto why = why_not_caught_up(seen); waits && why) {
-      if (common.timeout_ms && steady_ms() - begin >= *common.timeout_ms) {
-        console().error(fmt::format("not caught up after {} ms: {}", *common.timeout_ms, *why));
+      if (engine.timeout_ms && steady_ms() - begin >= *engine.timeout_ms) {
+        console().error(fmt::format("not caught up after {} ms: {}", *engine.timeout_ms, *why));
         return status::kTimeout;
       }
       if (!pause_for(kCatchUpMs)) die_of(pending_signal());
@@ -505,7 +505,7 @@ Result<int> run_groups_action(const Args& args) {
   if (action == "delete-offsets") return delete_offsets(*admin, names[0], command.topics);
   if (action == "export") return export_group(*admin, names[0], command.topics);
   if (action == "copy") return copy_group(*admin, names[0], names[1], command.topics);
-  TRY_ASSIGN(const int result, describe_groups(*admin, args, command, endpoint.common));
+  TRY_ASSIGN(const int result, describe_groups(*admin, args, command, endpoint.engine));
   if (result == status::kOk && console().shows(Level::kEvent))
     TRY(admin->report_pending_offsets(args.has("regex") ? std::vector<std::string>() : names));
   return result;

@@ -26,7 +26,7 @@ void ProduceAttempt::on_column(const std::string& name) {
 
 void ProduceAttempt::inspect(const std::string& path, std::string_view start) {
   progress_.clear();
-  if (options_.unpacks) hint_if_binary(options_, path, start);
+  if (options_.decompresses) hint_if_binary(options_, path, start);
   hint_at_start(options_, path, start);
 }
 
@@ -42,11 +42,11 @@ Error ProduceAttempt::explained(Error error) {
     if (!options_.program.bad_records.stops(RecordFault::kRefused))
       error.hints.emplace_back("going on after a broker's refusal needs --resume");
   }
-  if (options_.piped && (!options_.resume || options_.deliveries) && load_.taken() > 0 &&
+  if (options_.piped && (!options_.resume || options_.atomic_files) && load_.accepted() > 0 &&
       error.code == Errc::kTooLarge && producer_.refused())
     error.hints.emplace_back(
         "with the topic's limit as --max-record-bytes, spool finds it before that");
-  if (options_.piped && options_.producer.transactional && load_.taken() > 0 &&
+  if (options_.piped && options_.producer.transactional && load_.accepted() > 0 &&
       !program_->program_failed())
     error = with_batch_advice(error, " without --transaction");
   return error;
@@ -83,11 +83,11 @@ void ProduceAttempt::say_lost_output() {
         fmt::format("stdout is blocked: reports of up to {} stored records were "
                     "not written",
                     reports));
-  if (load_.stream().uncopied_bytes() > 0)
+  if (load_.one_pass_input().uncopied_bytes() > 0)
     console().warning(
         fmt::format("stdout is blocked: up to {} bytes of the input were not "
                     "copied to it",
-                    load_.stream().uncopied_bytes()));
+                    load_.one_pass_input().uncopied_bytes()));
 }
 
 /// Without --resume: says what was read, and is not stored. `rest` was not given to the program.
@@ -97,9 +97,9 @@ void ProduceAttempt::say_program_counts(std::int64_t rest, bool closing_failed) 
     results += topic->sent();
   say_counts(producer_, results, closing_failed);
   const std::int64_t n = program_->unprocessed() + rest;
-  if (n > 0 && pending_signal() != 0 && load_.stream().pipes_open_input())
+  if (n > 0 && pending_signal() != 0 && load_.one_pass_input().pipes_open_input())
     console().warning(fmt::format("--pipe: the signal discards {} record{} of standard input; {}",
-                                  n, n == 1 ? "" : "s", load_.stream().following_hint()));
+                                  n, n == 1 ? "" : "s", load_.one_pass_input().following_hint()));
   else if (n > 0)
     console().error(n == 1
                         ? "the last record that was read is not processed"
@@ -118,20 +118,20 @@ void ProduceAttempt::finish(const Result<void>& pumped) {
 
   load_.count_stored(run_.memory.restarts.wanted() && status_ == status::kOk);
   // With a resume file, they are read again, or an earlier run has stored them.
-  if (options_.resume && status_ == status::kOk) account_.give_back_pending();
+  if (options_.resume && status_ == status::kOk) counters_.give_back_pending();
   if (run_.memory.restarts.wanted() && status_ == status::kOk) return;
   if (!options_.resume) {
     // The input after a bad record does not count as read.
-    const std::int64_t rest = pumped ? load_.stream().count_rest() : 0;
+    const std::int64_t rest = pumped ? load_.one_pass_input().count_rest() : 0;
     const bool output_failed =
         output_problem() != 0 && output_problem() != EPIPE && pending_signal() == 0;
     if (program_ != nullptr) say_program_counts(rest, closing_failed);
     if (program_ == nullptr)
-      say_counts(producer_, load_.taken() + rest + account_.totals().dead_lettered,
+      say_counts(producer_, load_.accepted() + rest + counters_.totals().dead_lettered,
                  closing_failed || output_failed);
   } else if (program_ != nullptr && options_.cursor && program_->program_failed()) {
     console().error("the earlier records since the last committed cursor are not stored either");
-  } else if (program_ != nullptr && !options_.deliveries &&
+  } else if (program_ != nullptr && !options_.atomic_files &&
              (run_.memory.program.failure || program_->program_failed())) {
     console().error("any earlier results are stored",
                     {"once the cause is fixed, a rerun goes on from there"});
@@ -141,23 +141,24 @@ void ProduceAttempt::finish(const Result<void>& pumped) {
         fmt::format("the records up to the last checkpoint in '{}' are stored", *options_.resume),
         {"run the same command again to store the rest"});
   }
-  if (account_.totals().skipped > 0 && load_.taken() + load_.taken_earlier() == 0 &&
+  if (counters_.totals().skipped > 0 && load_.accepted() + load_.accepted_earlier() == 0 &&
       options_.resume && !options_.cursor)
     console().warning("every new record was bad, and a rerun will not read them again");
-  report_dead_letters(common_, options_.dead_letter);
+  report_dead_letters(engine_, options_.dead_letter);
   const bool good = status_ == status::kOk && !interrupted_;
-  if (good) hint_after_input(options_, args_, load_.framer(), load_.taken());
+  if (good) hint_after_input(options_, args_, load_.framer(), load_.accepted());
   if (pending_signal() != 0) say_lost_output();
-  const std::size_t unended = load_.stream().untaken_bytes();
-  if (pending_signal() != 0 && good && options_.read_input && load_.stream().reads_files()) {
+  const std::size_t unended = load_.one_pass_input().unparsed_bytes();
+  if (pending_signal() != 0 && good && options_.read_input &&
+      load_.one_pass_input().reads_files()) {
     console().error("a signal interrupted the load");
-    say_stored(Level::kError, options_, args_, account_, {}, {});
+    say_stored(Level::kError, options_, args_, counters_, {}, {});
   } else if ((pending_signal() != 0 || load_.timed_out()) && good && unended > 0) {
     const Diagnostic lost{
         Level::kWarning,
         fmt::format("the last {} byte{} read had no final delimiter and {} not stored", unended,
                     unended == 1 ? "" : "s", unended == 1 ? "is" : "are")};
-    if (!account_.skip_file(lost)) console().report(lost);  // the command fails anyway
+    if (!counters_.skip_file(lost)) console().report(lost);  // the command fails anyway
   }
   if (!stuck) return;
   end_named_job(status::kSignal + pending_signal());
@@ -171,7 +172,7 @@ void ProduceAttempt::finish_transaction(const Result<void>& pumped) {
   const bool complete = check(pumped) && check(held) && pending_signal() == 0 &&
                         !load_.timed_out() && output_problem() == 0;
   const bool committed = complete &&
-                         check(command_.succeed(load_.count_reached(), common_.timeout_ms)) &&
+                         check(command_.succeed(load_.count_reached(), engine_.timeout_ms)) &&
                          check(producer_.commit_transaction());
   command_.stop();
   progress_.clear();
@@ -186,15 +187,15 @@ void ProduceAttempt::finish_transaction(const Result<void>& pumped) {
     console().error(
         fmt::format(
             "none of {} record{} is committed, but the log may have them as aborted records",
-            load_.taken(), load_.taken() == 1 ? "" : "s"),
+            load_.accepted(), load_.accepted() == 1 ? "" : "s"),
         {kAbortedRecordsHint});
-  } else if (load_.taken() > 0) {
-    console().error(
-        fmt::format("none of {} record{} is stored", load_.taken(), load_.taken() == 1 ? "" : "s"));
+  } else if (load_.accepted() > 0) {
+    console().error(fmt::format("none of {} record{} is stored", load_.accepted(),
+                                load_.accepted() == 1 ? "" : "s"));
   }
-  if (!committed) account_.set_written(0);
-  if (committed) report_dead_letters(common_, options_.dead_letter);
-  if (committed) hint_after_input(options_, args_, load_.framer(), load_.taken());
+  if (!committed) counters_.set_written(0);
+  if (committed) report_dead_letters(engine_, options_.dead_letter);
+  if (committed) hint_after_input(options_, args_, load_.framer(), load_.accepted());
   interrupted_ = pending_signal() != 0;
 }
 
@@ -223,10 +224,10 @@ int ProduceAttempt::run() {
   if (status_ != status::kOk && !interrupted_) return status_;
   if (pending_signal() != 0) die_of(pending_signal());
   if (output_problem() != 0) return report_unwritten(output_problem());
-  if (!load_.timed_out()) account_.check_settled();
+  if (!load_.timed_out()) counters_.check_none_pending();
   if (!load_.timed_out()) return status::kOk;
-  job_pulse::note_idle_timeout();
-  console().error(fmt::format("no input for {} ms", *common_.timeout_ms));
+  job_pulse::on_idle_timeout();
+  console().error(fmt::format("no input for {} ms", *engine_.timeout_ms));
   return status::kTimeout;
 }
 

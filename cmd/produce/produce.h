@@ -27,16 +27,16 @@ class ProduceAttempt final : private LoadObserver {
  public:
   /// `reporter` is null without --report.
   ProduceAttempt(const LoadAttempt::Destination& to, ProduceRun& run, const ProduceOptions& options,
-                 const EngineContext& common, const Args& args, Framer framer,
+                 const EngineContext& engine, const Args& args, Framer framer,
                  schema::Serdes serdes, const DeliveryReporter* reporter)
       : producer_(to.producer),
         program_(to.program),
         run_(run),
         options_(options),
-        common_(common),
+        engine_(engine),
         args_(args),
         delivery_reporter_(reporter),
-        load_(to, std::move(framer), std::move(serdes), run.memory, options, common, *this),
+        load_(to, std::move(framer), std::move(serdes), run.memory, options, engine, *this),
         progress_(args, options.command.empty() && !options.follow && load_.input().reads_file()) {}
 
   /// The exit status.
@@ -64,8 +64,8 @@ class ProduceAttempt final : private LoadObserver {
   ProgramDriver* const program_;
   ProduceRun& run_;
   const ProduceOptions& options_;
-  const EngineContext& common_;
-  RecordCounters& account_ = *common_.account;
+  const EngineContext& engine_;
+  RecordCounters& counters_ = *engine_.counters;
   const Args& args_;
   const DeliveryReporter* const delivery_reporter_;
   InputCommand command_;

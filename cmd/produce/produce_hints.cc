@@ -103,7 +103,7 @@ void hint_before_input(const ProduceOptions& options, const Args& args) {
 void warn_of_deletion(const ProduceOptions& options, const Args& args, ResumeFile* file) {
   // A dry run has taken --after out of `options`.
   if (args.value("after") != "delete" || !(options.filter || options.program.has_program())) return;
-  if (file != nullptr && !file->remember({SavedFact::Kind::kToldOfDelete})) return;
+  if (file != nullptr && !file->remember({SavedFact::Kind::kWarnedOfDelete})) return;
   console().warning(
       "with --after delete, whatever a filter or program leaves out of a file is gone for good",
       {"to keep the files, use --after move=DIR"});
@@ -163,7 +163,7 @@ void hint_at_start(const ProduceOptions& options, std::string_view name,
 void hint_if_binary(const ProduceOptions& options, std::string_view name,
                     std::string_view first_bytes) {
   const std::string input = name.empty() ? "standard input" : fmt::format("'{}'", name);
-  const std::string_view packing = packing_of(first_bytes);
+  const std::string_view packing = archive_format_of(first_bytes);
   if (packing.empty()) {
     if (options.framing.mode == FramingOptions::Mode::kDelimiter && has_early_nul(first_bytes))
       console().warning(fmt::format("{} looks like binary data, but is split into lines", input),
@@ -238,7 +238,7 @@ void hint_after_input(const ProduceOptions& options, const Args& args, const Fra
 }
 
 void say_stored(Level level, const ProduceOptions& options, const Args& args,
-                const RecordCounters& account, const std::vector<std::string>& columns,
+                const RecordCounters& counters, const std::vector<std::string>& columns,
                 const std::string& last_hint) {
   if (level == Level::kError && options.previews_resume && args.has("transaction")) {
     console().error(
@@ -247,7 +247,7 @@ void say_stored(Level level, const ProduceOptions& options, const Args& args,
     return;
   }
   if (args.has("summary")) return;
-  const std::int64_t stored = account.totals().written;
+  const std::int64_t stored = counters.totals().written;
   std::string names;
   if (level == Level::kRoutine && stored > 0)
     for (std::size_t i = 0; i < columns.size(); ++i)

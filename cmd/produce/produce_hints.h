@@ -46,7 +46,7 @@ void hint_after_input(const ProduceOptions& options, const Args& args, const Fra
 inline constexpr std::size_t kColumnsShownMax = 12;
 /// At the end: how many records it has stored, and after a success from which `columns`.
 void say_stored(Level level, const ProduceOptions& options, const Args& args,
-                const RecordCounters& account, const std::vector<std::string>& columns,
+                const RecordCounters& counters, const std::vector<std::string>& columns,
                 const std::string& last_hint);
 /// After a failure: how many of the `read` records are stored, and in which topics.
 void say_counts(Producer& producer, std::int64_t read, bool closing_failed);

@@ -301,7 +301,7 @@ Result<void> read_tracking(const Args& args, ProduceOptions& out) {
       return fail(Errc::kUsage, fmt::format("--{} requires named files, not standard input", name),
                   {"name them after the topic: spool produce TOPIC FILE...",
                    name == "resume" ? "to resume a command, use --cursor-from PATH -- CMD" : ""});
-  out.deliveries = out.resume && args.has("transaction") && !has_cursor(args);
+  out.atomic_files = out.resume && args.has("transaction") && !has_cursor(args);
   if (args.has("follow") && args.has("transaction") && !out.resume)
     return fail(Errc::kUsage,
                 "--follow can be used with --transaction only if --resume makes each file one");
@@ -309,7 +309,7 @@ Result<void> read_tracking(const Args& args, ProduceOptions& out) {
   out.shape.source_key = args.has("source-key");
   // A follower looks so often that it would fall between two appends that each open the file.
   constexpr std::int64_t kFollowedSettleMs = 1000;
-  if (args.has("complete") || out.deliveries) out.settle_ms = out.follow ? kFollowedSettleMs : 0;
+  if (args.has("complete") || out.atomic_files) out.settle_ms = out.follow ? kFollowedSettleMs : 0;
   if (const auto text = args.value("settle")) {
     TRY_ASSIGN(out.settle_ms, args.named("settle", parse_duration_ms(*text)));
   }
@@ -328,7 +328,7 @@ Result<void> read_tracking(const Args& args, ProduceOptions& out) {
   if (!out.resume) return {};
   out.producer.resume->side_target = out.dead_letter.value_or("");
   for (const OptionName name : OptionNames{"count", "at-least-once"})
-    if (out.deliveries && args.has(name) && !(name == "count" && args.has("dry-run")))
+    if (out.atomic_files && args.has(name) && !(name == "count" && args.has("dry-run")))
       return fail(Errc::kUsage, fmt::format("--{} cannot be used with --resume --transaction, "
                                             "which stores each file whole or not at all",
                                             name));
@@ -352,7 +352,7 @@ Result<void> read_file_choice(const Args& args, ProduceOptions& out) {
                 {"name them after the topic: spool produce TOPIC FILE..."});
   if (std::ranges::count(out.excluded, "") > 0)
     return fail(Errc::kUsage, "--exclude needs a glob, not ''");
-  if (const std::string* const name = find_doubtful_exclusion(out.excluded, out.files))
+  if (const std::string* const name = find_ambiguous_exclusion(out.excluded, out.files))
     console().warning(
         fmt::format("'{}' is named, but not loaded, because --exclude matches a folder in its name",
                     *name),
@@ -386,7 +386,7 @@ Result<void> read_filter(const Args& args, ProduceOptions& out) {
 Result<void> read_piped(ProduceOptions& out) {
   out.piped = true;
   out.pipes_records = out.framing.record_start.has_value();
-  out.pipes_archives = out.deliveries && out.program.pipes_all();
+  out.pipes_archives = out.atomic_files && out.program.pipes_all();
   out.rest_ms = out.program.linger_ms;
   out.producer.linger_ms.reset();
   out.program_delimiter = "\n";
@@ -530,7 +530,7 @@ Result<void> make_dry(ProduceOptions& out) {
   out.previews_resume = std::exchange(out.resume, std::nullopt).has_value();
   out.producer.resume.reset();
   out.after.reset();
-  if (std::exchange(out.deliveries, false)) out.producer.transactional = false;
+  if (std::exchange(out.atomic_files, false)) out.producer.transactional = false;
   return {};
 }
 
@@ -600,7 +600,7 @@ Result<ProduceOptions> read_produce_options(const Args& args, TimestampMs now,
                                             bool validate_config) {
   ProduceOptions out;
   TRY(read_framing(args, out.framing));
-  out.unpacks = unpacks(args);
+  out.decompresses = unpacks(args);
   out.skip_lines_given = args.has("skip-lines");
   TRY(read_sources(args, out));
   TRY(read_placing(args, now, out));

@@ -57,7 +57,7 @@ Result<void> note_input_to_reload(const ProduceOptions& options, const InputProg
         fmt::format("the target lacks any files that --after has {} since {}",
                     options.after->empty() ? "deleted" : "moved", time),
         {"put back only those files: earlier ones would be stored a second time"});
-  return UnloadedFiles::note_going_back(*options.producer.resume, from, to);
+  return UnloadedFiles::remember_before_going_back(*options.producer.resume, from, to);
 }
 
 }  // namespace
@@ -65,14 +65,14 @@ Result<void> note_input_to_reload(const ProduceOptions& options, const InputProg
 void prepare_resume(ProduceOptions& options, const Args& args, const Endpoint& endpoint,
                     const Framer& framer) {
   ResumeOptions& resume = *options.producer.resume;
-  resume.fs = endpoint.common.fs;
+  resume.fs = endpoint.engine.fs;
   resume.place = endpoint.place();
   if (options.cursor) {
-    resume.likeness = std::bind_front(likeness_of_cursor_job, resume.identity);
+    resume.likeness = std::bind_front(overlap_of_cursor_job, resume.identity);
     return;
   }
   resume.before_going_back = std::bind_front(note_input_to_reload, std::cref(options));
-  resume.likeness = std::bind_front(likeness_of_load, options.of_input(), load_settings(args),
+  resume.likeness = std::bind_front(overlap_of_load, options.of_input(), load_settings(args),
                                     options.file_decoding(framer));
 }
 
@@ -89,7 +89,7 @@ int produce_at(const Endpoint& given, const Args& args) {
     const bool is_told = unsaved.has_value();
     // Its other errors repeat the failure that has led here.
     if (options->resume && !options->cursor)
-      (void)UnloadedFiles::note_failure(*options, *options->producer.resume, unsaved);
+      (void)UnloadedFiles::remember_after_failure(*options, *options->producer.resume, unsaved);
     if (unsaved && !is_told)
       console().warning(
           unsaved->summary() + "; a loss of the files that are not loaded yet would go unreported",
@@ -105,13 +105,13 @@ int produce_at(const Endpoint& given, const Args& args) {
     return usage_error(
         "produce",
         {Errc::kUsage, 0, "--at-least-once is for clusters: a directory needs no transactions"});
-  begin_account(*endpoint.common.account, args, options->program.has_program());
+  begin_counters(*endpoint.engine.counters, args, options->program.has_program());
   options->producer.folds_partitions = options->framing.mode == FramingOptions::Mode::kJson;
   options->producer.transactional_label = options->topic.value_or("");
   options->producer.default_partitioner = endpoint.partitioner;
   options->producer.crc32_hint =
       "use --partitioner crc32 to match librdkafka, or --partitioner murmur2 to keep the default";
-  options->framing.padded = true;  // by take_records()
+  options->framing.padded = true;  // by parse_records()
   auto framer = Framer::make(options->of_input().framing);
   if (!framer) return usage_error("produce", framer.error());
   if (const auto ready = prepare_dry_run(args, endpoint); !ready)
@@ -137,15 +137,15 @@ int produce_at(const Endpoint& given, const Args& args) {
   install_signals();
   std::signal(SIGPIPE, SIG_IGN);  // a reader that leaves must not cost the records that were read
   if (options->program.exec)
-    if (const auto ready = prepare_program(options->program, endpoint.common); !ready)
+    if (const auto ready = prepare_program(options->program, endpoint.engine); !ready)
       return report_failure("produce", ready.error());
-  ProduceRun run{{Restarts(endpoint.common, options->follow, "loading")}};
+  ProduceRun run{{Restarts(endpoint.engine, options->follow, "loading")}};
   Restarts& restarts = run.memory.restarts;
   restarts.dead_letters_in_target = true;
-  PartitionDefault partition_default(endpoint.common.reporter, "--partitions");
+  PartitionDefault partition_default(endpoint.engine.reporter, "--partitions");
   const auto on_created = [&](Backend* backend, const std::string& topic) {
     run.topics.insert(topic);
-    if (endpoint.common.on_created) endpoint.common.on_created(topic);
+    if (endpoint.engine.on_created) endpoint.engine.on_created(topic);
     if (args.has("set-cursor"))
       console().event(fmt::format("--set-cursor has created topic '{}'; the --partitions and "
                                   "--config-topic of later runs will not change it",
@@ -171,11 +171,11 @@ int produce_at(const Endpoint& given, const Args& args) {
     if (!backend) return not_opened(backend.error());
     restarts.prepare(options->producer.resume);
     options->producer.on_created = std::bind_front(on_created, backend->get());
-    auto producer = open_producer(**backend, options->producer, endpoint.common);
+    auto producer = open_producer(**backend, options->producer, endpoint.engine);
     if (!producer) return not_opened(producer.error());
     const auto program = options->program.has_program()
                              ? ProgramDriver::open(**producer, options->program, **backend,
-                                                   endpoint.common, restarts.result_refusal)
+                                                   endpoint.engine, restarts.result_refusal)
                              : nullptr;
     if (!program) return not_opened(program.error());
     if (std::exchange(used, true)) {
@@ -183,7 +183,7 @@ int produce_at(const Endpoint& given, const Args& args) {
       serdes = schema::open_serdes(endpoint.schemas, console());
     }
     if (!framer || !serdes) return not_opened(framer ? serdes.error() : framer.error());
-    return ProduceAttempt({**backend, **producer, program->get()}, run, *options, endpoint.common,
+    return ProduceAttempt({**backend, **producer, program->get()}, run, *options, endpoint.engine,
                           args, std::move(*framer), std::move(*serdes), reporter.get())
         .run();
   };
@@ -196,9 +196,9 @@ int produce_at(const Endpoint& given, const Args& args) {
   if (args.has("set-cursor")) return result;
   // A bad record ends the load, and those before it stay.
   if (result == status::kOk ||
-      (result == status::kBadInput && endpoint.common.account->totals().written > 0))
+      (result == status::kBadInput && endpoint.engine.counters->totals().written > 0))
     say_stored(result == status::kOk ? Level::kRoutine : Level::kError, *options, args,
-               *endpoint.common.account, run.columns, run.last_hint);
+               *endpoint.engine.counters, run.columns, run.last_hint);
   return result;
 }
 

@@ -11,12 +11,12 @@
 
 namespace spool {
 
-void explain_empty(const ConsumeOptions& options, const EngineContext& common,
+void explain_empty(const ConsumeOptions& options, const EngineContext& engine,
                    const RecordFilter& filter, const std::vector<const Fetcher*>& logs) {
-  const RecordCounters::Totals t = common.account->totals();
+  const RecordCounters::Totals t = engine.counters->totals();
   const auto has_records = [](const Fetcher* log) { return log->high_watermark > log->log_start; };
   // Otherwise the preview looks like a program that gives nothing.
-  if (common.dry_run && options.group.peeked && t.read + t.pending == 0 && !options.follow &&
+  if (engine.dry_run && options.group.peeked && t.read + t.pending == 0 && !options.follow &&
       !options.from && !options.until && options.count != 0 && options.tail != 0 &&
       options.last != 0 && std::ranges::any_of(logs, has_records))
     return console().event(
@@ -54,8 +54,8 @@ void explain_empty(const ConsumeOptions& options, const EngineContext& common,
   }
 }
 
-void explain_filtered_tail(std::int64_t tail, const EngineContext& common) {
-  const RecordCounters::Totals t = common.account->totals();
+void explain_filtered_tail(std::int64_t tail, const EngineContext& engine) {
+  const RecordCounters::Totals t = engine.counters->totals();
   if (t.filtered == 0) return;
   console().routine(fmt::format("-n counts before the filters, which left {} of the last {}",
                                 human_count(t.read - t.filtered), human_count(t.read)),
@@ -71,8 +71,8 @@ void suggest_time_order(const ConsumeOptions& options) {
                       {"to merge the partitions by timestamp, add --by-time"});
 }
 
-std::string way_past_damage(const ConsumeOptions& options, const EngineContext& common) {
-  const bool strict = common.account->strict();
+std::string way_past_damage(const ConsumeOptions& options, const EngineContext& engine) {
+  const bool strict = engine.counters->strict();
   if (options.skip_damaged && !strict) return {};
   return fmt::format(
       "use --skip-damaged{} to read the records after the damage (with -b, use -o OFFSET)",
@@ -88,18 +88,18 @@ void report_damages(std::int64_t damages, bool and_more) {
                                     damages, times));
 }
 
-int read_status(const ConsumeOptions& options, const EngineContext& common, std::int64_t damages,
+int read_status(const ConsumeOptions& options, const EngineContext& engine, std::int64_t damages,
                 bool timed_out, std::int64_t records, std::string_view awaited) {
   if (const int signal = pending_signal(); signal != 0) die_of(signal);
-  common.account->check_settled();
+  engine.counters->check_none_pending();
   if (damages > 0) {
     report_damages(damages, false);
     return status::kDamaged;
   }
 
   if (timed_out) {
-    job_pulse::note_idle_timeout();
-    console().error(fmt::format("no {} for {} ms", awaited, common.timeout_ms.value_or(0)));
+    job_pulse::on_idle_timeout();
+    console().error(fmt::format("no {} for {} ms", awaited, engine.timeout_ms.value_or(0)));
     return status::kTimeout;
   }
   return options.fail_empty && records == 0 ? status::kFailure : status::kOk;

@@ -12,10 +12,10 @@
 namespace spool {
 
 /// Says why no record of these partitions was delivered, if that is so.
-void explain_empty(const ConsumeOptions& options, const EngineContext& common,
+void explain_empty(const ConsumeOptions& options, const EngineContext& engine,
                    const RecordFilter& filter, const std::vector<const Fetcher*>& logs);
 /// After the records of -n: says so if filters have left out some of them.
-void explain_filtered_tail(std::int64_t tail, const EngineContext& common);
+void explain_filtered_tail(std::int64_t tail, const EngineContext& engine);
 /// On a terminal, for a command that reads several partitions: suggests --by-time for a time range.
 void suggest_time_order(const ConsumeOptions& options);
 
@@ -28,11 +28,11 @@ void suggest_time_order(const ConsumeOptions& options);
 void report_damages(std::int64_t damages, bool and_more);
 /// The hint for damage that has ended the reading; empty if no option helps.
 [[nodiscard]] std::string way_past_damage(const ConsumeOptions& options,
-                                          const EngineContext& common);
+                                          const EngineContext& engine);
 
 /// Where all that was read is printed, stored or committed, and nothing failed: a signal that came
 /// ends the process, then damage, --timeout and --fail-empty have their status.
-[[nodiscard]] int read_status(const ConsumeOptions& options, const EngineContext& common,
+[[nodiscard]] int read_status(const ConsumeOptions& options, const EngineContext& engine,
                               std::int64_t damages, bool timed_out, std::int64_t records,
                               std::string_view awaited = "record");
 

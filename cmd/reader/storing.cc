@@ -101,7 +101,7 @@ Result<void> prepare_dry_run(const Args& args, Endpoint& endpoint) {
     TRY_ASSIGN(schema::Serdes results, schema::open_serdes(endpoint.result_schemas, Reporter()));
     stored.value = std::move(results.value);
   }
-  endpoint.common.dry_run = std::make_shared<DryRun>(std::move(stored), args.value("dead-letter"),
+  endpoint.engine.dry_run = std::make_shared<DryRun>(std::move(stored), args.value("dead-letter"),
                                                      args.has("embed-json"));
   return {};
 }

@@ -15,7 +15,8 @@ Result<PartitionOffsets> checkpointed_offsets(const SourceTopics& ends, const st
   if (!state) return out;
   for (InputProgress::Source source : state->done.input.sources) {
     const auto topic = std::ranges::find(ends.topics, source.at.topic, &TopicInfo::name);
-    if (topic != ends.topics.end() && is_noted(source.id, topic->id)) out[source.at] = source.next;
+    if (topic != ends.topics.end() && matches_saved_id(source.id, topic->id))
+      out[source.at] = source.next;
   }
   if (out.empty() && !state->done.input.sources.empty())
     ends.consumer->options.reporter.event(
@@ -24,10 +25,10 @@ Result<PartitionOffsets> checkpointed_offsets(const SourceTopics& ends, const st
 }
 
 Result<PartitionOffsets> copied_offsets(const SourceTopics& ends, const ReplayOptions& options,
-                                        EngineContext common) {
-  common.dir = options.to_dir.value_or(common.dir);
+                                        EngineContext engine) {
+  engine.dir = options.to_dir.value_or(engine.dir);
   PartitionOffsets out;
-  const auto copy = Endpoint{common}.open(Intent::kRead);
+  const auto copy = Endpoint{engine}.open(Intent::kRead);
   if (!copy)
     return copy.error().code == Errc::kNotFound ? Result<PartitionOffsets>(out)
                                                 : fail(copy.error());
@@ -48,9 +49,9 @@ Result<PartitionOffsets> copied_offsets(const SourceTopics& ends, const ReplayOp
 }  // namespace
 
 Result<std::vector<Backlog>> read_backlog(const SourceTopics& ends, const ReplayOptions& options,
-                                          const EngineContext& common) {
+                                          const EngineContext& engine) {
   TRY_ASSIGN(const PartitionOffsets done, options.verbatim
-                                              ? copied_offsets(ends, options, common)
+                                              ? copied_offsets(ends, options, engine)
                                               : checkpointed_offsets(ends, options.resume->path));
   TRY_ASSIGN(const auto readers, selected_ranges(ends, options.read));
   std::vector<Backlog> out;

@@ -23,10 +23,10 @@ struct Backlog {
   }
 };
 
-/// By the --resume file, or for a verbatim copy by the copy itself. `common` is the source's.
+/// By the --resume file, or for a verbatim copy by the copy itself. `engine` is the source's.
 [[nodiscard]] Result<std::vector<Backlog>> read_backlog(const SourceTopics& ends,
                                                         const ReplayOptions& options,
-                                                        const EngineContext& common);
+                                                        const EngineContext& engine);
 /// Returns the exit status.
 [[nodiscard]] int print_backlog(const std::vector<Backlog>& backlog, bool json);
 

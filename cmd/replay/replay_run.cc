@@ -131,7 +131,7 @@ class ReplayCommand {
         filter_(filter),
         printer_(printer),
         progress_(args, (options.to_target() && !args.has("dry-run")) || stdout_is_file()),
-        restarts_(from_.common, options.read.follow, "forwarding") {}
+        restarts_(from_.engine, options.read.follow, "forwarding") {}
 
   Result<void> prepare(const Args& args);
   int print_backlog();
@@ -177,40 +177,40 @@ Result<void> ReplayCommand::prepare(const Args& args) {
   for (const JsonQuery& query : filter_.where())
     TRY(check_repeatable(args, query));
   if (options_.verbatim && from_.cluster) TRY(check_verbatim_from_cluster(options_));
-  if (options_.read.group.exec) TRY(prepare_program(options_.read.group, from_.common));
+  if (options_.read.group.exec) TRY(prepare_program(options_.read.group, from_.engine));
   if (options_.to_cluster && !options_.backlog) {
     TRY_ASSIGN(to_, target_cluster_endpoint(args, from_));
     if (to_->result_schemas.value_schema) from_.result_schemas = to_->result_schemas;
     copied_ids_ = watch_copied_ids(args, from_);
-    to_->common.fs = from_.common.fs;
-    to_->common.transport = from_.common.transport;
+    to_->engine.fs = from_.engine.fs;
+    to_->engine.transport = from_.engine.transport;
   } else if (options_.to_dir) {
-    to_.emplace(Endpoint{from_.common}).common.dir = *options_.to_dir;
-    to_->common.on_created = nullptr;  // the command line says where
+    to_.emplace(Endpoint{from_.engine}).engine.dir = *options_.to_dir;
+    to_->engine.on_created = nullptr;  // the command line says where
   }
-  if (options_.to_dir ? !from_.cluster && same_directory(from_.common.dir, *options_.to_dir)
+  if (options_.to_dir ? !from_.cluster && same_directory(from_.engine.dir, *options_.to_dir)
                       : options_.to_topic && !options_.to_cluster) {
     TRY(check_renamed(options_, options_.read.topics));
     options_.read.group.to = options_.to_topic;  // so that --include leaves it out
   }
   TRY(prepare_dry_run(args, from_));
-  if (to_) to_->common.dry_run = from_.common.dry_run;
+  if (to_) to_->engine.dry_run = from_.engine.dry_run;
   if (options_.to_target() && !options_.backlog)
     watch_expressions("replay", args, &filter_, options_.read.group, options_.read.group.shape,
                       options_.resume ? &*options_.resume : nullptr);
-  options_.damage_hint = way_past_damage(options_.read, from_.common);
+  options_.damage_hint = way_past_damage(options_.read, from_.engine);
   options_.result_schemas = from_.result_schemas;
   target_location_ = target_location(args);
   TRY(follow_leaders());
   const bool follow = options_.read.follow;
   if (args.has("at-least-once") && !(to_ ? to_->cluster : from_.cluster))
     return fail(Errc::kUsage, "--at-least-once is for clusters: a directory needs no transactions");
-  if (from_.common.dry_run) return {};
+  if (from_.engine.dry_run) return {};
   if (!options_.resume && !options_.verbatim &&
       (follow || !options_.groups.empty() || options_.read.group.dead_letter)) {
     TRY_ASSIGN(options_.resume.emplace(ResumeOptions{}).path, temporary_.create());
     if (follow)
-      from_.common.reporter.advice(
+      from_.engine.reporter.advice(
           "without --resume, the next run cannot continue where this one stops",
           {options_.read.scans_first() ? "add --resume FILE, and give the start with --from"
                                        : "add --resume FILE"});
@@ -221,7 +221,7 @@ Result<void> ReplayCommand::prepare(const Args& args) {
                   fmt::format("with {}, -c cannot be used with --resume, -f or --dead-letter",
                               options_.read.group.flag()));
     options_.resume->has_program = options_.read.group.has_program();
-    options_.resume->fs = from_.common.fs;
+    options_.resume->fs = from_.engine.fs;
     options_.resume->place = (to_ ? *to_ : from_).place();
     options_.resume->accepts_new_topics = options_.read.include.has_value();
   }
@@ -258,7 +258,7 @@ Result<void> ReplayCommand::open(Source& source) {
   const bool in_place = options_.to_topic && !to_ && !options_.backlog;
   const bool writes = in_place || (options_.read.group.dead_letter && !options_.backlog);
   TRY_ASSIGN(source.backend, from_.open(writes ? Intent::kWrite : Intent::kRead));
-  ConsumerOptions reading = consumer_options(options_.read, from_.common, printer_, damages_);
+  ConsumerOptions reading = consumer_options(options_.read, from_.engine, printer_, damages_);
   reading.stored = options_.verbatim;
   reading.resumable = options_.resume || options_.read.follow;
   if (reading.resumable) reading.reporter = restarts_.reporter();
@@ -304,7 +304,7 @@ Result<void> ReplayCommand::discover_readable(Source& source) const {
   std::erase_if(ends.topics, [&](const TopicInfo& t) { return ends.refused.contains(t.name); });
   if (!ends.topics.empty() || ends.refused.empty()) return {};
   for (auto other = std::next(ends.refused.begin()); other != ends.refused.end(); ++other)
-    from_.common.reporter.report(Level::kError, other->second);
+    from_.engine.reporter.report(Level::kError, other->second);
   return fail(ends.refused.begin()->second);
 }
 
@@ -329,16 +329,16 @@ Result<void> ReplayCommand::pin_ranges(const SourceTopics& ends) {
       !(read.follow && (read.from || read.until || !read.for_partition.empty())))
     return {};
   TRY_ASSIGN(auto readers, selected_ranges(ends, read));
-  TRY_ASSIGN(schema::Serdes serdes, schema::open_serdes(from_.schemas, from_.common.reporter));
-  RecordCounters& account = *from_.common.account;
-  RecordDecoder decoder(std::move(serdes), filter_, read.group.bad_records, account);
+  TRY_ASSIGN(schema::Serdes serdes, schema::open_serdes(from_.schemas, from_.engine.reporter));
+  RecordCounters& counters = *from_.engine.counters;
+  RecordDecoder decoder(std::move(serdes), filter_, read.group.bad_records, counters);
   std::map<std::string, std::vector<PartitionReader*>> topics;
   for (PartitionReader& r : readers)
     topics[r.at().topic].push_back(&r);
   for (const auto& [name, partitions] : topics) {
     TRY_ASSIGN(std::int64_t surplus,
-               start_near_end(*ends.consumer, partitions, read, decoder, account));
-    report_unsearched(from_.common.reporter, partitions);
+               start_near_end(*ends.consumer, partitions, read, decoder, counters));
+    report_unsearched(from_.engine.reporter, partitions);
     for (PartitionReader* r : partitions)
       r->end = r->fetcher->last_stable;
     TimeMerge merge = merge_by_time(partitions, read, decoder);
@@ -357,9 +357,9 @@ Result<void> ReplayCommand::pin_ranges(const SourceTopics& ends) {
 Result<ReplayAttempt::Outcome> ReplayCommand::print(ReplaySources& sources,
                                                     RecordDecoder& decoder) {
   TRY(sources.open(nullptr, false));
-  PrintSink sink(sources, options_, filter_, printer_, *from_.common.account);
-  ReplayLoop replay(sources, decoder, sink, sink, options_, from_.common);
-  replay.announce_pace(from_.common.reporter);
+  PrintSink sink(sources, options_, filter_, printer_, *from_.engine.counters);
+  ReplayLoop replay(sources, decoder, sink, sink, options_, from_.engine);
+  replay.announce_pace(from_.engine.reporter);
   const auto complete = replay.run(/*merged=*/true);
   const std::optional<int> problem = sink.finish();
   progress_.clear();
@@ -382,7 +382,7 @@ Result<ReplayAttempt::Outcome> ReplayCommand::store(ReplaySources& sources,
   writing.resume = options_.resume;
   if (writing.resume && !options_.verbatim)
     writing.resume->likeness =
-        std::bind_front(likeness_of_replay, ends.topics, writing.resume->identity);
+        std::bind_front(overlap_of_replay, ends.topics, writing.resume->identity);
   writing.crc32_hint = "to match librdkafka, pipe consume -J into produce -J --partitioner crc32";
   if (!ends.topics.empty())
     writing.transactional_label = options_.to_topic.value_or(ends.topics.front().name);
@@ -390,22 +390,22 @@ Result<ReplayAttempt::Outcome> ReplayCommand::store(ReplaySources& sources,
   writing.level = read.group.level;
   writing.location = target_location_;
   writing.outlasts_outages = read.follow;
-  writing.on_created = (to_ ? *to_ : from_).common.on_created;
+  writing.on_created = (to_ ? *to_ : from_).engine.on_created;
   writing.copy =
       options_.verbatim ? ProducerOptions::Copy::kBatches : ProducerOptions::Copy::kRecords;
   writing.reporter = restarts_.reporter();
-  TRY_ASSIGN(const auto producer, open_producer(backend, writing, from_.common));
+  TRY_ASSIGN(const auto producer, open_producer(backend, writing, from_.engine));
   std::unique_ptr<ProgramDriver> program;
   if (read.group.has_program()) {
-    TRY_ASSIGN(program, ProgramDriver::open(*producer, read.group, backend, from_.common,
+    TRY_ASSIGN(program, ProgramDriver::open(*producer, read.group, backend, from_.engine,
                                             restarts_.result_refusal));
   }
   const ReplayAttempt::Destination to{backend, *producer, program.get(), copied_ids_.get()};
-  return ReplayAttempt(sources, decoder, to, restarts_, options_, from_.common).run(printer_);
+  return ReplayAttempt(sources, decoder, to, restarts_, options_, from_.engine).run(printer_);
 }
 
 Result<ReplayAttempt::Outcome> ReplayCommand::attempt() {
-  TRY_ASSIGN(schema::Serdes serdes, schema::open_serdes(from_.schemas, from_.common.reporter));
+  TRY_ASSIGN(schema::Serdes serdes, schema::open_serdes(from_.schemas, from_.engine.reporter));
   // The source is checked before anything is created at the destination.
   Source source;
   TRY(open(source));
@@ -414,13 +414,14 @@ Result<ReplayAttempt::Outcome> ReplayCommand::attempt() {
   if (!reached_source_) TRY(pin_ranges(ends));
   reached_source_ = true;
   if (!options_.groups.empty() && ends.refused.empty()) {
-    TRY_ASSIGN(ends.passed,
+    TRY_ASSIGN(ends.deferred_errors,
                missing_groups(*ends.backend, ends.topics, options_, ends.consumer->options));
-    if (!ends.passed.empty() && !options_.verbatim) return fail(ends.passed.front());
+    if (!ends.deferred_errors.empty() && !options_.verbatim)
+      return fail(ends.deferred_errors.front());
   }
-  RecordCounters& account = *from_.common.account;
-  account.give_back_pending();  // by an earlier attempt
-  RecordDecoder decoder(std::move(serdes), filter_, read.group.bad_records, account);
+  RecordCounters& counters = *from_.engine.counters;
+  counters.give_back_pending();  // by an earlier attempt
+  RecordDecoder decoder(std::move(serdes), filter_, read.group.bad_records, counters);
   ReplaySources sources(ends, read, tally_, progress_);
   TRY_ASSIGN(ReplayAttempt::Outcome outcome,
              options_.to_target() ? store(sources, decoder) : print(sources, decoder));
@@ -428,14 +429,14 @@ Result<ReplayAttempt::Outcome> ReplayCommand::attempt() {
     std::vector<const Fetcher*> logs;
     for (const ReplaySource& s : sources)
       if (!s.resumed) logs.push_back(s.fetcher.get());
-    explain_empty(read, from_.common, filter_, logs);
+    explain_empty(read, from_.engine, filter_, logs);
   }
   if (ends.outdated) restarts_.again();
   if (outcome.errors.size() != 1 || !options_.resume) return outcome;
   // Only --resume promises anything that needs transactions.
   if (outcome.errors.front().cause == Cause::kNoTransactions && !options_.resume->is_users &&
       !std::exchange(options_.resume->at_least_once, true)) {
-    from_.common.reporter.advice(
+    from_.engine.reporter.advice(
         "the target allows no transactions, so an outage may duplicate records",
         {"to accept that, add --resume FILE --at-least-once"});
     restarts_.again();
@@ -447,14 +448,14 @@ Result<ReplayAttempt::Outcome> ReplayCommand::attempt() {
 Result<std::vector<Backlog>> ReplayCommand::backlog() {
   Source source;
   TRY(open(source));
-  return read_backlog(source.ends, options_, from_.common);
+  return read_backlog(source.ends, options_, from_.engine);
 }
 
 int ReplayCommand::print_backlog() {
   const auto all = backlog();
   if (!all) return report_failure("replay", all.error());
   if (options_.resume && !posix_fs().stat(options_.resume->path))
-    from_.common.reporter.event(fmt::format("'{}' does not exist yet", options_.resume->path));
+    from_.engine.reporter.event(fmt::format("'{}' does not exist yet", options_.resume->path));
   return spool::print_backlog(*all, options_.read.json);
 }
 
@@ -484,32 +485,32 @@ int ReplayCommand::run() {
   (void)restarts_.run(once, [this] { show_backlog(); });
   temporary_.remove();
   progress_.clear();
-  report_dead_letters(from_.common, options_.read.group.dead_letter);
+  report_dead_letters(from_.engine, options_.read.group.dead_letter);
   int result = status_;
   for (const Error& error : outcome.errors)
     if (pending_signal() == 0 || error.code != Errc::kCancelled)
       result = std::max(result, report_failure("replay", error));
-  if (const std::int64_t copied = from_.common.account->totals().written;
+  if (const std::int64_t copied = from_.engine.counters->totals().written;
       result == status::kBadInput && copied > 0 && options_.to_target() && !options_.verbatim &&
-      !from_.common.dry_run && !(options_.resume && options_.resume->is_users))
+      !from_.engine.dry_run && !(options_.resume && options_.resume->is_users))
     console().error(
         fmt::format("{} record{} stored before that, which a rerun would repeat", copied,
                     copied == 1 ? " was" : "s were"),
         {"a replay that has --resume FILE from its first run continues where it stopped"});
-  filter_.report_mistakes(from_.common.reporter);
+  filter_.report_mistakes(from_.engine.reporter);
   printer_.report_failures();
   if (options_.read.group.jq) options_.read.group.jq->report_mistakes(console());
   if (result != status::kOk) return result;
   if (options_.read.tail && !options_.read.follow)
-    explain_filtered_tail(*options_.read.tail, from_.common);
-  if (const std::int64_t n = from_.common.account->totals().written; n > 0 || options_.to_target())
+    explain_filtered_tail(*options_.read.tail, from_.engine);
+  if (const std::int64_t n = from_.engine.counters->totals().written; n > 0 || options_.to_target())
     console().routine(fmt::format("{} {} record{}",
-                                  from_.common.dry_run ? "would replay" : "replayed",
+                                  from_.engine.dry_run ? "would replay" : "replayed",
                                   human_count(n), n == 1 ? "" : "s"));
   // Unlike in consume, a record that is left out does not restart --timeout.
-  const RecordCounters::Totals totals = from_.common.account->totals();
+  const RecordCounters::Totals totals = from_.engine.counters->totals();
   const bool left_out = totals.filtered > totals.dropped || totals.skipped > 0;
-  return read_status(options_.read, from_.common, damages_, tally_.timed_out, tally_.records,
+  return read_status(options_.read, from_.engine, damages_, tally_.timed_out, tally_.records,
                      left_out ? "matching record" : "record");
 }
 
@@ -519,12 +520,12 @@ int replay_at(const Endpoint& from, const Args& args) {
   auto options = read_replay_options(args, SystemClock().now());
   if (!options) return usage_error("replay", options.error());
   describe_named_job(replaying_job(*options, args));
-  begin_account(*from.common.account, args, options->read.group.has_program());
+  begin_counters(*from.engine.counters, args, options->read.group.has_program());
   // A clone of a cluster ends before an open transaction, which may still be aborted. The offsets
   // of groups may cover results after it, so with them the copy goes on and ends the transaction.
   options->read.read_committed =
       options->verbatim ? from.cluster && options->groups.empty() : from.read_committed;
-  const auto printer = Printer::make(options->read, from.common.reporter);
+  const auto printer = Printer::make(options->read, from.engine.reporter);
   if (!printer) return usage_error("replay", printer.error());
   const auto filter = RecordFilter::make(options->read);
   if (!filter) return usage_error("replay", filter.error());

@@ -132,9 +132,9 @@ void log_diagnostic(const Diagnostic& diagnostic) {
   log_if_shown(level, diagnostic.line());
 }
 
-int leave_cluster(const EngineContext& common) {
-  const auto store = Store::open_for_writing(store_options(common), common.dir, false);
-  if (!store) return report_open_error(store.error(), common.dir);
+int leave_cluster(const EngineContext& engine) {
+  const auto store = Store::open_for_writing(store_options(engine), engine.dir, false);
+  if (!store) return report_open_error(store.error(), engine.dir);
   Result<void> done = (*store)->env().locks.take_over({});
   if (done) done = broker::become_standalone(**store, console());
   return done ? status::kOk : report_error(done.error());
@@ -154,13 +154,13 @@ Result<void> check_cluster_support(const ServeOptions& options) {
 }  // namespace
 
 int run_serve(const Args& args) {
-  auto common = read_common(args);
-  if (!common) return usage_error("serve", common.error());
-  auto serve = read_serve_options(args, common->dir);
+  auto engine = read_engine_context(args);
+  if (!engine) return usage_error("serve", engine.error());
+  auto serve = read_serve_options(args, engine->dir);
   if (!serve) return usage_error("serve", serve.error());
-  common->dir = serve->dir;
+  engine->dir = serve->dir;
   if (serve->remove_node || serve->transfer_leader) return give_order(*serve, kOrderMs);
-  if (serve->leave_cluster) return leave_cluster(*common);
+  if (serve->leave_cluster) return leave_cluster(*engine);
   if (const auto able = check_cluster_support(*serve); !able) return report_error(able.error());
   install_signals();
   const int sighup = watch_sighup(*serve);
@@ -169,7 +169,7 @@ int run_serve(const Args& args) {
     log_if_shown(broker::LogLevel::kWarn, note);
   serve->broker.log = log_if_shown;
   broker::Broker* running = nullptr;
-  Store::Options options = store_options(*common);
+  Store::Options options = store_options(*engine);
   options.reporter = Reporter::to(log_diagnostic);
   options.compact_later = [&running](const LogEnv&, const PartitionPlace& place) {
     if (running != nullptr) running->compact_later(place);
@@ -178,11 +178,11 @@ int run_serve(const Args& args) {
   options.stop = [] { return ms_since_signal() > kDrainMs; };
   // What groups have read of a topic is all nodes' to forget.
   if (serve->cluster) options.on_deleted = {};
-  const auto store = Store::open_for_writing(options, common->dir, true);
-  if (!store) return report_open_error(store.error(), common->dir);
-  if (!serve->cluster && (*store)->env().fs.stat(join_path(common->dir, "spool.quorum")))
+  const auto store = Store::open_for_writing(options, engine->dir, true);
+  if (!store) return report_open_error(store.error(), engine->dir);
+  if (!serve->cluster && (*store)->env().fs.stat(join_path(engine->dir, "spool.quorum")))
     return report_error(
-        Error{Errc::kConflict, 0, fmt::format("'{}' belongs to a cluster node", common->dir)}
+        Error{Errc::kConflict, 0, fmt::format("'{}' belongs to a cluster node", engine->dir)}
             .with_hint("start it with --peers, or see --leave-cluster in spool-cluster(7)"));
   broker::Broker broker(**store, std::move(serve->broker));
   Refusal refusal;
@@ -193,7 +193,7 @@ int run_serve(const Args& args) {
   running = &broker;
   if (const auto started = broker.start(); !started) return report_error(started.error());
   if (const auto told = tell_ready(*serve, broker); !told) return report_error(told.error());
-  const std::string serving = fmt::format("serving '{}' on {}", common->dir, addresses(broker));
+  const std::string serving = fmt::format("serving '{}' on {}", engine->dir, addresses(broker));
   log_if_shown(broker::LogLevel::kInfo, serving);
   if (!console().shows(Level::kDetail)) console().routine(serving);
   wait_for_end(broker, sighup, serve->stdin_eof_exits);

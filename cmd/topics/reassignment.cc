@@ -62,7 +62,7 @@ Error Reassignment::needs_cluster() const {
   return Error{
       Errc::kUsage, 0,
       fmt::format("'{}' is not a node of a spool cluster and holds one replica of each partition",
-                  call_.common.dir)}
+                  call_.engine.dir)}
       .with_hint("name a cluster with -b");
 }
 
@@ -278,7 +278,7 @@ Result<void> Reassignment::wait() {
     const std::int64_t now = steady_ms();
     if (std::exchange(last, line) != line) progressed = now;
     if (progress.enabled()) show_status(line + ", " + human_seconds((now - begin) / 1000));
-    if (now - progressed > call_.common.timeout_ms.value_or(INT64_MAX))
+    if (now - progressed > call_.engine.timeout_ms.value_or(INT64_MAX))
       return fail(Errc::kTimeout, "timed out with " + line);
   }
   return {};

@@ -180,7 +180,7 @@ int run_topics(const Args& args) {
                                    .prefers_directory = true}));
     TopicsCall call{args,
                     endpoint,
-                    endpoint.common,
+                    endpoint.engine,
                     {args.words().begin() + 1, args.words().end()},
                     table_format(args.value("format").value_or("text"))};
     if (!endpoint.cluster || !action->needs_files)

@@ -15,7 +15,7 @@ namespace spool {
 struct TopicsCall {
   const Args& args;
   const Endpoint& endpoint;
-  const EngineContext& common;
+  const EngineContext& engine;
   std::vector<std::string> words;  ///< after the action
   TableFormat format = TableFormat::kText;
   std::unique_ptr<Backend> backend = {};

@@ -150,8 +150,8 @@ void add_counts_to_moves(Table& moves, std::map<TopicPartition, RetentionChange:
   }
 }
 
-bool is_node_directory(const EngineContext& common) {
-  const auto store = Store::open(store_options(common), common.dir);
+bool is_node_directory(const EngineContext& engine) {
+  const auto store = Store::open(store_options(engine), engine.dir);
   return store && is_cluster_node((*store)->env());
 }
 
@@ -188,7 +188,7 @@ Result<int> topics_create(TopicsCall& call) {
   const std::string factor = call.args.value("replication-factor").value_or("-1");
   if (!call.endpoint.cluster) {
     TRY(config.validate());
-    if (factor != "1" && factor != "-1" && !is_node_directory(call.common))
+    if (factor != "1" && factor != "-1" && !is_node_directory(call.engine))
       return fail(Errc::kUsage, fmt::format("a directory holds one replica: {} must be 1, not {}",
                                             call.args.typed("replication-factor"), factor));
   }

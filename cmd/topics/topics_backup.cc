@@ -30,9 +30,9 @@ Result<int> topics_backup(TopicsCall& call) {
     dir.pop_back();
   TRY(begin_named_job("backup", call.args, call.endpoint));
   describe_named_job({.sources = {"(all topics)"}, .targets = {reported_path(dir)}});
-  const Store::Options options = store_options(call.common);
-  const auto source = Store::open(options, call.common.dir);
-  if (!source) return fail(explain_open_error(source.error(), call.common.dir));
+  const Store::Options options = store_options(call.engine);
+  const auto source = Store::open(options, call.engine.dir);
+  if (!source) return fail(explain_open_error(source.error(), call.engine.dir));
   const auto on_loss =
       call.args.has("yes") ? backup::OnLoss::kFollowSource : backup::OnLoss::kKeepCopy;
   const auto explained = [&](const Error& error) { return with_free_space_hint(error, dir); };

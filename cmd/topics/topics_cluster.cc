@@ -24,7 +24,7 @@ std::pair<std::string, std::string> cluster_kind(const ClusterDescription& clust
 
 void report_single_copies(const TopicsCall& call) {
   if (!call.endpoint.cluster)
-    backup::report_single_copies(store_options(call.common), call.common.dir, console());
+    backup::report_single_copies(store_options(call.engine), call.engine.dir, console());
 }
 
 Result<int> topics_describe_cluster(TopicsCall& call) {

@@ -191,13 +191,13 @@ int topics_compact(const TopicsCall& call) {
     return call.args.has("dry-run")
                ? print_out(format_table(empty_compaction_plan(call), call.format))
                : status::kOk;
-  const Store::Options options = store_options(call.common);
+  const Store::Options options = store_options(call.engine);
   const bool is_brokers_job = call.args.has("if-due") && !call.args.has("dry-run") &&
-                              client::is_served(options.fs, call.common.dir).value_or(false);
+                              client::is_served(options.fs, call.engine.dir).value_or(false);
   const auto store = call.args.has("dry-run") || is_brokers_job
-                         ? Store::open(options, call.common.dir)
-                         : Store::open_for_writing(options, call.common.dir, false);
-  if (!store) return report_open_error(store.error(), call.common.dir);
+                         ? Store::open(options, call.engine.dir)
+                         : Store::open_for_writing(options, call.engine.dir, false);
+  if (!store) return report_open_error(store.error(), call.engine.dir);
   int missing = status::kOk;
   DirectoryAdmin admin(**store);
   const auto topics = choose_each(admin, call, missing);

@@ -189,7 +189,7 @@ int dump_file(Fs& fs, const std::string& path, bool records, DumpOut& out) {
 }
 
 /// The files that a word means: a file, the .log files of a topic, or of one partition.
-Result<std::vector<std::string>> files_of(const std::string& word, const EngineContext& common) {
+Result<std::vector<std::string>> files_of(const std::string& word, const EngineContext& engine) {
   Fs& fs = posix_fs();
   const auto st = fs.stat(word);
   if (st && !st->is_dir) return std::vector<std::string>{word};
@@ -199,7 +199,7 @@ Result<std::vector<std::string>> files_of(const std::string& word, const EngineC
                              shell_word(word))});
   if (word.find('/') != std::string::npos)
     return fail(Errc::kNotFound, fmt::format("file '{}' does not exist", word));
-  TRY_ASSIGN(const auto backend, Endpoint{common}.open(Intent::kRead));
+  TRY_ASSIGN(const auto backend, Endpoint{engine}.open(Intent::kRead));
   Store* const store = backend->store();
   auto topic = store->find_topic(word);
   std::optional<PartitionId> only;
@@ -237,7 +237,7 @@ int topics_dump(const TopicsCall& call) {
         Error{Errc::kUsage, 0, "dump supports only --format text, json and jsonl"});
   std::vector<std::string> files;
   for (const std::string& word : call.words) {
-    const auto found = files_of(word, call.common);
+    const auto found = files_of(word, call.engine);
     if (!found) return report_topics_error(found.error());
     files.insert(files.end(), found->begin(), found->end());
   }

@@ -170,7 +170,7 @@ Result<int> topics_histogram(TopicsCall& call) {
   if (topics.empty() && call.result != status::kOk) return call.result;
   ConsumerOptions reading;
   reading.few_records = true;
-  reading.timeout_ms = call.common.timeout_ms;
+  reading.timeout_ms = call.engine.timeout_ms;
   reading.reporter = console();
   reading.on_damage = [](const std::string& text) { console().warning(text); };
   TRY_ASSIGN(const auto consumer, call.backend->consumer(reading));

@@ -185,7 +185,7 @@ Result<std::string> add_totals(TopicsCall& call, const std::vector<TopicInfo>& t
   ConsumerOptions options;
   options.read_committed = false;
   options.few_records = true;
-  options.timeout_ms = call.common.timeout_ms;
+  options.timeout_ms = call.engine.timeout_ms;
   options.reporter = console();
   options.on_damage = [](const std::string& text) { console().warning(text); };
   TRY_ASSIGN(const auto consumer, call.backend->consumer(options));

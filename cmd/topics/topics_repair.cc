@@ -123,13 +123,13 @@ int topics_repair(const TopicsCall& call) {
     return report_topics_error(
         Error{Errc::kUsage, 0, "--yes and --dry-run cannot be used together"});
   const bool apply = call.args.has("yes");
-  const Store::Options options = store_options(call.common);
-  const auto store = apply ? Store::open_for_writing(options, call.common.dir, false)
-                           : Store::open(options, call.common.dir);
-  if (!store) return report_open_error(store.error(), call.common.dir);
+  const Store::Options options = store_options(call.engine);
+  const auto store = apply ? Store::open_for_writing(options, call.engine.dir, false)
+                           : Store::open(options, call.engine.dir);
+  if (!store) return report_open_error(store.error(), call.engine.dir);
   if (apply && is_cluster_node((*store)->env()) && !(*store)->env().locks.take_over({}))
     return report_error(
-        Error{Errc::kConflict, 0, fmt::format("'{}' is in use", call.common.dir)}.with_hint(
+        Error{Errc::kConflict, 0, fmt::format("'{}' is in use", call.engine.dir)}.with_hint(
             "stop the node first"));
   std::vector<Row> rows;
   const auto more = repair_list(**store, apply, rows);

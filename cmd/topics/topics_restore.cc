@@ -18,14 +18,14 @@ Result<int> topics_restore(TopicsCall& call) {
       return fail(Errc::kUsage,
                   fmt::format("--{} applies only to the URL of remote storage", option));
   backup::RestoreRequest request{.backup = call.words.front(),
-                                 .target = call.common.dir,
+                                 .target = call.engine.dir,
                                  .topics = {call.words.begin() + 1, call.words.end()},
                                  .dry_run = call.args.has("dry-run")};
   while (request.backup.size() > 1 && request.backup.ends_with('/'))
     request.backup.pop_back();
   const auto explained = [&](const Error& e) { return with_free_space_hint(e, request.target); };
   TRY_ASSIGN(const auto report,
-             backup::restore(store_options(call.common), request).map_error(explained));
+             backup::restore(store_options(call.engine), request).map_error(explained));
   Table table{{"topic", "partition", "start_offset", "end_offset", "bytes", "backup_timestamp"},
               {}};
   const bool as_text = call.format == TableFormat::kText;

@@ -24,7 +24,7 @@ Result<int> print_store(TopicsCall& call) {
   TRY(call.open(Intent::kRead));
   TRY_ASSIGN(const auto file, read_tier_file(call.backend->store()->env()));
   if (!file)
-    return fail(Errc::kNotFound, fmt::format("'{}' has no store", call.common.dir),
+    return fail(Errc::kNotFound, fmt::format("'{}' has no store", call.engine.dir),
                 {"set one with 'spool topics tier URL'"});
   return call.print(file->url + '\n', {{"url", "owner"}, {{file->url, file->owner}}});
 }
@@ -110,13 +110,13 @@ Result<int> topics_offload(TopicsCall& call) {
 }
 
 Result<int> topics_restore_store(TopicsCall& call) {
-  const Store::Options common = store_options(call.common);
+  const Store::Options engine = store_options(call.engine);
   tier::RestoreOptions options{.url = {},
                                .topics = {call.words.begin() + 1, call.words.end()},
                                .owner = call.args.value("owner").value_or(""),
                                .take_over = call.args.has("take-over"),
-                               .reporter = common.reporter,
-                               .stop = common.stop};
+                               .reporter = engine.reporter,
+                               .stop = engine.stop};
   TRY_ASSIGN(options.url, tier::normalize_store_url(call.words.front()));
   TRY_ASSIGN(tier::RestorePlan plan, tier::plan_restore(options));
   if (!call.args.has("dry-run")) {

@@ -289,8 +289,8 @@ Result<std::vector<TopicInfo>> choose_damaged(Store& store, const DirectoryCheck
 }
 
 int topics_verify(const TopicsCall& call) {
-  const auto store = Store::open(store_options(call.common), call.common.dir);
-  if (!store) return report_open_error(store.error(), call.common.dir);
+  const auto store = Store::open(store_options(call.engine), call.engine.dir);
+  if (!store) return report_open_error(store.error(), call.engine.dir);
   warn_if_node_stopped((*store)->env());
   DirectoryCheck directory(**store);
   if (const auto read = directory.run(); !read) return report_error(read.error());
@@ -324,7 +324,7 @@ int topics_verify(const TopicsCall& call) {
   if (printed != status::kOk) return printed;
   if (damaged == 0 && result == status::kOk)
     if (const auto whole =
-            backup::check_if_backup(store_options(call.common), call.common.dir, *topics);
+            backup::check_if_backup(store_options(call.engine), call.engine.dir, *topics);
         !whole)
       result = report_error(
           whole.error()
@@ -339,7 +339,7 @@ int topics_verify(const TopicsCall& call) {
     console().detail(counts);
   }
   if (damaged == 0) return result;
-  console().error(fmt::format("'{}' is damaged in {} {}", call.common.dir, damaged,
+  console().error(fmt::format("'{}' is damaged in {} {}", call.engine.dir, damaged,
                               damaged == 1 ? "place" : "places"),
                   {"to see a repair plan, run: " + spool_command("topics repair")});
   return status::kDamaged;

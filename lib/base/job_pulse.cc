@@ -41,7 +41,7 @@ void change_pulse(const auto& change) {
 
 }  // namespace
 
-void note_retry(Retry kind, std::string_view why, std::int64_t pause_ms) {
+void on_retry(Retry kind, std::string_view why, std::int64_t pause_ms) {
   change_pulse([&](Pulse& pulse) {
     const std::int64_t now_ms = steady_ms();
     RetrySeries& series = pulse.series.try_emplace(kind, RetrySeries{now_ms}).first->second;
@@ -51,11 +51,11 @@ void note_retry(Retry kind, std::string_view why, std::int64_t pause_ms) {
   });
 }
 
-void note_restarts_over() {
+void on_restarts_over() {
   change_pulse([](Pulse& pulse) { pulse.series.erase(Retry::kRestart); });
 }
 
-void note_caught_up() {
+void on_caught_up() {
   change_pulse([](Pulse& pulse) {
     pulse.facts.has_caught_up = true;
     pulse.series.erase(Retry::kProgram);
@@ -66,11 +66,11 @@ void set_refused_file(std::optional<std::string> path) {
   change_pulse([&](Pulse& pulse) { pulse.facts.refused_file = std::move(path); });
 }
 
-void note_idle_timeout() {
+void on_idle_timeout() {
   change_pulse([](Pulse& pulse) { pulse.facts.idle_timeout = true; });
 }
 
-void note_error(std::string_view text) {
+void on_error(std::string_view text) {
   change_pulse([&](Pulse& pulse) {
     if (pulse.facts.error.empty()) pulse.facts.error = text;
   });

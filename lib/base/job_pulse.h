@@ -13,19 +13,19 @@ namespace spool::job_pulse {
 enum class Retry : std::uint8_t {
   kProgram,     ///< ended by progress, or by catching up
   kConnection,  ///< ended by progress, or by kStalledMs without a further failure
-  kRestart,     ///< ended only by note_restarts_over(), because an attempt's counts are provisional
+  kRestart,     ///< ended only by on_restarts_over(), because an attempt's counts are provisional
 };
 
 /// An attempt has failed for the reason `why`, and the next one follows in `pause_ms`.
-void note_retry(Retry kind, std::string_view why, std::int64_t pause_ms = 0);
-void note_restarts_over();
+void on_retry(Retry kind, std::string_view why, std::int64_t pause_ms = 0);
+void on_restarts_over();
 /// The job has done all the work that it knows of.
-void note_caught_up();
+void on_caught_up();
 /// With -f: the path of a file that was refused and still waits, or nullopt if there is none.
 void set_refused_file(std::optional<std::string> path);
 /// --timeout ends the job, because no input has come.
-void note_idle_timeout();
-void note_error(std::string_view text);
+void on_idle_timeout();
+void on_error(std::string_view text);
 
 struct Reading {
   bool has_caught_up = false;

@@ -74,7 +74,7 @@ CommitNote CommitNote::parse(std::string_view metadata) {
   if (std::int64_t ms = 0; number(metadata_value(metadata, kTimeWord), ms) && ms >= 0)
     out.time = TimestampMs(ms);
   out.expressions = metadata_value(metadata, kExpressionsWord);
-  out.told_unlisted = metadata_value(metadata, kToldWord) == kUnlisted;
+  out.warned_unlisted = metadata_value(metadata, kToldWord) == kUnlisted;
   return out;
 }
 
@@ -96,7 +96,7 @@ std::string CommitNote::text(std::string_view mark) const {
   if (!targets.empty()) words.push_back(fmt::format("{}{}", kTargetsWord, fmt::join(targets, ",")));
   if (dead_letter) words.push_back(fmt::format("{}{}", kDeadLetterWord, *dead_letter));
   if (!expressions.empty()) words.push_back(fmt::format("{}{}", kExpressionsWord, expressions));
-  if (told_unlisted) words.push_back(fmt::format("{}{}", kToldWord, kUnlisted));
+  if (warned_unlisted) words.push_back(fmt::format("{}{}", kToldWord, kUnlisted));
   if (time) words.push_back(fmt::format("{}{}", kTimeWord, time->value()));
   const std::string out = fmt::to_string(fmt::join(words, " "));
   return out.size() > kNoteBytesMax ? essential_metadata(out) : out;

@@ -45,7 +45,7 @@ struct CommitNote {
   std::optional<std::string> state = {};
   std::optional<TimestampMs> time = {};  ///< OffsetFetch does not return the time of a commit
   std::string expressions = {};  ///< the hash of those with which the stage has read records
-  bool told_unlisted = false;    ///< it has warned of a result for a topic that is no target
+  bool warned_unlisted = false;  ///< it has warned of a result for a topic that is no target
 
   [[nodiscard]] static CommitNote parse(std::string_view metadata);
   /// That of the topic's partition with the latest commit.

@@ -12,7 +12,7 @@ BadRecordPolicy::Action BadRecordPolicy::action(RecordFault fault) const {
     case RecordFault::kCommand:
       return unless_skipped;
     case RecordFault::kUntestable:
-      // A search goes on through a topic of mixed values, which keeps the record.
+      // A search must get through a topic of mixed values, and the topic still has the record.
       if (!reads_text && (!dead_letter || strict)) return Action::kSkip;
       break;
     case RecordFault::kMalformed:

@@ -1,6 +1,7 @@
 #pragma once
-/// What a command does with a bad record: it stops, skips the record, or stores a dead letter.
-/// The code that finds the record names its fault, and asks this one table.
+/// Decides what produce, consume and replay do with a bad record: stop, skip it, or store it in the
+/// --dead-letter topic. The code that finds such a record names its RecordFault, asks the policy,
+/// and carries out the action itself.
 
 #include <cstdint>
 #include <string_view>
@@ -10,40 +11,50 @@
 
 namespace spool {
 
+/// Why a record is bad.
 enum class RecordFault : std::uint8_t {
-  kMalformed,    ///< input text that is no record
-  kUndecodable,  ///< by --key-schema or --value-schema
-  kUntestable,   ///< --where has failed on it
-  kUnprintable,  ///< a printed --jq has failed on it, or --csv '*' needs an object
-  kTransform,    ///< a stored --jq has failed on it, or the taking of its key, time or encoding
-  kCommand,      ///< the user's command has failed on it, or cannot be given it
-  kRefused,      ///< by the target topic
+  kMalformed,    ///< The input text is not a valid record.
+  kUndecodable,  ///< --key-schema or --value-schema cannot decode it.
+  kUntestable,   ///< --where has failed on it.
+  kUnprintable,  ///< A --jq whose results are printed has failed, or --csv '*' needs an object.
+  /// A --jq whose results are stored has failed, or the record's key, time or encoding has.
+  kTransform,
+  kCommand,  ///< The user's command has failed on it, or cannot be given it.
+  kRefused,  ///< The target topic has refused it.
 };
 
 struct BadRecord {
   RecordFault fault;
   Error why;
-  RecordCounters::Cause tally =
-      RecordCounters::Cause::kBadInput;  ///< how consume and replay report its skip
+  /// Consume and replay report the record under this cause if they skip it.
+  RecordCounters::Cause skip_cause = RecordCounters::Cause::kBadInput;
 };
 
-/// The fields are the options that have a say.
+/// The options that concern bad records, and the decision that follows from them.
 struct BadRecordPolicy {
-  bool reads_text = false;  ///< produce, whose input may be the record's only copy
-  bool dead_letter = false;
-  bool on_bad_skip = false;
+  bool reads_text = false;   ///< The command is produce, whose input may be the record's only copy.
+  bool dead_letter = false;  ///< --dead-letter was given.
+  bool on_bad_skip = false;  ///< --on-bad skip was given.
   bool skip_undecodable = false;
   bool strict = false;
 
-  /// Under --strict, RecordCounters::skip() turns kSkip into a stop.
   enum class Action : std::uint8_t { kStop, kSkip, kDeadLetter };
+  /// Returns kSkip if the fault's option for skipping was given, otherwise kDeadLetter with
+  /// --dead-letter, and otherwise kStop. That option is --skip-undecodable for kUndecodable, none
+  /// for kCommand, and --on-bad skip for the other faults. There are two exceptions:
+  ///
+  /// - kUnprintable is always skipped.
+  /// - Consume and replay skip kUntestable, unless they have --dead-letter without --strict.
+  ///
+  /// Under --strict the result can still be kSkip, which RecordCounters::skip() turns into a stop.
   [[nodiscard]] Action action(RecordFault fault) const;
   [[nodiscard]] bool stops(RecordFault fault) const { return action(fault) == Action::kStop; }
   [[nodiscard]] bool skips(RecordFault fault) const { return action(fault) == Action::kSkip; }
-  [[nodiscard]] bool sets_aside(RecordFault fault) const {
+  [[nodiscard]] bool dead_letters(RecordFault fault) const {
     return action(fault) == Action::kDeadLetter;
   }
-  /// The hint with the option that skips such a record; empty if there is none, or no need for one.
+  /// Returns a hint that names the option which skips such a record. It is empty if the fault does
+  /// not stop the command, or if the command has no such option.
   [[nodiscard]] std::string_view skip_hint(RecordFault fault) const;
 };
 

@@ -1,16 +1,15 @@
 #pragma once
-/// When a command commits work that nothing waits for: offsets, a transaction or a checkpoint.
+/// Decides when produce, consume or replay makes a timed commit of its offsets, transaction or
+/// checkpoint. A commit that further work waits for is not timed: the caller makes it at once.
 ///
 /// Each commit costs syncs or round trips, and some brokers throttle frequent ones, so a timed
-/// commit keeps an interval from the commit before. After a pause that interval is over, and a
+/// commit keeps an interval from the previous commit. After a pause that interval is over, and a
 /// command that has caught up commits at once. One with a backlog first works for an interval.
 ///
-/// In a pipeline those waits would add up. So a stage that reads committed results keeps the
-/// interval only on average, by a token bucket, and commits in step with the stage before it. The
-/// first stage has no bucket: it is slower by the duration of its commits, which refills the
-/// others.
-///
-/// A commit that further work waits for is not timed. The caller makes it without asking.
+/// In a pipeline, where each command (a stage) reads the topic that another writes, those waits
+/// would add up. So a stage that reads committed results keeps the interval only on average, by a
+/// token bucket, and commits in step with the stage before it. The first stage has no bucket. It is
+/// slower by the duration of its commits, which refills the buckets of the others.
 
 #include <algorithm>
 #include <cstdint>
@@ -18,32 +17,35 @@
 
 namespace spool {
 
-/// It has no clock: the caller gives the time, in milliseconds.
+/// The caller reports its work and its commits, and asks wait_ms() when the next commit is due.
+/// The class has no clock: each `now` is the caller's time in milliseconds. It is not thread-safe.
 class CommitPolicy {
  public:
   static constexpr std::int64_t kIntervalMs = 250;
-  /// With -f, where the next stage waits for each commit. Exactly-once Kafka Streams has the same.
+  /// The interval with -f, where the next stage waits for each commit. Exactly-once Kafka Streams
+  /// uses the same.
   static constexpr std::int64_t kFollowingMs = 100;
-  /// The partitions of one transaction become readable within about this time.
+  /// The markers of one transaction reach all of its partitions within about this time.
   static constexpr std::int64_t kMarkersMs = 15;
 
-  /// Where the latest record is from.
+  /// Describes where the latest record came from.
   struct Input {
     bool is_topic = false;
-    bool transactional = false;
-    bool partitioned = false;  ///< several partitions are being read
+    bool transactional = false;  ///< A transaction wrote the record.
+    bool partitioned = false;    ///< Several partitions are being read.
   };
 
-  /// `linger_ms` replaces the default interval.
+  /// `linger_ms` replaces kIntervalMs as the interval.
   explicit CommitPolicy(std::optional<std::int64_t> linger_ms = {})
       : interval_ms_(std::min(linger_ms.value_or(kIntervalMs), kIntervalMaxMs)),
         backlog_ms_(interval_ms_) {}
-  /// For the results of a stage or a program.
+  /// Returns the policy for the results of a stage or a program. `follows` stands for -f.
   [[nodiscard]] static CommitPolicy for_results(bool follows,
                                                 std::optional<std::int64_t> linger_ms) {
     return CommitPolicy(linger_ms.value_or(follows ? kFollowingMs : kIntervalMs));
   }
-  /// For produce and replay. Unless they follow, no consumer expects their records promptly.
+  /// Returns the policy for the checkpoints of produce and replay. Without -f their interval is
+  /// longer, because no consumer expects their records promptly.
   [[nodiscard]] static CommitPolicy for_checkpoints(bool follows,
                                                     std::optional<std::int64_t> linger_ms) {
     return CommitPolicy(linger_ms.value_or(follows ? kFollowingMs : 2 * kIntervalMs));
@@ -51,39 +53,44 @@ class CommitPolicy {
 
   [[nodiscard]] std::int64_t interval_ms() const { return interval_ms_; }
 
-  void note_input(Input input) { input_ = input; }
-  /// There is work to commit, or it is under way.
-  void note_work(std::int64_t now) { work_ms_ = work_ms_.value_or(now); }
-  /// A commit of such work has ended, whether it was timed or not.
-  void note_commit(std::int64_t now, std::int64_t took_ms = 0) {
+  void on_input(Input input) { input_ = input; }
+  /// Reports uncommitted work, finished or not. Only the first call after a commit has an effect.
+  void on_work(std::int64_t now) { work_ms_ = work_ms_.value_or(now); }
+  /// Reports that a commit of such work has ended, whether it was timed or not.
+  void on_commit(std::int64_t now, std::int64_t took_ms = 0) {
     const std::int64_t credit_ms = reads_commits(now) ? credit_max_ms() : 0;
     earliest_ms_ = std::clamp(earliest_ms_, now - credit_ms, now) + interval_ms_;
     backlog_ms_ = std::max(interval_ms_, std::min(kWorkPerCommit * (took_ms + 1), kIntervalMs));
     committed_ms_ = now;
     work_ms_.reset();
   }
-  /// Until a timed commit is due; 0 if it is. `caught_up`: no more work is waiting to join it.
+  /// Returns the time until a timed commit is due, or 0 if it is due now. `caught_up` says that no
+  /// more work is waiting to join the commit.
   [[nodiscard]] std::int64_t wait_ms(std::int64_t now, bool caught_up) const {
     const std::int64_t began = work_ms_.value_or(now);
     return std::max({now, earliest_ms_, began + (caught_up ? markers_ms(now) : backlog_ms_)}) - now;
   }
 
  private:
-  /// Keeps sums from overflowing, also in nanoseconds.
+  /// This limit keeps sums from overflowing, even in nanoseconds.
   static constexpr std::int64_t kIntervalMaxMs = std::int64_t{1} << 40;
-  /// Under a short interval, a backlog is worked on for so many times the duration of a commit.
+  /// With a short interval, a backlog is worked on for this many times the duration of a commit.
   static constexpr std::int64_t kWorkPerCommit = 8;
 
+  /// Returns the size of the token bucket: how much unused waiting time a stage may save up.
   [[nodiscard]] std::int64_t credit_max_ms() const { return std::min(interval_ms_, kIntervalMs); }
+  /// Returns whether at least `ms` went by between the last commit and the next work.
   [[nodiscard]] bool was_idle_for(std::int64_t ms, std::int64_t now) const {
     return work_ms_.value_or(now) >= committed_ms_ + ms;
   }
-  /// Checkpoints in a directory are no transactions, and librdkafka does not show which records are
-  /// in one. Such commits are recognized by the silence between them.
+  /// Returns whether the input seems to be the commits of an earlier stage. Checkpoints in a
+  /// directory are not transactions, and librdkafka does not show which records are in one, so such
+  /// commits are recognized by the silence between them.
   [[nodiscard]] bool reads_commits(std::int64_t now) const {
     return input_.transactional || (input_.is_topic && was_idle_for(interval_ms_ / 2, now));
   }
-  /// In a flow, two commits for one of the stage before would empty the bucket.
+  /// Returns how long to wait for the other partitions of the earlier stage's commit. In a steady
+  /// flow, making two commits for one of that stage would empty the bucket.
   [[nodiscard]] std::int64_t markers_ms(std::int64_t now) const {
     const bool waits =
         input_.partitioned && reads_commits(now) && !was_idle_for(2 * interval_ms_, now);
@@ -91,11 +98,11 @@ class CommitPolicy {
   }
 
   std::int64_t interval_ms_;
-  std::int64_t backlog_ms_;
+  std::int64_t backlog_ms_;  ///< A backlog is worked on for this long before it is committed.
   Input input_;
-  std::int64_t earliest_ms_ = INT64_MIN;
-  std::int64_t committed_ms_ = INT64_MIN;
-  std::optional<std::int64_t> work_ms_;  ///< when the oldest uncommitted work began
+  std::int64_t earliest_ms_ = INT64_MIN;   ///< No timed commit is due before this time.
+  std::int64_t committed_ms_ = INT64_MIN;  ///< The time at which the last commit ended.
+  std::optional<std::int64_t> work_ms_;    ///< The time at which the oldest uncommitted work began.
 };
 
 }  // namespace spool

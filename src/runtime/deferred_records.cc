@@ -5,7 +5,7 @@
 namespace spool {
 namespace {
 
-/// Reading a larger delivery costs about as much as a restart.
+/// Reading a larger file costs about as much as the restart that deferring would save.
 constexpr std::size_t kDeferredBytesMax = std::size_t{16} << 20;
 
 }  // namespace

@@ -1,6 +1,7 @@
 #pragma once
-/// Keeps the records of a small delivery from the producer until the delivery is known to be good.
-/// Once the producer has one of them, a rollback takes a restart of the command.
+/// Holds back the records of a small file that `produce --resume --transaction` loads atomically,
+/// until the file is known to be good. A bad file is then rolled back by dropping them. Once the
+/// producer has one of its records, a rollback needs a restart of the load.
 
 #include <deque>
 #include <functional>
@@ -11,28 +12,34 @@
 
 namespace spool {
 
+/// Call begin() at the start of a file, add() for each record while is_active(), and release() or
+/// drop() at its end. The class is for one thread.
 class DeferredRecords {
  public:
+  /// Gives a record to the producer, and returns false if that has failed.
   using Send = std::function<bool(const ProducerRecord&)>;
 
   void begin() { is_active_ = true; }
-  /// Whether it has all records since begin(). Otherwise the caller sends its records itself.
+  /// Returns whether it holds all records since begin(). If not, the caller sends records itself.
   [[nodiscard]] bool is_active() const { return is_active_; }
-  /// Copies the record, and calls release() if it then has too many. False if sending has failed.
+  /// Keeps a copy of the record. If the copies would exceed 16 MiB, it calls release() and sends
+  /// this record too. Returns false if sending has failed.
   [[nodiscard]] bool add(const ProducerRecord& record, Send send);
-  // Both end the deferring.
+  /// Sends the records in order, and ends the deferring. If one fails, it drops the rest and
+  /// returns false.
   [[nodiscard]] bool release();
+  /// Discards the records, and ends the deferring.
   void drop();
 
  private:
   struct Entry {
-    ProducerRecord record;  ///< borrows from the next two
+    ProducerRecord record;  ///< Its views point into `bytes` and `headers`.
     std::string bytes;
     std::vector<HeaderView> headers;
     Send send;
   };
   std::deque<Entry> entries_;
-  std::size_t bytes_ = 0;
+  std::size_t bytes_ = 0;  ///< The approximate memory that `entries_` uses.
   bool is_active_ = false;
 };
 

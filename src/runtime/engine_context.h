@@ -1,6 +1,7 @@
 #pragma once
 /// What the engine gets from the command that runs it: the options that all commands share, a
-/// reporter, and the account.
+/// reporter for messages, and the record counters. The code in cmd fills it in from the command
+/// line, and the engine only reads its fields.
 
 #include <cstdint>
 #include <functional>
@@ -23,22 +24,25 @@ class Process;
 
 struct EngineContext {
   explicit EngineContext(Reporter to)
-      : reporter(std::move(to)), account(std::make_shared<RecordCounters>(reporter)) {}
+      : reporter(std::move(to)), counters(std::make_shared<RecordCounters>(reporter)) {}
 
   Reporter reporter;
-  std::string dir;
+  std::string dir;  ///< The log directory. It is empty if the command works on a cluster.
   bool verbose = false;
-  std::optional<std::int64_t> timeout_ms;
-  std::shared_ptr<RecordCounters> account;  ///< copies share it
-  std::shared_ptr<DryRun> dry_run = {};     ///< with --dry-run
-  /// Says where a topic was created as a side effect, if that may surprise the user.
+  std::optional<std::int64_t> timeout_ms;    ///< The value of --timeout.
+  std::shared_ptr<RecordCounters> counters;  ///< Copies of the context share the same counters.
+  std::shared_ptr<DryRun> dry_run = {};      ///< It is null without --dry-run.
+  /// If set, this is called for a topic that was created as a side effect, so that the command can
+  /// say where it is if that may surprise the user.
   std::function<void(const std::string& topic)> on_created = {};
-  // A simulator's, instead of the real ones: for log directories and state files, and for clusters.
-  Fs* fs = nullptr;
-  client::Transport* transport = nullptr;
-  std::function<std::unique_ptr<Process>()> make_process = {};  ///< and for --exec
-  std::optional<std::string> scratch_dir = {};  ///< a real one, for what the program reads
-  std::size_t part_bytes = SIZE_MAX;  ///< so that small output of --pipe is stored in parts too
+
+  // Only the simulators in the tests set the remaining fields.
+  Fs* fs = nullptr;  ///< Replaces the real file system for log directories and resume files.
+  client::Transport* transport = nullptr;  ///< Replaces the real network for clusters.
+  std::function<std::unique_ptr<Process>()> make_process = {};  ///< Replaces processes of --exec.
+  std::optional<std::string> scratch_dir = {};  ///< A real folder for files that the program reads.
+  /// A small limit makes even a small output of --pipe be stored in several checkpoints.
+  std::size_t part_bytes = SIZE_MAX;
 };
 
 }  // namespace spool

@@ -45,7 +45,7 @@ struct GuardedJob {
   UniqueFd input;
 };
 
-/// Returns the jobs that are running when spool ends.
+/// Reads spool's messages until the socket closes. Returns the jobs that are still running then.
 std::map<std::string, GuardedJob> follow_jobs() {
   std::map<std::string, GuardedJob> jobs;
   for (std::string text(128, '\0');;) {
@@ -69,7 +69,7 @@ std::map<std::string, GuardedJob> follow_jobs() {
   }
 }
 
-/// The parent of each living process of our session.
+/// Returns the parent of each living process of our session, by pid.
 std::map<int, int> session_processes() {
   std::map<int, int> parents;
   for (const DirEntry& entry : posix_fs().list("/proc").value_or(std::vector<DirEntry>())) {
@@ -89,19 +89,19 @@ std::map<int, int> session_processes() {
 
 bool JobProcesses::signal(int number) {
   const std::map<int, int> parents = session_processes();
-  const std::string mark = fmt::format("{}={}", kJobVariable, id) + '\0';
+  const std::string variable = fmt::format("{}={}", kJobVariable, id) + '\0';
   std::erase_if(pids, [&](int pid) {
     return parents.empty() ? ::kill(pid, 0) != 0 : !parents.contains(pid);
   });
   if (shell > 0) pids.insert(shell);
   for (const auto& [pid, parent] : parents)
-    if (read_file(posix_fs(), fmt::format("/proc/{}/environ", pid)).value_or("").find(mark) !=
+    if (read_file(posix_fs(), fmt::format("/proc/{}/environ", pid)).value_or("").find(variable) !=
         std::string::npos)
       pids.insert(pid);
   for (std::size_t known = 0; std::exchange(known, pids.size()) != pids.size();)
     for (const auto& [pid, parent] : parents)
       if (pids.contains(parent)) pids.insert(pid);
-  // One that belongs to another user can be neither ended nor waited for.
+  // A process that belongs to another user can be neither ended nor waited for.
   std::erase_if(pids, [&](int pid) { return ::kill(pid, number) != 0; });
   return !pids.empty();
 }
@@ -120,7 +120,7 @@ Result<void> JobGuard::start() {
   std::array<int, 2> ends{};
   if (::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0)
     return fail(system_error(errno, "cannot create a socket pair"));
-  // In a group of its own, so that it survives a signal to ours.
+  // The guard gets its own process group, so that it survives a signal to spool's.
   const auto pid = spawn({"/proc/self/exe", kJobGuardWord}, {{ends[0], ends[0], ends[0]}, true});
   ::close(ends[0]);
   fd_ = ends[1];

@@ -1,5 +1,7 @@
 #pragma once
-/// Finds all processes of a job, and kills those of running jobs when spool dies.
+/// Finds and signals all processes of a job, and kills those of running jobs when spool dies. Here
+/// a job is one run of the user's command, as with --exec or --pipe. The code that starts such
+/// commands (engine/programs/command.h) uses these classes.
 ///
 /// A job stays in spool's process group, so that it can prompt on the terminal. Its processes are
 /// therefore found in /proc: those with the job's SPOOL_JOB in their environment, and their
@@ -14,44 +16,56 @@ namespace spool {
 
 inline constexpr std::string_view kJobVariable = "SPOOL_JOB";
 
+/// The processes of one job.
 struct JobProcesses {
-  std::string id;      ///< the value of SPOOL_JOB
-  std::set<int> pids;  ///< as last seen
-  int shell = 0;       ///< until it is reaped; no daemon, even if it leaves the session
+  std::string id;      ///< The job's value of SPOOL_JOB.
+  std::set<int> pids;  ///< The processes that the last signal() found.
+  /// The process that spool started, or 0 once it is reaped. It belongs to the job even if it
+  /// leaves the session.
+  int shell = 0;
 
-  /// Updates `pids` and sends them the signal, which may be 0. False if there are none.
+  /// Updates `pids` and sends each the signal, which may be 0. Returns false if there are none.
+  /// Processes that spool may not signal are left out.
   bool signal(int number);
-  /// Stops them all, so that none sees the end of another, or starts a process that would be
-  /// missed.
+  /// Sends SIGSTOP until no new process appears. Call it before killing them, so that none sees the
+  /// end of another, or starts a process that would be missed.
   void freeze();
 };
 
-/// A process that outlives spool by a moment. Not thread-safe.
+/// The handle of the guard, a helper process that outlives spool by a moment. When its socket to
+/// spool closes, even by SIGKILL, the guard kills the jobs that it still watches, and exits.
+///
+/// Call start() first. The class is not thread-safe.
 class JobGuard {
  public:
   JobGuard() = default;
+  /// Closes the socket, and waits for the guard to exit.
   ~JobGuard();
   JobGuard(const JobGuard&) = delete;
   JobGuard& operator=(const JobGuard&) = delete;
 
   [[nodiscard]] Result<void> start();
-  /// Before the job starts with a pid of 0, and again afterwards. The guard keeps a copy of
-  /// `input`, the write end of the job's pipe, so that spool's death is no end of input.
+  /// Registers a job. Call it with a `pid` of 0 before the job starts, and with its pid afterwards.
+  /// The guard keeps a copy of `input`, the write end of the job's standard input, so that the job
+  /// cannot mistake spool's death for the end of its input.
   void watch(const std::string& id, int pid, int input = -1) const;
+  /// Makes the guard close that copy, so that the job can see the end of its input.
   void close_input(const std::string& id) const { watch(id, kInputClosed); }
+  /// Says that the job has ended, so that the guard leaves its remaining processes alone.
   void forget(const std::string& id) const { watch(id, kEnded); }
 
-  // In place of a pid.
+  // A message to the guard may have these in place of a pid.
   static constexpr int kEnded = -1;
   static constexpr int kInputClosed = -2;
 
  private:
-  int fd_ = -1;
-  int pid_ = -1;
+  int fd_ = -1;   ///< The socket to the guard.
+  int pid_ = -1;  ///< The guard's pid.
 };
 
-/// An idle process beside the jobs. If a signal for spool has ended it too, the signal went to the
-/// whole process group or service, as from a terminal or systemd, and so to the jobs.
+/// Detects whether the jobs have received the same signal as spool. The canary is an idle process
+/// in spool's process group. If a signal has ended it too, that signal went to the whole process
+/// group or service, as from a terminal or systemd, and so to the jobs.
 class SignalCanary {
  public:
   SignalCanary() = default;
@@ -60,16 +74,17 @@ class SignalCanary {
   SignalCanary& operator=(const SignalCanary&) = delete;
 
   [[nodiscard]] Result<void> start();
-  /// Ends it, so the first answer stands.
+  /// Returns whether a signal has ended the canary. The first call ends it in any case, so later
+  /// calls repeat the first answer.
   [[nodiscard]] bool was_signalled();
 
  private:
-  int fd_ = -1;
+  int fd_ = -1;  ///< The pipe that the canary reads. Closing it makes the canary exit.
   int pid_ = -1;
   bool signalled_ = false;
 };
 
-/// The guard process, which is spool with the argument kJobGuardWord.
+/// Runs the guard process, which is spool with the single argument kJobGuardWord.
 [[noreturn]] void run_job_guard();
 inline constexpr const char* kJobGuardWord = "__job-guard";
 

@@ -6,42 +6,42 @@
 namespace spool {
 namespace {
 
-using DoubtRank = KeepReasonRow::Rank;
+using KeepRank = KeepReasonRow::Rank;
 
-constexpr auto kDoubtRows = std::to_array<KeepReasonRow>({
-    {KeepReason::kNone, DoubtRank::kNone, Level::kWarning, ""},
-    {KeepReason::kHeaderOnly, DoubtRank::kUntilRow, Level::kRoutine,
+constexpr auto kKeepReasonRows = std::to_array<KeepReasonRow>({
+    {KeepReason::kNone, KeepRank::kNone, Level::kWarning, ""},
+    {KeepReason::kHeaderOnly, KeepRank::kUntilRow, Level::kRoutine,
      "its text was skipped as a header, and no row was stored"},
-    {KeepReason::kSkippedRecord, DoubtRank::kUntilMoved, Level::kEvent, "a bad record was skipped"},
-    {KeepReason::kPartialDeadLetter, DoubtRank::kForGood, Level::kWarning,
+    {KeepReason::kSkippedRecord, KeepRank::kUntilMoved, Level::kEvent, "a bad record was skipped"},
+    {KeepReason::kPartialDeadLetter, KeepRank::kPermanent, Level::kWarning,
      "a dead letter does not have all of a bad record, or a JSON array has no end"},
-    {KeepReason::kGuessedForm, DoubtRank::kUntilConfirmed, Level::kWarning,
+    {KeepReason::kGuessedForm, KeepRank::kUntilConfirmed, Level::kWarning,
      "of a warning about its header or its quotes"},
-    {KeepReason::kDroppedField, DoubtRank::kForGood, Level::kWarning,
+    {KeepReason::kDroppedField, KeepRank::kPermanent, Level::kWarning,
      "-J has left out a field of it"},
-    {KeepReason::kEncoding, DoubtRank::kForGood, Level::kWarning,
+    {KeepReason::kEncoding, KeepRank::kPermanent, Level::kWarning,
      "of a warning about its encoding"},
-    {KeepReason::kExpired, DoubtRank::kUntilRetained, Level::kWarning,
+    {KeepReason::kExpired, KeepRank::kUntilRetained, Level::kWarning,
      "a record of it is older than the topic's retention"},
-    {KeepReason::kUnreadByProgram, DoubtRank::kForGood, Level::kWarning,
+    {KeepReason::kUnreadByProgram, KeepRank::kPermanent, Level::kWarning,
      "the program did not read all of it"},
-    {KeepReason::kSkippedDoubtful, DoubtRank::kForGood, Level::kWarning,
+    {KeepReason::kSkippedDoubtful, KeepRank::kPermanent, Level::kWarning,
      "--skip-doubtful may have left out records of it"},
-    {KeepReason::kSplitRecord, DoubtRank::kForGood, Level::kWarning,
+    {KeepReason::kSplitRecord, KeepRank::kPermanent, Level::kWarning,
      "a record of it was stored in two parts"},
-    {KeepReason::kOlderRelease, DoubtRank::kForGood, Level::kWarning,
+    {KeepReason::kOlderRelease, KeepRank::kPermanent, Level::kWarning,
      "an older release of spool loaded it, and kept no proof that all of it is stored"},
-    {KeepReason::kVanishedFailure, DoubtRank::kForGood, Level::kWarning,
+    {KeepReason::kVanishedFailure, KeepRank::kPermanent, Level::kWarning,
      "a stage or a batch of the command failed on it, and no record was set aside"},
-    {KeepReason::kMistypedFilter, DoubtRank::kUntilMoved, Level::kWarning,
+    {KeepReason::kMistypedFilter, KeepRank::kUntilMoved, Level::kWarning,
      "--where or --jq looked mistyped when it was loaded: a field or variable was missing, "
      "capture() did not match, or text was compared with a number"},
-    {KeepReason::kOversized, DoubtRank::kUntilRoom, Level::kWarning,
+    {KeepReason::kOversized, KeepRank::kUntilItFits, Level::kWarning,
      "its load exceeded the topic's retention.bytes, so its records may be deleted"},
-    {KeepReason::kSeveral, DoubtRank::kForGood, Level::kWarning,
+    {KeepReason::kSeveral, KeepRank::kPermanent, Level::kWarning,
      "a record of it was skipped or filtered in doubt, and there was a warning about its header, "
      "its quotes or the topic's retention"},
-    {KeepReason::kNoData, DoubtRank::kUntilMoved, Level::kWarning,
+    {KeepReason::kNoData, KeepRank::kUntilMoved, Level::kWarning,
      "it gave no data when it was loaded, and none of its records had a field or a pattern that "
      "--where or --jq needed"},
 });
@@ -49,21 +49,21 @@ constexpr auto kDoubtRows = std::to_array<KeepReasonRow>({
 static_assert(
     [] {
       for (std::size_t i = 0; i <= static_cast<std::size_t>(KeepReason::kLast); ++i)
-        if (kDoubtRows.at(i).doubt != static_cast<KeepReason>(i)) return false;
+        if (kKeepReasonRows.at(i).keep_reason != static_cast<KeepReason>(i)) return false;
       return true;
     }(),
     "each Doubt needs its row, in order");
 
 }  // namespace
 
-const KeepReasonRow& row_of(KeepReason doubt) {
-  return kDoubtRows.at(static_cast<std::size_t>(doubt));
+const KeepReasonRow& row_of(KeepReason keep_reason) {
+  return kKeepReasonRows.at(static_cast<std::size_t>(keep_reason));
 }
 
-KeepReason harder(KeepReason first, KeepReason second) {
+KeepReason stricter(KeepReason first, KeepReason second) {
   const auto [low, high] = std::minmax(row_of(first).rank, row_of(second).rank);
   // Otherwise --after move would overlook the lower one.
-  if (high == DoubtRank::kUntilMoved && low > DoubtRank::kUntilRow && low < high)
+  if (high == KeepRank::kUntilMoved && low > KeepRank::kUntilRow && low < high)
     return KeepReason::kSeveral;
   return row_of(first).rank == high ? first : second;
 }

@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::string_view kTimeField = "time=";
 constexpr std::string_view kZoneField = "zone=";
-/// Logs with dated names never end, so those that have been idle longest are forgotten.
+/// Dated file names make ever new logs, so those with the oldest times are forgotten.
 constexpr std::size_t kLogsMax = 1000;
 
 constexpr auto kByTime = [](const auto& a, const auto& b) { return a.second < b.second; };

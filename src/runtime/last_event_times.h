@@ -1,6 +1,9 @@
 #pragma once
-/// The last event time of each log, which its lines without a time inherit. A checkpoint has them
-/// as words `time=LOG,MS` in the note of the options, where older releases ignore them.
+/// Remembers the last event time of each log file from which produce takes its records' timestamps.
+/// A line without a time of its own, as in a stack trace, inherits that time, even in a later run.
+///
+/// With --resume, a checkpoint has the times as words `time=LOG,MS` in its `options` note, where
+/// older releases ignore them.
 
 #include <cstdint>
 #include <map>
@@ -12,32 +15,36 @@
 
 namespace spool {
 
-/// The value of TZ with which a job reads times. Saved as `zone=READ,TZ`.
+/// The time zone in which a job reads local times. It is saved as the word `zone=READ,TZ`.
 struct JobZone {
-  std::optional<std::string> name;
-  bool has_read_local = false;
+  std::optional<std::string> name;  ///< The latest value of TZ, if any run has had that variable.
+  bool has_read_local = false;      ///< The job has read a time that names no zone.
 };
 
+/// Holds the times of at most 1,000 logs. A further log displaces the one with the oldest time.
+/// The class is not thread-safe.
 class LastEventTimes {
  public:
   JobZone zone;
 
-  /// The key of the log with this name, which a file shares with its rotations.
+  /// Returns the key of the log with this name, which is a checksum. A file and its rotations are
+  /// one log, and share the key.
   [[nodiscard]] static std::uint32_t key_of(std::string_view log);
 
+  /// Replaces the time of the log with this key, even by an earlier time.
   void set(std::uint32_t log, TimestampMs time);
   [[nodiscard]] std::optional<TimestampMs> of(std::uint32_t log) const;
-  /// Of all logs.
+  /// Returns the greatest time of all logs.
   [[nodiscard]] std::optional<TimestampMs> latest();
 
-  /// Each has a blank before it.
+  /// Returns the times and the zone as words for the note, each with a blank before it.
   [[nodiscard]] std::string words() const;
-  /// Ignores other words.
+  /// Restores what one of those words says. It ignores any other word.
   void parse_word(std::string_view word);
 
  private:
   std::map<std::uint32_t, TimestampMs> times_;
-  std::optional<TimestampMs> latest_;  ///< unless a time has changed since it was computed
+  std::optional<TimestampMs> latest_;  ///< Caches the result of latest() until the next set().
 };
 
 }  // namespace spool

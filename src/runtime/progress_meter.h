@@ -1,5 +1,6 @@
 #pragma once
-/// Where a long job says how far it is. This base class shows nothing.
+/// The interface through which a long produce or replay reports how far it is. The code in cmd
+/// implements it as a progress line on the terminal. This base class shows nothing.
 
 #include <cstdint>
 #include <optional>
@@ -10,17 +11,18 @@ class ProgressMeter {
  public:
   virtual ~ProgressMeter() = default;
 
-  /// What is done of how much there is to do, in any unit.
+  /// Says how much of the work is done. `done` and `total` may have any unit, but the same one.
   struct Part {
     std::int64_t done = 0;
-    std::int64_t total = 0;                    ///< 0: not known
-    std::optional<std::int64_t> backlog = {};  ///< for work without an end
-    std::optional<std::int64_t> matched = {};  ///< by filters, of the records
+    std::int64_t total = 0;                    ///< It is 0 if the total is not known.
+    std::optional<std::int64_t> backlog = {};  ///< The work that is waiting, if there is no end.
+    std::optional<std::int64_t> matched = {};  ///< The number of records that filters have matched.
   };
-  /// Cheap when nothing is shown.
+  /// Reports the bytes and records so far. The call is cheap when nothing is shown.
   virtual void update(std::int64_t /*bytes*/, std::int64_t /*records*/, const Part& /*part*/) {}
+  /// Returns whether updates are shown, so that a caller can avoid computing them.
   [[nodiscard]] virtual bool enabled() const { return false; }
-  /// Takes the line away.
+  /// Erases the progress line.
   virtual void clear() {}
 };
 

@@ -21,7 +21,7 @@ namespace {
 constexpr std::int64_t kFirstTallyMs = 5000;
 constexpr std::int64_t kLongestTallyMs = 300'000;
 
-/// By RecordCounters::Cause. There are at least two of a kind.
+/// RecordCounters::Cause indexes these. A tally has at least two records, so all are plural.
 constexpr auto kTallyTexts = std::to_array<std::string_view>({
     "skipped {} values that are not JSON",
     "skipped {} values on which --where or --jq failed",
@@ -33,8 +33,9 @@ constexpr auto kTallyTexts = std::to_array<std::string_view>({
     "{} records were deleted before they were read",
 });
 
-std::mutex running_account_mutex;
-std::shared_ptr<RecordCounters> running_account;
+/// The active counters are those between begin() and end().
+std::mutex active_counters_mutex;
+std::shared_ptr<RecordCounters> active_counters;
 
 sigset_t summary_signal() {
   sigset_t set;
@@ -43,7 +44,7 @@ sigset_t summary_signal() {
   return set;
 }
 
-/// A skip is an event only if an option has requested it.
+/// A skip is an event if an option has requested it, and otherwise a warning.
 Level level_of(RecordCounters::Cause cause) {
   const bool requested = cause == RecordCounters::Cause::kUndecodable ||
                          cause == RecordCounters::Cause::kBadInput ||
@@ -51,10 +52,11 @@ Level level_of(RecordCounters::Cause cause) {
   return requested ? Level::kEvent : Level::kWarning;
 }
 
-Unexpected strictly(Error error, Hints way_past = {}) {
+/// Returns the error with which --strict stops the command.
+Unexpected strict_stop(Error error, Hints remedy = {}) {
   error.context += "; stopping here (--strict)";
-  if (way_past.empty()) way_past = {"to accept the loss, run the command once without --strict"};
-  error.hints.insert(error.hints.end(), way_past.begin(), way_past.end());
+  if (remedy.empty()) remedy = {"to accept the loss, run the command once without --strict"};
+  error.hints.insert(error.hints.end(), remedy.begin(), remedy.end());
   return fail(std::move(error));
 }
 
@@ -62,8 +64,8 @@ Unexpected strictly(Error error, Hints way_past = {}) {
 
 void RecordCounters::begin(Options options) {
   options_ = std::move(options);
-  if (const std::lock_guard guard(running_account_mutex); !time_is_simulated())
-    running_account = shared_from_this();
+  if (const std::lock_guard guard(active_counters_mutex); !time_is_simulated())
+    active_counters = shared_from_this();
   answers_signal_ = options_.print_summary || options_.has_program;
   if (!answers_signal_) return;
   const sigset_t set = summary_signal();
@@ -72,24 +74,24 @@ void RecordCounters::begin(Options options) {
 }
 
 void RecordCounters::end() {
-  const std::lock_guard guard(running_account_mutex);
-  const std::shared_ptr<RecordCounters> account = std::exchange(running_account, nullptr);
-  if (!account) return;
-  account->stop_thread();
-  account->report_tallies(true);
-  if (account->options_.print_summary) account->print_summary();
+  const std::lock_guard guard(active_counters_mutex);
+  const std::shared_ptr<RecordCounters> counters = std::exchange(active_counters, nullptr);
+  if (!counters) return;
+  counters->stop_thread();
+  counters->report_tallies(true);
+  if (counters->options_.print_summary) counters->print_summary();
 }
 
-void RecordCounters::note_first_record() {
-  has_read_ = true;
+void RecordCounters::on_first_record() {
+  reported_first_record_ = true;
   reporter_.note(JobFact::kHasReadRecords);
 }
 
 Result<void> RecordCounters::skip(Cause cause, Error why) {
   if (options_.strict)
-    return strictly(std::move(why), {"to skip such records, run the command without --strict"});
+    return strict_stop(std::move(why), {"to skip such records, run the command without --strict"});
   skipped_.add(1);
-  note(cause, 1, why.summary() + "; skipped", why.hints, false);
+  report_or_tally(cause, 1, why.summary() + "; skipped", why.hints, false);
   return {};
 }
 
@@ -102,41 +104,41 @@ Result<void> RecordCounters::lose(const std::string& partition, Offset from, Off
   if (continues) from = end;
   if (from >= to) return {};
   if (options_.strict)
-    return strictly({Errc::kOutOfRange, 0,
-                     fmt::format("{}: offsets {} to {} were deleted before they were read",
-                                 partition, from.value(), to.value() - 1)});
+    return strict_stop({Errc::kOutOfRange, 0,
+                        fmt::format("{}: offsets {} to {} were deleted before they were read",
+                                    partition, from.value(), to.value() - 1)});
   if (!continues) begin = from;
   end = to;
   lost_.add(to - from);
-  if (!message.empty()) note(Cause::kLost, to - from, message, {}, first);
+  if (!message.empty()) report_or_tally(Cause::kLost, to - from, message, {}, first);
   return {};
 }
 
 Result<void> RecordCounters::lose_stored(const std::string& partition, Offset from, Offset to) {
-  const std::lock_guard guard(running_account_mutex);
-  if (!running_account) return {};
-  if (running_account->strict())
-    return strictly({Errc::kOutOfRange, 0,
-                     fmt::format("{}: the stored offsets {} to {} are damaged or missing",
-                                 partition, from.value(), to.value() - 1)});
+  const std::lock_guard guard(active_counters_mutex);
+  if (!active_counters) return {};
+  if (active_counters->strict())
+    return strict_stop({Errc::kOutOfRange, 0,
+                        fmt::format("{}: the stored offsets {} to {} are damaged or missing",
+                                    partition, from.value(), to.value() - 1)});
   // Each appender of the partition may find the same damage.
-  if (running_account->stored_losses_.emplace(partition, from).second)
-    running_account->stored_lost_.add(to - from);
+  if (active_counters->stored_losses_.emplace(partition, from).second)
+    active_counters->stored_lost_.add(to - from);
   return {};
 }
 
-Result<void> RecordCounters::skip_file(Diagnostic what, Hints way_past) {
+Result<void> RecordCounters::skip_file(Diagnostic what, Hints remedy) {
   if (options_.strict)
-    return strictly(
+    return strict_stop(
         {.code = Errc::kInvalid, .context = std::move(what.text), .hints = std::move(what.hints)},
-        std::move(way_past));
+        std::move(remedy));
   files_.add(1);
   reporter_.report(what);
   return {};
 }
 
-void RecordCounters::note(Cause cause, std::int64_t records, std::string message, Hints hints,
-                          bool at_once) {
+void RecordCounters::report_or_tally(Cause cause, std::int64_t records, std::string message,
+                                     Hints hints, bool at_once) {
   const std::lock_guard guard(mutex_);
   Tally& tally = tallies_.at(static_cast<std::size_t>(cause));
   at_once = at_once || options_.verbose || tally.count == 0;
@@ -154,7 +156,7 @@ void RecordCounters::report_tallies(bool ended) {
   for (std::size_t i = 0; i < tallies_.size(); ++i) {
     Tally& tally = tallies_[i];
     if (std::exchange(tally.reported, tally.count) == tally.count) continue;
-    // The command gives that total, without the letters that it has rolled back.
+    // The command prints that total itself, without the dead letters that it has rolled back.
     if (ended && static_cast<Cause>(i) == Cause::kDeadLetter) continue;
     const std::string text = fmt::format(fmt::runtime(kTallyTexts.at(i)), tally.count);
     reporter_.report({level_of(static_cast<Cause>(i)),
@@ -174,11 +176,11 @@ RecordCounters::Totals RecordCounters::totals() const {
   t.lost = lost_.get() + stored_lost_.get();
   t.files_skipped = files_.get();
   t.read = copied + t.processed + t.filtered + t.skipped + t.dead_lettered;
-  t.pending = taken_.get() - t.read;
+  t.pending = counted_read_.get() - t.read;
   return t;
 }
 
-void RecordCounters::check_settled() const {
+void RecordCounters::check_none_pending() const {
   CHECK(totals().pending == 0);
 }
 
@@ -197,7 +199,7 @@ void RecordCounters::print_summary() const {
 void RecordCounters::start_thread() {
   if (stop_fd_ >= 0 || time_is_simulated()) return;
   stop_fd_ = ::eventfd(0, EFD_CLOEXEC);
-  if (stop_fd_ < 0) return;  // the end reports everything
+  if (stop_fd_ < 0) return;  // end() still reports everything.
   const SignalsBlocked blocked;
   thread_ = std::thread([this] {
     const sigset_t set = summary_signal();

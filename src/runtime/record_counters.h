@@ -1,9 +1,11 @@
 #pragma once
-/// What became of each record that one produce, consume or replay has read.
+/// Counts what became of each record that one produce, consume or replay has read. The counts are
+/// the output of --summary and a part of the reports of --name. This class also reports skipped and
+/// lost records, and turns them into errors under --strict.
 ///
-/// Invariant: a record is taken once, and then either settled once or given back to be read again.
-/// It is settled when it is written, processed by a program, filtered, skipped or dead-lettered.
-/// Records that vanished before they could be taken are lost.
+/// Invariant: a record is counted once by count_read(), and is then pending. It is either completed
+/// once, or given back to be read again. It is completed when it is written, processed by a
+/// program, filtered, skipped or dead-lettered. Records that vanished unread are lost.
 
 #include <array>
 #include <atomic>
@@ -24,37 +26,43 @@
 
 namespace spool {
 
-/// One thread counts. Another prints the reports that fall due, and answers SIGUSR1.
+/// The engine reaches the counters through its EngineContext. The command calls begin() first and
+/// end() last, which makes them the active counters of the process in between.
+///
+/// One thread counts, and any thread may call totals(). A background thread answers SIGUSR1 and
+/// prints the tallies. A tally is the count of one Cause: the first such record gets a message of
+/// its own (with -v, each does), and the others are summed up at intervals of 5 to 300 seconds.
 class RecordCounters : public std::enable_shared_from_this<RecordCounters> {
  public:
+  /// Why a record was left out. The values index a table of texts.
   enum class Cause : std::uint8_t {
     kNotJson,
-    kWrongType,
-    kNoObject,
-    kUndecodable,
-    kKeyless,
+    kWrongType,    ///< --where or --jq has failed on the value.
+    kNoObject,     ///< --csv '*' needs a JSON object.
+    kUndecodable,  ///< The schema cannot decode it.
+    kKeyless,      ///< --last-per-key needs a key.
     kBadInput,
-    kDeadLetter,  ///< this and the next are not for skip()
-    kLost,
+    kDeadLetter,  ///< Only report_dead_letter() uses this.
+    kLost,        ///< Only lose() uses this.
   };
   struct Totals {
-    std::int64_t read = 0;     ///< all that are settled
-    std::int64_t written = 0;  ///< with a program: its results
-    std::int64_t processed = 0;
+    std::int64_t read = 0;       ///< The completed records. It does not include `pending`.
+    std::int64_t written = 0;    ///< The records written, or with a program its results.
+    std::int64_t processed = 0;  ///< The records that a program has completed, except `dropped`.
     std::int64_t filtered = 0;
     std::int64_t skipped = 0;
     std::int64_t dead_lettered = 0;
-    std::int64_t lost = 0;
-    std::int64_t pending = 0;  ///< taken, and not settled
+    std::int64_t lost = 0;  ///< The offsets that vanished from a source or a target.
+    std::int64_t pending = 0;
     std::int64_t files_skipped = 0;
-    std::int64_t dropped = 0;  ///< the part of `filtered` for which --jq has stored no result
+    std::int64_t dropped = 0;  ///< The part of `filtered` for which --jq has stored no result.
   };
 
   struct Options {
     bool strict = false;
     bool verbose = false;
     bool has_program = false;
-    /// With --summary: takes a line of JSON, with its line end.
+    /// Prints a line of JSON, which has its line end. It is empty without --summary.
     std::function<void(std::string_view)> print_summary;
   };
 
@@ -63,63 +71,72 @@ class RecordCounters : public std::enable_shared_from_this<RecordCounters> {
   RecordCounters(const RecordCounters&) = delete;
   RecordCounters& operator=(const RecordCounters&) = delete;
 
-  /// Call it before any thread is started.
+  /// Makes these the active counters. With --summary or a program, they answer SIGUSR1 from now on.
+  /// Call it before any thread is started, because all threads must block that signal.
   void begin(Options options);
-  /// Prints the last reports of the account that has begun, if any. Further calls do nothing.
+  /// Prints the last tallies and the summary of the active counters. Further calls do nothing.
   static void end();
   [[nodiscard]] bool strict() const { return options_.strict; }
-  /// With --exec: what else SIGUSR1 does, on the other thread.
+  /// Sets what SIGUSR1 prints before the summary, for --exec. It runs on the background thread.
   void set_status(std::function<void()> print) {
     const std::lock_guard guard(status_mutex_);
     print_status_ = std::move(print);
   }
 
-  void take(std::int64_t records = 1) {
-    if (!has_read_ && records > 0) [[unlikely]]
-      note_first_record();
-    taken_.add(records);
+  void count_read(std::int64_t records = 1) {
+    if (!reported_first_record_ && records > 0) [[unlikely]]
+      on_first_record();
+    counted_read_.add(records);
   }
-  void give_back(std::int64_t records) { taken_.add(-records); }
+  /// Undoes count_read() for pending records that will be read again.
+  void give_back(std::int64_t records) { counted_read_.add(-records); }
   void give_back_pending() { give_back(totals().pending); }
+  /// Completes records that were stored or printed without a program.
   void write(std::int64_t records = 1) { copied_.add(records); }
-  /// Corrects write() to what the target is known to have.
+  /// Corrects the count of written records, or of a program's results, to what the target has.
   void set_written(std::int64_t records) {
     Counter& written = options_.has_program ? results_ : copied_;
     written.add(records - written.get());
   }
+  /// Completes records for which a program has given so many `results`.
   void process(std::int64_t records, std::int64_t results) {
     processed_.add(records);
     results_.add(results);
   }
-  /// Makes processed records count as filtered.
+  /// Makes records that process() has counted count as filtered instead.
   void drop(std::int64_t records) { dropped_.add(records); }
   void filter(std::int64_t records = 1) { filtered_.add(records); }
   void dead_letter(std::int64_t records = 1) { dead_lettered_.add(records); }
-  /// As for skipped records, only the first gets a line of its own, unless the user wants details.
+  /// Reports a dead letter or adds it to its tally. Only dead_letter() completes the record.
   void report_dead_letter(Diagnostic what) {
-    note(Cause::kDeadLetter, 1, std::move(what.text), std::move(what.hints), false);
+    report_or_tally(Cause::kDeadLetter, 1, std::move(what.text), std::move(what.hints), false);
   }
 
-  // Under --strict these count nothing and return the error.
-  /// `why` names the record's place.
+  // Under --strict, the next four functions count nothing and return an error that ends the
+  // command.
+
+  /// Completes a record as skipped, and reports it. `why` must name the record's position.
   [[nodiscard]] Result<void> skip(Cause cause, Error why);
-  /// The offsets [from, to) of a partition are gone. An empty `message` was said by the caller.
+  /// Counts the offsets [from, to) of a source partition as lost, and reports `message` unless it
+  /// is empty. If `from` lies in the partition's previous gap, only the offsets beyond it count.
   [[nodiscard]] Result<void> lose(const std::string& partition, Offset from, Offset to,
                                   const std::string& message);
-  /// The same for a target's stored records, in the account that has begun. For any thread.
+  /// Counts damaged or missing offsets of a target as lost, once and without a message. It uses the
+  /// active counters, and does nothing if there are none. Any thread may call it.
   [[nodiscard]] static Result<void> lose_stored(const std::string& partition, Offset from,
                                                 Offset to);
-  /// A file, or an unknown number of its records, will not be read. `way_past` replaces the usual
-  /// hint of a strict stop.
-  [[nodiscard]] Result<void> skip_file(Diagnostic what, Hints way_past = {});
+  /// Counts and reports a file of which all or an unknown number of records will not be read.
+  /// `remedy` replaces the usual hint of the error under --strict.
+  [[nodiscard]] Result<void> skip_file(Diagnostic what, Hints remedy = {});
 
   [[nodiscard]] Totals totals() const;
-  [[nodiscard]] bool has_taken() const { return taken_.get() > 0; }
-  /// For a command that has succeeded.
-  void check_settled() const;
+  /// Returns whether any record is pending or completed.
+  [[nodiscard]] bool has_read_any() const { return counted_read_.get() > 0; }
+  /// Aborts if a record is still pending. A command calls it once it has succeeded.
+  void check_none_pending() const;
 
  private:
-  /// With one writer, an addition needs no locked instruction.
+  /// A count that one thread changes and others read. An addition needs no locked instruction.
   class Counter {
    public:
     void add(std::int64_t n) { value_.store(get() + n, std::memory_order_relaxed); }
@@ -130,12 +147,13 @@ class RecordCounters : public std::enable_shared_from_this<RecordCounters> {
   };
   struct Tally {
     std::int64_t count = 0;
-    std::int64_t reported = 0;
-    std::string last;  ///< the message about the latest one
+    std::int64_t reported = 0;  ///< The part of `count` that messages have covered.
+    std::string last;           ///< The message about the latest record, which was not printed.
   };
 
-  void note_first_record();
-  void note(Cause cause, std::int64_t records, std::string message, Hints hints, bool at_once);
+  void on_first_record();
+  void report_or_tally(Cause cause, std::int64_t records, std::string message, Hints hints,
+                       bool at_once);
   void report_tallies(bool ended);
   void print_summary() const;
   void start_thread();
@@ -144,21 +162,22 @@ class RecordCounters : public std::enable_shared_from_this<RecordCounters> {
   const Reporter reporter_;
   Options options_;
   bool answers_signal_ = false;
-  bool has_read_ = false;
-  std::mutex status_mutex_;  ///< held while `print_status_` changes or runs
+  bool reported_first_record_ = false;  ///< The reporter knows that this run has read records.
+  std::mutex status_mutex_;             ///< It is held while `print_status_` changes or runs.
   std::function<void()> print_status_;
-  Counter taken_, copied_, processed_, results_, filtered_, skipped_, dead_lettered_, lost_, files_,
-      dropped_;
-  std::map<std::string, std::pair<Offset, Offset>> last_losses_;  ///< by partition
-  std::mutex mutex_;                                              ///< guards `tallies_`
+  Counter counted_read_, copied_, processed_, results_, filtered_, skipped_, dead_lettered_, lost_,
+      files_, dropped_;
+  std::map<std::string, std::pair<Offset, Offset>> last_losses_;  ///< Each partition's last gap.
+  std::mutex mutex_;                                              ///< Guards `tallies_`.
   std::array<Tally, static_cast<std::size_t>(Cause::kLost) + 1> tallies_;
-  Counter stored_lost_;  ///< this and the next change under the lock of the account that has begun
+  // lose_stored() changes the next two, under the global lock that guards the active counters.
+  Counter stored_lost_;
   std::set<std::pair<std::string, Offset>> stored_losses_;
   std::thread thread_;
-  int stop_fd_ = -1;
+  int stop_fd_ = -1;  ///< An eventfd that makes `thread_` exit.
 };
 
-/// The object of --summary.
+/// Returns the JSON object of --summary, without a line end.
 [[nodiscard]] std::string summary_json(const RecordCounters::Totals& totals);
 
 }  // namespace spool

@@ -1,6 +1,8 @@
 #pragma once
-/// The last files that --after has removed, so that one that is delivered again is noticed. A
-/// checkpoint has them as words `removed=NAME,SIZE,CRC` in the note of the options, where older
+/// Remembers the last files that `produce --after` has deleted or moved, so that produce can warn
+/// if one arrives again with the same name and text.
+///
+/// A checkpoint has them as words `removed=NAME,SIZE,CRC` in its `options` note, where older
 /// releases ignore them.
 
 #include <cstdint>
@@ -10,25 +12,27 @@
 
 namespace spool {
 
+/// Holds at most 1,000 files. The class is not thread-safe.
 class RemovedFiles {
  public:
   struct File {
-    std::uint32_t name = 0;  ///< the checksum of its absolute path
-    std::int64_t bytes = 0;  ///< this and the next: of its text
-    std::uint32_t crc = 0;
+    std::uint32_t name = 0;  ///< The checksum of its absolute path.
+    std::int64_t bytes = 0;  ///< The length of its text.
+    std::uint32_t crc = 0;   ///< The checksum of its text.
     bool operator==(const File&) const = default;
   };
 
+  /// Adds a file, and forgets the oldest one if the list is full.
   void add(const File& file);
   [[nodiscard]] bool contains(const File& file) const;
 
-  /// Each has a blank before it.
+  /// Returns the files as words for the note, each with a blank before it.
   [[nodiscard]] std::string words() const;
-  /// Ignores other words.
+  /// Adds the file that one of those words describes. It ignores any other word.
   void parse_word(std::string_view word);
 
  private:
-  std::deque<File> files_;  ///< the oldest first
+  std::deque<File> files_;  ///< The oldest file comes first.
 };
 
 }  // namespace spool

@@ -7,7 +7,7 @@
 namespace spool {
 namespace {
 
-/// Bounds the memory of a follower, whose advice can name ever new files.
+/// This bounds the memory of a command with -f, whose advice can name ever new files.
 constexpr std::size_t kAdviceKept = 1000;
 
 }  // namespace

@@ -19,11 +19,11 @@ namespace {
 
 constexpr std::int64_t kRestartPauseMinMs = 100;
 constexpr std::int64_t kRestartPauseMaxMs = 5000;
-/// A leader change or an idle week costs an epoch. So many in a row are not worth a message, and
-/// without -f so many end the command.
+/// A leader change or an idle week costs a producer epoch, so this many in a row get no message.
 constexpr int kQuietEpochs = 2;
+/// Without -f, the command fails once it has tried this many new epochs in a row.
 constexpr int kEpochsMax = 8;
-constexpr std::size_t kSaidMax = 10'000;
+constexpr std::size_t kReportedTextsMax = 10'000;
 
 }  // namespace
 
@@ -42,13 +42,13 @@ bool Restarts::absorb(const Error& error) {
     if (lasts && timeout_ms_ && in_outage() && steady_ms() - outage_since_ms_ >= *timeout_ms_)
       return false;
     const std::string retrying = error.summary() + "; trying again";
-    if (error.code == Errc::kNoSpace) {  // waiting alone rarely cures it
+    if (error.code == Errc::kNoSpace) {  // Waiting alone rarely cures this.
       if (!in_outage()) outage_since_ms_ = steady_ms();
-      if (follows_) job_pulse::note_retry(job_pulse::Retry::kRestart, retrying);
-      if (!std::exchange(stalled_, true)) reporter_.warning(retrying, error.hints);
+      if (follows_) job_pulse::on_retry(job_pulse::Retry::kRestart, retrying);
+      if (!std::exchange(warned_of_outage_, true)) reporter_.warning(retrying, error.hints);
     } else if (recovery == Recovery::kRetry || failures_ >= kQuietEpochs) {
       begin_outage(retrying);
-      if (steady_ms() - outage_since_ms_ >= kStalledMs && !std::exchange(stalled_, true))
+      if (steady_ms() - outage_since_ms_ >= kStalledMs && !std::exchange(warned_of_outage_, true))
         reporter_.warning(stalled_text(retrying), error.hints);
     }
   }
@@ -70,7 +70,7 @@ bool Restarts::absorb_refusal(Downstream& producer, const Error& error) {
   return true;
 }
 
-void Restarts::count_stored(Producer& producer, RecordCounters& account) {
+void Restarts::count_stored(Producer& producer, RecordCounters& counters) {
   std::int64_t stored = 0;
   if (const ResumeFile* const file = producer.resume_file()) {
     stored = std::max(file->state().done.target.count, producer.stored_before());
@@ -80,15 +80,15 @@ void Restarts::count_stored(Producer& producer, RecordCounters& account) {
       stored += topic->acknowledged();
   }
   stored -= stored_at_start_.value_or(0);
-  if (dead_letters_in_target) stored -= std::min(stored, account.totals().dead_lettered);
-  account.set_written(stored);
+  if (dead_letters_in_target) stored -= std::min(stored, counters.totals().dead_lettered);
+  counters.set_written(stored);
 }
 
-Result<void> Restarts::counting(Producer& producer, RecordCounters& account,
-                                const std::function<Result<void>()>& work) {
-  count_stored(producer, account);
+Result<void> Restarts::count_stored_by(Producer& producer, RecordCounters& counters,
+                                       const std::function<Result<void>()>& work) {
+  count_stored(producer, counters);
   auto done = work();
-  count_stored(producer, account);
+  count_stored(producer, counters);
   return done;
 }
 
@@ -110,31 +110,31 @@ int Restarts::run(const std::function<int()>& attempt, const std::function<void(
 }
 
 void Restarts::begin_outage(const std::string& message) {
-  if (follows_) job_pulse::note_retry(job_pulse::Retry::kRestart, message);
+  if (follows_) job_pulse::on_retry(job_pulse::Retry::kRestart, message);
   std::int64_t none = -1;
   if (outage_since_ms_.compare_exchange_strong(none, steady_ms())) reporter_.event(message);
 }
 
-void Restarts::note_working() {
-  worked_ = true;
+void Restarts::on_working() {
+  has_worked_ = true;
   failures_ = 0;
-  job_pulse::note_restarts_over();
+  job_pulse::on_restarts_over();
   const std::int64_t since = outage_since_ms_.exchange(-1);
   if (since < 0) return;
-  stalled_ = false;
+  warned_of_outage_ = false;
   reporter_.event(
       fmt::format("{} again after {}", activity_, human_seconds((steady_ms() - since) / 1000)));
   // The same warning in the next outage is about other records.
   const std::lock_guard guard(mutex_);
-  std::erase_if(said_, [](const auto& said) { return said.second == Level::kWarning; });
+  std::erase_if(reported_, [](const auto& entry) { return entry.second == Level::kWarning; });
 }
 
 Reporter Restarts::reporter() {
   return reporter_.filtered([this](const Diagnostic& diagnostic) {
     if (diagnostic.level == Level::kDetail || diagnostic.level == Level::kAnswer) return true;
     const std::lock_guard guard(mutex_);
-    if (said_.size() >= kSaidMax) said_.clear();
-    return said_.emplace(diagnostic.text, diagnostic.level).second;
+    if (reported_.size() >= kReportedTextsMax) reported_.clear();
+    return reported_.emplace(diagnostic.text, diagnostic.level).second;
   });
 }
 

@@ -1,7 +1,10 @@
 #pragma once
-/// The recovery of `produce` and `replay`: after an error that waiting or a new producer epoch can
-/// cure, the command closes everything and resumes from its checkpoint, as it would after a kill.
-/// An outage is an event when it begins and when it ends, and a warning if it lasts.
+/// Lets `produce` and `replay` recover from an error that waiting or a new producer epoch can cure.
+/// The command closes everything and resumes from its checkpoint, as it would after a kill. Each
+/// such try within one process is an attempt.
+///
+/// An outage is a series of attempts that fail. It is reported as an event when it begins and when
+/// it ends, and as a warning if it lasts for 30 seconds. A full disk gets its warning at once.
 
 #include <algorithm>
 #include <atomic>
@@ -18,59 +21,78 @@
 
 namespace spool {
 
-/// For one thread, but for reporter() and begin_outage().
+/// The command calls run() with a function that makes one attempt. An attempt that meets an error
+/// offers it to absorb() or absorb_refusal(), and returns status::kOk if one of them accepts it.
+/// This object outlives the attempts, and so carries what one has learnt to the next.
+///
+/// Any thread may use reporter() and begin_outage(). The rest is for one thread.
 class Restarts {
  public:
-  /// Only a command that `follows` waits for the end of an outage. `activity` is "loading" or the
-  /// like.
-  Restarts(const EngineContext& common, bool follows, std::string activity)
-      : reporter_(common.reporter),
-        strict_(common.account->strict()),
+  /// `follows` stands for -f. `activity` is a word such as "loading", for the message "loading
+  /// again after 5s".
+  Restarts(const EngineContext& engine, bool follows, std::string activity)
+      : reporter_(engine.reporter),
+        strict_(engine.counters->strict()),
         follows_(follows),
-        timeout_ms_(common.timeout_ms),
+        timeout_ms_(engine.timeout_ms),
         activity_(std::move(activity)) {}
 
-  /// Calls `attempt` until one returns a failure status, or asks for no other, or a signal comes.
-  /// `waiting` is called before each pause.
+  /// Calls `attempt` until it returns a failure status or asks for no further attempt, or until a
+  /// signal arrives. Returns the last attempt's exit status. After absorb() it first calls
+  /// `waiting` and pauses, with a backoff from 100 ms to 5 seconds.
   [[nodiscard]] int run(const std::function<int()>& attempt,
                         const std::function<void()>& waiting = {});
 
-  // For an attempt.
-  /// Whether another attempt will deal with the error, which is then not to be reported.
+  /// Asks for another attempt if that can cure the error. Returns true if it has, and the caller
+  /// must then not report the error.
+  ///
+  /// Only a command with -f waits for the end of an outage, and at most for --timeout. Without -f,
+  /// only errors that a new epoch cures are absorbed, up to eight in a row. A checkpoint that was
+  /// moved back (Cause::kRewound) always gets another attempt, without a pause. A timeout on the
+  /// resume file's lock never does, nor does an offset out of range under --strict.
   [[nodiscard]] bool absorb(const Error& error);
-  /// A transaction cannot be committed with a record that a broker has refused, so the next attempt
-  /// must stop before that one or leave it out. False if the error has another cause.
+  /// Asks for another attempt if the error is a broker's refusal of a record. A transaction cannot
+  /// be committed with that record, so the next attempt must stop before it or leave it out.
+  /// Returns false if the error has another cause, or if there is no resume file.
   [[nodiscard]] bool absorb_refusal(Downstream& producer, const Error& error);
-  /// By source and offset. An attempt erases those that a checkpoint has passed.
+  /// The records that brokers have refused, by source number and offset. An attempt erases those
+  /// that lie before its checkpoint.
   std::map<std::pair<std::int32_t, Offset>, Error> refusals;
+  /// What is known of a program's refused result that cannot be traced to one input record.
   ResultRefusal result_refusal;
-  /// Asks for another attempt, without a pause.
+  /// Asks for another attempt. It adds no pause, but keeps one that absorb() has asked for.
   void again() { next_ = std::max(next_, Next::kAgain); }
+  /// Returns whether the current attempt has asked for another.
   [[nodiscard]] bool wanted() const { return next_ != Next::kExit; }
-  /// Records were stored, or none are left to store.
-  void note_working();
-  /// Before an attempt: the user's answers were for the doubts at the start, not for later ones.
-  /// Also passes on what the last attempt has learnt.
+  /// Ends an outage and resets the backoff. Call it when records were stored, or none are left.
+  void on_working();
+  /// Adjusts the options for the next attempt by what earlier ones have learnt. After on_working()
+  /// it clears --resend-doubtful and --skip-doubtful, because the user meant them for the state at
+  /// the start, and not for later failures.
   void prepare(std::optional<ResumeOptions>& resume) const {
     if (resume) resume->timeout_ms = timeout_ms_;
     if (resume) resume->traces_refusal = traces_refusal_;
-    if (resume && worked_) resume->resend_doubtful = resume->skip_doubtful = false;
+    if (resume && has_worked_) resume->resend_doubtful = resume->skip_doubtful = false;
   }
-  /// Sets the account's written records to what the target has from this command. Call it once the
+  /// Sets the count of written records to what the target has from this command. Call it once the
   /// topics are open, and again when the producer has finished.
-  void count_stored(Producer& producer, RecordCounters& account);
-  /// Counts what `work` stores, as the start of a program does with held results.
-  [[nodiscard]] Result<void> counting(Producer& producer, RecordCounters& account,
-                                      const std::function<Result<void>()>& work);
-  bool dead_letters_in_target = false;  ///< which count_stored() then leaves out
+  void count_stored(Producer& producer, RecordCounters& counters);
+  /// Runs `work` between two calls of count_stored(), and returns its result. Starting a program
+  /// needs this, because it may store results that an earlier run has left.
+  [[nodiscard]] Result<void> count_stored_by(Producer& producer, RecordCounters& counters,
+                                             const std::function<Result<void>()>& work);
+  /// The producer's count includes dead letters, so count_stored() must subtract them.
+  bool dead_letters_in_target = false;
   [[nodiscard]] bool follows() const { return follows_; }
+  /// Begins an outage and reports `message` as an event, unless an outage is under way.
   void begin_outage(const std::string& message);
   [[nodiscard]] bool in_outage() const { return outage_since_ms_ >= 0; }
-  /// Reports what an earlier attempt has not reported already. It borrows this object.
+  /// Returns a reporter that drops texts which it has reported before, in any attempt. It repeats
+  /// details and answers, and warnings once an outage has ended. It must not outlive this object.
   [[nodiscard]] Reporter reporter();
 
  private:
-  /// What follows the present attempt.
+  /// What follows the current attempt. If several are asked for, the later value wins.
   enum class Next : std::uint8_t { kExit, kAgain, kPauseFirst };
 
   const Reporter reporter_;
@@ -79,14 +101,14 @@ class Restarts {
   const std::optional<std::int64_t> timeout_ms_;
   const std::string activity_;
   Next next_ = Next::kExit;
-  bool worked_ = false;
-  bool stalled_ = false;  ///< the present outage has had its warning
-  bool traces_refusal_ = false;
-  std::optional<std::int64_t> stored_at_start_;  ///< by earlier commands with the resume file
-  int failures_ = 0;                             ///< since note_working()
-  std::atomic<std::int64_t> outage_since_ms_{-1};
-  std::mutex mutex_;  ///< guards `said_`
-  std::map<std::string, Level> said_;
+  bool has_worked_ = false;        ///< on_working() has been called.
+  bool warned_of_outage_ = false;  ///< The current outage has had its warning.
+  bool traces_refusal_ = false;    ///< Later attempts must find out which record a broker refuses.
+  std::optional<std::int64_t> stored_at_start_;  ///< The records that earlier commands had stored.
+  int failures_ = 0;                             ///< The pauses since on_working(), up to eight.
+  std::atomic<std::int64_t> outage_since_ms_{-1};  ///< The steady time of its start, or -1.
+  std::mutex mutex_;                               ///< Guards `reported_`.
+  std::map<std::string, Level> reported_;          ///< The texts that reporter() has let through.
 };
 
 }  // namespace spool

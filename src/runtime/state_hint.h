@@ -1,5 +1,7 @@
 #pragma once
-/// The way on for a job whose --state no longer fits its group's offsets.
+/// Messages for a consumer group whose program keeps a --state topic, when the group's offsets no
+/// longer match that state. `consume` and `reset-offsets` share them. In both functions, `state` is
+/// the name of that topic.
 
 #include <string>
 #include <string_view>
@@ -10,14 +12,16 @@
 
 namespace spool {
 
+/// Returns the warning for a group that moves back, while its state includes the later records.
 [[nodiscard]] inline std::string state_is_ahead(std::string_view group, std::string_view state) {
   return fmt::format(
       "group '{}' keeps its state in topic '{}', so records that are read again count twice", group,
       state);
 }
 
-/// An empty state is right only at the start of every partition. The reset comes first, because it
-/// is refused while the job runs.
+/// Returns the hint that starts the job afresh. It resets the group on its `input` topic, because
+/// an empty state is right only at the start of every partition, and then deletes the state. The
+/// reset comes first, because it is refused while the job runs.
 [[nodiscard]] inline std::string rebuild_state_hint(std::string_view group, std::string_view input,
                                                     std::string_view state) {
   return fmt::format(

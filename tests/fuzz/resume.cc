@@ -52,7 +52,7 @@ InputProgress::Notes notes_of(FileCheckpoint::Saved saved) {
   InputProgress::Notes notes;
   FileCheckpoint writer(notes, {}, saved.times.value_or(FileTracker::Times{}));
   writer.set_used_folders(saved.used_folders);
-  writer.set_deliveries(saved.deliveries);
+  writer.set_validation(saved.validation);
   writer.update(saved.files);
   return notes;
 }
@@ -85,7 +85,7 @@ void check_notes(const InputProgress& progress, ResumeKind kind) {
   if (kind == ResumeKind::kProduce) check_produce_notes(progress.notes);
   if (kind == ResumeKind::kReplay) std::ranges::for_each(progress.notes, check_replay_note);
   if (!progress.program) return;
-  for (const auto& [at, mark] : progress.program->marks) {
+  for (const auto& [at, mark] : progress.program->metadata) {
     const CommitNote note = CommitNote::parse(mark);
     CHECK(CommitNote::parse(note.text()).text() == note.text());
     CHECK(CommitNote::parse(essential_metadata(mark)).state == note.state);
@@ -96,16 +96,16 @@ ResumeState produce_seed() {
   FileCheckpoint::Saved saved;
   TrackedFile& file = saved.files.emplace_back();
   file.name = "a b.csv";
-  file.origin = file.home = file.path = "/a b.csv";
+  file.absolute_name = file.active_path = file.path = "/a b.csv";
   file.stored = file.lead = file.head = file.tail = TextChecksum::of("a,b\n");
   saved.used_folders = {7};
-  saved.deliveries.add_usual_header(9);
-  saved.deliveries.set_review(file.version, {.skip_lines = 2});
+  saved.validation.add_usual_header(9);
+  saved.validation.set_review(file.version, {.skip_lines = 2});
 
   ResumeState state;
   state.kind = ResumeKind::kProduce;
   InputProgress::Notes& notes = state.done.input.notes = notes_of(saved);
-  notes.push_back(FileCheckpoint::doubt_note(0, KeepReason::kEncoding));
+  notes.push_back(FileCheckpoint::keep_reason_note(0, KeepReason::kEncoding));
   notes.push_back(FileCheckpoint::dialect_note(0, ",a"));
   notes.push_back(std::string(kResendNote) + "1");
   state.advised = {"advice"};

@@ -29,7 +29,7 @@ void check_stages(const std::string& command, const ShellPipeline& pipeline) {
 
   // Whatever the other stages report, a failure of the last one is a failure.
   CommandEnd ended;
-  pipeline.judge(pipeline.wrapped_statuses_in(command, 2), false, {}, ended);
+  pipeline.decide_status(pipeline.wrapped_statuses_in(command, 2), false, {}, ended);
   CHECK(ended.status != 0);
   pipeline.explain(pipeline.statuses_in(command), true, true, ended);
 }

@@ -16,7 +16,7 @@ class EngineTest : public LogTest {
 
   /// Begins a command, with a new account.
   std::unique_ptr<Backend> open_backend() {
-    common = EngineContext(reporter);
+    engine = EngineContext(reporter);
     const Store::Options store{fast_fs(), clock, reporter, "", true};
     return std::make_unique<DirectoryBackend>(must(Store::open_for_writing(store, root, true)),
                                               store, false);
@@ -27,11 +27,11 @@ class EngineTest : public LogTest {
   static JsonQuery jq(std::string_view text, JsonQuery::Role role = JsonQuery::Role::kProgram) {
     return must(JsonQuery::compile(text, "--jq", role));
   }
-  [[nodiscard]] RecordCounters::Totals totals() const { return common.account->totals(); }
+  [[nodiscard]] RecordCounters::Totals totals() const { return engine.counters->totals(); }
 
   std::string said;
   Reporter reporter = Reporter::to([this](const Diagnostic& d) { said += d.line() + '\n'; });
-  EngineContext common{reporter};
+  EngineContext engine{reporter};
 };
 
 }  // namespace spool::test

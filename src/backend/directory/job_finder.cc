@@ -97,7 +97,7 @@ void compare_with_job(CheckpointCopy& copy, const ResumeFile& file) {
     return;
   const auto state = parse_resume_state(copy.file.checkpoint, path, job.kind);
   if (!state) return;
-  copy.likeness = job.likeness(*state);
+  copy.overlap = job.likeness(*state);
   copy.has_same_program =
       std::ranges::all_of(job.identity, [&](const SavedFact& f) { return copy.facts.contains(f); });
   // An empty file has no checkpoint. It may be this job's new one, behind a link.

@@ -78,7 +78,7 @@ class ReplayWriter::Topic final : public TopicProducer {
     if (!owner_.tail_ || owner_.transactions_ || !owner_.status_) return {};
     gaps_.emplace(partition, origin.source);
     Slot& slot = slots[partition];
-    if (owner_.note(owner_.tail_->note_left_out(info_, partition, origin)) && slot.builder)
+    if (owner_.note(owner_.tail_->on_left_out(info_, partition, origin)) && slot.builder)
       owner_.note(owner_.append(*this, partition, slot));
     return owner_.status_;
   }
@@ -119,8 +119,8 @@ class ReplayWriter::Topic final : public TopicProducer {
     return owner_.status_ && owner_.note(add(partition, record));
   }
   Result<void> add(PartitionId partition, const ProducerRecord& r) {
-    if (owner_.tail_ && owner_.tail_->is_ahead(r.origin)) {
-      TRY_ASSIGN(const bool stored, owner_.tail_->has(info_, partition, r));
+    if (owner_.tail_ && owner_.tail_->may_be_stored(r.origin)) {
+      TRY_ASSIGN(const bool stored, owner_.tail_->is_stored(info_, partition, r));
       if (stored) return {};
     }
     TRY_ASSIGN(Slot* const slot,
@@ -142,7 +142,7 @@ class ReplayWriter::Topic final : public TopicProducer {
     // The last value may exceed the batch size, but must not take the batch past the topic's limit.
     value_max = std::min(value_max, batch_bytes / 2);
     if (batch_bytes < 4 * kRecordOverhead || text.find(delimiter) > value_max ||
-        (owner_.tail_ && owner_.tail_->is_ahead(first)) ||
+        (owner_.tail_ && owner_.tail_->may_be_stored(first)) ||
         gaps_.contains({partition, first.source}))
       return BatchBuilder::Taken{};
     BatchBuilder::Taken taken;
@@ -297,7 +297,7 @@ Result<void> ReplayWriter::append(Topic& topic, PartitionId partition, Slot& slo
   auto builder = std::move(slot.builder);
   open_bytes_ -= std::min(open_bytes_, builder->size() - kBatchHeaderBytes);
   const std::int32_t count = builder->count();
-  if (tail_ && !transactions_) tail_->mark(*builder, slot.last);
+  if (tail_ && !transactions_) tail_->label(*builder, slot.last);
   TRY_ASSIGN(Compressor* const how, compressor(topic, slot.last.codec));
   TRY_ASSIGN(const MutableBytes sealed, builder->seal(slot.last.codec, how, topic.batch_bytes_max));
   if (transactions_) {
@@ -309,11 +309,11 @@ Result<void> ReplayWriter::append(Topic& topic, PartitionId partition, Slot& slo
     if (watch_) TRY(watch_->check_appended({topic.name(), partition}, at.base));
     note_appended(std::move(to), static_cast<std::int64_t>(sealed.size()));
     if (tail_)
-      tail_->note_stored({slot.last.source,
-                          slot.last.offset + 1,
-                          {topic.name(), partition},
-                          at.last - (count - 1),
-                          count});
+      tail_->on_batch_stored({slot.last.source,
+                              slot.last.offset + 1,
+                              {topic.name(), partition},
+                              at.last - (count - 1),
+                              count});
   }
   builder->reset();
   builder->shrink(4 * Batcher::kBatchBytesDefault);
@@ -341,7 +341,7 @@ void ReplayWriter::note_appended(std::shared_ptr<client::PartitionWriter> append
 }
 
 void ReplayWriter::note_copied(const TopicPartition& at, Offset end) {
-  if (tail_) tail_->note_end(at, end);
+  if (tail_) tail_->set_end(at, end);
 }
 
 bool ReplayWriter::checkpoint_due(bool timed) {

@@ -51,7 +51,7 @@ Result<void> settle_transactions(Store& store, ResumeFile& file) {
   if (file.is_for_cluster()) {
     TRY_ASSIGN(const auto targets,
                file.check_moved([&](const std::string& name) { return store.find_topic(name); }));
-    TRY(settle_by_markers(log, file, targets));
+    TRY(resolve_commit_by_markers(log, file, targets));
   }
   TRY(check_broker_commits(store, file));
   if (file.is_for_cluster()) {
@@ -97,7 +97,7 @@ Result<void> ResumedTransactions::save_pending(const InputProgress& input,
     // Commands share the producer ids of transactions, so the record is the better witness.
     TRY_ASSIGN(const TopicInfo topic, store_.find_topic(at.topic));
     const auto record = local_record(store_.env(), store_.place(topic, at.partition), offset);
-    tail_.note_transaction(
+    tail_.on_transaction(
         at, Witness{offset, record ? record->checksum : static_cast<std::uint64_t>(producer.id)},
         std::exchange(uncounted_[at], 0));
   }

@@ -68,13 +68,13 @@ class KafkaProducer::Topic final : public TopicProducer {
     return owner_.tail_ ? owner_.tail_->fate_of(info_, partition, record) : EarlierFate::kUnknown;
   }
   Result<void> leave_out(PartitionId partition, const RecordOrigin& origin) override {
-    return owner_.tail_ ? owner_.tail_->note_left_out(info_, partition, origin) : Result<void>();
+    return owner_.tail_ ? owner_.tail_->on_left_out(info_, partition, origin) : Result<void>();
   }
 
   bool write(PartitionId partition, const ProducerRecord& record) override {
     if (is_ahead(record.origin)) {
       if (!owner_.status_) return false;
-      const auto stored = owner_.tail_->has(info_, partition, record);
+      const auto stored = owner_.tail_->is_stored(info_, partition, record);
       if (!stored) owner_.status_ = fail(stored.error());
       if (!stored) return false;
       found_records_ += *stored ? 1 : 0;
@@ -156,7 +156,7 @@ class KafkaProducer::Topic final : public TopicProducer {
   }
 
   [[nodiscard]] bool is_ahead(const RecordOrigin& origin) const {
-    return owner_.tail_ && owner_.tail_->is_ahead(origin);
+    return owner_.tail_ && owner_.tail_->may_be_stored(origin);
   }
 
   void note_taken() {

@@ -43,7 +43,7 @@ Result<void> warn_of_later_transactions(const ResumeFile& file, TargetLog& log,
 
 Result<void> move_to_cluster(ResumeFile& file, TargetLog& log,
                              const std::vector<TopicInfo>& targets) {
-  TRY(settle_by_markers(log, file, targets));
+  TRY(resolve_commit_by_markers(log, file, targets));
   UncheckpointedTail tail(log, file, true);
   for (const TopicInfo& topic : targets)
     TRY(tail.add_target(topic));
@@ -51,7 +51,7 @@ Result<void> move_to_cluster(ResumeFile& file, TargetLog& log,
     TRY(warn_of_later_transactions(file, log, topic));
   TargetProgress& point = file.target();
   // A program's results may be sealed, although none of them is stored.
-  const bool interrupted = tail.has_unpassed(file.input()) || file.input().program;
+  const bool interrupted = tail.has_found_beyond(file.input()) || file.input().program;
   for (auto& [at, end] : point.ends) {
     if (interrupted) point.unsaved[at] = end.offset;
     end = tail.end_of(at);

@@ -223,7 +223,7 @@ Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
   }
   log_.expect_nothing();
   if (!loss.ends.empty()) return rewind_job(file_, loss);
-  unseen.note_seen(file_);
+  unseen.remember_seen(file_);
   return {};
 }
 

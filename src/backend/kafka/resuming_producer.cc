@@ -312,7 +312,7 @@ Result<void> ResumingProducer::note_stored() {
 
 void ResumingProducer::update_target(const InputProgress& input) {
   if (resume_->before_checkpoint) resume_->before_checkpoint();
-  const bool unpassed = tail_ && tail_->has_unpassed(input);
+  const bool unpassed = tail_ && tail_->has_found_beyond(input);
   if (!unpassed)
     std::erase_if(resume_->target().unsaved,
                   [&](const auto& entry) { return topics().contains(entry.first.topic); });

@@ -18,7 +18,8 @@ constexpr std::string_view kPendingPrefix = "pending ";
 constexpr std::string_view kUpdateLine = "update\n";
 /// Older releases of both commands accept a note that begins like this.
 constexpr std::string_view kAdvisedPrefix = "note options advised ";
-/// A program's results are saved as a source and a mark of this name, which no topic can have.
+/// A program's results are saved as `source` and `mark` lines with this name, which no
+/// topic can have.
 constexpr std::string_view kResultsTopic = "@results";
 
 std::string_view command_of(ResumeKind kind) {
@@ -29,7 +30,8 @@ int version_of(ResumeKind kind) {
   return kind == ResumeKind::kReplay ? 3 : 2;
 }
 
-/// The blank-separated fields of a line, in which `-` stands for none.
+/// Reads the blank-separated fields of a line in turn. `-` stands for no value. A bad field does
+/// not stop the reading, but makes good() false, as does a field that is left over.
 class ResumeFields {
  public:
   explicit ResumeFields(std::string_view line) : rest_(line) {}
@@ -39,7 +41,8 @@ class ResumeFields {
     good_ = good_ && !field.empty();
     return field;
   }
-  /// Takes the next field if it is `-`. Older versions end their lines earlier.
+  /// Returns whether the next field is `-`, which it then skips, or is missing, as in older
+  /// versions.
   bool none() {
     if (rest_.starts_with("- ") || rest_ == "-") return !text().empty();
     return rest_.empty();
@@ -76,6 +79,7 @@ class ResumeFields {
   bool good_ = true;
 };
 
+/// Handles a `same-` line, which stands for so many items of `base` at the same indexes.
 template <class Item>
 bool copy_same(ResumeFields& f, const SharedList<Item>& base, SharedList<Item>& out) {
   const auto count = f.natural<std::size_t>();
@@ -117,7 +121,7 @@ bool parse_point_line(std::string_view what, ResumeFields& f, ResumePoint& out,
     if (const TopicPartition at = f.at(); at.topic == kResultsTopic) {
       out.input.program->held = InputProgress::Held{f.natural(), f.natural<std::uint32_t>()};
     } else {
-      out.input.program->marks[at] = f.rest();
+      out.input.program->metadata[at] = f.rest();
     }
   } else if (what == "count") {
     out.target.count = f.natural();
@@ -182,7 +186,8 @@ bool parse_line(std::string_view line, const ResumePoint& base, ResumeState& out
   return known && f.good();
 }
 
-/// Calls `format` for each item, but for runs that `base` has in the same places.
+/// Calls `format` for each item, but writes one `same` line for each run of items that `base` has
+/// at the same indexes.
 void format_changed(const auto& items, const auto& base, const std::string& same, std::string& text,
                     const auto& format) {
   for (std::size_t i = 0; i < items.size(); ++i) {
@@ -219,19 +224,19 @@ void format_point(const ResumePoint& point, const InputProgress& base, const std
     fmt::format_to(out, "{}program\n", prefix);
     for (const auto& [source, last] : point.input.program->processed)
       fmt::format_to(out, "{}processed {} {}\n", prefix, source, witness(last));
-    auto marks = point.input.program->marks;
+    auto metadata = point.input.program->metadata;
     if (const auto& held = point.input.program->held)
-      marks[{std::string(kResultsTopic), PartitionId(0)}] =
+      metadata[{std::string(kResultsTopic), PartitionId(0)}] =
           fmt::format("{} {}", held->stored, held->seal);
-    for (const auto& [at, mark] : marks)
-      fmt::format_to(out, "{}mark {} {} {}\n", prefix, at.topic, at.partition.value(), mark);
+    for (const auto& [at, entry] : metadata)
+      fmt::format_to(out, "{}mark {} {} {}\n", prefix, at.topic, at.partition.value(), entry);
   }
   fmt::format_to(out, "{}count {}\n", prefix, point.target.count);
   format_changed(point.input.notes, base.notes, prefix + "same-notes", text,
                  [&](const auto& note) { fmt::format_to(out, "{}note {}\n", prefix, note); });
 }
 
-/// Removes the text up to the end of the first checksum line, or all of it.
+/// Removes and returns the text up to the end of the first checksum line, or all of it.
 std::string_view take_checksummed(std::string_view& text) {
   const std::size_t end = text.find('\n', std::min(text.find("\nxxh3 "), text.size()) + 1);
   const std::string_view out = text.substr(0, std::min(end, text.size()) + 1);
@@ -268,9 +273,9 @@ std::string_view job_of(ResumeKind kind) {
   return kind == ResumeKind::kReplay ? "replay" : "produce job";
 }
 
-bool is_noted(std::optional<Uuid>& noted, const std::optional<Uuid>& id) {
-  if (!noted) noted = id;
-  return !id || noted == id;
+bool matches_saved_id(std::optional<Uuid>& saved, const std::optional<Uuid>& id) {
+  if (!saved) saved = id;
+  return !id || saved == id;
 }
 
 std::string format_resume_state(const ResumeState& state, const InputProgress* base,

@@ -1,10 +1,11 @@
 #pragma once
-/// What the file of `produce --resume` and `replay --resume` holds; spool-formats(5) has its
-/// syntax.
+/// The contents of the file of `produce --resume` and `replay --resume`, and their conversion to
+/// and from text. ResumeFile locks and saves that file; spool-formats(5) has its syntax.
 ///
-/// A checkpoint says how far each source is in the target, and names what it saw at both ends, so
-/// that a later run can tell whether either has lost records. The sources of produce are files:
-/// they are numbered as partitions, and an offset counts their records.
+/// A checkpoint says how far each source is stored in the target. It also has witnesses from both
+/// sides, so that a later run can tell whether either has lost records. The sources of replay are
+/// partitions. Those of produce are files: each is numbered like a partition, and an offset counts
+/// its records.
 
 #include <cstdint>
 #include <map>
@@ -23,51 +24,58 @@
 
 namespace spool {
 
+/// The command that a resume file belongs to.
 enum class ResumeKind : std::uint8_t { kReplay, kProduce };
 
-/// A record that a log had.
+/// Identifies a record that a log had, so that a later run can check that it is still there.
 struct Witness {
   Offset offset;
-  /// Its record_checksum() or source_checksum(), or the producer id that marks its batch.
+  /// The record's record_checksum() or source_checksum(), or the producer ID that labels its batch.
   std::uint64_t value = 0;
   bool operator==(const Witness&) const = default;
 };
 
-/// A note of produce. The number of a file follows, which is to be read again from its start.
+/// Begins a note of produce, which has the number of a file that must be read again from its start.
 inline constexpr std::string_view kResendNote = "resend ";
 /// The first word in the notes of a job with --cursor-from.
 inline constexpr std::string_view kCursorNote = "cursor";
-/// Appends any text as part of one word of a note, with escapes that unescape() reads.
+/// Appends `text` to a note as part of one word. It writes blanks, backslashes and bytes that are
+/// not printable ASCII as \xNN, which unescape() reads.
 void append_note_text(std::string_view text, std::string& note);
 
-/// The command's half of a checkpoint.
+/// The half of a checkpoint that says how far the input is stored. The command fills it in.
 struct InputProgress {
   struct Source {
     TopicPartition at;
-    std::optional<Uuid> id;
-    std::int64_t producer_id = 0;  ///< marks its batches in a directory
-    Offset next;                   ///< everything below is in the target
-    std::optional<Witness> last = {};
-    bool is_results = false;  ///< it numbers a program's results in a directory, and has no topic
+    std::optional<Uuid> id;  ///< The source's topic ID, if it is known.
+    /// In a directory, the source's batches have this producer ID; see UncheckpointedTail.
+    std::int64_t producer_id = 0;
+    Offset next;                       ///< Everything below this offset is in the target.
+    std::optional<Witness> last = {};  ///< A record that was read from the source.
+    /// This is not a real source. It numbers a program's results in a directory, and has no topic.
+    bool is_results = false;
     bool operator==(const Source&) const = default;
   };
-  /// Sealed results of which the target has only a part.
+  /// Describes sealed results of which the target has only a part. Results are sealed when they are
+  /// complete and synced in the results file, beside the resume file.
   struct Held {
-    std::int64_t stored = 0;  ///< entries of the results file
-    std::uint32_t seal = 0;   ///< identifies the contents of that file
+    std::int64_t stored = 0;  ///< So many entries of the results file are in the target.
+    std::uint32_t seal = 0;   ///< The checksum that identifies the contents of that file.
   };
-  /// Of a run with --exec that has not ended at a checkpoint.
+  /// The progress of the user's program, in a run that has not ended at a checkpoint.
   struct Program {
-    /// By the place in `sources`: the last record whose results are stored, if `next` is below it.
+    /// The last record whose results are stored, by its source's index in `sources`. A source has
+    /// an entry only if its `next` is not beyond that record.
     std::map<std::int32_t, Witness> processed;
-    std::map<TopicPartition, std::string> marks;  ///< as a group's offsets have metadata
+    /// A text for each source, like the metadata that a group commits with an offset.
+    std::map<TopicPartition, std::string> metadata;
     std::optional<Held> held;
   };
   using Notes = SharedList<std::string>;
 
   SharedList<Source> sources;
   std::optional<Program> program;
-  Notes notes;  ///< the command's own; lines of printable ASCII
+  Notes notes;  ///< Lines of printable ASCII, in which the command saves its own state.
   /// The run has done all that it was asked for, so the next one may choose partitions anew.
   /// The file shows this only through TargetProgress::unfinished().
   bool ended = false;
@@ -75,84 +83,96 @@ struct InputProgress {
   [[nodiscard]] const Source& source(std::int32_t number) const {
     return sources[static_cast<std::size_t>(number)];
   }
-  /// The place in `sources` of the one that numbers results, or -1.
+  /// Returns the index of the source that has `is_results`, or -1 if there is none.
   [[nodiscard]] std::int32_t results_source() const;
 };
 
-/// The Producer's half of a checkpoint.
+/// The half of a checkpoint that describes the target topics. The Producer fills it in.
 struct TargetProgress {
   struct Target {
-    std::optional<Uuid> id;
-    bool keep = false;            ///< records keep the partition of their source
-    std::int32_t partitions = 0;  ///< that an unfinished run chose from; else 0
+    std::optional<Uuid> id;  ///< The topic ID, if it is known.
+    bool keep = false;       ///< Records keep their source's partition, instead of going by key.
+    /// The number of partitions that an unfinished run chose from, or 0. The next run must use the
+    /// same number, so that each record goes to the same partition again.
+    std::int32_t partitions = 0;
   };
-  /// Of a partition of the target. Whatever a run stored beyond it is not in this checkpoint.
+  /// The end of a target partition. What a run stored beyond it is not in this checkpoint.
   struct End {
     Offset offset;
-    std::optional<Witness> last = {};
-    Epoch leader_epoch{-1};  ///< of a broker whose log reached `offset`
+    std::optional<Witness> last = {};  ///< The last record that the job stored there.
+    Epoch leader_epoch{-1};            ///< The epoch of a leader whose log reached `offset`, or -1.
     bool operator==(const End&) const = default;
   };
-  std::map<std::string, Target> targets;
+  std::map<std::string, Target> targets;  ///< The key is the topic's name.
   std::map<TopicPartition, End> ends;
-  /// On a cluster: the ends of an interrupted run in a directory, until a checkpoint has passed
-  /// the records that this run stored beyond them.
+  /// The ends of a run that was interrupted in a directory, before the job moved to a cluster. They
+  /// are kept until a checkpoint covers the records that this run stored beyond them.
   std::map<TopicPartition, Offset> unsaved;
-  std::int64_t count = 0;  ///< records that all runs stored below the ends
+  std::int64_t count = 0;  ///< The number of records that all runs stored below the ends.
 
-  /// Whether the run that saved this was killed, or failed.
+  /// Returns whether the run that saved this had not finished, as when it was killed or failed.
   [[nodiscard]] bool unfinished() const;
-  /// Lets the next run choose partitions anew.
+  /// Makes unfinished() false, which lets the next run choose partitions anew.
   void finish();
 };
 
+/// One checkpoint.
 struct ResumePoint {
   InputProgress input;
   TargetProgress target;
 };
 
+/// All that a resume file holds.
 struct ResumeState {
   ResumeKind kind = ResumeKind::kReplay;
-  bool legacy = false;  ///< read from a version that has none of the witnesses and ids
-  ResumePoint done;
-  std::set<std::string> advised;  ///< as read; see ResumeFile::advise_once()
-  std::set<SavedFact> facts;      ///< as read; see ResumeFile::remember()
+  bool legacy = false;  ///< The file had an old version, which has no witnesses or topic IDs.
+  ResumePoint done;     ///< The checkpoint that is known to be stored.
+  // The next two stay as they were read. The ResumeFile has their current values.
+  std::set<std::string> advised;  ///< The keys of ResumeFile::advise_once().
+  std::set<SavedFact> facts;
 
-  // For a directory.
-  std::int64_t next_producer_id = 0;  ///< of a new source
+  /// In a directory, the next new source gets this producer ID.
+  std::int64_t next_producer_id = 0;
 
-  // For a cluster.
+  /// It is empty unless the target is a cluster.
   std::string transactional_id;
 
-  // For a cluster, and for the transactions of produce in a directory.
-  std::int64_t producer_id = -1;  ///< with the next, who sent `pending` or the last transaction
+  // The remaining fields are for a cluster, and for the transactions of produce in a directory.
+
+  /// The producer that sent the transaction of `pending`, or else the last transaction, or -1.
+  std::int64_t producer_id = -1;
   std::int16_t producer_epoch = -1;
-  /// How many transactions were committed, if each has an epoch of its own.
+  /// The number of committed transactions. It is set only if each has an epoch of its own.
   std::optional<std::int64_t> commits;
-  /// Replaces `done` if the transaction was committed. It is saved before the commit is sent.
+  /// The checkpoint that replaces `done` if the transaction was committed. It is saved before the
+  /// commit is sent, so after a kill the next run must find out which of the two holds.
   std::optional<ResumePoint> pending;
 };
 
-/// How a checkpoint that another resume file has saved compares with a job that is about to start.
+/// How the checkpoint of another resume file compares with a job that is about to start.
 enum class JobOverlap : std::uint8_t {
-  kOtherInput,
-  kSameInput,    ///< it has stored some of that job's input
-  kSameOptions,  ///< and had that job's options, apart from the program
+  kOtherInput,   ///< It has stored none of that job's input.
+  kSameInput,    ///< It has stored some of that job's input.
+  kSameOptions,  ///< It has done so with the same options, apart from the program.
 };
 
-/// "replay" or "load", for messages.
+/// Returns "replay" or "produce job", for messages.
 [[nodiscard]] std::string_view job_of(ResumeKind kind);
-/// Whether a topic may be the one that was noted, as far as both ids are known. One that is known
-/// now is noted.
-[[nodiscard]] bool is_noted(std::optional<Uuid>& noted, const std::optional<Uuid>& id);
+/// Returns false if a topic's `saved` ID and its current `id` are both known and differ. If no ID
+/// was saved, it also sets `saved` to `id`.
+[[nodiscard]] bool matches_saved_id(std::optional<Uuid>& saved, const std::optional<Uuid>& id);
 
-/// With its checksum. With a `base`, the text is an update: it is to be appended to a file that
-/// begins with that checkpoint, and refers to the sources and notes that are the same there.
+/// Returns the text of a resume file, with its checksum. It has the given `advised` and `facts`,
+/// and not those of `state`. With a `base`, the text is an update. That must be appended to a file
+/// which begins with the checkpoint `base`, because it omits the sources and notes that are the
+/// same there.
 [[nodiscard]] std::string format_resume_state(const ResumeState& state,
                                               const InputProgress* base = nullptr,
                                               std::set<std::string> advised = {},
                                               const std::set<SavedFact>& facts = {});
-/// Errc::kConflict for any other text.
+/// Parses a resume file, and returns the state of its last update. It ignores a final update that a
+/// crash has torn. Fails with Errc::kConflict if the text is otherwise damaged, is of another
+/// `kind`, or has a newer version. `path` is only for messages.
 [[nodiscard]] Result<ResumeState> parse_resume_state(std::string_view text, const std::string& path,
                                                      ResumeKind kind);
 

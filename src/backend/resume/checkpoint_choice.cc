@@ -13,24 +13,27 @@ bool was_taken_over(const CheckpointSearch& search, const CheckpointCopy& record
          });
 }
 
-/// Whether the twin's job can go on, or may have to, so that a new one would double its records.
-bool is_live_twin(const CheckpointSearch& search, const CheckpointCopy& twin) {
+/// Returns whether the duplicate job can be continued, or may have to be, so that a new job would
+/// store its records twice.
+bool is_live_duplicate_job(const CheckpointSearch& search, const CheckpointCopy& duplicate) {
   // Nothing ties a cursor to its source: the same command may read another one in this folder.
-  if (!twin.has_same_program || twin.has_cursor) return false;
-  if (twin.is_restored()) return true;
-  if (search.is_own(twin)) return !twin.was_file_deleted;
-  return !search.has_quorum || search.is_lost(twin);
+  if (!duplicate.has_same_program || duplicate.has_cursor) return false;
+  if (duplicate.is_restored()) return true;
+  if (search.is_own(duplicate)) return !duplicate.was_file_deleted;
+  return !search.has_quorum || search.is_lost(duplicate);
 }
 
-/// For a job whose path has no checkpoint.
-void choose_among_twins(const CheckpointSearch& search,
-                        const std::vector<const CheckpointCopy*>& twins, CheckpointChoice& out) {
-  std::ranges::copy_if(twins, std::back_inserter(out.copies),
-                       [&](const CheckpointCopy* twin) { return is_live_twin(search, *twin); });
-  if (twins.empty()) return;
+/// Makes the choice for a job whose own path has no checkpoint.
+void choose_among_duplicate_jobs(const CheckpointSearch& search,
+                                 const std::vector<const CheckpointCopy*>& duplicates,
+                                 CheckpointChoice& out) {
+  std::ranges::copy_if(
+      duplicates, std::back_inserter(out.copies),
+      [&](const CheckpointCopy* duplicate) { return is_live_duplicate_job(search, *duplicate); });
+  if (duplicates.empty()) return;
   using enum CheckpointChoice::Action;
-  out.action = out.copies.empty() ? kStartBesideTwin : kTwin;
-  if (out.copies.empty()) out.copies = twins;
+  out.action = out.copies.empty() ? kStartBesideDuplicateJob : kDuplicateJob;
+  if (out.copies.empty()) out.copies = duplicates;
   std::erase(out.unused, out.copies.front());
 }
 
@@ -54,11 +57,11 @@ bool CheckpointSearch::is_lost(const CheckpointCopy& record) const {
 CheckpointChoice choose_checkpoint(const CheckpointSearch& search) {
   using enum CheckpointChoice::Action;
   CheckpointChoice out;
-  std::vector<const CheckpointCopy*> namesakes;
-  std::vector<const CheckpointCopy*> twins;
+  std::vector<const CheckpointCopy*> with_same_path;
+  std::vector<const CheckpointCopy*> duplicates;
   for (const CheckpointCopy* copy : latest_copies(search.copies, search.own_directory())) {
     if (copy->file.resume_path == search.resume_path) {
-      namesakes.push_back(copy);
+      with_same_path.push_back(copy);
       continue;
     }
     // This directory's own record of an offer is among the latest only once that offer is gone.
@@ -66,15 +69,15 @@ CheckpointChoice choose_checkpoint(const CheckpointSearch& search) {
         search.is_own(*copy))
       continue;
     if (copy->is_restored()) out.unused.push_back(copy);
-    if (copy->likeness == JobOverlap::kSameOptions) twins.push_back(copy);
+    if (copy->overlap == JobOverlap::kSameOptions) duplicates.push_back(copy);
   }
-  if (namesakes.empty()) {
-    choose_among_twins(search, twins, out);
+  if (with_same_path.empty()) {
+    choose_among_duplicate_jobs(search, duplicates, out);
     return out;
   }
-  // True, and the choice is made, if `fits` accepts a copy.
+  // A rule makes the choice and returns true if `fits` accepts a copy.
   const auto rule = [&](CheckpointChoice::Action action, const auto& fits) {
-    for (const CheckpointCopy* copy : namesakes)
+    for (const CheckpointCopy* copy : with_same_path)
       if (fits(*copy)) out.copies.push_back(copy);
     if (!out.copies.empty()) out.action = action;
     return !out.copies.empty();
@@ -83,7 +86,7 @@ CheckpointChoice choose_checkpoint(const CheckpointSearch& search) {
            [](const CheckpointCopy& c) { return c.place == CheckpointCopy::Place::kOffer; }) ||
       rule(kStartAgain,
            [&](const CheckpointCopy& c) {
-             return search.is_own(c) && c.likeness != JobOverlap::kOtherInput;
+             return search.is_own(c) && c.overlap != JobOverlap::kOtherInput;
            }) ||
       rule(kStart, [&](const CheckpointCopy& c) { return search.is_own(c); }) ||
       rule(kNoQuorum, [&](const CheckpointCopy&) { return !search.has_quorum; }) ||

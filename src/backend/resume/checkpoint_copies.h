@@ -1,6 +1,7 @@
 #pragma once
-/// The copies of checkpoints that a directory has, in its files and in kJobsTopic, and which of
-/// them are out of date. It does no I/O.
+/// Describes the copies of resume files that a log directory keeps, and decides which of them are
+/// out of date. They let a job with --resume continue after a restore or the loss of its machine.
+/// This code does no I/O. choose_checkpoint() and the backup use it.
 
 #include <optional>
 #include <set>
@@ -11,37 +12,49 @@
 
 namespace spool {
 
+/// A copy of one job's resume file.
 struct CheckpointCopy {
-  enum class Place : std::uint8_t { kOffer, kMirror, kRecord };
+  enum class Place : std::uint8_t {
+    kOffer,   ///< A file that a restore has put in the directory, for the job's next start.
+    kMirror,  ///< A file in the directory that the job keeps up to date; see JobMirror.
+    kRecord   ///< A record in kJobsTopic, where a job on a cluster's node saves its copy.
+  };
   Place place = Place::kMirror;
-  std::int64_t job = 0;
-  JobFile file = {};
-  // Where a record was saved.
+  std::int64_t job = 0;  ///< The job's ID.
+  JobFile file = {};     ///< The resume file's path, targets and text.
+  // The next two identify the node that saved a kRecord.
   std::int32_t node = -1;
   Uuid directory = {};
-  // From the checkpoint, if it can be parsed.
-  std::optional<std::int64_t> moved_from = {};  ///< the job's ID before it moved to a cluster
-  std::int64_t stored = 0;                      ///< records
+  // The next four come from the checkpoint, and keep their defaults if it cannot be parsed.
+  std::optional<std::int64_t> moved_from = {};  ///< The job's ID before it moved to a cluster.
+  std::int64_t stored = 0;  ///< The number of stored records, with those of a pending checkpoint.
   std::set<SavedFact> facts = {};
-  bool has_cursor = false;
-  // For a job without a resume file, if this copy has the same file name.
-  JobOverlap likeness = JobOverlap::kOtherInput;
+  bool has_cursor = false;  ///< The job has --cursor-from.
+  // The last three compare the copy with a job whose resume file is missing. JobFinder sets them if
+  // both resume files have the same name, in whatever folder.
+  JobOverlap overlap = JobOverlap::kOtherInput;
   bool has_same_program = false;
-  bool was_file_deleted = false;  ///< as seen from this machine
+  bool was_file_deleted = false;  ///< The copy's resume file is missing or empty on this machine.
 
   [[nodiscard]] static CheckpointCopy of_file(const JobFileName& name, JobFile file);
   [[nodiscard]] static CheckpointCopy of_record(std::int64_t job, ReplicatedJob record);
-  /// Without `file`.
+  /// Sets only `job` and the fields that come from the checkpoint.
   [[nodiscard]] static CheckpointCopy of_state(const ResumeState& state);
 
-  /// Whether it comes from a backup, and no job has saved it since.
+  /// Returns whether the copy comes from a backup, and no job has saved it since.
   [[nodiscard]] bool is_restored() const { return file.taken.has_value(); }
-  /// Whether this is a record that a later run of the same job has saved.
+  /// Returns whether this is a kRecord that a later run of the job of `earlier` has saved. That is
+  /// so if the job has since moved to a cluster or stored more records, or if `earlier` is
+  /// restored. A restored copy continues nothing.
   [[nodiscard]] bool continues(const CheckpointCopy& earlier) const;
 };
 
-/// Those that no other copy has replaced, in their order. `node_directory` is the directory's ID,
-/// or nullopt if it is standalone.
+/// Returns the copies that no other has replaced, in their given order. `node_directory` is the
+/// directory's ID, or nullopt if it is standalone.
+///
+/// A copy is replaced by one that continues() it, unless it is an offer in a standalone directory.
+/// A record is also replaced by a mirror or an offer of the same job. One with the same path and
+/// target is enough, if this node saved the record or the directory is standalone.
 [[nodiscard]] std::vector<const CheckpointCopy*> latest_copies(
     const std::vector<CheckpointCopy>& copies, const std::optional<Uuid>& node_directory);
 

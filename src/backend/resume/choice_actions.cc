@@ -44,39 +44,41 @@ Result<bool> adopt_record(const CheckpointCopy& record, ResumeFile& file) {
   return true;
 }
 
-Result<bool> start_only_if_told(ResumeFile& file, const std::string& doubt,
-                                const std::string& remedy) {
-  auto answer = file.decide("the file is missing, and " + doubt,
+/// Fails with `remedy` as the first hint, unless --resend-doubtful lets a new job start.
+Result<bool> refuse_unless_resending(ResumeFile& file, const std::string& problem,
+                                     const std::string& remedy) {
+  auto answer = file.decide("the file is missing, and " + problem,
                             "start a new job, which stores all its input", "");
   if (answer) return false;
   answer.error().hints.insert(answer.error().hints.begin(), remedy);
   return fail(answer.error());
 }
 
-/// Names a twin, and says what it has done.
-std::string twin_text(const CheckpointCopy& twin) {
-  const std::string place = twin.is_restored() ? " in a backup"
-                            : twin.place == CheckpointCopy::Place::kRecord
-                                ? fmt::format(" on node {}", twin.node)
+/// Names a duplicate job, and says what it has done.
+std::string duplicate_job_text(const CheckpointCopy& duplicate) {
+  const std::string place = duplicate.is_restored() ? " in a backup"
+                            : duplicate.place == CheckpointCopy::Place::kRecord
+                                ? fmt::format(" on node {}", duplicate.node)
                                 : "";
-  return fmt::format("the job with '{}'{} has stored {} in this target", twin.file.resume_path,
-                     place, twin.has_cursor ? "the output of the same command" : "the same input");
+  return fmt::format("the job with '{}'{} has stored {} in this target", duplicate.file.resume_path,
+                     place,
+                     duplicate.has_cursor ? "the output of the same command" : "the same input");
 }
 
-Result<bool> refuse_twin(const CheckpointCopy& twin, ResumeFile& file) {
-  return start_only_if_told(
-      file, twin_text(twin),
-      fmt::format("to continue that job, use --resume {}", shell_word(twin.file.resume_path)));
+Result<bool> refuse_duplicate_job(const CheckpointCopy& duplicate, ResumeFile& file) {
+  return refuse_unless_resending(
+      file, duplicate_job_text(duplicate),
+      fmt::format("to continue that job, use --resume {}", shell_word(duplicate.file.resume_path)));
 }
 
-void warn_of_twin(const CheckpointCopy& twin, const ResumeFile& file) {
-  const bool can_continue = !twin.was_file_deleted || twin.is_restored();
+void warn_of_duplicate_job(const CheckpointCopy& duplicate, const ResumeFile& file) {
+  const bool can_continue = !duplicate.was_file_deleted || duplicate.is_restored();
   file.reporter().warning(
       fmt::format("'{}' starts from the beginning, although {}", file.options.path,
-                  twin_text(twin)),
+                  duplicate_job_text(duplicate)),
       {can_continue ? fmt::format("if that is the same job, this run repeats its records; its "
                                   "checkpoint is used with --resume {}",
-                                  shell_word(twin.file.resume_path))
+                                  shell_word(duplicate.file.resume_path))
                     : "give --resume an absolute path that outlasts the job's folder"});
 }
 
@@ -96,11 +98,11 @@ Result<bool> act_on_choice(const CheckpointChoice& choice, ResumeFile& file) {
                       file.options.path),
           {"to continue a job instead, keep its resume file"});
       break;
-    case kStartBesideTwin:
-      warn_of_twin(*choice.copies.front(), file);
+    case kStartBesideDuplicateJob:
+      warn_of_duplicate_job(*choice.copies.front(), file);
       break;
-    case kTwin:
-      return refuse_twin(*choice.copies.front(), file);
+    case kDuplicateJob:
+      return refuse_duplicate_job(*choice.copies.front(), file);
     case kTakeOver:
       return adopt_record(*choice.copies.front(), file);
     case kStartBeside:
@@ -110,24 +112,24 @@ Result<bool> act_on_choice(const CheckpointChoice& choice, ResumeFile& file) {
           {"a job that moves between running nodes needs its resume file"});
       break;
     case kNoQuorum:
-      return start_only_if_told(
+      return refuse_unless_resending(
           file, fmt::format("this node cannot tell whether node {} still has that job", node),
           "start this node, and run the command again");
     case kOfferElsewhere:
-      return start_only_if_told(
+      return refuse_unless_resending(
           file, fmt::format("node {} has the job's checkpoint from a backup", node),
           fmt::format("run the job once on node {}, and then move its resume file here", node));
     case kSeveralLost:
-      return start_only_if_told(
+      return refuse_unless_resending(
           file,
           fmt::format("{} lost nodes had a job with that path and target", choice.copies.size()),
           "start the nodes that are only stopped, or bring the job's resume file");
     case kTakenOver:
-      return start_only_if_told(file,
-                                fmt::format("node {} has taken the job over from this one", node),
-                                "stop the job there, and copy its resume file back");
+      return refuse_unless_resending(
+          file, fmt::format("node {} has taken the job over from this one", node),
+          "stop the job there, and copy its resume file back");
     case kSilentNode:
-      return start_only_if_told(
+      return refuse_unless_resending(
           file, fmt::format("node {} has a job with that path, but does not answer", node),
           "run the command again when the cluster shows that node as down");
   }

@@ -1,19 +1,24 @@
 #pragma once
-/// What a job does and says once choose_checkpoint() has decided.
+/// Carries out what choose_checkpoint() has decided for a job whose --resume file is missing: it
+/// adopts a checkpoint, warns, or refuses to start. JobFinder calls these functions.
 
 #include "backend/resume/checkpoint_choice.h"
 #include "backend/resume/resume_file.h"
 
 namespace spool {
 
-/// For any action but kUseOffer. True if the file has adopted a checkpoint, and must be opened
-/// again. A refusal is Errc::kConflict, unless --resend-doubtful starts a new job.
+/// Carries out any action but kUseOffer, which the caller handles. Returns true if the file has
+/// adopted a lost node's checkpoint, and must be opened again. Returns false if the job starts from
+/// the beginning. A refusal fails with Errc::kConflict, unless --resend-doubtful overrides it.
 [[nodiscard]] Result<bool> act_on_choice(const CheckpointChoice& choice, ResumeFile& file);
 
-/// For a job that starts from the beginning.
+/// Warns of each restored checkpoint in `choice.unused`. Call it for a job that starts from the
+/// beginning, since it may be the same job under another path.
 void warn_of_unused_offers(const CheckpointChoice& choice, const ResumeFile& file);
 
-/// A hint for a file that does not match its target; empty if no better checkpoint was found.
+/// Returns a hint for a resume file that exists, but does not match its target. The hint says where
+/// the job's current checkpoint is and how to use it. It is empty if no better checkpoint was
+/// found.
 [[nodiscard]] std::string way_to_current_checkpoint(const CheckpointSearch& search,
                                                     const ResumeFile& file);
 

@@ -11,7 +11,6 @@
 
 namespace spool {
 
-/// Symbolic links stay, because they may lead to another disk once the first is lost.
 std::string absolute_resume_path(const ResumeOptions& options) {
   std::error_code problem;
   const auto path = std::filesystem::absolute(options.path, problem);
@@ -107,7 +106,7 @@ void JobMirror::share_results(Fs& fs, const std::string& path) {
   if (!shared) give_up(to, shared.error());
 }
 
-/// Any that stay do no harm, because a checkpoint has passed them.
+/// Results that cannot be removed do no harm, because a checkpoint already covers them.
 void JobMirror::remove_results() {
   (void)env_.fs.unlink(name_.path(env_) + kResultsSuffix);
 }

@@ -1,5 +1,7 @@
 #pragma once
-/// How a starting job reads kJobsTopic: from its directory, or through the cluster of a node.
+/// The interface through which a starting job with --resume reads kJobsTopic, where the nodes of a
+/// cluster keep copies of resume files. JobFinder searches those for the job's checkpoint. One
+/// implementation reads the log directory, and another goes through the cluster of a node.
 
 #include "store/job_records.h"
 
@@ -8,22 +10,26 @@ namespace spool {
 class JobRecordsSource {
  public:
   virtual ~JobRecordsSource() = default;
-  /// Errc::kDenied if this user may not read them.
+  /// Returns the saved copy of each job. Fails with Errc::kDenied if this user may not read them.
   [[nodiscard]] virtual Result<ReplicatedJobs> read() = 0;
-  /// After read(). Errc::kNotFound for a missing topic.
+  /// Returns a topic's current ID, or fails with Errc::kNotFound if the topic is missing. Call
+  /// read() first.
   [[nodiscard]] virtual Result<std::optional<Uuid>> topic_id(const std::string& name) = 0;
-  /// A cluster takes some seconds to notice that a machine has failed.
+  /// Returns whether a node answers now, since a cluster takes some seconds to notice that a
+  /// machine has failed. An implementation that cannot reach other nodes returns true.
   [[nodiscard]] virtual bool node_answers(std::int32_t node) = 0;
 };
 
 /// The outcome of the search for a job's checkpoint.
 struct FoundCheckpoint {
-  bool adopted = false;                     ///< the resume file must be opened again
-  std::vector<JobFileName> spent = {};      ///< offers that are to be removed
-  std::vector<std::int64_t> replaced = {};  ///< this directory's earlier records of the job
+  bool adopted = false;  ///< The resume file has adopted a copy, and must be opened again.
+  /// The offers (copies from a restored backup) that the caller must now remove.
+  std::vector<JobFileName> spent = {};
+  /// The IDs under which this directory saved the job in kJobsTopic before. They are out of date.
+  std::vector<std::int64_t> replaced = {};
 };
 
-/// For a diagnostic about Errc::kDenied.
+/// The hint for a diagnostic about Errc::kDenied on kJobsTopic.
 inline constexpr const char* kJobsRightsHint =
     "allow this user to create, read and write the topic '__spool_jobs'";
 

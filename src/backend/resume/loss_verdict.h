@@ -1,6 +1,7 @@
 #pragma once
-/// Decides, for directories and clusters alike, whether a partition of a job's target has lost
-/// records that a checkpoint saw. It does no I/O.
+/// Decides whether a partition of a --resume job's target has lost records since the checkpoint, as
+/// after a restore or an unclean leader election. The code for directories and for clusters gathers
+/// the findings when a run starts, and both use this one decision. It does no I/O.
 
 #include <cstdint>
 #include <optional>
@@ -10,26 +11,35 @@
 
 namespace spool {
 
+/// What the checkpoint says about one target partition, and what that partition has now.
 struct TargetFindings {
+  /// What has become of the record at the offset `last`.
   enum class Record : std::uint8_t {
-    kUncompared,  ///< it has expired, was compacted, or may not be read
+    kUncompared,  ///< It has expired, was compacted, or may not be read.
     kSame,
     kDifferent,
-    kGone,     ///< from a log that should have it
-    kAborted,  ///< a backup may have the records of a transaction, but not its commit
+    kGone,  ///< It is missing from a log that should have it.
+    /// Its transaction is aborted. A backup may have a transaction's records, but not its commit.
+    kAborted,
   };
-  Offset reached;  ///< by the log at the checkpoint
-  Offset log_end;
-  Offset last;  ///< of the job's last record, or of the one that is gone; -1 without either
+  Offset reached;  ///< The log had reached this end offset at the checkpoint.
+  Offset log_end;  ///< The log end offset now.
+  Offset last;     ///< The offset of the job's last record, or of the one that is gone, or else -1.
   Record record = Record::kUncompared;
-  /// The lowest log end among the restores that the job has not seen.
+  /// The lowest log end offset among the restores that the job has not seen.
   std::optional<Offset> restored_end = {};
-  Epoch saved_epoch{-1};  ///< of the leader
-  Epoch epoch{-1};
-  std::optional<Offset> saved_epoch_end = {};  ///< as a later leader has it
+  Epoch saved_epoch{-1};  ///< The leader epoch in the checkpoint, or -1.
+  Epoch epoch{-1};        ///< The leader epoch now, or -1.
+  /// The offset at which `saved_epoch` ends in the log of a later leader.
+  std::optional<Offset> saved_epoch_end = {};
 };
 
-/// The evidence of a loss, which completes "T-0 reached offset N, but ..."; empty if there is none.
+/// Returns the evidence of a loss, as a text that completes "T-0 reached offset N, but ...". It is
+/// empty if there is none.
+///
+/// A log that ends below `reached` has lost records. Otherwise `record` decides. Only if that is
+/// kUncompared does indirect evidence count: a restore or a truncation that ended the log at or
+/// below `last`, or a leader epoch that went back.
 [[nodiscard]] std::string loss_verdict(const TargetFindings& found);
 
 }  // namespace spool

@@ -396,7 +396,7 @@ Result<std::int32_t> ResumeFile::add_source(const TopicPartition& at, const std:
   const auto number = static_cast<std::int32_t>(known.index);
   if (known == input_.sources.end()) {
     input_.sources.push_back({});
-  } else if (is_noted(source(number).id, id)) {
+  } else if (matches_saved_id(source(number).id, id)) {
     return number;
   } else if (!options.accepts_new_topics) {
     return fail(
@@ -445,7 +445,7 @@ Result<void> ResumeFile::check_target(const std::string& name, const TopicInfo* 
     if (found != nullptr) target_.targets[name].id = found->id;
     return {};
   }
-  if (found != nullptr && is_noted(target->second.id, found->id)) return {};
+  if (found != nullptr && matches_saved_id(target->second.id, found->id)) return {};
   const auto is_its_end = [&](const auto& end) { return end.first.topic == name; };
   // As rewind_job() leaves a topic that is to be created again.
   if (!target->second.id && std::ranges::none_of(target_.ends, is_its_end)) return {};

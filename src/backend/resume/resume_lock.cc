@@ -26,8 +26,8 @@ bool lists_lock(const std::string& fdinfo) {
   return std::string_view(text.data(), size).find("\nlock:") != std::string_view::npos;
 }
 
-/// fcntl() does not name the holder of an open file description's lock, but /proc/PID/fdinfo lists
-/// it. Empty if that process is not visible.
+/// Returns the pid of the lock's holder, or an empty text if that process is not visible. fcntl()
+/// does not name the holder of an open file description's lock, but /proc/PID/fdinfo lists it.
 std::string pid_that_locks(const std::string& path) {
   using Listing = std::filesystem::directory_iterator;
   std::error_code ignored;

@@ -7,7 +7,8 @@
 namespace spool {
 namespace {
 
-/// The offset below which the source has lost nothing; nullopt if the loss does not concern it.
+/// Returns the offset below which the target still has all of the source's records, or nullopt if
+/// the loss does not concern the source.
 std::optional<Offset> intact_below(const ResumeFile& file, const InputProgress::Source& source,
                                    const TargetLoss& loss) {
   const auto& targets = file.state().done.target.targets;
@@ -46,7 +47,8 @@ void rewind_sources(ResumeFile& file, const TargetLoss& loss, ResumePoint& point
       if (file.options.kind == ResumeKind::kProduce) {
         point.input.notes.push_back(fmt::format("{}{}", kResendNote, source.at.partition.value()));
       } else {
-        point.target.count -= std::min(point.target.count, source.next - *below);  // for -c
+        point.target.count -=
+            std::min(point.target.count, source.next - *below);  // -c counts by this.
       }
     }
     if (file.options.kind == ResumeKind::kReplay) {  // --groups must not use the lost offsets
@@ -76,7 +78,7 @@ Result<void> rewind_job(ResumeFile& file, const TargetLoss& loss) {
   }
   for (const auto& [partition, end] : loss.ends) {
     const TopicPartition at{loss.topic, partition};
-    // A cluster is searched for later runs from the noted end, or else from the log start.
+    // A cluster is searched for later runs from the saved end, or else from the log start.
     if (file.is_for_cluster()) {
       point.target.ends[at] = {end};
     } else {

@@ -1,9 +1,13 @@
 #pragma once
-/// What --resend-doubtful does about a target that has lost records: it moves the checkpoint back.
+/// Implements --resend-doubtful for a target that has lost records: it moves the job's checkpoint
+/// back, so that the next attempt sends them again. The checks at the start of a run call it.
 ///
-/// A source stays ahead of its first record only with proof that the target has what precedes its
-/// position. The moved checkpoint is saved before any record is sent again, so a killed run needs
-/// the option no more.
+/// A source that the loss concerns goes back to its first record, unless the target's remaining
+/// batches prove that it has everything before a later position. A file of produce either keeps its
+/// position or starts over, because the position of a record in its file is not known.
+///
+/// The moved checkpoint is saved before any record is sent again, so a run that is killed
+/// afterwards needs the option no more.
 
 #include <map>
 #include <string>
@@ -12,24 +16,31 @@
 
 namespace spool {
 
+/// Describes what one target topic has lost.
 struct TargetLoss {
   enum class Extent : std::uint8_t {
-    kEnds,        ///< of partitions
-    kPartitions,  ///< the topic also has fewer than before
-    kTopic,       ///< it is missing, or has another ID
+    kEnds,        ///< Some partitions have lost their last records.
+    kPartitions,  ///< The topic also has fewer partitions than before.
+    kTopic,       ///< The topic is missing, or has another ID.
   };
-  /// What the topic still has of one source, as far as marked batches show it.
+  /// What the topic still has of one source, as far as batches that are labelled with their source
+  /// show it (see UncheckpointedTail).
   struct Remains {
-    std::map<PartitionId, Offset> next;  ///< after the source's last record in each partition
-    std::int64_t records = 0;
+    /// For each target partition, the source offset after the last record that it has.
+    std::map<PartitionId, Offset> next;
+    std::int64_t records = 0;  ///< The number of the source's records in all partitions.
   };
   std::string topic;
   Extent extent = Extent::kEnds;
-  std::map<PartitionId, Offset> ends = {};       ///< the present ones, where records are lost
-  std::map<std::int64_t, Remains> remains = {};  ///< by InputProgress::Source::producer_id
+  /// The current log end offset of each partition that has lost records.
+  std::map<PartitionId, Offset> ends = {};
+  /// The key is the source's InputProgress::Source::producer_id.
+  std::map<std::int64_t, Remains> remains = {};
 };
 
-/// Always returns an error, which has Cause::kRewound if the file was saved.
+/// Moves the checkpoint back and saves it. It always returns an error, because the current attempt
+/// must end. If the file was saved, the error has Cause::kRewound, which makes the command open the
+/// file again and continue.
 [[nodiscard]] Result<void> rewind_job(ResumeFile& file, const TargetLoss& loss);
 
 }  // namespace spool

@@ -10,7 +10,7 @@ namespace {
 
 struct FactSpelling {
   SavedFact::Kind kind;
-  std::string_view text;  ///< the value follows a final colon
+  std::string_view text;  ///< If it ends with a colon, the fact's value follows.
 };
 constexpr auto kFactSpellings = std::to_array<FactSpelling>({
     {SavedFact::Kind::kNumbered, "numbered"},
@@ -23,14 +23,14 @@ constexpr auto kFactSpellings = std::to_array<FactSpelling>({
     {SavedFact::Kind::kDuringFrom, "during-from:"},
     {SavedFact::Kind::kDuringBefore, "during-before:"},
     {SavedFact::Kind::kCursorTies, "ties"},
-    {SavedFact::Kind::kToldOfTies, "told-of-ties"},
+    {SavedFact::Kind::kWarnedOfTies, "told-of-ties"},
     {SavedFact::Kind::kRanOnNode, "node:"},
     {SavedFact::Kind::kRecordRules, "record-rules:"},
     {SavedFact::Kind::kProgram, "program:"},
     {SavedFact::Kind::kSelection, "selection:"},
-    {SavedFact::Kind::kLettersEnd, "letters-end:"},
+    {SavedFact::Kind::kDeadLettersEnd, "letters-end:"},
     {SavedFact::Kind::kWentBack, "went-back"},
-    {SavedFact::Kind::kToldOfDelete, "told-of-delete"},
+    {SavedFact::Kind::kWarnedOfDelete, "told-of-delete"},
 });
 
 }  // namespace

@@ -1,6 +1,8 @@
 #pragma once
-/// A list whose copies share their items, in blocks. A checkpoint has a source and a note for each
-/// file, and is copied and compared several times for each commit, which changes only a few.
+/// A copy-on-write list, for the sources and notes of a --resume checkpoint. A checkpoint has a
+/// source and a note for each file, and is copied and compared several times for each commit, which
+/// changes only a few. So copies share their items in blocks of 64, and a comparison skips the
+/// blocks that both lists share.
 
 #include <algorithm>
 #include <array>
@@ -13,8 +15,8 @@
 
 namespace spool {
 
-/// Copying a list changes its bookkeeping, so each list is for one thread at a time. Its copies may
-/// be on other threads.
+/// Copying a list changes the bookkeeping of the original, even if that is const. So each list is
+/// for one thread at a time, but its copies may be on other threads.
 template <class Item>
 class SharedList {
  public:
@@ -53,19 +55,20 @@ class SharedList {
   [[nodiscard]] const Item& front() const { return (*this)[0]; }
   [[nodiscard]] const Item& back() const { return (*this)[size() - 1]; }
 
-  /// The result must not be used once the list has been copied, because the copy shares the item.
+  /// Returns the item for writing, after copying its block if that is shared. The reference must
+  /// not be used once the list has been copied, because the copy shares the item.
   [[nodiscard]] Item& change(std::size_t i) {
     Block& block = blocks_.at(i / kBlockItems);
     if (std::exchange(block.is_shared, false)) block.items = std::make_shared<Items>(*block.items);
     return (*block.items)[i % kBlockItems];
   }
-  /// Keeps sharing an item that stays the same. Returns whether it has changed.
+  /// Replaces an item, and returns whether it has changed. An equal item leaves its block shared.
   bool set(std::size_t i, Item item) {
     if ((*this)[i] == item) return false;
     change(i) = std::move(item);
     return true;
   }
-  /// The result is as that of change().
+  /// Appends an item, and returns a reference with the same limit as that of change().
   Item& push_back(Item item) {
     resize(size() + 1);
     return change(size_ - 1) = std::move(item);
@@ -76,13 +79,15 @@ class SharedList {
     blocks_.resize((count + kBlockItems - 1) / kBlockItems);
     size_ = count;
   }
+  /// Rebuilds the list, which afterwards shares nothing with its copies.
   void erase_if(const auto& is_unwanted) {
     std::vector<Item> items(begin(), end());
     std::erase_if(items, is_unwanted);
     *this = SharedList(std::move(items));
   }
 
-  /// The first place from `i` on whose item `other` lacks or has otherwise; or size().
+  /// Returns the first index from `i` on at which `other` has a different item or none. Returns
+  /// size() if there is no such index.
   [[nodiscard]] std::size_t next_difference(const SharedList& other, std::size_t i) const {
     const std::size_t common = std::min(size(), other.size());
     while (i < common) {
@@ -97,7 +102,7 @@ class SharedList {
     }
     return std::min(i, size());
   }
-  /// Calls `visit` with each such place.
+  /// Calls `visit` with each such index, in order.
   void each_difference(const SharedList& other, const auto& visit) const {
     for (auto i = next_difference(other, 0); i < size(); i = next_difference(other, i + 1))
       visit(i);
@@ -110,7 +115,7 @@ class SharedList {
   static constexpr std::size_t kBlockItems = 64;
   using Items = std::array<Item, kBlockItems>;
 
-  /// Items that were ever shared are never changed again, so no thread has to ask who has them.
+  /// Items that were ever shared are never changed again, so no thread relies on a use count.
   struct Block {
     Block() = default;
     Block(const Block& other) : items(other.items), is_shared(true) { other.is_shared = true; }
@@ -124,7 +129,7 @@ class SharedList {
   };
 
   std::vector<Block> blocks_;
-  std::size_t size_ = 0;  ///< unless the blocks were moved away
+  std::size_t size_ = 0;  ///< The number of items. It is stale after a move; see size().
 };
 
 }  // namespace spool

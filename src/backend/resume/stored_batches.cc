@@ -17,7 +17,7 @@ constexpr std::int64_t kMarkerWaitMs = 30'000;
 
 enum class TransactionEnd : std::uint8_t { kCommitted, kAborted, kOpen, kUnknown };
 
-/// `last` is the transaction's last record in the partition.
+/// Returns how a transaction has ended, by its marker. `last` is its last record in the partition.
 Result<TransactionEnd> read_transaction_end(StoredBatches& log, const TopicInfo& topic,
                                             PartitionId partition, Offset last,
                                             std::int64_t producer_id, std::int16_t epoch) {
@@ -42,7 +42,8 @@ Result<TransactionEnd> read_transaction_end(StoredBatches& log, const TopicInfo&
   return out;
 }
 
-/// The marker of any partition tells, so the answer is kUnknown only if all have lost theirs.
+/// Returns how the pending checkpoint's transaction has ended. The marker in any partition decides,
+/// so the result is kUnknown only if all have lost theirs.
 Result<TransactionEnd> read_pending_end(StoredBatches& log, const ResumeState& state,
                                         const std::vector<TopicInfo>& targets) {
   TransactionEnd out = TransactionEnd::kUnknown;
@@ -61,7 +62,8 @@ Result<TransactionEnd> read_pending_end(StoredBatches& log, const ResumeState& s
   return out;
 }
 
-/// nullopt if compaction has removed the record, or it is unknown.
+/// Returns whether the batch has the witness's record. Returns nullopt if that cannot be decided,
+/// because compaction has removed the record or the witness is kUnknownRecord.
 Result<std::optional<bool>> is_witness(const BatchView& batch, const Witness& witness) {
   const BatchHeader& h = batch.header;
   if (static_cast<std::uint64_t>(h.producer_id) == witness.value) return std::optional(true);
@@ -94,8 +96,8 @@ Result<bool> was_committed(StoredBatches& log, ResumeFile& file,
   return answer == ResumeFile::Answer::kSkip;
 }
 
-Result<void> settle_by_markers(StoredBatches& log, ResumeFile& file,
-                               const std::vector<TopicInfo>& targets) {
+Result<void> resolve_commit_by_markers(StoredBatches& log, ResumeFile& file,
+                                       const std::vector<TopicInfo>& targets) {
   if (!file.state().pending) return {};
   TRY_ASSIGN(const bool committed, was_committed(log, file, targets));
   file.settle(committed);

@@ -39,17 +39,17 @@ Offset offset_of(std::int32_t sequence, Offset near) {
   return near + (ahead < kSequenceReach ? ahead : ahead - 2 * kSequenceReach);
 }
 
-UncheckpointedTail::UncheckpointedTail(StoredBatches& log, ResumeFile& file, bool marked)
+UncheckpointedTail::UncheckpointedTail(StoredBatches& log, ResumeFile& file, bool labelled)
     : log_(log),
       file_(file),
-      marked_(marked),
+      labelled_(labelled),
       interrupted_(file.state().done.target.unfinished()),
       unused_id_(file.state().next_producer_id),
       count_(file.state().done.target.count) {
   std::int32_t number = 0;
   for (const InputProgress::Source& source : file.state().done.input.sources)
     by_producer_.emplace(source.producer_id, number++);
-  if (file.is_for_cluster()) by_producer_.erase(0);  // sources that began there mark no batches
+  if (file.is_for_cluster()) by_producer_.erase(0);  // Sources that began there have no labels.
 }
 
 Result<std::vector<PartitionId>> UncheckpointedTail::add_target(const TopicInfo& topic) {
@@ -89,15 +89,15 @@ Result<void> UncheckpointedTail::add_moved_target(const TopicInfo& topic) {
 }
 
 Result<void> UncheckpointedTail::check_for_transactions() const {
-  if (!has_unpassed(file_.input())) return {};
+  if (!has_found_beyond(file_.input())) return {};
   return fail(Errc::kConflict,
               fmt::format("the job with '{}' was interrupted, and had no --transaction",
                           file_.options.path),
               {"finish it without that option"});
 }
 
-/// Whether the topic still has what the checkpoint saw. If the user goes on without lost records,
-/// the ends become what it has now.
+/// Checks that the topic still has what the checkpoint saw. If the user goes on without the lost
+/// records, the checkpoint's ends are lowered to the topic's.
 Result<void> UncheckpointedTail::check_ends(const TopicInfo& topic, const Bounds& bounds) {
   TargetLoss loss{topic.name};
   TRY_ASSIGN(Restores restores, log_.restores(topic.name));
@@ -125,14 +125,14 @@ Result<void> UncheckpointedTail::check_ends(const TopicInfo& topic, const Bounds
     ends.erase(entry);
   }
   if (loss.ends.empty()) {
-    unseen.note_seen(file_);
+    unseen.remember_seen(file_);
     return {};
   }
-  if (marked_) TRY(find_remains(topic, bounds, loss));
+  if (labelled_) TRY(find_remains(topic, bounds, loss));
   return rewind_job(file_, loss);
 }
 
-/// Reads each partition up to its end or its first damage.
+/// Fills in TargetLoss::remains, by reading each partition up to its end or its first damage.
 Result<void> UncheckpointedTail::find_remains(const TopicInfo& topic, const Bounds& bounds,
                                               TargetLoss& loss) {
   for (const PartitionId partition : topic.partitions) {
@@ -155,6 +155,7 @@ Result<void> UncheckpointedTail::find_remains(const TopicInfo& topic, const Boun
   return {};
 }
 
+/// Reads a partition from the offset `from` on, and adds the job's labelled batches to `found_`.
 Result<void> UncheckpointedTail::scan(const TopicInfo& topic, PartitionId number, Offset from,
                                       Offset log_start) {
   const TopicPartition at{topic.name, number};
@@ -165,7 +166,7 @@ Result<void> UncheckpointedTail::scan(const TopicInfo& topic, PartitionId number
     const BatchHeader& h = batch.header;
     partition.thinned = partition.thinned || h.base_offset > due || h.count <= h.last_offset_delta;
     due = h.next_offset();
-    if (h.base_offset < from || !marked_) return true;
+    if (h.base_offset < from || !labelled_) return true;
     if (h.transactional() && !h.control()) in_transaction.insert(h.producer_id);
     if (h.control() && in_transaction.erase(h.producer_id) > 0 && h.count > 0) {
       if (control_type(batch) == kControlCommit) committers_.insert(h.producer_id);
@@ -182,38 +183,39 @@ Result<void> UncheckpointedTail::scan(const TopicInfo& topic, PartitionId number
     const InputProgress::Source& source = file_.source(known->second);
     const Offset last = offset_of(last_sequence_in(h), source.next);
     if (source.is_results && last >= source.next) TRY(file_.require_program());
-    Ahead& ahead = ahead_[known->second];
-    Found& found = ahead.partitions[at];
+    FoundOfSource& of_source = found_[known->second];
+    FoundInPartition& found = of_source.partitions[at];
     if (found.batches.empty() && !file_.is_for_cluster()) {
       const auto& covered = file_.target().ends.at(at).last;
       found.aligned = !covered || covered->offset < h.base_offset;
     }
     found.batches.push_back({std::max(h.base_offset, log_start), last});
     found.last = std::max(found.last, last);
-    ahead.last = std::max(ahead.last, last);
-    note_stored({known->second, last + 1, at, h.base_offset, h.last_offset_delta + 1});
+    of_source.last = std::max(of_source.last, last);
+    on_batch_stored({known->second, last + 1, at, h.base_offset, h.last_offset_delta + 1});
     return true;
   };
   TRY(log_.read(topic, number, std::max(from, log_start), visit));
   partition.thinned = partition.thinned || due < log_start;
-  if (partition.thinned && marked_ && (interrupted_ || partition.records > 0))
+  if (partition.thinned && labelled_ && (interrupted_ || partition.records > 0))
     file_.reporter().warning(thinned_warning(at, from));
   return {};
 }
 
 std::optional<Offset> UncheckpointedTail::last_stored(std::int32_t source, const std::string& topic,
                                                       std::optional<PartitionId> partition) const {
-  const auto ahead = ahead_.find(source);
-  if (ahead == ahead_.end()) return std::nullopt;
-  if (!partition) return ahead->second.last;
-  const auto found = ahead->second.partitions.find({topic, *partition});
-  if (found == ahead->second.partitions.end()) return std::nullopt;
+  const auto of_source = found_.find(source);
+  if (of_source == found_.end()) return std::nullopt;
+  if (!partition) return of_source->second.last;
+  const auto found = of_source->second.partitions.find({topic, *partition});
+  if (found == of_source->second.partitions.end()) return std::nullopt;
   return found->second.last;
 }
 
 /// Reads the checksums of the first batch, unless it has lost records since the scan.
-Result<void> UncheckpointedTail::load(const TopicInfo& topic, PartitionId partition, Found& found) {
-  found.loaded = true;
+Result<void> UncheckpointedTail::read_checksums(const TopicInfo& topic, PartitionId partition,
+                                                FoundInPartition& found) {
+  found.has_checksums = true;
   found.checksums.clear();
   const Offset base = found.batches.front().base;
   const auto visit = [&](const BatchView& batch) -> Result<bool> {
@@ -233,31 +235,32 @@ Result<void> UncheckpointedTail::load(const TopicInfo& topic, PartitionId partit
   return {};
 }
 
-/// Moves to the batch that would hold the record; null if there is none. Its checksums are loaded
-/// only if they are to be compared.
-Result<UncheckpointedTail::Found*> UncheckpointedTail::seek(const TopicInfo& topic,
-                                                            PartitionId partition,
-                                                            const RecordOrigin& origin) {
+/// Advances to the batch that would hold the record, or returns null if there is none. The batch's
+/// checksums are read only if they are to be compared.
+Result<UncheckpointedTail::FoundInPartition*> UncheckpointedTail::seek(const TopicInfo& topic,
+                                                                       PartitionId partition,
+                                                                       const RecordOrigin& origin) {
   const TopicPartition at{topic.name, partition};
-  Ahead& ahead = ahead_.at(origin.source);
-  const auto in_partition = ahead.partitions.find(at);
-  if (in_partition == ahead.partitions.end()) return nullptr;
-  Found& found = in_partition->second;
+  FoundOfSource& of_source = found_.at(origin.source);
+  const auto in_partition = of_source.partitions.find(at);
+  if (in_partition == of_source.partitions.end()) return nullptr;
+  FoundInPartition& found = in_partition->second;
   for (; !found.batches.empty() && found.batches.front().source_last < origin.offset;
-       found.loaded = false)
+       found.has_checksums = false)
     found.batches.pop_front();
   if (found.batches.empty()) return nullptr;
   const bool& thinned = partitions_.at(at).thinned;
-  if (!ahead.trusted && !thinned && !found.loaded) TRY(load(topic, partition, found));
-  if (ahead.trusted || thinned) found.loaded = false;
+  if (!of_source.trusted && !thinned && !found.has_checksums)
+    TRY(read_checksums(topic, partition, found));
+  if (of_source.trusted || thinned) found.has_checksums = false;
   return &found;
 }
 
 Result<EarlierFate> UncheckpointedTail::fate_of(const TopicInfo& topic, PartitionId partition,
                                                 const ProducerRecord& record) {
-  if (!is_ahead(record.origin)) return EarlierFate::kUnknown;
-  TRY_ASSIGN(Found* const found, seek(topic, partition, record.origin));
-  if (found == nullptr || !found->loaded) return EarlierFate::kUnknown;
+  if (!may_be_stored(record.origin)) return EarlierFate::kUnknown;
+  TRY_ASSIGN(FoundInPartition* const found, seek(topic, partition, record.origin));
+  if (found == nullptr || !found->has_checksums) return EarlierFate::kUnknown;
   if (std::ranges::find(found->checksums, record_checksum(record.key, record.value)) !=
       found->checksums.end())
     return EarlierFate::kStored;
@@ -267,10 +270,10 @@ Result<EarlierFate> UncheckpointedTail::fate_of(const TopicInfo& topic, Partitio
              : EarlierFate::kReplaced;
 }
 
-/// The partition with a batch whose last record has this origin.
+/// Returns the partition that has a batch whose last record has this origin.
 std::optional<PartitionId> UncheckpointedTail::batch_ending_at(const TopicInfo& topic,
                                                                const RecordOrigin& origin) const {
-  for (const auto& [at, found] : ahead_.at(origin.source).partitions) {
+  for (const auto& [at, found] : found_.at(origin.source).partitions) {
     if (at.topic != topic.name || partitions_.at(at).thinned) continue;
     const auto batch = std::ranges::find_if(
         found.batches, [&](const FoundBatch& b) { return b.source_last >= origin.offset; });
@@ -279,47 +282,49 @@ std::optional<PartitionId> UncheckpointedTail::batch_ending_at(const TopicInfo& 
   return std::nullopt;
 }
 
-Result<void> UncheckpointedTail::note_left_out(const TopicInfo& topic, PartitionId partition,
-                                               const RecordOrigin& origin) {
-  if (!is_ahead(origin) || ahead_.at(origin.source).trusted) return {};
+Result<void> UncheckpointedTail::on_left_out(const TopicInfo& topic, PartitionId partition,
+                                             const RecordOrigin& origin) {
+  if (!may_be_stored(origin) || found_.at(origin.source).trusted) return {};
   if (const auto stored_in = batch_ending_at(topic, origin)) {
     TRY(accept_change(topic, *stored_in, origin, origin.offset));
     return {};
   }
   // With another key it may have gone to any partition. In its own, no batch spans a gap.
-  for (auto& [at, found] : ahead_.at(origin.source).partitions)
-    if (at.topic == topic.name && !found.missed && (found.aligned || at.partition == partition))
-      found.missed = origin.offset;
+  for (auto& [at, found] : found_.at(origin.source).partitions)
+    if (at.topic == topic.name && !found.first_left_out &&
+        (found.aligned || at.partition == partition))
+      found.first_left_out = origin.offset;
   return {};
 }
 
-Result<bool> UncheckpointedTail::has(const TopicInfo& topic, PartitionId partition,
-                                     const ProducerRecord& record) {
+Result<bool> UncheckpointedTail::is_stored(const TopicInfo& topic, PartitionId partition,
+                                           const ProducerRecord& record) {
   const RecordOrigin& origin = record.origin;
-  TRY_ASSIGN(Found* const covering, seek(topic, partition, origin));
+  TRY_ASSIGN(FoundInPartition* const covering, seek(topic, partition, origin));
   if (covering == nullptr) return false;
-  Found& found = *covering;
-  if (!found.loaded) return true;
-  // Stored records may be passed over: they precede the checkpoint, or have left the source since.
+  FoundInPartition& found = *covering;
+  if (!found.has_checksums) return true;
+  // Stored records may be skipped: they precede the checkpoint, or have left the source since.
   const auto equal = std::ranges::find(found.checksums, record_checksum(record.key, record.value));
   if (equal == found.checksums.end()) return accept_change(topic, partition, origin, origin.offset);
-  // But one that is left over where a record was left out shows that this was edited.
+  // But if one is unmatched where this run has left out a record, that record was edited.
   const bool ends_batch = origin.offset == found.batches.front().source_last;
-  if (found.missed && (ends_batch ? found.checksums.size() > 1 : equal != found.checksums.begin()))
-    return accept_change(topic, partition, origin, *found.missed);
+  if (found.first_left_out &&
+      (ends_batch ? found.checksums.size() > 1 : equal != found.checksums.begin()))
+    return accept_change(topic, partition, origin, *found.first_left_out);
   found.checksums.erase(found.checksums.begin(), equal + 1);
   if (ends_batch) {
     found.aligned = true;
-    found.missed.reset();
+    found.first_left_out.reset();
   }
   return true;
 }
 
-/// A record from `changed` up to `origin` is not the stored one. Returns whether to drop it and all
-/// that were found after it, if the user has chosen.
+/// Handles a record between `changed` and `origin` that differs from the stored one. Returns
+/// whether to drop it and the rest of its source's tail, or fails if the user's options do not say.
 Result<bool> UncheckpointedTail::accept_change(const TopicInfo& topic, PartitionId partition,
                                                const RecordOrigin& origin, Offset changed) {
-  Ahead& ahead = ahead_.at(origin.source);
+  FoundOfSource& of_source = found_.at(origin.source);
   const TopicPartition& source = file_.source(origin.source).at;
   const std::string which = file_.options.kind == ResumeKind::kProduce
                                 ? fmt::format("record {} of the file{}", changed.value() + 1,
@@ -331,20 +336,20 @@ Result<bool> UncheckpointedTail::accept_change(const TopicInfo& topic, Partition
       file_.decide(fmt::format("{} differs from what an earlier run stored for it in {}-{}, "
                                "so the source or the options have changed; that run had "
                                "stored up to {} records from there on",
-                               which, topic.name, partition.value(), ahead.last - changed + 1),
+                               which, topic.name, partition.value(), of_source.last - changed + 1),
                    "store them as they are now", "leave them out"));
-  ahead.trusted = answer == ResumeFile::Answer::kSkip;
-  if (ahead.trusted) return true;
-  ahead_.erase(origin.source);
+  of_source.trusted = answer == ResumeFile::Answer::kSkip;
+  if (of_source.trusted) return true;
+  found_.erase(origin.source);
   return false;
 }
 
-void UncheckpointedTail::mark(BatchBuilder& batch, const RecordOrigin& last) {
+void UncheckpointedTail::label(BatchBuilder& batch, const RecordOrigin& last) {
   batch.set_producer(file_.source(last.source).producer_id, 0,
                      sequence_of(last.offset - (batch.count() - 1)));
 }
 
-void UncheckpointedTail::note_stored(const StoredRun& run) {
+void UncheckpointedTail::on_batch_stored(const StoredRun& run) {
   Partition& partition = partitions_.at(run.at);
   const Offset end = run.base + run.records;
   partition.end = {
@@ -354,27 +359,27 @@ void UncheckpointedTail::note_stored(const StoredRun& run) {
   if (file_.on_stored) file_.on_stored(run);
 }
 
-void UncheckpointedTail::note_transaction(const TopicPartition& at, Witness last,
-                                          std::int64_t records) {
+void UncheckpointedTail::on_transaction(const TopicPartition& at, Witness last,
+                                        std::int64_t records) {
   Partition& partition = partitions_.at(at);
   partition.end = {last.offset + 1, last};
   partition.records += records;
   count_ += records;
 }
 
-bool UncheckpointedTail::has_unpassed(const InputProgress& input) const {
+bool UncheckpointedTail::has_found_beyond(const InputProgress& input) const {
   return std::ranges::any_of(
-      ahead_, [&](const auto& a) { return a.second.last >= input.source(a.first).next; });
+      found_, [&](const auto& a) { return a.second.last >= input.source(a.first).next; });
 }
 
 void UncheckpointedTail::update_target(const InputProgress& input) {
   if (file_.before_checkpoint) file_.before_checkpoint();
   TargetProgress& next = file_.target();
-  std::set<TopicPartition> unpassed;  // what was found there must be found again
-  std::erase_if(ahead_, [&](const auto& a) { return a.second.last < input.source(a.first).next; });
-  for (const auto& [source, ahead] : ahead_)
-    for (const auto& [at, found] : ahead.partitions)
-      if (found.last >= input.source(source).next) unpassed.insert(at);
+  std::set<TopicPartition> uncovered;  // The next run must search these again.
+  std::erase_if(found_, [&](const auto& a) { return a.second.last < input.source(a.first).next; });
+  for (const auto& [source, of_source] : found_)
+    for (const auto& [at, found] : of_source.partitions)
+      if (found.last >= input.source(source).next) uncovered.insert(at);
   next.count = count_;
   const auto& saved = file_.state().done.input.sources;
   bool advances = input.sources.size() != saved.size();
@@ -385,14 +390,14 @@ void UncheckpointedTail::update_target(const InputProgress& input) {
   for (auto& [at, partition] : partitions_) {
     // Even where the end stays, a later checkpoint covers records that were found beyond it.
     if (partition.records > 0 && advances) next.ends[at].last = partition.end.last;
-    if (!unpassed.contains(at)) {
+    if (!uncovered.contains(at)) {
       next.ends[at] = partition.end;
       partition.records = 0;
     }
     next.count -= partition.records;
   }
   CHECK(next.count >= 0);
-  if (input.ended && ahead_.empty()) next.finish();
+  if (input.ended && found_.empty()) next.finish();
 }
 
 }  // namespace spool

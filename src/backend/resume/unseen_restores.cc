@@ -29,7 +29,7 @@ std::string UnseenRestores::loss_of(PartitionId partition, Offset offset) const 
       {.reached = offset, .log_end = offset, .last = offset, .restored_end = end_of(partition)});
 }
 
-void UnseenRestores::note_seen(ResumeFile& file) const {
+void UnseenRestores::remember_seen(ResumeFile& file) const {
   for (const RestoredEnds& restore : unseen_)
     file.remember(seen_fact(restore));
 }

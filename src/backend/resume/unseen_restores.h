@@ -1,8 +1,10 @@
 #pragma once
-/// The restores of a topic that have happened since a resume file last looked.
+/// Finds the restores of a topic from a backup that have happened since a job with --resume last
+/// checked that topic. They reveal a loss even if the job's witness has expired or was compacted.
 ///
-/// A job notes each restore before it stores or reads anything after it. So a record of its
-/// checkpoint at or beyond the end of an unseen restore was lost, unless it is still there.
+/// A job remembers each restore before it stores or reads anything after it. So if its checkpoint
+/// has a record at or beyond the end of an unseen restore, that record was lost, unless a
+/// comparison shows that it is still there.
 
 #include "backend/resume/resume_file.h"
 #include "store/restores.h"
@@ -12,15 +14,19 @@ namespace spool {
 class UnseenRestores {
  public:
   UnseenRestores() = default;
+  /// Keeps those of a topic's restores that `file` does not remember.
   UnseenRestores(ResumeFile& file, Restores all);
 
   [[nodiscard]] bool empty() const { return unseen_.empty(); }
-  /// The lowest at which one of them has left the partition.
+  /// Returns the lowest log end offset that an unseen restore gave the partition, or nullopt if
+  /// there is no such restore. A restore that does not list the partition left it at 0.
   [[nodiscard]] std::optional<Offset> end_of(PartitionId partition) const;
-  /// For a record that can no longer be compared: the evidence of its loss; empty if there is none.
+  /// Returns the evidence that a restore has lost the record at `offset`, or an empty text. Use it
+  /// for a record that can no longer be compared with its witness.
   [[nodiscard]] std::string loss_of(PartitionId partition, Offset offset) const;
-  /// Once every partition was checked.
-  void note_seen(ResumeFile& file) const;
+  /// Makes the file remember these restores from its next save on. Call it once every partition has
+  /// been checked.
+  void remember_seen(ResumeFile& file) const;
 
  private:
   Restores unseen_;

@@ -46,7 +46,7 @@ struct ClientOptions {
 class Outage {
  public:
   void note_failure(const ClientOptions& options, const std::string& text) {
-    job_pulse::note_retry(job_pulse::Retry::kConnection, text);
+    job_pulse::on_retry(job_pulse::Retry::kConnection, text);
     if (!has_begun()) {
       since_ms_ = steady_ms();
       options.tell_outage(text);

@@ -1,5 +1,7 @@
 #pragma once
-/// Searching a batch for the literals of --grep rules out all values before the next occurrence.
+/// Speeds up --grep in consume. Every match must contain one of a few literal strings, which
+/// RecordFilter::required() returns. One search for them through the bytes of a batch rules out
+/// all values before the next occurrence, so the regular expression need not run on those.
 
 #include <algorithm>
 #include <cstdint>
@@ -10,13 +12,15 @@
 
 namespace spool {
 
-/// For the records of one batch, in order.
+/// Make a new object for each batch, and give it the records in order.
 class BatchSearch {
  public:
-  /// `literals` is borrowed; an empty set rules out nothing.
+  /// Borrows `literals`. An empty set rules out nothing.
   explicit BatchSearch(const LiteralSet& literals) : literals_(&literals) {}
 
-  /// False if the value has none of them. `record` is the last one that `records` has returned.
+  /// Returns false only if the value contains none of the literals. After true, the caller must
+  /// still run the filter. A tombstone always gives true. `record` must be the last record that
+  /// `records` has returned.
   [[nodiscard]] bool may_match(const RecordView& record, const RecordIterator& records) {
     if (literals_->empty() || !record.value) return true;
     const std::string_view rest(record.value->data(),
@@ -27,7 +31,9 @@ class BatchSearch {
 
  private:
   const LiteralSet* literals_;
-  std::size_t found_ = SIZE_MAX;  ///< the next occurrence, in bytes before the end of the batch
+  /// The next occurrence begins this many bytes before the end of the batch. The value is 0 if
+  /// there is none, and SIZE_MAX before the first search.
+  std::size_t found_ = SIZE_MAX;
 };
 
 }  // namespace spool

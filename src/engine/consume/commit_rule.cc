@@ -97,11 +97,11 @@ Result<void> Committer::commit(std::unique_lock<std::mutex>& guard, Extent exten
   }
   if (ready.empty()) return {};
   // Also before it, so that the other thread does not find a commit due meanwhile.
-  policy_.note_commit(steady_ms());
+  policy_.on_commit(steady_ms());
   guard.unlock();
   auto done = commit_(ready);
   guard.lock();
-  policy_.note_commit(steady_ms());
+  policy_.on_commit(steady_ms());
   if (!done && done.error().code == Errc::kRebalancing) return {};
   if (!done) {
     failure_ = done.error();
@@ -123,7 +123,7 @@ Result<void> Committer::commit_by(const std::vector<LaneCommit>& lanes, const Co
   const std::lock_guard one(committing_);
   TRY(commit(lanes));
   const std::lock_guard guard(mutex_);
-  policy_.note_commit(steady_ms());
+  policy_.on_commit(steady_ms());
   for (const LaneCommit& c : lanes) {
     Lane& l = lane(c.lane);
     l.ready = std::max(l.ready, c.next);

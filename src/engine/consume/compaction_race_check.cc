@@ -9,14 +9,14 @@
 namespace spool {
 namespace {
 
-/// nullopt if no key can be missing.
+/// Returns the level of the message for one topic, or nullopt if no key can be missing.
 Result<std::optional<Level>> missed_keys_level(Backend& backend, Consumer& consumer,
                                                const PartitionOffsets& ends,
                                                std::int64_t began_ms) {
   TRY_ASSIGN(TopicInfo topic, consumer.find_topic(ends.begin()->first.topic));
   if (Store* const store = backend.store(); store != nullptr) {
     if (topic.dense || (topic.config_known && !topic.config.compacts())) return std::nullopt;
-    // The cleaner takes no update from the active segment.
+    // The cleaner ignores updates that are still in the active segment.
     for (const auto& [at, end] : ends) {
       TRY_ASSIGN(const PartitionView view,
                  view_partition(store->env(), store->place(topic, at.partition)));
@@ -66,8 +66,8 @@ void CompactionRaceCheck::add(const PartitionReader& reader) {
 }
 
 void CompactionRaceCheck::warn(Backend& backend, Consumer& consumer,
-                               const RecordCounters& account) const {
-  if (const RecordCounters::Totals totals = account.totals();
+                               const RecordCounters& counters) const {
+  if (const RecordCounters::Totals totals = counters.totals();
       totals.read + totals.pending < offsets_)
     for (const Diagnostic& risk : compacted_meanwhile(backend, consumer, ends_, began_ms_))
       consumer.options.reporter.report(risk);

@@ -1,45 +1,64 @@
 #pragma once
-/// Decides how consume ends: what its final commit covers, and which of several simultaneous
-/// problems determines its exit status. Nothing here does I/O: the command collects the facts as it
-/// shuts down, and applies the answers.
+/// Decides how `spool consume` ends: what its final commit covers, and which of several
+/// simultaneous problems determines its exit status. Nothing here does I/O. As the loop in
+/// cmd/consume shuts down, it fills in a ConsumeEnding, calls plan_final_commit(), commits, leaves
+/// the group, and calls decide_exit().
 
 #include "base/reporter.h"
 #include "engine/consume/group_options.h"
 
 namespace spool {
 
+/// The facts about how a run has ended.
 struct ConsumeEnding {
-  Result<void> done{};       ///< of reading and processing
-  bool written = true;       ///< no write to stdout has failed
-  bool reader_gone = false;  ///< the downstream process has closed stdout
-  int signal = 0;            ///< pending, or 0
-  // Known only after plan_final_commit().
-  std::int64_t unread = 0;  ///< records left in the pipe
-  Result<void> committed{};
-  Result<void> left_group{};
+  Result<void> done{};       ///< This is the result of reading and processing the records.
+  bool written = true;       ///< No write to stdout has failed.
+  bool reader_gone = false;  ///< The downstream process has closed stdout.
+  int signal = 0;            ///< This is the pending signal, or 0.
+  // The rest is filled in after plan_final_commit().
+  std::int64_t unread = 0;    ///< The downstream process has left this many records in the pipe.
+  Result<void> committed{};   ///< This is the result of the final commit.
+  Result<void> left_group{};  ///< This is the result of leaving the group.
 };
 
 struct FinalCommit {
+  /// This says how much --commit end commits: all written records after a clean run, those that
+  /// the downstream process has read after an interruption, and only revoked partitions after a
+  /// failure. The other commit rules ignore it.
   Extent extent = Extent::kGivenUp;
-  bool drains_pipe = false;  ///< first wait for the downstream process to read the output
-  bool interrupted = false;  ///< by a signal or a closed stdout, without another failure
+  /// The commit must first wait for the downstream process to read the output. That applies if
+  /// printed records are committed, but under --commit end only after an interruption.
+  bool drains_pipe = false;
+  bool interrupted =
+      false;  ///< A signal or a closed stdout ended the run, and nothing else failed.
 };
 [[nodiscard]] FinalCommit plan_final_commit(const ConsumeEnding& end, const GroupOptions& group);
 
+/// What the command must do to exit.
 enum class ConsumeExit : std::uint8_t {
   kNormal,
-  kSignal,       ///< die of the signal, silently
-  kBrokenPipe,   ///< die of SIGPIPE, silently
-  kCancelled,    ///< report ending_error(), then die of the signal
-  kFailed,       ///< report ending_error()
-  kWriteFailed,  ///< report the error of stdout
-  kStalled,      ///< report stalled_reader()
-  kLeaveFailed,  ///< report the error of `left_group`
+  kSignal,       ///< Die of the signal, silently.
+  kBrokenPipe,   ///< Die of SIGPIPE, silently.
+  kCancelled,    ///< Report ending_error(), then die of the signal.
+  kFailed,       ///< Report ending_error().
+  kWriteFailed,  ///< Report the error of stdout.
+  kStalled,      ///< Report stalled_reader().
+  kLeaveFailed,  ///< Report the error of `left_group`.
 };
+/// Returns the exit for the first problem in this order: an error of `done` or `committed`, a
+/// closed stdout, a signal, a failed write, unread records, and a failure to leave the group. In a
+/// run that commits nothing, a signal comes before a closed stdout.
+///
+/// If the final commit has succeeded, two errors are silent. One is EPIPE, unless a connection to a
+/// broker had it. The other is a cancellation by a signal, unless a program has failed or there is
+/// --ack-fd.
 [[nodiscard]] ConsumeExit decide_exit(const ConsumeEnding& end, const GroupOptions& group);
 
-/// The error of `done`, or else of `committed`. One of them must have failed.
+/// Returns the error of `done`, or else of `committed`. One of them must have failed. With --to, a
+/// full disk gets a hint on how to continue.
 [[nodiscard]] Error ending_error(const ConsumeEnding& end, const GroupOptions& group);
+/// Returns the error for a downstream process that read nothing for `stalled_ms` at the end, so
+/// that its last `unread` records are not committed.
 [[nodiscard]] Diagnostic stalled_reader(std::int64_t unread, std::int64_t stalled_ms);
 
 }  // namespace spool

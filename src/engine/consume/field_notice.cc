@@ -28,7 +28,7 @@ FieldNotice::FieldNotice(std::vector<JsonQuery> queries, Options options)
   hash_ = fmt::format("{:08x}", crc32c(as_bytes(all)));
 }
 
-void FieldNotice::note_saved_hash(std::string_view hash) {
+void FieldNotice::remember_saved_hash(std::string_view hash) {
   // After its first record, a run may meet the hash that it has saved itself.
   if (hash != hash_ || job_->has_read) return;
   is_known_ = true;
@@ -41,7 +41,7 @@ std::string FieldNotice::hash_to_save() const {
 
 void FieldNotice::update_advised(std::set<std::string>& keys) {
   const std::string own = std::string(kExpressionsKey) + hash_;
-  if (keys.contains(own)) return note_saved_hash(hash_);
+  if (keys.contains(own)) return remember_saved_hash(hash_);
   if (!job_->has_read) return;
   std::erase_if(keys, [](const std::string& key) { return key.starts_with(kExpressionsKey); });
   keys.insert(own);
@@ -52,8 +52,8 @@ void FieldNotice::report() const {
     query.report_absent_fields();
 }
 
-void note_caught_up(const GroupOptions& options) {
-  job_pulse::note_caught_up();
+void on_caught_up(const GroupOptions& options) {
+  job_pulse::on_caught_up();
   if (options.notice) options.notice->report();
 }
 

@@ -12,15 +12,17 @@
 namespace spool {
 namespace {
 
+/// The newest record of one key so far.
 struct KeyEntry {
   XXH128_hash_t hash{};
   Offset offset;
   TimestampMs timestamp;
-  std::int32_t reader = -1;
-  bool deleted = false;
+  std::int32_t reader = -1;  ///< This is the index of the record's reader, or -1 for a new key.
+  bool deleted = false;      ///< The record is a tombstone.
 };
 
-/// Open addressing with small slots, so that growing does not copy the entries.
+/// A hash table of KeyEntry. It uses open addressing with slots that only hold indexes, so growing
+/// does not copy the entries.
 class KeyTable {
  public:
   KeyEntry& at(std::string_view key) {
@@ -32,7 +34,7 @@ class KeyTable {
     slot = static_cast<std::uint32_t>(entries_.size());
     return entries_.back();
   }
-  [[nodiscard]] std::deque<KeyEntry> take() {
+  [[nodiscard]] std::deque<KeyEntry> take_entries() {
     slots_ = std::vector<std::uint32_t>();
     return std::move(entries_);
   }
@@ -55,23 +57,23 @@ class KeyTable {
   }
 
   std::deque<KeyEntry> entries_;
-  std::vector<std::uint32_t> slots_;  ///< an index into entries_ plus 1, or 0
+  std::vector<std::uint32_t> slots_;  ///< Each is an index into `entries_` plus 1, or 0 if free.
 };
 
 }  // namespace
 
 Result<void> LastPerKey::skip_keyless(const PartitionReader& reader) {
-  account_.take();
-  return account_.skip(RecordCounters::Cause::kKeyless,
-                       {Errc::kInvalid, 0,
-                        fmt::format("{} offset {}: --last-per-key: the record has no key",
-                                    reader.name(), reader.record().offset.value())});
+  counters_.count_read();
+  return counters_.skip(RecordCounters::Cause::kKeyless,
+                        {Errc::kInvalid, 0,
+                         fmt::format("{} offset {}: --last-per-key: the record has no key",
+                                     reader.name(), reader.record().offset.value())});
 }
 
 Result<void> LastPerKey::scan(const std::vector<PartitionReader*>& readers,
                               const RecordFilter& filter, bool raw_keys) {
   KeyTable table;
-  std::int64_t passed_over = 0;
+  std::int64_t unselected = 0;
   for (PartitionReader* reader : readers)
     reader->fetcher->expect(reader->start, std::min(reader->until, reader->fetcher->last_stable),
                             Access::kScan);
@@ -88,7 +90,7 @@ Result<void> LastPerKey::scan(const std::vector<PartitionReader*>& readers,
         TRY(skip_keyless(*reader));
         continue;
       }
-      ++passed_over;
+      ++unselected;
       if (!filter.wants_time(record) || (raw_keys && !filter.wants_key(record))) continue;
       KeyEntry& entry = table.at(*record.key);
       if (entry.reader < 0 || entry.reader == number || record.timestamp >= entry.timestamp)
@@ -99,17 +101,17 @@ Result<void> LastPerKey::scan(const std::vector<PartitionReader*>& readers,
     reader->end = end;
     ++number;
   }
-  for (std::deque<KeyEntry> entries = table.take(); !entries.empty(); entries.pop_back())
+  for (std::deque<KeyEntry> entries = table.take_entries(); !entries.empty(); entries.pop_back())
     if (const KeyEntry& entry = entries.back(); !entry.deleted)
       partitions_[readers[static_cast<std::size_t>(entry.reader)]].offsets.push_back(entry.offset);
   for (PartitionReader* reader : readers) {
     std::vector<Offset>& offsets = partitions_[reader].offsets;
     std::ranges::sort(offsets);
     if (!offsets.empty()) reader->start = offsets.front();
-    passed_over -= std::ssize(offsets);
+    unselected -= std::ssize(offsets);
   }
-  account_.take(passed_over);
-  account_.filter(passed_over);
+  counters_.count_read(unselected);
+  counters_.filter(unselected);
   return {};
 }
 
@@ -123,8 +125,8 @@ Result<bool> LastPerKey::selects(const PartitionReader& reader, bool scanned, Of
     }
     return record.key.has_value();
   }
-  Current& c = found->second;
-  if (c.next > 0 && record.offset <= c.offsets[c.next - 1])  // --stream reads records again
+  ScanResult& c = found->second;
+  if (c.next > 0 && record.offset <= c.offsets[c.next - 1])  // --stream reads records again.
     return std::ranges::binary_search(c.offsets, record.offset);
   for (; c.next < c.offsets.size() && c.offsets[c.next] <= record.offset; ++c.next)
     if (c.offsets[c.next] == record.offset) {

@@ -1,5 +1,7 @@
 #pragma once
-/// --last-per-key: a first pass over a topic finds the offsets of the records to print.
+/// Implements `consume --last-per-key`, which prints only the newest record of each key. The loop
+/// in cmd/consume reads each topic twice. scan() finds the offsets of the newest records, and
+/// during the second read, selects() says which records to deliver.
 
 #include <cstdint>
 #include <map>
@@ -11,36 +13,45 @@
 
 namespace spool {
 
-/// Keeps a hash of each key during scan(), and afterwards only an offset.
+/// Keeps a 128-bit hash of each key during scan(), and afterwards only one offset for each key. It
+/// is not thread-safe.
 class LastPerKey {
  public:
-  /// The records that are not selected are settled here.
-  explicit LastPerKey(RecordCounters& account) : account_(account) {}
+  /// Borrows the record counters. It counts the records that are not selected as filtered, and
+  /// those without a key as skipped, which is an error under --strict.
+  explicit LastPerKey(RecordCounters& counters) : counters_(counters) {}
 
-  /// Reads the range of each partition of one topic, and moves its start to the first record to
-  /// print. A key that is in several partitions counts where its timestamp is newest.
-  /// `raw_keys`: --key applies to keys as they are stored.
+  /// Reads the ranges of one topic's partitions, at most to their last stable offsets. Leaves each
+  /// reader closed, with its start at the first record to print. A key whose newest record is a
+  /// tombstone is left out. Within a partition the highest offset is the newest, and between
+  /// partitions the greatest timestamp. Returns Errc::kCancelled after a signal.
+  ///
+  /// Of `filter`, only the time range applies here, and --key if `raw_keys` says that keys need no
+  /// decoding. The other filters see only the newest record, so a key is omitted if that one fails.
   [[nodiscard]] Result<void> scan(const std::vector<PartitionReader*>& readers,
                                   const RecordFilter& filter, bool raw_keys);
-  /// Whether the reader's record is the current one of its key, or a change after the scan.
-  /// `scanned` is false for a partition that was created, or created again, since.
-  /// `counted` is as for RecordDecoder::select().
+  /// Returns whether to deliver the reader's record. That is so if scan() chose it, or if it has a
+  /// key and lies beyond the scan, even as a tombstone. `scanned` is false for a partition that was
+  /// created, or created again, since the scan. A record without a key is counted as skipped unless
+  /// it lies below `counted`, which this call then advances.
   [[nodiscard]] Result<bool> selects(const PartitionReader& reader, bool scanned, Offset& counted);
 
-  /// Records that the scan found, and that were gone when their turn came.
+  /// Returns how many of the chosen records selects() has not seen. After a complete read, these
+  /// were removed by compaction or retention between the two reads.
   [[nodiscard]] std::int64_t missed() const;
 
  private:
-  struct Current {
-    std::vector<Offset> offsets;  ///< ascending
-    std::size_t next = 0;
-    std::size_t selected = 0;
-    Offset end;  ///< of the scan
+  /// The records that scan() has chosen in one partition.
+  struct ScanResult {
+    std::vector<Offset> offsets;  ///< These are in ascending order.
+    std::size_t next = 0;         ///< The second read has not reached this index of `offsets`.
+    std::size_t selected = 0;     ///< selects() has seen this many of them.
+    Offset end;                   ///< The scan stopped at this offset.
   };
   [[nodiscard]] Result<void> skip_keyless(const PartitionReader& reader);
 
-  RecordCounters& account_;
-  std::map<const PartitionReader*, Current> partitions_;
+  RecordCounters& counters_;
+  std::map<const PartitionReader*, ScanResult> partitions_;
 };
 
 }  // namespace spool

@@ -11,15 +11,15 @@
 namespace spool {
 namespace {
 
-/// The command in the history, for a run without --to.
+/// The history names a run without --to by this command.
 constexpr std::string_view kPlainRun = "consume";
 
 CommitNote note_of(const OffsetBefore& entry) {
   return CommitNote::parse(entry.metadata.value_or(""));
 }
 
-/// The offsets in `topics` that a run without --to has committed. Empty unless the newest note in
-/// those topics is of such a run.
+/// Returns the offsets in `topics` that a run without --to has committed. The result is empty
+/// unless such a run has made the newest commit in those topics.
 OffsetsBefore untargeted_offsets(const OffsetsBefore& offsets,
                                  const std::set<std::string>& topics) {
   OffsetsBefore out;
@@ -44,11 +44,12 @@ MoveRecorder::MoveRecorder(Backend& backend, const GroupOptions& options, Report
   if (options.to) targets_.insert(*options.to);
 }
 
-/// Adds the group's offsets in other partitions to `before`, if only they can show that it exists.
+/// Opens the history. If `before` has no offset, adds the group's offsets in other partitions to
+/// it, since only they can show that the group exists.
 Result<void> MoveRecorder::open(OffsetsBefore& before) {
   const auto has_offset = [](const auto& entry) { return entry.second.offset.has_value(); };
   TRY_ASSIGN(admin_, backend_.admin());
-  // A directory has told all of them already.
+  // In a directory, `before` already has all of the group's offsets.
   if (backend_.store() == nullptr && std::ranges::none_of(before, has_offset)) {
     const auto record = admin_->offsets_or_none(group_);
     if (!record && record.error().code == Errc::kCancelled) return fail(record.error());
@@ -110,7 +111,7 @@ bool MoveRecorder::check_target(const OffsetsBefore& before, const std::set<std:
   return warned_ = lacks_earlier_results_ = true;
 }
 
-/// The hint that takes the group back to before its latest runs without --to.
+/// Returns the hint that takes the group back to before its latest runs without --to.
 std::string MoveRecorder::way_back_to_target(const OffsetsBefore& untargeted) const {
   const auto contents = history_ ? history_->read() : Result<MoveHistory::Contents>();
   const std::vector<Move> moves = contents.value_or(MoveHistory::Contents()).moves;
@@ -158,19 +159,19 @@ void MoveRecorder::will_commit(const PartitionOffsets& offsets) {
       joining.insert(*old);
   }
   if (joining.empty()) return;
-  // Judged first, because this move is about to be the last one in the history.
-  const std::string doubt = warned_ ? "" : suspicion(joining);
-  const auto recorded = record(joining);
+  // The check comes first, because this move is about to be the last one in the history.
+  const std::string warning = warned_ ? "" : takeover_warning(joining);
+  const auto recorded = add_to_history(joining);
   if (!recorded)
     reporter_.detail(fmt::format("cannot add this run to the history of group '{}': {}", group_,
                                  recorded.error().summary()));
-  if (doubt.empty()) return;
+  if (warning.empty()) return;
   warned_ = true;
-  warn(doubt, recorded.has_value());
+  warn(warning, recorded.has_value());
 }
 
 /// After one failure the run stays unrecorded, so that no move lacks its first partitions.
-Result<void> MoveRecorder::record(const OffsetsBefore& joining) {
+Result<void> MoveRecorder::add_to_history(const OffsetsBefore& joining) {
   if (unrecorded_) return fail(*unrecorded_);
   if (number_) return history_->join(*number_, joining);
   std::string command(kPlainRun);
@@ -182,8 +183,9 @@ Result<void> MoveRecorder::record(const OffsetsBefore& joining) {
   return {};
 }
 
-/// The text of the warning, or empty.
-std::string MoveRecorder::suspicion(const OffsetsBefore& joining) {
+/// Returns a warning if the records seem to be meant for another target or application, or else an
+/// empty string.
+std::string MoveRecorder::takeover_warning(const OffsetsBefore& joining) {
   for (const auto& [at, entry] : joining)
     for (const std::string& target : note_of(entry).targets)
       if (!targets_.contains(target))
@@ -223,7 +225,7 @@ void MoveRecorder::committed(const PartitionOffsets& offsets) {
     if (joined_.contains(at)) after_[at] = offset;
 }
 
-/// If this fails, the move looks like a killed one, whose undo point is judged when it is next
+/// If this fails, the move looks like a killed one, whose undo point is checked when it is next
 /// used.
 void MoveRecorder::finish() {
   const std::lock_guard guard(mutex_);

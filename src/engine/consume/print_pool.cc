@@ -14,19 +14,19 @@ namespace {
 
 /// With more partitions, each releases its file and memory between turns.
 constexpr std::size_t kUnparkedMax = 32;
-/// Less is not worth a thread.
+/// A smaller backlog is not worth a thread.
 constexpr std::int64_t kPooledBytesMin = std::int64_t{4} << 20;
 constexpr std::int64_t kPoolPauseBytes = std::int64_t{16} << 20;
 /// The threads share this much for decompressed batches, and half as much for their results.
 constexpr std::size_t kPoolMemory = std::size_t{16} << 20;
 /// Formatting can multiply the size of a record, so only one thread at a time has a larger one.
 constexpr std::size_t kPooledRecordMax = std::size_t{256} << 10;
-/// The least that a record takes in a batch besides its value.
+/// A record occupies at least this many bytes of a batch besides its value.
 constexpr std::size_t kRecordFraming = 7;
 
 }  // namespace
 
-void ReadTurn::pass(std::size_t partitions) {
+void ReadTurn::advance(std::size_t partitions) {
   if (at->finished) {
     at->close();
   } else if (partitions > kUnparkedMax) {
@@ -36,10 +36,11 @@ void ReadTurn::pass(std::size_t partitions) {
   left = bytes;
 }
 
-/// A run of batches, and what a thread has made of them.
-class PrintPool::Hand {
+/// Holds one run of batches and its formatted text. The Relay calls take(), make() and give() in
+/// that order. Only make() runs on several workers at once.
+class PrintPool::Worker {
  public:
-  Hand(PrintPool& pool, RecordFilter filter, Printer printer, std::size_t memory)
+  Worker(PrintPool& pool, RecordFilter filter, Printer printer, std::size_t memory)
       : pool_(pool),
         filter_(std::move(filter)),
         printer_(std::move(printer)),
@@ -52,20 +53,21 @@ class PrintPool::Hand {
     if (!is_plain_) formatted_.reserve(memory);
   }
 
-  /// Copies the CSV columns and the schemas that are known by now. False if the schemas are for
-  /// one thread only.
+  /// Copies the CSV columns and the schemas that are known by now. Returns false if the schemas
+  /// cannot be copied.
   [[nodiscard]] bool prepare() {
     const Printer& main = pool_.context_.printer;
     has_columns_ = printer_.adopt_columns(main);
-    checks_fields_ = main.warns_of_fields() || pool_.context_.account().strict();
+    checks_fields_ = main.warns_of_fields() || pool_.context_.counters().strict();
     auto serdes = pool_.decoder_.snapshot();
     if (serdes)
-      decoder_.emplace(std::move(*serdes), filter_, BadRecordPolicy(), pool_.context_.account());
+      decoder_.emplace(std::move(*serdes), filter_, BadRecordPolicy(), pool_.context_.counters());
     return serdes.has_value();
   }
 
+  /// Fetches the next run. Returns false if there is none.
   [[nodiscard]] bool take() {
-    if (!pool_.take(run_)) return false;
+    if (!pool_.fetch_run(run_)) return false;
     const auto& count = pool_.context_.options.count;
     if (count)
       for (const BatchRun::Entry& batch : run_.batches)
@@ -73,7 +75,7 @@ class PrintPool::Hand {
     formats_ = pool_.formats_ && has_columns_ && (!count || pool_.records_max_ < *count);
     turn_ = pool_.turn_;
     pool_.turn_.left = run_.room;
-    ungiven_ = pool_.taken_from_;
+    unprinted_from_ = pool_.run_start_;
     newest_ = pool_.newest_before_;
     unopened_ = run_.bytes.bytes();
     batch_ = 0;
@@ -82,7 +84,7 @@ class PrintPool::Hand {
     return true;
   }
 
-  /// Goes on to the end of the run, to a bad batch, or until the results fill their memory.
+  /// Filters and formats records until the run ends, a batch is bad or the memory is full.
   void make() {
     plain_.clear();
     formatted_.clear();
@@ -90,7 +92,7 @@ class PrintPool::Hand {
     kept_.clear();
     deferred_bytes_ = 0;
     printed_ = filtered_ = 0;
-    for (; batch_ < run_.batches.size() && !crowded(); ++batch_) {
+    for (; batch_ < run_.batches.size() && !is_full(); ++batch_) {
       const auto& [header, visible] = run_.batches[batch_];
       const bool too_old = visible && filter_.is_too_old(header);
       bad_ = !records_ && !open_batch(header, visible && !too_old);
@@ -112,41 +114,42 @@ class PrintPool::Hand {
     }
   }
 
+  /// Prints the results, and then the rest of the run. Returns false to stop the pool.
   [[nodiscard]] bool give() {
-    for (; pending_signal() == 0 && give_parts(); make()) {
+    for (; pending_signal() == 0 && print_parts(); make()) {
       if (bad_) {
         pool_.pause_bytes_ = kPoolPauseBytes;
         break;
       }
       if (batch_ < run_.batches.size()) continue;
-      ungiven_.reset();
+      unprinted_from_.reset();
       return true;
     }
     pool_.stopped_at_ = turn_;
     return false;
   }
 
-  /// Moves the reader back to what was taken and not printed.
-  [[nodiscard]] Result<void> give_back() {
-    const auto from = std::exchange(ungiven_, std::nullopt);
+  /// Moves the reader back to the first record that was fetched and not printed.
+  [[nodiscard]] Result<void> rewind_reader() {
+    const auto from = std::exchange(unprinted_from_, std::nullopt);
     if (!from || *from >= turn_.at->position()) return {};
     return pool_.context_.subscription.open(*turn_.at, *from);
   }
 
  private:
-  /// Formatted text, and perhaps a deferred record after it.
+  /// A stretch of formatted text, which may be followed by one deferred record.
   struct Part {
     std::size_t text_end = 0;
     std::int64_t printed = 0;
     std::int64_t filtered = 0;
     Offset next;
-    const BatchHeader* batch = nullptr;  ///< of the deferred record; null if there is none
+    const BatchHeader* batch = nullptr;  ///< The deferred record is in this batch, if there is one.
     RecordView record;
     std::vector<HeaderView> headers;
   };
 
   [[nodiscard]] std::string_view text() const { return is_plain_ ? plain_.text() : formatted_; }
-  [[nodiscard]] bool crowded() const { return text().size() + deferred_bytes_ > memory_ / 2; }
+  [[nodiscard]] bool is_full() const { return text().size() + deferred_bytes_ > memory_ / 2; }
 
   Part& end_part(Offset next) {
     if (parts_.empty() || parts_.back().batch != nullptr) parts_.emplace_back();
@@ -169,7 +172,8 @@ class PrintPool::Hand {
     return records_.has_value();
   }
 
-  /// The fast way through a batch. It knows no offsets, so it can neither defer nor pause.
+  /// Formats a whole batch from its values alone. This fast path knows no offsets, so it can
+  /// neither defer a record nor pause.
   [[gnu::flatten]] void format_values() {
     RecordIterator& records = *records_;
     const std::int64_t count = records.left();
@@ -190,7 +194,7 @@ class PrintPool::Hand {
     filtered_ += count - printed;
   }
 
-  /// False if it has paused before the end of the batch.
+  /// Returns false if it has paused before the end of the batch.
   [[nodiscard, gnu::flatten]] bool format_batch(const BatchHeader& header) {
     if ((values_only_ && formats_) || is_plain_) {
       format_values();
@@ -208,62 +212,62 @@ class PrintPool::Hand {
         part.record = *record;
         part.headers = *record->headers;
         deferred_bytes_ += sizeof(Part) + part.headers.size() * sizeof(HeaderView);
-        if (crowded()) return false;
+        if (is_full()) return false;
       }
     }
     return true;
   }
 
-  /// False if the record has to be deferred.
+  /// Returns false if the record has to be deferred.
   [[nodiscard]] bool format_record(const FetchedRecord& stored) {
     const RecordView& record = stored.record;
     if (content_bytes(record.key, record.value, *record.headers) > kPooledRecordMax) return false;
-    const auto verdict = decoder_->judge(stored);
+    const auto verdict = decoder_->decide(stored);
     if (verdict == RecordDecoder::Verdict::kFiltered) {
       ++filtered_;
       return true;
     }
-    if (verdict != RecordDecoder::Verdict::kWanted || !formats_ || crowded()) return false;
-    if (checks_fields_ && !printer_.check_fields(decoder_->shown(), filter_.results()))
+    if (verdict != RecordDecoder::Verdict::kWanted || !formats_ || is_full()) return false;
+    if (checks_fields_ && !printer_.check_fields(decoder_->decoded(), filter_.results()))
       return false;
     const std::size_t size = formatted_.size();
     const std::int64_t failures = JsonQuery::doubts_in_thread().failures;
-    printer_.print(record_context(stored, decoder_->shown(), 0), filter_.results(), formatted_);
+    printer_.print(record_context(stored, decoder_->decoded(), 0), filter_.results(), formatted_);
     if (JsonQuery::doubts_in_thread().failures != failures) {
       formatted_.resize(size);
       return false;
     }
-    filter_.note_time(record.timestamp, newest_);
+    filter_.check_time_order(record.timestamp, newest_);
     ++printed_;
     return true;
   }
 
-  [[nodiscard]] bool give_parts() {
-    RecordCounters& account = pool_.context_.account();
+  [[nodiscard]] bool print_parts() {
+    RecordCounters& counters = pool_.context_.counters();
     std::size_t begin = 0;
     for (Part& part : parts_) {
-      account.take(part.printed + part.filtered);
-      account.filter(part.filtered);
+      counters.count_read(part.printed + part.filtered);
+      counters.filter(part.filtered);
       const std::string_view own = text().substr(begin, part.text_end - begin);
       if (part.printed > 0 && !write(own, part.printed, part.next)) return false;
-      if (part.batch != nullptr && !give_deferred(part)) return false;
+      if (part.batch != nullptr && !print_deferred(part)) return false;
       begin = part.text_end;
-      ungiven_ = part.next;
+      unprinted_from_ = part.next;
     }
     return true;
   }
 
-  [[nodiscard]] bool give_deferred(Part& part) {
+  [[nodiscard]] bool print_deferred(Part& part) {
     const SinkContext& context = pool_.context_;
     part.record.headers = &part.headers;
     const FetchedRecord stored(*turn_.at->fetcher, *part.batch, part.record);
-    const auto shown = pool_.decoder_.select(stored, turn_.at->counted);
-    if (!shown) pool_.printed_ = fail(shown.error());
-    if (!shown || shown->record == nullptr) return shown.has_value();
+    const auto selection = pool_.decoder_.select(stored, turn_.at->counted);
+    if (!selection) pool_.printed_ = fail(selection.error());
+    if (!selection || selection->record == nullptr) return selection.has_value();
     std::string line;
-    context.printer.print(record_context(stored, *shown->record, context.records + 1),
+    context.printer.print(record_context(stored, *selection->record, context.records + 1),
                           context.filter.results(), line);
-    return write(line, 1, part.next) && !context.counted();
+    return write(line, 1, part.next) && !context.count_reached();
   }
 
   [[nodiscard]] bool write(std::string_view lines, std::int64_t records, Offset next) {
@@ -273,33 +277,33 @@ class PrintPool::Hand {
 
   PrintPool& pool_;
   const RecordFilter filter_;
-  Printer printer_;  ///< its failure counts are not reported
+  Printer printer_;  ///< Its failure counts are not reported.
   const bool is_plain_;
   const std::size_t memory_;
   bool values_only_ = false;
-  bool has_columns_ = false;    ///< not until --csv '*' has printed its first record
-  bool checks_fields_ = false;  ///< a record with a field that --csv '*' leaves out is deferred
+  bool has_columns_ = false;    ///< This is false until --csv '*' has printed its first record.
+  bool checks_fields_ = false;  ///< A record with a field that --csv '*' leaves out is deferred.
   LiteralSet required_;
   std::optional<RecordDecoder> decoder_;
   Decompressor decompressor_;
 
   BatchRun run_;
-  bool formats_ = false;           ///< not if -c may end within the run
-  ReadTurn turn_;                  ///< before the current batch
-  std::optional<Offset> ungiven_;  ///< from here on, the run is not printed yet
-  TimestampMs newest_;             ///< as FetchedRecord::newest
-  std::size_t batch_ = 0;
+  bool formats_ = false;  ///< If false, as when -c may end within the run, matches are deferred.
+  ReadTurn turn_;         ///< This is the turn as it was before the current batch.
+  std::optional<Offset> unprinted_from_;  ///< The run is not printed from this offset on.
+  TimestampMs newest_;                    ///< This is the partition's greatest timestamp so far.
+  std::size_t batch_ = 0;                 ///< This is the index of the current batch in the run.
   Bytes unopened_;
   Buffer scratch_;
   std::optional<RecordIterator> records_;
-  bool bad_ = false;  ///< the current batch is damaged or too large
+  bool bad_ = false;  ///< The current batch is damaged or too large.
 
-  Buffer plain_;           ///< output of a plain printer
-  std::string formatted_;  ///< output of any other
+  Buffer plain_;           ///< A plain printer writes here.
+  std::string formatted_;  ///< Any other printer writes here.
   std::vector<Part> parts_;
-  std::vector<Buffer> kept_;  ///< decompressed batches that have deferred records
+  std::vector<Buffer> kept_;  ///< Deferred records point into these decompressed batches.
   std::size_t deferred_bytes_ = 0;
-  std::int64_t printed_ = 0;  ///< this and the next: since the last part
+  std::int64_t printed_ = 0;  ///< This and `filtered_` count the records since the last part.
   std::int64_t filtered_ = 0;
 };
 
@@ -331,19 +335,20 @@ bool PrintPool::pays_off(const ConsumedPartition& p, std::int64_t record_bytes) 
   return pause_bytes_ < 0 && backlog_ > kPooledBytesMin / (record_bytes + 1) && !p.reads_singly();
 }
 
-/// Leaves `turn_` as it was before the run.
-bool PrintPool::take(BatchRun& run) {
+/// Fetches batches from the next partition whose turn has bytes left, and does not subtract them
+/// from `turn_`. Returns false if the time is up, or if the loop has to read next.
+bool PrintPool::fetch_run(BatchRun& run) {
   auto& partitions = context_.subscription.partitions();
   const std::int64_t now = steady_ms();
   if (now >= run_ends_ms_) return false;
-  for (bool wrapped = false;; turn_.pass(partitions.size())) {
+  for (bool wrapped = false;; turn_.advance(partitions.size())) {
     if (turn_.at == partitions.end()) {
       if (now >= round_ends_ms_ || std::exchange(wrapped, true)) return false;
       turn_.at = partitions.begin();
     }
     ConsumedPartition& p = *turn_.at;
     if (!p.readable() || turn_.left <= 0) continue;
-    taken_from_ = p.position();
+    run_start_ = p.position();
     newest_before_ = p.newest();
     run.reset(turn_.left);
     read_ = p.next_run(run);
@@ -355,23 +360,23 @@ Result<void> PrintPool::run(ReadTurn& turn) {
   const std::size_t threads = time_is_simulated() ? 1 : Crew::default_size();
   // Little of a filter's output has to cross from one core's cache to another's.
   const std::size_t spares = threads > 1 && context_.filter.filters() ? 2 : 0;
-  while (hands_.size() < threads + spares) {
+  while (workers_.size() < threads + spares) {
     TRY_ASSIGN(RecordFilter filter, context_.filter.for_thread(context_.options));
     TRY_ASSIGN(Printer printer, Printer::make(context_.options, context_.reporter()));
-    hands_.push_back(
-        std::make_unique<Hand>(*this, std::move(filter), std::move(printer),
-                               kPoolMemory / std::max<std::size_t>(threads + spares, 3)));
+    workers_.push_back(
+        std::make_unique<Worker>(*this, std::move(filter), std::move(printer),
+                                 kPoolMemory / std::max<std::size_t>(threads + spares, 3)));
   }
-  if (!std::ranges::all_of(hands_, &Hand::prepare)) return {};
+  if (!std::ranges::all_of(workers_, &Worker::prepare)) return {};
   turn_ = turn;
   records_max_ = context_.records;
   stopped_at_.reset();
   read_ = {};
   run_ends_ms_ = steady_ms() + kSliceMs;
-  Relay().run(hands_, spares);
+  Relay().run(workers_, spares);
   turn = stopped_at_.value_or(turn_);
-  for (const auto& hand : hands_)
-    TRY(hand->give_back());
+  for (const auto& worker : workers_)
+    TRY(worker->rewind_reader());
   return stopped_at_ ? printed_ : read_;
 }
 

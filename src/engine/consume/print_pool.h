@@ -1,9 +1,12 @@
 #pragma once
-/// Decompresses, decodes, filters and formats runs of batches on all cores (relay.h).
+/// Lets `spool consume` print a large backlog on all cores. Each thread fetches a run, which is a
+/// few consecutive batches of one partition, and decompresses, decodes, filters and formats it. The
+/// texts reach the Sink in the order of fetching; backend/relay.h coordinates the threads.
 ///
-/// The result is that of reading record by record. Partitions get the same turns. A record that
-/// needs a warning or shared state is deferred: the command's own decoder and printer get it when
-/// all before it is printed. At a bad batch the readers go back, and the caller meets it.
+/// The output is the same as if the loop in cmd/consume had read record by record. A record that is
+/// very large, or needs a warning or shared state, is deferred: the command's own decoder and
+/// printer handle it once all earlier records are printed. At a damaged or oversized batch, the
+/// pool moves the readers back and returns, so that the loop reads that batch itself.
 
 #include <functional>
 #include <list>
@@ -15,58 +18,70 @@
 
 namespace spool {
 
-/// The partition that is being read, and how much more it may deliver before the next one.
+/// Partitions are read in turns, and a round gives each of them one turn. This is the current turn.
 struct ReadTurn {
   std::list<ConsumedPartition>::iterator at;
-  std::int64_t bytes = 0;  ///< of a whole turn
-  std::int64_t left = bytes;
+  std::int64_t bytes = 0;     ///< A whole turn reads about this many bytes of batches.
+  std::int64_t left = bytes;  ///< The current turn has this many bytes left.
 
-  /// Releases what the partition need not keep, and goes to the next one.
-  void pass(std::size_t partitions);
+  /// Begins the next partition's turn. Closes the current partition if it is finished. If there are
+  /// more than 32 `partitions`, an unfinished one releases its file and memory until its next turn.
+  void advance(std::size_t partitions);
 };
 
+/// The loop calls begin_round() before each round and pays_off() after each batch that it reads
+/// itself. If that returns true, it calls run(). Threads exist only during run().
 class PrintPool {
  public:
-  /// The longest time between two looks at progress, rebalances and new topics.
+  /// run() fetches for at most this long, so that the loop can show progress, and handle rebalances
+  /// and new topics.
   static constexpr std::int64_t kSliceMs = 100;
 
-  /// `before_output` is called by any thread, one at a time.
+  /// Borrows the first three arguments. The sink must support deliver_text(). The threads call
+  /// `before_output` before each write, one at a time.
   PrintPool(SinkContext& context, Sink& sink, RecordDecoder& decoder,
             std::function<void()> before_output);
   ~PrintPool();
 
-  /// Estimates how much there is to read.
+  /// Estimates the backlog. Without a filter, it counts as empty if -c is given or the threads
+  /// cannot format the records, so the pool then stays unused.
   void begin_round();
-  /// After the caller has read a batch of the partition: whether to call run().
+  /// Returns whether to call run(), now that the loop has read a batch of `p` whose last value has
+  /// `record_bytes`. That needs a backlog of about 4 MiB. The result is false for 16 MiB after a
+  /// bad batch, and while each record's timestamp decides how far `p` is read.
   [[nodiscard]] bool pays_off(const ConsumedPartition& p, std::int64_t record_bytes);
-  /// Prints from `turn` on and advances it, until the caller has to read a batch or the time is up.
-  /// After an error, `turn` is at the partition that caused it.
+  /// Prints from `turn` on and advances it, until the loop must read a batch itself, or kSliceMs,
+  /// -c, a signal or a failure stops it. Readers are moved back to their first unprinted record.
+  /// Prints nothing if the schemas cannot be copied for other threads. After an error, `turn` is at
+  /// the partition that caused it.
   [[nodiscard]] Result<void> run(ReadTurn& turn);
 
  private:
-  class Hand;
+  class Worker;
 
-  [[nodiscard]] bool take(BatchRun& run);
+  [[nodiscard]] bool fetch_run(BatchRun& run);
 
   SinkContext& context_;
   Sink& sink_;
   RecordDecoder& decoder_;
   const std::function<void()> before_output_;
-  const bool formats_;  ///< if not, every match is deferred
-  std::vector<std::unique_ptr<Hand>> hands_;
-  std::int64_t backlog_ = 0;      ///< in offsets
-  std::int64_t pause_bytes_ = 0;  ///< for the caller to read after a bad batch
-  std::int64_t round_ends_ms_ = 0;
+  /// The threads may format records. If not, as with --pretty, --unbuffered or a format that prints
+  /// the reader's state, they only filter, and every match is deferred.
+  const bool formats_;
+  std::vector<std::unique_ptr<Worker>> workers_;
+  std::int64_t backlog_ = 0;        ///< About this many offsets are left to read.
+  std::int64_t pause_bytes_ = 0;    ///< After a bad batch, the loop reads this much by itself.
+  std::int64_t round_ends_ms_ = 0;  ///< run() begins no further round after this time.
   std::int64_t run_ends_ms_ = 0;
 
-  // For the thread that takes.
+  // Only the thread that is fetching uses these.
   ReadTurn turn_;
-  Offset taken_from_;
-  TimestampMs newest_before_;     ///< of the partition's records below that
-  std::int64_t records_max_ = 0;  ///< for -c: those printed, if all that were taken match
+  Offset run_start_;              ///< The last fetched run begins at this offset.
+  TimestampMs newest_before_;     ///< This is the partition's greatest timestamp before that run.
+  std::int64_t records_max_ = 0;  ///< -c would count this many if all fetched records matched.
   Result<void> read_;
-  // For the thread that gives.
-  std::optional<ReadTurn> stopped_at_;
+  // Only the thread that is printing uses these.
+  std::optional<ReadTurn> stopped_at_;  ///< Printing has stopped early in this turn.
   Result<void> printed_;
 };
 

@@ -39,7 +39,7 @@ Result<void> set_range(Consumer& consumer, const ConsumeOptions& options, const 
   if (bounds.until) {
     const Offset stop = offset_of(*bounds.until, log, by_time);
     if (options.follow && bounds.until->kind == Bound::Kind::kTime && stop >= log.last_stable) {
-      reader.until_time = TimestampMs(bounds.until->value);  // no record is that new yet
+      reader.until_time = TimestampMs(bounds.until->value);  // No record is that new yet.
     } else {
       reader.until = stop;
       if (bounds.until->kind == Bound::Kind::kTime) reader.time_end = stop;
@@ -104,7 +104,7 @@ void advise_of_markers(const Reporter& reporter, const ConsumeOptions& options,
   }
   for (const Probe& probe : probes) {
     AnyRecord any;
-    if (!probe.log->scan(probe.from, probe.to, any)) break;  // reading reports that
+    if (!probe.log->scan(probe.from, probe.to, any)) break;  // Reading will report the error.
     if (any.found) continue;
     reporter.advice(
         fmt::format(
@@ -121,13 +121,13 @@ void advise_of_markers(const Reporter& reporter, const ConsumeOptions& options,
 
 }  // namespace
 
-ConsumerOptions consumer_options(const ConsumeOptions& options, const EngineContext& common,
+ConsumerOptions consumer_options(const ConsumeOptions& options, const EngineContext& engine,
                                  const Printer& printer, std::int64_t& damages) {
   ConsumerOptions out;
   out.read_committed = options.read_committed;
   out.control = options.control;
-  out.skip_damaged = options.skip_damaged && !common.account->strict();
-  out.on_loss = std::bind_front(&RecordCounters::lose, common.account);
+  out.skip_damaged = options.skip_damaged && !engine.counters->strict();
+  out.on_loss = std::bind_front(&RecordCounters::lose, engine.counters);
   out.follow = options.follow;
   out.batch_headers = printer.prints_batch_header();
   out.last_stable = options.format && options.format->find("%|") != std::string::npos;
@@ -138,12 +138,12 @@ ConsumerOptions consumer_options(const ConsumeOptions& options, const EngineCont
   out.written = options.group.other_outputs;
   for (const auto& topic : {options.group.to, options.group.state, options.group.dead_letter})
     if (topic) out.written.insert(*topic);
-  // A look at a group's next records must not take partitions from its members.
+  // A preview of a group's next records must not take partitions from its members.
   const bool only_looks = out.group && !out.commits && !out.follow && !options.group.offsets_file;
   out.static_assignment = options.partitions || only_looks;
-  out.timeout_ms = common.timeout_ms;
-  out.reporter = common.reporter;
-  out.on_damage = [&damages, reporter = common.reporter](const std::string& text) {
+  out.timeout_ms = engine.timeout_ms;
+  out.reporter = engine.reporter;
+  out.on_damage = [&damages, reporter = engine.reporter](const std::string& text) {
     reporter.warning(text);
     ++damages;
   };

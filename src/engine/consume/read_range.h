@@ -1,5 +1,7 @@
 #pragma once
-/// Turns the options of consume and replay into a consumer's options and ranges of offsets.
+/// Turns the options of consume and replay into what they read: the options of the Consumer, the
+/// partitions of each topic, and the range of offsets in each partition. Subscription, TopicFinder
+/// and replay call these functions before they open a PartitionReader.
 
 #include <optional>
 #include <string>
@@ -12,27 +14,38 @@
 
 namespace spool {
 
-/// `damages` counts what --skip-damaged skips, and must outlive the consumer.
+/// Returns the options with which to open the Consumer. `damages` counts the damage that
+/// --skip-damaged skips, and must outlive the consumer. --strict turns --skip-damaged off.
+///
+/// A group's consumer gets a static assignment, and so takes no partitions from the members, if -p
+/// is given, or if it neither commits nor follows.
 [[nodiscard]] ConsumerOptions consumer_options(const ConsumeOptions& options,
-                                               const EngineContext& common, const Printer& printer,
+                                               const EngineContext& engine, const Printer& printer,
                                                std::int64_t& damages);
 
-/// The partitions of a topic that the options select. Errc::kNotFound for one that it lacks,
-/// unless only --include selects the topic.
+/// Returns the partitions that -p names, or else all of the topic's. Fails with Errc::kNotFound if
+/// -p or `-o P=...` names a partition that the topic lacks. A topic that only --include selects may
+/// lack them, so its result may be empty.
 [[nodiscard]] Result<std::vector<PartitionId>> choose_partitions(const TopicInfo& topic,
                                                                  const ConsumeOptions& options);
 
-/// Whether the options count the start back from the end of the log.
+/// Returns whether the partition's start is counted from the log end, as with -o end and -o -N.
 [[nodiscard]] bool starts_from_end(const ConsumeOptions& options, PartitionId partition);
 
 struct RangeQuery {
-  Consumer::OffsetsQuery offsets = {};
-  bool from_log_start = false;  ///< ignores the start that the options give
-  /// For partitions that were unavailable when the command began: `-o end` means this time.
+  Consumer::OffsetsQuery offsets = {};  ///< This is passed to Consumer::load_offsets().
+  bool from_log_start = false;          ///< The start that the options give is ignored.
+  /// If this is set, `-o end` means the first record at or after this time, when the command began.
+  /// A partition that had no leader then does not skip the records that have arrived since.
   std::optional<TimestampMs> began = {};
-  bool keeps_deleted = false;  ///< a start may stay below the log's, and is not reported as a loss
+  bool keeps_deleted = false;  ///< A start may stay below the log start, and no loss is reported.
 };
-/// Loads the readers' offsets and sets the range of those that are available.
+/// Loads the offsets of the readers' logs, looks up any times, and sets each reader's `start`,
+/// `until` and `end`. A partition without a leader is left unchanged.
+///
+/// A start below the log start is moved there, and reported as a loss. An offset beyond the log end
+/// is reported too. Without -f it is moved to the last stable offset, where every range then ends.
+/// With -f, an end time that no record has reached is left for the reader to check.
 [[nodiscard]] Result<void> resolve_ranges(Consumer& consumer, const ConsumeOptions& options,
                                           const std::vector<PartitionReader*>& readers,
                                           RangeQuery query);

@@ -10,7 +10,7 @@ Result<void> decode_in_place(schema::Serde* serde, std::string_view topic, const
                              std::optional<std::string_view>& data, std::string& json) {
   if (serde == nullptr || !data) return {};
   json.clear();
-  set_json_type(json, nullptr);  // a codec that has types sets them
+  set_json_type(json, nullptr);  // A codec that has types sets them.
   TRY(serde->decode(topic, *record.headers, *data, json));
   data = json;
   return {};
@@ -24,7 +24,7 @@ std::optional<schema::Serdes> RecordDecoder::snapshot() const {
 }
 
 Result<void> RecordDecoder::check_strictly(const FetchedRecord& stored) const {
-  auto complete = strict_check(*shown_);
+  auto complete = strict_check(*decoded_);
   if (!complete)
     complete.error().context =
         fmt::format("{} offset {}: {}; stopping here (--strict)", stored.log.name(),
@@ -33,33 +33,33 @@ Result<void> RecordDecoder::check_strictly(const FetchedRecord& stored) const {
 }
 
 Result<bool> RecordDecoder::selects(const FetchedRecord& stored) {
-  TRY_ASSIGN(const Verdict verdict, judge(stored));
-  if (verdict == Verdict::kUnknown) return fail(explained(stored));
+  TRY_ASSIGN(const Verdict verdict, decide(stored));
+  if (verdict == Verdict::kUnknown) return fail(bad_record_error(stored));
   return verdict == Verdict::kWanted;
 }
 
-/// The error of the bad record, with its place and a hint.
-Error RecordDecoder::explained(const FetchedRecord& stored) const {
+/// Returns the error of the bad record, with its partition, its offset and a hint.
+Error RecordDecoder::bad_record_error(const FetchedRecord& stored) const {
   if (bad_.fault == RecordFault::kUndecodable)
     return bad_.why.with_hint(std::string(policy_.skip_hint(bad_.fault)));
   return bad_.why.at(fmt::format("{} offset {}", stored.log.name(), stored.record.offset.value()))
-      .with_hint(std::string(serdes_.value ? "" : schema_hint(shown_->value.value_or(""))));
+      .with_hint(std::string(serdes_.value ? "" : schema_hint(decoded_->value.value_or(""))));
 }
 
 Result<RecordDecoder::Selection> RecordDecoder::leave_out(const FetchedRecord& stored,
                                                           Verdict verdict, Offset& counted) {
   const bool is_bad = verdict != Verdict::kFiltered;
-  if (is_bad && policy_.stops(bad_.fault)) return fail(explained(stored));
-  if (is_bad && policy_.sets_aside(bad_.fault)) {
-    account_.take();
+  if (is_bad && policy_.stops(bad_.fault)) return fail(bad_record_error(stored));
+  if (is_bad && policy_.dead_letters(bad_.fault)) {
+    counters_.count_read();
     return Selection{.dead_letter = &bad_};
   }
   if (stored.record.offset < counted) return Selection();
-  account_.take();
+  counters_.count_read();
   if (is_bad) {
-    TRY(account_.skip(bad_.tally, explained(stored)));
+    TRY(counters_.skip(bad_.skip_cause, bad_record_error(stored)));
   } else {
-    account_.filter();
+    counters_.filter();
   }
   counted = stored.record.offset + 1;
   return Selection();
@@ -74,7 +74,7 @@ Result<RecordDecoder::Verdict> RecordDecoder::decode(const FetchedRecord& stored
     bad_ = {RecordFault::kUndecodable, std::move(error), RecordCounters::Cause::kUndecodable};
     return policy_.skips(bad_.fault) ? Verdict::kBad : Verdict::kUnknown;
   };
-  shown_ = &record_;
+  decoded_ = &record_;
   // Filtering first lets a header or key pick one record type from a topic that has several.
   record_ = stored.record;
   if (!filter_.wants_headers(record_)) return Verdict::kFiltered;

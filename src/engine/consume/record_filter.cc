@@ -17,7 +17,7 @@ constexpr std::string_view kGlobCharacters = "*?[\\";
 }  // namespace
 
 std::string_view schema_hint(std::string_view value) {
-  // A zero byte and a schema id, which is small; or Avro's own single-object encoding.
+  // A registry's framing is a zero byte and a small schema id. C3 01 starts an Avro single object.
   const bool framed = value.size() >= 5 && value.starts_with(std::string_view("\0\0", 2));
   return framed || value.starts_with("\xc3\x01")
              ? "the values look like Avro or Protobuf, which --value-schema decodes"
@@ -35,7 +35,7 @@ Result<RecordFilter> RecordFilter::for_thread(const FilterOptions& options) cons
   out.escapes_ = escapes_;
   out.multiline_met_ = multiline_met_;
   out.keys_met_ = keys_met_;
-  out.stray_ = stray_;
+  out.out_of_range_ = out_of_range_;
   return out;
 }
 
@@ -45,7 +45,7 @@ Result<RecordFilter> RecordFilter::make(const FilterOptions& options, bool needs
   out.not_before_ = options.not_before.value_or(TimestampMs(INT64_MIN));
   out.not_after_ = TimestampMs(options.before ? options.before->value() - 1 : INT64_MAX);
   out.range_start_ = options.positional.value_or(TimeRange()).from;
-  if (out.range_start_.value() > 0) out.stray_ = std::make_shared<std::atomic<bool>>();
+  if (out.range_start_.value() > 0) out.out_of_range_ = std::make_shared<std::atomic<bool>>();
   out.all_tombstones_ = options.last_per_key;
   out.invert_match_ = options.invert_match;
   for (const std::string& key : options.key_globs) {
@@ -91,7 +91,7 @@ Result<void> RecordFilter::compile_greps(const FilterOptions& options) {
   if (!invert_match_) required_ = Regex::required(greps_);
   if (std::ranges::all_of(given, is_ascii) && std::ranges::all_of(listed, is_ascii)) return {};
   escapes_ = std::make_shared<EscapeWatch>();
-  // So that no search passes over such values.
+  // BatchSearch must not skip the values that have escapes, or they would go unnoticed.
   auto literals = required_.literals();
   literals.emplace_back("\\u");
   if (!required_.empty()) required_ = {std::move(literals), required_.ignores_case()};
@@ -124,7 +124,7 @@ bool RecordFilter::wants_headers(const RecordView& record) const {
   return wants_time(record);
 }
 
-bool RecordFilter::passes_grep(const RecordView& record) const {
+bool RecordFilter::grep_selects(const RecordView& record) const {
   const auto matches = [&](const Regex& regex) { return regex.matches(*record.value); };
   const bool found = record.value && std::ranges::any_of(greps_, matches);
   for (std::size_t i = 0; found && i < multiline_met_->size(); ++i)
@@ -170,7 +170,7 @@ RecordFilter::Outcome RecordFilter::test_value(const RecordView& record, std::st
   if (!record.value && all_tombstones_) return true;
   const std::string_view value = record.value.value_or("");
   if (!sample_ && record.value) sample_.emplace(value.substr(0, kSampleBytes));
-  if (has_grep_ && !passes_grep(record)) return false;
+  if (has_grep_ && !grep_selects(record)) return false;
   return filters_besides_grep_ ? test_json({value, &record, topic, partition.value()}) : true;
 }
 

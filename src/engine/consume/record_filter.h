@@ -1,6 +1,10 @@
 #pragma once
-/// Decides which records a command selects, by their time, headers, key and value. A printed --jq
-/// is the last test, because a record without results counts as filtered.
+/// Decides which records consume, replay or produce selects. The tests are --key, --header, the
+/// time range, --grep, --where and a printed --jq, and a record must pass all of them. --jq comes
+/// last, because a record for which it has no result counts as filtered. consume and replay call
+/// the filter through a RecordDecoder.
+///
+/// The filter also remembers what it has seen, to explain afterwards why nothing matched.
 
 #include <atomic>
 #include <memory>
@@ -16,99 +20,111 @@
 
 namespace spool {
 
-/// Not thread-safe.
+/// Even the const functions change its state, so each thread needs its own copy from for_thread().
 class RecordFilter {
  public:
-  /// Errc::kUsage for a pattern or an expression that does not compile. With `needs_objects`, a
-  /// value or result that is no JSON object makes a bad record.
+  /// Compiles the options. Fails with Errc::kUsage for an invalid pattern or expression. With
+  /// `needs_objects`, as for `--csv '*'`, a value or result that is no JSON object is a bad record.
   [[nodiscard]] static Result<RecordFilter> make(const FilterOptions& options,
                                                  bool needs_objects = false);
-  /// One for another thread, which shares what the filters have met.
+  /// Returns a filter for another thread, given the same options. What that filter sees also counts
+  /// for report_mistakes() of this one.
   [[nodiscard]] Result<RecordFilter> for_thread(const FilterOptions& options) const;
 
-  /// Whether the record is selected. The error does not name its place.
+  /// This says whether a record is selected, or why it is bad, as when --where fails on its value.
+  /// The error names no partition or offset. A tombstone is never bad: it is filtered out instead.
   using Outcome = tl::expected<bool, BadRecord>;
   [[nodiscard]] Outcome test(const RecordView& record, const TopicPartition& at) const {
     if (!filters_) return true;
     if (!wants_key(record) || !wants_headers(record)) return false;
     return test_value(record, at.topic, at.partition);
   }
-  /// The last part of test(), for a caller that decodes between the parts.
+  /// Applies --grep, --where and --jq. This is the last part of test(), for a caller that decodes
+  /// between the parts. A tombstone matches no pattern of --grep, and never passes a printed --jq.
   [[nodiscard]] Outcome test_value(const RecordView& record, std::string_view topic = {},
                                    PartitionId partition = {}) const;
-  /// Of a printed --jq, for the last record that was selected; else null.
+  /// Returns the results of a printed --jq for the record just selected, or null without --jq.
   [[nodiscard]] const JsonResults* results() const { return jq_ ? &results_ : nullptr; }
+  /// Applies --key. A record without a key matches no pattern.
   [[nodiscard]] bool wants_key(const RecordView& record) const;
   [[nodiscard]] bool wants_time(const RecordView& record) const {
     return record.timestamp >= not_before_ && record.timestamp <= not_after_;
   }
+  /// Returns whether the batch's header shows that all its records are before the time range.
   [[nodiscard]] bool is_too_old(const BatchHeader& batch) const {
     return batch.max_timestamp < not_before_ && batch.max_timestamp.value() >= 0;
   }
-  /// For each record that is selected. `newest` is that of its partition so far.
-  void note_time(TimestampMs time, TimestampMs newest) const {
-    if (stray_ && time < range_start_ && is_late(time, std::max(newest, range_start_)))
-      *stray_ = true;
+  /// Receives the timestamp of each selected record, and the greatest one of its partition so far.
+  void check_time_order(TimestampMs time, TimestampMs newest) const {
+    if (out_of_range_ && time < range_start_ && is_late(time, std::max(newest, range_start_)))
+      *out_of_range_ = true;
   }
-  /// Whether one of them was a late record from before FilterOptions::positional.
-  [[nodiscard]] bool selected_stray() const { return stray_ && *stray_; }
-  /// Includes wants_time(): all that needs no decoding.
+  /// Returns whether one of those records was from before the time of --from, and over a minute out
+  /// of order. This is watched only if FilterOptions::positional is set.
+  [[nodiscard]] bool selected_out_of_range() const { return out_of_range_ && *out_of_range_; }
+  /// Applies --header and the time range, which are the tests that need no decoding.
   [[nodiscard]] bool wants_headers(const RecordView& record) const;
 
+  /// Returns whether any record can be rejected.
   [[nodiscard]] bool filters() const { return filters_; }
-  /// Whether records may bypass it.
-  [[nodiscard]] bool is_idle() const { return !filters_ && !stray_; }
-  /// Whether --grep is the only filter, if any.
-  [[nodiscard]] bool needs_only_values() const { return !filters_besides_grep_ && !stray_; }
-  /// Every wanted value contains one of these; may be empty.
+  /// Returns whether records may bypass the filter, since it neither rejects nor watches any.
+  [[nodiscard]] bool is_idle() const { return !filters_ && !out_of_range_; }
+  /// Returns whether the filter needs nothing but the value, since it has at most --grep.
+  [[nodiscard]] bool needs_only_values() const { return !filters_besides_grep_ && !out_of_range_; }
+  /// Returns literals of which every selected value contains at least one, for BatchSearch. An
+  /// empty set means that none are known, as with --invert-match.
   [[nodiscard]] const LiteralSet& required() const { return required_; }
   [[nodiscard]] const std::vector<JsonQuery>& where() const { return where_; }
 
-  /// Reports likely mistakes in the options, given the records so far.
+  /// Reports likely mistakes in the options, given the records so far. Examples are a --key pattern
+  /// that matched no key, and a --grep that missed characters which the values write as escapes.
   void report_mistakes(const Reporter& reporter) const;
-  /// Why it may have let nothing through, as "; REASON"; or empty.
+  /// Returns "; REASON" if the first value suggests why nothing matched, or else an empty string.
+  /// The value may lack a field, or look like Avro or Protobuf although `decodes_values` is false.
   [[nodiscard]] std::string explain_no_match(bool decodes_values) const;
 
  private:
-  /// What a --grep with characters beyond ASCII has met.
+  /// What a --grep with characters beyond ASCII has seen.
   struct EscapeWatch {
     std::atomic<bool> matched = false;
-    std::atomic<bool> saw_escape = false;
+    std::atomic<bool> saw_escape = false;  ///< A value had a JSON escape of a code point.
   };
   struct KeyHash : std::hash<std::string_view> {
     using is_transparent = void;
   };
   [[nodiscard]] Result<void> compile_greps(const FilterOptions& options);
-  [[nodiscard]] bool passes_grep(const RecordView& record) const;
+  [[nodiscard]] bool grep_selects(const RecordView& record) const;
   [[nodiscard]] Outcome test_json(const JsonInput& input) const;
 
   bool needs_objects_ = false;
   bool invert_match_ = false;
-  bool all_tombstones_ = false;  ///< they pass the filters on values and headers
+  bool all_tombstones_ = false;  ///< With --last-per-key, they pass --grep, --where and --header.
   bool filters_ = false;
   bool filters_besides_grep_ = false;
   TimestampMs not_before_;
   TimestampMs not_after_;
-  TimestampMs range_start_;
-  std::shared_ptr<std::atomic<bool>> stray_;  ///< null unless timestamps are watched
+  TimestampMs range_start_;  ///< This is the start of FilterOptions::positional.
+  std::shared_ptr<std::atomic<bool>> out_of_range_;  ///< This is null unless times are watched.
   std::unordered_set<std::string, KeyHash, std::equal_to<>> literal_keys_;
-  std::vector<std::string> key_globs_;  ///< the values of --key that are not literal
+  std::vector<std::string> key_globs_;  ///< These are the values of --key that are not literal.
   std::vector<HeaderFilter> headers_;
-  bool has_grep_ = false;  ///< also with an empty --grep-file
+  bool has_grep_ = false;  ///< This is true even for an empty --grep-file.
   std::vector<Regex> greps_;
-  /// For the first of `greps_`, which have a newline: whether each has matched.
+  /// The patterns with a newline come first in `greps_`. This says whether each of them has
+  /// matched.
   std::shared_ptr<std::vector<std::atomic<bool>>> multiline_met_;
   LiteralSet required_;
   std::vector<JsonQuery> where_;
   std::optional<JsonQuery> jq_;
   mutable JsonResults results_;
   std::shared_ptr<EscapeWatch> escapes_;
-  /// For each of `key_globs_`, whether a key has matched it; then whether any key was tried.
+  /// This says whether each of `key_globs_` has matched. A last flag says that a record was tested.
   std::shared_ptr<std::vector<std::atomic<bool>>> keys_met_;
-  mutable std::optional<std::string> sample_;  ///< the start of the first value that was tested
+  mutable std::optional<std::string> sample_;  ///< This is the start of the first tested value.
 };
 
-/// Advice for a value that has the framing of a schema registry; or empty.
+/// Returns advice to use --value-schema if the value starts like a message of a schema registry, or
+/// like Avro's single-object encoding. Otherwise returns an empty string.
 [[nodiscard]] std::string_view schema_hint(std::string_view value);
 
 }  // namespace spool

@@ -22,15 +22,15 @@ namespace spool {
 namespace {
 
 constexpr std::string_view kViewBlanks = " \t\r\n";
-// Parameters of the terminal's SGR sequence.
-constexpr std::string_view kPlaceColor = "2";
+// The colors are parameters of the terminal's SGR sequence.
+constexpr std::string_view kHeadingColor = "2";
 constexpr std::string_view kKeyColor = "1";
 constexpr std::string_view kNameColor = "34";
 constexpr std::string_view kStringColor = "32";
 constexpr std::string_view kScalarColor = "33";
 /// Deeper levels are not indented further, which bounds the growth of a value.
 constexpr std::size_t kIndentedLevels = 32;
-/// A newline and the deepest indentation.
+/// This holds a newline and the deepest indentation.
 constexpr auto kNewLine = [] {
   std::array<char, 1 + 2 * kIndentedLevels> text{};
   text.fill(' ');
@@ -38,7 +38,7 @@ constexpr auto kNewLine = [] {
   return text;
 }();
 
-/// Whether a cell can do without quotes and without a guard.
+/// Returns whether a cell can do without quotes and without a guard.
 bool is_plain_csv_cell(std::string_view cell) {
   static constexpr auto kPlain = [] {
     std::array<bool, 256> table{};
@@ -54,7 +54,7 @@ bool is_plain_csv_cell(std::string_view cell) {
          std::ranges::all_of(cell, [](char c) { return kPlain[static_cast<unsigned char>(c)]; });
 }
 
-/// Whether the whole cell is one figure, such as -$1,250.00 or -3,5%, and so cannot be a formula.
+/// Returns whether the cell is one figure, such as -$1,250.00 or -3,5%, and so is no formula.
 bool is_negative_amount(std::string_view cell) {
   if (cell.ends_with('%')) cell.remove_suffix(1);
   const std::string_view sign = cell.substr(0, cell.find_last_not_of("0123456789.,") + 1);
@@ -69,7 +69,7 @@ std::string path_of_field(std::string_view name) {
   return path;
 }
 
-/// A valid JSON string, with the \u escapes of visible characters beyond ASCII decoded.
+/// Returns a valid JSON string with the \u escapes of visible characters beyond ASCII decoded.
 std::string with_readable_escapes(std::string_view token) {
   constexpr std::size_t kEscapeBytes = 6;
   const auto unit = [&](std::size_t at) {
@@ -82,7 +82,7 @@ std::string with_readable_escapes(std::string_view token) {
     std::uint32_t code = token.starts_with("\\u") ? unit(0) : 0;
     const bool is_pair = (code & 0xfc00) == 0xd800;
     if (is_pair) code = 0x10000 + ((code & 0x3ff) << 10) + (unit(kEscapeBytes) & 0x3ff);
-    // Controls, and the characters that break a line or change its direction.
+    // Controls stay escaped, as do the characters that break a line or change its direction.
     const bool stays = code < 0xa0 || code == 0x61c || (code >= 0x200e && code <= 0x200f) ||
                        (code >= 0x2028 && code <= 0x202e) || (code >= 0x2066 && code <= 0x2069);
     const std::size_t size = stays ? (token[0] == '\\' ? 2 : 1) : (is_pair ? 2 : 1) * kEscapeBytes;
@@ -93,7 +93,7 @@ std::string with_readable_escapes(std::string_view token) {
   return out;
 }
 
-/// Whether `produce -J` might take compact JSON for text, a tombstone or base64.
+/// Returns whether `produce -J` might take compact JSON for text, a tombstone or base64.
 bool looks_like_bytes(std::string_view json) {
   constexpr std::string_view kWrapper = R"({"base64":)";
   if (!json.starts_with(kWrapper)) return json.starts_with('"') || json == "null";
@@ -125,9 +125,10 @@ Result<PrettyView> PrettyView::make(bool with_topic, bool color, bool on_termina
   PrettyView view;
   view.color_ = color;
   view.on_terminal_ = on_terminal;
-  TRY_ASSIGN(view.place_, OutputFormat::compile(fmt::format("%d{{iso}}  {}partition %p  offset %o",
-                                                            with_topic ? "%t  " : ""),
-                                                ""));
+  TRY_ASSIGN(
+      view.heading_format_,
+      OutputFormat::compile(
+          fmt::format("%d{{iso}}  {}partition %p  offset %o", with_topic ? "%t  " : ""), ""));
   return view;
 }
 
@@ -192,17 +193,17 @@ bool PrettyView::append_json(std::string_view value, std::string& out) const {
 
 void PrettyView::append(const RecordContext& context, std::string& out) const {
   const RecordView& record = *context.record;
-  line_.clear();
-  place_->append(context, line_);
-  if (on_terminal_) localize_leading_time(record.timestamp, line_);
-  paint(kPlaceColor, line_, out);
+  heading_.clear();
+  heading_format_->append(context, heading_);
+  if (on_terminal_) localize_leading_time(record.timestamp, heading_);
+  paint(kHeadingColor, heading_, out);
   if (record.key) paint(kKeyColor, *record.key, out += "  key ");
   for (const HeaderView& header : *record.headers) {
     paint(kNameColor, header.name, out += "  ");
     if (header.value) out += '=' + printable(*header.value);
   }
   if (!record.value) {
-    paint(kPlaceColor, "(tombstone)", out += "  ");
+    paint(kHeadingColor, "(tombstone)", out += "  ");
   } else if (!append_json(*record.value, out)) {
     // Indented, so that no value can pass for the first line of another record.
     for (std::size_t at = 0; at <= record.value->size();) {
@@ -234,7 +235,7 @@ void CsvView::finish_cell(std::size_t begin, std::string& out) const {
 
 std::string CsvView::header() const {
   std::string out;
-  if (!has_header_ || (star_ && !learnt_)) return out;
+  if (!has_header_ || (star_position_ && !learnt_)) return out;
   for (const Column& column : columns_) {
     const auto is_its_field = [&](const Column& c) { return c.field && c.title == column.title; };
     const std::size_t begin = out.size();
@@ -250,7 +251,7 @@ std::string CsvView::header() const {
 Result<void> CsvView::check_fields(const RecordView& record) const {
   if (!learnt_ || !record.value) return {};
   const JsonFields fields(*record.value);
-  std::size_t next = *star_;  // most records have their fields in the order of the columns
+  std::size_t next = *star_position_;  // Most records have their fields in column order.
   for (std::size_t i = 0; i < fields.size(); ++i) {
     const std::string_view name = fields.name_at(i);
     if (next < columns_.size() && columns_[next].path && columns_[next].title == name)
@@ -266,11 +267,11 @@ Result<void> CsvView::check_fields(const RecordView& record) const {
 }
 
 bool CsvView::adopt_columns(const CsvView& main) {
-  if (!star_ || learnt_) return true;
+  if (!star_position_ || learnt_) return true;
   if (!main.learnt_) return false;
   const std::size_t count = main.columns_.size() - columns_.size();
-  const auto added = std::span(main.columns_).subspan(*star_, count);
-  columns_.insert(columns_.begin() + static_cast<std::ptrdiff_t>(*star_), added.begin(),
+  const auto added = std::span(main.columns_).subspan(*star_position_, count);
+  columns_.insert(columns_.begin() + static_cast<std::ptrdiff_t>(*star_position_), added.begin(),
                   added.end());
   learnt_ = main.learnt_;
   warned_ = true;
@@ -278,7 +279,7 @@ bool CsvView::adopt_columns(const CsvView& main) {
 }
 
 void CsvView::learn_columns(const RecordContext& context, std::string& out) const {
-  if (warned_ || !context.record->value) return;  // a tombstone comes from --last-per-key
+  if (warned_ || !context.record->value) return;  // --last-per-key can deliver a tombstone.
   if (const auto complete = check_fields(*context.record); !complete) {
     warned_ = true;
     reporter_.warning(fmt::format("{}-{} offset {}: {}", context.topic, context.partition,
@@ -287,7 +288,7 @@ void CsvView::learn_columns(const RecordContext& context, std::string& out) cons
   }
   if (learnt_) return;
   const JsonFields fields(*context.record->value);
-  auto at = columns_.begin() + static_cast<std::ptrdiff_t>(*star_);
+  auto at = columns_.begin() + static_cast<std::ptrdiff_t>(*star_position_);
   for (std::size_t i = 0; i < fields.size(); ++i)
     if (auto query = column_query(path_of_field(fields.name_at(i))))
       at = columns_.insert(at, {std::move(*query), {}, std::string(fields.name_at(i)), true}) + 1;
@@ -316,8 +317,8 @@ Result<CsvView> CsvView::make(std::string_view columns, bool formula_guard,
     columns.remove_prefix(name.size() + (more ? 1 : 0));
     name.remove_prefix(std::min(name.find_first_not_of(' '), name.size()));
     name = name.substr(0, name.find_last_not_of(' ') + 1);
-    if (name == "*" && !view.star_) {
-      view.star_ = view.columns_.size();
+    if (name == "*" && !view.star_position_) {
+      view.star_position_ = view.columns_.size();
       continue;
     }
     Column& column = view.columns_.emplace_back();
@@ -339,8 +340,8 @@ Result<CsvView> CsvView::make(std::string_view columns, bool formula_guard,
 }
 
 void CsvView::append(const RecordContext& context, std::string& out) const {
-  if (star_) learn_columns(context, out);
-  if (star_ && !learnt_) return;
+  if (star_position_) learn_columns(context, out);
+  if (star_position_ && !learnt_) return;
   const std::size_t row = out.size();
   std::optional<JsonFields> fields;
   for (const Column& column : columns_) {
@@ -357,7 +358,7 @@ void CsvView::append(const RecordContext& context, std::string& out) const {
     out += ',';
   }
   out.back() = '\n';
-  if (out.size() == row + 1) out.insert(row, "\"\"");  // readers drop an empty line
+  if (out.size() == row + 1) out.insert(row, "\"\"");  // Readers drop an empty line.
 }
 
 void CsvView::report_failures() const {

@@ -1,5 +1,7 @@
 #pragma once
-/// Records for people and spreadsheets: --pretty, --csv and --embed-json.
+/// Formats records for `consume --pretty`, `--csv` and `--embed-json`. The Printer owns one view,
+/// and calls it for each selected record. Even the const functions change a view's state, so each
+/// thread needs its own.
 
 #include <set>
 #include <string>
@@ -12,10 +14,13 @@
 
 namespace spool {
 
-/// A line about the record, then its value, indented if it is JSON. Escapes all control characters
-/// of the record, so the result must not be escaped again.
+/// Prints a heading with the record's time, partition, offset, key and headers, and then its value
+/// on indented lines. A JSON value is pretty-printed, and a tombstone is named in the heading. All
+/// control characters are escaped, except tabs in text, so the result must not be escaped again.
 class PrettyView {
  public:
+  /// `with_topic` adds the topic to the heading. With `on_terminal`, the time is local instead of
+  /// UTC, and JSON escapes of visible characters beyond ASCII are decoded.
   [[nodiscard]] static Result<PrettyView> make(bool with_topic, bool color, bool on_terminal);
   void append(const RecordContext& context, std::string& out) const;
 
@@ -23,47 +28,59 @@ class PrettyView {
   void paint(std::string_view color, std::string_view text, std::string& out) const;
   [[nodiscard]] bool append_json(std::string_view value, std::string& out) const;
 
-  std::optional<OutputFormat> place_;
-  mutable std::string line_;  ///< the place of the present record
+  std::optional<OutputFormat> heading_format_;
+  mutable std::string heading_;  ///< This buffer is reused for each record.
   bool color_ = false;
   bool on_terminal_ = false;
 };
 
+/// Prints each record as a CSV row. A column is a jq path into the value, or one of key, value,
+/// timestamp, topic, partition and offset. `*` stands for the fields of the first record's value.
+///
+/// The formula guard puts an apostrophe before a cell that a spreadsheet would run as a formula.
+/// It leaves negative amounts such as -$1,250.00 alone.
 class CsvView {
  public:
-  /// Errc::kUsage.
+  /// Parses the comma-separated `columns`. Fails with Errc::kUsage for an invalid one.
   [[nodiscard]] static Result<CsvView> make(std::string_view columns, bool formula_guard,
                                             const Reporter& reporter);
-  /// Makes it say when the guard first changes a cell, which a program would take for data.
+  /// Makes the view report the first cell that the formula guard changes. This is for --pipe, whose
+  /// command would take the apostrophe for data.
   void report_guard() { reports_guard_ = true; }
   void omit_header() { has_header_ = false; }
-  /// With `*`, the first record decides the columns, and append() prints the header before it.
-  [[nodiscard]] bool learns_columns() const { return star_.has_value(); }
-  /// For the view of another thread: copies the columns that `*` has in `main`, and leaves the
-  /// header and the warning to `main`. False if `main` has not learnt its columns yet.
+  /// Returns whether there is a `*`. The first append() of a value then decides the columns, and
+  /// prints the header before its row.
+  [[nodiscard]] bool learns_columns() const { return star_position_.has_value(); }
+  /// Copies the columns of `*` from `main` into this view of another thread. The header and the
+  /// warning about fields are left to `main`. Returns false if `main` has not learnt them yet.
   [[nodiscard]] bool adopt_columns(const CsvView& main);
-  /// Whether append() would warn of a record that fails check_fields().
-  [[nodiscard]] bool warns_of_fields() const { return star_ && !warned_; }
+  /// Returns whether append() would warn of a record that fails check_fields(). It warns only once.
+  [[nodiscard]] bool warns_of_fields() const { return star_position_ && !warned_; }
+  /// Returns the header line. It is empty after omit_header(), and until `*` has its columns.
   [[nodiscard]] std::string header() const;
+  /// Appends the record's row. A path that is null, absent or fails gives an empty cell. A row of
+  /// one empty cell is written as "", because CSV readers drop an empty line.
   void append(const RecordContext& context, std::string& out) const;
-  /// Errc::kInvalid if `*` would leave out a field of the record. The caller adds its place.
+  /// Fails with Errc::kInvalid if `*` has its columns, and no column has one of the value's fields.
+  /// The caller adds the partition and offset to the error.
   [[nodiscard]] Result<void> check_fields(const RecordView& record) const;
+  /// Reports how many cells were left empty because a path failed or the value was not JSON.
   void report_failures() const;
 
  private:
-  /// Has one of the two.
+  /// A column has either a `path` into the value, or a `field` of the record, such as its key.
   struct Column {
     std::optional<JsonQuery> path;
     std::optional<OutputFormat> field;
     std::string title;
-    bool is_member = false;  ///< `path` reads the value's field whose name is `title`
+    bool is_member = false;  ///< `path` reads the value's top-level field whose name is `title`.
   };
   void learn_columns(const RecordContext& context, std::string& out) const;
   void finish_cell(std::size_t begin, std::string& out) const;
 
   mutable std::vector<Column> columns_;
-  std::optional<std::size_t> star_;  ///< where its columns go
-  /// Once `*` has its columns: the titles of all that have a path.
+  std::optional<std::size_t> star_position_;  ///< The columns of `*` begin at this index.
+  /// Once `*` has its columns, this holds the titles of all columns that have a path.
   mutable std::optional<std::set<std::string, std::less<>>> learnt_;
   mutable bool warned_ = false;
   bool has_header_ = true;
@@ -72,8 +89,9 @@ class CsvView {
   Reporter reporter_;
 };
 
-/// Appends `value` without whitespace between its tokens, and returns true, if it is JSON that
-/// `produce -J` would restore: not a string, null or {"base64": ...}.
+/// Appends `value` without whitespace between its tokens for --embed-json, and returns true.
+/// Appends nothing and returns false if the value is not JSON, or if `produce -J` would not restore
+/// it: that reads a string as text, null as a tombstone, and {"base64": ...} as bytes.
 [[nodiscard]] bool append_embeddable_json(std::string_view value, std::string& out);
 
 }  // namespace spool

@@ -1,5 +1,6 @@
 #pragma once
-/// The options that set the key, timestamp and headers of a record that is stored.
+/// The options that set the key, timestamp and headers of a record that produce, replay or
+/// `consume --to` stores. The command line is parsed into this struct, and RecordShaper applies it.
 
 #include <optional>
 #include <string>
@@ -12,29 +13,32 @@
 namespace spool {
 
 struct ShapeOptions {
-  std::optional<std::string> key;
-  bool source_key = false;
-  std::optional<JsonQuery> key_from;
-  std::optional<TimestampMs> timestamp;
-  bool timestamps_now = false;
-  std::optional<JsonQuery> timestamp_from;
-  std::optional<TimeFormat> timestamp_format;
-  std::vector<HeaderArgument> headers;
-  std::optional<std::string> source_header;  ///< the name of the header
+  std::optional<std::string> key;        ///< Every record gets this key.
+  bool source_key = false;               ///< --source-key makes the input file's name the key.
+  std::optional<JsonQuery> key_from;     ///< --key-from computes the key from the value.
+  std::optional<TimestampMs> timestamp;  ///< Every record gets this timestamp.
+  bool timestamps_now = false;           ///< `--timestamps now` gives each record the current time.
+  std::optional<JsonQuery> timestamp_from;  ///< --timestamp-from computes the time from the value.
+  std::optional<TimeFormat> timestamp_format;  ///< --timestamp-format says how times are written.
+  std::vector<HeaderArgument> headers;         ///< These are added after the record's own headers.
+  std::optional<std::string> source_header;  ///< A header of this name gets the input file's name.
 
-  /// --on-bad keyless: a record without its key or time is no bad record.
+  /// With `--on-bad keyless`, a record is stored even if its key or time cannot be computed.
   bool keeps_incomplete = false;
-  bool inherits_times = false;    ///< a record without a time gets that of the one before it
-  bool times_tombstones = false;  ///< --timestamp-from is tried on them, as for a time in a header
-  std::size_t record_bytes_max = SIZE_MAX;  ///< --max-record-bytes
+  bool inherits_times = false;  ///< A record without a time gets that of the record before it.
+  /// --timestamp-from is tried on tombstones too, since it may read a header. If it fails there,
+  /// the tombstone keeps its timestamp.
+  bool times_tombstones = false;
+  std::size_t record_bytes_max = SIZE_MAX;  ///< This is the limit of --max-record-bytes.
 
-  // For hints.
-  bool offers_keyless = false;     ///< --on-bad keyless could be added
-  bool reads_table = false;        ///< each value is a row, so a missing field is a missing column
-  bool has_command = false;        ///< the records are its output
-  std::string_view timed_program;  ///< the option of the program whose results have the times
+  // The remaining fields only choose the hints of error messages.
+  bool offers_keyless = false;  ///< The user could add `--on-bad keyless`.
+  bool reads_table = false;  ///< Each value is a CSV row, so a missing field is a missing column.
+  bool has_command = false;  ///< The records are the output of --exec.
+  /// If times are read from a program's results instead of its input, this is the program's option.
+  std::string_view timed_program;
 
-  /// Whether anything is taken from the record's value.
+  /// Returns whether the key or the timestamp is computed from the record's value.
   [[nodiscard]] bool reads_value() const { return key_from || timestamp_from; }
 };
 

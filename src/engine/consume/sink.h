@@ -1,5 +1,9 @@
 #pragma once
-/// Where `consume` delivers records: to standard output, to the commands of --exec, or to a topic.
+/// The destination of the records that `spool consume` reads. The loop in cmd/consume selects and
+/// decodes each record, and delivers it to one of two sinks. make_stdout_sink() prints it.
+/// make_runner_sink() gives it to a program such as --exec, or stores it in the topic of --to.
+///
+/// An `id` names an assignment, which is one period in which this process owns a partition.
 
 #include <memory>
 
@@ -13,73 +17,88 @@
 
 namespace spool {
 
-/// What the loop shares with its sink.
+/// The state that the loop shares with its sink. The loop owns everything that this refers to.
 struct SinkContext {
   const ConsumeOptions& options;
-  const EngineContext& common;
+  const EngineContext& engine;
   const RecordFilter& filter;
   const Printer& printer;
-  Output& output;
-  const Delivery& delivery;
+  Output& output;            ///< This is standard output.
+  const Delivery& delivery;  ///< This says how much of `output` its reader has received.
   Committer& committer;
   Subscription& subscription;
-  std::int64_t records = 0;      ///< delivered so far
-  std::int64_t activity_ms = 0;  ///< of the last record or acknowledgement, for --timeout
+  std::int64_t records = 0;      ///< The sink counts the delivered records here, for -c.
+  std::int64_t activity_ms = 0;  ///< --timeout counts from this last record or acknowledgement.
 
-  /// The loop takes each record that it delivers; the sink settles it or gives it back.
-  [[nodiscard]] RecordCounters& account() const { return *common.account; }
-  [[nodiscard]] const Reporter& reporter() const { return common.reporter; }
-  /// Whether each record is selected, and printed as its value and a one-byte delimiter.
+  /// Returns the record counters. The loop counts each record that it delivers as read. The sink
+  /// must then count its outcome, or give it back to be read again.
+  [[nodiscard]] RecordCounters& counters() const { return *engine.counters; }
+  [[nodiscard]] const Reporter& reporter() const { return engine.reporter; }
+  /// Returns whether every record is selected, and printed as its value and a one-byte delimiter.
   [[nodiscard]] bool plain() const { return printer.plain() && filter.is_idle(); }
-  [[nodiscard]] bool counted() const { return options.count && records >= *options.count; }
+  /// Returns whether the limit of -c is reached.
+  [[nodiscard]] bool count_reached() const { return options.count && records >= *options.count; }
 };
 
-/// For the loop's thread. A sink tells the Committer which records count as consumed.
+/// The loop alternates between delivering records and calling poll(), and calls finish() at the
+/// end. The sink tells the Committer which records count as consumed. Only the loop's thread calls
+/// it, except for deliver_text().
 class Sink {
  public:
   virtual ~Sink() = default;
 
-  /// Takes the partition's current record. With `bulk` no record needs to be seen by the loop, and
-  /// the sink may take the rest of the batch too. False when writing has failed.
-  /// `record` is the form to print, which differs from the partition's if there is a schema.
+  /// Receives the partition's current record. `record` is its form to print, which is decoded if
+  /// there is a schema. With `bulk`, the loop need not see every record, so a plain() sink may read
+  /// the rest of the batch itself. Returns false on a failure, which stops the loop.
   [[nodiscard]] virtual bool deliver(ConsumedPartition& partition, const RecordView& record,
                                      bool bulk) = 0;
-  /// With --dead-letter: takes the current record, which is a bad one. False as deliver().
+  /// Receives the partition's current record for --dead-letter, because it is bad. Returns false on
+  /// a failure.
   [[nodiscard]] virtual bool reject(ConsumedPartition& /*partition*/, const BadRecord& /*bad*/) {
     return false;
   }
-  [[nodiscard]] virtual bool takes_text() const { return false; }
-  /// If so: takes formatted records, the last of them below `next`. For any thread, one at a time,
-  /// while the loop waits. False as deliver().
+  /// Returns whether the sink supports deliver_text(), so that a PrintPool may be used.
+  [[nodiscard]] virtual bool accepts_text() const { return false; }
+  /// Receives the formatted text of `records` records, which all lie below the offset `next`. The
+  /// pool's threads call this one at a time, while the loop waits. Returns false on a failure.
   [[nodiscard]] virtual bool deliver_text(ConsumedPartition& /*partition*/,
                                           std::string_view /*text*/, std::int64_t /*records*/,
                                           Offset /*next*/) {
     return false;
   }
+  /// Returns whether the sink has room for another record of the partition. If not, the loop pauses
+  /// that partition.
   [[nodiscard]] virtual bool accepts(const ConsumedPartition& /*partition*/) const { return true; }
-  /// Whether work is under way that keeps this assignment from being released.
+  /// Returns whether work is under way that keeps a rebalance from ending the assignment.
   [[nodiscard]] virtual bool busy(int /*id*/) const { return false; }
-  /// Whether the loop may end.
+  /// Returns whether no work is pending, so that the loop may end once its input is exhausted.
   [[nodiscard]] virtual bool idle() const { return true; }
-  /// Whether a command is running or about to be retried, which is not idle time for --timeout.
+  /// Returns whether a command is running or about to be retried, or output is waiting for its
+  /// reader. --timeout does not expire meanwhile.
   [[nodiscard]] virtual bool working() const { return false; }
-  /// Whether all work is done and waits for a timed commit, so that no result would be seen sooner
-  /// if the next record were read at once.
+  /// Returns whether all work is done and waits for a timed commit. Reading at once would show no
+  /// result sooner, so a loop with -f then wakes less often.
   [[nodiscard]] virtual bool only_awaits_commit() const { return false; }
-  /// The records of jobs that have ended, and that do not count as processed yet.
+  /// Returns the number of records whose jobs have ended, but which do not count as processed yet.
+  /// The progress line includes them.
   [[nodiscard]] virtual std::int64_t finished_ahead() const { return 0; }
-  /// Resolves a commit whose outcome is unknown, before committed offsets are read.
-  [[nodiscard]] virtual Result<void> settle() { return {}; }
+  /// Finds out whether a commit with an unknown outcome took effect. The loop calls this before it
+  /// reads the committed offsets.
+  [[nodiscard]] virtual Result<void> resolve_commit() { return {}; }
 
   /// Makes progress without blocking.
   [[nodiscard]] virtual Result<void> poll() = 0;
+  /// Adds the descriptors and the deadline at which poll() has more to do.
   virtual void prepare_wait(WaitSet& wait) = 0;
-  /// Completes what was delivered. `clean`: the loop ended without an error.
+  /// Completes the delivered records, before the final commit. `clean` says that the loop has ended
+  /// without an error.
   [[nodiscard]] virtual Result<void> finish(bool clean) = 0;
-  /// After finish() and the last commit: the hint that skips the record at which it has stopped.
-  [[nodiscard]] virtual std::string way_past_failure() const { return {}; }
+  /// Returns a hint on how to skip the record whose failure stopped the command, or an empty
+  /// string. Call it after finish() and the final commit.
+  [[nodiscard]] virtual std::string skip_failure_hint() const { return {}; }
 };
 
+/// Returns the sink that prints records and reads --ack-fd. It borrows `context`.
 [[nodiscard]] std::unique_ptr<Sink> make_stdout_sink(SinkContext& context);
 
 }  // namespace spool

@@ -19,14 +19,14 @@
 namespace spool {
 namespace {
 
-constexpr int kOthersPollMs = 100;  ///< between checks of what other members have committed
-/// When another member's commit has not moved for this long, the rest of the partition is looked
-/// at.
+constexpr int kOthersPollMs = 100;  ///< The commits of other members are checked this often.
+/// If another member's commit has not moved for this long, the rest of its partition is checked for
+/// records.
 constexpr int kOthersStallMs = 3000;
 /// In a rebalance, a downstream process that stalls this long is not waited for.
 constexpr int kRevokeStallMs = 20'000;
 constexpr int kUrgentRevokeStallMs = 5000;
-/// An election takes less time than this.
+/// A partition that has no leader for this long gets a warning. An election takes less time.
 constexpr int kLeaderlessMs = 30'000;
 
 }  // namespace
@@ -88,19 +88,19 @@ Result<std::vector<TopicInfo>> Subscription::topics_with_configs() {
 
 bool Subscription::has_own_commit(const ConsumedPartition& p) {
   const auto metadata = committed_metadata(p);
-  // A reset keeps the note of a stage, and writes none of its own.
+  // A reset keeps the note that consume has committed, and writes none of its own.
   return !metadata || !CommitNote::parse(*metadata).text().empty();
 }
 
 bool Subscription::outlasts(const Error& error, bool in_transaction) {
-  // Not all of Recovery::kRetry: a full disk and deleted records end a consumer.
+  // Recovery::kRetry would be too wide, because a full disk or deleted records end a consumer.
   const bool outage = error.code == Errc::kUnreachable || error.code == Errc::kTimeout;
-  // A conflict is the group's: it has rejected the transaction's offsets.
+  // A conflict means that the group has rejected the transaction's offsets.
   const bool aborted =
       in_transaction && consumer_.transactions_expire() &&
       (recovery_of(error.code) == Recovery::kNewEpoch || error.code == Errc::kConflict);
   if (!(outage || aborted) || !options_.follow || pending_signal() != 0) return false;
-  job_pulse::note_retry(job_pulse::Retry::kConnection, error.summary());
+  job_pulse::on_retry(job_pulse::Retry::kConnection, error.summary());
   if (!in_outage_.exchange(true)) reporter().event(error.summary() + "; trying again", error.hints);
   return true;
 }
@@ -126,8 +126,8 @@ void Subscription::reassign(int id) {
 Result<void> Subscription::open(ConsumedPartition& p, Offset from) {
   p.rewound = false;
   p.topic_partitions = finder_.topics().at(p.at().topic).partitions.size();
-  const bool turns = options_.follow || (group_.exec && !group_.pipes_all());
-  return p.open(from, turns ? Access::kInterleaved : Access::kSequential, p.topic_partitions);
+  const bool interleaved = options_.follow || (group_.exec && !group_.pipes_all());
+  return p.open(from, interleaved ? Access::kInterleaved : Access::kSequential, p.topic_partitions);
 }
 
 bool Subscription::is_caught_up() const {
@@ -136,8 +136,8 @@ bool Subscription::is_caught_up() const {
   });
 }
 
-/// A member that has nothing to do, although there are records.
-void Subscription::note_waiting() {
+/// Starts or ends the notice for a member that waits for the group to give it a partition.
+void Subscription::update_wait_notice() {
   const bool owns = std::ranges::any_of(partitions_, [](const auto& p) {
     return p.state == State::kAssigned || (p.owned() && !p.finished);
   });
@@ -152,12 +152,12 @@ void Subscription::note_waiting() {
   if (std::exchange(waiting_for_, what) == what) return;
   waiting_.reset();
   if (steady_ms() - std::exchange(idle_since_ms_, INT64_MAX) >= LongWait::kReportedAfterMs)
-    told_idle_ = true;
+    reported_idle_ = true;
   if (what == nullptr) return;
   Level level = consumer_.fully_assigned() ? Level::kRoutine : Level::kWarning;
   // A worker that was added to speed up a queue would stay idle for ever, without a word.
   if (level == Level::kRoutine && options_.follow) {
-    if (told_idle_) return;
+    if (reported_idle_) return;
     level = Level::kEvent;
     idle_since_ms_ = steady_ms();
   }
@@ -189,12 +189,15 @@ Result<void> Subscription::add_partitions(const TopicInfo& topic,
   return {};
 }
 
-/// A first pass needs all partitions at once.
+/// Returns whether a partition without a leader may start later. The first scan of options such as
+/// -n and --last needs all partitions at once.
 bool Subscription::may_defer() const {
-  return options_.follow && !draining_ && (finder_.discovered() || !options_.scans_first());
+  return options_.follow && !stopped_following_ &&
+         (finder_.discovered() || !options_.scans_first());
 }
 
-void Subscription::note_unavailable(ConsumedPartition& p) {
+/// Schedules another attempt to start a partition that has no leader, and reports the wait.
+void Subscription::defer_start(ConsumedPartition& p) {
   next_start_ms_ = steady_ms() + kMissingRetryMs;
   if (!std::exchange(p.deferred, true)) {
     p.stuck_at_ms = steady_ms() + kLeaderlessMs;
@@ -207,6 +210,7 @@ void Subscription::note_unavailable(ConsumedPartition& p) {
   }
 }
 
+/// Looks up the range of each partition that has none yet. One without a leader stays unresolved.
 Result<void> Subscription::resolve(const std::vector<ConsumedPartition*>& partitions) {
   RangeQuery query;
   query.offsets = {group_.name ? !options_.follow : group_.commits() || group_.peeked, may_defer()};
@@ -224,12 +228,12 @@ Result<void> Subscription::resolve(const std::vector<ConsumedPartition*>& partit
     p->resolved = p->fetcher->available;
     if (starts_from_end(options_, p->at().partition))
       p->start_counted_from = p->fetcher->high_watermark;
-    if (draining_) p->end = p->fetcher->last_stable;
+    if (stopped_following_) p->end = p->fetcher->last_stable;
   }
   return {};
 }
 
-/// Makes the place where a member would begin an explicit start, as if -o had given it.
+/// Starts each partition for --peek where a member of the group would, as if -o gave that offset.
 Result<void> Subscription::start_at_peeked(std::vector<ConsumedPartition*> partitions) {
   std::erase_if(partitions, [this](const ConsumedPartition* p) {
     return p->resolved || !p->fetcher->available || !p->original ||
@@ -283,7 +287,7 @@ Result<void> Subscription::on_deleted(std::string topic, const Error& error) {
 }
 
 Result<void> Subscription::poll() {
-  if (draining_) {
+  if (stopped_following_) {
     TRY(consumer_.poll());
   } else {
     TRY(finder_.poll());
@@ -300,7 +304,7 @@ Result<void> Subscription::poll_group() {
   urgent_ = change->urgent;
   drop_lost(change->lost);
   for (const TopicPartition& at : change->assigned) {
-    if (!index_.contains(at)) {  // the group has seen a new partition first
+    if (!index_.contains(at)) {  // The group has seen a new partition before the finder has.
       TopicInfo grown = finder_.topics().at(at.topic);
       while (grown.partitions.back() < at.partition)
         grown.partitions.push_back(grown.partitions.back() + 1);
@@ -311,7 +315,7 @@ Result<void> Subscription::poll_group() {
   }
   revoking_ = {change->revoking.begin(), change->revoking.end()};
   apply_revoking();
-  if (waiting_) note_waiting();  // a busy member does not get to prepare_wait()
+  if (waiting_) update_wait_notice();  // A busy member does not get to prepare_wait().
   return {};
 }
 
@@ -348,6 +352,7 @@ void Subscription::unassign(ConsumedPartition& p) {
   p.state = State::kUnassigned;
 }
 
+/// Ends the assignments without a commit, and releases their partitions.
 void Subscription::drop_lost(const std::vector<TopicPartition>& lost) {
   if (lost.empty()) return;
   committer_.publish();
@@ -358,7 +363,7 @@ void Subscription::drop_lost(const std::vector<TopicPartition>& lost) {
     if (p.owned() && !committer_.settled(p.id)) uncommitted.push_back(p.name());
     unassign(p);
   }
-  // A stage's results are committed with the offsets, so nobody sees any twice.
+  // The results of --to are committed with the offsets, so none of them is stored twice.
   if (!uncommitted.empty() && !group_.to)
     reporter().warning(
         fmt::format("group '{}' rebalanced and reassigned {}; the last records printed are not "
@@ -387,7 +392,7 @@ Result<void> Subscription::release_revoked(const std::function<bool(int id)>& bu
 }
 
 Result<void> Subscription::stop_following() {
-  draining_ = true;
+  stopped_following_ = true;
   next_start_ms_ = 0;
   for (const std::string& topic : consumer_.deleted_topics(true))
     TRY(on_deleted(topic, topic_deleted(topic)));
@@ -407,10 +412,11 @@ Result<bool> Subscription::exhausted() {
   for (const ConsumedPartition& p : partitions_)
     if (p.state != State::kUnassigned && (p.state != State::kReading || !p.finished || p.rewound))
       return false;
-  if ((finder_.named_topic_missing() || finder_.topics().empty()) && !draining_) return false;
+  if ((finder_.named_topic_missing() || finder_.topics().empty()) && !stopped_following_)
+    return false;
   const auto others = in_state(State::kUnassigned);
   if (others.empty()) return true;
-  if (draining_) return consumer_.fully_assigned();
+  if (stopped_following_) return consumer_.fully_assigned();
   for (const ConsumedPartition* p : others)
     if (options_.follow && !end_is_given(options_, p->at().partition)) return false;
   // Without commits, members cannot see each other's progress.
@@ -420,8 +426,8 @@ Result<bool> Subscription::exhausted() {
   return others_finished(others);
 }
 
-/// On a cluster no commit passes a tail that compaction has emptied, so members that wait for each
-/// other's commits must look for themselves.
+/// Returns whether another member's partition has no record after `committed`. On a cluster, no
+/// commit passes a tail that compaction has emptied, so a waiting member must read the tail itself.
 bool Subscription::only_empty_tail_is_left(ConsumedPartition& p, Offset committed) {
   if (p.others.committed != committed || !consumer_.fully_assigned())
     p.others = {committed, steady_ms()};
@@ -440,6 +446,7 @@ bool Subscription::only_empty_tail_is_left(ConsumedPartition& p, Offset committe
   return p.others.at_end.value_or(false);
 }
 
+/// Returns whether the partitions of other members are committed to the ends of their ranges.
 Result<bool> Subscription::others_finished(const std::vector<ConsumedPartition*>& others) {
   for (ConsumedPartition* p : others) {
     // The user wants this process to read it again, whatever the group has committed.
@@ -451,7 +458,7 @@ Result<bool> Subscription::others_finished(const std::vector<ConsumedPartition*>
     p->start = start;
     if (p->limit() == kNoLimit) return false;
   }
-  TRY(committer_.commit_now(Extent::kPrinted));  // the other members wait for this one, too
+  TRY(committer_.commit_now(Extent::kPrinted));  // The other members wait for this one too.
   TRY_ASSIGN(const auto offsets, committed(others, false));
   std::vector<ConsumedPartition*> unread;
   for (ConsumedPartition* p : others)
@@ -476,7 +483,7 @@ void Subscription::prepare_wait(WaitSet& wait) {
   if (std::ranges::any_of(partitions_, [](const auto& p) { return p.rewound && p.owned(); }))
     wait.at_most(0);
   if (!group_.name) return;
-  note_waiting();
+  update_wait_notice();
   if (!options_.follow || next_others_ms_ > steady_ms()) wait.at_most(kOthersPollMs);
   if (!in_state(State::kRevoking).empty()) wait.at_most(Committer::kPipeTickMs);
 }
@@ -497,7 +504,7 @@ Result<void> Subscription::commit(const std::vector<LaneCommit>& commits, Produc
   CommitNote note{group_.other_outputs, group_.dead_letter, group_.state, SystemClock().now()};
   if (group_.to) note.targets.insert(*group_.to);
   if (group_.notice) note.expressions = group_.notice->hash_to_save();
-  note.told_unlisted = told_unlisted;
+  note.warned_unlisted = warned_unlisted;
   target.metadata = note.text(metadata);
   if (observer != nullptr && !observer->word().empty()) target.metadata += " " + observer->word();
   {
@@ -517,11 +524,11 @@ Result<void> Subscription::commit(const std::vector<LaneCommit>& commits, Produc
     target.store_lock = "offsets-file " + file;
   }
   while (!offsets.empty()) {
-    if (undo) undo->will_commit(offsets);
+    if (move_recorder) move_recorder->will_commit(offsets);
     auto done = consumer_.commit(offsets, target);
     if (done) in_outage_ = false;
-    if (done) note_commits(offsets);
-    if (done && undo) undo->committed(offsets);
+    if (done) remember_commits(offsets);
+    if (done && move_recorder) move_recorder->committed(offsets);
     if (done && observer != nullptr) observer->committed(offsets);
     if (!done && transaction == nullptr && outlasts(done.error()))
       return fail(Errc::kRebalancing, done.error().context);

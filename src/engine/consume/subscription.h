@@ -1,6 +1,10 @@
 #pragma once
-/// The topics and partitions of one `consume`: which exist, which are assigned to this process,
-/// where each starts, and where their offsets are committed.
+/// Tracks the partitions that one `spool consume` reads: which exist, which the consumer group has
+/// assigned to this process, where each starts, and where their offsets are committed.
+///
+/// The loop in cmd/consume drives a Subscription, reads its partitions and hands the records to a
+/// Sink. The Committer decides when offsets may be committed, and calls Subscription::commit().
+/// An assignment is one period in which this process owns a partition.
 
 #include <atomic>
 #include <list>
@@ -21,161 +25,201 @@
 
 namespace spool {
 
-/// A selected partition, whether or not the group has assigned it to this process.
+/// A partition that the options select, whether or not the group has assigned it to this process.
 struct ConsumedPartition : PartitionReader {
   using PartitionReader::PartitionReader;
 
+  /// An assignment goes through these states in order, and ends in kUnassigned. Without a group, a
+  /// partition begins in kAssigned.
   enum class State : std::uint8_t {
     kUnassigned,
-    kAssigned,  ///< its start offset is not known yet
+    kAssigned,  ///< Its start offset is not chosen yet.
     kReading,
-    kRevoking,  ///< released once all that was delivered is committed
+    kRevoking,  ///< A rebalance wants it back. It is not read, but can still be committed.
   };
   State state = State::kUnassigned;
   [[nodiscard]] bool owned() const { return state >= State::kReading; }
+  /// Returns whether next() may find a record now.
   [[nodiscard]] bool readable() const {
     return state == State::kReading && !finished && fetcher->ready;
   }
-  /// Whether --exec or --ack-fd have yet to confirm a record.
+  /// Returns whether --exec or --ack-fd has yet to confirm a delivered record.
   [[nodiscard]] bool in_flight() const { return processed < delivered; }
-  /// Whether a record is waiting to be delivered.
+  /// Returns whether records are waiting to be delivered, even if their fetch is still under way.
   [[nodiscard]] bool has_records() const {
     return state == State::kReading && (rewound || (!finished && (!caught_up || fetcher->ready)));
   }
 
-  std::size_t topic_partitions = 0;  ///< all of its topic, when it was assigned
-  int id = -1;                       ///< for the Committer; each assignment gets a new one
-  Offset delivered;   ///< after the last record that was printed or queued for a command
-  Offset processed;   ///< after the last record that --exec or --ack-fd confirmed
-  Offset counted;     ///< after the last record that any assignment filtered or skipped
-  Offset overridden;  ///< the group's offset, until the user knows that --offsets-from is before it
+  std::size_t topic_partitions = 0;  ///< The topic had this many partitions at the last open().
+  int id = -1;                       ///< This identifies the assignment. No id is used twice.
+  Offset delivered;  ///< Records below this offset were printed or queued for a program.
+  Offset processed;  ///< Records below this offset were confirmed by --exec or --ack-fd.
+  /// Filtered and skipped records below this offset are not counted again if they are read again.
+  Offset counted;
+  /// This is the group's offset that --offsets-from has replaced, or 0. See report_return().
+  Offset overridden;
 
-  /// What another member has committed, and whether a record is left to read after it.
+  /// This follows the commits of the member that owns the partition, for exhausted().
   struct OthersProgress {
     Offset committed{-1};
-    std::int64_t since_ms = 0;
-    std::optional<bool> at_end = {};
+    std::int64_t since_ms = 0;        ///< `committed` has not moved since this time.
+    std::optional<bool> at_end = {};  ///< Once checked, this is true if no record follows.
   } others;
 
-  bool resolved = false;        ///< its range is known
-  bool deferred = false;        ///< it had no leader when the command began
-  bool original = false;        ///< it existed when the command began
-  bool appeared = false;        ///< it was added, or --include found it, after the command began
-  bool explicit_start = false;  ///< the options give its start, and that has not been used yet
-  Offset start_counted_from = kNoLimit;  ///< for -o end and -o -N: the end at that time
-  bool rewound = false;                  ///< it is closed, and opens again at `delivered`
-  std::optional<Offset> uncommitted;     ///< where it was released under --commit never
-  std::optional<Offset> first_start;     ///< its start, if it was assigned without a saved offset
-  std::optional<std::int64_t> offset_missed_ms;  ///< since when its group has denied a known commit
-  std::int64_t stuck_at_ms = INT64_MAX;          ///< when the wait for a leader becomes a warning
+  bool resolved = false;        ///< The range that the options select has been looked up.
+  bool deferred = false;        ///< Its start has had to wait for a leader.
+  bool original = false;        ///< It existed when the command began.
+  bool appeared = false;        ///< It was added, or --include found it, after the command began.
+  bool explicit_start = false;  ///< The options give its start, which no assignment has used yet.
+  Offset start_counted_from = kNoLimit;  ///< -o end and -o -N were counted from this log end.
+  bool rewound = false;                  ///< It is closed, and opens again at `delivered`.
+  /// Under --commit never, the last assignment ended at this offset, and the next starts there.
+  std::optional<Offset> uncommitted;
+  std::optional<Offset> first_start;  ///< The assignment started here, if no offset was saved.
+  /// Since this time, the group has reported no offset although it is known to have had one.
+  std::optional<std::int64_t> offset_missed_ms;
+  std::int64_t stuck_at_ms = INT64_MAX;  ///< The wait for a leader becomes a warning at this time.
 };
 
-/// Keeps something beside a group's offsets, which counts only while their metadata has its word.
+/// Lets FinishedJobCache keep its own files in step with a group's offsets. The files are valid
+/// only while the metadata of the committed offsets contains word().
 class CommitObserver {
  public:
   virtual ~CommitObserver() = default;
+  /// Returns the text to add to the metadata of each commit, or an empty string.
   [[nodiscard]] virtual std::string word() const = 0;
-  /// Their starts are chosen, and this assignment has committed nothing yet.
+  /// Receives newly assigned partitions after their starts are chosen, and before any commit.
   [[nodiscard]] virtual Result<void> assigned(
       const std::vector<ConsumedPartition*>& partitions) = 0;
-  /// For the thread of Subscription::commit().
+  /// Receives the offsets of each successful commit, on the thread that has made it.
   virtual void committed(const PartitionOffsets& offsets) = 0;
-  /// After the last commit.
+  /// The loop calls this after the last commit.
   virtual void finish() = 0;
 };
 
-/// For one thread, except for commit().
+/// Set the public fields that apply, and call discover(). Then call poll(), start_assigned() and
+/// release_revoked() between reads, until exhausted(). One thread uses the object, except that any
+/// thread may call commit() and outlasts().
 class Subscription {
  public:
-  /// Borrows everything.
+  /// Borrows all three arguments.
   Subscription(Consumer& consumer, const ConsumeOptions& options, Committer& committer);
 
-  /// Set if commits move a group, before any partition is started.
-  std::optional<MoveRecorder> undo;
-  CommitObserver* observer = nullptr;  ///< set before any partition is started
-  /// The offsets of the group of --peek; set before discover().
-  PartitionOffsets peeked;
-  /// The topics of --to that this run had to create, until its first partitions start.
+  std::optional<MoveRecorder> move_recorder;  ///< This is set if the commits go to a group.
+  CommitObserver* observer = nullptr;
+  PartitionOffsets peeked;  ///< --peek starts at these committed offsets.
+  /// This run had to create these topics of --to. The first start of partitions clears the list,
+  /// and warns if the group has committed records whose results the topics therefore lack.
   std::vector<std::string> created_outputs;
-  TimestampMs outputs_missed;  ///< just before they were found missing
-  /// --offsets-from: positions that win over the committed ones; nullopt to be asked again later.
-  std::function<Result<std::optional<PartitionOffsets>>()> own_offsets;
-  /// With that: the restores of a topic, which the program's store knows nothing of.
+  TimestampMs outputs_missed;  ///< Those topics were found missing just after this time.
+  /// Returns the positions of --offsets-from, which override the committed offsets. A result of
+  /// nullopt postpones the start of the partitions.
+  std::function<Result<std::optional<PartitionOffsets>>()> external_offsets;
+  /// Returns a topic's restores from backups, which can outdate a position of --offsets-from.
   std::function<Result<Restores>(const TopicInfo&)> restores;
-  /// For --state: is asked before partitions start that have no committed offset.
+  /// Lets --state refuse to start the given partitions, which have no committed offset.
   std::function<Result<void>(const std::vector<TopicPartition>&)> check_without_offsets;
-  /// For --state: is told of a topic that the options start before its committed offsets.
+  /// Lets --state warn that the options start the given topic before its committed offsets.
   std::function<void(const std::string&)> on_rewind;
-  /// Is told of an assignment that a rebalance ends, while it can still commit.
+  /// Receives an assignment that a rebalance is about to end, while it can still commit.
   std::function<void(int id)> on_release;
 
   [[nodiscard]] std::list<ConsumedPartition>& partitions() { return partitions_; }
+  /// Returns the selected partitions of a topic, whether or not they are assigned.
   [[nodiscard]] std::vector<PartitionReader*> readers(const std::string& topic);
-  /// The topics that exist, in the order of reading.
+  /// Returns the topics that exist, in the order of reading.
   [[nodiscard]] std::vector<std::string> topic_names() const;
-  /// Whether the command continues if the topic is deleted.
+  /// Returns whether the command continues if the topic is deleted.
   [[nodiscard]] bool survives_deletion(const std::string& topic) const {
     return finder_.survives_deletion(topic);
   }
-  /// Null unless the partition is owned.
+  /// These return null unless the partition is owned(), or if the assignment `id` has ended.
   [[nodiscard]] ConsumedPartition* find(const TopicPartition& at);
   [[nodiscard]] ConsumedPartition* find(int id);
-  /// After the last record that an earlier assignment of the partition delivered.
+  /// Returns the offset after the last record that earlier assignments of the partition delivered.
   [[nodiscard]] Offset delivered_before(const TopicPartition& at) { return delivered_before_[at]; }
 
-  std::atomic<bool> told_unlisted = false;  ///< as in CommitNote, by this run or an earlier one
+  /// This run or an earlier one has warned of a result for a topic that is no target. Each commit
+  /// saves the flag in its metadata.
+  std::atomic<bool> warned_unlisted = false;
 
-  /// Whether the group is about to assign further partitions, and takes none away.
+  /// Returns whether the group is about to assign further partitions, and is revoking none.
   [[nodiscard]] bool expects_partitions() const {
     return group_.name && revoking_.empty() && !consumer_.fully_assigned();
   }
+  /// Returns whether each assigned partition is read to the end of its range, or is being revoked.
   [[nodiscard]] bool all_finished() const;
-  /// Whether this member has its share, and has read all that is known to be there.
+  /// Returns whether this member has all its partitions, and has read all their known records.
   [[nodiscard]] bool is_caught_up() const;
+  /// Returns whether a subscribed topic was found deleted, and is not dropped yet.
   [[nodiscard]] bool has_deleted() { return !consumer_.deleted_topics(false).empty(); }
   [[nodiscard]] Result<std::vector<TopicInfo>> topics_with_configs();
   [[nodiscard]] Result<std::string> committed_metadata(const ConsumedPartition& p) {
     return consumer_.committed_metadata(p.at());
   }
-  /// Whether consume has committed for the partition, and not only a reset. True if in doubt.
+  /// Returns whether consume, and not only reset-offsets, has committed for the partition. Returns
+  /// true if the metadata cannot be fetched.
   [[nodiscard]] bool has_own_commit(const ConsumedPartition& partition);
-  /// Whether this is an outage of a broker, and the command follows and so waits for its end. Says
-  /// so once. `in_transaction`: the transaction may also have timed out meanwhile. Any thread.
+  /// Returns whether the caller should retry instead of failing: the error is a broker's outage,
+  /// the command has -f, and no signal is pending. With `in_transaction`, a transaction that the
+  /// broker has aborted counts too. Reports only the first such error since the last commit.
   [[nodiscard]] bool outlasts(const Error& error, bool in_transaction = false);
 
-  /// Reads an owned partition from this offset on.
+  /// Opens an owned partition for reading at the offset `from`.
   [[nodiscard]] Result<void> open(ConsumedPartition& partition, Offset from);
-  /// Delivers an assignment's records again from `offset`, after the next poll().
+  /// Delivers an assignment's records again from `offset`, after the next poll(). This and
+  /// reassign() do nothing if the assignment has ended.
   void rewind(int id, Offset offset);
-  /// Ends an assignment but keeps the partition, which starts again at the group's offset.
+  /// Ends an assignment, and begins another of the same partition at the group's offset. A
+  /// partition that is being revoked is released instead.
   void reassign(int id);
-  /// While this is set, revoked partitions are still read.
+  /// While `delays` is true, partitions that the group revokes stay in State::kReading.
   void delay_revoking(bool delays);
-  /// At a record below ConsumedPartition::overridden.
+  /// Reports that --offsets-from repeats records which the group has committed. The sink calls
+  /// this at the first record below ConsumedPartition::overridden.
   void report_return(ConsumedPartition& partition);
 
-  /// Looks for the topics, and for partitions that they have gained.
+  /// Finds the selected topics and any partitions that they have gained, and subscribes to them.
   [[nodiscard]] Result<void> discover() { return finder_.discover(); }
-  /// Applies the backend's news: new data, added and deleted topics, rebalances.
+  /// Handles new data, added and deleted topics and rebalances, and reopens rewound partitions.
   [[nodiscard]] Result<void> poll();
+  /// Handles rebalances only. A partition that the group has already taken away is dropped at
+  /// once, with a warning if printed records are uncommitted.
   [[nodiscard]] Result<void> poll_group();
-  /// Whether start_assigned() has work to do.
+  /// Returns whether start_assigned() has work to do.
   [[nodiscard]] bool has_assigned() const;
-  /// Begins to read newly assigned partitions, after `prepare` has succeeded.
+  /// Calls `prepare`, and then opens the partitions in State::kAssigned. Each starts at the first
+  /// of these that it has: the start that the options give (in its first assignment only), its
+  /// position from --offsets-from, its committed offset, and the offset of --reset. A partition
+  /// that was added during the run starts at its log start instead of at --reset.
+  ///
+  /// A later call tries again if a partition has no leader under -f, which becomes a warning after
+  /// 30 s. It also does so for 5 s if the group has forgotten an offset, before --reset applies.
   [[nodiscard]] Result<void> start_assigned(const std::function<Result<void>()>& prepare);
-  /// Releases revoked partitions that are committed and not `busy`.
+  /// Commits, and then releases each revoked partition whose delivered records are all committed.
+  /// After 20 s without progress, or 5 s if the whole group is waiting, it releases the others too,
+  /// and their records are delivered again. It never releases an assignment that is `busy`.
   [[nodiscard]] Result<void> release_revoked(const std::function<bool(int id)>& busy);
-  /// Returns the error, unless the command survives_deletion().
+  /// Handles a deleted topic. Returns `error` unless the command survives_deletion(). Otherwise it
+  /// reports the known unread records as lost, and removes the topic from partitions().
   [[nodiscard]] Result<void> on_deleted(std::string topic, const Error& error);
-  /// Ends each partition where its log ends now.
+  /// Looks for topics once more, and ends each range at the current last stable offset. The loop
+  /// calls this when the process of --pid has ended.
   [[nodiscard]] Result<void> stop_following();
-  /// Whether all records up to the ends were consumed, by this process or by other members.
+  /// Returns whether the command may end because every range is consumed. A partition of another
+  /// member counts once that member has committed its range. Under --commit never and after
+  /// stop_following(), other members are not waited for.
   [[nodiscard]] Result<bool> exhausted();
+  /// Adds the consumer's descriptors and the time of the next retry to `wait`.
   void prepare_wait(WaitSet& wait);
 
-  /// Counts markers and filtered records up to the reader's position as consumed.
+  /// Lets the next commit pass the transaction markers and filtered records at the end of a
+  /// partition. Does nothing unless the reader has caught up.
   void consume_skipped(ConsumedPartition& partition);
-  /// Leaves out deleted topics; a transaction that has one fails with Errc::kDeleted.
+  /// Commits the offsets to the group or to --offsets-file, inside `transaction` if that is given.
+  /// `metadata` is added to the CommitNote that is saved with them. Without a transaction, deleted
+  /// topics are left out, and an outage that the command outlasts() gives Errc::kRebalancing. In a
+  /// transaction, a deleted topic gives Errc::kDeleted.
   [[nodiscard]] Result<void> commit(const std::vector<LaneCommit>& commits,
                                     Producer* transaction = nullptr,
                                     const std::string& metadata = {});
@@ -199,23 +243,24 @@ class Subscription {
   void report_move(const Starts& starts, const PartitionOffsets& committed) const;
   void report_created_outputs(const Starts& starts);
   void report_uncommitted(const Starts& starts, const PartitionOffsets& committed);
-  [[nodiscard]] Result<void> record_undo(const Starts& starts, const PartitionOffsets& committed);
+  [[nodiscard]] Result<void> record_assignment(const Starts& starts,
+                                               const PartitionOffsets& committed);
   [[nodiscard]] Result<bool> others_finished(const std::vector<ConsumedPartition*>& others);
   [[nodiscard]] bool only_empty_tail_is_left(ConsumedPartition& partition, Offset committed);
   [[nodiscard]] std::vector<ConsumedPartition*> in_state(State state);
   [[nodiscard]] bool may_defer() const;
-  void note_unavailable(ConsumedPartition& partition);
+  void defer_start(ConsumedPartition& partition);
   void drop_lost(const std::vector<TopicPartition>& lost);
   void unassign(ConsumedPartition& partition);
-  void note_commits(const PartitionOffsets& offsets);
-  [[nodiscard]] bool believes(const PartitionOffsets& offsets,
-                              const std::vector<ConsumedPartition*>& assigned);
+  void remember_commits(const PartitionOffsets& offsets);
+  [[nodiscard]] bool has_known_commits(const PartitionOffsets& offsets,
+                                       const std::vector<ConsumedPartition*>& assigned);
   [[nodiscard]] Result<void> try_start_assigned();
-  [[nodiscard]] Result<void> report_own_offset(ConsumedPartition& partition,
-                                               const PartitionOffsets& own,
-                                               const PartitionOffsets& committed);
+  [[nodiscard]] Result<void> check_external_offset(ConsumedPartition& partition,
+                                                   const PartitionOffsets& external,
+                                                   const PartitionOffsets& committed);
   void apply_revoking();
-  void note_waiting();
+  void update_wait_notice();
 
   Consumer& consumer_;
   const ConsumeOptions& options_;
@@ -223,28 +268,28 @@ class Subscription {
   Committer& committer_;
   const TimestampMs began_;
   TopicFinder finder_;
-  std::list<ConsumedPartition> partitions_;  ///< in the order of reading
+  std::list<ConsumedPartition> partitions_;  ///< They are read in this order.
   std::map<TopicPartition, ConsumedPartition*> index_;
   PartitionOffsets delivered_before_;
-  OffsetWitnesses file_witnesses_;     ///< as of the last committed()
-  bool draining_ = false;              ///< after stop_following()
-  bool urgent_ = false;                ///< as in the last rebalance
-  std::set<TopicPartition> revoking_;  ///< by that, and still owned
+  OffsetWitnesses file_witnesses_;  ///< The last committed() read these from --offsets-file.
+  bool stopped_following_ = false;
+  bool urgent_ = false;  ///< In the last rebalance, the whole group waits for the release.
+  std::set<TopicPartition> revoking_;  ///< The last rebalance revoked these, which are still owned.
   bool delays_revoking_ = false;
-  std::int64_t revoking_progress_ms_ = 0;
-  std::int64_t revoking_left_ = 0;
-  std::int64_t next_start_ms_ = 0;
-  std::int64_t next_others_ms_ = 0;
-  std::optional<LongWait> waiting_;
+  std::int64_t revoking_progress_ms_ = 0;  ///< `revoking_left_` last changed at this time.
+  std::int64_t revoking_left_ = 0;   ///< This much is delivered, and not yet read or confirmed.
+  std::int64_t next_start_ms_ = 0;   ///< start_assigned() does nothing before this time.
+  std::int64_t next_others_ms_ = 0;  ///< exhausted() checks other members' commits at this time.
+  std::optional<LongWait> waiting_;  ///< This reports a long wait for the group.
   const char* waiting_for_ = nullptr;
-  std::int64_t idle_since_ms_ = INT64_MAX;  ///< while a follower waits for a spare partition
-  bool told_idle_ = false;
+  std::int64_t idle_since_ms_ = INT64_MAX;  ///< Under -f, this member is a spare since then.
+  bool reported_idle_ = false;
   std::atomic<bool> in_outage_{false};
 
-  std::mutex mutex_;  ///< guards changes of the members below, which commit() reads
-  std::vector<TopicPartition> by_id_;
+  std::mutex mutex_;  ///< This guards changes of the members below, which commit() reads.
+  std::vector<TopicPartition> by_id_;  ///< The index is the id of an assignment.
   TopicIds topic_ids_;
-  std::set<TopicPartition> with_commit_;  ///< that this process has fetched or made
+  std::set<TopicPartition> with_commit_;  ///< This process has fetched or made a commit of these.
 };
 
 }  // namespace spool

@@ -1,4 +1,4 @@
-/// Where the partitions that a group has assigned start, and what the user is told about that.
+/// The part of Subscription that chooses where assigned partitions start, and reports surprises.
 
 #include <algorithm>
 #include <utility>
@@ -24,6 +24,7 @@ constexpr int kMissedOffsetMs = 5000;
 
 }  // namespace
 
+/// Returns the saved offsets, from --offsets-file or else from the group.
 Result<PartitionOffsets> Subscription::committed(const std::vector<ConsumedPartition*>& wanted,
                                                  bool stable) {
   if (group_.offsets_file)
@@ -33,19 +34,19 @@ Result<PartitionOffsets> Subscription::committed(const std::vector<ConsumedParti
   for (const ConsumedPartition* p : wanted)
     names.push_back(p->at());
   TRY_ASSIGN(PartitionOffsets offsets, consumer_.committed(names, stable));
-  note_commits(offsets);
+  remember_commits(offsets);
   return offsets;
 }
 
-void Subscription::note_commits(const PartitionOffsets& offsets) {
+void Subscription::remember_commits(const PartitionOffsets& offsets) {
   const std::lock_guard guard(mutex_);
   for (const auto& [at, offset] : offsets)
     with_commit_.insert(at);
 }
 
-/// False if the group has to be asked again, because it lacks an offset that it had.
-bool Subscription::believes(const PartitionOffsets& offsets,
-                            const std::vector<ConsumedPartition*>& assigned) {
+/// Returns false if the group has to be asked again, because it lacks an offset that it had.
+bool Subscription::has_known_commits(const PartitionOffsets& offsets,
+                                     const std::vector<ConsumedPartition*>& assigned) {
   const std::int64_t now = steady_ms();
   const std::lock_guard guard(mutex_);
   for (ConsumedPartition* p : assigned) {
@@ -63,13 +64,13 @@ bool Subscription::believes(const PartitionOffsets& offsets,
   return next_start_ms_ <= now;
 }
 
-/// Sets the start.
+/// Sets the partition's start, and returns the reason for it.
 Result<Start::Reason> Subscription::choose_start(ConsumedPartition& p,
                                                  std::optional<Offset> committed,
                                                  const PartitionOffsets& at_reset_time) {
   StartQuery query{std::nullopt, p.start_counted_from, committed, group_.reset};
   if (p.explicit_start) query.chosen = p.start;
-  // Committed, so that the next owner of the partition does not apply --reset either.
+  // A chosen start is committed, so the next owner of the partition does not apply --reset either.
   if (p.appeared && !committed) query.chosen = p.fetcher->log_start;
   if (at_reset_time.contains(p.at())) {
     query.latest = at_reset_time.at(p.at());
@@ -96,7 +97,8 @@ void Subscription::report_created_outputs(const Starts& starts) {
     // A worker that has started with this one has stored its results in the new topic.
     if (CommitNote::parse(committed_metadata(p).value_or("")).time >= outputs_missed) return false;
     // At the log start, the user may have chosen to compute all that can still be computed.
-    return p.start > p.fetcher->log_start || !undo || !undo->was_reset_to(p.at(), p.start);
+    return p.start > p.fetcher->log_start || !move_recorder ||
+           !move_recorder->was_reset_to(p.at(), p.start);
   };
   if (!group_.name || std::ranges::none_of(starts, resumes)) return;
   for (const std::string& topic : topics)
@@ -127,17 +129,18 @@ void Subscription::report_move(const Starts& starts, const PartitionOffsets& com
       effects.push_back(
           fmt::format("{} record{} {}", human_count(count), count == 1 ? " is" : "s are", verb));
   if (effects.empty()) return;
-  reporter().event(
-      fmt::format("moving {}: {}",
-                  undo ? fmt::format("group '{}'", *group_.name)
-                       : fmt::format("the offsets in '{}'", group_.offsets_file.value_or("")),
-                  fmt::join(effects, " and ")),
-      {"to start there only when nothing is committed, use --reset",
-       // Results that this run commits change the state, which no undo restores.
-       undo && !group_.state ? "to move it back, run: " +
-                                   spool_command(fmt::format("reset-offsets -g {} --undo --execute",
-                                                             shell_word(*group_.name)))
-                             : ""});
+  reporter().event(fmt::format("moving {}: {}",
+                               move_recorder ? fmt::format("group '{}'", *group_.name)
+                                             : fmt::format("the offsets in '{}'",
+                                                           group_.offsets_file.value_or("")),
+                               fmt::join(effects, " and ")),
+                   {"to start there only when nothing is committed, use --reset",
+                    // Results that this run commits change the state, which no undo restores.
+                    move_recorder && !group_.state
+                        ? "to move it back, run: " +
+                              spool_command(fmt::format("reset-offsets -g {} --undo --execute",
+                                                        shell_word(*group_.name)))
+                        : ""});
 }
 
 /// --reset is meant for a new group. In a topic that the group has begun, a partition without a
@@ -149,7 +152,7 @@ void Subscription::report_uncommitted(const Starts& starts, const PartitionOffse
         p->start > p->fetcher->log_start)
       by_topic[p->at().topic].push_back(p);
   if (by_topic.empty()) return;
-  // Other members, or nobody, may have the partitions with commits.
+  // The partitions with commits may be unassigned, or belong to other members.
   std::vector<ConsumedPartition*> all;
   for (ConsumedPartition& p : partitions_)
     if (by_topic.contains(p.at().topic)) all.push_back(&p);
@@ -171,7 +174,8 @@ void Subscription::report_uncommitted(const Starts& starts, const PartitionOffse
   }
 }
 
-Result<void> Subscription::record_undo(const Starts& starts, const PartitionOffsets& committed) {
+Result<void> Subscription::record_assignment(const Starts& starts,
+                                             const PartitionOffsets& committed) {
   OffsetsBefore before;
   PartitionOffsets chosen;
   for (const auto& [at, offset] : committed)
@@ -182,12 +186,12 @@ Result<void> Subscription::record_undo(const Starts& starts, const PartitionOffs
   }
   for (auto& [at, entry] : before)
     if (topic_ids_.contains(at.topic)) entry.topic_id = topic_ids_.at(at.topic);
-  TRY(undo->assigned(before, chosen));
+  TRY(move_recorder->assigned(before, chosen));
   std::set<std::string> topics;
   for (const ConsumedPartition& p : partitions_)
     topics.insert(p.at().topic);
   // That warning also covers a target that had to be created.
-  if (undo->check_target(before, topics)) created_outputs.clear();
+  if (move_recorder->check_target(before, topics)) created_outputs.clear();
   return {};
 }
 
@@ -205,51 +209,56 @@ Result<void> Subscription::start_assigned(const std::function<Result<void>()>& p
   return {};
 }
 
-/// The group follows the program's store, so they differ only after a kill, a reset or a mistake.
-Result<void> Subscription::report_own_offset(ConsumedPartition& p, const PartitionOffsets& own,
-                                             const PartitionOffsets& committed) {
+/// Compares a position of --offsets-from with the group's offset, and reports a gap as a loss or an
+/// event. The group follows the program's store, so they differ only after a kill, a reset or a
+/// mistake.
+Result<void> Subscription::check_external_offset(ConsumedPartition& p,
+                                                 const PartitionOffsets& external,
+                                                 const PartitionOffsets& committed) {
   if (p.explicit_start || !group_.commits()) return {};
   const Offset oldest = p.fetcher->log_start;
-  const Offset ours = committed.contains(p.at()) ? committed.at(p.at()) : oldest;
-  if (!own.contains(p.at())) {
-    if (ours > oldest && has_own_commit(p))
+  const Offset group_offset = committed.contains(p.at()) ? committed.at(p.at()) : oldest;
+  if (!external.contains(p.at())) {
+    if (group_offset > oldest && has_own_commit(p))
       reporter().warning(
           fmt::format("--offsets-from has no line for {}, which continues at the group's offset {}",
-                      p.name(), ours.value()),
+                      p.name(), group_offset.value()),
           {"to load an empty store, stop this job, empty the store again, and then reset the "
            "group"});
     return {};
   }
-  const Offset theirs = own.at(p.at());
+  const Offset external_offset = external.at(p.at());
   // A job commits its start before it stores anything, and a topic's offsets are deleted with it.
   if (!committed.contains(p.at()))
     return consumer_.options.lose(
-        p.name(), oldest, theirs,
+        p.name(), oldest, external_offset,
         fmt::format("--offsets-from skips to offset {} of {}, which the group has never "
                     "read; if the topic was recreated, that position is of the old one",
-                    theirs.value(), p.name()));
-  TRY_ASSIGN(Restores restored,
-             theirs > ours ? restores(finder_.topics().at(p.at().topic)) : Restores());
+                    external_offset.value(), p.name()));
+  TRY_ASSIGN(Restores restored, external_offset > group_offset
+                                    ? restores(finder_.topics().at(p.at().topic))
+                                    : Restores());
   for (RestoredEnds& restore : restored) {
     const Offset end = restore.ends[p.at().partition];
-    if (ours > end || theirs <= end) continue;
+    if (group_offset > end || external_offset <= end) continue;
     const std::string why = fmt::format(
         "--offsets-from skips to offset {0} of {1}, which was restored up to {2}; if that position "
         "is from before the restore, change it to {2}",
-        theirs.value(), p.name(), end.value());
-    auto accepted = consumer_.options.lose(p.name(), end, theirs, why);
-    if (!accepted) accepted.error().context = why;  // nothing was deleted
+        external_offset.value(), p.name(), end.value());
+    auto accepted = consumer_.options.lose(p.name(), end, external_offset, why);
+    if (!accepted) accepted.error().context = why;  // Nothing was deleted.
     return accepted;
   }
-  if (theirs > ours)
+  if (external_offset > group_offset)
     reporter().event(fmt::format("--offsets-from moves {} from the group's offset {} to {}",
-                                 p.name(), ours.value(), theirs.value()),
+                                 p.name(), group_offset.value(), external_offset.value()),
                      {"to read records again after a reset, change the stored position too"});
-  p.overridden = ours;
+  p.overridden = group_offset;
   return {};
 }
 
-/// Not at the start, because the group is also ahead after markers and filtered records.
+/// This cannot be reported at the start, because markers and filtered records also put the group
+/// ahead of the program's store.
 void Subscription::report_return(ConsumedPartition& p) {
   reporter().report(
       {group_.dead_letter ? Level::kWarning : Level::kEvent,
@@ -262,10 +271,11 @@ void Subscription::report_return(ConsumedPartition& p) {
 
 Result<void> Subscription::try_start_assigned() {
   const auto assigned = in_state(State::kAssigned);
-  TRY_ASSIGN(auto own, own_offsets ? own_offsets() : std::optional(PartitionOffsets()));
-  if (!own) return {};
+  TRY_ASSIGN(auto external,
+             external_offsets ? external_offsets() : std::optional(PartitionOffsets()));
+  if (!external) return {};
   TRY_ASSIGN(auto offsets, committed(assigned, true));
-  if (!believes(offsets, assigned)) return {};
+  if (!has_known_commits(offsets, assigned)) return {};
   if (check_without_offsets) {
     std::vector<TopicPartition> missing;
     for (const ConsumedPartition* p : assigned)
@@ -275,16 +285,16 @@ Result<void> Subscription::try_start_assigned() {
   if (group_.to && group_.name)
     for (const auto& [at, offset] : offsets) {
       const CommitNote note = CommitNote::parse(consumer_.fetched_metadata(at));
-      if (group_.notice) group_.notice->note_saved_hash(note.expressions);
-      if (note.told_unlisted) told_unlisted = true;
+      if (group_.notice) group_.notice->remember_saved_hash(note.expressions);
+      if (note.warned_unlisted) warned_unlisted = true;
     }
-  const PartitionOffsets of_group = own_offsets ? offsets : PartitionOffsets();
-  for (const auto& [at, offset] : *own)
+  const PartitionOffsets of_group = external_offsets ? offsets : PartitionOffsets();
+  for (const auto& [at, offset] : *external)
     offsets[at] = offset;
   if (std::ranges::any_of(offsets, [](const auto& saved) { return saved.second > Offset(0); }))
     reporter().note(JobFact::kHasSavedPosition);
   for (ConsumedPartition* p : assigned)
-    if (!p->resolved) note_unavailable(*p);
+    if (!p->resolved) defer_start(*p);
   TRY(resolve(assigned));
   // Other members may have committed beyond the end that this process saw first.
   if (group_.name)
@@ -300,17 +310,17 @@ Result<void> Subscription::try_start_assigned() {
   Starts starts;
   for (ConsumedPartition* p : assigned) {
     if (!p->resolved || !p->fetcher->available) {
-      note_unavailable(*p);
+      defer_start(*p);
       continue;
     }
-    if (own->contains(p->at()) && own->at(p->at()) > p->fetcher->high_watermark &&
+    if (external->contains(p->at()) && external->at(p->at()) > p->fetcher->high_watermark &&
         !p->explicit_start)
       return fail(
           Errc::kOutOfRange,
           fmt::format("--offsets-from has offset {} for {}, which ends at {}",
-                      own->at(p->at()).value(), p->name(), p->fetcher->high_watermark.value()),
+                      external->at(p->at()).value(), p->name(), p->fetcher->high_watermark.value()),
           {"if the topic was recreated or has lost records, correct the stored position"});
-    if (own_offsets) TRY(report_own_offset(*p, *own, of_group));
+    if (external_offsets) TRY(check_external_offset(*p, *external, of_group));
     std::optional<Offset> offset = p->uncommitted;
     if (!offset && offsets.contains(p->at())) offset = offsets.at(p->at());
     TRY_ASSIGN(const Start::Reason reason, choose_start(*p, offset, at_reset_time));
@@ -322,7 +332,7 @@ Result<void> Subscription::try_start_assigned() {
       started.push_back(p);
     TRY(observer->assigned(started));
   }
-  if (undo) TRY(record_undo(starts, own_offsets ? of_group : offsets));
+  if (move_recorder) TRY(record_assignment(starts, external_offsets ? of_group : offsets));
   if (group_.rule() != CommitRule::kNever) report_move(starts, offsets);
   report_uncommitted(starts, offsets);
   report_created_outputs(starts);
@@ -337,15 +347,15 @@ Result<void> Subscription::try_start_assigned() {
     p->state = State::kReading;
     p->delivered = p->processed = p->start;
     p->first_start = offsets.contains(p->at()) ? std::nullopt : std::optional(p->start);
-    const bool passed_loss = reason == Start::Reason::kCommitted && offsets.contains(p->at()) &&
-                             p->start > offsets.at(p->at());
+    const bool skipped_loss = reason == Start::Reason::kCommitted && offsets.contains(p->at()) &&
+                              p->start > offsets.at(p->at());
     // These are committed even if no record follows.
-    if (reason == Start::Reason::kChosen || reason == Start::Reason::kLatest || passed_loss ||
-        own_offsets)
+    if (reason == Start::Reason::kChosen || reason == Start::Reason::kLatest || skipped_loss ||
+        external_offsets)
       committer_.done(p->id, p->start);
     TRY(open(*p, p->start));
   }
-  return own_offsets ? committer_.commit_now() : Result<void>();
+  return external_offsets ? committer_.commit_now() : Result<void>();
 }
 
 }  // namespace spool

@@ -20,7 +20,8 @@ constexpr std::size_t kCheckedPartitionsMax = 64;
 constexpr std::int64_t kCheckedExpansion = 4;
 constexpr std::int64_t kCheckTimeoutMs = 2000;
 
-/// Reads about `bytes`, and always to the end of a batch.
+/// Returns whether the reader finds a late record of the range, and leaves it at that record. Reads
+/// about `bytes`, and always to the end of a batch.
 Result<bool> finds_late_record(PartitionReader& reader, const TimeRange& range,
                                std::int64_t bytes) {
   TRY(reader.open(reader.start, Access::kScan, kCheckedPartitionsMax));
@@ -36,13 +37,13 @@ Result<bool> finds_late_record(PartitionReader& reader, const TimeRange& range,
   return false;
 }
 
-/// The place of such a record; empty if none is found.
+/// Returns the partition and offset of a late record beyond the readers' ends, or an empty string.
 Result<std::string> find_missed(Backend& backend, const ConsumeOptions& options,
                                 std::vector<PartitionReader*> readers) {
   std::erase_if(readers, [](const auto* r) { return r->time_end >= r->fetcher->last_stable; });
   if (readers.empty()) return std::string();
   readers.resize(std::min(readers.size(), kCheckedPartitionsMax));
-  // A consumer of its own, because damage or a loss beyond the range is not the command's concern.
+  // The check has its own consumer, because damage or a loss beyond the range must not be reported.
   TRY_ASSIGN(const auto consumer, backend.consumer({.read_committed = options.read_committed,
                                                     .few_records = true,
                                                     .timeout_ms = kCheckTimeoutMs}));
@@ -124,7 +125,7 @@ void check_positional_range(Backend& backend, Consumer& consumer, const ConsumeO
   const Reporter& reporter = consumer.options.reporter;
   if (!options.positional || !reporter.shows(Level::kEvent) || pending_signal() != 0) return;
   const std::string missed = find_missed(backend, options, readers).value_or("");
-  if (missed.empty() && !filter.selected_stray()) return;
+  if (missed.empty() && !filter.selected_out_of_range()) return;
   reporter.event(missed.empty()
                      ? "timestamps are out of order, so the result has records from before --from"
                      : "timestamps are out of order, so --until has left out records of that time, "

@@ -58,7 +58,7 @@ Result<void> TopicFinder::discover_topic(const std::string& name, bool may_be_mi
 Result<void> TopicFinder::discover_matching(bool last) {
   TRY_ASSIGN(const Regex pattern, Regex::compile_whole(*options_.include, "--include"));
   const auto all = consumer_.list_topics();
-  // Listing is costly on a large cluster: a millisecond more for each topic.
+  // Listing is costly on a large cluster, so each topic adds a millisecond to the interval.
   next_discovery_ms_ = steady_ms() + kListTopicsMs + (all ? std::ssize(*all) : 0);
   if (!all && discovered_ && !last && all.error().code == Errc::kUnreachable) return {};
   TRY(all);

@@ -1,6 +1,7 @@
 #pragma once
-/// Finds the topics that the options of consume or replay select, and under -f the topics and
-/// partitions that appear later.
+/// Finds the topics that consume or replay reads, by their names and by the pattern of --include.
+/// Under -f it also finds the topics and partitions that appear later. It asks a Consumer, and
+/// hands each result to its owner, which for consume is the Subscription.
 
 #include <functional>
 #include <map>
@@ -11,33 +12,45 @@
 
 namespace spool {
 
-/// How often to look again for a missing topic, or for the leader of a partition.
+/// A missing topic, or a partition without a leader, is checked again after this time.
 inline constexpr int kMissingRetryMs = 250;
 
-/// For one thread. Borrows the consumer and the options.
+/// Call discover() once, and then poll() between reads. One thread uses the object, which borrows
+/// the consumer and the options.
 class TopicFinder {
  public:
-  /// Called for a new or grown topic, with all of its selected partitions.
+  /// Receives a topic that is new or has grown, with all of its selected partitions, including
+  /// those that it has received before.
   using Found = std::function<Result<void>(const TopicInfo&, const std::vector<PartitionId>&)>;
   TopicFinder(Consumer& consumer, const ConsumeOptions& options, Found found)
       : consumer_(consumer), options_(options), found_(std::move(found)) {}
 
-  /// Those that exist.
+  /// Returns the selected topics that have been found, by name.
   [[nodiscard]] const std::map<std::string, TopicInfo>& topics() const { return topics_; }
-  /// Whether the first discover() is over, so that what is found now is new.
+  /// Returns whether the first discover() is over, so that anything found now has appeared later.
   [[nodiscard]] bool discovered() const { return discovered_; }
   [[nodiscard]] bool named_topic_missing() const;
-  /// Whether the command continues if the topic is deleted.
+  /// Returns whether the command continues if the topic is deleted. It does so with --retry, and
+  /// under -f for a topic that only --include selects.
   [[nodiscard]] bool survives_deletion(const std::string& topic) const;
 
-  /// `last`: no further look follows, so an outage is an error.
+  /// Looks up the named topics and those whose whole name matches --include. The pattern never
+  /// selects an internal topic, the status topic, or a topic of --to or --dead-letter. With -p, new
+  /// partitions of a known topic are ignored.
+  ///
+  /// Fails with Errc::kNotFound if a named topic is missing without --retry, or if the first call
+  /// with --include finds no topic at all without -f. Later calls ignore an unreachable broker when
+  /// they list topics, unless `last` says that no further call follows.
   [[nodiscard]] Result<void> discover(bool last = false);
-  /// Polls the consumer, and calls discover() if it has news or the time has come.
+  /// Polls the consumer, and calls discover() if topics have changed. It also calls it every
+  /// kMissingRetryMs while a named topic is missing, or about once a second with --include and -f.
   [[nodiscard]] Result<void> poll();
+  /// Adds the consumer's descriptors and the time of the next check to `wait`.
   void prepare_wait(WaitSet& wait);
 
-  /// For partitions that somebody else has seen first.
+  /// Adds a topic as if discover() had found it, as when a group assigns an unknown partition.
   [[nodiscard]] Result<void> add(const TopicInfo& topic);
+  /// Removes a deleted topic. The next poll() looks for a new topic of that name.
   void forget(const std::string& topic);
 
  private:

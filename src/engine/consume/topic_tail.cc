@@ -12,16 +12,16 @@
 namespace spool {
 namespace {
 
-/// The records that the first scans of all partitions keep, and of one at least.
+/// The first scans of all partitions keep this many records together, but each keeps a minimum.
 constexpr std::int64_t kTailKept = std::int64_t{1} << 16;
 constexpr std::int64_t kTailKeptMin = 16;
 /// Later scans of a partition keep up to so many times more, to save round trips.
 constexpr std::int64_t kTailGrowthMax = 8;
 /// A scan takes at most so many more offsets than records, for transaction markers.
 constexpr std::int64_t kTailSlackMax = 1000;
-/// The offsets of the first scan for matches.
+/// The first scan for the matches of --last covers at most this many offsets.
 constexpr std::int64_t kSearchStep = 1024;
-/// As if so many were read at once, which keeps a scan from reading ahead beyond its end.
+/// A scan claims to be one of this many readers, which keeps it from reading ahead beyond its end.
 constexpr std::size_t kSearchPeers = 16;
 /// A broker also sends what follows a block, so longer steps download less twice.
 constexpr std::int64_t kClusterStepGrowth = 4;
@@ -30,10 +30,11 @@ std::int64_t first_kept(std::int64_t partitions) {
   return std::max(kTailKept / partitions, kTailKeptMin);
 }
 
-/// Goes through a partition from its end backwards, by scanning one block after another.
+/// Goes through a partition from its end backwards, by scanning one block of offsets after another.
+/// Selecting a record moves the start of the PartitionReader back to it.
 class BackwardReader final : public RecordTimes {
  public:
-  /// Without a `decoder`, every record matches. At most `count` matches will be taken.
+  /// Without a `decoder`, every record matches. At most `count` matches will be selected.
   BackwardReader(PartitionReader& reader, std::int64_t count, std::int64_t partitions,
                  RecordDecoder* decoder)
       : reader_(reader),
@@ -51,7 +52,7 @@ class BackwardReader final : public RecordTimes {
   }
 
   [[nodiscard]] Fetcher& log() const { return log_; }
-  /// Whether another block may have a match that is wanted, and there is room for it.
+  /// Returns whether another block may have a match that is wanted, and there is room for it.
   [[nodiscard]] bool may_scan() const {
     return unscanned_end_ > first() && held_matches_ < wanted_ && std::ssize(held_) < kept_ / 4;
   }
@@ -65,13 +66,14 @@ class BackwardReader final : public RecordTimes {
     const bool full = std::ssize(block_) == kept_;
     // Offsets may have gaps, so it may take several steps back to find a record.
     const bool grows = block_.empty() || (decoder_ != nullptr && log_.on_cluster() && !full);
-    const std::int64_t taken_step = std::min(unscanned_end_ - from, INT64_MAX / kClusterStepGrowth);
+    const std::int64_t scanned_offsets =
+        std::min(unscanned_end_ - from, INT64_MAX / kClusterStepGrowth);
     unscanned_end_ = full ? block_.front().first : from;
     held_matches_ += std::ranges::count(block_, Verdict::kWanted, &Run::verdict);
     for (; !block_.empty(); block_.pop_back())
       held_.push_front(block_.back());
     kept_ = std::min(2 * kept_, kept_max_);
-    step_ = grows ? taken_step * (log_.on_cluster() ? kClusterStepGrowth : 2) : usual_step();
+    step_ = grows ? scanned_offsets * (log_.on_cluster() ? kClusterStepGrowth : 2) : usual_step();
     return {};
   }
 
@@ -83,8 +85,9 @@ class BackwardReader final : public RecordTimes {
   [[nodiscard]] auto recency() const {
     return std::tuple(last().timestamp, last().offset - stable_end_, last().partition);
   }
-  /// Whether it was a match. A record that is skipped is read again too, for its warning.
-  bool take_last() {
+  /// Selects the last held record, and returns whether it was a match. A bad record that is skipped
+  /// is read again too, for its warning.
+  bool select_last() {
     const Run run = held_.back();
     held_.pop_back();
     if (run.verdict == Verdict::kFiltered) {
@@ -99,11 +102,11 @@ class BackwardReader final : public RecordTimes {
     --wanted_;
     return true;
   }
-  void take_all() { reader_.start = first(); }
-  /// Nothing below this offset will be taken.
+  void select_all() { reader_.start = first(); }
+  /// Keeps the search from going below this offset.
   void stop_at(Offset offset) { from_ = std::max(from_, offset); }
-  /// Ends the reader at its last match, unless it `follows`. Returns the records that were taken,
-  /// and lie outside its range.
+  /// Ends the reader at its last match, unless it `follows`. Returns the records that were
+  /// filtered out, and lie outside its range.
   std::int64_t finish(bool follows) {
     if (end_ && follows) return filtered_before_;
     if (end_ && filtered_after_ > 0) reader_.until = *end_;
@@ -142,7 +145,7 @@ class BackwardReader final : public RecordTimes {
       if (!got) break;
       if (reader_.between_batches() && pending_signal() != 0)
         return fail(Errc::kCancelled, "cancelled");
-      TRY_ASSIGN(const Verdict verdict, decoder_->judge(reader_));
+      TRY_ASSIGN(const Verdict verdict, decoder_->decide(reader_));
       // An undecodable record may be a match, so it is an error only if it is among the last ones.
       add(reader_.time(), verdict == Verdict::kUnknown ? Verdict::kWanted : verdict);
     }
@@ -182,9 +185,9 @@ class BackwardReader final : public RecordTimes {
   const Offset stable_end_;
   Offset from_;
   Offset unscanned_end_;
-  std::deque<Run> block_;      ///< of the present scan
-  std::deque<Run> held_;       ///< scanned, and not taken
-  std::optional<Offset> end_;  ///< after the last record that is to be read again
+  std::deque<Run> block_;      ///< The current scan has found these.
+  std::deque<Run> held_;       ///< These are scanned, and not selected yet.
+  std::optional<Offset> end_;  ///< The last record to be read again is just below this offset.
   std::int64_t filtered_before_ = 0;
   std::int64_t filtered_after_ = 0;
 };
@@ -199,9 +202,9 @@ class TailSearch {
       partitions.emplace_back(*reader, count, std::ssize(readers), decoder);
   }
 
-  /// Takes `count` matches, each time from the partition that ends with the greatest timestamp.
+  /// Selects `count` matches, each time from the partition that ends with the greatest timestamp.
   /// If timestamps are in order, these are the result.
-  Result<void> take_newest() {
+  Result<void> select_newest() {
     const auto is_older = [](const BackwardReader* a, const BackwardReader* b) {
       return a->recency() < b->recency();
     };
@@ -213,9 +216,9 @@ class TailSearch {
     while (!ends.empty()) {
       BackwardReader* const newest = ends.top();
       ends.pop();
-      if (const TimestampMs time = newest->last().timestamp; newest->take_last()) {
+      if (const TimestampMs time = newest->last().timestamp; newest->select_last()) {
         oldest_ = std::min(oldest_, time);
-        if (++taken == count_) break;
+        if (++selected == count_) break;
       }
       TRY_ASSIGN(const bool more, has_record(*newest));
       if (more) ends.push(newest);
@@ -223,9 +226,10 @@ class TailSearch {
     return {};
   }
 
-  /// Then takes the matches that an old record at the end of their partition has hidden. Those
-  /// before the first record that is newer than the oldest taken one cannot be among the last.
-  Result<void> take_hidden(Consumer& consumer) {
+  /// Selects the matches that an old record at the end of their partition has hidden. A match
+  /// cannot be among the last if it precedes the first record that is newer than the oldest
+  /// selected one.
+  Result<void> select_hidden(Consumer& consumer) {
     std::vector<Fetcher*> logs;
     for (const BackwardReader& partition : partitions)
       if (partition.has_last() || partition.may_scan()) logs.push_back(&partition.log());
@@ -237,16 +241,17 @@ class TailSearch {
     for (BackwardReader& partition : partitions)
       for (bool more = true; more;) {
         TRY_ASSIGN(more, has_record(partition));
-        if (more && partition.take_last()) ++taken;
+        if (more && partition.select_last()) ++selected;
       }
     return {};
   }
 
   std::deque<BackwardReader> partitions;
-  std::int64_t taken = 0;
+  std::int64_t selected = 0;
 
  private:
-  /// On a cluster the others step back too, because they would soon need round trips of their own.
+  /// Scans until the partition has a record to select, and returns whether it has. On a cluster the
+  /// others step back too, because they would soon need round trips of their own.
   Result<bool> has_record(BackwardReader& partition) {
     while (partition.must_scan()) {
       std::vector<BackwardReader*> together{&partition};
@@ -279,7 +284,7 @@ TimeMerge merge_by_time(std::vector<PartitionReader*> readers, const ConsumeOpti
 Result<std::int64_t> start_near_end(Consumer& consumer,
                                     const std::vector<PartitionReader*>& readers,
                                     const ConsumeOptions& options, RecordDecoder& decoder,
-                                    RecordCounters& account) {
+                                    RecordCounters& counters) {
   const auto count = options.tail ? options.tail : options.last;
   if (!count) return std::max<std::int64_t>(options.from_nth.value_or(0) - 1, 0);
   std::int64_t offsets = 0;
@@ -289,15 +294,15 @@ Result<std::int64_t> start_near_end(Consumer& consumer,
   }
   if (options.tail >= offsets) return 0;
   TailSearch search(readers, *count, options.last ? &decoder : nullptr);
-  TRY(search.take_newest());
-  TRY(search.take_hidden(consumer));
+  TRY(search.select_newest());
+  TRY(search.select_hidden(consumer));
   for (BackwardReader& partition : search.partitions) {
-    if (search.taken < options.tail) partition.take_all();
+    if (search.selected < options.tail) partition.select_all();
     const std::int64_t filtered = partition.finish(options.follow);
-    account.take(filtered);
-    account.filter(filtered);
+    counters.count_read(filtered);
+    counters.filter(filtered);
   }
-  return std::max<std::int64_t>(search.taken - *count, 0);
+  return std::max<std::int64_t>(search.selected - *count, 0);
 }
 
 }  // namespace spool

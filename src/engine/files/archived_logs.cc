@@ -9,29 +9,30 @@
 namespace spool {
 namespace {
 
-/// Whether it has got its final name. When it vanishes from there, it has been purged.
+/// Returns whether the log has got its final name. If it vanishes from there, it has been purged.
 bool is_archived(const std::string& path, const TrackedFile& log) {
-  return unpacked_name(path) != path || (path != log.home && is_rotation_anywhere(path, log.home));
+  return uncompressed_name(path) != path ||
+         (path != log.active_path && is_rotation_anywhere(path, log.active_path));
 }
 
-/// The next rotation takes over such a name, and is no sign that this one was archived.
+/// Returns whether the file was first seen under a rotation's name. The next rotation takes over
+/// such a name, and is no sign that this one was archived.
 bool began_as_rotation(const TrackedFile& file, const FileSnapshot& snapshot) {
-  return !rotation_bases(file.home).empty() || snapshot.log_of(file.home) != nullptr ||
-         std::ranges::any_of(rotation_homes(file.home),
+  return !rotation_bases(file.active_path).empty() ||
+         snapshot.log_of(file.active_path) != nullptr ||
+         std::ranges::any_of(possible_active_paths(file.active_path),
                              [&](const std::string& log) { return snapshot.at(log) != nullptr; });
 }
 
 }  // namespace
 
-/// Continues each vanished log that has a successor in the oldest named file with its stem and
-/// text.
 Result<void> IdentityDecision::continue_archived_logs() {
   if (rules_.finished) return {};
   std::vector<const TrackedFile*> logs;
   for (const LostFile& lost : lost_)
     if (const TrackedFile& f = *lost.file;
-        verdict_of(f).kind == Kind::kLost && verdict_of(f).loss == Loss::kVanished && f.wanted() &&
-        snapshot_.at(f.home) != nullptr && !is_archived(f.path, f) &&
+        verdict_of(f).kind == Kind::kLost && verdict_of(f).loss == Loss::kVanished &&
+        f.in_scope() && snapshot_.at(f.active_path) != nullptr && !is_archived(f.path, f) &&
         !began_as_rotation(f, snapshot_))
       logs.push_back(&f);
   std::ranges::stable_sort(logs, std::greater(), [](const TrackedFile* f) {
@@ -40,11 +41,11 @@ Result<void> IdentityDecision::continue_archived_logs() {
   for (const TrackedFile* f : logs)
     for (const FoundFile*& found : unknown_) {
       if (found == nullptr || !found->named() || is_backup(*found) ||
-          !has_stem_of(found->path, f->home))
+          !has_stem_of(found->path, f->active_path))
         continue;
       // The earlier rules know more about the usual names of rotations.
-      if (f->path == f->home && is_rotation_anywhere(found->path, f->home)) continue;
-      TRY_ASSIGN(const bool continues, holds_text(*found, *f, false, evidence_));
+      if (f->path == f->active_path && is_rotation_anywhere(found->path, f->active_path)) continue;
+      TRY_ASSIGN(const bool continues, holds_text(*found, *f, false, inspector_));
       if (!continues) continue;
       continue_in(*f, *std::exchange(found, nullptr), Reason::kRotation);
       break;
@@ -53,20 +54,19 @@ Result<void> IdentityDecision::continue_archived_logs() {
   return {};
 }
 
-/// Passes over the archives that are still being made from a log under a temporary name.
 Result<void> IdentityDecision::leave_archiving() {
   for (const TrackedFile& f : files_) {
     const FoundFile* const at = verdict_of(f).at;
-    if (rules_.finished || unknown_.empty() || at == nullptr || !has_stem_of(at->path, f.home) ||
-        !f.begun() || is_archived(at->path, f))
+    if (rules_.finished || unknown_.empty() || at == nullptr ||
+        !has_stem_of(at->path, f.active_path) || !f.begun() || is_archived(at->path, f))
       continue;
     for (const FoundFile*& found : unknown_) {
-      if (!found->named() || unpacked_name(found->path) == found->path ||
-          !has_stem_of(found->path, f.home) || is_older_copy(found->version, at->version))
+      if (!found->named() || uncompressed_name(found->path) == found->path ||
+          !has_stem_of(found->path, f.active_path) || is_older_copy(found->version, at->version))
         continue;
-      TRY_ASSIGN(const auto copy, evidence_.as_copy(*found, *at, 0));
-      if (copy && (copy->whole || !copy->sealed))
-        pass_over(*std::exchange(found, nullptr), Why::kNone, at->path);
+      TRY_ASSIGN(const auto copy, inspector_.as_copy(*found, *at, 0));
+      if (copy && (copy->has_all_text || !copy->compressor_done))
+        skip(*std::exchange(found, nullptr), Why::kNone, at->path);
     }
     std::erase(unknown_, nullptr);
   }

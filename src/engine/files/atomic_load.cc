@@ -1,5 +1,5 @@
-/// How FileLoader has a delivery judged before its commit, and rolls back one that is bad or
-/// doubtful.
+/// How FileLoader loads an atomic file, has it validated before its commit, and rolls back one that
+/// is bad or suspicious.
 
 #include <fmt/format.h>
 
@@ -7,96 +7,103 @@
 
 namespace spool {
 
-/// Fails if the delivery is to be rolled back.
+/// Stores the keep reason and reports the messages. Fails if the file is to be rolled back.
 Result<void> FileLoader::apply(TrackedFile& f, const FileValidator::Verdict& verdict) {
-  f.doubt = verdict.doubt;
-  for (const auto& [topic, diagnostic] : verdict.messages)
-    report_once(f, topic, diagnostic);
+  f.keep_reason = verdict.keep_reason;
+  for (const auto& [kind, diagnostic] : verdict.messages)
+    report_once(f, kind, diagnostic);
   if (verdict.refusal) return fail(*verdict.refusal);
   return {};
 }
 
-Result<void> FileLoader::doubt_encoding(Reading& r) {
-  if (r.doubted_encoding || (!in_delivery() && r.file.doubt == KeepReason::kEncoding)) return {};
-  TRY_ASSIGN(const std::string doubt, r.text.doubt());
-  if (doubt.empty()) return {};
-  r.doubted_encoding = true;
-  Diagnostic what{.text = fmt::format("'{}' {}", r.file.path, doubt)};
+Result<void> FileLoader::validate_encoding(Reading& r) {
+  if (r.found_encoding_problem ||
+      (!in_atomic_load() && r.file.keep_reason == KeepReason::kEncoding))
+    return {};
+  TRY_ASSIGN(const std::string problem, r.text.encoding_problem());
+  if (problem.empty()) return {};
+  r.found_encoding_problem = true;
+  Diagnostic what{.text = fmt::format("'{}' {}", r.file.path, problem)};
   // Another encoding could change the text that is stored already.
-  if (r.text.looks_like_utf8() && in_delivery() && !judge_.is_appended())
-    what.hints = {"if it is UTF-8, " + taker_.rerun_hint(r.file, {{"encoding", "UTF-8"}})};
-  return apply(r.file, judge_.raise(r.file, KeepReason::kEncoding, what, in_delivery()));
+  if (r.text.looks_like_utf8() && in_atomic_load() && !validator_.is_appended())
+    what.hints = {"if it is UTF-8, " + sink_.rerun_hint(r.file, {{"encoding", "UTF-8"}})};
+  return apply(r.file,
+               validator_.on_problem(r.file, KeepReason::kEncoding, what, in_atomic_load()));
 }
 
-/// After all of its text is read. An error rolls it back.
-Result<FileLoader::Next> FileLoader::commit_delivery(TrackedFile& f) {
-  TRY_ASSIGN(const TextSink::LoadStats yield, taker_.end_delivery());
-  notes_->take_doubts(tracker_.files());
-  weigh_results(f, true);
-  TRY(apply(f, judge_.end(f, yield, has_record_)));
+/// Validates a file whose text is all read, and lets its records be committed. The caller rolls the
+/// file back after an error.
+Result<FileLoader::Next> FileLoader::commit_atomic_file(TrackedFile& f) {
+  TRY_ASSIGN(const TextSink::LoadStats stats, sink_.end_atomic_file());
+  notes_->apply_late_notes(tracker_.files());
+  update_lacks_data(f, true);
+  TRY(apply(f, validator_.end(f, stats, has_record_)));
   if (!numbers_->deferred.release()) return Next::kStop;
-  delivery_ = AtomicLoadState::kNone;
+  atomic_load_ = AtomicLoadState::kNone;
   touch(f);
   // The first bad file restarts the command, which reads the other files of its transaction again.
   // That must not repeat a program's side effects, or its reports of bad records. Later bad files
   // are rolled back alone.
-  const RecordCounters::Totals counts = tracker_.account().totals();
+  const RecordCounters::Totals counts = tracker_.counters().totals();
   const bool can_repeat = options_.only_jq && counts.skipped == committed_counts_.skipped &&
                           counts.dead_lettered == committed_counts_.dead_lettered;
-  const bool commits_alone =
-      producer_.resume_file()->options.has_program && (!can_repeat || !memory_.rejected.empty());
+  const bool commits_alone = producer_.resume_file()->options.has_program &&
+                             (!can_repeat || !restart_state_.rolled_back.empty());
   TRY(commits_alone ? checkpoint(Producer::Save::kNow) : checkpoint_if_due());
-  return Next::kOn;
+  return Next::kContinue;
 }
 
-/// Reports a delivery that is rolled back. This command does not read that version again.
+/// Reports a file that is rolled back. This command does not read that version again.
 void FileLoader::refuse(const TrackedFile& f, const Error& why) {
-  memory_.rejected[f.version.id] = f.version;
-  const FileValidator::Refusal refusal = judge_.refuse(f, why);
+  restart_state_.rolled_back[f.version.id] = f.version;
+  const FileValidator::Refusal refusal = validator_.refuse(f, why);
   if (!refusal.is_failure) return reporter_.report(Level::kWarning, refusal.why);
   // Only another attempt can save the refusal.
-  if (const auto goes_on = set_aside(refusal.why, &f); !goes_on)
-    memory_.stop = {f.version.id, goes_on.error()};
+  if (const auto goes_on = skip_file(refusal.why, &f); !goes_on)
+    restart_state_.stop = {f.version.id, goes_on.error()};
 }
 
-/// The restart counts the earlier files of the transaction again. They had reached `counts`.
+/// Subtracts the earlier files of the transaction from the record counters, because the restart
+/// counts them again. `counts` are the totals after those files.
 void FileLoader::uncount_repeated(const RecordCounters::Totals& counts) {
-  RecordCounters& account = tracker_.account();
+  RecordCounters& counters = tracker_.counters();
   const std::int64_t dropped = committed_counts_.dropped - counts.dropped;
-  account.drop(dropped);
-  account.process(committed_counts_.processed - counts.processed + dropped, 0);
-  account.filter(committed_counts_.filtered - counts.filtered - dropped);
+  counters.drop(dropped);
+  counters.process(committed_counts_.processed - counts.processed + dropped, 0);
+  counters.filter(committed_counts_.filtered - counts.filtered - dropped);
 }
 
-Result<FileLoader::Next> FileLoader::deliver(TrackedFile& f) {
-  TRY_ASSIGN(const bool ready, is_deliverable(f));
-  if (!ready) return Next::kOn;
-  f.evidence.reset();  // a rollback must not leave what this delivery has shown
+Result<FileLoader::Next> FileLoader::load_atomically(TrackedFile& f) {
+  TRY_ASSIGN(const bool ready, is_ready_to_load(f));
+  if (!ready) return Next::kContinue;
+  f.evidence.reset();  // A rollback must not leave evidence from this reading.
   const TrackedFile before = f;
-  const RecordCounters::Totals counts_before = tracker_.account().totals();
+  const RecordCounters::Totals counts_before = tracker_.counters().totals();
   TRY(fingerprint(f));
-  if (f.progress == Progress::kRefused) return Next::kOn;
-  judge_.begin(f);
+  if (f.progress == Progress::kRefused) return Next::kContinue;
+  validator_.begin(f);
   has_record_ = false;
-  delivery_ = AtomicLoadState::kReading;
-  taker_.begin_delivery(f, !memory_.rejected.empty());
+  atomic_load_ = AtomicLoadState::kReading;
+  sink_.begin_atomic_file(f, !restart_state_.rolled_back.empty());
   Result<Next> next = read(f);
-  if (next == Next::kOn && f.done() && (next = commit_delivery(f)) == Next::kOn) return next;
-  delivery_ = AtomicLoadState::kAbandoned;
-  std::optional<Error> why = taker_.program_failure();
-  if (!why && !next && is_its_own(next.error())) why = next.error();
+  if (next == Next::kContinue && f.all_stored() &&
+      (next = commit_atomic_file(f)) == Next::kContinue)
+    return next;
+  atomic_load_ = AtomicLoadState::kAbandoned;
+  std::optional<Error> why = sink_.program_failure();
+  if (!why && !next && is_file_error(next.error())) why = next.error();
   const bool changed = !next && next.error().code == Errc::kDeleted && !producer_.failed();
   if (why) refuse(f, *why);
-  if (why && !memory_.stop && taker_.roll_back(f)) {
-    notes_->take_doubts(tracker_.files());
+  if (why && !restart_state_.stop && sink_.roll_back(f)) {
+    notes_->apply_late_notes(tracker_.files());
     f = before;
-    f.refuse_delivery();
-    tracker_.sketch_refused(f);
+    f.refuse_atomic_file();
+    tracker_.remember_refused_lines(f);
     touch(f);
-    delivery_ = AtomicLoadState::kNone;
+    atomic_load_ = AtomicLoadState::kNone;
     dirty_ = true;
     TRY(checkpoint_if_due());
-    return Next::kOn;
+    return Next::kContinue;
   }
   producer_.discard();
   if (!why && !changed) return next ? Result<Next>(Next::kStop) : next;

@@ -9,22 +9,22 @@
 namespace spool {
 namespace {
 
-/// Of a grown file with more than this stored, only the start and the end of that text are checked:
-/// at the start of a run, and later.
+/// If a grown file has more than this stored, only the start and the end of that text are checked.
+/// The first limit holds at the start of a run, and the second later.
 constexpr std::int64_t kFirstCheckBytesMax = std::int64_t{64} << 20;
 constexpr std::int64_t kLaterCheckBytesMax = std::int64_t{16} << 20;
-/// The pace of those later checks: 4 MB a second, which is well under a hundredth of a core.
+/// The later checks read 4 MB a second, which is well under a hundredth of a core.
 constexpr std::int64_t kCheckedBytesPerMs = 4096;
 /// A file that has stopped growing may be checked this far ahead of that pace, so that a busy one
 /// cannot take all of the budget.
 constexpr std::int64_t kCheckAheadMs = 2 * kLaterCheckBytesMax / kCheckedBytesPerMs;
 constexpr std::size_t kComparedPieceBytes = std::size_t{128} << 10;
-/// While a file is being packed, so much of it is compared. All of it is once that is done.
-constexpr std::int64_t kPackingComparedBytes = std::int64_t{1} << 20;
-constexpr std::int64_t kPackedMagicBytes = 4;
+/// Only so much of a file is compared while it is being compressed, and all of it afterwards.
+constexpr std::int64_t kCompressingComparedBytes = std::int64_t{1} << 20;
+constexpr std::int64_t kCompressedMagicBytes = 4;
 constexpr std::size_t kComparedCopiesMax = 10'000;
 
-/// As FileText::read(), but text that cannot be unpacked has ended.
+/// Is like FileText::read(), but the text ends where it cannot be decompressed.
 Result<std::size_t> read_intact(FileText& text, Buffer& out, std::size_t bytes) {
   const auto got = text.read(out, bytes);
   return !got && got.error().code == Errc::kInvalid ? Result<std::size_t>(0) : got;
@@ -32,18 +32,19 @@ Result<std::size_t> read_intact(FileText& text, Buffer& out, std::size_t bytes) 
 
 }  // namespace
 
-FileText::Decoding DiskInspector::decoding(const std::string& path, bool at_home,
+FileText::Decoding DiskInspector::decoding(const std::string& path, bool at_active_path,
                                            const std::optional<std::string>& encoding) const {
   FileText::Decoding out = decoding_;
-  out.unpack = out.unpack || (!at_home && !whole_ && unpacked_name(path) != path);
+  out.decompress =
+      out.decompress || (!at_active_path && !whole_ && uncompressed_name(path) != path);
   if (!encoding) return out;
   out.text.encoding = *encoding;
   out.index = nullptr;
   return out;
 }
 
-void DiskInspector::end_look() {
-  first_look_ = false;
+void DiskInspector::end_scan() {
+  first_scan_ = false;
   forget_file();
 }
 
@@ -56,9 +57,9 @@ Result<std::shared_ptr<OpenFile>> DiskInspector::open(const FoundFile& file) {
 
 Result<FileText> DiskInspector::text_of(const OpenFile& open, const FoundFile& file,
                                         const std::optional<std::string>& encoding) const {
-  const bool at_home =
-      decoding_.unpack || file.path == file.home || !homes_.with(file.path).empty();
-  return FileText::open(open, decoding(file.path, at_home, encoding));
+  const bool at_active_path = decoding_.decompress || file.path == file.active_path ||
+                              !active_paths_.with(file.path).empty();
+  return FileText::open(open, decoding(file.path, at_active_path, encoding));
 }
 
 Result<std::string_view> DiskInspector::start(const FoundFile& file, std::int64_t bytes) {
@@ -115,7 +116,7 @@ Result<bool> DiskInspector::has_tail(const FoundFile& file, std::int64_t end, Te
 }
 
 bool DiskInspector::affords_check(const FoundFile& file, std::int64_t bytes, Activity activity) {
-  if (first_look_) return bytes <= kFirstCheckBytesMax;
+  if (first_scan_) return bytes <= kFirstCheckBytesMax;
   const std::int64_t now = steady_ms();
   if (bytes > kLaterCheckBytesMax ||
       paid_until_ms_ > now + (activity == Activity::kGrown ? 0 : kCheckAheadMs))
@@ -138,9 +139,10 @@ Result<std::optional<FileInspector::Copy>> DiskInspector::as_copy(const FoundFil
   TRY_ASSIGN(const auto copy_file, open(copy));
   TRY_ASSIGN(FileText theirs, text_of(*original_file, original));
   TRY_ASSIGN(FileText ours, text_of(*copy_file, copy));
-  // Until its first bytes are written, only its name tells that it will be packed.
-  if (copy.version.size < kPackedMagicBytes && unpacked_name(copy.path) != copy.path) return Copy{};
-  const bool packing = ours.packed() && copy_file->writers() == OpenFile::Writers::kSome;
+  // Until its first bytes are written, only its name tells that it will be compressed.
+  if (copy.version.size < kCompressedMagicBytes && uncompressed_name(copy.path) != copy.path)
+    return Copy{};
+  const bool compressing = ours.compressed() && copy_file->writers() == OpenFile::Writers::kSome;
 
   std::optional<Copy> result(Copy{});
   if (before != nullptr && before->result && before->result->text.bytes <= unchanged &&
@@ -151,7 +153,7 @@ Result<std::optional<FileInspector::Copy>> DiskInspector::as_copy(const FoundFil
   }
   Buffer piece;
   Buffer other;
-  while (result && !(packing && result->text.bytes >= kPackingComparedBytes)) {
+  while (result && !(compressing && result->text.bytes >= kCompressingComparedBytes)) {
     if (pending_signal() != 0) return fail(Errc::kCancelled, "cancelled");
     piece.clear();
     other.clear();
@@ -159,8 +161,8 @@ Result<std::optional<FileInspector::Copy>> DiskInspector::as_copy(const FoundFil
     for (std::size_t more = 1; more > 0 && other.size() < std::max<std::size_t>(got, 1);) {
       TRY_ASSIGN(more, read_intact(theirs, other, std::max<std::size_t>(got, 1) - other.size()));
     }
-    result->whole = other.empty();
-    result->sealed = got == 0 && ours.packed() && !packing && ours.end();
+    result->has_all_text = other.empty();
+    result->compressor_done = got == 0 && ours.compressed() && !compressing && ours.end();
     if (got == 0) break;
     result->text.extend(piece.text());
     if (piece.text() != other.text()) result.reset();
@@ -170,7 +172,7 @@ Result<std::optional<FileInspector::Copy>> DiskInspector::as_copy(const FoundFil
   if (!result && now.size < original.version.size)
     return fail(Errc::kDeleted, "truncated meanwhile");
   if (copies_.size() >= kComparedCopiesMax) copies_.clear();
-  if (!packing) copies_[key] = {copy.version, original.version, result};
+  if (!compressing) copies_[key] = {copy.version, original.version, result};
   return result;
 }
 
@@ -180,11 +182,11 @@ Result<bool> DiskInspector::is_being_written(const FoundFile& file) {
 }
 
 Result<bool> DiskInspector::may_be_written(const FoundFile& file) {
-  constexpr std::int64_t kPackingMs = 60'000;
+  constexpr std::int64_t kCompressingMs = 60'000;
   TRY_ASSIGN(const auto opened, open(file));
   const std::int64_t idle_ms = SystemClock().now().value() - file.version.modified_ns / 1'000'000;
-  // A delivery that repeats a file must be reported, however soon it is seen.
-  if (!settle_ms_ && idle_ms < kPackingMs && opened->writers() == OpenFile::Writers::kUnknown)
+  // An upload that repeats a file must be reported, however soon it is seen.
+  if (!settle_ms_ && idle_ms < kCompressingMs && opened->writers() == OpenFile::Writers::kUnknown)
     return true;
   return is_being_written(file);
 }
@@ -193,8 +195,9 @@ Result<bool> DiskInspector::is_settling(const FoundFile& file, const TrackedFile
   if (!settle_ms_) return false;
   TRY_ASSIGN(const auto opened, open(file));
   const bool unchanged = known != nullptr && !known->is_changed(file.version, file.path);
-  return !judge_finish(*opened, file.version,
-                       unchanged ? known->last_change : LastChange::of(file.version), *settle_ms_)
+  return !check_settle_status(*opened, file.version,
+                              unchanged ? known->last_change : LastChange::of(file.version),
+                              *settle_ms_)
               .finished();
 }
 

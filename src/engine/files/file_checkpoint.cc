@@ -11,15 +11,15 @@
 namespace spool {
 namespace {
 
-constexpr std::string_view kSettingsNote = "options ";
+constexpr std::string_view kOptionsNote = "options ";
 constexpr std::string_view kTimesNote = "began ";
-constexpr std::string_view kDoubtNote = "doubt ";
+constexpr std::string_view kKeepReasonNote = "doubt ";
 constexpr std::string_view kDialectNote = "dialect ";
 constexpr std::string_view kFolderField = "folder=";
 constexpr std::string_view kEncodingField = "encoding=";
 constexpr std::size_t kNotesBeforeFiles = 2;
 
-/// The two numbers after the first word.
+/// Returns the two numbers after the first word.
 std::optional<std::pair<std::int64_t, std::int64_t>> numbers_of_note(std::string_view note) {
   std::pair<std::int64_t, std::int64_t> out;
   (void)take_field(note);
@@ -37,35 +37,35 @@ std::vector<std::uint32_t> folders_of_note(std::string_view note) {
 }
 
 bool is_late_note(std::string_view note) {
-  return note.starts_with(kDoubtNote) || note.starts_with(kDialectNote) ||
+  return note.starts_with(kKeepReasonNote) || note.starts_with(kDialectNote) ||
          note.starts_with(kResendNote);
 }
 
-/// Null if the note is malformed, or its file is forgotten.
+/// Returns the file that the note changes, or null if it is malformed or its file is forgotten.
 TrackedFile* apply_late_note(std::string_view note, std::vector<TrackedFile>& files) {
-  const bool is_doubt = note.starts_with(kDoubtNote);
+  const bool is_keep_reason = note.starts_with(kKeepReasonNote);
   const bool is_resend = note.starts_with(kResendNote);
   std::int32_t source = 0;
   (void)take_field(note);
   if (!number(take_field(note), source)) return nullptr;
   const auto file = std::ranges::find(files, source, &TrackedFile::source);
   if (file == files.end()) return nullptr;
-  if (int why = 0; is_doubt && number(note, why))
-    file->cast_doubt(
+  if (int why = 0; is_keep_reason && number(note, why))
+    file->add_keep_reason(
         static_cast<KeepReason>(std::clamp(why, 2, static_cast<int>(KeepReason::kSeveral))));
   if (is_resend) file->rewind();
-  if (!is_doubt && !is_resend) file->dialect = unescape(note).value_or("");
+  if (!is_keep_reason && !is_resend) file->dialect = unescape(note).value_or("");
   return &*file;
 }
 
 std::string framing_note(const std::string& framing) {
-  return fmt::format("{}{:08x} ", kSettingsNote, TextChecksum::of(framing).crc);
+  return fmt::format("{}{:08x} ", kOptionsNote, TextChecksum::of(framing).crc);
 }
 
-std::string job_framing_note(const InputProgress::Notes& saved, const OptionSignature& settings) {
-  const std::string usual = framing_note(settings.usual_framing);
+std::string job_framing_note(const InputProgress::Notes& saved, const OptionSignature& signature) {
+  const std::string usual = framing_note(signature.usual_framing);
   return !saved.empty() && saved.front().starts_with(usual) ? usual
-                                                            : framing_note(settings.framing.text);
+                                                            : framing_note(signature.framing.text);
 }
 
 std::string option_word(std::string_view name, const std::string& text) {
@@ -93,9 +93,9 @@ std::optional<FileCheckpoint::Saved> FileCheckpoint::parse(const InputProgress::
     } else if (is_late_note(note)) {
       if (apply_late_note(note, out.files) == nullptr && note.starts_with(kResendNote))
         out.misses_files = true;
-    } else if (note.starts_with(kSettingsNote)) {
+    } else if (note.starts_with(kOptionsNote)) {
       for (const std::string_view word : split(note, ' ')) {
-        out.deliveries.parse_word(word);
+        out.validation.parse_word(word);
         out.log_times.parse_word(word);
         out.removed.parse_word(word);
       }
@@ -106,8 +106,8 @@ std::optional<FileCheckpoint::Saved> FileCheckpoint::parse(const InputProgress::
       out.files.push_back(std::move(*file));
     }
   }
-  out.deliveries.upgrade_keys(out.files);
-  // Older releases noted no times, but their files show when they had a look.
+  out.validation.upgrade_keys(out.files);
+  // Older releases saved no times, but their files show when they were scanned.
   if (!out.times && !out.files.empty())
     out.times = {std::ranges::min_element(out.files, {}, &TrackedFile::since_ns)->since_ns,
                  std::ranges::max_element(out.files, {}, [](const auto& f) {
@@ -116,25 +116,25 @@ std::optional<FileCheckpoint::Saved> FileCheckpoint::parse(const InputProgress::
   return out;
 }
 
-std::string FileCheckpoint::doubt_note(std::int32_t source, KeepReason why) {
-  return fmt::format("{}{} {}", kDoubtNote, source, static_cast<int>(why));
+std::string FileCheckpoint::keep_reason_note(std::int32_t source, KeepReason why) {
+  return fmt::format("{}{} {}", kKeepReasonNote, source, static_cast<int>(why));
 }
 
 std::string FileCheckpoint::dialect_note(std::int32_t source, const std::string& dialect) {
   return fmt::format("{}{} {}", kDialectNote, source, escaped_word(dialect));
 }
 
-FileCheckpoint::FileCheckpoint(InputProgress::Notes& notes, const OptionSignature& settings,
+FileCheckpoint::FileCheckpoint(InputProgress::Notes& notes, const OptionSignature& signature,
                                FileTracker::Times times)
     : notes_(notes),
-      framing_(job_framing_note(notes, settings)),
-      earlier_framing_(framing_note(settings.earlier_framing)),
-      records_(fmt::format("{}{:08x}", framing_, TextChecksum::of(settings.records.text).crc)),
+      framing_(job_framing_note(notes, signature)),
+      earlier_framing_(framing_note(signature.earlier_framing)),
+      records_(fmt::format("{}{:08x}", framing_, TextChecksum::of(signature.records.text).crc)),
       stopping_records_(
-          fmt::format("{}{:08x}", framing_, TextChecksum::of(settings.stopping_records).crc)),
-      contents_(fmt::format(" {:08x}", TextChecksum::of(settings.contents.text).crc)),
+          fmt::format("{}{:08x}", framing_, TextChecksum::of(signature.stopping_records).crc)),
+      contents_(fmt::format(" {:08x}", TextChecksum::of(signature.contents.text).crc)),
       times_(fmt::format("{}{} {}", kTimesNote, times.job_ns, times.run_ns)) {
-  for (const auto* group : {&settings.framing, &settings.records, &settings.contents})
+  for (const auto* group : {&signature.framing, &signature.records, &signature.contents})
     for (const auto& [name, text] : group->options)
       if (const std::string word = option_word(name, text);
           !text.empty() && given_.find(word) == std::string::npos)
@@ -143,13 +143,13 @@ FileCheckpoint::FileCheckpoint(InputProgress::Notes& notes, const OptionSignatur
     for (const std::string_view word : split(notes.front(), ' '))
       if (word.starts_with(kEncodingField))
         earlier_encodings_.insert(unescape(word.substr(kEncodingField.size())).value_or(""));
-    // An older release did not save it, and the usual change is to add one.
+    // An older release did not save the encoding, and the usual change is to add one.
     if (earlier_encodings_.empty() && !has_same_records()) earlier_encodings_.emplace();
   }
-  earlier_encodings_.insert(settings.encoding);
+  earlier_encodings_.insert(signature.encoding);
   for (const std::string& encoding : earlier_encodings_)
     given_ += fmt::format(" {}{}", kEncodingField, escaped_word(encoding));
-  earlier_encodings_.erase(settings.encoding);
+  earlier_encodings_.erase(signature.encoding);
 }
 
 std::string FileCheckpoint::changes(const OptionSignature::Group& group,
@@ -175,7 +175,7 @@ void FileCheckpoint::set_used_folders(const std::vector<std::uint32_t>& sums) {
     used_folders_ += fmt::format(" {}{}", kFolderField, sum);
 }
 
-void FileCheckpoint::take_doubts(std::vector<TrackedFile>& files) {
+void FileCheckpoint::apply_late_notes(std::vector<TrackedFile>& files) {
   std::size_t late = notes_.size();
   while (late > 0 && is_late_note(notes_[late - 1]))
     --late;
@@ -185,11 +185,11 @@ void FileCheckpoint::take_doubts(std::vector<TrackedFile>& files) {
 }
 
 bool FileCheckpoint::update(std::vector<TrackedFile>& files) {
-  take_doubts(files);
+  apply_late_notes(files);
   bool changed = notes_.size() != files.size() + kNotesBeforeFiles;
   notes_.resize(files.size() + kNotesBeforeFiles);
   notes_.set(0,
-             records_ + used_folders_ + deliveries_ + log_times_ + removed_ + given_ + contents_);
+             records_ + used_folders_ + validation_ + log_times_ + removed_ + given_ + contents_);
   notes_.set(1, times_);
   const auto write = [&](const TrackedFile& f) {
     const std::size_t place = static_cast<std::size_t>(&f - files.data()) + kNotesBeforeFiles;

@@ -1,6 +1,11 @@
 #pragma once
-/// The notes of produce in a resume file: its options, when the job began, a line for each tracked
-/// file, and then what a program has shown since those lines were written: doubts, and CSV headers.
+/// Reads and writes what `spool produce --resume` saves about its input files. FileLoader uses it.
+/// A checkpoint in the resume file carries lines of text, called notes, in this order:
+///   1. checksums of the options, with the other facts about the whole job;
+///   2. the times at which the job and its latest run began;
+///   3. one note for each TrackedFile;
+///   4. late notes, for facts that turn up after a file's note was written: a KeepReason, the CSV
+///      header of a program's output, or that the file must be stored again.
 
 #include <map>
 #include <optional>
@@ -16,45 +21,61 @@
 
 namespace spool {
 
-/// Options in any spelling that is the same for each run.
+/// The options that are compared between the runs of a job. Only checksums of the texts are saved,
+/// so any spelling will do that is the same in each run.
 struct OptionSignature {
   struct Group {
-    std::string text;                                 ///< decides whether the group has changed
-    std::map<std::string_view, std::string> options;  ///< by name; empty if it is not given
+    std::string text;  ///< The group has changed if this has.
+    /// Each option's text by its name, for messages. The text is empty if the option is not given.
+    std::map<std::string_view, std::string> options;
   };
-  Group framing;   ///< must never change, because positions depend on them
-  Group records;   ///< must not change after a kill: which records, and their partitions
-  Group contents;  ///< a change is probably a mistake
+  /// These split text into records. They must not change once text is stored, because the saved
+  /// positions depend on them.
+  Group framing;
+  /// These select records and their partitions. They must not change after an interrupted run,
+  /// because the rerun has to repeat the records that were stored after the checkpoint.
+  Group records;
+  Group contents;  ///< These shape the records. A change is allowed, but reported.
   std::string encoding;
-  /// `records` of a run that stops at a bad record. It has numbered those before that alike.
+  /// The text of `records` without --on-bad and --dead-letter. A run that stopped at a bad record
+  /// has numbered the earlier records alike, so the user may add those options.
   std::string stopping_records = {};
-  std::string earlier_framing = {};  ///< has the same positions, so the job may change from it
-  std::string usual_framing = {};    ///< likewise, but a job that has it keeps it
+  /// A text of `framing` that gives the same positions, so that the job may change from it: that of
+  /// --input tsv, if this run has tsv-escaped.
+  std::string earlier_framing = {};
+  /// The text of `framing` without --no-header. A job that has saved it accepts this run, and keeps
+  /// it saved, so that --no-header can serve for a single file.
+  std::string usual_framing = {};
 };
 
+/// Keeps the notes in memory up to date; the producer's checkpoint writes them to disk. It is for
+/// one thread. What the setters are given reaches the notes in the next update().
 class FileCheckpoint {
  public:
+  /// What the notes say, with the late notes applied.
   struct Saved {
     std::vector<TrackedFile> files;
-    std::optional<FileTracker::Times> times;  ///< nullopt if no run has saved anything
-    std::vector<std::uint32_t> used_folders;  ///< of the FileFinder
-    SavedValidation deliveries;
+    std::optional<FileTracker::Times> times;  ///< It is nullopt if no run has saved anything.
+    std::vector<std::uint32_t> used_folders;  ///< See set_used_folders().
+    SavedValidation validation;
     LastEventTimes log_times;
     RemovedFiles removed;
-    bool misses_files = false;  ///< files that are to be stored again have been forgotten
+    bool misses_files = false;  ///< A file that must be stored again is no longer tracked.
   };
-  /// nullopt if a note is unknown. For `old_proof` see TrackedFile::from_note().
+  /// Returns nullopt if a file's note or the times are malformed, or a note is of an unknown kind.
+  /// `old_proof` says whether --after may trust an older release's claim that a file is all stored.
   [[nodiscard]] static std::optional<Saved> parse(const InputProgress::Notes& notes,
                                                   bool old_proof);
-  /// To be appended to the notes while records of that file are under way.
-  [[nodiscard]] static std::string doubt_note(std::int32_t source, KeepReason why);
+  // These two return a late note for the file with that TrackedFile::source.
+  [[nodiscard]] static std::string keep_reason_note(std::int32_t source, KeepReason why);
   [[nodiscard]] static std::string dialect_note(std::int32_t source, const std::string& dialect);
 
-  /// Borrows `notes`.
-  FileCheckpoint(InputProgress::Notes& notes, const OptionSignature& settings,
+  /// Borrows `notes`, which are those of the last run until update() rewrites them.
+  FileCheckpoint(InputProgress::Notes& notes, const OptionSignature& signature,
                  FileTracker::Times times);
 
-  // Whether the last run had the same settings. Only before the first update().
+  // The next four compare this run's options with the last run's. They require notes of that run,
+  // so call them before the first update().
   [[nodiscard]] bool has_same_framing() const {
     return notes_.front().starts_with(framing_) || notes_.front().starts_with(earlier_framing_);
   }
@@ -62,45 +83,50 @@ class FileCheckpoint {
     return notes_.front().starts_with(records_) || notes_.front().starts_with(stopping_records_);
   }
   [[nodiscard]] bool has_same_contents() const { return notes_.front().ends_with(contents_); }
-  /// Such as "--pipe was added". Older releases saved no names, and then it is `unknown`.
+  /// Returns text such as "--pipe was added", or `unknown` if it cannot name the changed options,
+  /// as when an older release saved the notes.
   [[nodiscard]] std::string changes(const OptionSignature::Group& group,
                                     std::string_view unknown) const;
-  /// The job's other encodings so far; "" stands for none.
+  /// Returns the values of --encoding that earlier runs had and this one has not; "" is the
+  /// default.
   [[nodiscard]] const std::set<std::string>& earlier_encodings() const {
     return earlier_encodings_;
   }
 
-  /// For --after, which forgets the files. Older releases ignore the part of the note that has
-  /// them.
+  /// Sets the checksums of the named paths and the folders of globs that have had a file. They
+  /// outlast the files, which --after forgets. Older releases ignore them.
   void set_used_folders(const std::vector<std::uint32_t>& sums);
-  void set_deliveries(const SavedValidation& notes) { deliveries_ = notes.words(); }
+  void set_validation(const SavedValidation& saved) { validation_ = saved.words(); }
   void set_log_times(const LastEventTimes& times) { log_times_ = times.words(); }
   void set_removed(const RemovedFiles& files) { removed_ = files.words(); }
-  /// The file's note may be out of date.
+  /// Makes the next update() rewrite the file's note. `file` must be an element of its vector.
   void touch(const TrackedFile& file) {
     if (touched_) touched_->insert(&file);
   }
+  /// Makes it rewrite all of them. Call this whenever files are added to the vector or removed.
   void touch_all() { touched_.reset(); }
-  /// Moves the doubts and dialects at the end of the notes into the files.
-  void take_doubts(std::vector<TrackedFile>& files);
-  /// Writes the notes that were touched. False if nothing has changed.
+  /// Applies the late notes to `files`, and removes those notes.
+  void apply_late_notes(std::vector<TrackedFile>& files);
+  /// Applies the late notes, and rewrites the first two notes and those of the touched files.
+  /// Returns whether a file's note or the number of files has changed.
   bool update(std::vector<TrackedFile>& files);
 
  private:
   InputProgress::Notes& notes_;
+  // Each string is a piece of the first two notes, in its saved form.
   const std::string framing_;
   const std::string earlier_framing_;
   const std::string records_;
   const std::string stopping_records_;
   const std::string contents_;
   const std::string times_;
-  std::string given_;  ///< the words about single options
+  std::string given_;  ///< It has a word for each given option, and for each encoding of the job.
   std::set<std::string> earlier_encodings_;
   std::string used_folders_;
-  std::string deliveries_;
+  std::string validation_;
   std::string log_times_;
   std::string removed_;
-  std::optional<std::set<const TrackedFile*>> touched_;  ///< nullopt for all
+  std::optional<std::set<const TrackedFile*>> touched_;  ///< nullopt stands for all files.
 };
 
 }  // namespace spool

@@ -12,9 +12,9 @@
 namespace spool {
 namespace {
 
-class GzipUnpacker final : public FileDecompressor {
+class GzipDecompressor final : public FileDecompressor {
  public:
-  GzipUnpacker() { begin_member(); }
+  GzipDecompressor() { begin_member(); }
 
  private:
   void begin_member() {
@@ -57,7 +57,7 @@ class GzipUnpacker final : public FileDecompressor {
   bool in_header_ = true;
 };
 
-class ZstdUnpacker final : public FileDecompressor {
+class ZstdDecompressor final : public FileDecompressor {
  private:
   Result<Step> step(Bytes in, MutableBytes out, bool /*first*/) override {
     if (!stream_) throw std::bad_alloc();
@@ -78,11 +78,11 @@ class ZstdUnpacker final : public FileDecompressor {
 
 }  // namespace
 
-std::string_view packing_of(std::string_view start) {
+std::string_view archive_format_of(std::string_view start) {
   using Magic = std::pair<std::string_view, std::string_view>;
   constexpr auto kMagics = std::to_array<Magic>({{"\x1f\x8b\x08", "gzip"},
                                                  {"\x28\xb5\x2f\xfd", "zstd"},
-                                                 {"\x50\x2a\x4d\x18", "zstd"},  // as pzstd begins
+                                                 {"\x50\x2a\x4d\x18", "zstd"},  // pzstd begins so.
                                                  {"\xfd\x37zXZ", "xz"},
                                                  {"\x04\x22\x4d\x18", "lz4"},
                                                  {"PK\x03\x04", "zip"},
@@ -94,10 +94,10 @@ std::string_view packing_of(std::string_view start) {
 }
 
 std::unique_ptr<FileDecompressor> FileDecompressor::open(std::string_view start, std::string name) {
-  const std::string_view format = packing_of(start);
+  const std::string_view format = archive_format_of(start);
   std::unique_ptr<FileDecompressor> out;
-  if (format == "gzip") out = std::make_unique<GzipUnpacker>();
-  if (format == "zstd") out = std::make_unique<ZstdUnpacker>();
+  if (format == "gzip") out = std::make_unique<GzipDecompressor>();
+  if (format == "zstd") out = std::make_unique<ZstdDecompressor>();
   if (!out) return out;
   out->name_ = std::move(name);
   out->format_ = format;
@@ -111,7 +111,7 @@ Buffer& FileDecompressor::input() {
 
 Result<void> FileDecompressor::drain(Buffer& out, std::size_t bytes) {
   out.make_room(bytes);
-  while (bytes > 0 && !hungry()) {
+  while (bytes > 0 && !needs_input()) {
     const auto done = step(input_.bytes().subspan(at_), {out.end(), bytes}, complete_);
     if (!done)
       return fail(Errc::kInvalid, fmt::format("cannot decompress the {} file '{}': {}", format_,
@@ -121,7 +121,7 @@ Result<void> FileDecompressor::drain(Buffer& out, std::size_t bytes) {
     bytes -= done->written;
     complete_ = done->complete;
     full_ = bytes == 0 && !complete_;
-    // What is intact is stored before any damage behind it is reported.
+    // What is intact is stored before any corruption after it is reported.
     if (done->written > 0) break;
   }
   return {};

@@ -21,17 +21,17 @@ namespace {
 
 constexpr std::string_view kLeavingPrefix = ".spool-done.";
 
-/// So much of a name is left in the hidden name, if that has to be shortened.
+/// This much of a name is left in the hidden name, if that has to be shortened.
 constexpr std::size_t kKeptNameBytes = 230;
 
 std::string name_before_leaving(const TrackedFile& file) {
   std::string name = file.path.substr(folder_name(file.path).size());
   if (!name.starts_with(kLeavingPrefix)) return name;
   name.erase(0, kLeavingPrefix.size());
-  const std::string_view home = base_name(file.home);
-  const bool shortened = name.size() >= kKeptNameBytes && home.size() > name.size() &&
-                         home.starts_with(name.substr(0, kKeptNameBytes));
-  return shortened ? std::string(home) : name;
+  const std::string_view active_path = base_name(file.active_path);
+  const bool shortened = name.size() >= kKeptNameBytes && active_path.size() > name.size() &&
+                         active_path.starts_with(name.substr(0, kKeptNameBytes));
+  return shortened ? std::string(active_path) : name;
 }
 
 /// Shortens the name, between two characters, if it would be too long with the suffix.
@@ -43,12 +43,12 @@ std::string with_suffix(const std::string& path, const std::string& suffix) {
   return path.substr(0, end) + suffix;
 }
 
-/// Never replaces a file: a name that is taken gets a number. Returns the new path.
+/// Renames a file and returns its new path. It never replaces a file: a name in use gets a number.
 Result<std::string> rename_beside(const std::string& from, const std::string& wanted) {
   for (int number = 0;; ++number) {
     std::string to = with_suffix(wanted, number == 0 ? "" : fmt::format(".{}", number));
     int done = ::renameat2(AT_FDCWD, from.c_str(), AT_FDCWD, to.c_str(), RENAME_NOREPLACE);
-    if (done != 0 && errno == EINVAL) {  // as on NFS
+    if (done != 0 && errno == EINVAL) {  // The file system lacks that flag, as NFS does.
       if (::access(to.c_str(), F_OK) == 0) continue;
       done = ::rename(from.c_str(), to.c_str());
     }
@@ -68,7 +68,8 @@ Result<void> keep_as(TrackedFile& file, const std::string& name) {
     file.progress = TrackedFile::Progress::kStored;
   if (!is_hidden(file)) return {};
   TRY_ASSIGN(file.path, rename_beside(file.path, folder_name(file.path) + name));
-  file.place = file.path == file.home ? TrackedFile::Place::kHome : TrackedFile::Place::kRotated;
+  file.place = file.path == file.active_path ? TrackedFile::Place::kActivePath
+                                             : TrackedFile::Place::kRotated;
   return {};
 }
 
@@ -84,7 +85,7 @@ bool is_state_file(const OpenFile& open) {
          std::ranges::all_of(words[2], is_digit);
 }
 
-/// Whether the file has the stored text and nothing else.
+/// Returns whether the file has the stored text and nothing else.
 Result<bool> is_all_stored(const TrackedFile& file, const OpenFile& open,
                            const FileText::Decoding& decoding) {
   TRY_ASSIGN(FileText text, FileText::open(open, decoding));
@@ -102,7 +103,7 @@ Result<void> FileDisposal::prepare(std::span<TrackedFile* const> files) {
   for (const TrackedFile* file : files) {
     if (file->begun() && !checked_folders_.empty()) continue;
     const std::string name = folder_ + '/' + name_before_leaving(*file);
-    if (finder_.covers(absolute_name(name)) || real_name(name) == file->home)
+    if (finder_.covers(absolute_name(name)) || real_name(name) == file->active_path)
       return fail(Errc::kUsage, fmt::format("--after: '{}' would be loaded again", name),
                   {"choose a folder that the arguments do not match"});
   }
@@ -133,16 +134,18 @@ bool FileDisposal::applies_to(const TrackedFile& file) {
 }
 
 std::string_view FileDisposal::missing_proof(const TrackedFile& file, bool moved) {
-  const KeepReason doubt = file.hardest_doubt();
-  if (doubt != KeepReason::kNone && !(moved && allows_move(doubt))) return row_of(doubt).reason;
+  const KeepReason keep_reason = file.overall_keep_reason();
+  if (keep_reason != KeepReason::kNone && !(moved && allows_move(keep_reason)))
+    return row_of(keep_reason).reason;
   // A skipped record is such text.
-  const bool is_explained = file.accounted == file.stored.bytes || allows_move(file.doubt);
+  const bool is_explained = file.accounted == file.stored.bytes || allows_move(file.keep_reason);
   return is_explained ? "" : "some of its text is in no record";
 }
 
 std::string_view FileDisposal::protection(const TrackedFile& file, const OpenFile& open) {
   std::error_code ignored;
-  if (std::filesystem::is_symlink(file.origin, ignored)) return "it is named by a symbolic link";
+  if (std::filesystem::is_symlink(file.absolute_name, ignored))
+    return "it is named by a symbolic link";
   if (is_in_log_directory(file.path)) return "it belongs to a log directory";
   return is_state_file(open) ? "it is a state file of spool" : "";
 }
@@ -160,11 +163,11 @@ Result<void> FileDisposal::remove_hidden(TrackedFile& file, const std::string& n
   };
   if (!is_as_stored()) return {};
   TRY_ASSIGN(const bool same, is_all_stored(file, open, decoding));
-  if (!same) file.version.modified_ns = 0;  // so that the next look compares all of it too
+  if (!same) file.version.modified_ns = 0;  // The next scan then compares all of it too.
   if (!same || !is_as_stored()) return {};
   if (!folder_.empty()) {
     std::error_code ignored;
-    std::filesystem::create_directories(folder_, ignored);  // it may have been removed since
+    std::filesystem::create_directories(folder_, ignored);  // It may have been removed since.
     changed_folders_.insert(folder_);
     TRY(rename_beside(file.path, folder_ + '/' + name));
   } else if (::unlink(file.path.c_str()) != 0) {

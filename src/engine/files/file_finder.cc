@@ -21,7 +21,7 @@ std::string fixed_folder_of(const std::string& glob) {
   return path.substr(0, path.rfind('/') + 1);
 }
 
-/// `name` is a match of `glob`.
+/// Returns how many folders `name`, a match of `glob`, has from the first wildcard on.
 std::uint16_t count_wild_folders(std::string_view glob, std::string_view name) {
   const auto folders = [](std::string_view path) {
     return std::ranges::count(absolute_name(std::string(path) + "x"), '/');
@@ -32,21 +32,21 @@ std::uint16_t count_wild_folders(std::string_view glob, std::string_view name) {
 
 }  // namespace
 
-void FileSnapshot::assign_homes(const std::vector<TrackedFile>& tracked) {
-  // A look may fall between a rotation and the creation of the new file.
+void FileSnapshot::assign_active_paths(const std::vector<TrackedFile>& tracked) {
+  // A scan may fall between a rotation and the creation of the new file.
   std::map<std::string_view, const TrackedFile*> vacant;
   for (const TrackedFile& f : tracked)
-    if (f.wanted() && !f.gone() && named(f.home) == nullptr) vacant[f.home] = &f;
+    if (f.in_scope() && !f.gone() && named(f.active_path) == nullptr) vacant[f.active_path] = &f;
   for (auto& [path, file] : found) {
     if (!file.named()) continue;
     for (const std::string& base : rotation_bases(path))
-      if (const FoundFile* const home = named(base)) {
-        file.rank = home->rank;
-        file.name = home->name;
-        file.home = home->home;
+      if (const FoundFile* const active = named(base)) {
+        file.rank = active->rank;
+        file.name = active->name;
+        file.active_path = active->active_path;
       } else if (const auto left = vacant.find(base); left != vacant.end()) {
         file.name = left->second->name;
-        file.home = base;
+        file.active_path = base;
       }
   }
   logs = propose_logs(tracked, *this);
@@ -83,8 +83,8 @@ FileFinder::FileFinder(Options options)
 }
 
 std::optional<std::string> FileFinder::expected_log(const TrackedFile& file) const {
-  for (const std::string& base : rotation_bases(unpacked_name(file.path))) {
-    if (base_name(base) == base_name(file.home)) break;
+  for (const std::string& base : rotation_bases(uncompressed_name(file.path))) {
+    if (base_name(base) == base_name(file.active_path)) break;
     for (const Argument& a : arguments_)
       if (a.glob && file_glob_matches(a.absolute, beside(base, a.absolute)) &&
           !file_glob_matches(a.absolute, beside(file.path, a.absolute)))
@@ -93,12 +93,12 @@ std::optional<std::string> FileFinder::expected_log(const TrackedFile& file) con
   return std::nullopt;
 }
 
-bool FileFinder::covers(const std::string& origin) const {
+bool FileFinder::covers(const std::string& absolute) const {
   const auto matches = [&](const Argument& a) {
-    return a.glob && file_glob_matches(a.absolute, origin) &&
-           !is_excluded(options_.excluded, origin, a.folder);
+    return a.glob && file_glob_matches(a.absolute, absolute) &&
+           !is_excluded(options_.excluded, absolute, a.folder);
   };
-  return literals_.contains(origin) || std::ranges::any_of(arguments_, matches);
+  return literals_.contains(absolute) || std::ranges::any_of(arguments_, matches);
 }
 
 bool FileFinder::excludes(const std::string& path) const {
@@ -113,7 +113,7 @@ void FileFinder::report_once(const Diagnostic& diagnostic) {
   if (warned_.insert(diagnostic.text).second) options_.reporter.report(diagnostic);
 }
 
-void FileFinder::note_used(const std::string& name) {
+void FileFinder::remember_used(const std::string& name) {
   const std::uint32_t sum = TextChecksum::of(name).crc;
   std::erase(used_folders_, sum);
   if (used_folders_.size() >= kUsedFoldersMax) used_folders_.erase(used_folders_.begin());
@@ -124,10 +124,13 @@ bool FileFinder::was_used(const std::string& name) const {
   return std::ranges::count(used_folders_, TextChecksum::of(name).crc) > 0;
 }
 
-/// A job that works elsewhere may name a folder before it exists, such as that of a new day.
+/// Reports a glob without matches. A missing folder is a warning, unless the job has files only
+/// elsewhere, since it may name a folder before that exists, such as that of a new day.
 void FileFinder::report_no_match(const Argument& a, const std::vector<TrackedFile>& tracked) {
   const auto is_needed = [&] {
-    const auto is_there = [&](const TrackedFile& f) { return f.origin.starts_with(a.folder); };
+    const auto is_there = [&](const TrackedFile& f) {
+      return f.absolute_name.starts_with(a.folder);
+    };
     return (options_.used_folders.empty() && std::ranges::none_of(tracked, &TrackedFile::begun)) ||
            std::ranges::any_of(tracked, is_there) || was_used(a.folder);
   };
@@ -144,7 +147,8 @@ void FileFinder::report_no_match(const Argument& a, const std::vector<TrackedFil
   }
 }
 
-/// Null for a file that this command writes.
+/// Adds a file to `out` unless it is there, and returns its entry. Returns null for a file that
+/// this command writes.
 Result<FoundFile*> FileFinder::add(const std::string& path, FoundFiles& out) {
   FoundFile* const none = nullptr;
   if (const auto known = out.find(path); known != out.end()) return &known->second;
@@ -180,8 +184,8 @@ Result<void> FileFinder::add_named(const Argument& a, const std::vector<TrackedF
       matches.names, [&](const std::string& name) { return a.glob && is_state(real_name(name)); });
   if (a.glob && none) report_no_match(a, tracked);
   if (a.glob && !none) {
-    warned_.insert(a.text);  // a follower does not report that it has emptied the folder
-    note_used(a.folder);
+    warned_.insert(a.text);  // -f does not report that --after has emptied the folder.
+    remember_used(a.folder);
   }
   const bool wild_folders = a.glob && a.text.find('/', a.text.find_first_of("*?[")) != a.text.npos;
   for (const std::string& name : matches.names) {
@@ -207,12 +211,12 @@ Result<void> FileFinder::add_named(const Argument& a, const std::vector<TrackedF
               .wild_folders = wild_folders ? count_wild_folders(a.text, name) : std::uint16_t{0},
               .rank = static_cast<std::uint32_t>(out.found.size() + out.absent.size()),
               .name = name,
-              .home = path};
+              .active_path = path};
     file.literal = file.literal || !a.glob;
-    if (found && !a.glob) note_used(a.absolute);
+    if (found && !a.glob) remember_used(a.absolute);
     // --after forgets the files that it removes.
     if (missing && was_used(a.absolute) && ::access(folder_name(path).c_str(), F_OK) == 0) continue;
-    const auto is_its = [&](const TrackedFile& f) { return f.origin == a.absolute; };
+    const auto is_its = [&](const TrackedFile& f) { return f.absolute_name == a.absolute; };
     // A file that was loaded before may have been rotated or compressed.
     if (found || (missing && std::ranges::any_of(tracked, is_its))) continue;
     Error error = found.error();
@@ -225,42 +229,42 @@ Result<void> FileFinder::add_named(const Argument& a, const std::vector<TrackedF
   for (const std::string& name : matches.rotations)
     if (FoundFile* const file = add(real_name(name), out.found).value_or(nullptr);
         file != nullptr && !file->named())
-      file->naming = FoundFile::Naming::kOrphan;
+      file->naming = FoundFile::Naming::kRotationOfMatch;
   return {};
 }
 
 /// Adds the tracked files, and all files that are named like one of those or like a named one.
 /// Folders are listed after the files in them are measured, so that a copy that is begun later has
-/// all the text that this look lets the loader read.
-void FileFinder::add_neighbours(const std::vector<TrackedFile>& tracked, bool all,
+/// all the text that this scan lets the loader read.
+void FileFinder::add_neighbours(const std::vector<TrackedFile>& tracked, bool include_dormant,
                                 FileSnapshot& out) {
   std::set<std::string> folders;
   std::map<std::uint64_t, const TrackedFile*> moved;
-  std::vector<std::string_view> homes;
+  std::vector<std::string_view> active_paths;
   for (const FoundFiles* files : {&out.found, &out.absent})
     for (const auto& [path, file] : *files)
-      if (file.named()) homes.push_back(path);
+      if (file.named()) active_paths.push_back(path);
   for (const TrackedFile& f : tracked) {
-    if (f.place == TrackedFile::Place::kGone || (!f.wanted() && !all)) continue;
+    if (f.place == TrackedFile::Place::kGone || (!f.in_scope() && !include_dormant)) continue;
     const FoundFile* const now = add(f.path, out.found).value_or(nullptr);
     if (now == nullptr || now->version.id != f.version.id) moved[f.version.id.inode] = &f;
-    if (f.wanted() && out.named(f.home) == nullptr) homes.push_back(f.home);
+    if (f.in_scope() && out.named(f.active_path) == nullptr) active_paths.push_back(f.active_path);
   }
-  for (std::string_view& home : homes) {
-    folders.emplace(home.substr(0, home.rfind('/') + 1));
-    home = stem_of(home);
+  for (std::string_view& active_path : active_paths) {
+    folders.emplace(active_path.substr(0, active_path.rfind('/') + 1));
+    active_path = stem_of(active_path);
   }
-  std::ranges::sort(homes);
-  const auto is_like_a_home = [&](std::string_view path, std::size_t folder_size) {
+  std::ranges::sort(active_paths);
+  const auto is_like_a_log = [&](std::string_view path, std::size_t folder_size) {
     for (; path.size() > folder_size; path.remove_suffix(1))
-      if (std::ranges::binary_search(homes, path)) return true;
+      if (std::ranges::binary_search(active_paths, path)) return true;
     return false;
   };
   for (const std::string& folder : folders) {
     folders_.insert(folder);
     list_folder(folder, [&](const std::string& path, std::uint64_t inode) {
       if (!out.found.contains(path) &&
-          (moved.contains(inode) || is_like_a_home(path, folder.size())))
+          (moved.contains(inode) || is_like_a_log(path, folder.size())))
         (void)add(path, out.found);
     });
   }
@@ -274,19 +278,21 @@ void FileFinder::add_moved_rotations(const std::map<std::uint64_t, const Tracked
     if (listed.contains(folder)) continue;
     list_folder(folder, [&](const std::string& path, std::uint64_t inode) {
       const auto file = moved.find(inode);
-      if (file != moved.end() && is_rotation_anywhere(path, file->second->home) && !excludes(path))
+      if (file != moved.end() && is_rotation_anywhere(path, file->second->active_path) &&
+          !excludes(path))
         (void)add(real_name(path), out.found);
     });
   }
 }
 
-Result<FileSnapshot> FileFinder::find(const std::vector<TrackedFile>& tracked, bool all) {
+Result<FileSnapshot> FileFinder::find(const std::vector<TrackedFile>& tracked,
+                                      bool include_dormant) {
   FileSnapshot out;
   folders_.clear();
   for (const Argument& argument : arguments_)
     TRY(add_named(argument, tracked, out));
-  out.assign_homes(tracked);
-  add_neighbours(tracked, all, out);
+  out.assign_active_paths(tracked);
+  add_neighbours(tracked, include_dormant, out);
   for (auto& [path, file] : out.found)
     if (!file.named() && excludes(path)) file.naming = FoundFile::Naming::kExcluded;
   return out;

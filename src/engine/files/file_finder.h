@@ -1,6 +1,11 @@
 #pragma once
-/// Lists the files that --resume and -f have to consider: those that the arguments name, and those
-/// that such a file may have been rotated to. Reads no content.
+/// Lists the files that `spool produce --resume` and `-f` have to consider: those that the
+/// arguments match, which are called named, and those that a named or tracked file may have been
+/// rotated to. FileTracker calls it in each scan, and decide_identities() works on the result. It
+/// reads no content.
+///
+/// All paths are absolute and have their links resolved. A log's active path is where it is
+/// written, such as app.log for the rotation app.log.1.
 
 #include <map>
 #include <optional>
@@ -14,78 +19,90 @@
 
 namespace spool {
 
-/// Of the file of UnloadedFiles, beside the resume file.
+/// The file of UnloadedFiles has the resume file's name with this suffix.
 inline constexpr const char* kSeenSuffix = ".seen";
 
+/// One file as a scan has found it.
 struct FoundFile {
   enum class Naming : std::uint8_t {
-    kNone,      ///< it is beside a named or tracked file, and may be that file's rotation
-    kArgument,  ///< an argument is its name, or is a glob that matches it
-    kOrphan,    ///< it is named as a rotation of a name that a glob would match
-    kExcluded,
+    kNone,             ///< It is a tracked file, or may be the rotation of a named or tracked one.
+    kArgument,         ///< An argument is its name, or is a glob that matches it.
+    kRotationOfMatch,  ///< No glob matches it, but one would match the log whose rotation it seems.
+    kExcluded,         ///< It is not named, and --exclude matches it, so it is never loaded as new.
   };
   std::string path;
   FileVersion version;
   Naming naming = Naming::kNone;
-  bool literal = false;  ///< the argument is no glob
-  // With Naming::kArgument. Rotations of a named file share these with that file.
-  std::uint16_t wild_folders = 0;  ///< the folders of `name` from the first wildcard on
-  std::uint32_t rank = 0;          ///< of the home on the command line
-  std::string name = {};
-  std::string home = {};
+  bool literal = false;  ///< An argument without wildcards names it.
+  // The rest is set only with kArgument. A named log's rotation has that log's last three fields.
+  std::uint16_t wild_folders = 0;  ///< How many folders `name` has from the first wildcard on.
+  std::uint32_t rank = 0;          ///< It orders the files as the command line does.
+  std::string name = {};           ///< The name as the user gave it, or as a glob matched it.
+  std::string active_path = {};    ///< It is `path`, unless the file is named as a rotation.
 
   [[nodiscard]] bool named() const { return naming == Naming::kArgument; }
 };
-/// By path.
+/// The key is the path.
 using FoundFiles = std::map<std::string, FoundFile, std::less<>>;
 
+/// The result of one listing. It is not atomic, so files may have been renamed meanwhile.
 struct FileSnapshot {
-  FoundFiles found;
-  FoundFiles absent;  ///< the names that the arguments give, but that lead to no readable file
-  /// By path, the homes of the logs that named files may be rotations of, although they have a home
-  /// of their own: they are in another folder, or have their number before the extension.
+  FoundFiles found;   ///< The readable regular files.
+  FoundFiles absent;  ///< The paths that the arguments give, but that lead to no readable file.
+  /// Maps the path of a named file to the active path of the log that it may be a rotation of. It
+  /// has the files that keep an active path of their own, because they are in another folder or
+  /// have their number before the extension.
   std::map<std::string, std::string, std::less<>> logs;
 
+  /// Returns the entry of `found`, or null.
   [[nodiscard]] const FoundFile* at(std::string_view path) const;
-  /// Whether it is found or absent.
+  /// Returns the entry of `found` or `absent` if an argument matches it, or null.
   [[nodiscard]] const FoundFile* named(std::string_view path) const;
-  /// From `logs`; null if there is none.
+  /// Returns the entry of `logs`, or null.
   [[nodiscard]] const std::string* log_of(std::string_view path) const;
-  /// Gives each named rotation the name and the home of its log, or an entry in `logs`.
-  void assign_homes(const std::vector<TrackedFile>& tracked);
+  /// Gives each named rotation the name and the active path of its log, or an entry in `logs`.
+  void assign_active_paths(const std::vector<TrackedFile>& tracked);
 };
 
+/// One thread uses a FileFinder. It remembers its warnings, so that repeated scans give each once.
 class FileFinder {
  public:
   struct Options {
-    std::vector<std::string> arguments;
-    std::vector<std::string> excluded;
-    std::string state;    ///< never found, as standard output and standard error are not
-    bool follow = false;  ///< a file that cannot be read is only a warning
+    std::vector<std::string> arguments;  ///< The file names and globs of the command line.
+    std::vector<std::string> excluded;   ///< The globs of --exclude.
+    /// The resume file, or empty. Like the files of standard output and error, it is never listed.
+    std::string state;
+    bool follow = false;  ///< With -f, a file that cannot be read is only a warning.
     Reporter reporter;
-    std::vector<std::uint32_t> used_folders = {};  ///< as an earlier run left them
+    std::vector<std::uint32_t> used_folders = {};  ///< The used_folders() of the previous run.
   };
   explicit FileFinder(Options options);
 
-  /// Whether an argument is, or matches, this absolute name.
-  [[nodiscard]] bool covers(const std::string& origin) const;
-  /// For a rotation whose log does not exist now: its path without the number, if a pattern would
-  /// match a log of that name but not the rotation.
+  /// Returns whether an argument is, or matches, this absolute name, and --exclude does not.
+  [[nodiscard]] bool covers(const std::string& absolute) const;
+  /// Returns the path of a rotation without its number or date, if a glob would match a log of that
+  /// name but not the rotation. That identifies a log that does not exist at the moment.
   [[nodiscard]] std::optional<std::string> expected_log(const TrackedFile& file) const;
-  /// For a file that no argument matches.
+  /// Returns whether --exclude matches a file that no argument matches.
   [[nodiscard]] bool excludes(const std::string& path) const;
-  /// `all`: also look for the tracked files that the arguments do not cover.
-  [[nodiscard]] Result<FileSnapshot> find(const std::vector<TrackedFile>& tracked, bool all);
+  /// Lists the files. With `include_dormant`, it also searches for the tracked files that no
+  /// argument covers. Fails if a literal argument is not a regular file. Without -f, it also fails
+  /// if one cannot be read, unless it is merely missing and the job has had a file of that name.
+  [[nodiscard]] Result<FileSnapshot> find(const std::vector<TrackedFile>& tracked,
+                                          bool include_dormant);
+  /// Returns whether `path` is the resume file or one of the files that spool keeps beside it.
   [[nodiscard]] bool is_state(const std::string& path) const {
     return path == state_ || path == state_ + kTempSuffix || path == state_ + kResultsSuffix ||
            path == state_ + kResultsSuffix + kTempSuffix || path == state_ + kSeenSuffix ||
            path == state_ + kSeenSuffix + kTempSuffix;
   }
-  /// The folders and files of globs that could not be read, each once.
+  /// Returns the errors of the folders that globs could not list and, without -f, of the matches
+  /// that could not be read. Each error is returned once.
   [[nodiscard]] std::vector<Error> take_unreadable() { return std::exchange(unreadable_, {}); }
-  /// Those that the last find() depended on.
+  /// Returns the folders that the last find() depended on, which -f watches.
   [[nodiscard]] const std::set<std::string>& folders() const { return folders_; }
-  /// Checksums of the latest literal names and folders of globs that had a file, oldest first.
+  /// Returns checksums of the last 256 literal names and globs' folders that had a file, oldest
+  /// first. With --after they are saved, because the job forgets the files that it removes.
   [[nodiscard]] const std::vector<std::uint32_t>& used_folders() const { return used_folders_; }
 
  private:
@@ -93,25 +110,26 @@ class FileFinder {
     std::string text;
     std::string absolute;
     bool glob = false;
-    std::string folder =
-        {};  ///< of a glob: the part before any wildcard, absolute, with a final slash
+    /// A glob's folder before any wildcard, absolute and with a final slash.
+    std::string folder = {};
   };
   [[nodiscard]] Result<FoundFile*> add(const std::string& path, FoundFiles& out);
   [[nodiscard]] Result<void> add_named(const Argument& argument,
                                        const std::vector<TrackedFile>& tracked, FileSnapshot& out);
-  void add_neighbours(const std::vector<TrackedFile>& tracked, bool all, FileSnapshot& out);
+  void add_neighbours(const std::vector<TrackedFile>& tracked, bool include_dormant,
+                      FileSnapshot& out);
   void add_moved_rotations(const std::map<std::uint64_t, const TrackedFile*>& moved,
                            const std::set<std::string>& listed, FileSnapshot& out);
-  void note_used(const std::string& name);
+  void remember_used(const std::string& name);
   [[nodiscard]] bool was_used(const std::string& name) const;
   void report_no_match(const Argument& argument, const std::vector<TrackedFile>& tracked);
   void report_once(const Diagnostic& diagnostic);
 
   const Options options_;
   std::vector<Argument> arguments_;
-  std::set<std::string> literals_;  ///< that are not excluded
+  std::set<std::string> literals_;  ///< The absolute literal arguments that are not excluded.
   std::string state_;
-  std::vector<FileId> own_output_;
+  std::vector<FileId> own_output_;  ///< The files of standard output and standard error.
   std::set<std::string> folders_;
   std::vector<std::uint32_t> used_folders_ = options_.used_folders;
   std::set<std::string> warned_;

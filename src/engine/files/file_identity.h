@@ -1,22 +1,27 @@
 #pragma once
-/// Decides which of the files on disk are the ones already read, and which are new. It changes
-/// nothing, and reads only through FileInspector.
+/// Decides, for `spool produce --resume` and `-f`, which of the files on disk were already read and
+/// which are new, so that a rotation neither loses nor repeats records. FileTracker calls
+/// decide_identities() in each scan, and applies the verdicts. The decision changes nothing, and
+/// reads files only through FileInspector.
 ///
-/// 1. A file with a known inode and birth time is the same file, whatever its name, if it still has
-///    the stored text.
-/// 2. A tracked file that has lost its identity continues in a file that has all of that text, and
-///    whose name says that it is the same: in this order, a packed, unpacked or rotated copy, a
-///    newcomer under the old name, or an editor's backup. After a move of the job, a restored copy
-///    counts as having the old name. A log that has a successor may also continue in a named file
-///    with its stem.
-/// 3. A packed, unpacked or rotated copy of a file that still exists is passed over, since it takes
-///    a while to make.
-/// 4. Any other file is new, if an argument names it or it is a rotation since the job began.
+/// A file's identity is its inode and birth time. A file is named if an argument matches it. The
+/// rules apply in this order:
 ///
-/// For deliveries, a file that no argument names is a rotation only once a tracked file of that
-/// name has been rotated. delivery_rules.h narrows rules 2 and 3 for them.
+/// 1. A file with a known identity is the same file, whatever its name, if it still has the stored
+///    text.
+/// 2. A tracked file that rule 1 does not find is lost. It continues in a file that has all of its
+///    stored text, and whose name says that it is the same: in this order, a compressed,
+///    decompressed or rotated copy, a new file under the old name, or an editor's backup. After a
+///    move of the job, a restored copy counts as having the old name. A log that has a successor
+///    may also continue in a named file whose name begins with the log's stem (`app` for app.log).
+/// 3. A compressed, decompressed or rotated copy of a file that still exists is skipped, since it
+///    takes a while to make.
+/// 4. Any other file is new, if it is named or is a rotation that was made since the job began.
 ///
-/// In doubt a file is new, with a reason that the user is told: a duplicate can be removed.
+/// With --resume --transaction (atomic files), a file that is not named is a rotation only once a
+/// tracked file of that name has been rotated, and further rules narrow rules 2 and 3.
+///
+/// An unclear file counts as new, and the user is told, because duplicate records can be removed.
 
 #include <cstdint>
 #include <optional>
@@ -26,146 +31,182 @@
 
 namespace spool {
 
-/// What the files contain. Errc::kDeleted means that one has changed since the snapshot.
+/// Reads what the decision needs to know about the content of files. DiskInspector implements it,
+/// and tests fake it. Text is content after decompression and conversion to UTF-8. Errc::kDeleted
+/// from any function means that the file has changed since the snapshot, so the scan starts over.
 class FileInspector {
  public:
   virtual ~FileInspector() = default;
 
-  /// Up to so many bytes at the start of the text. Valid until the next call.
+  /// Returns up to `bytes` at the start of the text. The result is valid until the next call.
   [[nodiscard]] virtual Result<std::string_view> start(const FoundFile& file,
                                                        std::int64_t bytes) = 0;
 
+  /// How a file's text relates to a known text. With kEqual it is that text, and with kLonger it
+  /// begins with it.
   struct Comparison {
     enum class Kind : std::uint8_t { kDiffers, kShorter, kEqual, kLonger };
-    Kind kind = Kind::kDiffers;  ///< a shorter text is not compared
-    TextChecksum tail = {};      ///< of the compared part
+    Kind kind = Kind::kDiffers;  ///< kShorter says nothing about the content.
+    TextChecksum tail = {};      ///< The last bytes of the known text, if begins_with_it().
 
     [[nodiscard]] bool begins_with_it() const {
       return kind == Kind::kEqual || kind == Kind::kLonger;
     }
   };
-  /// Reads all the bytes that `text` stands for.
+  /// Compares the first `text.bytes` of the file's text, all of which it reads, with that checksum.
   [[nodiscard]] virtual Result<Comparison> compare(const FoundFile& file, TextChecksum text) = 0;
   struct EarlierEncoding {
     std::string name;
-    bool has_more = false;  ///< text follows what is stored
+    bool has_more = false;  ///< More text follows the stored text.
   };
-  /// An earlier encoding of the job, in which the file begins with the stored text of `known`.
+  /// Returns an --encoding of an earlier run in which the file begins with the stored text of
+  /// `known`, if there is one.
   [[nodiscard]] virtual Result<std::optional<EarlierEncoding>> earlier_encoding(
       const FoundFile& /*file*/, const TrackedFile& /*known*/) {
     return std::nullopt;
   }
-  /// Whether the bytes before position `end` are those of `tail`.
+  /// Returns whether the bytes of the text that end at position `end` match `tail`.
   [[nodiscard]] virtual Result<bool> has_tail(const FoundFile& file, std::int64_t end,
                                               TextChecksum tail) = 0;
   enum class Activity : std::uint8_t { kGrown, kUnchanged };
-  /// Whether there is time now to compare() so many bytes of a file whose samples were right.
+  /// Returns whether there is time now to compare() `bytes` of a file that has grown, or that is
+  /// unchanged but was only checked at both ends. A true answer uses up some of the budget.
   [[nodiscard]] virtual bool affords_check(const FoundFile& file, std::int64_t bytes,
                                            Activity activity) = 0;
 
   struct Copy {
-    TextChecksum text;
-    bool whole = false;   ///< the original has no more than that
-    bool sealed = false;  ///< it is packed, and its packer has finished
+    TextChecksum text;             ///< The text of the copy that was compared.
+    bool has_all_text = false;     ///< The original has no more text than that.
+    bool compressor_done = false;  ///< The copy is compressed, and its compressor has finished.
   };
-  /// nullopt unless `original` begins with all the text of `copy`. Its first `unchanged` bytes are
-  /// known to be as in any earlier call.
+  /// Describes `copy`, or returns nullopt unless `original` begins with all of its text. The caller
+  /// knows that the first `unchanged` bytes of `original` are as in any earlier call.
   [[nodiscard]] virtual Result<std::optional<Copy>> as_copy(const FoundFile& copy,
                                                             const FoundFile& original,
                                                             std::int64_t unchanged) = 0;
 
-  /// Whether a process is seen to write it.
+  /// Returns whether a process is seen to have the file open for writing, or the file has changed
+  /// since the snapshot.
   [[nodiscard]] virtual Result<bool> is_being_written(const FoundFile& file) = 0;
-  /// Also if its writers cannot be seen, and it has just changed.
+  /// Is like is_being_written(), but may also be true for a file that changed recently and whose
+  /// writers cannot be seen.
   [[nodiscard]] virtual Result<bool> may_be_written(const FoundFile& file) {
     return is_being_written(file);
   }
-  /// Whether --settle has yet to find it finished. `known` is its entry, if it has one.
+  /// Returns whether --settle has yet to find the file finished. `known` is its entry, or null.
   [[nodiscard]] virtual Result<bool> is_settling(const FoundFile& file,
                                                  const TrackedFile* known) = 0;
-  /// Whether a follower has the file open, and it still has a name somewhere.
+  /// Returns whether -f holds the file open, and it still has a name somewhere.
   [[nodiscard]] virtual bool exists_elsewhere(const TrackedFile& file) = 0;
 };
 
+/// The options and times on which the decision depends. Times are nanoseconds since 1970.
 struct IdentityRules {
-  bool whole = false;  ///< each file is one record, so a grown file is a new one
-  bool deliveries = false;
-  bool finished = whole || deliveries;  ///< the files are written once, and so are no logs
-  bool first_look = false;  ///< of this process, which has looked for the dormant files too
-  /// When the job began; nullopt in its very first look, which leaves old rotations alone.
+  bool whole = false;         ///< With -w, each file is one record, so a grown file is a new one.
+  bool atomic_files = false;  ///< --resume --transaction stores each file whole or not at all.
+  /// The files are written once and then left alone, so they are not treated as growing logs.
+  bool finished = whole || atomic_files;
+  /// This is the first scan of the run, which also searches for the files that no argument covers.
+  bool first_scan = false;
+  /// When the job began. It is nullopt in the very first scan of the job, which therefore loads no
+  /// rotation that is not named.
   std::optional<std::int64_t> since_ns = {};
-  /// Files that may be rotations are reported if they were written after this.
+  /// Files that are not loaded but may be rotations are reported if they were written after this.
   std::int64_t report_since_ns = 0;
 };
 
+/// What has become of one tracked file.
 struct TrackedVerdict {
   enum class Kind : std::uint8_t {
-    kUnobserved,  ///< it is dormant, and was not looked for
-    kSame,        ///< by its identity
-    kContinued,
-    kReplaced,  ///< by a file that cannot be compared yet
-    kLost,
-    // For an entry of which nothing is stored.
-    kWaiting,  ///< it is such a replacement
-    kDropped,  ///< its file has turned out to continue or copy another one
+    kUnobserved,  ///< No argument covers it, and the scan did not search for it.
+    kSame,        ///< Rule 1 has found it.
+    kContinued,   ///< Rule 2 has found another file that continues it.
+    kReplaced,    ///< A file that is still too short to compare has taken its path.
+    kLost,        ///< No file has its text.
+    // The last two are only for an entry that is not begun().
+    kWaiting,  ///< It is the short file that has replaced another one.
+    kDropped,  ///< Its file has turned out to continue or copy another one.
   };
-  /// Why it continues there.
-  enum class Reason : std::uint8_t { kNone, kPacked, kRotation, kShortCopy, kNewcomer, kBackup };
+  /// What the file that continues it is. kCompressed has its last name, apart from any .gz or .zst.
+  /// kRotation is named as a rotation of its log. kShortCopy is a copy by copytruncate that lacks
+  /// the last of the stored text. kNewcomer is a new file at its active path. kBackup is named as
+  /// an editor's backup of it.
+  enum class Reason : std::uint8_t {
+    kNone,
+    kCompressed,
+    kRotation,
+    kShortCopy,
+    kNewcomer,
+    kBackup
+  };
+  /// Why rule 1 failed: its identity was not found, or that file no longer has the stored text.
   enum class Loss : std::uint8_t { kNone, kVanished, kOverwritten };
 
   Kind kind = Kind::kUnobserved;
-  Reason reason = Reason::kNone;
-  Loss loss = Loss::kNone;  ///< of its identity
+  Reason reason = Reason::kNone;  ///< It is set exactly with kContinued.
+  Loss loss = Loss::kNone;
   TrackedFile::Checked checked = TrackedFile::Checked::kAllText;
+  /// Where it is, with kSame, kContinued and kWaiting; else null.
   const FoundFile* at = nullptr;
-  const FoundFile* restored_home = nullptr;  ///< after a move of the job
-  TextChecksum copied = {};
-  TextChecksum copied_tail = {};  ///< with Reason::kShortCopy
+  /// After a move of the job, the named file that now stands for its active path; else null.
+  const FoundFile* restored_active_path = nullptr;
+  TextChecksum copied = {};       ///< The new value of TrackedFile::copied.
+  TextChecksum copied_tail = {};  ///< The last bytes of `copied`, with Reason::kShortCopy.
 };
 
-/// For a file that continues no other. Those that plainly do not matter get none.
+/// What to do with a file that continues no tracked one. A file that plainly does not matter gets
+/// no verdict.
 struct FoundVerdict {
-  enum class Kind : std::uint8_t { kNew, kWaiting, kPassed };
+  /// The file is loaded, waits until it is long enough to compare with the one it replaced, or is
+  /// not loaded.
+  enum class Kind : std::uint8_t { kNew, kWaiting, kSkipped };
+  /// What the user is told about the file.
   enum class Reason : std::uint8_t {
     kNone,
-    kBeginsAlike,   ///< new, but it begins like `other`
-    kCopy,          ///< of `other`
-    kSameText,      ///< a packed copy of `other`, unless it is a delivery that repeats it
-    kOutgrownCopy,  ///< of `other`, unless that was truncated and repeats the text
-    kBackup,        ///< it is named like an editor's backup of `other`
-    kStranger,      ///< it is not named, but may be a rotation of `other`
-    kSimilar,       ///< it is not named, and is only named like the delivery `other`
+    kBeginsAlike,  ///< It is new, but it begins like `other`.
+    kCopy,         ///< It is a copy of `other`.
+    kSameText,     ///< It is a compressed copy of `other`, or a new file with the same text.
+    /// It is a copy of `other`, unless that was truncated and repeats the text.
+    kOutgrownCopy,
+    kBackup,            ///< It is named like an editor's backup of `other`.
+    kPossibleRotation,  ///< No argument matches it, but it may be a rotation of `other`.
+    kSimilar,           ///< No argument matches it, and its name only resembles the atomic `other`.
   };
   const FoundFile* file = nullptr;
   Kind kind = Kind::kNew;
   Reason reason = Reason::kNone;
-  std::string other = {};
-  // With kNew and kWaiting: at least one of these gives its name and home.
-  const FoundFile* named = nullptr;
-  const TrackedFile* relative = nullptr;  ///< the last one with that home
-  bool tracked = false;                   ///< it has an entry already
+  std::string other = {};  ///< The path to which `reason` refers.
+  // With kNew and kWaiting, at least one of the next two gives its entry a name and an active path.
+  const FoundFile* named = nullptr;  ///< The file itself or its log, if an argument matches it.
+  const TrackedFile* relative = nullptr;  ///< The last file in scope with that active path.
+  bool tracked = false;                   ///< It has an entry already, which is not begun().
 };
 
-/// Borrows the arguments of decide_identities().
+/// The verdicts point into the arguments of decide_identities(), which must outlive them.
 struct Identities {
-  std::vector<TrackedVerdict> tracked;  ///< in the order of the tracked files
-  std::vector<FoundVerdict> found;      ///< oldest first
+  std::vector<TrackedVerdict> tracked;  ///< There is one for each tracked file, in their order.
+  std::vector<FoundVerdict> found;      ///< The oldest file comes first.
 };
 
+/// Applies the rules above. No found file continues two tracked ones. Fails only if `inspector`
+/// does.
 [[nodiscard]] Result<Identities> decide_identities(const std::vector<TrackedFile>& files,
-                                                   const ActivePathIndex& homes,
+                                                   const ActivePathIndex& active_paths,
                                                    const FileSnapshot& snapshot,
                                                    const IdentityRules& rules,
-                                                   FileInspector& evidence);
+                                                   FileInspector& inspector);
 
-/// Whether `found` begins with all that is known of the text of `file`, or `exactly` is that text.
+/// Returns whether `found` begins with the head and the stored text of `file`, in this or an
+/// earlier encoding of the job. With `exactly`, no text may follow the stored text.
 [[nodiscard]] Result<bool> holds_text(const FoundFile& found, const TrackedFile& file, bool exactly,
-                                      FileInspector& evidence);
+                                      FileInspector& inspector);
 
-/// Rule 1 alone, for a file with the identity of `file`. nullopt if it lacks the stored text.
+/// Applies rule 1 alone to `found`, which has the identity of `file`. Returns how much of the
+/// stored text is verified, or nullopt if `found` lacks it. Of a grown file, it compares only the
+/// head and the tail unless the inspector affords more. `whole` is that of IdentityRules.
 [[nodiscard]] Result<std::optional<TrackedFile::Checked>> check_in_place(const TrackedFile& file,
                                                                          const FoundFile& found,
                                                                          bool whole,
-                                                                         FileInspector& evidence);
+                                                                         FileInspector& inspector);
 
 }  // namespace spool

@@ -19,28 +19,29 @@ namespace {
 
 using Save = Producer::Save;
 
-/// After a look at all files, a checkpoint writes all their notes. With many they are further
-/// apart.
+/// After a full scan, a checkpoint writes the notes of all files. So checkpoints are a millisecond
+/// further apart for each group of this many files.
 constexpr std::int64_t kFilesPerCheckpointMs = 25;
-/// From the start of one reading to the next, unless --linger is shorter.
-constexpr std::int64_t kLookRestMs = 10;
-/// The kernel does not tell when a writer closes a file, so that is polled: at most so often, and
-/// with many files so much later for each of them.
+/// With -f, passes start at least this far apart, unless --linger is shorter.
+constexpr std::int64_t kPassRestMs = 10;
+/// The kernel does not tell when a writer closes a file, so that is polled. The interval grows with
+/// the number of files.
 constexpr std::int64_t kWriterPollMs = 200;
 constexpr std::int64_t kWriterPollMsPerFile = 4;
 /// Where its writers cannot be seen, a file that has changed within this time causes advice.
 constexpr std::int64_t kRecentChangeMs = 60'000;
-/// At most so many files stay open, and at most this fraction of the limit on descriptors.
+/// At most this many files stay open, and at most this fraction of the limit on descriptors.
 constexpr rlim_t kOpenFilesMax = 4096;
 constexpr rlim_t kOpenFilesShare = 8;
-/// A log that changed before its first fingerprint needs another look, which may find yet another
+/// A log that changed before its first fingerprint needs another scan, which may find yet another
 /// such log. The limit keeps a steady stream of new files from blocking the load.
-constexpr int kLateLooksMax = 4;
-constexpr std::size_t kToldMax = 100'000;
+constexpr int kLateScansMax = 4;
+constexpr std::size_t kReportKeysMax = 100'000;
 /// Each sync may flush the disk's cache, so a pass over this many files syncs their file systems.
 constexpr std::int64_t kSyncTogetherFiles = 256;
 
-/// Whether an older release could skip or cut text with these options, and not note it.
+/// Returns whether an older release's claim that a file is all stored can be trusted. With JSON,
+/// tables or a program, it could skip or cut text without saving that fact.
 bool had_sound_proof(const FileOptions& options, const ResumeFile& file) {
   return options.framing.mode < FramingOptions::Mode::kJson && !file.options.has_program;
 }
@@ -48,7 +49,7 @@ bool had_sound_proof(const FileOptions& options, const ResumeFile& file) {
 bool has_text(const TrackedFile& f, std::int64_t now_ms) {
   using Progress = TrackedFile::Progress;
   const bool unread = f.progress == Progress::kUnread || f.progress == Progress::kHeldBack;
-  return (unread || (f.done() && f.gone())) && f.due_ms <= now_ms;
+  return (unread || (f.all_stored() && f.gone())) && f.due_ms <= now_ms;
 }
 
 }  // namespace
@@ -56,31 +57,31 @@ bool has_text(const TrackedFile& f, std::int64_t now_ms) {
 FileLoader::FileLoader(const Parts& parts, FileCheckpoint::Saved saved)
     : options_(parts.options),
       whole_(options_.framing.mode == FramingOptions::Mode::kWhole),
-      unpacks_(parts.decoding.unpack),
+      decompresses_(parts.decoding.decompress),
       framer_(parts.framer),
-      taker_(parts.taker),
+      sink_(parts.sink),
       producer_(parts.producer),
-      memory_(parts.memory),
+      restart_state_(parts.restart_state),
       reporter_(parts.reporter),
       tracker_({{options_.files, options_.excluded, options_.resume.value_or(""), options_.follow,
                  reporter_, std::move(saved.used_folders)},
-                {parts.decoding.unpack, parts.decoding.text, parts.decoding.keeps_archives,
+                {parts.decoding.decompress, parts.decoding.text, parts.decoding.keeps_archives,
                  &text_index_},
                 whole_,
                 options_.settle_ms,
-                &parts.account,
+                &parts.counters,
                 {reporter_, producer_.resume_file()},
-                options_.deliveries || (options_.piped && options_.settle_ms.has_value()),
-                options_.deliveries,
+                options_.atomic_files || (options_.piped && options_.settle_ms.has_value()),
+                options_.atomic_files,
                 options_.after.has_value()},
                std::move(saved.files), saved.times),
       watch_(tracker_.finder(), options_.follow),
       removed_(std::move(saved.removed)),
-      judge_(options_, parts.account.strict(), std::move(saved.deliveries), tracker_.files(),
-             memory_.judge, std::bind_front(&TextSink::rerun_hint, &taker_)) {
+      validator_(options_, parts.counters.strict(), std::move(saved.validation), tracker_.files(),
+                 restart_state_.validator, std::bind_front(&TextSink::rerun_hint, &sink_)) {
   for (TrackedFile& f : tracker_.files())
-    f.has_records = f.stored.bytes > 0 && f.doubt != KeepReason::kHeaderOnly;
-  taker_.log_times() = std::move(saved.log_times);
+    f.has_records = f.stored.bytes > 0 && f.keep_reason != KeepReason::kHeaderOnly;
+  sink_.log_times() = std::move(saved.log_times);
   if (options_.after) disposal_.emplace(*options_.after, tracker_.finder());
 }
 
@@ -96,46 +97,46 @@ Result<std::unique_ptr<FileLoader>> FileLoader::open(const Parts& parts) {
     return fail(Errc::kConflict, fmt::format("'{}' was written by a newer spool, or is damaged",
                                              *parts.options.resume));
   for (TrackedFile& file : saved->files)
-    if (const auto open = parts.memory.handles.find(file.source);
-        open != parts.memory.handles.end())
+    if (const auto open = parts.restart_state.handles.find(file.source);
+        open != parts.restart_state.handles.end())
       if (const auto version = open->second->version(); version && version->id == file.version.id)
         file.open = open->second;
-  parts.memory.handles.clear();
+  parts.restart_state.handles.clear();
   if (saved->misses_files)
     parts.reporter.warning(
         "the target may lack records of files that were deleted or moved after loading",
         {"put them back to store them again"});
   std::unique_ptr<FileLoader> out(new FileLoader(parts, std::move(*saved)));
   if (parts.options.skip_existing && (resume == nullptr || resume->input().notes.empty()))
-    out->skipped_.emplace();
+    out->to_skip_.emplace();
   if (resume != nullptr) {
-    TRY_ASSIGN(out->seen_, UnloadedFiles::read(resume->options, out->tracker_.files()));
+    TRY_ASSIGN(out->unloaded_, UnloadedFiles::read(resume->options, out->tracker_.files()));
   }
-  const auto checked = out->tracker_.check();
-  if (!checked && out->seen_) TRY(out->seen_->review_missing(out->tracker_));
+  const auto checked = out->tracker_.check_arguments();
+  if (!checked && out->unloaded_) TRY(out->unloaded_->review_missing(out->tracker_));
   TRY(checked);
   return out;
 }
 
 void FileLoader::remember_handles() {
   for (const TrackedFile& f : tracker_.files())
-    if (f.open) memory_.handles[f.source] = f.open;
+    if (f.open) restart_state_.handles[f.source] = f.open;
 }
 
 void FileLoader::touch(const TrackedFile& file) {
   if (notes_) notes_->touch(file);
 }
 
-/// Before a file is read. Also without --after, which a later run may have.
+/// The evidence is also gathered without --after, because a later run may have that option.
 void FileLoader::begin_evidence(TrackedFile& f) {
   if (!notes_ || f.evidence) return;
   using Earlier = FieldEvidence::Earlier;
-  const TextSink::Expressions expressions = taker_.expressions();
+  const TextSink::Expressions expressions = sink_.expressions();
   // What corrected expressions make of the rest does not bring back the records before it.
   if (expressions.lacks_variable || (expressions.are_new && f.lacks_data))
-    f.cast_doubt(KeepReason::kMistypedFilter);
+    f.add_keep_reason(KeepReason::kMistypedFilter);
   if (expressions.needed == 0) return;
-  const bool has_no_record = f.stored.bytes == 0 || f.doubt == KeepReason::kHeaderOnly;
+  const bool has_no_record = f.stored.bytes == 0 || f.keep_reason == KeepReason::kHeaderOnly;
   f.evidence =
       std::make_shared<FieldEvidence>(FieldEvidence{.earlier = f.lacks_data ? Earlier::kLackedData
                                                                : has_no_record ? Earlier::kNoText
@@ -143,31 +144,31 @@ void FileLoader::begin_evidence(TrackedFile& f) {
                                                     .needed = expressions.needed});
 }
 
-/// The outcome is saved with the file's position, so no later run takes the file away either.
-void FileLoader::weigh_results(TrackedFile& f, bool waits) {
+/// The outcome is saved with the file's position, so no later run deletes the file either.
+void FileLoader::update_lacks_data(TrackedFile& f, bool waits) {
   if (!f.evidence) return;
-  const bool is_complete = f.evidence->is_settled() || taker_.has_all_evidence(waits);
+  const bool is_complete = f.evidence->is_settled() || sink_.has_all_evidence(waits);
   const bool lacks_data = f.evidence->lacks_data(is_complete);
   if (std::exchange(f.lacks_data, lacks_data) != lacks_data) touch(f);
 }
 
 Result<void> FileLoader::checkpoint(Save save) {
-  CHECK(!in_delivery());
-  if (!notes_ || skipped_) return {};
+  CHECK(!in_atomic_load());
+  if (!notes_ || to_skip_) return {};
   ResumeFile& file = *producer_.resume_file();
-  // A delivery is weighed before its commit.
-  if (!options_.deliveries)
+  // commit_atomic_file() has done this for an atomic file.
+  if (!options_.atomic_files)
     for (TrackedFile& f : tracker_.files())
-      weigh_results(f, save != Save::kBeside);
+      update_lacks_data(f, save != Save::kBeside);
   // Which files have lost records is not known.
   if (std::exchange(file.skipped_doubtful, false)) {
     for (TrackedFile& f : tracker_.files())
-      if (f.begun()) f.cast_doubt(KeepReason::kSkippedDoubtful);
+      if (f.begun()) f.add_keep_reason(KeepReason::kSkippedDoubtful);
     notes_->touch_all();
   }
   if (disposal_) notes_->set_used_folders(tracker_.finder().used_folders());
-  notes_->set_deliveries(judge_.notes());
-  notes_->set_log_times(taker_.log_times());
+  notes_->set_validation(validator_.saved());
+  notes_->set_log_times(sink_.log_times());
   const std::int64_t began = steady_ms();
   const bool changed = notes_->update(tracker_.files());
   const bool had_work = std::exchange(dirty_, false);
@@ -175,30 +176,30 @@ Result<void> FileLoader::checkpoint(Save save) {
     file.input().ended = save == Save::kLast;
     const std::int64_t before = file.state().done.target.count;
     TRY(producer_.checkpoint(file.input(),
-                             options_.deliveries && save == Save::kBeside ? Save::kNow : save));
-    if (file.state().done.target.count > before) taker_.note_working();
+                             options_.atomic_files && save == Save::kBeside ? Save::kNow : save));
+    if (file.state().done.target.count > before) sink_.on_working();
   }
   checkpointed_ms_ = steady_ms();
-  committed_counts_ = tracker_.account().totals();
-  if (had_work) policy_.note_commit(checkpointed_ms_, checkpointed_ms_ - began);
+  committed_counts_ = tracker_.counters().totals();
+  if (had_work) policy_.on_commit(checkpointed_ms_, checkpointed_ms_ - began);
   return {};
 }
 
 std::int64_t FileLoader::checkpoint_wait_ms(bool caught_up) {
   const std::int64_t now = steady_ms();
   const std::int64_t timed_ms =
-      caught_up && options_.deliveries ? 0 : policy_.wait_ms(now, caught_up);
+      caught_up && options_.atomic_files ? 0 : policy_.wait_ms(now, caught_up);
   return std::max(timed_ms,
                   checkpointed_ms_ + std::ssize(tracker_.files()) / kFilesPerCheckpointMs - now);
 }
 
 Result<void> FileLoader::checkpoint_if_due(bool caught_up) {
-  if (!notes_ || !dirty_ || in_delivery()) return {};
-  policy_.note_work(steady_ms());
+  if (!notes_ || !dirty_ || in_atomic_load()) return {};
+  policy_.on_work(steady_ms());
   if (checkpoint_wait_ms(caught_up) > 0 && !producer_.checkpoint_due(false)) return {};
   TRY(checkpoint(Save::kBeside));
-  if (caught_up && !options_.piped && !options_.deliveries && !producer_.shows_records_at_once())
-    rested_ms_ = checkpointed_ms_ + options_.rest_ms;
+  if (caught_up && !options_.piped && !options_.atomic_files && !producer_.shows_records_at_once())
+    rest_until_ms_ = checkpointed_ms_ + options_.rest_ms;
   return {};
 }
 
@@ -207,13 +208,12 @@ Result<std::shared_ptr<OpenFile>> FileLoader::open_file(TrackedFile& file) {
   return OpenFile::open(file.path, file.version.id);
 }
 
-/// A follower can finish an open file wherever it is moved, and after it is deleted.
 void FileLoader::keep_recent_open() {
   rlimit limit{};
   (void)::getrlimit(RLIMIT_NOFILE, &limit);
   std::vector<TrackedFile*> files;
   for (TrackedFile& f : tracker_.files())
-    if (f.wanted() && !f.rotated()) files.push_back(&f);
+    if (f.in_scope() && !f.rotated()) files.push_back(&f);
   const auto kept =
       files.begin() + static_cast<std::ptrdiff_t>(std::min<rlim_t>(
                           {files.size(), kOpenFilesMax, limit.rlim_cur / kOpenFilesShare}));
@@ -223,55 +223,51 @@ void FileLoader::keep_recent_open() {
   for (auto f = kept; f != files.end(); ++f)
     (*f)->open.reset();
   for (auto f = files.begin(); f != kept; ++f)
-    (*f)->open = open_file(**f).value_or(nullptr);  // reading it reports a failure
+    (*f)->open = open_file(**f).value_or(nullptr);  // The reading will report a failure.
 }
 
 /// A file that lost stored text in a power failure would count as overwritten, and be stored again.
 /// Records, results and dead letters can reach the disk before any checkpoint, so the sync precedes
-/// the reading. One is enough, because a reading ends at the size that the look has seen.
+/// the reading. One is enough, because a reading ends at the size that the scan has seen.
 void FileLoader::sync_source(TrackedFile& file) {
   if (!notes_ || file.synced || file.version.size == 0) return;
   const auto open = open_file(file);
-  if (!open) return;  // reading it reports the failure
+  if (!open) return;  // The reading will report the failure.
   synced_devices_ ? (*open)->sync_file_system(*synced_devices_) : (*open)->sync();
   file.synced = true;
 }
 
-/// Whether the user has yet to be told about this topic of the file.
-bool FileLoader::is_first(const TrackedFile& file, std::string_view topic) {
-  if (memory_.told.size() >= kToldMax) memory_.told.clear();
-  return memory_.told
-      .insert(fmt::format("{} {} {}", file.version.id.inode, file.version.id.birth, topic))
+bool FileLoader::is_first_report(const TrackedFile& file, std::string_view kind) {
+  if (restart_state_.reported.size() >= kReportKeysMax) restart_state_.reported.clear();
+  return restart_state_.reported
+      .insert(fmt::format("{} {} {}", file.version.id.inode, file.version.id.birth, kind))
       .second;
 }
 
-void FileLoader::report_once(const TrackedFile& file, std::string_view topic,
+void FileLoader::report_once(const TrackedFile& file, std::string_view kind,
                              const Diagnostic& diagnostic) {
-  if (is_first(file, topic)) reporter_.report(diagnostic);
+  if (is_first_report(file, kind)) reporter_.report(diagnostic);
 }
 
-/// Reports what is wrong with one file or folder. The others are loaded, and the command fails at
-/// its end.
-Result<void> FileLoader::set_aside(const Error& why, const TrackedFile* file) {
-  memory_.failure = why.code;
-  if (!is_first(file != nullptr ? *file : TrackedFile(), why.message())) return {};
-  return tracker_.account().skip_file(
+Result<void> FileLoader::skip_file(const Error& why, const TrackedFile* file) {
+  restart_state_.failure = why.code;
+  if (!is_first_report(file != nullptr ? *file : TrackedFile(), why.message())) return {};
+  return tracker_.counters().skip_file(
       {Level::kWarning, why.summary(), why.hints},
       {"to load the other files before this is fixed, run the command without --strict"});
 }
 
-/// The one rule for --settle, --complete, -w and deliveries.
-SettleStatus FileLoader::judge(const TrackedFile& file, const OpenFile& open) {
+SettleStatus FileLoader::settle_status(const TrackedFile& file, const OpenFile& open) {
   const SettleStatus finish =
-      judge_finish(open, file.version, file.last_change, options_.settle_ms.value_or(0));
-  // Its sender may have deleted it, and only then closed it, since the look.
+      check_settle_status(open, file.version, file.last_change, options_.settle_ms.value_or(0));
+  // Its sender may have deleted it, and only then closed it, since the scan.
   if (finish.finished() && options_.follow && !file.gone())
     if (const auto now = version_of(file.path); !now || now->id != file.version.id)
       return {SettleStatus::State::kRecent, kWriterPollMs, finish.writers_unseen};
-  if (!finish.writers_unseen || (options_.deliveries && !options_.settle_given)) return finish;
+  if (!finish.writers_unseen || (options_.atomic_files && !options_.settle_given)) return finish;
   constexpr const char* kWhoCanSee = "only its owner and root can see that, on a local file system";
   if (options_.settle_given && options_.settle_ms > 0) {
-    if (is_first(TrackedFile(), "writers"))
+    if (is_first_report(TrackedFile(), "writers"))
       tracker_.advice().give(
           "writers",
           fmt::format(
@@ -279,7 +275,7 @@ SettleStatus FileLoader::judge(const TrackedFile& file, const OpenFile& open) {
               file.path),
           {kWhoCanSee});
   } else if (finish.finished() && file.last_change.until_idle(kRecentChangeMs) > 0 &&
-             is_first(file, "recent")) {
+             is_first_report(file, "recent")) {
     tracker_.advice().give("recent",
                            fmt::format("'{}' counts as finished, although it has changed in the "
                                        "last minute and may be open for writing",
@@ -289,7 +285,7 @@ SettleStatus FileLoader::judge(const TrackedFile& file, const OpenFile& open) {
   return finish;
 }
 
-void FileLoader::look_again(TrackedFile& file, std::int64_t in_ms) {
+void FileLoader::check_again(TrackedFile& file, std::int64_t in_ms) {
   if (!options_.follow) return;
   const std::int64_t now = steady_ms();
   file.due_ms = now + std::min(in_ms, TrackedFile::kNever - now);
@@ -305,31 +301,31 @@ void FileLoader::look_again(TrackedFile& file, std::int64_t in_ms) {
 void FileLoader::await_finish(TrackedFile& file, const SettleStatus& finish) {
   const std::int64_t poll_ms =
       std::max(kWriterPollMs, std::ssize(tracker_.files()) * kWriterPollMsPerFile);
-  look_again(file, finish.state == SettleStatus::State::kRecent ? finish.wait_ms : poll_ms);
+  check_again(file, finish.state == SettleStatus::State::kRecent ? finish.wait_ms : poll_ms);
 }
 
-/// Whether an error of a file lets the others go on.
-bool FileLoader::is_its_own(const Error& error) {
+bool FileLoader::is_file_error(const Error& error) {
   return (error.code == Errc::kInvalid || error.code == Errc::kTooLarge ||
           error.code == Errc::kIo) &&
          !producer_.failed();
 }
 
-/// Stores what the file has gained. Errc::kDeleted if it changed since the look.
+/// Fails with Errc::kDeleted if the file has changed since the scan.
 Result<FileLoader::Next> FileLoader::read_growing(TrackedFile& f) {
   if (reads_finished()) {
-    TRY_ASSIGN(const bool ready, is_deliverable(f));
-    if (!ready) return Next::kOn;
+    TRY_ASSIGN(const bool ready, is_ready_to_load(f));
+    if (!ready) return Next::kContinue;
   }
-  const bool had_no_record = f.stored.bytes == 0 || f.doubt == KeepReason::kHeaderOnly;
+  const bool had_no_record = f.stored.bytes == 0 || f.keep_reason == KeepReason::kHeaderOnly;
   has_record_ = false;
   const auto next = read(f);
   const bool moved = !next && next.error().code == Errc::kDeleted;
   // Text that is not stored may still be corrected.
   const bool ahead = numbers_ != nullptr && numbers_->is_ahead(f.source);
   if (!ahead && f.stored.bytes < f.head.bytes && !moved) f.head = f.stored;
-  if (!next && next.error().code == Errc::kCancelled && is_held(f) && !ahead) return Next::kOn;
-  if (next || !is_its_own(next.error())) return next;
+  if (!next && next.error().code == Errc::kCancelled && is_blocked(f) && !ahead)
+    return Next::kContinue;
+  if (next || !is_file_error(next.error())) return next;
   // The remedy may be another header or separator, so the next attempt reads the header again.
   if (options_.framing.mode == FramingOptions::Mode::kCsv && had_no_record && !has_record_ &&
       !ahead && options_.framing.on_bad != FramingOptions::OnBad::kSkip) {
@@ -340,55 +336,58 @@ Result<FileLoader::Next> FileLoader::read_growing(TrackedFile& f) {
   if (is_withdrawn(f)) {
     f.progress = Progress::kAbandoned;
     dirty_ = true;
-    TRY(tracker_.lose(next.error().summary() +
-                      "; no argument matches that file any more, so the rest of it is not loaded"));
-    return Next::kOn;
+    TRY(tracker_.report_lost_text(
+        next.error().summary() +
+        "; no argument matches that file any more, so the rest of it is not loaded"));
+    return Next::kContinue;
   }
   const bool alone = options_.names_one_file();
-  if (tracker_.account().strict() ||
+  if (tracker_.counters().strict() ||
       (options_.framing.on_bad != FramingOptions::OnBad::kSkip && (!options_.follow || alone)))
     return next;
   f.progress = Progress::kRefused;
-  TRY(set_aside(next.error(), &f));
-  return Next::kOn;
+  TRY(skip_file(next.error(), &f));
+  return Next::kContinue;
 }
 
-/// Whether a delivery may be read now. If not, sees to it that it is looked at again.
-Result<bool> FileLoader::is_deliverable(TrackedFile& f) {
-  // What its owner has deleted, or renamed so that no argument matches it, is withdrawn.
-  if (f.gone() || (f.scope != TrackedFile::Scope::kNamed && f.path != f.home &&
-                   !FileDisposal::applies_to(f) && !is_rotation_anywhere(f.path, f.home))) {
+/// Schedules another check of a file that is still being written.
+Result<bool> FileLoader::is_ready_to_load(TrackedFile& f) {
+  // The owner withdraws a file by deleting it, or by renaming it so that no argument matches it.
+  if (f.gone() || (f.scope != TrackedFile::Scope::kNamed && f.path != f.active_path &&
+                   !FileDisposal::applies_to(f) && !is_rotation_anywhere(f.path, f.active_path))) {
     if (!f.gone()) f.progress = Progress::kAbandoned;
-    const bool has_text = f.version.size > 0 && !f.done();
+    const bool has_text = f.version.size > 0 && !f.all_stored();
     if (has_text && f.gone())
-      TRY(tracker_.lose(
-          fmt::format("'{}' was deleted before it was stored, and is not loaded", f.home)));
+      TRY(tracker_.report_lost_text(
+          fmt::format("'{}' was deleted before it was stored, and is not loaded", f.active_path)));
     if (has_text && !f.gone())
-      reporter_.warning(fmt::format(
-          "'{}' was renamed to '{}' before it was stored, and is not loaded", f.home, f.path));
+      reporter_.warning(
+          fmt::format("'{}' was renamed to '{}' before it was stored, and is not loaded",
+                      f.active_path, f.path));
     f.open.reset();
     dirty_ = true;
     return false;
   }
-  if (const auto rejected = memory_.rejected.find(f.version.id);
-      rejected != memory_.rejected.end()) {
-    if (rejected->second.has_same_text(f.version)) {
-      f.refuse_delivery();
-      tracker_.sketch_refused(f);
+  if (const auto rolled_back = restart_state_.rolled_back.find(f.version.id);
+      rolled_back != restart_state_.rolled_back.end()) {
+    if (rolled_back->second.has_same_text(f.version)) {
+      f.refuse_atomic_file();
+      tracker_.remember_refused_lines(f);
       touch(f);
       // The next bad file would make the command read the earlier ones yet again.
       if (dirty_) TRY(checkpoint(Save::kNow));
-      if (memory_.stop && memory_.stop->first == f.version.id) return fail(memory_.stop->second);
+      if (restart_state_.stop && restart_state_.stop->first == f.version.id)
+        return fail(restart_state_.stop->second);
       return false;
     }
-    memory_.judge.doubted.erase(rejected->second);
-    memory_.rejected.erase(rejected);
+    restart_state_.validator.refused.erase(rolled_back->second);
+    restart_state_.rolled_back.erase(rolled_back);
   }
   TRY_ASSIGN(const auto open, open_file(f));
-  const SettleStatus finish = judge(f, *open);
-  if (finish.writers_unseen && !options_.settle_given && options_.deliveries) {
+  const SettleStatus finish = settle_status(f, *open);
+  if (finish.writers_unseen && !options_.settle_given && options_.atomic_files) {
     f.progress = Progress::kRefused;
-    TRY(set_aside(
+    TRY(skip_file(
         {.code = Errc::kUsage,
          .context = fmt::format(
              "'{}' is not loaded, because spool cannot see whether it is still being written",
@@ -402,10 +401,10 @@ Result<bool> FileLoader::is_deliverable(TrackedFile& f) {
                 (!finish.finished() && f.last_change.until_idle(kRecentChangeMs) > 0);
   if (finish.finished()) return true;
   const TextChecksum lead = f.lead;
-  tracker_.sample_unfinished(f, *open);
-  if (f.lead != lead) sync_source(f);  // its rotation is recognized by that text
+  tracker_.remember_unfinished_start(f, *open);
+  if (f.lead != lead) sync_source(f);  // Its rotation is recognized by that text.
   await_finish(f, finish);
-  dirty_ = true;  // when it was first seen
+  dirty_ = true;  // The checkpoint saves when the file was first seen.
   if (!options_.follow)
     report_once(
         f, "held",
@@ -415,29 +414,30 @@ Result<bool> FileLoader::is_deliverable(TrackedFile& f) {
   return false;
 }
 
-Result<std::vector<TrackedFile*>> FileLoader::look_at_all() {
+Result<std::vector<TrackedFile*>> FileLoader::scan_all() {
   const std::int64_t began = steady_ms();
-  if (notes_) notes_->take_doubts(tracker_.files());  // before their sources may be reused
+  // The late notes name files by their sources, which the scan may reuse.
+  if (notes_) notes_->apply_late_notes(tracker_.files());
   if (notes_) notes_->touch_all();
-  TRY_ASSIGN(std::vector<TrackedFile*> files, tracker_.look());
-  watch_.looked(began);
-  if (seen_) TRY(seen_->review(tracker_));
-  judge_.note_look(tracker_.files(), files);
+  TRY_ASSIGN(std::vector<TrackedFile*> files, tracker_.scan());
+  watch_.on_scan(began);
+  if (unloaded_) TRY(unloaded_->review(tracker_));
+  validator_.on_scan(tracker_.files(), files);
   for (const Error& error : tracker_.take_unreadable())
-    TRY(set_aside(error));
+    TRY(skip_file(error));
   if (disposal_) TRY(disposal_->prepare(files));
   if (options_.follow) keep_recent_open();
   rotating_ = false;
   for (TrackedFile& f : tracker_.files()) {
-    if (std::exchange(f.rewound, false) && ((f.gone() && !f.open) || !f.wanted()))
-      TRY(tracker_.lose(
+    if (std::exchange(f.rewound, false) && ((f.gone() && !f.open) || !f.in_scope()))
+      TRY(tracker_.report_lost_text(
           fmt::format("the target may lack records of '{}', which is {} and so is not stored again",
                       f.path, f.gone() ? "gone" : "not among the arguments")));
-    const bool idle = f.done() || f.progress == Progress::kAbandoned;
+    const bool idle = f.all_stored() || f.progress == Progress::kAbandoned;
     if (f.place == TrackedFile::Place::kRotated && f.open && idle && tracker_.is_closed(f, *f.open))
       f.open.reset();
     rotating_ = rotating_ || (f.rotated() && f.open);
-    if (skipped_ && !looked_) skipped_->insert(f.source);
+    if (to_skip_ && !scanned_) to_skip_->insert(f.source);
     if (numbers_ == nullptr) continue;
     numbers_->add(f.source);
     if (f.gone() && !f.open) numbers_->abandon(f.source);
@@ -446,53 +446,56 @@ Result<std::vector<TrackedFile*>> FileLoader::look_at_all() {
     if (numbers_ == nullptr) continue;
     numbers_->abandon(source);
     // A program's progress refers to the sources of the last checkpoint.
-    if (options_.deliveries && producer_.resume_file()->options.has_program) unsaved_start_ = true;
+    if (options_.atomic_files && producer_.resume_file()->options.has_program)
+      unsaved_start_ = true;
   }
-  looked_ = true;
+  scanned_ = true;
   return files;
 }
 
-/// The files that may need work, in the order to read them.
-Result<std::vector<TrackedFile*>> FileLoader::look(const Written& written) {
+Result<std::vector<TrackedFile*>> FileLoader::scan(const WrittenPaths& written) {
   if (written && !rotating_)
-    if (auto grown = tracker_.look_at(*written)) return std::move(*grown);
-  if (options_.follow && steady_ms() < watch_.rested_ms() && !taker_.pause(watch_.rested_ms(), -1))
+    if (auto grown = tracker_.scan_written(*written)) return std::move(*grown);
+  if (options_.follow && steady_ms() < watch_.earliest_scan_ms() &&
+      !sink_.pause(watch_.earliest_scan_ms(), -1))
     return std::vector<TrackedFile*>();
-  return look_at_all();
+  return scan_all();
 }
 
-/// Whether it is a rotation whose last record is held back, and is about to be looked at again.
+/// Returns whether the file is a rotation whose last record is held back, and is checked again
+/// soon.
 bool FileLoader::is_ending_rotation(const TrackedFile& f) const {
-  if (f.progress != Progress::kHeldBack || skipped_) return false;
+  if (f.progress != Progress::kHeldBack || to_skip_) return false;
   const bool joins = framer_.joins_lines() || options_.pipes_records;
   if (!f.rotated() && (!joins || tracker_.log_of(f) == f.path)) return false;
   return options_.follow ? f.due_ms <= steady_ms() + kRecordIdleMs
                          : last_pass_ == LastPass::kNeeded;
 }
 
-/// For the successor of such a rotation. The wait has a limit, since the rotation may keep growing.
+/// Returns whether the successor of such a rotation must still wait. The wait has a limit, since
+/// the rotation may keep growing.
 bool FileLoader::waits_for_rotation(TrackedFile& f, std::int64_t now_ms) {
   if (f.wait_ends_ms == 0) {
-    f.wait_ends_ms = steady_ms() + kRecordIdleMs + kLookRestMs;
+    f.wait_ends_ms = steady_ms() + kRecordIdleMs + kPassRestMs;
     if (options_.follow) timers_.emplace(f.wait_ends_ms, f.path);
   }
   return now_ms < f.wait_ends_ms;
 }
 
-/// Of the files that are about to be read. A delivery gets its own when its turn comes.
-Result<void> FileLoader::take_fingerprints(const std::vector<TrackedFile*>& files,
-                                           std::int64_t now_ms) {
+/// Fingerprints the files that are about to be read. An atomic file waits for its turn instead.
+Result<void> FileLoader::fingerprint_all(const std::vector<TrackedFile*>& files,
+                                         std::int64_t now_ms) {
   bytes_total_ = bytes_done_;
   const auto needs_sync = [&](const TrackedFile* f) { return has_text(*f, now_ms) && !f->synced; };
   synced_devices_.reset();
   if (std::ranges::count_if(files, needs_sync) >= kSyncTogetherFiles) synced_devices_.emplace();
   for (TrackedFile* f : files) {
     if (f->progress == Progress::kWaiting && f->due_ms <= now_ms)
-      if (const auto open = open_file(*f)) await_finish(*f, judge(*f, **open));
+      if (const auto open = open_file(*f)) await_finish(*f, settle_status(*f, **open));
     if (!has_text(*f, now_ms)) continue;
     touch(*f);
     bytes_total_ += f->version.size;
-    if (options_.deliveries) continue;
+    if (options_.atomic_files) continue;
     TRY_ASSIGN(const bool changed, fingerprint(*f));
     unsaved_start_ = plan_cut(*f) || changed || unsaved_start_;
   }
@@ -508,8 +511,8 @@ bool FileLoader::follows_unfinished_rotation(const TrackedFile& f,
 /// Gives each file that has text a turn, in the order of its log.
 Result<FileLoader::Next> FileLoader::read_files(const std::vector<TrackedFile*>& files,
                                                 std::int64_t now_ms) {
-  std::set<std::string_view> behind;  // the logs with a backlog
-  std::set<std::string_view> ending;  // the logs with a rotation whose last record is held back
+  std::set<std::string_view> behind;  // These logs have a backlog.
+  std::set<std::string_view> ending;  // These logs wait for the last record of a rotation.
   const TrackedFile* previous = nullptr;
   for (TrackedFile* f : files) {
     if (previous != nullptr && is_ending_rotation(*previous)) {
@@ -517,55 +520,55 @@ Result<FileLoader::Next> FileLoader::read_files(const std::vector<TrackedFile*>&
       rotating_ = true;
     }
     if (previous != nullptr && follows_unfinished_rotation(*f, *previous)) {
-      rotating_ = true;  // a look at only one of them would lose their order
+      rotating_ = true;  // A scan of only one of the two would lose their order.
       continue;
     }
     previous = f;
-    if (!has_text(*f, now_ms) || (skipped_ && !skipped_->contains(f->source)) ||
+    if (!has_text(*f, now_ms) || (to_skip_ && !to_skip_->contains(f->source)) ||
         behind.contains(tracker_.log_of(*f)))
       continue;
     if (ending.contains(tracker_.log_of(*f)) && waits_for_rotation(*f, now_ms)) continue;
-    if (options_.deliveries && skipped_) TRY(fingerprint(*f));
-    const auto next = options_.deliveries && !skipped_ ? deliver(*f) : read_growing(*f);
+    if (options_.atomic_files && to_skip_) TRY(fingerprint(*f));
+    const auto next = options_.atomic_files && !to_skip_ ? load_atomically(*f) : read_growing(*f);
     touch(*f);
     if (next == Next::kBacklog) {
       behind.insert(tracker_.log_of(*f));
     } else {
       f->wait_ends_ms = 0;
-      if (next != Next::kOn) return next;
+      if (next != Next::kContinue) return next;
     }
-    if (skipped_) skipped_->erase(f->source);
+    if (to_skip_) to_skip_->erase(f->source);
   }
-  return behind.empty() ? Next::kOn : Next::kBacklog;
+  return behind.empty() ? Next::kContinue : Next::kBacklog;
 }
 
-/// Errc::kDeleted if a file changed since the look.
-Result<FileLoader::Next> FileLoader::read_all(const Written& written) {
-  TRY_ASSIGN(std::vector<TrackedFile*> files, look(written));
-  TRY(hold_back_failed(files));
+/// Fails with Errc::kDeleted if a file has changed since the scan.
+Result<FileLoader::Next> FileLoader::run_pass(const WrittenPaths& written) {
+  TRY_ASSIGN(std::vector<TrackedFile*> files, scan(written));
+  TRY(remove_blocked_logs(files));
   if (last_pass_ == LastPass::kNeeded) last_pass_ = LastPass::kNotNeeded;
   const std::int64_t now_ms = steady_ms();
-  TRY(take_fingerprints(files, now_ms));
-  if (std::exchange(sampled_late_, false) && !skipped_ && ++late_looks_ <= kLateLooksMax)
-    return Next::kLookAgain;
-  late_looks_ = 0;
-  // A file leaves `seen_` only once a checkpoint has it.
-  if (!skipped_ && (std::exchange(unsaved_start_, false) || (seen_ && seen_->changed()))) {
+  TRY(fingerprint_all(files, now_ms));
+  if (std::exchange(fingerprinted_late_, false) && !to_skip_ && ++late_scans_ <= kLateScansMax)
+    return Next::kRescan;
+  late_scans_ = 0;
+  // A file leaves `unloaded_` only once a checkpoint has it.
+  if (!to_skip_ && (std::exchange(unsaved_start_, false) || (unloaded_ && unloaded_->changed()))) {
     TRY(checkpoint(Save::kNow));
-    if (seen_) TRY(seen_->save());
+    if (unloaded_) TRY(unloaded_->save());
   }
   TRY_ASSIGN(const Next next, read_files(files, now_ms));
-  if (next != Next::kOn && next != Next::kBacklog) return next;
-  if (memory_.stop) return fail(memory_.stop->second);
-  if (std::exchange(skipped_, std::nullopt)) return Next::kLookAgain;
-  if (next == Next::kOn && disposal_) TRY(dispose(files));
+  if (next != Next::kContinue && next != Next::kBacklog) return next;
+  if (restart_state_.stop) return fail(restart_state_.stop->second);
+  if (std::exchange(to_skip_, std::nullopt)) return Next::kRescan;
+  if (next == Next::kContinue && disposal_) TRY(dispose(files));
   return next;
 }
 
-/// If not, sees to it that it is looked at again.
+/// Returns whether the file's writer has finished, and otherwise schedules another check.
 Result<bool> FileLoader::is_finished(TrackedFile& f) {
   TRY_ASSIGN(const auto open, open_file(f));
-  const SettleStatus finish = judge(f, *open);
+  const SettleStatus finish = settle_status(f, *open);
   if (finish.finished()) return true;
   await_finish(f, finish);
   if (!options_.follow)
@@ -575,14 +578,15 @@ Result<bool> FileLoader::is_finished(TrackedFile& f) {
   return false;
 }
 
-/// For a file that is all stored. If it stays, says why, or sees to it that it is looked at again.
-Result<bool> FileLoader::may_leave(TrackedFile& f) {
-  auto review = judge_.review(f, std::bind_front(&TextSink::retention_risk, &taker_));
-  f.doubt = review.doubt;
+/// Returns whether --after may delete or move a file that is all stored. If the file stays, it
+/// reports why, or schedules another check.
+Result<bool> FileLoader::may_dispose(TrackedFile& f) {
+  auto review = validator_.review(f, std::bind_front(&TextSink::retention_risk, &sink_));
+  f.keep_reason = review.keep_reason;
   if (review.has_changed) touch(f);
   const auto stays = [&](const Diagnostic& why) -> Result<bool> {
     if (const auto kept = FileDisposal::keep(f); !kept && kept.error().code != Errc::kDeleted)
-      TRY(set_aside(kept.error(), &f));
+      TRY(skip_file(kept.error(), &f));
     if (!why.text.empty()) report_once(f, why.text, why);
     return false;
   };
@@ -591,14 +595,14 @@ Result<bool> FileLoader::may_leave(TrackedFile& f) {
         Level::kWarning, fmt::format("--after: '{}' stays, because {}", f.path, why), {hint}};
   };
   if (!FileDisposal::applies_to(f)) return stays({});
-  weigh_results(f, false);
-  if (f.lacks_data) {  // so far
+  update_lacks_data(f, false);
+  if (f.lacks_data) {  // Later text may still change that.
     TRY_ASSIGN(const bool finished, is_finished(f));
     if (!finished) return false;
-    weigh_results(f, true);
+    update_lacks_data(f, true);
   }
-  if (!judge_.missing_proof(f).empty())
-    return stays(judge_.explain_stay(f, std::move(review.remedies)));
+  if (!validator_.missing_proof(f).empty())
+    return stays(validator_.explain_stay(f, std::move(review.remedies)));
   if (tracker_.has_named_copy(f))
     return stays(because("its compressed or rotated copy would then be loaded as a new file",
                          "remove the copy"));
@@ -609,18 +613,17 @@ Result<bool> FileLoader::may_leave(TrackedFile& f) {
   return why.empty() ? true : stays(because(why, "leave it out with --exclude"));
 }
 
-/// --after
 Result<void> FileLoader::dispose(const std::vector<TrackedFile*>& files) {
-  for (const auto& [f, doubt] : judge_.review_backlog(files)) {
-    f->doubt = doubt;
+  for (const auto& [f, keep_reason] : validator_.review_backlog(files)) {
+    f->keep_reason = keep_reason;
     touch(*f);
     dirty_ = true;
   }
   std::vector<TrackedFile*> leaving;
   const std::int64_t now = steady_ms();
   for (TrackedFile* f : files) {
-    if (!f->done() || f->gone() || f->due_ms > now) continue;
-    TRY_ASSIGN(const bool leaves, may_leave(*f));
+    if (!f->all_stored() || f->gone() || f->due_ms > now) continue;
+    TRY_ASSIGN(const bool leaves, may_dispose(*f));
     if (leaves) leaving.push_back(f);
   }
   if (leaving.empty()) return {};
@@ -628,50 +631,51 @@ Result<void> FileLoader::dispose(const std::vector<TrackedFile*>& files) {
     f->progress = Progress::kLeaving;
   notes_->touch_all();
   TRY(checkpoint(Save::kNow));
-  notes_->take_doubts(tracker_.files());  // a program has only now finished with them
+  // A program has only now finished with these files, and may have added keep reasons.
+  notes_->apply_late_notes(tracker_.files());
   for (TrackedFile* f : leaving) {
-    if (!judge_.missing_proof(*f).empty()) {
-      TRY(may_leave(*f));
+    if (!validator_.missing_proof(*f).empty()) {
+      TRY(may_dispose(*f));
       continue;
     }
     const std::string path = f->path;
-    auto done = check_encoding(*f);
+    auto done = match_stored_encoding(*f);
     if (done) done = disposal_->dispose_of(*f, tracker_.decoding(*f));
     if (!done && done.error().code == Errc::kCancelled) return done;
     if (!done && done.error().code != Errc::kDeleted) {
-      TRY(set_aside(done.error(), f));
+      TRY(skip_file(done.error(), f));
       f->due_ms = TrackedFile::kNever;
     }
-    if (const KeepReason doubt = f->hardest_doubt();
-        done && f->gone() && doubt != KeepReason::kNone)
+    if (const KeepReason keep_reason = f->overall_keep_reason();
+        done && f->gone() && keep_reason != KeepReason::kNone)
       reporter_.warning(fmt::format("--after: moved '{}' to '{}', although {}", path,
-                                    options_.after.value_or(""), row_of(doubt).reason));
+                                    options_.after.value_or(""), row_of(keep_reason).reason));
   }
   TRY(disposal_->sync());
-  const auto has_left = [](const TrackedFile& f) {
+  const auto is_disposed = [](const TrackedFile& f) {
     return f.gone() && !f.open && f.progress == Progress::kLeaving;
   };
   for (const TrackedFile& f : tracker_.files())
-    if (has_left(f) && f.has_records) removed_.add(f.as_removed());
+    if (is_disposed(f) && f.has_records) removed_.add(f.as_removed());
   notes_->set_removed(removed_);
-  tracker_.forget(has_left);
+  tracker_.forget(is_disposed);
   notes_->touch_all();
   dirty_ = true;
   return {};
 }
 
-/// Until a file may have changed. False to stop.
-bool FileLoader::wait(Written& written) {
+/// Waits until a file may have changed or something is due. Returns false if the load must stop.
+bool FileLoader::wait(WrittenPaths& written) {
   const std::int64_t now = steady_ms();
-  std::int64_t until = watch_.due_ms();
+  std::int64_t until = watch_.latest_scan_ms();
   if (!timers_.empty()) until = std::min(until, timers_.begin()->first);
   if (dirty_ && notes_) until = std::min(until, now + checkpoint_wait_ms(true));
   if (job_pulse::is_watched()) job_pulse::set_refused_file(find_refused_file());
-  if (!dirty_) taker_.note_working();
-  if (!dirty_ || !notes_) taker_.note_caught_up();
-  const std::int64_t look_ms = pass_ms_ + std::min(kLookRestMs, policy_.interval_ms());
-  if (!taker_.pause(std::max({now + 1, look_ms, rested_ms_}), -1) ||
-      !taker_.pause(std::max<std::int64_t>(until, 1), watch_.fd()))
+  if (!dirty_) sink_.on_working();
+  if (!dirty_ || !notes_) sink_.on_caught_up();
+  const std::int64_t next_pass_ms = pass_began_ms_ + std::min(kPassRestMs, policy_.interval_ms());
+  if (!sink_.pause(std::max({now + 1, next_pass_ms, rest_until_ms_}), -1) ||
+      !sink_.pause(std::max<std::int64_t>(until, 1), watch_.fd()))
     return false;
   written = watch_.take_written();
   const auto later = timers_.upper_bound(steady_ms());
@@ -682,29 +686,30 @@ bool FileLoader::wait(Written& written) {
 }
 
 Result<void> FileLoader::load() {
-  for (Written written;;) {
-    pass_ms_ = steady_ms();
-    const auto next = read_all(std::exchange(written, std::nullopt));
-    if (!next && (next.error().code != Errc::kDeleted || producer_.failed() || in_delivery()))
+  for (WrittenPaths written;;) {
+    pass_began_ms_ = steady_ms();
+    const auto next = run_pass(std::exchange(written, std::nullopt));
+    if (!next && (next.error().code != Errc::kDeleted || producer_.failed() || in_atomic_load()))
       return fail(next.error());
     if (next == Next::kStop) return {};
-    TRY(checkpoint_if_due(next == Next::kOn && options_.follow));
-    if (next != Next::kOn) {
-      if (!taker_.pause(steady_ms() + 1, -1)) return {};
+    TRY(checkpoint_if_due(next == Next::kContinue && options_.follow));
+    if (next != Next::kContinue) {
+      if (!sink_.pause(steady_ms() + 1, -1)) return {};
     } else if (options_.follow) {
-      memory_.judge.counted_run = false;  // all waiting files are loaded, as at the end of a run
+      restart_state_.validator.run_is_counted =
+          false;  // All waiting files are loaded, as at the end of a run.
       if (!wait(written)) return {};
     } else if (std::exchange(last_pass_, LastPass::kBegun) != LastPass::kNeeded ||
-               !taker_.pause(steady_ms() + kRecordIdleMs, -1)) {
-      if (!memory_.failure) return {};
-      return fail(*memory_.failure, options_.after
-                                        ? "not every file could be loaded and disposed of"
-                                        : "not every file could be loaded");
+               !sink_.pause(steady_ms() + kRecordIdleMs, -1)) {
+      if (!restart_state_.failure) return {};
+      return fail(*restart_state_.failure, options_.after
+                                               ? "not every file could be loaded and disposed of"
+                                               : "not every file could be loaded");
     }
   }
 }
 
-Result<void> FileLoader::check_settings(const OptionSignature& settings) {
+Result<void> FileLoader::check_signature(const OptionSignature& signature) {
   for (const TrackedFile& f : tracker_.files()) {
     numbers_->add(f.source);
     if (f.stored.bytes > 0 && !notes_->has_same_framing())
@@ -712,13 +717,13 @@ Result<void> FileLoader::check_settings(const OptionSignature& settings) {
           Errc::kConflict,
           fmt::format(
               "'{}' belongs to a job with other framing options: {}", *options_.resume,
-              notes_->changes(settings.framing, "check -D, -0, -w, -J, -F, --input and --pipe")),
+              notes_->changes(signature.framing, "check -D, -0, -w, -J, -F, --input and --pipe")),
           {"use the same options, or another --resume file to load everything again"});
     if (numbers_->is_ahead(f.source) && !notes_->has_same_records())
       return fail(
           Errc::kConflict,
           fmt::format("the job with '{}' was interrupted, and had other options: {}", f.path,
-                      notes_->changes(settings.records,
+                      notes_->changes(signature.records,
                                       "check parsing, filters, keys, partitions and dead letters")),
           {"finish it with the same options"});
   }
@@ -726,28 +731,29 @@ Result<void> FileLoader::check_settings(const OptionSignature& settings) {
   if (std::ranges::any_of(tracker_.files(), begun) && !notes_->has_same_contents())
     reporter_.event(
         fmt::format("the last run with '{}' had other options: {}", *options_.resume,
-                    notes_->changes(settings.contents,
+                    notes_->changes(signature.contents,
                                     "check columns, keys, schemas, timestamps and headers")),
         {"the new ones apply only to new records"});
   return {};
 }
 
-Result<void> FileLoader::run(const OptionSignature& settings, RecordNumbers* numbers) {
+Result<void> FileLoader::run(const OptionSignature& signature, RecordNumbers* numbers) {
   numbers_ = numbers;
   if (numbers_ == nullptr) return load();
-  notes_.emplace(producer_.resume_file()->input().notes, settings, tracker_.times());
-  TRY(check_settings(settings));
+  notes_.emplace(producer_.resume_file()->input().notes, signature, tracker_.times());
+  TRY(check_signature(signature));
   notes_->set_removed(removed_);
-  if (options_.reads_times) keep_job_zone(taker_.log_times().zone, *options_.resume, reporter_);
-  tracker_.evidence().earlier_encodings = notes_->earlier_encodings();
-  // Marks the run as unfinished before its first record.
+  if (options_.reads_times) keep_job_zone(sink_.log_times().zone, *options_.resume, reporter_);
+  tracker_.inspector().earlier_encodings = notes_->earlier_encodings();
+  // The first checkpoint saves that the run is unfinished, before its first record.
   unsaved_start_ = true;
   auto loaded = load();
   // This waits for the results, so that the last checkpoint has their times.
-  if (options_.times_results && !producer_.failed() && !in_delivery()) (void)checkpoint(Save::kNow);
+  if (options_.times_results && !producer_.failed() && !in_atomic_load())
+    (void)checkpoint(Save::kNow);
   notes_->touch_all();
-  if (!producer_.failed() && !in_delivery())
-    (void)checkpoint(Save::kLast);  // finish() has its error
+  if (!producer_.failed() && !in_atomic_load())
+    (void)checkpoint(Save::kLast);  // The producer's finish() returns any error.
   return producer_.failed() ? Result<void>() : loaded;
 }
 

@@ -1,17 +1,21 @@
 #pragma once
-/// The input of produce with --resume or -f: reads what the tracked files have gained, saves
-/// checkpoints, and disposes of finished files.
+/// Reads the input files of `spool produce` with --resume or -f, where files may grow, rotate or
+/// arrive later. LoadAttempt runs it. It gives their new text to a TextSink, which makes records,
+/// and with --resume it saves each file's position in the producer's checkpoints.
 ///
-/// With FileOptions::deliveries the producer holds its records, and a checkpoint is saved only
-/// between two files. If one fails or changes while it is read, the held records are dropped and
-/// the command starts over from its last checkpoint, as after a kill, and leaves out a bad file.
-/// From then on small files are deferred, so that further bad ones need no restart.
-/// The command also starts over when a program fails on a log, and then holds that log back.
+/// It works in passes. Each pass:
+///   1. scans for files with the FileTracker, which recognizes renames and rotations;
+///   2. fingerprints new files, and with --resume saves that before it sends their records;
+///   3. reads each file from its saved position up to the size that the scan saw;
+///   4. with --after, deletes or moves the files that are finished and known to be stored.
+/// With -f it then waits for a change and begins another pass. A file that is truncated or replaced
+/// during a pass gives Errc::kDeleted internally, which only causes a new scan.
 ///
-///   Delivery:  kNone -> kReading -> kNone, after its commit
-///                                -> kAbandoned -> kNone, if it is rolled back; else the attempt
-///                                ends
-///   LastPass:  kNotNeeded <-> kNeeded -> kBegun
+/// An atomic file (--resume --transaction) is stored whole or not at all, so it is read only once
+/// its writer has finished, and checkpoints fall only between files. If it is bad or changes while
+/// it is read, its transaction is dropped and the command restarts, within the process, from the
+/// last checkpoint. It then leaves out the bad file, and keeps the records of each small file in
+/// memory until that file is accepted, so that further bad files need no restart.
 
 #include <map>
 #include <memory>
@@ -31,209 +35,264 @@
 
 namespace spool {
 
-/// With --record-start, a record is complete after so long without another line.
+/// With --record-start, a record is complete after this long without another line.
 inline constexpr std::int64_t kRecordIdleMs = 1000;
 
+/// Serves one attempt of the command, on one thread: call open(), and then run() once.
 class FileLoader {
  public:
-  /// A file on which the program has failed.
-  struct Failed {
-    std::string home;
-    FileVersion version;
-    bool is_held = false;  ///< false once it has changed and is tried again
-    int failures = 0;
-    std::int64_t retry_ms = 0;  ///< by the steady clock
+  /// A file on which the user's program has failed. While it is blocked, neither its rest nor any
+  /// later file of its log is loaded. Deleting it, or renaming it so that no argument matches it,
+  /// releases the log. With -f it is also tried again once it has changed and `retry_ms` has come.
+  struct FailedFile {
+    std::string active_path;
+    FileVersion version;  ///< This is the version on which the program failed.
+    bool is_blocked = false;
+    int failures = 0;           ///< Each one doubles the wait, from a second up to a minute.
+    std::int64_t retry_ms = 0;  ///< This is a time on the steady clock.
   };
-  /// What outlasts a restart of the command.
+  /// The state that survives when the command restarts within the process. It is not saved.
   struct RestartState {
-    /// The open files by TrackedFile::source, in case they were deleted.
+    /// The open files by TrackedFile::source, which stay readable even if they were deleted.
     std::map<std::int32_t, std::shared_ptr<OpenFile>> handles;
-    std::map<FileId, FileVersion> rejected;  ///< deliveries
-    std::map<std::int32_t, Failed> failed;   ///< by TrackedFile::source
-    /// With --strict: the bad delivery at which to stop, once those before it are stored.
+    /// The bad atomic files. They are not read again until they change.
+    std::map<FileId, FileVersion> rolled_back;
+    std::map<std::int32_t, FailedFile> failed;  ///< The key is TrackedFile::source.
+    /// With --strict, the load fails at this bad atomic file once the files before it are stored.
     std::optional<std::pair<FileId, Error>> stop;
-    std::set<std::string> told;
-    FileValidator::RestartState judge;
-    std::optional<Errc> failure;  ///< of a file or folder that did not stop the others
+    std::set<std::string> reported;  ///< It has a key for each file and kind of message so far.
+    FileValidator::RestartState validator;
+    std::optional<Errc> failure;  ///< This is the last error that was passed to skip_file().
   };
-  /// Borrows all of it.
+  /// Everything that these refer to must outlive the loader.
   struct Parts {
     const FileOptions& options;
     FileText::Decoding decoding;
     Framer& framer;
-    TextSink& taker;
+    TextSink& sink;
     Downstream& producer;
-    RecordCounters& account;
-    RestartState& memory;
+    RecordCounters& counters;
+    RestartState& restart_state;
     Reporter reporter;
   };
-  /// Fails if a named file cannot be read.
+  /// Restores the tracked files from the producer's resume file, if it has one. Fails if a named
+  /// file cannot be read, and with Errc::kConflict if the resume file is not understood.
   [[nodiscard]] static Result<std::unique_ptr<FileLoader>> open(const Parts& parts);
 
-  /// `numbers` is null without --resume.
-  [[nodiscard]] Result<void> run(const OptionSignature& settings, RecordNumbers* numbers);
-  /// The source of the delivery that run() has given up, so that the command must start over.
-  [[nodiscard]] std::optional<std::int32_t> dropped_delivery() const { return dropped_; }
-  /// The program has failed on this file. After a restart, its log is held back from there on.
-  /// False if the user has been told of that error already.
-  [[nodiscard]] bool note_failure(std::int32_t source, const Error& why);
-  /// For whatever parses the header of a delivery; null if the files are no deliveries.
+  /// Loads the files until all are read (without -f) or the sink says to stop, and saves a last
+  /// checkpoint. `numbers` is null without --resume. Fails with Errc::kConflict if the options have
+  /// changed in a way that `signature` forbids. Without -f, it fails at the end if it has skipped a
+  /// file. The caller must get an error of the producer from the producer's finish().
+  [[nodiscard]] Result<void> run(const OptionSignature& signature, RecordNumbers* numbers);
+  /// Returns the TrackedFile::source of the atomic file whose transaction run() has dropped, if
+  /// any. The caller must then restart the command.
+  [[nodiscard]] std::optional<std::int32_t> dropped_source() const { return dropped_; }
+  /// Makes that file a FailedFile, for the attempt after the restart. Returns false if this error
+  /// was already reported for it.
+  [[nodiscard]] bool on_program_failure(std::int32_t source, const Error& why);
+  /// Returns the check that the parser of an atomic file's header feeds, or null in other modes.
   [[nodiscard]] HeaderCheck* header_check() {
-    return options_.deliveries ? &judge_.header_check() : nullptr;
+    return options_.atomic_files ? &validator_.header_check() : nullptr;
   }
-  /// Before a restart.
+  /// Copies the open files into the RestartState. Call it before a restart.
   void remember_handles();
 
  private:
-  /// One pass over the new text of a file.
+  /// One reading of the new text of a file.
   struct Reading {
     TrackedFile& file;
     const OpenFile& open;
     FileText text;
-    TextChecksum used;   ///< all that the framer has consumed
-    std::string recent;  ///< the end of that
+    TextChecksum consumed;  ///< It covers all the text that the sink has used, from the start.
+    std::string recent;     ///< These are the last bytes of that text.
     std::int64_t guard_at = 0;
-    TextChecksum
-        guard;  ///< of the bytes read last, which change if the file is truncated and refilled
-    bool doubted_encoding = false;
+    /// It covers the bytes read last, which begin at `guard_at`. They are read again after each
+    /// read, because they change if the file is truncated and refilled.
+    TextChecksum guard;
+    bool found_encoding_problem = false;
   };
+  /// What the pass does after a file.
   enum class Next : std::uint8_t {
-    kOn,
-    kBacklog,  ///< a file has more, after the others have had their turn
-    kLookAgain,
+    kContinue,
+    kBacklog,  ///< The file has more text, which waits until the other logs have had their turn.
+    kRescan,
     kStop,
   };
-  /// No checkpoint may be saved unless it is kNone.
+  /// kReading returns to kNone when the file is accepted. Otherwise it becomes kAbandoned, which
+  /// returns to kNone only if the file can be rolled back alone. Checkpoints require kNone.
   enum class AtomicLoadState : std::uint8_t { kNone, kReading, kAbandoned };
-  /// Without -f, a record that will be complete in a moment gets one more pass.
+  /// Without -f, an unfinished record that may be complete in a moment gets one more pass, after
+  /// kRecordIdleMs.
   enum class LastPass : std::uint8_t { kNotNeeded, kNeeded, kBegun };
   using Progress = TrackedFile::Progress;
-  using Written = std::optional<std::set<std::string>>;  ///< as FileWatch::take_written()
+  /// The files that were written to since the last pass, or nullopt if all must be scanned.
+  using WrittenPaths = std::optional<std::set<std::string>>;
 
   FileLoader(const Parts& parts, FileCheckpoint::Saved saved);
-  [[nodiscard]] bool in_delivery() const { return delivery_ != AtomicLoadState::kNone; }
+  [[nodiscard]] bool in_atomic_load() const { return atomic_load_ != AtomicLoadState::kNone; }
+  /// Gives the file a FieldEvidence, by which --after notices a mistyped --where or --jq.
   void begin_evidence(TrackedFile& file);
-  void weigh_results(TrackedFile& file, bool waits);
+  /// Sets TrackedFile::lacks_data from that evidence. `waits` allows waiting for the program.
+  void update_lacks_data(TrackedFile& file, bool waits);
+  /// Saves the files' positions. Does nothing without --resume, or while --skip-existing skips.
   [[nodiscard]] Result<void> checkpoint(Producer::Save save);
   [[nodiscard]] std::int64_t checkpoint_wait_ms(bool caught_up);
   [[nodiscard]] Result<void> checkpoint_if_due(bool caught_up = false);
+  /// Makes the next checkpoint rewrite the file's line.
   void touch(const TrackedFile& file);
-  [[nodiscard]] bool is_first(const TrackedFile& file, std::string_view topic);
-  void report_once(const TrackedFile& file, std::string_view topic, const Diagnostic& diagnostic);
-  [[nodiscard]] Result<void> set_aside(const Error& why, const TrackedFile* file = nullptr);
+  /// Returns true only the first time that it is asked about this kind of message for the file.
+  [[nodiscard]] bool is_first_report(const TrackedFile& file, std::string_view kind);
+  void report_once(const TrackedFile& file, std::string_view kind, const Diagnostic& diagnostic);
+  /// Warns of an error in one file or folder, so that the others can be loaded. Fails with
+  /// --strict.
+  [[nodiscard]] Result<void> skip_file(const Error& why, const TrackedFile* file = nullptr);
   [[nodiscard]] Result<std::shared_ptr<OpenFile>> open_file(TrackedFile& file);
+  /// Keeps the most recently modified files open, so that -f can finish them wherever they are
+  /// moved, and after they are deleted.
   void keep_recent_open();
+  /// Flushes the input file to disk before it is read. Only --resume needs that.
   void sync_source(TrackedFile& file);
-  [[nodiscard]] SettleStatus judge(const TrackedFile& file, const OpenFile& open);
-  void look_again(TrackedFile& file, std::int64_t in_ms);
+  /// Returns whether the file's writer has finished, and advises the user if that is a guess.
+  [[nodiscard]] SettleStatus settle_status(const TrackedFile& file, const OpenFile& open);
+  /// With -f, makes the file due again after `in_ms`, even if it does not change.
+  void check_again(TrackedFile& file, std::int64_t in_ms);
+  /// Calls check_again() with the time after which the file may be finished.
   void await_finish(TrackedFile& file, const SettleStatus& finish);
 
-  // In file_refusals.cc.
+  // file_refusals.cc handles the files that stay unloaded.
+  /// Returns whether the file was renamed so that no argument matches it, and not by a rotation.
   [[nodiscard]] static bool is_withdrawn(const TrackedFile& file);
-  [[nodiscard]] bool is_held(const TrackedFile& file) const;
+  [[nodiscard]] bool is_blocked(const TrackedFile& file) const;
+  /// Returns the path of a file that stays unloaded until the user corrects or removes it.
   [[nodiscard]] std::optional<std::string> find_refused_file();
-  [[nodiscard]] Result<void> review_failure(TrackedFile& file);
-  [[nodiscard]] Result<void> hold_back_failed(std::vector<TrackedFile*>& files);
+  [[nodiscard]] Result<void> release_if_due(TrackedFile& file);
+  [[nodiscard]] Result<void> remove_blocked_logs(std::vector<TrackedFile*>& files);
+  /// Returns the error for a file that spool cannot decompress, or nullopt if --pipe gets it whole.
   [[nodiscard]] std::optional<Error> archive_refusal(const TrackedFile& file,
-                                                     std::string_view packing) const;
+                                                     std::string_view format) const;
 
+  // file_reading.cc reads one file. Its tail is the text after its last complete record.
   [[nodiscard]] Result<TextSink::Purpose> purpose_of(const TrackedFile& file, const OpenFile& open);
+  /// Computes the checksums by which a file with no stored text is recognized later. Returns true
+  /// if they must be saved.
   [[nodiscard]] Result<bool> fingerprint(TrackedFile& file);
+  /// Decides in advance that the end of a file ends its last record, so that one checkpoint serves
+  /// all such files. Returns true if that must be saved.
   [[nodiscard]] bool plan_cut(TrackedFile& file);
-  void advance(Reading& r, const TextSink::ParseProgress& taken);
-  [[nodiscard]] Result<bool> take(Reading& r, std::size_t bytes, bool eof);
+  /// Removes the parsed text from the buffer, and moves the file's position to its last boundary.
+  void advance(Reading& r, const TextSink::ParseProgress& parsed);
+  /// Gives the sink the first `bytes` of the buffer. Returns false if the load must stop.
+  [[nodiscard]] Result<bool> parse_buffer(Reading& r, std::size_t bytes, bool eof);
   [[nodiscard]] Result<void> read_more(Reading& r, std::size_t& got);
-  [[nodiscard]] Result<Next> await_packed_rest(Reading& r, const Error& truncated);
+  /// Handles a compressed file that is cut off, which is an error only if no more of it can come.
+  [[nodiscard]] Result<Next> await_compressed_rest(Reading& r, const Error& truncated);
+  /// Decides about the tail by the rules of text_ending.h, with the help of the next two.
   [[nodiscard]] Result<Next> finish_text(Reading& r);
   [[nodiscard]] Result<Next> load_tail(Reading& r, const TextEnding& end, TextState state,
                                        const std::optional<SettleStatus>& finish);
   [[nodiscard]] Result<Next> update_progress(Reading& r, TextState state,
-                                             const std::optional<SettleStatus>& finish, bool joins);
+                                             const std::optional<SettleStatus>& finish,
+                                             bool ends_by_pause);
   [[nodiscard]] bool has_tail(const Reading& r) const {
     return !buffer_.empty() || !framer_.at_record() || r.text.holds_back();
   }
   void report_held_back(Reading& r);
-  void hold_back(Reading& r, const std::optional<SettleStatus>& finish, bool joins);
-  /// Whether the file that is being read was finished before that began.
+  /// Leaves the tail for a later pass or run. `ends_by_pause` says that kRecordIdleMs without
+  /// another line will complete a record in it.
+  void hold_back(Reading& r, const std::optional<SettleStatus>& finish, bool ends_by_pause);
+  /// Returns whether a file is read only after its writer has finished.
   [[nodiscard]] bool reads_finished() const {
-    return in_delivery() || (options_.piped && options_.settle_ms && !skipped_);
+    return in_atomic_load() || (options_.piped && options_.settle_ms && !to_skip_);
   }
-  [[nodiscard]] Result<void> check_encoding(TrackedFile& f);
+  /// Fails with Errc::kConflict if a new --encoding would change the stored part of an unfinished
+  /// file.
+  [[nodiscard]] Result<void> match_stored_encoding(TrackedFile& f);
   [[nodiscard]] Result<Next> read_text(TrackedFile& file);
+  /// Calls read_text(), and with --pipe ends the run of the command.
   [[nodiscard]] Result<Next> read(TrackedFile& file);
-  [[nodiscard]] bool is_its_own(const Error& error);
+  /// Returns whether the error concerns only the file that is being read, and not the target.
+  [[nodiscard]] bool is_file_error(const Error& error);
+  /// Stores the new text of a file that is not atomic.
   [[nodiscard]] Result<Next> read_growing(TrackedFile& file);
-  [[nodiscard]] Result<bool> is_deliverable(TrackedFile& file);
+  /// Returns whether a file that must be finished first can be read now.
+  [[nodiscard]] Result<bool> is_ready_to_load(TrackedFile& file);
 
-  // In atomic_load.cc.
+  // atomic_load.cc applies the verdicts of the FileValidator, and loads atomic files.
   [[nodiscard]] Result<void> apply(TrackedFile& file, const FileValidator::Verdict& verdict);
-  [[nodiscard]] Result<void> doubt_encoding(Reading& r);
-  [[nodiscard]] Result<Next> commit_delivery(TrackedFile& file);
+  [[nodiscard]] Result<void> validate_encoding(Reading& r);
+  [[nodiscard]] Result<Next> commit_atomic_file(TrackedFile& file);
   void refuse(const TrackedFile& file, const Error& why);
   void uncount_repeated(const RecordCounters::Totals& counts);
-  [[nodiscard]] Result<Next> deliver(TrackedFile& file);
+  [[nodiscard]] Result<Next> load_atomically(TrackedFile& file);
 
-  [[nodiscard]] Result<std::vector<TrackedFile*>> look_at_all();
-  [[nodiscard]] Result<std::vector<TrackedFile*>> look(const Written& written);
+  // The rest make up a pass. load() repeats run_pass(), and with -f calls wait() in between.
+  [[nodiscard]] Result<std::vector<TrackedFile*>> scan_all();
+  /// Returns the files that may need work, in the order to read them.
+  [[nodiscard]] Result<std::vector<TrackedFile*>> scan(const WrittenPaths& written);
+  // These two, and follows_unfinished_rotation(), keep a log's records in order across a rotation.
   [[nodiscard]] bool is_ending_rotation(const TrackedFile& file) const;
   [[nodiscard]] bool waits_for_rotation(TrackedFile& file, std::int64_t now_ms);
-  [[nodiscard]] Result<void> take_fingerprints(const std::vector<TrackedFile*>& files,
-                                               std::int64_t now_ms);
+  [[nodiscard]] Result<void> fingerprint_all(const std::vector<TrackedFile*>& files,
+                                             std::int64_t now_ms);
   [[nodiscard]] bool follows_unfinished_rotation(const TrackedFile& file,
                                                  const TrackedFile& previous) const;
   [[nodiscard]] Result<Next> read_files(const std::vector<TrackedFile*>& files,
                                         std::int64_t now_ms);
-  [[nodiscard]] Result<Next> read_all(const Written& written);
+  [[nodiscard]] Result<Next> run_pass(const WrittenPaths& written);
+  // These three carry out --after.
   [[nodiscard]] Result<bool> is_finished(TrackedFile& file);
-  [[nodiscard]] Result<bool> may_leave(TrackedFile& file);
+  [[nodiscard]] Result<bool> may_dispose(TrackedFile& file);
   [[nodiscard]] Result<void> dispose(const std::vector<TrackedFile*>& files);
-  [[nodiscard]] bool wait(Written& written);
+  [[nodiscard]] bool wait(WrittenPaths& written);
   [[nodiscard]] Result<void> load();
-  [[nodiscard]] Result<void> check_settings(const OptionSignature& settings);
+  [[nodiscard]] Result<void> check_signature(const OptionSignature& signature);
 
   const FileOptions& options_;
-  const bool whole_;
-  const bool unpacks_;
+  const bool whole_;  ///< Each file is one record (-w).
+  const bool decompresses_;
   Framer& framer_;
-  TextSink& taker_;
+  TextSink& sink_;
   Downstream& producer_;
-  RestartState& memory_;
+  RestartState& restart_state_;
   const Reporter reporter_;
-  /// For --skip-existing, until the first checkpoint: the sources whose text is yet to be skipped.
-  std::optional<std::set<std::int32_t>> skipped_;
+  /// The sources whose existing text is yet to be skipped. It is set only while a job's first run
+  /// carries out --skip-existing.
+  std::optional<std::set<std::int32_t>> to_skip_;
   TextIndex text_index_;
   FileTracker tracker_;
   FileWatch watch_;
-  std::optional<FileDisposal> disposal_;
+  std::optional<FileDisposal> disposal_;  ///< It is set with --after.
   RemovedFiles removed_;
-  // With --resume.
+  // The next three are set only with --resume.
   RecordNumbers* numbers_ = nullptr;
   std::optional<FileCheckpoint> notes_;
-  std::optional<UnloadedFiles> seen_;
+  std::optional<UnloadedFiles> unloaded_;
   CommitPolicy policy_ = CommitPolicy::for_checkpoints(options_.follow, options_.commit_linger_ms);
 
-  FileValidator judge_;
-  AtomicLoadState delivery_ = AtomicLoadState::kNone;
-  RecordCounters::Totals committed_counts_;  ///< at the last checkpoint
+  FileValidator validator_;
+  AtomicLoadState atomic_load_ = AtomicLoadState::kNone;
+  RecordCounters::Totals committed_counts_;  ///< These were the counts at the last checkpoint.
 
-  Buffer buffer_;
-  /// In a pass over many files: the file systems that were synced since its look.
+  Buffer buffer_;  ///< It holds the text that was read and is not parsed yet.
+  /// The file systems that this pass has synced. It is set only if many files need a sync.
   std::optional<std::set<std::uint64_t>> synced_devices_;
-  /// With -f: the files for which something is due without any change to them, by that time.
+  /// The paths that -f must check again even without a change, by the time when they are due.
   std::multimap<std::int64_t, std::string> timers_;
   LastPass last_pass_ = LastPass::kNotNeeded;
-  bool has_record_ = false;  ///< the present reading of a table has found one
-  bool looked_ = false;
-  bool rotating_ = false;  ///< a rotated file is still open
-  /// A file has changed between the look and its first fingerprint, perhaps by copytruncate.
-  bool sampled_late_ = false;
-  int late_looks_ = 0;  ///< consecutive looks for that reason
-  bool dirty_ = false;
-  bool unsaved_start_ = false;  ///< a checkpoint must precede the next record
+  bool has_record_ = false;  ///< The present reading has found a record, and not only a header.
+  bool scanned_ = false;
+  bool rotating_ = false;  ///< A rotated file is unfinished, so each pass must scan all files.
+  /// A file has changed between the scan and its first fingerprint, perhaps by copytruncate.
+  bool fingerprinted_late_ = false;
+  int late_scans_ = 0;          ///< It counts the consecutive scans for that reason.
+  bool dirty_ = false;          ///< Something has changed since the last checkpoint.
+  bool unsaved_start_ = false;  ///< A checkpoint must precede the next record.
   std::optional<std::int32_t> dropped_;
+  // The next three are times on the steady clock.
   std::int64_t checkpointed_ms_ = 0;
-  std::int64_t pass_ms_ = 0;    ///< when the present pass began
-  std::int64_t rested_ms_ = 0;  ///< for FileOptions::rest_ms
+  std::int64_t pass_began_ms_ = 0;
+  std::int64_t rest_until_ms_ = 0;  ///< No pass begins before this; see FileOptions::rest_ms.
+  // These two are for the progress display.
   std::int64_t bytes_done_ = 0;
   std::int64_t bytes_total_ = 0;
 };

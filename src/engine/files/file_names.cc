@@ -21,7 +21,7 @@ std::string take_path_part(std::string_view& path) {
   return part;
 }
 
-/// `folder` is empty or ends in a slash.
+/// Adds the matches of `glob` below `folder`, which is empty or ends in a slash.
 void walk_glob(const std::string& folder, std::string_view glob, GlobMatches& out) {
   std::string_view rest = glob;
   const std::string part = take_path_part(rest);
@@ -66,8 +66,8 @@ void walk_glob(const std::string& folder, std::string_view glob, GlobMatches& ou
   }
 }
 
-/// Whether `glob` matches `path` or one of its folders. Both begin at the same depth. The last part
-/// that names something must lie in the last `below` bytes of `path`.
+/// Returns whether `glob` matches `path` or one of its folders. Both begin at the same depth. The
+/// last part that names something must lie in the last `below` bytes of `path`.
 bool matches_below(std::string_view glob, std::string_view path, std::size_t below) {
   const bool folders_only = glob.ends_with('/');
   bool anchored = path.size() <= below;
@@ -172,8 +172,8 @@ bool is_excluded(const std::vector<std::string>& globs, const std::string& name)
                      absolute_name(name.starts_with('/') ? folder_name(name) + "../" : "./"));
 }
 
-const std::string* find_doubtful_exclusion(const std::vector<std::string>& globs,
-                                           const std::vector<std::string>& arguments) {
+const std::string* find_ambiguous_exclusion(const std::vector<std::string>& globs,
+                                            const std::vector<std::string>& arguments) {
   std::vector<const std::string*> names;
   std::string common;
   for (const std::string& name : arguments) {
@@ -190,7 +190,7 @@ const std::string* find_doubtful_exclusion(const std::vector<std::string>& globs
   return nullptr;
 }
 
-std::string_view unpacked_name(std::string_view path) {
+std::string_view uncompressed_name(std::string_view path) {
   for (const std::string_view suffix : {".gz", ".zst"})
     if (path.ends_with(suffix)) return path.substr(0, path.size() - suffix.size());
   return path;
@@ -198,7 +198,7 @@ std::string_view unpacked_name(std::string_view path) {
 
 std::vector<std::string> rotation_bases(std::string_view path) {
   std::vector<std::string> out;
-  const std::string_view plain = unpacked_name(path);
+  const std::string_view plain = uncompressed_name(path);
   if (plain != path) out.emplace_back(plain);
   constexpr std::size_t kDateDigits = 8;
   const std::size_t suffix = plain.find_last_not_of("0123456789.-_:T") + 1;
@@ -218,27 +218,27 @@ bool is_rotation_of(std::string_view path, std::string_view base) {
 
 bool is_rotation_with_extension(std::string_view path, std::string_view base) {
   const std::size_t dot = base.rfind('.');
-  path = unpacked_name(path);
+  path = uncompressed_name(path);
   return dot != std::string_view::npos && dot > base.rfind('/') + 1 &&
          path.ends_with(base.substr(dot)) &&
          is_rotation_of(path.substr(0, path.size() - (base.size() - dot)), base.substr(0, dot));
 }
 
-std::vector<std::string> rotation_homes(std::string_view path) {
+std::vector<std::string> possible_active_paths(std::string_view path) {
   std::vector<std::string> out = rotation_bases(path);
-  const std::string_view plain = unpacked_name(path);
+  const std::string_view plain = uncompressed_name(path);
   const std::string_view stem = stem_of(plain);
   if (stem != plain)
     for (const std::string& base : rotation_bases(stem))
-      if (std::string home = base + std::string(plain.substr(stem.size()));
-          is_rotation_with_extension(path, home))
-        out.push_back(std::move(home));
+      if (std::string active_path = base + std::string(plain.substr(stem.size()));
+          is_rotation_with_extension(path, active_path))
+        out.push_back(std::move(active_path));
   return out;
 }
 
 std::optional<int> rotation_number(std::string_view path, std::string_view base) {
-  constexpr int kNumberMax = 99'999;  // a longer one is a date
-  std::string_view text = unpacked_name(path);
+  constexpr int kNumberMax = 99'999;  // A longer one is a date.
+  std::string_view text = uncompressed_name(path);
   if (is_rotation_with_extension(path, base)) {
     text = stem_of(text).substr(stem_of(base).size());
   } else if (text.starts_with(base)) {
@@ -300,7 +300,9 @@ bool is_in_log_directory(const std::string& path) {
   const auto is_log_directory = [](const std::string& folder) {
     return std::ranges::any_of(
         std::array{"spool.topics", "spool.locks", "recovery-point-offset-checkpoint"},
-        [&](const char* mark) { return ::access((folder + mark).c_str(), F_OK) == 0; });
+        [&](const char* marker_file) {
+          return ::access((folder + marker_file).c_str(), F_OK) == 0;
+        });
   };
   for (std::size_t at = path.find("/spool."); at != std::string::npos;
        at = path.find("/spool.", at + 1))

@@ -1,5 +1,8 @@
 #pragma once
-/// The names that the files of --resume and -f have: as given, by a glob, and after rotation.
+/// Functions on the names of the input files of `spool produce`: making them absolute, expanding
+/// globs, applying --exclude, and recognizing the names that log rotation and editors give.
+/// FileFinder and the rules of file identity use them. The functions about rotations and backups
+/// examine only the name, and never the disk.
 
 #include <array>
 #include <cstdint>
@@ -14,75 +17,88 @@
 
 namespace spool {
 
-/// Absolute, without following symbolic links.
+/// Returns the absolute, normalized name, without following symbolic links.
 [[nodiscard]] std::string absolute_name(const std::string& name);
-/// Absolute, and with all symbolic links followed that exist.
+/// Returns the absolute name with all the symbolic links resolved that exist.
 [[nodiscard]] std::string real_name(const std::string& name);
+/// Returns the path up to and including its last slash; empty if it has none.
 [[nodiscard]] std::string folder_name(const std::string& path);
 [[nodiscard]] std::string_view base_name(std::string_view path);
-/// The name that `path` would have in the folder of `other`.
+/// Returns the name that `path` would have in the folder of `other`.
 [[nodiscard]] std::string beside(std::string_view path, std::string_view other);
 
-/// Whether an argument has wildcards and is not the name of a file.
+/// Returns whether an argument has wildcards and is not the name of an existing file.
 [[nodiscard]] bool is_file_glob(const std::string& argument);
 struct GlobMatches {
-  std::vector<std::string> names;           ///< sorted
-  std::vector<std::string> folders;         ///< in which a change can change the matches; absolute
-  std::map<std::string, Error> unreadable;  ///< such folders
-  std::vector<std::string> rotations;       ///< that do not match, of a name that does
+  std::vector<std::string> names;  ///< The matches, sorted.
+  /// The absolute folders in which a change can change the matches.
+  std::vector<std::string> folders;
+  std::map<std::string, Error> unreadable;  ///< The folders that could not be listed.
+  /// The unmatched files named as rotations of a matching name.
+  std::vector<std::string> rotations;
 };
-/// As the shell does; `**` as a whole part is any number of folders, but for links to them.
+/// Expands a glob as the shell does, so a wildcard matches no leading dot. `**` as a whole part
+/// stands for any number of folders, and does not follow links to folders.
 [[nodiscard]] GlobMatches expand_file_glob(const std::string& glob);
+/// Returns whether `glob` matches all of `path`. Here a wildcard does match a leading dot.
 [[nodiscard]] bool file_glob_matches(std::string_view glob, std::string_view path);
-/// For --exclude. A glob with wildcards and no slash applies to the base name. Any other applies to
-/// the whole path, and if it is relative, also to what lies below `fixed`, the absolute folder of
-/// the argument. A `name` that ends in a slash is a folder.
+/// Returns whether a glob of --exclude matches `name`, which an argument with wildcards has
+/// matched. A glob with wildcards and no slash applies to the base name. Any other applies to the
+/// whole path, and if it is relative, also to what lies below `fixed`, the absolute folder of the
+/// argument before its first wildcard. A `name` that ends in a slash is a folder.
 [[nodiscard]] bool is_excluded(const std::vector<std::string>& globs, const std::string& name,
                                std::string_view fixed);
-/// For an argument without wildcards, which a shell may have expanded: the globs apply to the
-/// folders that a relative name spells out, and to the last one of an absolute name.
+/// Does the same for an argument without wildcards, which a shell may have expanded. The globs
+/// apply to the folders that a relative name spells out, and to the last folder of an absolute
+/// name.
 [[nodiscard]] bool is_excluded(const std::vector<std::string>& globs, const std::string& name);
-/// The first such argument that is excluded only for a folder that may belong to its fixed part,
-/// because no other argument shows a wildcard there. Null if there is none.
-[[nodiscard]] const std::string* find_doubtful_exclusion(const std::vector<std::string>& globs,
-                                                         const std::vector<std::string>& arguments);
+/// Returns the first argument without wildcards that is excluded only because of a folder that all
+/// such arguments share, or null. The user may have typed that folder on purpose.
+[[nodiscard]] const std::string* find_ambiguous_exclusion(
+    const std::vector<std::string>& globs, const std::vector<std::string>& arguments);
 
-/// Without `.gz` or `.zst`.
-[[nodiscard]] std::string_view unpacked_name(std::string_view path);
-/// The names that `path` may be a rotation of, longest first: `app.log` for `app.log.2.gz`,
-/// `app.log-20260131` or `app.log.gz`.
+/// Returns the path without a final `.gz` or `.zst`.
+[[nodiscard]] std::string_view uncompressed_name(std::string_view path);
+/// Returns the names that `path` may be a rotation of by its suffix, longest first. `app.log` is
+/// one for `app.log.2.gz`, `app.log-20260131` and `app.log.gz`. A dash or an underscore counts only
+/// before a date, so `part-2` is no rotation.
 [[nodiscard]] std::vector<std::string> rotation_bases(std::string_view path);
+/// Returns whether `base` is among the rotation_bases() of `path`.
 [[nodiscard]] bool is_rotation_of(std::string_view path, std::string_view base);
-/// The same with the number or the date before the extension: `app.1.log` or
-/// `app-2026-01-31.log.gz`.
+/// Returns whether `path` is `base` with a number or a date before the extension, as `app.1.log`
+/// and `app-2026-01-31.log.gz` are for `app.log`.
 [[nodiscard]] bool is_rotation_with_extension(std::string_view path, std::string_view base);
-/// The names that `path` may be a rotation of in either way.
-[[nodiscard]] std::vector<std::string> rotation_homes(std::string_view path);
-/// Of a rotation that is renamed at each later rotation: 2 for `app.log.2.gz` or `app.2.log`.
+/// Returns the names that `path` may be a rotation of in either of those two ways.
+[[nodiscard]] std::vector<std::string> possible_active_paths(std::string_view path);
+/// Returns the number of a rotation of `base`, such as 2 for `app.log.2.gz` or `app.2.log`. Returns
+/// nullopt if it has none, or if that exceeds 99,999 and so is a date.
 [[nodiscard]] std::optional<int> rotation_number(std::string_view path, std::string_view base);
 /// The year, the month, the day, and any numbers that follow them, such as those of a time.
 using RotationDate = std::array<std::int64_t, 6>;
-/// Of a rotation in any folder whose date begins with the year: `app.log-20260131` or
-/// `app.2026-01-31T14.log.gz`.
+/// Returns the date in the name of a rotation of `base`, in any folder, as in `app.log-20260131` or
+/// `app.2026-01-31T14.log.gz`. Returns nullopt unless it begins with a year 20xx and a month.
 [[nodiscard]] std::optional<RotationDate> rotation_date(std::string_view path,
                                                         std::string_view base);
-/// Whether an editor, patch(1) or rsync(1) keeps an old version of `base` there.
+/// Returns whether `path` is `base` with a suffix that an editor, patch(1) or rsync(1) gives an old
+/// version: `.bak`, `.orig`, or one that ends in `~`.
 [[nodiscard]] bool is_backup_of(std::string_view path, std::string_view base);
-/// Whether `path` is in the folder of `base` and begins with its name without the extension, as
+/// Returns whether `path` is in the folder of `base` and begins with its stem, as
 /// `app-2026-01-31.log` does for `app.log`. Such a file may just as well be unrelated.
 [[nodiscard]] bool is_named_like(std::string_view path, std::string_view base);
 
-/// The name that an editor's backup may belong to.
+/// Returns the name of the file whose backup `path` would be: all before its last `.` or `~`.
 [[nodiscard]] std::string_view backup_base(std::string_view path);
-/// What is_named_like() requires a path to begin with.
+/// Returns the path without its last extension, such as `/logs/app` for `/logs/app.log`.
 [[nodiscard]] std::string_view stem_of(std::string_view base);
-/// Whether its name, in any folder, is another one that begins with the stem of `log`.
+/// Returns whether the base name of `path` differs from that of `log`, but begins with its stem.
+/// The folders do not matter.
 [[nodiscard]] bool has_stem_of(std::string_view path, std::string_view log);
 
-/// Whether it is one of the files that spool or Kafka keeps in a log directory.
+/// Returns whether `path` is one of the files that spool or Kafka keeps in a log directory.
 [[nodiscard]] bool is_in_log_directory(const std::string& path);
 
-/// Calls `visit` for each entry but folders; for none if the folder cannot be read.
+/// Calls `visit` for each entry that is not known to be a folder, and for none if `folder` cannot
+/// be read. `folder` must end in a slash.
 void list_folder(const std::string& folder,
                  const std::function<void(const std::string& path, std::uint64_t inode)>& visit);
 

@@ -11,19 +11,20 @@
 namespace spool {
 namespace {
 
-/// A follower looks this often at a rotated file with an unfinished record, or at a draft.
-constexpr std::int64_t kLookTimedMs = 200;
-/// A follower turns to the other files after so much text, and as much again for each kTurnLookMs
-/// that a look takes.
+/// With -f, this is how often to check a rotated file with an unfinished record, or a new file that
+/// may be about to replace another one.
+constexpr std::int64_t kRecheckFileMs = 200;
+/// With -f, the other files get their turn after this much text, and as much again for each
+/// kTurnScanMs that a scan takes.
 constexpr std::int64_t kTurnBytes = std::int64_t{16} << 20;
-constexpr std::int64_t kTurnLookMs = 10;
-/// Where its writers cannot be seen, a packed file that has changed since may still be arriving.
+constexpr std::int64_t kTurnScanMs = 10;
+/// A file that has changed within this time may still be arriving, even if no writer is seen.
 constexpr std::int64_t kArrivingMs = 60'000;
-/// A writer that cannot be seen is taken to have left after a day without a change.
+/// A writer that cannot be seen is assumed to have left after a day without a change.
 constexpr std::int64_t kUnseenWriterMs = 86'400'000;
 
-/// Makes the next look check the file's content, even if its size and time are the same.
-Unexpected changed_since_look(TrackedFile& file) {
+/// Makes the next scan check the file's content, even if its size and time are the same.
+Unexpected changed_since_scan(TrackedFile& file) {
   file.version.modified_ns = 0;
   return fail(Errc::kDeleted, "changed since the look");
 }
@@ -32,7 +33,7 @@ std::string_view last_bytes(std::string_view text) {
   return text.substr(text.size() - std::min(text.size(), FileText::kTailBytes));
 }
 
-/// Whether `next` goes on with a record that `stored` ends in.
+/// Returns whether `next` continues a record within which `stored` ends.
 bool splits_record(const FramingOptions& framing, std::string_view stored, std::string_view next) {
   using Mode = FramingOptions::Mode;
   if (framing.mode != Mode::kDelimiter && framing.mode != Mode::kCsv)
@@ -46,9 +47,8 @@ bool splits_record(const FramingOptions& framing, std::string_view stored, std::
 
 }  // namespace
 
-/// Notes how a file begins that has nothing stored yet. True if that must be saved.
 Result<bool> FileLoader::fingerprint(TrackedFile& file) {
-  sync_source(file);  // the next checkpoint describes this version
+  sync_source(file);  // The next checkpoint describes this version.
   if (file.stored.bytes > 0 || file.progress == Progress::kHeldBack) return false;
   TRY_ASSIGN(const auto open, open_file(file));
   TRY_ASSIGN(FileText text, FileText::open(*open, tracker_.decoding(file), file.version.size));
@@ -56,35 +56,33 @@ Result<bool> FileLoader::fingerprint(TrackedFile& file) {
   // After copytruncate, the copy has to be read first.
   const FileVersion now = file.begun() ? file.version : open->version().value_or(file.version);
   const bool shrunk = now.size < file.version.size;
-  sampled_late_ = sampled_late_ || (!start.empty() && !now.has_same_text(file.version));
-  if (shrunk || !file.head.begins(start)) return changed_since_look(file);
+  fingerprinted_late_ = fingerprinted_late_ || (!start.empty() && !now.has_same_text(file.version));
+  if (shrunk || !file.head.begins(start)) return changed_since_scan(file);
   Buffer magic;
-  if (!text.plain() && !text.packed()) TRY(open->read(0, TrackedFile::kLeadBytes, magic));
-  if (const auto packing = packing_of(magic.empty() ? start : magic.text());
-      !packing.empty() && unpacks_)
-    if (const auto why = archive_refusal(file, packing)) {
+  if (!text.plain() && !text.compressed()) TRY(open->read(0, TrackedFile::kLeadBytes, magic));
+  if (const auto format = archive_format_of(magic.empty() ? start : magic.text());
+      !format.empty() && decompresses_)
+    if (const auto why = archive_refusal(file, format)) {
       file.progress = Progress::kRefused;
-      if (options_.deliveries) file.refuse_delivery();
-      TRY(set_aside(*why, &file));
+      if (options_.atomic_files) file.refuse_atomic_file();
+      TRY(skip_file(*why, &file));
       return false;
     }
-  if (!options_.deliveries && tracker_.may_be_draft(file, start)) {
-    look_again(file, kLookTimedMs);
+  if (!options_.atomic_files && tracker_.may_be_draft(file, start)) {
+    check_again(file, kRecheckFileMs);
     return false;
   }
-  if (!start.empty() && !file.begun()) taker_.inspect(file.path, start);
+  if (!start.empty() && !file.begun()) sink_.inspect(file.path, start);
   file.lead = TrackedFile::lead_of(start);
   file.head = TextChecksum::of(start);
-  if (!options_.deliveries && !whole_) file.sketch = LineHashes::of(start);
+  if (!options_.atomic_files && !whole_) file.line_hashes = LineHashes::of(start);
   return true;
 }
 
-/// Notes where the end of a file will end a record, so that one checkpoint serves all such files.
-/// True if that must be saved.
 bool FileLoader::plan_cut(TrackedFile& f) {
   if (numbers_ == nullptr || f.progress == Progress::kRefused || numbers_->is_ahead(f.source))
     return false;
-  if (f.cut > f.stored.bytes) f.cut = 0;
+  if (f.forced_end > f.stored.bytes) f.forced_end = 0;
   if ((!options_.settle_ms && !framer_.joins_lines()) || f.version.size <= f.stored.bytes ||
       whole_ || options_.piped)
     return false;
@@ -95,67 +93,67 @@ bool FileLoader::plan_cut(TrackedFile& f) {
   if (!text || !text->plain() || (*open)->read(f.version.size - 1, 1, last) != 1U) return false;
   const bool ended = last.text().back() == options_.framing.delimiter.back();
   if (ended ? !framer_.joins_lines() || f.last_change.until_idle(kRecordIdleMs) > 0
-            : !options_.settle_ms || f.gone() || !judge(f, **open).finished())
+            : !options_.settle_ms || f.gone() || !settle_status(f, **open).finished())
     return false;
-  f.cut = f.version.size;
+  f.forced_end = f.version.size;
   return true;
 }
 
-/// Moves the file's position behind what was taken.
-void FileLoader::advance(Reading& r, const TextSink::ParseProgress& taken) {
-  const auto pass = [&](std::string_view text) {
-    r.used.extend(text);
+void FileLoader::advance(Reading& r, const TextSink::ParseProgress& parsed) {
+  const auto consume = [&](std::string_view text) {
+    r.consumed.extend(text);
     r.recent = last_bytes(r.recent + std::string(last_bytes(text)));
   };
   TrackedFile& f = r.file;
-  has_record_ = has_record_ || taken.has_record;
+  has_record_ = has_record_ || parsed.has_record;
   // Only a table has text that is no record.
-  f.has_records = f.has_records || taken.has_record ||
-                  (taken.used > 0 && options_.framing.mode != FramingOptions::Mode::kCsv);
-  f.doubt = judge_.advance(f, taken);
-  pass(buffer_.text().substr(0, taken.settled));
-  if (taken.mark) {
+  f.has_records = f.has_records || parsed.has_record ||
+                  (parsed.used > 0 && options_.framing.mode != FramingOptions::Mode::kCsv);
+  f.keep_reason = validator_.on_parsed(f, parsed);
+  consume(buffer_.text().substr(0, parsed.boundary));
+  if (parsed.position) {
     touch(f);
-    f.stored = r.used;
-    f.accounted += static_cast<std::int64_t>(taken.accounted);
+    f.stored = r.consumed;
+    f.accounted += static_cast<std::int64_t>(parsed.accounted);
     f.tail = TextChecksum::of(r.recent);
-    f.mark = *taken.mark;
+    f.parser_position = *parsed.position;
     if (!options_.piped) f.dialect = framer_.dialect();
     if (f.stored.bytes <= std::int64_t{TrackedFile::kHeadBytes} && f.stored.bytes > f.head.bytes)
       f.head = f.stored;
     dirty_ = true;
   }
-  pass(buffer_.text().substr(taken.settled, taken.used - taken.settled));
-  buffer_.consume_front(taken.used);
+  consume(buffer_.text().substr(parsed.boundary, parsed.used - parsed.boundary));
+  buffer_.consume_front(parsed.used);
 }
 
-/// Makes records of the first `bytes` of the buffer. False to stop.
-Result<bool> FileLoader::take(Reading& r, std::size_t bytes, bool eof) {
+Result<bool> FileLoader::parse_buffer(Reading& r, std::size_t bytes, bool eof) {
   buffer_.make_room(JsonRecordParser::kPadding);
   for (;;) {
-    TextSink::ParseProgress taken;
-    auto more = taker_.take(buffer_.text().substr(0, bytes), eof, taken);
-    advance(r, taken);
+    TextSink::ParseProgress parsed;
+    auto more = sink_.parse(buffer_.text().substr(0, bytes), eof, parsed);
+    advance(r, parsed);
     if (!more || !*more) return more;
     // The wait for the next record must not keep a transaction open.
-    const bool waits_long = taken.partial && numbers_ != nullptr && options_.rate.value_or(1) < 1;
-    TRY((taken.passed_refusal || waits_long) && !in_delivery() ? checkpoint(Producer::Save::kNow)
-                                                               : checkpoint_if_due());
-    if (!taken.partial) return true;
-    bytes -= taken.used;
+    const bool waits_long = parsed.has_more && numbers_ != nullptr && options_.rate.value_or(1) < 1;
+    TRY((parsed.needs_checkpoint || waits_long) && !in_atomic_load()
+            ? checkpoint(Producer::Save::kNow)
+            : checkpoint_if_due());
+    if (!parsed.has_more) return true;
+    bytes -= parsed.used;
   }
 }
 
-/// Errc::kDeleted if the file was truncated, so that what was read may belong to its new content.
+/// Appends `got` bytes of text to the buffer. Fails with Errc::kDeleted if the file was truncated,
+/// because those bytes may then belong to its new content.
 Result<void> FileLoader::read_more(Reading& r, std::size_t& got) {
   std::size_t bytes =
       options_.rate ? Input::kRatedReadBytes : std::max(Input::kReadBytes, buffer_.size() / 2);
-  if (r.file.cut > r.file.stored.bytes)
-    bytes = std::min(bytes, static_cast<std::size_t>(r.file.cut - r.text.position()));
+  if (r.file.forced_end > r.file.stored.bytes)
+    bytes = std::min(bytes, static_cast<std::size_t>(r.file.forced_end - r.text.position()));
   const std::int64_t before = r.text.file_position();
   TRY_ASSIGN(got, r.text.read(buffer_, bytes));
   bytes_done_ += r.text.file_position() - before;
-  TRY(doubt_encoding(r));
+  TRY(validate_encoding(r));
   if (!r.text.plain()) return {};
   Buffer again;
   TRY(r.open.read(r.guard_at, static_cast<std::size_t>(r.guard.bytes), again));
@@ -168,12 +166,11 @@ Result<void> FileLoader::read_more(Reading& r, std::size_t& got) {
   return {};
 }
 
-/// At the end of a packed file that is cut off: that is an error only if no more of it is coming.
-Result<FileLoader::Next> FileLoader::await_packed_rest(Reading& r, const Error& truncated) {
+Result<FileLoader::Next> FileLoader::await_compressed_rest(Reading& r, const Error& truncated) {
   TrackedFile& f = r.file;
   if (reads_finished()) return fail(truncated);
   const SettleStatus finish =
-      judge_finish(r.open, f.version, f.last_change, options_.settle_ms.value_or(0));
+      check_settle_status(r.open, f.version, f.last_change, options_.settle_ms.value_or(0));
   const bool arriving = !finish.finished() || (finish.writers_unseen && !options_.settle_given &&
                                                f.last_change.until_idle(kArrivingMs) > 0);
   if (!arriving && !options_.follow) return fail(truncated);
@@ -184,39 +181,39 @@ Result<FileLoader::Next> FileLoader::await_packed_rest(Reading& r, const Error& 
                 {Level::kWarning, fmt::format("{}; waiting for the rest", truncated.summary())});
     f.due_ms = TrackedFile::kNever;
   } else if (options_.follow) {
-    // Each look unpacks it again, so this one is only to tell of a sender that has given up.
-    look_again(f, std::max(finish.wait_ms, kArrivingMs));
+    // Each check decompresses it again, so this one serves only to report a sender that gave up.
+    check_again(f, std::max(finish.wait_ms, kArrivingMs));
   } else {
     report_once(f, "held",
                 {Level::kRoutine,
                  fmt::format("'{}' is still arriving; a later run loads the rest", f.path)});
   }
-  return Next::kOn;
+  return Next::kContinue;
 }
 
-/// Decides about the rest of the buffer, which is not a record unless the text ends here.
 Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
   TrackedFile& f = r.file;
-  if (in_delivery() && !r.open.version().value_or(f.version).has_same_text(f.version))
-    return changed_since_look(f);
-  if (const auto ended = r.text.end(); !ended) return await_packed_rest(r, ended.error());
-  const TextEnding end{.follow = options_.follow,
-                       .settles = options_.settle_ms.has_value(),
-                       .whole = whole_,
-                       .immutable = reads_finished() || r.text.packed(),
-                       .resumed = f.cut > f.stored.bytes && f.cut == r.text.position(),
-                       .has_tail = has_tail(r),
-                       .deleted = f.gone()};
+  if (in_atomic_load() && !r.open.version().value_or(f.version).has_same_text(f.version))
+    return changed_since_scan(f);
+  if (const auto ended = r.text.end(); !ended) return await_compressed_rest(r, ended.error());
+  const TextEnding end{
+      .follow = options_.follow,
+      .settles = options_.settle_ms.has_value(),
+      .whole = whole_,
+      .immutable = reads_finished() || r.text.compressed(),
+      .resumed = f.forced_end > f.stored.bytes && f.forced_end == r.text.position(),
+      .has_tail = has_tail(r),
+      .deleted = f.gone()};
   std::optional<SettleStatus> finish;
-  if (needs_finish_check(end)) finish = judge(f, r.open);
+  if (needs_finish_check(end)) finish = settle_status(f, r.open);
   TextState state = decide_text_state(end, finish && finish->finished());
   if (state == TextState::kAbandoned) {
     f.open.reset();
-    TRY(tracker_.lose(
+    TRY(tracker_.report_lost_text(
         fmt::format("'{}' was deleted before it was finished; the unfinished {}-byte record at its "
                     "end is not loaded",
                     f.path, r.text.position() - f.stored.bytes)));
-    return Next::kOn;
+    return Next::kContinue;
   }
   if (state == TextState::kCheckRotation)
     state = tracker_.is_closed(f, r.open) ? TextState::kClosed : TextState::kOpen;
@@ -237,34 +234,34 @@ Result<FileLoader::Next> FileLoader::load_tail(Reading& r, const TextEnding& end
   if (options_.pipes_records && lines > 0 && state == TextState::kOpen && !end.resumed) {
     // Another pass would give the last record a run of its own.
     if (const std::int64_t ms = f.last_change.until_idle(kRecordIdleMs);
-        !options_.follow && ms > 0 && !taker_.pause(steady_ms() + ms + 2, -1))
+        !options_.follow && ms > 0 && !sink_.pause(steady_ms() + ms + 2, -1))
       return Next::kStop;
     // The record may have gone on while the command was reading.
-    if (r.open.version().value_or(f.version).size > f.version.size) return Next::kOn;
+    if (r.open.version().value_or(f.version).size > f.version.size) return Next::kContinue;
   }
-  const bool idle = skipped_ || f.last_change.until_idle(kRecordIdleMs) == 0;
+  const bool idle = to_skip_ || f.last_change.until_idle(kRecordIdleMs) == 0;
   const TailPlan plan = plan_tail(end, state, {buffer_.size(), lines, !framer_.at_record(), idle});
   if (plan.action != TailPlan::Action::kLeave) {
     if (plan.action == TailPlan::Action::kSaveAndLoad) {
-      f.cut = r.used.bytes + static_cast<std::int64_t>(plan.bytes);
+      f.forced_end = r.consumed.bytes + static_cast<std::int64_t>(plan.bytes);
       touch(f);
-      // That would end the run. A rerun notices if the line has changed.
+      // A checkpoint would end the run of --pipe. A rerun notices if the line has changed.
       if (!options_.piped) TRY(checkpoint(Producer::Save::kNow));
     }
-    const auto more = take(r, plan.bytes, true);
-    if (!more) f.cut = 0;
+    const auto more = parse_buffer(r, plan.bytes, true);
+    if (!more) f.forced_end = 0;
     TRY(more);
     if (!*more) return Next::kStop;
-    if (end.resumed && !in_delivery() && !(r.text.plain() && f.cut == f.version.size))
-      return Next::kLookAgain;
+    if (end.resumed && !in_atomic_load() && !(r.text.plain() && f.forced_end == f.version.size))
+      return Next::kRescan;
   }
   return update_progress(r, state, finish, !idle && lines > 0);
 }
 
-/// Marks the file as stored, or holds back what remains of its tail. `joins`: as for hold_back().
+/// Marks the file as stored, or holds back what remains of its tail.
 Result<FileLoader::Next> FileLoader::update_progress(Reading& r, TextState state,
                                                      const std::optional<SettleStatus>& finish,
-                                                     bool joins) {
+                                                     bool ends_by_pause) {
   TrackedFile& f = r.file;
   // Of the records that a program has processed, only the last can be compared.
   if (ResumeFile* const file = producer_.resume_file();
@@ -278,7 +275,7 @@ Result<FileLoader::Next> FileLoader::update_progress(Reading& r, TextState state
   if (state != TextState::kOpen && f.rotated()) f.open.reset();
   dirty_ = true;
   if (!has_tail(r) && (state == TextState::kComplete || !whole_)) {
-    if (!f.done() && removed_.contains(f.as_removed()))
+    if (!f.all_stored() && removed_.contains(f.as_removed()))
       report_once(
           f, "again",
           {Level::kWarning,
@@ -286,25 +283,26 @@ Result<FileLoader::Next> FileLoader::update_progress(Reading& r, TextState state
                        "its records are stored again",
                        f.path),
            {"a sender that retries, or a sync that keeps its source, delivers files again"}});
-    if (!f.done()) f.progress = Progress::kStored;
+    if (!f.all_stored()) f.progress = Progress::kStored;
     if (f.gone() && f.open && options_.settle_ms && tracker_.is_closed(f, r.open)) f.open.reset();
   } else {
-    hold_back(r, finish, joins);
+    hold_back(r, finish, ends_by_pause);
   }
-  return Next::kOn;
+  return Next::kContinue;
 }
 
-/// Leaves the unfinished record at the end for later. `joins`: a pause is about to complete it.
-void FileLoader::hold_back(Reading& r, const std::optional<SettleStatus>& finish, bool joins) {
+void FileLoader::hold_back(Reading& r, const std::optional<SettleStatus>& finish,
+                           bool ends_by_pause) {
   TrackedFile& f = r.file;
   f.progress = Progress::kHeldBack;
-  // A follower gives a writer a moment to finish its line before it says anything.
+  // With -f, a writer gets a moment to finish its line before anything is reported.
   const std::int64_t idle_in_ms = f.last_change.until_idle(kRecordIdleMs);
   if (options_.follow && f.rotated())
-    return look_again(f, joins ? std::min(idle_in_ms, kLookTimedMs) : kLookTimedMs);
-  if (options_.follow && idle_in_ms > 0 && (joins || !finish)) return look_again(f, idle_in_ms);
+    return check_again(f, ends_by_pause ? std::min(idle_in_ms, kRecheckFileMs) : kRecheckFileMs);
+  if (options_.follow && idle_in_ms > 0 && (ends_by_pause || !finish))
+    return check_again(f, idle_in_ms);
   if (options_.follow && finish) return await_finish(f, *finish);
-  if (!options_.follow && last_pass_ != LastPass::kBegun && (joins || f.rotated())) {
+  if (!options_.follow && last_pass_ != LastPass::kBegun && (ends_by_pause || f.rotated())) {
     last_pass_ = LastPass::kNeeded;
     return;
   }
@@ -316,8 +314,8 @@ void FileLoader::hold_back(Reading& r, const std::optional<SettleStatus>& finish
                                             f.path, r.text.position() - f.stored.bytes)});
 }
 
-/// Without --settle. A live log often ends within a line, but in a file that its writer has left,
-/// that line would wait forever.
+/// Reports a tail that is held back without --settle. A live log often ends within a line, which
+/// only needs advice. In a file that its writer has left, the line would wait forever.
 void FileLoader::report_held_back(Reading& r) {
   TrackedFile& f = r.file;
   const std::string text = fmt::format(
@@ -331,19 +329,19 @@ void FileLoader::report_held_back(Reading& r) {
     const std::int64_t wait_ms = f.last_change.until_idle(
         writers == OpenFile::Writers::kUnknown ? kUnseenWriterMs : kArrivingMs);
     if (wait_ms == 0) return report_once(f, "stalled", {Level::kWarning, text, hints});
-    look_again(f, wait_ms);
+    check_again(f, wait_ms);
   }
-  if (is_first(f, "held")) tracker_.advice().give("held", text, hints);
+  if (is_first_report(f, "held")) tracker_.advice().give("held", text, hints);
 }
 
 Result<TextSink::Purpose> FileLoader::purpose_of(const TrackedFile& f, const OpenFile& open) {
   using Purpose = TextSink::Purpose;
-  if (skipped_) return Purpose::kSkip;
-  if (is_held(f)) return Purpose::kCatchUp;
+  if (to_skip_) return Purpose::kSkip;
+  if (is_blocked(f)) return Purpose::kCatchUp;
   if (!options_.pipes_archives) return Purpose::kLoad;
   TRY_ASSIGN(FileText text, FileText::open(open, tracker_.decoding(f), f.version.size));
   TRY_ASSIGN(const std::string start, text.start(TrackedFile::kLeadBytes));
-  if (packing_of(start).empty()) return Purpose::kLoad;
+  if (archive_format_of(start).empty()) return Purpose::kLoad;
   if (options_.framing.skip_lines > 0 || !options_.encoding.empty())
     tracker_.advice().give(
         "archive",
@@ -353,34 +351,34 @@ Result<TextSink::Purpose> FileLoader::purpose_of(const TrackedFile& f, const Ope
 
 /// Positions count converted text, so a file can go on in another encoding only if that gives the
 /// same stored text.
-Result<void> FileLoader::check_encoding(TrackedFile& f) {
-  DiskInspector& evidence = tracker_.evidence();
-  f.encoding.reset();
+Result<void> FileLoader::match_stored_encoding(TrackedFile& f) {
+  DiskInspector& inspector = tracker_.inspector();
+  f.earlier_encoding.reset();
   f.fits_encoding = f.fits_encoding || f.stored.bytes == 0;
-  if (f.fits_encoding || f.gone() || evidence.earlier_encodings.empty()) return {};
-  const FoundFile found{.path = f.path, .version = f.version, .home = f.home};
-  TRY_ASSIGN(const auto now, evidence.compare(found, f.stored));
+  if (f.fits_encoding || f.gone() || inspector.earlier_encodings.empty()) return {};
+  const FoundFile found{.path = f.path, .version = f.version, .active_path = f.active_path};
+  TRY_ASSIGN(const auto now, inspector.compare(found, f.stored));
   f.fits_encoding = now.begins_with_it();
   if (f.fits_encoding) {
-    f.head = std::min(f.head, f.stored);  // the text after that may read differently now
+    f.head = std::min(f.head, f.stored);  // The text after that may read differently now.
     return {};
   }
-  TRY_ASSIGN(const auto earlier, evidence.earlier_encoding(found, f));
-  if (earlier) f.encoding = earlier->name;
+  TRY_ASSIGN(const auto earlier, inspector.earlier_encoding(found, f));
+  if (earlier) f.earlier_encoding = earlier->name;
   if (!earlier || !earlier->has_more) return {};
-  const auto old = earlier->name.empty() ? std::nullopt : f.encoding;
+  const auto old = earlier->name.empty() ? std::nullopt : f.earlier_encoding;
   return fail(
       Errc::kConflict,
       fmt::format("'{}' was begun {}, and the new encoding would change its stored text", f.path,
                   old ? "with --encoding " + *old : "without --encoding"),
-      {"to finish that file with the old encoding, " + taker_.rerun_hint(f, {{"encoding", old}}),
+      {"to finish that file with the old encoding, " + sink_.rerun_hint(f, {{"encoding", old}}),
        "undo any other edit of the command for that run, and add --complete if the last line has "
        "no newline",
        "for a log that still grows, keep the old command until the log is rotated"});
 }
 
 Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
-  TRY(check_encoding(f));
+  TRY(match_stored_encoding(f));
   TRY_ASSIGN(const auto open, open_file(f));
   sync_source(f);
   TRY_ASSIGN(FileText text, FileText::open(*open, tracker_.decoding(f), f.version.size));
@@ -389,11 +387,11 @@ Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
   bytes_done_ += text.file_position();
   if (TextChecksum::of(recent) != f.tail) {
     text_index_.files.erase(f.version.id);
-    if (!f.gone()) return changed_since_look(f);
+    if (!f.gone()) return changed_since_scan(f);
     f.open.reset();
-    return Next::kOn;
+    return Next::kContinue;
   }
-  if (in_delivery()) text.set_finished();
+  if (in_atomic_load()) text.set_finished();
   const TextChecksum guard = f.stored.bytes > 0 ? f.tail : f.head;
   Reading r{
       f, *open, std::move(text), f.stored, std::move(recent), f.stored.bytes - f.tail.bytes, guard};
@@ -401,48 +399,51 @@ Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
   if (f.progress == Progress::kHeldBack) f.progress = Progress::kUnread;
   const bool blank = r.recent.find_first_not_of('\0') == std::string::npos;
   const TrackedFile* const before = blank ? tracker_.predecessor(f) : nullptr;
-  framer_.csv().inherited = before != nullptr && before->path != f.home ? before->dialect : "";
+  framer_.csv().inherited =
+      before != nullptr && before->path != f.active_path ? before->dialect : "";
   // After copytruncate, a writer without O_APPEND goes on at its old position and leaves a hole.
   // A rotation must give the same records after it is compressed.
-  bool in_hole = before != nullptr && (!r.text.packed() || f.rotated()) && unpacks_;
+  bool in_hole = before != nullptr && (!r.text.compressed() || f.rotated()) && decompresses_;
   TRY_ASSIGN(const TextSink::Purpose purpose, purpose_of(f, *open));
-  framer_.csv().check =
-      in_delivery() && (!options_.piped || options_.pipes_table) ? &judge_.header_check() : nullptr;
+  framer_.csv().check = in_atomic_load() && (!options_.piped || options_.pipes_table)
+                            ? &validator_.header_check()
+                            : nullptr;
   if (purpose != TextSink::Purpose::kSkip) begin_evidence(f);
-  taker_.begin_file(f, purpose);
-  if (options_.piped) taker_.begin_run(f.dialect.empty() ? framer_.csv().inherited : f.dialect);
+  sink_.begin_file(f, purpose);
+  if (options_.piped) sink_.begin_run(f.dialect.empty() ? framer_.csv().inherited : f.dialect);
   // Reaching the position in a compressed file again costs as much as the turn.
   const std::int64_t turn_end =
-      f.stored.bytes + std::max(kTurnBytes * (1 + watch_.look_ms() / kTurnLookMs),
+      f.stored.bytes + std::max(kTurnBytes * (1 + watch_.scan_ms() / kTurnScanMs),
                                 r.text.plain() ? 0 : f.stored.bytes);
-  if (f.stored.bytes > 0) framer_.resume(f.mark, f.dialect);
+  if (f.stored.bytes > 0) framer_.resume(f.parser_position, f.dialect);
   if (numbers_ != nullptr) numbers_->select(f.source);
-  // Whether the end of the file, and not its text, may have ended the last stored record.
-  bool was_ended =
-      f.stored.bytes > 0 && (f.cut == f.stored.bytes || reads_finished() || r.text.packed());
+  // The end of the file, and not a delimiter, may have ended the last stored record.
+  bool was_ended = f.stored.bytes > 0 &&
+                   (f.forced_end == f.stored.bytes || reads_finished() || r.text.compressed());
   for (;;) {
     std::size_t got = 0;
     TRY(read_more(r, got));
     if (got == 0) return finish_text(r);
     if (in_hole) {
       const std::size_t zeros = std::min(buffer_.text().find_first_not_of('\0'), buffer_.size());
-      advance(r, {.used = zeros, .settled = zeros, .mark = framer_.mark(), .accounted = zeros});
+      advance(r,
+              {.used = zeros, .boundary = zeros, .position = framer_.mark(), .accounted = zeros});
       in_hole = buffer_.empty();
     }
     if (std::exchange(was_ended, false) && purpose != TextSink::Purpose::kArchive &&
         splits_record(options_.framing, r.recent, buffer_.text())) {
-      f.cast_doubt(KeepReason::kSplitRecord);
+      f.add_keep_reason(KeepReason::kSplitRecord);
       report_once(f, "grew",
                   {Level::kWarning,
                    fmt::format("'{}' grew after its unfinished last record was stored; the "
                                "rest becomes another record",
                                f.path)});
     }
-    TRY_ASSIGN(const bool more, take(r, buffer_.size(), false));
+    TRY_ASSIGN(const bool more, parse_buffer(r, buffer_.size(), false));
     if (!more) return Next::kStop;
-    taker_.show_progress(bytes_done_, bytes_total_);
-    if (options_.follow && !skipped_ && !in_delivery() && !options_.piped &&
-        f.stored.bytes >= turn_end && f.stored == r.used)
+    sink_.show_progress(bytes_done_, bytes_total_);
+    if (options_.follow && !to_skip_ && !in_atomic_load() && !options_.piped &&
+        f.stored.bytes >= turn_end && f.stored == r.consumed)
       return Next::kBacklog;
   }
 }
@@ -450,16 +451,16 @@ Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
 Result<FileLoader::Next> FileLoader::read(TrackedFile& f) {
   const std::int64_t before = f.stored.bytes;
   auto next = read_text(f);
-  if (!options_.piped || next == Next::kStop || (!next && in_delivery())) return next;
+  if (!options_.piped || next == Next::kStop || (!next && in_atomic_load())) return next;
   // What was read of a file before it was truncated is all that there will be.
   const bool whole = next || next.error().code == Errc::kDeleted;
   if (whole && f.stored.bytes > before) {
-    rested_ms_ = pass_ms_ + options_.rest_ms;
+    rest_until_ms_ = pass_began_ms_ + options_.rest_ms;
     touch(f);
-    // It waits for the command, and is saved with its output.
-    if (!in_delivery()) TRY(checkpoint(Producer::Save::kBeside));
+    // This checkpoint waits for the command, and is saved with its output.
+    if (!in_atomic_load()) TRY(checkpoint(Producer::Save::kBeside));
   }
-  const bool goes_on = taker_.end_run(whole ? Result<void>() : fail(next.error()), f.dialect);
+  const bool goes_on = sink_.end_run(whole ? Result<void>() : fail(next.error()), f.dialect);
   return goes_on || !whole ? next : Next::kStop;
 }
 

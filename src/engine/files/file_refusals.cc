@@ -19,59 +19,59 @@ constexpr std::int64_t kFailedRetryMinMs = 1000;
 constexpr std::int64_t kFailedRetryMaxMs = 60'000;
 constexpr int kFailedDoublingsMax = 6;
 
-std::string unpacking_hint(const std::string& path, std::string_view packing) {
+std::string decompression_hint(const std::string& path, std::string_view format) {
   // These tools go by the suffix, and replace the file.
-  if ((packing == "xz" && path.ends_with(".xz")) || (packing == "bzip2" && path.ends_with(".bz2")))
-    return fmt::format("load the unpacked file instead; to unpack it, run: {} -d {}", packing,
+  if ((format == "xz" && path.ends_with(".xz")) || (format == "bzip2" && path.ends_with(".bz2")))
+    return fmt::format("load the unpacked file instead; to unpack it, run: {} -d {}", format,
                        shell_word(path));
   return "unpack or convert it, and load the result instead";
 }
 
 }  // namespace
 
-/// Whether it was renamed so that no argument matches it, and not by a rotation.
 bool FileLoader::is_withdrawn(const TrackedFile& f) {
-  return f.scope != TrackedFile::Scope::kNamed && f.path != f.home &&
+  return f.scope != TrackedFile::Scope::kNamed && f.path != f.active_path &&
          !is_rotation_name('/' + std::string(base_name(f.path)),
-                           '/' + std::string(base_name(f.home)));
+                           '/' + std::string(base_name(f.active_path)));
 }
 
-bool FileLoader::note_failure(std::int32_t source, const Error& why) {
+bool FileLoader::on_program_failure(std::int32_t source, const Error& why) {
   const auto file = std::ranges::find(tracker_.files(), source, &TrackedFile::source);
   if (file == tracker_.files().end()) return true;
-  Failed& failed = memory_.failed[source];
-  const int before = failed.home == file->home ? std::min(failed.failures, kFailedDoublingsMax) : 0;
-  failed = {file->home, file->version, true, before + 1,
+  FailedFile& failed = restart_state_.failed[source];
+  const int before =
+      failed.active_path == file->active_path ? std::min(failed.failures, kFailedDoublingsMax) : 0;
+  failed = {file->active_path, file->version, true, before + 1,
             steady_ms() + Backoff(kFailedRetryMinMs, kFailedRetryMaxMs).after(before)};
-  return is_first(*file, why.summary());
+  return is_first_report(*file, why.summary());
 }
 
-bool FileLoader::is_held(const TrackedFile& file) const {
-  const auto failed = memory_.failed.find(file.source);
-  return failed != memory_.failed.end() && failed->second.is_held &&
-         failed->second.home == file.home;
+bool FileLoader::is_blocked(const TrackedFile& file) const {
+  const auto failed = restart_state_.failed.find(file.source);
+  return failed != restart_state_.failed.end() && failed->second.is_blocked &&
+         failed->second.active_path == file.active_path;
 }
 
-/// The path of a file that stays unloaded until the user corrects or removes it, if there is one.
 std::optional<std::string> FileLoader::find_refused_file() {
   for (const TrackedFile& f : tracker_.files())
-    if (f.wanted() && !f.gone() && (f.progress == Progress::kRefused || is_held(f))) return f.path;
-  // A follower also waits for files that do not exist yet, which is no fault.
+    if (f.in_scope() && !f.gone() && (f.progress == Progress::kRefused || is_blocked(f)))
+      return f.path;
+  // The option -f also waits for files that do not exist yet, which is no fault.
   for (const std::string& path : tracker_.unreadable_paths())
     if (::access(path.c_str(), F_OK) == 0) return path;
   return std::nullopt;
 }
 
-/// Releases the log of a held file that has left, or that a follower is to try again.
-Result<void> FileLoader::review_failure(TrackedFile& f) {
-  Failed& failed = memory_.failed.at(f.source);
+/// Releases the log of a blocked file if that is gone or withdrawn, or if -f is to try it again.
+Result<void> FileLoader::release_if_due(TrackedFile& f) {
+  FailedFile& failed = restart_state_.failed.at(f.source);
   if (f.gone() || is_withdrawn(f)) {
-    memory_.failed.erase(f.source);
+    restart_state_.failed.erase(f.source);
     f.progress = Progress::kAbandoned;
     f.open.reset();
     touch(f);
     dirty_ = true;
-    return tracker_.lose(
+    return tracker_.report_lost_text(
         fmt::format("'{}', on which the command has failed, {}; the rest of it is not loaded",
                     f.path, f.gone() ? "was deleted" : "matches no argument any more"));
   }
@@ -83,47 +83,47 @@ Result<void> FileLoader::review_failure(TrackedFile& f) {
   }
   if (!options_.follow || failed.version.has_same_text(f.version)) return {};
   const std::int64_t wait_ms = failed.retry_ms - steady_ms();
-  failed.is_held = wait_ms > 0;
-  if (!failed.is_held) f.due_ms = 0;
-  if (failed.is_held && f.due_ms == 0) look_again(f, wait_ms);
+  failed.is_blocked = wait_ms > 0;
+  if (!failed.is_blocked) f.due_ms = 0;
+  if (failed.is_blocked && f.due_ms == 0) check_again(f, wait_ms);
   return {};
 }
 
-/// Removes each held file and the later files of its log. A held file stays until its position has
-/// caught up with the records that were processed.
-Result<void> FileLoader::hold_back_failed(std::vector<TrackedFile*>& files) {
-  if (memory_.failed.empty()) return {};
-  std::set<std::string_view> homes;
+/// Removes each blocked file and the later files of its log from `files`. A blocked file stays
+/// until its position has caught up with the records that were processed.
+Result<void> FileLoader::remove_blocked_logs(std::vector<TrackedFile*>& files) {
+  if (restart_state_.failed.empty()) return {};
+  std::set<std::string_view> blocked_logs;
   std::vector<TrackedFile*> others;
   for (TrackedFile* f : files) {
-    if (homes.contains(f->home)) continue;
-    if (is_held(*f)) TRY(review_failure(*f));
-    if (is_held(*f)) {
-      homes.insert(f->home);
-      rotating_ = rotating_ || f->rotated();  // a look at only its successor would miss it
+    if (blocked_logs.contains(f->active_path)) continue;
+    if (is_blocked(*f)) TRY(release_if_due(*f));
+    if (is_blocked(*f)) {
+      blocked_logs.insert(f->active_path);
+      // A scan of only its successor would miss it.
+      rotating_ = rotating_ || f->rotated();
     }
-    if (!is_held(*f) || numbers_->is_ahead(f->source)) others.push_back(f);
+    if (!is_blocked(*f) || numbers_->is_ahead(f->source)) others.push_back(f);
   }
   files = std::move(others);
   return {};
 }
 
-/// Why a file that spool cannot unpack is not loaded; nullopt if it goes to the command.
 std::optional<Error> FileLoader::archive_refusal(const TrackedFile& file,
-                                                 std::string_view packing) const {
+                                                 std::string_view format) const {
   const auto log = tracker_.log_of_archive(file);
   if (options_.pipes_archives && !log) return std::nullopt;
   Error why{.code = Errc::kInvalid,
             .context = fmt::format("cannot load '{}', because {} files cannot be unpacked",
-                                   file.path, packing),
-            .hints = {unpacking_hint(file.path, packing)}};
+                                   file.path, format),
+            .hints = {decompression_hint(file.path, format)}};
   if (log) {
     why.context += fmt::format(", and it may be a rotation of '{}'", *log);
   } else if (options_.piped) {
-    why.hints.emplace_back(!options_.resume
-                               ? "the command gets it whole with --resume STATE --transaction"
-                           : options_.deliveries ? "the command gets it whole without --batch"
-                                                 : "the command gets it whole with --transaction");
+    why.hints.emplace_back(
+        !options_.resume        ? "the command gets it whole with --resume STATE --transaction"
+        : options_.atomic_files ? "the command gets it whole without --batch"
+                                : "the command gets it whole with --transaction");
   }
   return why;
 }

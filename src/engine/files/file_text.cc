@@ -25,12 +25,12 @@ constexpr std::size_t kMagicBytes = 16;
 /// A byte of input rarely becomes more text than this.
 constexpr std::size_t kTextGrowth = 4;
 constexpr std::size_t kByteOrderMarkBytes = 2;
-/// The limits of a TextIndex. The start of a file is compared at each change anyway.
+/// These limit a TextIndex. The start of a file is compared at each change anyway.
 constexpr std::int64_t kIndexFromBytes = std::int64_t{64} << 10;
 constexpr std::int64_t kIndexSpacingBytes = 2048;
 constexpr std::size_t kIndexEntriesMax = 16;
 constexpr std::size_t kIndexFilesMax = 4096;
-constexpr std::int64_t kIndexSampleBytes = 256;
+constexpr std::int64_t kIndexChecksumBytes = 256;
 
 Unexpected file_error(Errc missing, const std::string& path) {
   const int e = errno;
@@ -172,11 +172,12 @@ Result<FileText> FileText::open(const OpenFile& file, const Decoding& decoding, 
   FileText text(file, size);
   Buffer magic;
   TRY(file.read(0, kMagicBytes, magic));
-  if (decoding.unpack) text.unpacker_ = FileDecompressor::open(magic.text(), file.path());
-  if (decoding.keeps_archives && !text.unpacker_ && !packing_of(magic.text()).empty()) return text;
-  if (text.unpacker_ || TextDecoder::converts(decoding.text, magic.text()))
+  if (decoding.decompress) text.decompressor_ = FileDecompressor::open(magic.text(), file.path());
+  if (decoding.keeps_archives && !text.decompressor_ && !archive_format_of(magic.text()).empty())
+    return text;
+  if (text.decompressor_ || TextDecoder::converts(decoding.text, magic.text()))
     text.decoder_.emplace(text.options_ = decoding.text);
-  if (text.decoder_ && !text.unpacker_ && decoding.index != nullptr) {
+  if (text.decoder_ && !text.decompressor_ && decoding.index != nullptr) {
     TRY_ASSIGN(const FileVersion version, file.version());
     text.index_ = decoding.index;
     text.id_ = version.id;
@@ -184,8 +185,8 @@ Result<FileText> FileText::open(const OpenFile& file, const Decoding& decoding, 
   return text;
 }
 
-Result<TextChecksum> FileText::sample_before(std::int64_t file_position) const {
-  const std::int64_t bytes = std::min(file_position, kIndexSampleBytes);
+Result<TextChecksum> FileText::checksum_before(std::int64_t file_position) const {
+  const std::int64_t bytes = std::min(file_position, kIndexChecksumBytes);
   Buffer text;
   TRY(file_->read(file_position - bytes, static_cast<std::size_t>(bytes), text));
   return TextChecksum::of(text.text());
@@ -199,7 +200,7 @@ Result<void> FileText::add_to_index() {
   if (entries.upper_bound(at - kIndexSpacingBytes) != entries.upper_bound(at)) return {};
   auto state = decoder_->state();
   if (!state) return {};
-  TRY_ASSIGN(const TextChecksum before, sample_before(read_));
+  TRY_ASSIGN(const TextChecksum before, checksum_before(read_));
   entries.emplace(at, TextIndex::Entry{read_, before, std::move(*state)});
   if (entries.size() > kIndexEntriesMax) entries.erase(entries.begin());
   return {};
@@ -214,7 +215,7 @@ Result<void> FileText::jump_towards(std::int64_t position) {
   if (after == entries.begin()) return {};
   const auto& [at, entry] = *std::prev(after);
   if (at <= position_ || entry.file_position > size_) return {};
-  TRY_ASSIGN(const TextChecksum before, sample_before(entry.file_position));
+  TRY_ASSIGN(const TextChecksum before, checksum_before(entry.file_position));
   if (before != entry.before) {
     entries.clear();
     return {};
@@ -227,8 +228,8 @@ Result<void> FileText::jump_towards(std::int64_t position) {
 }
 
 Result<bool> FileText::rest_is_utf8() const {
-  TRY_ASSIGN(FileText rest, open(*file_, {.unpack = packed(), .text = options_}, size_));
-  if (auto state = packed() ? std::nullopt : decoder_->state()) {
+  TRY_ASSIGN(FileText rest, open(*file_, {.decompress = compressed(), .text = options_}, size_));
+  if (auto state = compressed() ? std::nullopt : decoder_->state()) {
     rest.decoder_.emplace(std::move(*state));
     rest.read_ = read_;
     rest.position_ = position_;
@@ -244,7 +245,7 @@ Result<bool> FileText::rest_is_utf8() const {
   return fail(Errc::kCancelled, "cancelled");
 }
 
-Result<std::string> FileText::doubt() {
+Result<std::string> FileText::encoding_problem() {
   if (looks_like_utf8() && !std::exchange(rest_is_checked_, true)) {
     TRY_ASSIGN(const bool is_utf8, rest_is_utf8());
     if (!is_utf8) decoder_->rule_out_utf8();
@@ -259,31 +260,32 @@ Result<std::size_t> FileText::read_file(Buffer& out, std::size_t bytes) {
   return got;
 }
 
-Result<std::size_t> FileText::read_unpacked(Buffer& out, std::size_t bytes) {
-  if (!unpacker_) return read_file(out, bytes);
+Result<std::size_t> FileText::read_decompressed(Buffer& out, std::size_t bytes) {
+  if (!decompressor_) return read_file(out, bytes);
   const std::size_t before = out.size();
   while (out.size() == before) {
-    if (unpacker_->hungry()) {
-      TRY_ASSIGN(const std::size_t got, read_file(unpacker_->input(), kTextPieceBytes));
+    if (decompressor_->needs_input()) {
+      TRY_ASSIGN(const std::size_t got, read_file(decompressor_->input(), kTextPieceBytes));
       if (got == 0) break;
     }
-    TRY(unpacker_->drain(out, bytes));
+    TRY(decompressor_->drain(out, bytes));
   }
   return out.size() - before;
 }
 
-/// Converts about so many bytes into `transcoded_`, which is empty. False at the end of the file.
+/// Converts about `bytes` into `transcoded_`, which is empty. Returns false at the end of the file.
 Result<bool> FileText::convert_more(std::size_t bytes) {
   const std::size_t least = !skipping_ ? kMagicBytes : position_ == 0 ? kByteOrderMarkBytes : 1;
-  TRY_ASSIGN(const std::size_t got,
-             read_unpacked(transcoded_, std::max(skipping_ ? bytes / kTextGrowth : bytes, least)));
+  TRY_ASSIGN(
+      const std::size_t got,
+      read_decompressed(transcoded_, std::max(skipping_ ? bytes / kTextGrowth : bytes, least)));
   // Some encodings can be indexed only at the start of a line.
   if (const std::size_t lines = index_ != nullptr ? transcoded_.text().rfind('\n') + 1 : 0;
       lines > 0) {
     read_ -= static_cast<std::int64_t>(got - lines);
     transcoded_.resize(lines);
   }
-  decoder_->convert(transcoded_, 0, got == 0 && (unpacker_ ? end().has_value() : finished_));
+  decoder_->convert(transcoded_, 0, got == 0 && (decompressor_ ? end().has_value() : finished_));
   return got > 0;
 }
 
@@ -299,7 +301,7 @@ Result<std::size_t> FileText::read(Buffer& out, std::size_t bytes) {
     out.append(transcoded_.bytes().first(got));
     transcoded_.consume_front(got);
   } else {
-    TRY_ASSIGN(got, read_unpacked(out, bytes));
+    TRY_ASSIGN(got, read_decompressed(out, bytes));
   }
   position_ += static_cast<std::int64_t>(got);
   TRY(add_to_index());

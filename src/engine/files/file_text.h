@@ -1,6 +1,8 @@
 #pragma once
-/// A regular file that may change while it is read, and its text: unpacked, and converted to
-/// UTF-8. Positions count bytes of the text.
+/// Access to the input files of `spool produce` with --resume or -f, which may grow, move or be
+/// replaced while they are read. FileVersion identifies a file's state, OpenFile reads its bytes,
+/// and FileText reads its text: those bytes decompressed, and converted to UTF-8. A position counts
+/// bytes of the text, and a file position counts bytes on disk.
 
 #include <compare>
 #include <cstdint>
@@ -15,20 +17,23 @@
 
 namespace spool {
 
-/// Survives a rename. For a remount, see update_devices(). All zero for no file.
+/// Identifies a file across renames. All zero stands for no file. A remount can change the device
+/// number; see update_devices().
 struct FileId {
   std::uint64_t inode = 0;
-  std::int64_t birth = 0;  ///< nanoseconds, or the device where the file system does not say
+  /// The creation time in nanoseconds, or the device number if the file system has no such time.
+  std::int64_t birth = 0;
   [[nodiscard]] bool has_birth() const { return birth > std::int64_t{1} << 50; }
   auto operator<=>(const FileId&) const = default;
 };
 
+/// What stat says of a file at one moment.
 struct FileVersion {
   FileId id;
   std::int64_t size = 0;
   std::int64_t modified_ns = 0;
-  std::int64_t changed_ns = 0;   ///< ctime, which a rename or chmod changes too; 0 if it is unknown
-  std::uint32_t attributes = 0;  ///< a checksum of the mode, the owner and the number of links
+  std::int64_t changed_ns = 0;   ///< This is the ctime, which a rename or chmod changes too, or 0.
+  std::uint32_t attributes = 0;  ///< This is a checksum of the mode, owner and number of links.
 
   [[nodiscard]] bool has_same_text(const FileVersion& other) const {
     return id == other.id && size == other.size && modified_ns == other.modified_ns;
@@ -36,13 +41,15 @@ struct FileVersion {
   auto operator<=>(const FileVersion&) const = default;
 };
 
-/// Follows symbolic links. Errc::kNotFound, or Errc::kUnsupported for what is not a regular file.
+/// Returns the file's present version, following symbolic links. Fails with Errc::kNotFound if it
+/// is missing, and with Errc::kUnsupported if it is not a regular file.
 [[nodiscard]] Result<FileVersion> version_of(const std::string& path);
 [[nodiscard]] Result<FileVersion> version_of(int fd);
 
+/// Owns a read-only descriptor, which stays valid after the file is renamed or deleted.
 class OpenFile {
  public:
-  /// Errc::kDeleted if `path` does not lead to the file `id` any more.
+  /// Opens `path`. Fails with Errc::kDeleted if it does not lead to the file `id` any more.
   [[nodiscard]] static Result<std::shared_ptr<OpenFile>> open(const std::string& path, FileId id);
   OpenFile(int fd, std::string path) : fd_(fd), path_(std::move(path)) {}
   ~OpenFile();
@@ -51,20 +58,21 @@ class OpenFile {
 
   [[nodiscard]] const std::string& path() const { return path_; }
   [[nodiscard]] Result<FileVersion> version() const;
-  /// Appends up to `bytes`; fewer only at the end of the file.
+  /// Appends `bytes` from the file position `at`, or fewer at the end. Returns their number.
   [[nodiscard]] Result<std::size_t> read(std::int64_t at, std::size_t bytes, Buffer& out) const;
   enum class Writers : std::uint8_t { kNone, kSome, kUnknown };
-  /// Whether a process has it open for writing. The kernel tells only the owner and root, and
-  /// only on a local file system.
+  /// Returns whether a process has the file open for writing, by taking a brief lease. The kernel
+  /// tells only the owner and root, and only on a local file system.
   [[nodiscard]] Writers writers() const;
-  /// Whether only this host changes it, so that its times are by this clock.
+  /// Returns whether only this host changes the file, so that its times are by this host's clock.
   [[nodiscard]] bool is_local() const;
-  /// Where it is now, after any rename; empty if it is deleted, or without /proc.
+  /// Returns the path after any rename, or "" if the file is deleted or /proc is missing.
   [[nodiscard]] std::string present_path() const;
-  /// Makes its text durable, if its file system can.
+  /// Flushes the file to disk, and ignores any error.
   void sync() const;
-  /// The same for one of many files: syncs its whole file system, unless that is among the devices
-  /// in `synced`, and adds it there.
+  /// Flushes the whole file system, which is faster for many files, unless its device is in
+  /// `synced`, and adds it there. On a network file system, or after an error, it calls sync()
+  /// instead.
   void sync_file_system(std::set<std::uint64_t>& synced) const;
 
  private:
@@ -72,94 +80,105 @@ class OpenFile {
   const std::string path_;
 };
 
-/// For messages: where the file `id` is now. That is `name` if it still leads there. `path` is
-/// where it was last seen, and `open` may be null.
+/// Returns a name of the file `id` for messages. It tries `name`, then `path`, where the file was
+/// last seen, then `open`, which may be null, and then the folder of `path`. It falls back on
+/// `path`.
 [[nodiscard]] std::string present_name(FileId id, const std::string& name, const std::string& path,
                                        const OpenFile* open);
 
-/// The CRC-32C of so many bytes.
+/// The length and the CRC-32C of a piece of text.
 struct TextChecksum {
   std::int64_t bytes = 0;
   std::uint32_t crc = 0;
 
   [[nodiscard]] static TextChecksum of(std::string_view text);
   void extend(std::string_view text);
+  /// Returns whether `text` begins with the piece.
   [[nodiscard]] bool begins(std::string_view text) const;
   auto operator<=>(const TextChecksum&) const = default;
 };
 
-/// The latest places at which the conversion of each file can continue, so that reaching the end of
-/// a log does not take converting all of it. For one thread.
+/// A cache of the latest places at which FileText can resume the conversion of each file to UTF-8,
+/// so that it reaches the end of a log without converting all of it. It is for one thread.
 struct TextIndex {
   struct Entry {
     std::int64_t file_position = 0;
-    TextChecksum before;  ///< the bytes of the file that end there
+    TextChecksum before;  ///< It covers the last bytes before that, to detect a rewritten file.
     TextDecoder::State decoder;
   };
-  std::map<FileId, std::map<std::int64_t, Entry>> files;  ///< by position in the text
+  std::map<FileId, std::map<std::int64_t, Entry>> files;  ///< The inner key is the position.
 };
 
+/// Reads the text of one file forwards, on one thread.
 class FileText {
  public:
   struct Decoding {
-    bool unpack = false;
+    bool decompress = false;  ///< A file that begins like gzip or zstd is decompressed.
     TextDecoder::Options text = {};
-    bool keeps_archives = false;  ///< a packed file that is not unpacked is not converted either
-    TextIndex* index = nullptr;   ///< optional; must outlive the FileText
+    bool keeps_archives = false;  ///< An archive that is not decompressed is not converted either.
+    TextIndex* index = nullptr;   ///< It may be null, and must otherwise outlive the FileText.
   };
   static constexpr std::size_t kTailBytes = 1024;
 
-  /// Reads no further than `size` bytes of the file, which must outlive the result.
+  /// Returns a reader at position 0, for which the file ends after `size` bytes. Borrows `file`.
   [[nodiscard]] static Result<FileText> open(const OpenFile& file, const Decoding& decoding,
                                              std::int64_t size = INT64_MAX);
 
-  [[nodiscard]] bool packed() const { return unpacker_ != nullptr; }
-  /// Whether positions are those of the file.
-  [[nodiscard]] bool plain() const { return !unpacker_ && !decoder_; }
+  [[nodiscard]] bool compressed() const { return decompressor_ != nullptr; }
+  /// Returns whether the text is the file's own bytes, so that positions are file positions.
+  [[nodiscard]] bool plain() const { return !decompressor_ && !decoder_; }
   [[nodiscard]] std::int64_t position() const { return position_; }
   [[nodiscard]] std::int64_t file_position() const { return read_; }
 
-  /// Appends up to `bytes`, and returns their number: 0 at the end.
+  /// Appends up to `bytes` of text, and returns their number, which is 0 at the end. Fails with
+  /// Errc::kInvalid if compressed data is corrupt.
   [[nodiscard]] Result<std::size_t> read(Buffer& out, std::size_t bytes);
-  /// The first `bytes`, or as many as can be decoded. Only as the first call.
+  /// Returns the first `bytes` of text, or as many as precede the end or corrupt data. It must be
+  /// the first call that reads.
   [[nodiscard]] Result<std::string> start(std::size_t bytes);
-  /// Moves forward to `position`, or to the end if that comes first. Returns the last kTailBytes
-  /// passed. With `all`, reads every byte on the way and adds it to that sample.
+  /// Moves forward to `position`, and returns up to kTailBytes of the text before it, or less if
+  /// the text ends first. It seeks where it can, unless `all` is given, which it extends with every
+  /// byte on the way. Fails with Errc::kCancelled on a signal.
   [[nodiscard]] Result<std::string> skip_to(std::int64_t position, TextChecksum* all = nullptr);
-  /// After read() has returned 0: an error if the text is cut off inside a compressed block.
-  [[nodiscard]] Result<void> end() const { return unpacker_ ? unpacker_->end() : Result<void>(); }
-  /// As TextDecoder::doubt(), for the text that was read and not skipped. If that looks like UTF-8,
-  /// checks the rest of the file too.
-  [[nodiscard]] Result<std::string> doubt();
-  /// As those of TextDecoder.
+  /// Fails if a compressed file is truncated. Call it after read() has returned 0.
+  [[nodiscard]] Result<void> end() const {
+    return decompressor_ ? decompressor_->end() : Result<void>();
+  }
+  /// Returns why the encoding seems wrong for the text that was read and not skipped, or "". The
+  /// text may have a bad character, or look like UTF-8, which is then checked for the rest of the
+  /// file too.
+  [[nodiscard]] Result<std::string> encoding_problem();
+  /// Returns whether the bytes so far are valid UTF-8, although they are converted as something
+  /// else.
   [[nodiscard]] bool looks_like_utf8() const { return decoder_ && decoder_->looks_like_utf8(); }
+  /// Returns whether the conversion waits for the rest of an incomplete character.
   [[nodiscard]] bool holds_back() const { return decoder_ && decoder_->holds_back(); }
-  /// The file is finished, so that its last bytes are converted even if they are incomplete.
+  /// Says that the file cannot grow, so that its last bytes are converted even if incomplete.
   void set_finished() { finished_ = true; }
 
  private:
   FileText(const OpenFile& file, std::int64_t size) : file_(&file), size_(size) {}
   [[nodiscard]] Result<bool> convert_more(std::size_t bytes);
-  [[nodiscard]] Result<TextChecksum> sample_before(std::int64_t file_position) const;
+  [[nodiscard]] Result<TextChecksum> checksum_before(std::int64_t file_position) const;
   [[nodiscard]] Result<void> add_to_index();
   [[nodiscard]] Result<void> jump_towards(std::int64_t position);
   [[nodiscard]] Result<bool> rest_is_utf8() const;
   [[nodiscard]] Result<std::size_t> read_file(Buffer& out, std::size_t bytes);
-  [[nodiscard]] Result<std::size_t> read_unpacked(Buffer& out, std::size_t bytes);
+  [[nodiscard]] Result<std::size_t> read_decompressed(Buffer& out, std::size_t bytes);
 
   const OpenFile* file_;
   std::int64_t size_;
   std::int64_t read_ = 0;
   std::int64_t position_ = 0;
-  std::unique_ptr<FileDecompressor> unpacker_;
+  std::unique_ptr<FileDecompressor> decompressor_;
   std::optional<TextDecoder> decoder_;
-  Buffer transcoded_;  ///< not returned yet
+  Buffer transcoded_;  ///< It holds converted text that read() has not returned yet.
   bool finished_ = false;
-  bool skipping_ = false;  ///< nothing is converted ahead
+  bool skipping_ = false;  ///< skip_to() is running, and must not convert beyond its goal.
   bool rest_is_checked_ = false;
   TextDecoder::Options options_;
-  TextIndex* index_ = nullptr;  ///< null unless the file is converted, and not packed
-  FileId id_;                   ///< with `index_`
+  TextIndex* index_ = nullptr;  ///< It is null unless the file is converted and not compressed.
+  FileId id_;                   ///< This is the file's key in `index_`.
 };
 
 }  // namespace spool

@@ -1,6 +1,14 @@
 #pragma once
-/// Keeps the list of tracked files. A look observes the files, lets decide_identities() give a
-/// verdict for each, tells the user what needs telling, and only then applies the verdicts.
+/// Keeps the list of input files of `spool produce --resume` or `-f` up to date while they grow,
+/// are rotated, are replaced or vanish. FileLoader calls scan() before each round of reading.
+///
+/// A scan lists the files with FileFinder, and lets decide_identities() say what became of each
+/// tracked file and which files are new. It then lists them again, and starts over if a rotation
+/// was in progress. Otherwise it reports losses and surprises to the user, and only then updates
+/// files(). So a loss that stops the command under --strict is found again by the next run.
+///
+/// A log's active path is where it is written, such as app.log. Its rotations, such as app.log.1,
+/// are tracked under the same active path.
 
 #include <functional>
 #include <set>
@@ -13,80 +21,100 @@
 
 namespace spool {
 
+/// One thread uses it. scan() and forget() invalidate all pointers into files().
 class FileTracker {
  public:
   struct Options {
     FileFinder::Options finder;
     FileText::Decoding decoding;
-    bool whole = false;  ///< each file is one record, so a grown file is a new one
+    bool whole = false;  ///< With -w, each file is one record, so a grown file is a new one.
+    /// A file is finished after so long without a change.
     std::optional<std::int64_t> settle_ms;
-    RecordCounters* account = nullptr;
-    JobAdvice advice = {};
-    bool awaits_finish = false;  ///< nothing of a file is read until it is finished
-    bool deliveries = false;
-    bool disposes = false;  ///< --after
+    RecordCounters* counters = nullptr;  ///< It counts lost files, and must not be null.
+    JobAdvice advice = {};               ///< It gives the notices that a job needs only once.
+    bool awaits_finish = false;          ///< Nothing of a file is read until it is finished.
+    bool atomic_files = false;  ///< --resume --transaction stores each file whole or not at all.
+    bool disposes = false;      ///< --after deletes or moves the finished files.
   };
   /// When the job and its latest run began, in nanoseconds since 1970.
   struct Times {
     std::int64_t job_ns = 0;
     std::int64_t run_ns = 0;
   };
-  /// `earlier` is nullopt for the first run of a job.
+  /// `files` and `earlier` come from the resume file. `earlier` is nullopt for the first run of a
+  /// job.
   FileTracker(Options options, std::vector<TrackedFile> files, std::optional<Times> earlier);
 
-  /// Fails if a named file cannot be read.
-  [[nodiscard]] Result<void> check();
-  /// Updates files(), and returns those that the command line covers, in the order to read them.
-  [[nodiscard]] Result<std::vector<TrackedFile*>> look();
-  /// The same at the cost of only these files, which were written to and not moved. nullopt if
-  /// they did more than grow, so that look() is needed.
-  [[nodiscard]] std::optional<std::vector<TrackedFile*>> look_at(
+  /// Lists the files without tracking them, and fails as FileFinder::find() does, as for a literal
+  /// argument that cannot be read.
+  [[nodiscard]] Result<void> check_arguments();
+  /// Updates files(), and returns those to read: the files in scope that exist or are held open.
+  /// They are in the order of the arguments, with the rotations of a log before it, oldest first.
+  /// Fails on a signal, on a loss under --strict, or if the files change under 1,000 tries in a
+  /// row.
+  [[nodiscard]] Result<std::vector<TrackedFile*>> scan();
+  /// Is a cheap scan() for -f. It updates and returns only the files at the `written` paths, and
+  /// ignores paths that the last scan did not find. Returns nullopt if a file may have done more
+  /// than grow, so that scan() is needed.
+  [[nodiscard]] std::optional<std::vector<TrackedFile*>> scan_written(
       const std::set<std::string>& written);
   /// Removes files from files().
   void forget(const std::function<bool(const TrackedFile&)>& which);
-  /// In the order in which they were first seen.
+  /// Returns all tracked files in the order in which they were first seen, except that a rotation
+  /// precedes the unread later files of its log. A scan drops a file that is gone and closed if it
+  /// was never begun or --after removed it. Of the other such files, it keeps the last 1,000.
   [[nodiscard]] std::vector<TrackedFile>& files() { return files_; }
-  /// The sources of the files that were added since the last call. A forgotten file may have had
-  /// the same.
+  /// Returns the TrackedFile::source of each file that was added since the last call. A forgotten
+  /// file may have had the same number.
   [[nodiscard]] std::vector<std::int32_t> take_added() { return std::exchange(added_, {}); }
   [[nodiscard]] std::vector<Error> take_unreadable() { return finder_.take_unreadable(); }
-  /// The named paths that led to no readable file in the last look.
+  /// Returns the paths that the arguments gave in the last scan, but that led to no readable file.
   [[nodiscard]] const std::set<std::string>& unreadable_paths() const { return unreadable_paths_; }
-  /// The file that was rotated away from the home of this one, if there is one.
+  /// Returns the file that had the same active path before this one, or null.
   [[nodiscard]] const TrackedFile* predecessor(const TrackedFile& file) const;
-  /// The same for all the files of one log, in any folder. Valid until the next look.
+  /// Returns the active path of the file's log, even for a rotation that is tracked under a path of
+  /// its own, as in another folder. The result is valid until the next scan.
   [[nodiscard]] std::string_view log_of(const TrackedFile& file) const;
-  /// Notes how a delivery begins that cannot be read yet, to recognize its rotation.
-  void sample_unfinished(TrackedFile& file, const OpenFile& open) const;
-  /// Notes the lines of a delivery that was rolled back, so that their loss can be reported.
-  void sketch_refused(TrackedFile& file) const;
-  /// The home of a tracked log that this packed file may be a rotation of, by its name alone.
+  /// Sets `lead` from the first 4 KiB of an atomic file that is still being written, so that its
+  /// rotation can be recognized. Does nothing for any other file, or for one that is begun().
+  void remember_unfinished_start(TrackedFile& file, const OpenFile& open) const;
+  /// Sets the `line_hashes` of an atomic file that was rolled back, so that a scan can warn if
+  /// other text overwrites it. Does nothing with -w, or for a file that is begun().
+  void remember_refused_lines(TrackedFile& file) const;
+  /// Returns the active path of another tracked file of which this compressed file may be a
+  /// rotation, by its name alone.
   [[nodiscard]] std::optional<std::string> log_of_archive(const TrackedFile& file) const;
-  /// Whether the last look has passed over a named copy of it, which would be new without it.
+  /// Returns whether the last scan skipped a copy of the file that an argument matches. Without the
+  /// file, that copy would be loaded as new.
   [[nodiscard]] bool has_named_copy(const TrackedFile& file) const {
-    return copied_.contains(file.path);
+    return copied_paths_.contains(file.path);
   }
-  [[nodiscard]] RecordCounters& account() const { return *options_.account; }
+  [[nodiscard]] RecordCounters& counters() const { return *options_.counters; }
   [[nodiscard]] const JobAdvice& advice() const { return options_.advice; }
-  /// Tells the account of text that is gone, and was not stored.
-  [[nodiscard]] Result<void> lose(std::string what, Hints hints = {}) const;
+  /// Warns of text that is gone and was not stored, and counts a skipped file. With --strict, it
+  /// fails instead.
+  [[nodiscard]] Result<void> report_lost_text(std::string what, Hints hints = {}) const;
   [[nodiscard]] const FileFinder& finder() const { return finder_; }
   [[nodiscard]] Times times() const { return times_; }
 
+  /// Returns how the bytes of the file become its text.
   [[nodiscard]] FileText::Decoding decoding(const TrackedFile& file) const {
-    return evidence_.decoding(file.path, file.path == file.home, file.encoding);
+    return inspector_.decoding(file.path, file.path == file.active_path, file.earlier_encoding);
   }
-  [[nodiscard]] DiskInspector& evidence() { return evidence_; }
-  /// Whether a file that has just appeared with this `start` may be about to replace another one,
-  /// as with sed -i. A follower then waits a moment.
+  [[nodiscard]] DiskInspector& inspector() { return inspector_; }
+  /// Returns whether a new file whose text begins with `start` may be about to replace another one,
+  /// as with sed -i. That is only true with -f, and within a second of its last change.
   [[nodiscard]] bool may_be_draft(const TrackedFile& file, std::string_view start) const;
-  /// Whether the file was rotated and its writer has moved on, as far as can be told.
+  /// Returns whether the file was rotated and can get no more text: it has not grown since the
+  /// scan, and either a later file of its log has text or no process has it open for writing. Where
+  /// writers cannot be seen, 5 seconds without a change count instead.
   [[nodiscard]] bool is_closed(const TrackedFile& file, const OpenFile& open) const;
 
  private:
+  // The report functions run before apply(), so they see the files as the previous scan left them.
   [[nodiscard]] bool still_valid(const FoundFiles& first, const FileSnapshot& later) const;
   void report_gaps(const FileSnapshot& snapshot, const Identities& identities) const;
-  void report_strays(const FileSnapshot& snapshot, const Identities& identities);
+  void report_unmatched(const FileSnapshot& snapshot, const Identities& identities);
   [[nodiscard]] Result<void> report(const FileSnapshot& snapshot, const TrackedFile& file,
                                     const TrackedVerdict& verdict);
   [[nodiscard]] Result<void> report_loss(const FileSnapshot& snapshot, const TrackedFile& file,
@@ -110,15 +138,17 @@ class FileTracker {
   const Options options_;
   FileFinder finder_;
   std::vector<TrackedFile> files_;
-  ActivePathIndex homes_{files_};
-  DiskInspector evidence_;
+  ActivePathIndex active_paths_{files_};
+  DiskInspector inspector_;
   Times times_;
   IdentityRules rules_;
-  std::vector<std::size_t> seen_;  ///< hashes of the last look's paths, sorted
+  std::vector<std::size_t> path_hashes_;  ///< The sorted hashes of the last scan's paths.
   std::vector<std::int32_t> added_;
-  std::set<std::string> copied_;
+  std::set<std::string> copied_paths_;  ///< The paths for which has_named_copy() is true.
   std::set<std::string> unreadable_paths_;
-  std::map<std::string, std::string, std::less<>> logs_;  ///< of rotations with their own homes
+  /// For log_of(): the log's active path, by the path of a rotation that is tracked on its own.
+  std::map<std::string, std::string, std::less<>> logs_;
+  /// The notices about found files that were given, so that each scan does not repeat them.
   std::set<std::pair<FileId, FoundVerdict::Reason>> reported_;
 };
 

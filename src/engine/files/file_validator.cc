@@ -10,8 +10,8 @@
 namespace spool {
 namespace {
 
-/// After so many runs with one header, a job expects some of its names in every file.
-constexpr std::int64_t kRoutineRuns = 3;
+/// After this many runs with one header, a job expects some of its names in every file.
+constexpr std::int64_t kRunsToExpectColumns = 3;
 
 std::uint32_t header_of_dialect(std::string_view dialect) {
   return HeaderCheck::checksum(dialect.substr(dialect.find('\n') + 1));
@@ -21,8 +21,8 @@ Error refusal_for(Diagnostic what) {
   return {.code = Errc::kInvalid, .context = std::move(what.text), .hints = std::move(what.hints)};
 }
 
-/// The doubt that the causes in a review add up to.
-KeepReason doubt_of_review(const SavedValidation::Review& review, KeepReason saved) {
+/// Returns the keep reason that the conditions in a review add up to.
+KeepReason keep_reason_of_review(const SavedValidation::Review& review, KeepReason saved) {
   if (review.skip_lines >= 0) return KeepReason::kGuessedForm;
   if (review.bytes >= 0 && saved == KeepReason::kOversized) return KeepReason::kOversized;
   if (review.oldest_ms >= 0) return KeepReason::kExpired;
@@ -31,33 +31,34 @@ KeepReason doubt_of_review(const SavedValidation::Review& review, KeepReason sav
 
 }  // namespace
 
-FileValidator::FileValidator(const FileOptions& options, bool strict, SavedValidation notes,
-                             const std::vector<TrackedFile>& files, RestartState& memory,
+FileValidator::FileValidator(const FileOptions& options, bool strict, SavedValidation saved,
+                             const std::vector<TrackedFile>& files, RestartState& restart_state,
                              RerunHint rerun_hint)
     : options_(options),
       strict_(strict),
-      notes_(std::move(notes)),
-      memory_(memory),
+      saved_(std::move(saved)),
+      restart_state_(restart_state),
       rerun_hint_(std::move(rerun_hint)) {
-  // An older release has noted headers only with their files.
-  if (options_.deliveries && notes_.usual_headers().empty())
+  // An older release has saved headers only with their files.
+  if (options_.atomic_files && saved_.usual_headers().empty())
     for (const TrackedFile& f : files)
-      if (f.doubt == KeepReason::kNone && !f.dialect.empty())
-        notes_.add_usual_header(header_of_dialect(f.dialect));
-  for (const auto& [version, doubt] : memory_.doubted)
-    notes_.set_review(version, {.refused_for = static_cast<int>(doubt)});
+      if (f.keep_reason == KeepReason::kNone && !f.dialect.empty())
+        saved_.add_usual_header(header_of_dialect(f.dialect));
+  for (const auto& [version, keep_reason] : restart_state_.refused)
+    saved_.set_review(version, {.refused_for = static_cast<int>(keep_reason)});
 }
 
-void FileValidator::note_look(const std::vector<TrackedFile>& all,
-                              const std::vector<TrackedFile*>& found) {
-  notes_.keep_only(all);
+void FileValidator::on_scan(const std::vector<TrackedFile>& all,
+                            const std::vector<TrackedFile*>& found) {
+  saved_.keep_only(all);
   // This run's --skip-lines may confirm the header of a file that is stored already.
   for (const TrackedFile* f : found) {
-    if (f->doubt != KeepReason::kGuessedForm || f->dialect.empty() || !FileDisposal::applies_to(*f))
+    if (f->keep_reason != KeepReason::kGuessedForm || f->dialect.empty() ||
+        !FileDisposal::applies_to(*f))
       continue;
-    const SavedValidation::Review review = notes_.review(f->version);
+    const SavedValidation::Review review = saved_.review(f->version);
     if (review.header < 0 && confirms_header(*f, review.skip_lines))
-      notes_.confirm_header(header_of_dialect(f->dialect));
+      saved_.confirm_header(header_of_dialect(f->dialect));
   }
 }
 
@@ -69,42 +70,43 @@ std::string FileValidator::skip_lines_hint(const TrackedFile& f, std::int64_t li
   return rerun_hint_(f, {{"skip-lines", std::to_string(lines)}});
 }
 
-KeepReason FileValidator::advance(const TrackedFile& f, const TextSink::ParseProgress& taken) {
-  KeepReason doubt = taken.has_header ? harder(f.doubt, KeepReason::kHeaderOnly) : f.doubt;
-  if (taken.has_record && doubt == KeepReason::kHeaderOnly) doubt = KeepReason::kNone;
-  doubt = harder(doubt, taken.doubt);
-  if (options_.after && taken.has_header) memory_.header_only.insert(f.version.id);
-  if (doubt != KeepReason::kHeaderOnly) memory_.header_only.erase(f.version.id);
-  return doubt;
+KeepReason FileValidator::on_parsed(const TrackedFile& f, const TextSink::ParseProgress& parsed) {
+  KeepReason keep_reason =
+      parsed.has_header ? stricter(f.keep_reason, KeepReason::kHeaderOnly) : f.keep_reason;
+  if (parsed.has_record && keep_reason == KeepReason::kHeaderOnly) keep_reason = KeepReason::kNone;
+  keep_reason = stricter(keep_reason, parsed.keep_reason);
+  if (options_.after && parsed.has_header) restart_state_.header_only.insert(f.version.id);
+  if (keep_reason != KeepReason::kHeaderOnly) restart_state_.header_only.erase(f.version.id);
+  return keep_reason;
 }
 
-void FileValidator::raise_in(Verdict& v, const TrackedFile& f, KeepReason doubt, Diagnostic what,
-                             bool in_delivery) {
-  if (in_delivery && (options_.after || strict_)) {
-    refused_for_ = doubt;
+void FileValidator::add_problem(Verdict& v, const TrackedFile& f, KeepReason keep_reason,
+                                Diagnostic what, bool is_atomic) {
+  if (is_atomic && (options_.after || strict_)) {
+    refused_for_ = keep_reason;
     what.hints.push_back("to store it as it is, " +
                          rerun_hint_(f, {{"after", std::nullopt}, {"strict", std::nullopt}}));
     v.refusal = refusal_for(std::move(what));
     return;
   }
   // The producer warns of old records, and the reader of its guesses.
-  const bool is_told = doubt == KeepReason::kExpired || v.doubt == doubt ||
-                       (doubt == KeepReason::kGuessedForm && header_check_.is_guess());
-  if (!is_told) v.messages.push_back({what.text, {Level::kWarning, what.text}});
-  if (notes_.review(f.version).refused_for != static_cast<int>(doubt))
-    v.doubt = harder(v.doubt, doubt);
+  const bool is_warned = keep_reason == KeepReason::kExpired || v.keep_reason == keep_reason ||
+                         (keep_reason == KeepReason::kGuessedForm && header_check_.is_guess());
+  if (!is_warned) v.messages.push_back({what.text, {Level::kWarning, what.text}});
+  if (saved_.review(f.version).refused_for != static_cast<int>(keep_reason))
+    v.keep_reason = stricter(v.keep_reason, keep_reason);
 }
 
-FileValidator::Verdict FileValidator::raise(const TrackedFile& f, KeepReason doubt,
-                                            const Diagnostic& what, bool in_delivery) {
-  Verdict out{f.doubt};
-  raise_in(out, f, doubt, what, in_delivery);
+FileValidator::Verdict FileValidator::on_problem(const TrackedFile& f, KeepReason keep_reason,
+                                                 const Diagnostic& what, bool is_atomic) {
+  Verdict out{f.keep_reason};
+  add_problem(out, f, keep_reason, what, is_atomic);
   return out;
 }
 
 void FileValidator::begin(const TrackedFile& f) {
   const FramingOptions& framing = options_.framing;
-  header_check_ = HeaderCheck(notes_.usual_headers(), notes_.confirmed_headers(),
+  header_check_ = HeaderCheck(saved_.usual_headers(), saved_.confirmed_headers(),
                               options_.pipes_table || (framing.mode == FramingOptions::Mode::kCsv &&
                                                        framing.csv.has_header));
   is_appended_ = f.stored.bytes > 0;
@@ -115,40 +117,42 @@ std::int64_t FileValidator::lines_above_header() const {
   return header_check_.header_line() - 1 + (options_.piped ? options_.framing.skip_lines : 0);
 }
 
-bool FileValidator::has_routine() const {
-  return notes_.routine.runs >= kRoutineRuns && !memory_.counted_run;
+bool FileValidator::expects_columns() const {
+  return saved_.expected_columns.runs >= kRunsToExpectColumns && !restart_state_.run_is_counted;
 }
 
 /// A --skip-lines that the job always has says nothing about a file, unless only that is named.
 bool FileValidator::confirms_header(const TrackedFile& f, std::int64_t lines_above) const {
   if (!options_.skip_lines_given || options_.framing.skip_lines != lines_above) return false;
-  return !has_routine() || notes_.routine.skip_lines != lines_above ||
+  return !expects_columns() || saved_.expected_columns.skip_lines != lines_above ||
          (options_.files.size() == 1 && base_name(options_.files[0]) == base_name(f.path));
 }
 
-bool FileValidator::has_foreign_header(const TrackedFile& f) const {
+bool FileValidator::lacks_expected_columns(const TrackedFile& f) const {
   const auto& names = header_check_.names();
-  return has_routine() && !names.empty() && !header_check_.mistake() &&
-         std::ranges::find_first_of(names, notes_.routine.names) == names.end() &&
+  return expects_columns() && !names.empty() && !header_check_.mistake() &&
+         std::ranges::find_first_of(names, saved_.expected_columns.names) == names.end() &&
          !confirms_header(f, lines_above_header());
 }
 
-/// Notes the header under which the rows of this delivery are stored.
+/// Remembers the header under which the rows of this file are stored.
 void FileValidator::learn_header(const TrackedFile& f, std::uint32_t header) {
   // With a mistake, the user has chosen to store the file as it is.
   if (header_check_.mistake() || confirms_header(f, lines_above_header()))
-    notes_.confirm_header(header);
+    saved_.confirm_header(header);
   else if (header_check_.suspect() || header_check_.is_like_row())
     return;
-  notes_.add_usual_header(header);
-  SavedValidation::ExpectedColumns& routine = notes_.routine;
-  if (notes_.usual_headers().size() == 1 && !header_check_.names().empty() &&
-      routine.runs < kRoutineRuns && !std::exchange(memory_.counted_run, true))
-    routine = {routine.runs + 1, options_.skip_lines_given ? options_.framing.skip_lines : -1,
-               header_check_.names()};
+  saved_.add_usual_header(header);
+  SavedValidation::ExpectedColumns& expected_columns = saved_.expected_columns;
+  if (saved_.usual_headers().size() == 1 && !header_check_.names().empty() &&
+      expected_columns.runs < kRunsToExpectColumns &&
+      !std::exchange(restart_state_.run_is_counted, true))
+    expected_columns = {expected_columns.runs + 1,
+                        options_.skip_lines_given ? options_.framing.skip_lines : -1,
+                        header_check_.names()};
 }
 
-void FileValidator::judge_foreign_header(const TrackedFile& f, Verdict& v) const {
+void FileValidator::report_unexpected_columns(const TrackedFile& f, Verdict& v) const {
   const std::int64_t above = lines_above_header();
   Diagnostic what{Level::kWarning,
                   fmt::format("'{}' line {}: the header has none of the job's usual column names",
@@ -163,8 +167,8 @@ void FileValidator::judge_foreign_header(const TrackedFile& f, Verdict& v) const
   }
 }
 
-void FileValidator::judge_header(const TrackedFile& f, Verdict& v) {
-  if (has_foreign_header(f)) return judge_foreign_header(f, v);
+void FileValidator::validate_header(const TrackedFile& f, Verdict& v) {
+  if (lacks_expected_columns(f)) return report_unexpected_columns(f, v);
   if (const auto line = header_check_.suspect())
     v.messages.push_back(
         {"suspect",
@@ -191,19 +195,20 @@ void FileValidator::judge_header(const TrackedFile& f, Verdict& v) {
   what.hints = {fmt::format("if this line is the header{}, {}",
                             in_output ? " and the title is in the file" : "",
                             skip_lines_hint(f, above))};
-  raise_in(v, f, KeepReason::kGuessedForm, std::move(what), true);
+  add_problem(v, f, KeepReason::kGuessedForm, std::move(what), true);
 }
 
-/// For a new file whose records have given no result.
-void FileValidator::judge_expressions(const TrackedFile& f, Verdict& v) {
-  const KeepReason doubt =
-      v.doubt == KeepReason::kNone && f.lacks_data ? KeepReason::kNoData : v.doubt;
+/// Refuses a new file whose records have given no result, if an expression seems to be mistyped and
+/// --after would delete the file.
+void FileValidator::validate_expressions(const TrackedFile& f, Verdict& v) {
+  const KeepReason keep_reason =
+      v.keep_reason == KeepReason::kNone && f.lacks_data ? KeepReason::kNoData : v.keep_reason;
   if (!options_.after || moves_files()) return;
-  if (doubt != KeepReason::kMistypedFilter && doubt != KeepReason::kNoData) return;
+  if (keep_reason != KeepReason::kMistypedFilter && keep_reason != KeepReason::kNoData) return;
   refused_for_ = KeepReason::kMistypedFilter;
   v.refusal = refusal_for(
-      {.text = fmt::format("--after: '{}' stays, because {}", f.path, row_of(doubt).reason),
-       .hints = {doubt == KeepReason::kNoData
+      {.text = fmt::format("--after: '{}' stays, because {}", f.path, row_of(keep_reason).reason),
+       .hints = {keep_reason == KeepReason::kNoData
                      ? "check the names of the fields; write ? after one that is optional"
                      : "check the name of the column; give it a type with --columns, or compare "
                        "(.field | tonumber)",
@@ -211,60 +216,62 @@ void FileValidator::judge_expressions(const TrackedFile& f, Verdict& v) {
                  move_hint(f)}});
 }
 
-/// These doubts only keep the file, and a later run may clear them.
-void FileValidator::add_clearable_doubts(const TrackedFile& f, const LoadStats& yield,
-                                         bool is_foreign, Verdict& v) {
-  const bool is_clear = v.doubt == KeepReason::kNone || v.doubt == KeepReason::kHeaderOnly;
+/// Adds the keep reasons that refuse nothing, and that a later run may clear.
+void FileValidator::add_clearable_reasons(const TrackedFile& f, const LoadStats& stats,
+                                          bool lacks_columns, Verdict& v) {
+  const bool is_clear =
+      v.keep_reason == KeepReason::kNone || v.keep_reason == KeepReason::kHeaderOnly;
   SavedValidation::Review review;
-  if (const auto header = header_check_.header(); header && v.doubt == KeepReason::kHeaderOnly)
+  if (const auto header = header_check_.header();
+      header && v.keep_reason == KeepReason::kHeaderOnly)
     review.header = *header;
-  if (is_foreign || (header_check_.is_guess() && !header_check_.mistake())) {
-    v.doubt = harder(v.doubt, KeepReason::kGuessedForm);
+  if (lacks_columns || (header_check_.is_guess() && !header_check_.mistake())) {
+    v.keep_reason = stricter(v.keep_reason, KeepReason::kGuessedForm);
     review.skip_lines = lines_above_header();
   }
-  if (yield.oldest_ms >= 0 && !yield.expiry) {
-    v.doubt = harder(v.doubt, KeepReason::kExpired);
-    review.oldest_ms = yield.oldest_ms;
+  if (stats.oldest_ms >= 0 && !stats.expiry) {
+    v.keep_reason = stricter(v.keep_reason, KeepReason::kExpired);
+    review.oldest_ms = stats.oldest_ms;
   }
-  if (yield.bytes > yield.bytes_max) {
-    v.doubt = harder(v.doubt, KeepReason::kOversized);
-    review.bytes = yield.bytes;
+  if (stats.bytes > stats.bytes_max) {
+    v.keep_reason = stricter(v.keep_reason, KeepReason::kOversized);
+    review.bytes = stats.bytes;
   }
-  if (options_.after && yield.bytes >= 0) memory_.backlog[f.version] = yield;
-  review.deleted = yield.deleted;
-  if (v.doubt != KeepReason::kNone)
-    notes_.set_review(f.version, is_clear ? review : SavedValidation::Review());
+  if (options_.after && stats.bytes >= 0) restart_state_.backlog[f.version] = stats;
+  review.deleted = stats.deleted;
+  if (v.keep_reason != KeepReason::kNone)
+    saved_.set_review(f.version, is_clear ? review : SavedValidation::Review());
 }
 
-FileValidator::Verdict FileValidator::end(const TrackedFile& f, const LoadStats& yield,
+FileValidator::Verdict FileValidator::end(const TrackedFile& f, const LoadStats& stats,
                                           bool has_record) {
-  Verdict v{f.doubt};
-  judge_header(f, v);
-  if (!v.refusal && yield.expiry)
-    raise_in(
+  Verdict v{f.keep_reason};
+  validate_header(f, v);
+  if (!v.refusal && stats.expiry)
+    add_problem(
         v, f, KeepReason::kExpired,
-        {.text = fmt::format("'{}': {}", f.path, yield.expiry->text), .hints = yield.expiry->hints},
+        {.text = fmt::format("'{}': {}", f.path, stats.expiry->text), .hints = stats.expiry->hints},
         true);
-  if (!v.refusal && yield.records == 0 && has_record && !is_appended_) judge_expressions(f, v);
+  if (!v.refusal && stats.records == 0 && has_record && !is_appended_) validate_expressions(f, v);
   if (v.refusal) return v;
   const auto header = header_check_.header();
-  // It was not the command that dropped the only line.
+  // The file has only a header, so the command has dropped no row.
   if (options_.piped && header && !header_check_.has_rows() && !is_appended_ &&
-      f.mark.number <= options_.framing.skip_lines + 1) {
+      f.parser_position.number <= options_.framing.skip_lines + 1) {
     has_record = false;
-    v.doubt = harder(v.doubt, KeepReason::kHeaderOnly);
-    if (options_.after) memory_.header_only.insert(f.version.id);
+    v.keep_reason = stricter(v.keep_reason, KeepReason::kHeaderOnly);
+    if (options_.after) restart_state_.header_only.insert(f.version.id);
   }
-  const bool is_foreign = has_foreign_header(f);
-  if (header && has_record && !is_foreign &&
-      (!header_check_.mistake() || v.doubt == KeepReason::kNone))
+  const bool lacks_columns = lacks_expected_columns(f);
+  if (header && has_record && !lacks_columns &&
+      (!header_check_.mistake() || v.keep_reason == KeepReason::kNone))
     learn_header(f, *header);
-  add_clearable_doubts(f, yield, is_foreign, v);
+  add_clearable_reasons(f, stats, lacks_columns, v);
   return v;
 }
 
 FileValidator::Refusal FileValidator::refuse(const TrackedFile& f, Error why) {
-  // Added to the job's own command, these options would rename the columns of other files too.
+  // The hint names only this file, because these options would rename the columns of others too.
   if (const auto& r = header_check_.renaming;
       r && !why.hints.empty() && options_.framing.on_bad != FramingOptions::OnBad::kSkip) {
     TextSink::OptionChanges changes{
@@ -280,8 +287,8 @@ FileValidator::Refusal FileValidator::refuse(const TrackedFile& f, Error why) {
                              skip_lines_hint(f, mistake->line - 1))};
   if (refused_for_ == KeepReason::kMistypedFilter) return {std::move(why), false};
   if (refused_for_ != KeepReason::kNone) {
-    memory_.doubted[f.version] = refused_for_;
-    notes_.set_review(f.version, {.refused_for = static_cast<int>(refused_for_)});
+    restart_state_.refused[f.version] = refused_for_;
+    saved_.set_review(f.version, {.refused_for = static_cast<int>(refused_for_)});
   }
   return {{.code = why.code,
            .context = fmt::format("{}; {} '{}' is stored", why.summary(),
@@ -291,45 +298,45 @@ FileValidator::Refusal FileValidator::refuse(const TrackedFile& f, Error why) {
 
 std::vector<std::pair<TrackedFile*, KeepReason>> FileValidator::review_backlog(
     const std::vector<TrackedFile*>& files) {
-  const auto backlog = std::exchange(memory_.backlog, {});
+  const auto backlog = std::exchange(restart_state_.backlog, {});
   std::vector<std::pair<TrackedFile*, KeepReason>> out;
   std::int64_t bytes = 0;
   for (std::size_t i = files.size(); i-- > 0;) {
     const TrackedFile& f = *files[i];
     const auto stored = backlog.find(f.version);
-    if (stored == backlog.end() || !f.done()) continue;
-    const LoadStats& yield = stored->second;
-    bytes += yield.bytes;
-    if (bytes <= yield.bytes_max) continue;
-    SavedValidation::Review review = notes_.review(f.version);
-    if (f.doubt == KeepReason::kNone) review = {.deleted = yield.deleted};
+    if (stored == backlog.end() || !f.all_stored()) continue;
+    const LoadStats& stats = stored->second;
+    bytes += stats.bytes;
+    if (bytes <= stats.bytes_max) continue;
+    SavedValidation::Review review = saved_.review(f.version);
+    if (f.keep_reason == KeepReason::kNone) review = {.deleted = stats.deleted};
     review.bytes = bytes;
-    notes_.set_review(f.version, review);
-    out.emplace_back(files[i], harder(f.doubt, KeepReason::kOversized));
+    saved_.set_review(f.version, review);
+    out.emplace_back(files[i], stricter(f.keep_reason, KeepReason::kOversized));
   }
   return out;
 }
 
 FileValidator::Review FileValidator::review(const TrackedFile& f,
                                             const RetentionRisk& retention_risk) {
-  if (!options_.deliveries || f.doubt == KeepReason::kNone) return {f.doubt};
-  SavedValidation::Review review = notes_.review(f.version);
-  if (f.doubt == KeepReason::kHeaderOnly && review.header < 0 && !f.dialect.empty())
+  if (!options_.atomic_files || f.keep_reason == KeepReason::kNone) return {f.keep_reason};
+  SavedValidation::Review review = saved_.review(f.version);
+  if (f.keep_reason == KeepReason::kHeaderOnly && review.header < 0 && !f.dialect.empty())
     review.header = header_of_dialect(f.dialect);
-  if (f.doubt != doubt_of_review(review, f.doubt) ||
-      (review.header >= 0 && std::ranges::count(notes_.usual_headers(), review.header) == 0))
-    return {f.doubt};
+  if (f.keep_reason != keep_reason_of_review(review, f.keep_reason) ||
+      (review.header >= 0 && std::ranges::count(saved_.usual_headers(), review.header) == 0))
+    return {f.keep_reason};
   if (review.skip_lines >= 0 && !confirms_header(f, review.skip_lines) &&
-      std::ranges::count(notes_.confirmed_headers(), header_of_dialect(f.dialect)) == 0)
-    return {f.doubt,
+      std::ranges::count(saved_.confirmed_headers(), header_of_dialect(f.dialect)) == 0)
+    return {f.keep_reason,
             false,
             {fmt::format("its rows are stored; if line {} is its header, {}", review.skip_lines + 1,
                          skip_lines_hint(f, review.skip_lines))}};
   TextSink::Risk risk = retention_risk(
       {.oldest_ms = review.oldest_ms, .deleted = review.deleted, .bytes = review.bytes});
   review.skip_lines = -1;
-  notes_.set_review(f.version, review);
-  return {risk.doubt, true, std::move(risk.remedies)};
+  saved_.set_review(f.version, review);
+  return {risk.keep_reason, true, std::move(risk.remedies)};
 }
 
 std::string_view FileValidator::missing_proof(const TrackedFile& f) const {
@@ -337,16 +344,17 @@ std::string_view FileValidator::missing_proof(const TrackedFile& f) const {
 }
 
 Diagnostic FileValidator::explain_stay(const TrackedFile& f, Hints remedies) {
-  const KeepReasonRow& row = row_of(f.hardest_doubt());
+  const KeepReasonRow& row = row_of(f.overall_keep_reason());
   Diagnostic out{row.level,
                  fmt::format("--after: '{}' stays, because {}", f.path, missing_proof(f)),
                  std::move(remedies)};
-  if (row.doubt == KeepReason::kHeaderOnly && memory_.header_only.erase(f.version.id) > 0)
+  if (row.keep_reason == KeepReason::kHeaderOnly &&
+      restart_state_.header_only.erase(f.version.id) > 0)
     out.level = Level::kEvent;
   if (!out.hints.empty()) return out;
   // The job does not read this file again, so a corrected expression would not release it.
   out.hints.push_back(
-      allows_move(row.doubt)
+      allows_move(row.keep_reason)
           ? move_hint(f)
           : "once the topic has all that you need of the file, move or delete it yourself");
   return out;

@@ -1,7 +1,10 @@
 #pragma once
-/// Decides whether a delivery is rolled back, and which KeepReason keeps a file from --after. It
-/// opens no file, reads no clock and prints nothing: FileLoader gives it facts and applies its
-/// verdicts.
+/// Makes two decisions for `spool produce`: whether to refuse and roll back an atomic file, which
+/// --resume --transaction stores whole or not at all; and whether --after must keep an input file,
+/// atomic or not, because some of its text may not be safely stored (a KeepReason).
+///
+/// The validator opens no file, reads no clock, prints nothing and changes no TrackedFile.
+/// FileLoader gives it the facts, from one thread, and stores each KeepReason that it returns.
 
 #include <functional>
 #include <map>
@@ -20,98 +23,123 @@ namespace spool {
 class FileValidator {
  public:
   using LoadStats = TextSink::LoadStats;
-  /// What outlasts a restart of the command.
+  /// The state that survives when the command restarts within the process, as after a rollback.
   struct RestartState {
-    std::map<FileVersion, KeepReason> doubted;  ///< the deliveries that were refused for a doubt
-    bool counted_run = false;                   ///< in SavedValidation::ExpectedColumns
-    std::set<FileId> header_only;  ///< with --after: read by this command, and without a row so far
-    /// The deliveries of this pass, if the topic has retention.bytes.
+    /// The atomic files that were refused for a KeepReason. The next checkpoint saves them.
+    std::map<FileVersion, KeepReason> refused;
+    bool run_is_counted = false;  ///< SavedValidation::ExpectedColumns::runs includes this run.
+    /// The files in which this process has found a header but no row so far. Only --after fills it.
+    std::set<FileId> header_only;
+    /// The atomic files since the last review_backlog(), if --after meets retention.bytes.
     std::map<FileVersion, LoadStats> backlog;
   };
+  /// What FileLoader must do about a file.
   struct Verdict {
     struct Message {
-      std::string topic;  ///< a file gets one message for each
+      std::string kind;  ///< FileLoader prints one message of each kind for a file.
       Diagnostic diagnostic;
     };
-    KeepReason doubt = KeepReason::kNone;  ///< the file's, from now on
-    std::optional<Error> refusal = {};     ///< roll the delivery back
+    KeepReason keep_reason = KeepReason::kNone;  ///< It replaces the file's keep reason.
+    std::optional<Error> refusal = {};  ///< If it is set, the atomic file must be rolled back.
     std::vector<Message> messages = {};
   };
-  /// As TextSink::rerun_hint().
+  /// Returns the end of a hint, "run: COMMAND", which loads only that file with other options.
   using RerunHint = std::function<std::string(const TrackedFile&, TextSink::OptionChanges)>;
-  /// As TextSink::retention_risk().
+  /// Checks the records of a stored file against the topic's present retention.
   using RetentionRisk = std::function<TextSink::Risk(const LoadStats&)>;
 
-  /// Borrows `options` and `memory`. `files` are those of the checkpoint that has `notes`.
-  FileValidator(const FileOptions& options, bool strict, SavedValidation notes,
-                const std::vector<TrackedFile>& files, RestartState& memory, RerunHint rerun_hint);
-  FileValidator(const FileValidator&) = delete;  // a CSV reader points to header_check()
+  /// Borrows `options` and `restart_state`. `saved` and `files` come from the same checkpoint.
+  FileValidator(const FileOptions& options, bool strict, SavedValidation saved,
+                const std::vector<TrackedFile>& files, RestartState& restart_state,
+                RerunHint rerun_hint);
+  FileValidator(const FileValidator&) = delete;  // A CSV reader points to header_check().
   FileValidator& operator=(const FileValidator&) = delete;
 
-  [[nodiscard]] const SavedValidation& notes() const { return notes_; }
-  /// After a look, which has `found` some of `all` files.
-  void note_look(const std::vector<TrackedFile>& all, const std::vector<TrackedFile*>& found);
+  /// Returns what each checkpoint must save: the job's usual headers, and why files were kept.
+  [[nodiscard]] const SavedValidation& saved() const { return saved_; }
+  /// Forgets the files that are not in `all`, and lets --skip-lines confirm the guessed header of a
+  /// stored file in `found`. Call it after each scan for input files.
+  void on_scan(const std::vector<TrackedFile>& all, const std::vector<TrackedFile*>& found);
 
-  // For any file that is being read.
-  [[nodiscard]] KeepReason advance(const TrackedFile& file, const TextSink::ParseProgress& taken);
-  /// Refuses a delivery if the options ask for that; the hints of `what` are for that case.
-  /// Otherwise warns, and keeps the file from --after unless this run confirms it.
-  [[nodiscard]] Verdict raise(const TrackedFile& file, KeepReason doubt, const Diagnostic& what,
-                              bool in_delivery);
+  // The next two serve any file that is being read, atomic or not.
+  /// Returns the file's new keep reason, after a TextSink::parse(). A header without a row is such
+  /// a reason, and the first row clears it.
+  [[nodiscard]] KeepReason on_parsed(const TrackedFile& file,
+                                     const TextSink::ParseProgress& parsed);
+  /// Decides about a problem in the text. With --after or --strict, an atomic file is refused, with
+  /// the hints of `what`. Otherwise the user is warned and the keep reason is added, unless an
+  /// earlier run refused this version for that reason, so that the user now stores it on purpose.
+  [[nodiscard]] Verdict on_problem(const TrackedFile& file, KeepReason keep_reason,
+                                   const Diagnostic& what, bool is_atomic);
 
-  // For a delivery, in this order.
+  // For an atomic file, call begin(), read the text, and call end(). Call refuse() on a rollback.
   void begin(const TrackedFile& file);
+  /// Returns the check that the reader must feed with the first lines of the file.
   [[nodiscard]] HeaderCheck& header_check() { return header_check_; }
-  /// Whether earlier text of its file is stored.
+  /// Returns whether earlier text of this file was already stored at begin().
   [[nodiscard]] bool is_appended() const { return is_appended_; }
-  /// After all of its text is read.
-  [[nodiscard]] Verdict end(const TrackedFile& file, const LoadStats& yield, bool has_record);
-  /// For one that is rolled back, for whatever cause. Adds what its header explains.
+  /// Validates the whole file. `has_record` says whether its text had a record, stored or not.
+  /// - A line that is clearly the wrong header, or records that have all expired, are handled as by
+  ///   on_problem().
+  /// - A header with none of the expected columns refuses the file only with --strict.
+  /// - A new file of which a seemingly mistyped --where or --jq leaves nothing is refused, if
+  ///   --after would delete it.
+  /// - A guessed header, some expired records, or more than retention.bytes only give a keep
+  ///   reason, which review() can clear.
+  [[nodiscard]] Verdict end(const TrackedFile& file, const LoadStats& stats, bool has_record);
+  /// What the user is told about a rollback.
   struct Refusal {
     Error why;
-    bool is_failure = true;  ///< else it only stays unread, so that a corrected expression gets it
+    /// If it is false, `why` is only a warning: the file stays unread for a corrected expression.
+    bool is_failure = true;
   };
+  /// Remembers a rollback, whatever its cause, and corrects the hints if the header explains it.
   [[nodiscard]] Refusal refuse(const TrackedFile& file, Error why);
 
-  // For --after, once files are all stored.
-  /// The deliveries that later ones of the same pass may push out of the topic, with their doubts.
+  // --after calls the rest in this order, before it deletes or moves stored files.
+  /// Returns the atomic files that later ones in the backlog may push out of the topic by
+  /// retention.bytes, with their new keep reasons. `files` must be in the order of loading.
   [[nodiscard]] std::vector<std::pair<TrackedFile*, KeepReason>> review_backlog(
       const std::vector<TrackedFile*>& files);
   struct Review {
-    KeepReason doubt = KeepReason::kNone;
-    bool has_changed = false;  ///< the doubt or the notes
+    KeepReason keep_reason = KeepReason::kNone;
+    bool has_changed = false;  ///< The keep reason or saved() may have changed.
     Hints remedies = {};
   };
-  /// Clears the doubt about a stored delivery if its cause has ended.
+  /// Checks whether a stored atomic file's keep reason still holds. It ends when the user raises
+  /// the retention or confirms the header, or when other files store rows under its lone header.
   [[nodiscard]] Review review(const TrackedFile& file, const RetentionRisk& retention_risk);
-  /// Empty if there is proof for each of its bytes, or for all that --after move asks.
+  /// Returns why --after must keep the file, in words for the user, or "" if all of it is known to
+  /// be stored. --after move accepts some keep reasons that deletion does not.
   [[nodiscard]] std::string_view missing_proof(const TrackedFile& file) const;
-  /// The message for a file with missing_proof(). `remedies` are those of its review().
+  /// Returns the whole message for a file with missing_proof(). `remedies` come from its review().
   [[nodiscard]] Diagnostic explain_stay(const TrackedFile& file, Hints remedies);
 
  private:
   [[nodiscard]] bool moves_files() const { return options_.after && !options_.after->empty(); }
   [[nodiscard]] std::string move_hint(const TrackedFile& file) const;
   [[nodiscard]] std::string skip_lines_hint(const TrackedFile& file, std::int64_t lines) const;
-  void raise_in(Verdict& verdict, const TrackedFile& file, KeepReason doubt, Diagnostic what,
-                bool in_delivery);
+  void add_problem(Verdict& verdict, const TrackedFile& file, KeepReason keep_reason,
+                   Diagnostic what, bool is_atomic);
   [[nodiscard]] std::int64_t lines_above_header() const;
-  [[nodiscard]] bool has_routine() const;
+  /// Returns whether three earlier runs had one header, so that its column names are now expected.
+  [[nodiscard]] bool expects_columns() const;
+  /// Returns whether this run's --skip-lines says that the header follows `lines_above` lines.
   [[nodiscard]] bool confirms_header(const TrackedFile& file, std::int64_t lines_above) const;
-  [[nodiscard]] bool has_foreign_header(const TrackedFile& file) const;
+  [[nodiscard]] bool lacks_expected_columns(const TrackedFile& file) const;
   void learn_header(const TrackedFile& file, std::uint32_t header);
-  void judge_foreign_header(const TrackedFile& file, Verdict& verdict) const;
-  void judge_header(const TrackedFile& file, Verdict& verdict);
-  void judge_expressions(const TrackedFile& file, Verdict& verdict);
-  void add_clearable_doubts(const TrackedFile& file, const LoadStats& yield, bool is_foreign,
-                            Verdict& verdict);
+  void report_unexpected_columns(const TrackedFile& file, Verdict& verdict) const;
+  void validate_header(const TrackedFile& file, Verdict& verdict);
+  void validate_expressions(const TrackedFile& file, Verdict& verdict);
+  void add_clearable_reasons(const TrackedFile& file, const LoadStats& stats, bool lacks_columns,
+                             Verdict& verdict);
 
   const FileOptions& options_;
   const bool strict_;
-  SavedValidation notes_;
-  RestartState& memory_;
+  SavedValidation saved_;
+  RestartState& restart_state_;
   const RerunHint rerun_hint_;
-  // Of the present delivery.
+  // begin() resets these for each atomic file.
   HeaderCheck header_check_;
   bool is_appended_ = false;
   KeepReason refused_for_ = KeepReason::kNone;

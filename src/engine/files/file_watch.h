@@ -1,6 +1,7 @@
 #pragma once
-/// Tells a follower which files were written to, and when all files must be looked at again. With
-/// many files such a look is costly, so it gets a bounded share of the time.
+/// Tells `spool produce -f` which input files were written to, and when it must scan for all files
+/// again. FileLoader waits on it between its passes. It watches the FileFinder's folders with
+/// inotify. A scan of many files is costly, so scans get a bounded share of the time.
 
 #include <cstdint>
 #include <optional>
@@ -13,31 +14,37 @@
 
 namespace spool {
 
-/// Times are those of the steady clock.
+/// It is for one thread, and its times are on the steady clock.
 class FileWatch {
  public:
+  /// Borrows `finder`. Without `follow` it watches nothing, and only times the scans.
   FileWatch(const FileFinder& finder, bool follow) : finder_(finder), watcher_(follow) {}
 
-  /// After a look at all files, which began at that time.
-  void looked(std::int64_t began_ms);
-  [[nodiscard]] std::int64_t look_ms() const { return look_ms_; }
-  /// Readable when take_written() has news.
+  /// Times a full scan that has just ended, and watches the folders that the finder now has.
+  void on_scan(std::int64_t began_ms);
+  /// Returns how long a scan takes: the shorter of the last two, in case the process was stopped.
+  [[nodiscard]] std::int64_t scan_ms() const { return scan_ms_; }
+  /// Returns a descriptor that is readable when take_written() has news, or -1 without inotify.
   [[nodiscard]] int fd() const { return watcher_.fd(); }
-  /// The next look at all files is no earlier than this,
-  [[nodiscard]] std::int64_t rested_ms() const;
-  /// and no later than this, because not every file system reports changes.
-  [[nodiscard]] std::int64_t due_ms() const;
-  /// The real paths of the files that were written to. nullopt if more than that may have happened.
+  /// Returns the earliest time for the next scan, which leaves a rest of four times scan_ms().
+  [[nodiscard]] std::int64_t earliest_scan_ms() const;
+  /// Returns when a scan is due even without news, because not every file system reports changes.
+  /// That is 1 to 60 seconds after the last scan, depending on scan_ms(). If a folder is not
+  /// watched or only newly so, it is 200 ms after the last scan, but not before earliest_scan_ms().
+  [[nodiscard]] std::int64_t latest_scan_ms() const;
+  /// Returns the real paths of the files that were written to since the last call, except the job's
+  /// own state files. Returns nullopt if a full scan is needed: another event has occurred, such as
+  /// a rename or a new file, or a scan is due, or there is no inotify.
   [[nodiscard]] std::optional<std::set<std::string>> take_written();
 
  private:
   const FileFinder& finder_;
   Watcher watcher_;
-  std::vector<std::string> folders_;  ///< by token
-  bool covered_ = false;              ///< all were watched before the last look began
-  std::int64_t looked_ms_ = 0;
-  std::int64_t last_look_ms_ = 0;
-  std::int64_t look_ms_ = 0;  ///< how long a look takes
+  std::vector<std::string> folders_;  ///< The index is the folder's token in `watcher_`.
+  bool covered_ = false;              ///< All folders were watched before the last scan began.
+  std::int64_t scan_ended_ms_ = 0;
+  std::int64_t last_scan_ms_ = 0;  ///< The last scan took this long.
+  std::int64_t scan_ms_ = 0;
 };
 
 }  // namespace spool

@@ -110,7 +110,7 @@ std::int64_t Input::total_bytes() const {
 }
 
 bool Input::readable_now() {
-  if (fd_ < 0 || regular_ || (unpacker_ && !unpacker_->hungry())) return true;
+  if (fd_ < 0 || regular_ || (unpacker_ && !unpacker_->needs_input())) return true;
   pollfd p{fd_, POLLIN, 0};
   return ::poll(&p, 1, 0) > 0;
 }
@@ -181,7 +181,7 @@ Result<Input::Got> Input::read(Buffer& buffer, std::size_t bytes) {
     unpacker_->input().append(buffer.bytes().subspan(before));
     buffer.resize(before);
   }
-  if (unpacker_->hungry()) {
+  if (unpacker_->needs_input()) {
     TRY_ASSIGN(const Got got, read_raw(unpacker_->input(), kReadBytes));
     if (got != Got::kData) {
       TRY(std::exchange(unpacker_, nullptr)->end());

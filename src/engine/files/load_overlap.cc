@@ -41,8 +41,8 @@ class LongerNames {
 
 }  // namespace
 
-JobOverlap likeness_of_load(const FileOptions& options, const OptionSignature& settings,
-                            const FileText::Decoding& decoding, const ResumeState& saved) {
+JobOverlap overlap_of_load(const FileOptions& options, const OptionSignature& signature,
+                           const FileText::Decoding& decoding, const ResumeState& saved) {
   InputProgress::Notes notes = saved.pending.value_or(saved.done).input.notes;
   const auto load = FileCheckpoint::parse(notes, false);
   if (!load) return JobOverlap::kOtherInput;
@@ -52,18 +52,17 @@ JobOverlap likeness_of_load(const FileOptions& options, const OptionSignature& s
     const auto is_at = [&](const std::string& path) {
       return finder.covers(path) && has_beginning(path, decoding, f.head).value_or(false);
     };
-    return f.head.bytes > 0 &&
-           (is_at(f.origin) || is_at(f.path) || std::ranges::any_of(rotations.of(f.origin), is_at));
+    return f.head.bytes > 0 && (is_at(f.absolute_name) || is_at(f.path) ||
+                                std::ranges::any_of(rotations.of(f.absolute_name), is_at));
   };
   if (std::ranges::none_of(load->files, is_input)) return JobOverlap::kOtherInput;
-  const FileCheckpoint compared(notes, settings, {});
+  const FileCheckpoint compared(notes, signature, {});
   return compared.has_same_framing() && compared.has_same_records() && compared.has_same_contents()
              ? JobOverlap::kSameOptions
              : JobOverlap::kSameInput;
 }
 
-JobOverlap likeness_of_cursor_job(const std::vector<SavedFact>& identity,
-                                  const ResumeState& saved) {
+JobOverlap overlap_of_cursor_job(const std::vector<SavedFact>& identity, const ResumeState& saved) {
   // Older releases saved the command, but not the options.
   const bool has_options =
       std::ranges::count(saved.facts, SavedFact::Kind::kSelection, &SavedFact::kind) > 0;

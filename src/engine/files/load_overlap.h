@@ -1,6 +1,7 @@
 #pragma once
-/// Whether a checkpoint of another resume file has stored the input that a new job is about to
-/// load.
+/// Decides whether a new job of `spool produce --resume` is about to load input that the job of
+/// another resume file has already stored, as after a typo in the resume file's name. The command
+/// passes these functions to the backend in its ResumeOptions. `saved` is the other job's state.
 
 #include "backend/resume/checkpoint.h"
 #include "engine/files/file_checkpoint.h"
@@ -9,16 +10,20 @@
 
 namespace spool {
 
-/// For ResumeOptions::likeness. A file is the same if it has the same beginning,
-/// and the same path or that of a rotation.
-[[nodiscard]] JobOverlap likeness_of_load(const FileOptions& options,
-                                          const OptionSignature& settings,
-                                          const FileText::Decoding& decoding,
-                                          const ResumeState& saved);
+/// Compares a job that loads files. The input overlaps if the arguments match a file that begins
+/// with the same text as one that the other job has begun, and has its path or a name that extends
+/// it, as a rotation does. One such file is enough, and an unreadable file does not count. The
+/// result is then kSameOptions if all three groups of `signature` match, or else kSameInput.
+/// Otherwise, or if the saved notes are not those of a file load, it is kOtherInput.
+[[nodiscard]] JobOverlap overlap_of_load(const FileOptions& options,
+                                         const OptionSignature& signature,
+                                         const FileText::Decoding& decoding,
+                                         const ResumeState& saved);
 
-/// Likewise, with the ResumeOptions::identity of a new job with --cursor-from. Only its command and
-/// its options tell what such a job reads.
-[[nodiscard]] JobOverlap likeness_of_cursor_job(const std::vector<SavedFact>& identity,
-                                                const ResumeState& saved);
+/// Compares a job with --cursor-from. Only its command and options, which are in `identity`, tell
+/// what it reads. Returns kSameOptions if they match and the other job has stored a record, or else
+/// kOtherInput. Older releases saved no options, and then the command alone decides.
+[[nodiscard]] JobOverlap overlap_of_cursor_job(const std::vector<SavedFact>& identity,
+                                               const ResumeState& saved);
 
 }  // namespace spool

@@ -1,6 +1,8 @@
 #pragma once
-/// Finds the logs whose rotations may have been purged before any run saw them. A rotator purges
-/// the oldest first, so nothing is missing while a known generation survives.
+/// Finds the logs whose rotations may have been purged before any run of `spool produce --resume`
+/// saw them, as when the job runs too seldom. FileTracker calls it in each scan, and warns the
+/// user. A rotator purges the oldest rotation first, so nothing is missing while any tracked file
+/// of the log survives.
 
 #include <vector>
 
@@ -8,14 +10,17 @@
 
 namespace spool {
 
+/// Rotations may be missing between these two files of one log.
 struct RotationGap {
-  const TrackedFile* last_known = nullptr;
-  const FoundFile* first_new = nullptr;
+  const TrackedFile* last_known = nullptr;  ///< The newest file that the previous scan knew.
+  const FoundFile* first_new = nullptr;     ///< The oldest rotation that is new in this scan.
 };
 
-/// `finished`: the files may be uploads, whose numbers and dates do not make them rotations.
+/// Returns a gap for each log that has new rotations, but none of whose tracked files was found.
+/// Call it before `identities` is applied to `files`, into which the result points. `finished` says
+/// that the files may be uploads, so that a number or a date alone does not make a rotation.
 [[nodiscard]] std::vector<RotationGap> find_rotation_gaps(const std::vector<TrackedFile>& files,
-                                                          const ActivePathIndex& homes,
+                                                          const ActivePathIndex& active_paths,
                                                           const FileSnapshot& snapshot,
                                                           const Identities& identities,
                                                           bool finished);

@@ -5,7 +5,8 @@
 namespace spool {
 namespace {
 
-/// So many records of a source share a seed of the partitioner, and a partition if they lack keys.
+/// This many records of a source share a seed of the partitioner, and a partition if they lack
+/// keys.
 constexpr std::int64_t kSeedRun = 4096;
 constexpr std::string_view kFilesTopic = "file";
 constexpr SavedFact kNumberedFact{SavedFact::Kind::kNumbered};
@@ -60,8 +61,9 @@ void RecordNumbers::select(std::int32_t file) {
   selected_ = source_of(file);
   if (processed_) return;
   seed();
+  // The round-robin and random partitioners depend on the calls since the seed.
   for (std::int64_t i = 0; i < next().value() % kSeedRun; ++i)
-    (void)topic_.partition_for(std::nullopt);  // round robin and random depend on the calls before
+    (void)topic_.partition_for(std::nullopt);
 }
 
 Offset RecordNumbers::stored_end(std::int32_t source) const {
@@ -103,7 +105,7 @@ std::optional<BatchBuilder::Taken> RecordNumbers::send_delimited(
     std::optional<TimestampMs> timestamp, std::string_view text, char delimiter,
     std::size_t value_max) {
   if (deferred.is_active()) return BatchBuilder::Taken{};
-  if (partitions_ > 1) {  // up to the next seed
+  if (partitions_ > 1) {  // The block must end at the next seed.
     std::size_t end = 0;
     for (std::int64_t n = next().value() % kSeedRun; n < kSeedRun && end != text.size(); ++n)
       end = std::min(text.find(delimiter, end), text.size() - 1) + 1;

@@ -1,6 +1,12 @@
 #pragma once
-/// What names and times alone say about whether one file may continue another. Equal text is never
-/// enough: daily exports, and logs of a job that repeats itself, begin alike.
+/// What names and times alone say about whether one input file of `spool produce` may be the
+/// rotation or the copy of another. decide_identities() compares the text of two files only if
+/// these rules relate them. Equal text is never enough, because daily exports begin alike, as do
+/// the logs of a job that repeats itself. Nothing here reads a file's content.
+///
+/// A log's active path is where it is written, such as app.log, and its generations are the files
+/// that have been there in turn. With copytruncate, logrotate copies the log and then empties it,
+/// instead of renaming it. A file is named if an argument matches it.
 
 #include <map>
 #include <string>
@@ -11,7 +17,8 @@
 
 namespace spool {
 
-/// Nanoseconds since 1970; nullopt if the file system or an older release has not recorded it.
+/// A time in nanoseconds since 1970; nullopt if the file system or an older release has not
+/// recorded it.
 using FileTime = std::optional<std::int64_t>;
 [[nodiscard]] FileTime birth_of(const FileVersion& version);
 [[nodiscard]] FileTime ctime_of(const FileVersion& version);
@@ -19,106 +26,121 @@ using FileTime = std::optional<std::int64_t>;
 enum class TimeOrder : std::uint8_t { kBefore, kSame, kAfter, kUnknown };
 enum class TimePrecision : std::uint8_t {
   kExact,
-  kCopied,  ///< a compressor may have kept only the seconds of `b` in `a`
+  /// `a` also equals `b` if it has only the whole seconds, as a compressor may leave it.
+  kCopied,
 };
-/// Every rule of identity compares times through this.
+/// Returns where `a` lies relative to `b`, or kUnknown if either is nullopt. The rules of identity
+/// compare times through this.
 [[nodiscard]] TimeOrder compare_times(FileTime a, FileTime b,
                                       TimePrecision precision = TimePrecision::kExact);
-// Shorthands for it. An unknown order makes each of them false.
+// These are shorthands for it. An unknown order makes each of them false.
 [[nodiscard]] bool is_before(FileTime a, FileTime b);
 [[nodiscard]] bool is_no_later(FileTime a, FileTime b);
-// By mtime; the last two with TimePrecision::kCopied.
+// These compare mtimes, and the last two use TimePrecision::kCopied.
 [[nodiscard]] bool is_older(const FileVersion& a, const FileVersion& b);
 [[nodiscard]] bool is_older_copy(const FileVersion& copy, const FileVersion& original);
 [[nodiscard]] bool has_same_time(const FileVersion& copy, const FileVersion& original);
-/// Whether `found` was last written before `original` was made, and so is no copy of it. That does
-/// not show if a sender has set the original's time.
+/// Returns whether `found` was last written before `original` was created, and so is no copy of it.
+/// Returns false if the original's mtime precedes its birth, because then a sender has set it.
 [[nodiscard]] bool predates(const FoundFile& found, const FoundFile& original);
 
-// After copytruncate, logrotate gives a packed file the mtime that the log had when the rotation
-// began. Only its birth shows that it was made later.
-/// Whether the times say so for a log that was truncated.
-[[nodiscard]] bool is_packed_log(const FoundFile& found, const TrackedFile& log);
-/// The same for the plain copy of a log at `path`.
-[[nodiscard]] bool is_packed_rotation(const FoundFile& found, std::string_view path,
-                                      const FileVersion& copy, const ActivePathIndex& homes,
-                                      const FileSnapshot& snapshot);
-/// With the mtime of `other`.
+/// Returns whether `found` may be the compressed copy of the truncated `log`, although its mtime is
+/// older. After copytruncate, logrotate gives that copy the mtime that the log had when the
+/// rotation began, and only its birth time shows that it was made later.
+[[nodiscard]] bool is_compressed_log(const FoundFile& found, const TrackedFile& log);
+/// Returns whether `found` may in the same way have been compressed from the uncompressed rotation
+/// at `path`, whose version is `copy`.
+[[nodiscard]] bool is_compressed_rotation(const FoundFile& found, std::string_view path,
+                                          const FileVersion& copy,
+                                          const ActivePathIndex& active_paths,
+                                          const FileSnapshot& snapshot);
+/// Returns `found` with the mtime of `other`.
 [[nodiscard]] FoundFile dated_as(FoundFile found, const FileVersion& other);
 
-/// A tracked file that has lost its identity.
+/// A tracked file whose inode is gone or no longer has the stored text, with the facts by which its
+/// rotation is recognized.
 struct LostFile {
   const TrackedFile* file = nullptr;
-  // After a move of the job, these are in the new folder.
-  std::string home;
+  // These two are normally the file's. After a move of the job, they are in the new folder.
+  std::string active_path;
   std::string path;
-  /// When the next file of its home was last written; its own rotation is older.
+  /// The mtime of the log's next generation that has text. This file's rotation is older.
   std::optional<std::int64_t> succeeded_ns = {};
-  /// The number that the previous file of its home has now; its own rotation has one less.
+  /// The rotation number that the log's previous generation has now. This file's is one less.
   std::optional<int> predecessor_number = {};
 
-  /// A writer may append to a rotated file until it reopens its log, so the file's own mtime need
-  /// not identify its packed copy. These take the other files of its home, oldest first. `now` is
-  /// where rule 1 has found that file, or null.
-  void note_predecessor(const TrackedFile& earlier, const FoundFile* now);
-  void note_successor(const TrackedFile& later, const FoundFile* now);
+  /// These set the two fields above, and are called for the log's other tracked files, oldest
+  /// first. `now` is where that file was found by its inode, or null. They are needed because a
+  /// writer may append to a rotated file until it reopens its log, which changes the mtime.
+  void remember_predecessor(const TrackedFile& earlier, const FoundFile* now);
+  void remember_successor(const TrackedFile& later, const FoundFile* now);
 
-  /// Whether it was last seen at its home, packed or not, or as a backup of that.
-  [[nodiscard]] bool was_at_home() const;
+  /// Returns whether it was last seen at its active path, compressed or not, or as an editor's
+  /// backup of that.
+  [[nodiscard]] bool was_at_active_path() const;
 };
 
-/// Reason::kNone if `found` cannot continue it. Never Reason::kShortCopy or Reason::kBackup.
-/// `was_archive`: the user has unpacked `found` from a file that spool had refused.
-[[nodiscard]] TrackedVerdict::Reason kinship(const LostFile& lost, const FoundFile& found,
-                                             bool was_archive = false);
-/// Whether the name is that of a rotation of `home`, with the suffix or the extension last.
-[[nodiscard]] bool is_rotation_name(std::string_view path, std::string_view home);
-/// The same in any folder, where compression alone does not count.
-[[nodiscard]] bool is_rotation_anywhere(std::string_view path, std::string_view home);
-/// A rotator begins with such numbers, and compresses a rotation before it exceeds them.
+/// Returns how `found` may continue `lost`, or Reason::kNone if it cannot. The result is never
+/// kShortCopy or kBackup. `was_archive` says that the user has decompressed `found` from a format
+/// that spool cannot read.
+[[nodiscard]] TrackedVerdict::Reason continuation_reason(const LostFile& lost,
+                                                         const FoundFile& found,
+                                                         bool was_archive = false);
+/// Returns whether `path` is named as a rotation of the log, as app.log.1 and app.1.log are.
+[[nodiscard]] bool is_rotation_name(std::string_view path, std::string_view active_path);
+/// Does the same for any folder. In another folder, a `.gz` or `.zst` alone does not count.
+[[nodiscard]] bool is_rotation_anywhere(std::string_view path, std::string_view active_path);
+/// A rotator begins with numbers up to this one, and compresses a rotation before it exceeds them.
 inline constexpr int kFirstRotationsMax = 9;
-/// The name without its number, if it has one of those and is not compressed; otherwise empty.
+/// Returns the path without its rotation number, if that is at most kFirstRotationsMax and the name
+/// is not a compressed one. Otherwise returns an empty string.
 [[nodiscard]] std::string base_of_first_rotation(std::string_view path);
-/// Whether `path` names such a rotation compressed and with a higher number, as `app.log.2.gz` does
-/// for `app.log.1`.
+/// Returns whether `path` names such an early `rotation` compressed and with a higher number, as
+/// `app.log.2.gz` does for `app.log.1`.
 [[nodiscard]] bool is_renumbered_archive(std::string_view path, std::string_view rotation);
-/// For FileSnapshot::logs. Of several logs with that name the nearest counts, if there is one.
+/// Returns FileSnapshot::logs. If logs in several folders have the right name, the one whose path
+/// is most alike counts, and none if there is a tie.
 [[nodiscard]] std::map<std::string, std::string, std::less<>> propose_logs(
     const std::vector<TrackedFile>& tracked, const FileSnapshot& snapshot);
-/// Puts new files in the order to read them: by mtime, but the dated rotations of a log by date.
+/// Puts found files in the order to read them: rotations before active logs, and each by mtime.
+/// Among themselves, the dated rotations of one log go by the date in their names.
 void sort_generations(std::vector<const FoundFile*>& files, const FileSnapshot& snapshot);
-/// The same order for two tracked files of one log.
+/// Returns whether `a` precedes `b` in their log: by the dates in their names, or else by mtime.
 [[nodiscard]] bool is_older_generation(const TrackedFile& a, const TrackedFile& b);
 
-/// Without birth times a FileId has the device number, which a remount may change. Gives each such
-/// file the number under which its inode is found, if its folder is on that device now.
+/// Repairs the ids of tracked files after a remount. Without birth times a FileId has the device
+/// number, which a remount may change. Each such file gets the number under which its inode is
+/// found, if its folder is on that device now.
 void update_devices(std::vector<TrackedFile>& files, const FileSnapshot& snapshot);
 
-/// Finds where the homes of dormant files are now, if the job was moved or restored. The name and
-/// every folder that a wildcard matched must be the same.
+/// Finds where tracked files that no argument covers are now, if the job was moved or restored to
+/// another folder. The base name, and every folder that a wildcard matched, must be the same.
 class RelocatedFiles {
  public:
-  /// Borrows both.
+  /// It borrows both arguments.
   RelocatedFiles(const std::vector<TrackedFile>& files, const FileSnapshot& snapshot);
-  /// Null unless exactly one fits.
+  /// Returns the named file that now stands for the active path of `file`, which is one of `files`.
+  /// That is the one that shares the most trailing folders. Returns null if none fits or two tie.
   [[nodiscard]] const FoundFile* find(const TrackedFile& file) const;
 
  private:
+  /// The files that share one base name.
   struct Namesakes {
+    /// The named files that no tracked file in scope claims.
     std::vector<const FoundFile*> named;
-    std::string_view tracked_home;
-    bool several_tracked = false;
+    std::string_view tracked_path;  ///< The active path of the first tracked one.
+    bool several_tracked = false;   ///< Tracked ones are in more than one folder.
   };
   std::map<std::string_view, Namesakes> by_name_;
 };
 
-/// Whether it is named as a compressed file that spool cannot unpack.
+/// Returns whether the name ends in `.xz`, `.bz2` or `.lz4`, which spool cannot decompress.
 [[nodiscard]] bool is_archive_name(std::string_view path);
-/// Such a file that `file` may have been unpacked from. Null if there is none.
+/// Returns the file with such a suffix that `file` may have been decompressed from, or null.
 [[nodiscard]] const FoundFile* find_archive(const FoundFile& file, const FileSnapshot& snapshot);
-/// What the user has unpacked from a file that spool could not load, such as `a.log` for
-/// `a.log.xz`. Null if there is none.
-[[nodiscard]] const FoundFile* find_unpacked(const TrackedFile& archive,
-                                             const FileSnapshot& snapshot);
+/// Returns what the user has decompressed from such a file of which nothing is stored, such as
+/// `a.log` for `a.log.xz`, or null. The two must have the same mtime.
+[[nodiscard]] const FoundFile* find_decompressed(const TrackedFile& archive,
+                                                 const FileSnapshot& snapshot);
 
 }  // namespace spool

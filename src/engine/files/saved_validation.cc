@@ -41,10 +41,11 @@ void SavedValidation::parse_word(std::string_view word) {
     add_usual_header(static_cast<std::uint32_t>(sum));
   if (word.starts_with(kConfirmedWord) && number(fields[0], sum))
     confirmed_.push_back(static_cast<std::uint32_t>(sum));
-  if (word.starts_with(kNamesWord) && fields.size() > 2 && number(fields[0], routine.runs) &&
-      (fields[1] == "-1" || number(fields[1], routine.skip_lines)))
+  if (word.starts_with(kNamesWord) && fields.size() > 2 &&
+      number(fields[0], expected_columns.runs) &&
+      (fields[1] == "-1" || number(fields[1], expected_columns.skip_lines)))
     for (std::size_t i = 2; i < fields.size() && number(fields[i], sum); ++i)
-      routine.names.push_back(static_cast<std::uint32_t>(sum));
+      expected_columns.names.push_back(static_cast<std::uint32_t>(sum));
   if (!word.starts_with(kReviewWord)) return;
   Review r;
   std::size_t at = 0;
@@ -60,9 +61,9 @@ std::string SavedValidation::words() const {
     out += fmt::format(" {}{}", kHeaderWord, header);
   for (const std::uint32_t header : confirmed_)
     out += fmt::format(" {}{}", kConfirmedWord, header);
-  if (routine.runs > 0)
-    out += fmt::format(" {}{},{},{}", kNamesWord, routine.runs, routine.skip_lines,
-                       fmt::join(routine.names, ","));
+  if (expected_columns.runs > 0)
+    out += fmt::format(" {}{},{},{}", kNamesWord, expected_columns.runs,
+                       expected_columns.skip_lines, fmt::join(expected_columns.names, ","));
   for (const auto& [key, r] : reviews_)
     out += fmt::format(" {}{},{},{},{},{},{},{}", kReviewWord, key, r.refused_for, r.header,
                        r.skip_lines, r.oldest_ms, r.deleted, r.bytes);
@@ -71,7 +72,7 @@ std::string SavedValidation::words() const {
 
 void SavedValidation::add_usual_header(std::uint32_t header) {
   add_latest(headers_, header, kUsualHeadersMax);
-  if (headers_.size() > 1) routine = {};
+  if (headers_.size() > 1) expected_columns = {};
 }
 
 void SavedValidation::confirm_header(std::uint32_t header) {
@@ -98,7 +99,7 @@ void SavedValidation::upgrade_keys(const std::vector<TrackedFile>& files) {
 void SavedValidation::keep_only(const std::vector<TrackedFile>& files) {
   auto all = std::exchange(reviews_, {});
   for (const TrackedFile& f : files)
-    if (!all.empty() && !f.gone() && (!f.done() || f.doubt != KeepReason::kNone))
+    if (!all.empty() && !f.gone() && (!f.all_stored() || f.keep_reason != KeepReason::kNone))
       reviews_.insert(all.extract(review_key(f.version)));
 }
 

@@ -1,6 +1,8 @@
 #pragma once
-/// What a job remembers in order to judge its deliveries. It is saved as words in the note of the
-/// job's options, where older releases ignore it.
+/// What FileValidator remembers between the runs of `spool produce --resume --transaction`: the CSV
+/// headers that the job's files usually have, and why a file was refused or kept by --after.
+/// FileCheckpoint saves it as words in the resume file's line of options, where older releases
+/// ignore it. Headers and column names are saved as their HeaderCheck::checksum().
 
 #include <map>
 #include <string>
@@ -12,49 +14,55 @@ namespace spool {
 
 class SavedValidation {
  public:
-  /// About one version of a file. -1 stands for none.
+  /// What is remembered about one version of a file. -1 stands for none.
   struct Review {
-    /// It was rolled back for this KeepReason, so a run that stores it all the same confirms it.
+    /// The file was rolled back for this KeepReason. If a later run stores it anyway, the user has
+    /// accepted the problem, so that reason does not keep the file.
     std::int64_t refused_for = -1;
-    // It is stored, and its doubt ends once all of these are settled.
-    std::int64_t header = -1;      ///< it has only this header, which has to be a usual one
-    std::int64_t skip_lines = -1;  ///< --skip-lines has to confirm this guess
-    std::int64_t oldest_ms = -1;   ///< the topic's retention has to cover this timestamp,
-    std::int64_t deleted = -1;     ///< to have deleted at most so many records,
-    std::int64_t bytes = -1;       ///< and to keep so many bytes of a partition
+    // The rest are for a stored file. Its keep reason ends once all these conditions are met.
+    std::int64_t header = -1;      ///< The file has only this header, which must be a usual one.
+    std::int64_t skip_lines = -1;  ///< --skip-lines must confirm this guessed number of lines.
+    std::int64_t oldest_ms = -1;   ///< retention.ms must cover this timestamp.
+    std::int64_t deleted = -1;     ///< The topic's log start offsets must sum to at most this.
+    std::int64_t bytes = -1;       ///< retention.bytes must be at least this.
   };
 
-  /// The first runs that stored rows while the job had only one header.
+  /// The columns of a job that has had only one header. Once enough runs have stored rows under it,
+  /// FileValidator expects one of its names in every header. A second usual header resets this.
   struct ExpectedColumns {
     std::int64_t runs = 0;
-    std::int64_t skip_lines = -1;      ///< of the last of them; -1 without the option
-    std::vector<std::uint32_t> names;  ///< HeaderCheck::names()
+    std::int64_t skip_lines = -1;  ///< The last counted run had this --skip-lines, or -1 for none.
+    std::vector<std::uint32_t> names;
   };
-  ExpectedColumns routine;
+  ExpectedColumns expected_columns;
 
-  /// Ignores a word that it does not know.
+  /// Restores what one word of words() says. Ignores a word that is unknown or malformed.
   void parse_word(std::string_view word);
-  /// Each with a blank before it.
+  /// Returns the text to save. Each word has a space before it.
   [[nodiscard]] std::string words() const;
 
-  /// The latest headers under which rows were stored, by HeaderCheck::checksum().
+  /// Returns the last 16 distinct headers under which rows were stored, oldest first.
   [[nodiscard]] const std::vector<std::uint32_t>& usual_headers() const { return headers_; }
   void add_usual_header(std::uint32_t header);
+  /// Returns the last 256 headers that the user has confirmed, as with --skip-lines.
   [[nodiscard]] const std::vector<std::uint32_t>& confirmed_headers() const { return confirmed_; }
-  /// Also makes it a usual one.
+  /// Adds the header to both lists.
   void confirm_header(std::uint32_t header);
 
+  /// Returns an empty Review unless one was set for the same file, size and modification time.
   [[nodiscard]] Review review(const FileVersion& version) const;
   void set_review(const FileVersion& version, const Review& review);
-  /// Older releases made the device number part of the key of a file without a birth time.
+  /// Converts the keys of older releases, which included the device number of a file without a
+  /// birth time. Call it after the last parse_word().
   void upgrade_keys(const std::vector<TrackedFile>& files);
-  /// Forgets the reviews of all other files.
+  /// Forgets all reviews except those of `files` that still exist, and that are unfinished or have
+  /// a keep reason.
   void keep_only(const std::vector<TrackedFile>& files);
 
  private:
   std::vector<std::uint32_t> headers_;
   std::vector<std::uint32_t> confirmed_;
-  std::map<std::string, Review> reviews_;
+  std::map<std::string, Review> reviews_;  ///< The key is the inode and a hash of the version.
 };
 
 }  // namespace spool

@@ -24,8 +24,8 @@ std::int64_t LastChange::until_idle(std::int64_t ms) const {
   return time_left(stamped_ms, ms);
 }
 
-SettleStatus judge_finish(const OpenFile& file, const FileVersion& version,
-                          const LastChange& change, std::int64_t settle_ms) {
+SettleStatus check_settle_status(const OpenFile& file, const FileVersion& version,
+                                 const LastChange& change, std::int64_t settle_ms) {
   using State = SettleStatus::State;
   if (const std::int64_t wait = change.until_idle(settle_ms); wait > 0)
     return {State::kRecent, wait};

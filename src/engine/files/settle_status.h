@@ -1,6 +1,7 @@
 #pragma once
-/// When a file is finished, for --settle, --complete, -w and --transaction: no process has it open
-/// for writing, and spool has seen no change for the settling time.
+/// Decides whether the writer of an input file has finished, for `spool produce` with --settle,
+/// --complete, -w or --transaction. A file is finished when no process has it open for writing, and
+/// it has not changed for the settling time (FileOptions::settle_ms).
 ///
 /// The modification time is never trusted, because a sender sets it. On a local file system,
 /// the time of the last change is the file's ctime. Elsewhere it is when spool first saw this
@@ -12,32 +13,35 @@
 
 namespace spool {
 
-/// Both are milliseconds since 1970, because they outlast a run.
+/// When a file last changed. The times are milliseconds since 1970, because --resume saves them.
 struct LastChange {
-  std::int64_t stamped_ms = 0;  ///< the ctime, or `seen_ms` if that is earlier
-  std::int64_t seen_ms = 0;
+  std::int64_t stamped_ms = 0;  ///< This is the ctime, or `seen_ms` if that is earlier.
+  std::int64_t seen_ms = 0;     ///< spool first saw this version of the file at this time.
 
-  /// Of a version that is seen for the first time.
+  /// Returns the times for a version that is seen now for the first time.
   [[nodiscard]] static LastChange of(const FileVersion& version);
-  /// By the ctime: how long it is until the file has been idle for `ms`; 0 if it has.
+  /// Returns how long it is until `ms` have passed since `stamped_ms`, or 0 if they have. The
+  /// result is at most `ms`, even if the clock was set back.
   [[nodiscard]] std::int64_t until_idle(std::int64_t ms) const;
 };
 
 struct SettleStatus {
   enum class State : std::uint8_t {
     kFinished,
-    kRecent,  ///< it has changed less than the settling time ago
-    kOpen,    ///< a process has it open for writing
+    kRecent,  ///< The file has changed within the settling time.
+    kOpen,    ///< A process has it open for writing.
   };
   State state = State::kFinished;
-  std::int64_t wait_ms = 0;     ///< with kRecent: until the settling time is over
-  bool writers_unseen = false;  ///< so time alone has decided
+  std::int64_t wait_ms = 0;  ///< With kRecent, the caller should ask again after this long.
+  bool writers_unseen =
+      false;  ///< The kernel would not tell of writers, so time alone has decided.
 
   [[nodiscard]] bool finished() const { return state == State::kFinished; }
 };
 
-/// `version` is that of the last look.
-[[nodiscard]] SettleStatus judge_finish(const OpenFile& file, const FileVersion& version,
-                                        const LastChange& change, std::int64_t settle_ms);
+/// Returns the status of the file. It tests the time first, so a recently changed file is kRecent
+/// even if it is open. It is also kRecent if it no longer matches `version`, that of the last scan.
+[[nodiscard]] SettleStatus check_settle_status(const OpenFile& file, const FileVersion& version,
+                                               const LastChange& change, std::int64_t settle_ms);
 
 }  // namespace spool

@@ -1,6 +1,7 @@
 #pragma once
-/// Decides what happens to the tail of a file: the text after its last complete record. The tail
-/// becomes a record once the writer cannot extend it, and is held back until then.
+/// Decides what `spool produce` with --resume or -f does with the tail of a file: the text after
+/// its last complete record, such as a line without a newline. The tail becomes a record once the
+/// writer cannot extend it, and is held back until then.
 ///
 /// Nothing here does I/O. FileLoader::finish_text calls the functions in their order below, and
 /// between them makes only the system calls that the previous answer requires.
@@ -12,45 +13,50 @@ namespace spool {
 
 /// What the loader knows when it reaches the end of the text.
 struct TextEnding {
-  bool follow = false;     ///< -f
-  bool settles = false;    ///< --settle
-  bool whole = false;      ///< the whole file is one record
-  bool immutable = false;  ///< it is compressed, or was finished before the read began
-  bool resumed = false;    ///< a checkpoint already says that a record ends here
+  bool follow = false;     ///< -f is given.
+  bool settles = false;    ///< A file can count as finished, as with --settle or --complete.
+  bool whole = false;      ///< The whole file is one record (-w).
+  bool immutable = false;  ///< The file is compressed, or was finished before the read began.
+  bool resumed = false;    ///< A checkpoint already says that a record ends here.
   bool has_tail = false;
   bool deleted = false;
 };
 
-/// Whether to check that the writer has finished the file; see judge_finish().
+/// Returns whether the caller must ask check_settle_status() if the writer has finished the file.
+/// That is never needed for an immutable file, and otherwise always with `whole`. With `settles`,
+/// it is needed unless the end is `resumed`, or -f has found no tail.
 [[nodiscard]] bool needs_finish_check(const TextEnding& end);
 
 enum class TextState : std::uint8_t {
-  kOpen,           ///< the writer may extend the tail
-  kClosed,         ///< the tail ends here, but a later run may find more text
-  kComplete,       ///< the text ends here for every run
-  kAbandoned,      ///< deleted within a record, which is not loaded
-  kCheckRotation,  ///< kClosed if the writer has left it after a rotation, otherwise kOpen
+  kOpen,       ///< The writer may extend the tail.
+  kClosed,     ///< The tail ends here, but a later run may find more text.
+  kComplete,   ///< The text ends here for every run: it is immutable, or `whole` and finished.
+  kAbandoned,  ///< The finished file was deleted, as a broken upload is. Its tail is not loaded.
+  kCheckRotation,  ///< It becomes kClosed if the writer left after a rotation, or else kOpen.
 };
-/// `finished`: the result of that check, or false if none was needed.
+/// Returns whether the text can go on. `finished` is the result of that check, or false without
+/// one.
 [[nodiscard]] TextState decide_text_state(const TextEnding& end, bool finished);
 
 /// The buffered tail.
 struct TextTail {
   std::size_t bytes = 0;
-  std::size_t line_bytes = 0;  ///< in the complete lines of a multi-line record
-  bool discarding = false;     ///< the framer is within a record that it discards
-  bool idle = false;           ///< the writer has paused long enough to end a multi-line record
+  std::size_t line_bytes = 0;  ///< This many are in the complete lines of a multi-line record.
+  bool discarding = false;     ///< The framer is within a record that it discards.
+  bool idle = false;           ///< The writer has paused long enough to end a multi-line record.
 };
 struct TailPlan {
   enum class Action : std::uint8_t {
     kLeave,
     kLoad,
-    kSaveAndLoad,  ///< first save where the record ends, so that a rerun ends it there too
+    kSaveAndLoad,  ///< A checkpoint first saves where the record ends, so that a rerun agrees.
   };
   Action action = Action::kLeave;
-  std::size_t bytes = 0;  ///< to load
+  std::size_t bytes = 0;  ///< This many bytes of the tail are loaded.
 };
-/// `state` is kOpen, kClosed or kComplete.
+/// Returns how much of the tail to load. `state` must be kOpen, kClosed or kComplete. All of it is
+/// loaded if the text is closed, complete or `resumed`, and only kClosed needs a save first. Of an
+/// open text, only the complete lines of an `idle` record are saved and loaded.
 [[nodiscard]] TailPlan plan_tail(const TextEnding& end, TextState state, const TextTail& tail);
 
 }  // namespace spool

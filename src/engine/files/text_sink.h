@@ -1,5 +1,9 @@
 #pragma once
-/// What FileLoader needs of the command: the making and storing of records.
+/// The interface between the two halves of `spool produce` for files. FileLoader finds the files,
+/// reads them and saves their positions. A TextSink (RecordLoader) turns their text into records,
+/// and sends those to the topic or to the user's program. All calls come from one thread.
+///
+/// Each reading of a file is a call of begin_file(), and then calls of parse().
 
 #include <cstdint>
 #include <map>
@@ -15,95 +19,110 @@ namespace spool {
 
 class TextSink {
  public:
+  /// What one call of parse() did. Sizes are in bytes from the start of its text.
   struct ParseProgress {
-    std::size_t used = 0;
-    std::size_t settled = 0;           ///< the part of that which ends between records
-    std::optional<Framer::Mark> mark;  ///< at `settled`; nullopt if no such place was reached
-    bool partial = false;  ///< more records may follow `used`; a checkpoint may be due first
-    /// The last record is one that a broker has refused. A checkpoint must follow, or the next
+    std::size_t used = 0;  ///< The next call must not get these bytes again.
+    /// The last record boundary within `used`. The file's saved position moves only this far.
+    std::size_t boundary = 0;
+    /// The framer's state at `boundary`, or nullopt if no boundary was reached.
+    std::optional<Framer::Mark> position;
+    /// parse() returned early to allow a checkpoint. Call it again with the rest of the text.
+    bool has_more = false;
+    /// A broker has refused the last record. A checkpoint must follow, or the next
     /// refusal would abort the records before it once more.
-    bool passed_refusal = false;
+    bool needs_checkpoint = false;
 
-    // The proof for --after. Text that is not counted here is not known to be stored.
-    /// The bytes up to `settled` that are in a record, in a whole dead letter, or framing.
+    // The rest is the evidence for --after, which deletes a file only if all text is accounted for.
+    /// The bytes up to `boundary` that are in a record, in a whole dead letter, or framing.
     std::size_t accounted = 0;
     bool has_header = false;
     bool has_record = false;
-    KeepReason doubt = KeepReason::kNone;
+    KeepReason keep_reason = KeepReason::kNone;
 
-    void settle(const Framer& framer) {
-      settled = used;
-      mark = framer.mark();
+    void set_boundary(const Framer& framer) {
+      boundary = used;
+      position = framer.mark();
     }
   };
   virtual ~TextSink() = default;
 
   enum class Purpose : std::uint8_t {
     kLoad,
-    kSkip,     ///< no record is stored
-    kArchive,  ///< for FileOptions::pipes_archives
-    kCatchUp,  ///< take() fails with Errc::kCancelled at the first record that is not processed yet
+    kSkip,     ///< The text is parsed, but no record is stored (--skip-existing).
+    kArchive,  ///< spool cannot decompress the file, so it goes whole to the --pipe command.
+    /// The records that a program has already processed are read again, only to advance the
+    /// position. parse() fails with Errc::kCancelled at the first new record.
+    kCatchUp,
   };
   virtual void begin_file(const TrackedFile& file, Purpose purpose) = 0;
-  /// The loader sets them from the checkpoint, and saves them.
+  /// Returns the last timestamp read from each log. FileLoader restores and saves them.
   [[nodiscard]] virtual LastEventTimes& log_times() = 0;
-  /// Looks for mistakes in the first bytes of a file.
+  /// Gives the user hints if the first bytes of a new file suggest a mistake in the options.
   virtual void inspect(const std::string& path, std::string_view start) = 0;
-  /// False to stop. `taken` is valid even after an error.
-  [[nodiscard]] virtual Result<bool> take(std::string_view text, bool eof,
-                                          ParseProgress& taken) = 0;
-  /// With FileOptions::piped, after begin_file(). `dialect` is that of the command's earlier output
-  /// for this file, or else for the one that was rotated away.
+  /// Makes records from the front of `text` and sends them. An incomplete last record may be left
+  /// for the next call, unless `eof` says that the text ends here. Returns false if the load must
+  /// stop. Fills in `parsed`, even after an error.
+  [[nodiscard]] virtual Result<bool> parse(std::string_view text, bool eof,
+                                           ParseProgress& parsed) = 0;
+  /// Begins a run of the --pipe command, after begin_file(). `dialect` is the CSV separator and
+  /// header of the command's earlier output for this file, or else for its rotated predecessor.
   virtual void begin_run(const std::string& dialect) = 0;
-  /// The command has had all its text, unless reading has failed. Updates `dialect`. False to stop.
+  /// Ends that run, and updates `dialect`. `read` has the error if the command did not get all of
+  /// its text. Returns false if the load must stop.
   [[nodiscard]] virtual bool end_run(const Result<void>& read, std::string& dialect) = 0;
 
-  /// Before begin_file(). `defers`: try to make roll_back() possible.
-  virtual void begin_delivery(const TrackedFile& file, bool defers) = 0;
-  /// What has become of the text of a delivery.
+  /// Begins an atomic file, which is stored whole or not at all. Call it before begin_file(). With
+  /// `defers`, its records wait in memory, if they fit, so that roll_back() is possible.
+  virtual void begin_atomic_file(const TrackedFile& file, bool defers) = 0;
+  /// How the records of an atomic file compare with the topic's retention. -1 stands for none.
   struct LoadStats {
     std::int64_t records = 0;
-    std::int64_t oldest_ms = -1;  ///< of the records that are older than the retention, if any
-    std::int64_t deleted = -1;    ///< records that the topic can lose before any at risk, if known
-    std::int64_t bytes = -1;      ///< of its fullest partition, if the topic limits them
-    std::int64_t bytes_max = -1;  ///< retention.bytes
-    std::optional<Diagnostic> expiry = {};  ///< if retention would remove all of them at once
+    /// The oldest timestamp of the records that are already older than retention.ms.
+    std::int64_t oldest_ms = -1;
+    /// None of the records is deleted while the topic's log start offsets sum to at most this.
+    std::int64_t deleted = -1;
+    /// An estimate of the file's bytes in its fullest partition, if the topic has retention.bytes.
+    std::int64_t bytes = -1;
+    std::int64_t bytes_max = -1;            ///< This is the topic's retention.bytes.
+    std::optional<Diagnostic> expiry = {};  ///< It is set if retention would remove every record.
   };
-  /// After all of its text. Waits for the results of a program.
-  [[nodiscard]] virtual Result<LoadStats> end_delivery() = 0;
-  /// Forgets the records of the delivery. False if that takes a restart of the command.
+  /// Waits for the results of a program, and sums up the file. Call it after the last parse().
+  [[nodiscard]] virtual Result<LoadStats> end_atomic_file() = 0;
+  /// Drops the records of the atomic file. Returns false if they did not all wait in memory; the
+  /// load must then drop its transaction and restart.
   [[nodiscard]] virtual bool roll_back(const TrackedFile& file) = 0;
   struct Risk {
-    KeepReason doubt = KeepReason::kNone;
+    KeepReason keep_reason = KeepReason::kNone;
     Hints remedies = {};
   };
-  /// For an earlier LoadStats: no doubt if those records are still in the topic, and now stay
-  /// there.
+  /// Checks a stored file against the topic's present retention. The result is KeepReason::kNone
+  /// if its records are still in the topic, and within the limits.
   [[nodiscard]] virtual Risk retention_risk(const LoadStats& stored) = 0;
-  /// A long option without its dashes, and its value, if any; or nullopt to leave the option out.
+  /// Maps a long option, without dashes, to its new value ("" for a flag); nullopt removes it.
   using OptionChanges = std::map<std::string_view, std::optional<std::string>>;
-  /// The end of a hint: "run: ", and this command for only that file.
+  /// Returns the end of a hint, "run: COMMAND": the user's command with `changes`, for only `file`.
   [[nodiscard]] virtual std::string rerun_hint(const TrackedFile& file, OptionChanges changes) = 0;
 
-  /// What a FieldEvidence of the job starts with.
+  /// Facts about --where and --jq, by which --after notices a mistyped expression.
   struct Expressions {
-    std::uint64_t needed = 0;
-    bool lacks_variable = false;
-    bool are_new = false;  ///< no earlier run has read records with them
+    std::uint64_t needed = 0;     ///< It has a bit for each field or pattern that they require.
+    bool lacks_variable = false;  ///< They use a variable that is not set.
+    bool are_new = false;         ///< No earlier run has read records with them.
   };
   [[nodiscard]] virtual Expressions expressions() = 0;
-  /// Whether the FieldEvidence of each file has all the records that were taken. With `waits`,
-  /// makes it so if it can.
+  /// Returns whether each file's FieldEvidence is known to cover all records parsed so far. With
+  /// --jq or --pipe that requires `waits`, which waits for the program.
   [[nodiscard]] virtual bool has_all_evidence(bool waits) = 0;
-  /// Why the program of --exec has failed, if it has and the target has not.
+  /// Returns the error of the user's program, if it has failed and the target has not.
   [[nodiscard]] virtual std::optional<Error> program_failure() = 0;
-  /// Waits until that time of the steady clock, or until `fd` is readable. False to stop.
+  /// Waits until `until_ms` on the steady clock, or until `fd` (-1 for none) is readable. Returns
+  /// false if the load must stop.
   [[nodiscard]] virtual bool pause(std::int64_t until_ms, int fd) = 0;
   virtual void show_progress(std::int64_t done, std::int64_t total) = 0;
-  /// A checkpoint has new records, or there are none to store.
-  virtual void note_working() = 0;
-  /// With -f: all the text that there is has been taken.
-  virtual void note_caught_up() = 0;
+  /// Reports that the target works: a checkpoint has new records, or there are none to store.
+  virtual void on_working() = 0;
+  /// Reports that -f has parsed all the text that there is.
+  virtual void on_caught_up() = 0;
 };
 
 }  // namespace spool

@@ -19,7 +19,7 @@ namespace {
 using Place = TrackedFile::Place;
 using Progress = TrackedFile::Progress;
 
-/// The first word of a note, and that of older releases.
+/// A note begins with one of these words. Older releases wrote the second.
 constexpr std::string_view kInputNote = "input";
 constexpr std::string_view kOldInputNote = "file";
 
@@ -27,21 +27,22 @@ constexpr std::string_view kOldInputNote = "file";
 /// `second`, which stand between the others.
 void each_common_field(auto& f, auto& first, auto& second, auto visit) {
   const auto all = [&](auto&... fields) { (visit(fields), ...); };
-  all(f.source, f.name, f.origin, f.home, f.path, f.version.id.inode, f.version.id.birth,
-      f.version.size, f.version.modified_ns, f.since_ns, first, second);
-  for (auto* sample : {&f.stored, &f.lead, &f.head, &f.tail})
-    all(sample->bytes, sample->crc);
-  all(f.stored.bytes > 0 ? f.mark.number : f.sketch.bits, f.mark.context, f.dialect, f.cut);
+  all(f.source, f.name, f.absolute_name, f.active_path, f.path, f.version.id.inode,
+      f.version.id.birth, f.version.size, f.version.modified_ns, f.since_ns, first, second);
+  for (auto* checksum : {&f.stored, &f.lead, &f.head, &f.tail})
+    all(checksum->bytes, checksum->crc);
+  all(f.stored.bytes > 0 ? f.parser_position.number : f.line_hashes.bits, f.parser_position.context,
+      f.dialect, f.forced_end);
 }
 
 void each_later_field(auto& f, auto visit) {
   const auto all = [&](auto&... fields) { (visit(fields), ...); };
   all(f.version.changed_ns, f.version.attributes, f.last_change.stamped_ms, f.last_change.seen_ms,
-      f.checked, f.copied.bytes, f.copied.crc, f.accounted, f.doubt);
+      f.checked, f.copied.bytes, f.copied.crc, f.accounted, f.keep_reason);
 }
 
-/// Fields are separated by blanks. A text starts with a quote, and has \xNN for awkward bytes; `=`
-/// repeats the text before it.
+/// Writes the fields of a note, separated by blanks. A text starts with a quote, and has \xNN for
+/// awkward bytes; `=` repeats the text before it.
 struct NoteWriter {
   std::string out{kInputNote};
   std::string_view last = {};
@@ -58,6 +59,7 @@ struct NoteWriter {
   }
 };
 
+/// Reads what NoteWriter writes. `good` stays false after the first malformed field.
 struct NoteReader {
   std::istringstream in;
   bool good = true;
@@ -83,17 +85,20 @@ struct NoteReader {
 
 /// An old note says whether the file is gone and whether it is done, and may end in a fate: 0 if no
 /// record was skipped, 1 if one may have been, and 2 if the file was being disposed of.
-void read_old_note(NoteReader& reader, TrackedFile& out, bool old_proof) {
+void read_old_note(NoteReader& reader, TrackedFile& out, bool trust_old_format) {
   bool gone = false;
   bool done = false;
   each_common_field(out, gone, done, std::ref(reader));
   int fate = out.stored.bytes > 0 ? 1 : 0;
   if (!reader.ended()) reader(fate);
   reader.good = reader.good && fate <= 2;
-  out.place = gone ? Place::kGone : out.path == out.home ? Place::kHome : Place::kRotated;
+  out.place = gone                          ? Place::kGone
+              : out.path == out.active_path ? Place::kActivePath
+                                            : Place::kRotated;
   out.progress = fate == 2 ? Progress::kLeaving : done ? Progress::kStored : Progress::kUnread;
   out.accounted = out.stored.bytes;
-  if (fate == 1 || (out.stored.bytes > 0 && !old_proof)) out.doubt = KeepReason::kOlderRelease;
+  if (fate == 1 || (out.stored.bytes > 0 && !trust_old_format))
+    out.keep_reason = KeepReason::kOlderRelease;
 }
 
 }  // namespace
@@ -110,8 +115,8 @@ bool TrackedFile::is_changed(const FileVersion& now, const std::string& now_path
 }
 
 void TrackedFile::observe(const FileVersion& now, const std::string& now_path) {
-  // If all its text is stored, the look has compared that.
-  const bool changed = is_changed(now, now_path) && !(done() && now.has_same_text(version));
+  // If all its text is stored, the scan has compared that.
+  const bool changed = is_changed(now, now_path) && !(all_stored() && now.has_same_text(version));
   if (changed || last_change.seen_ms == 0) last_change = LastChange::of(now);
   if (changed && progress != Progress::kAbandoned) progress = Progress::kUnread;
   if (now_path != path && progress == Progress::kRefused) progress = Progress::kUnread;
@@ -123,10 +128,10 @@ void TrackedFile::observe(const FileVersion& now, const std::string& now_path) {
 
 void TrackedFile::rewind() {
   stored = tail = {};
-  accounted = cut = 0;
-  mark = {};
+  accounted = forced_end = 0;
+  parser_position = {};
   dialect.clear();
-  doubt = KeepReason::kNone;
+  keep_reason = KeepReason::kNone;
   lacks_data = false;
   evidence.reset();
   progress = Progress::kUnread;
@@ -135,30 +140,30 @@ void TrackedFile::rewind() {
 
 void TrackedFile::check_invariants() const {
   CHECK(accounted <= stored.bytes && tail.bytes <= stored.bytes);
-  CHECK(place != Place::kHome || path == home);
+  CHECK(place != Place::kActivePath || path == active_path);
   CHECK(progress != Progress::kWaiting || !begun());
   CHECK(scope != Scope::kNamed || (place != Place::kGone && place != Place::kReplaced));
 }
 
 std::string TrackedFile::note() const {
   NoteWriter writer;
-  const Progress saved = done()           ? progress
-                         : is_set_aside() ? Progress::kAbandoned
-                                          : Progress::kUnread;
+  const Progress saved = all_stored()                ? progress
+                         : is_refused_or_abandoned() ? Progress::kAbandoned
+                                                     : Progress::kUnread;
   each_common_field(*this, place, saved, std::ref(writer));
   each_later_field(*this, std::ref(writer));
-  if (lacks_data) writer(lacks_data);  // so other notes are as older releases write them
+  if (lacks_data) writer(lacks_data);  // Older releases can read a note without it.
   writer.out.shrink_to_fit();
   return std::move(writer.out);
 }
 
-std::optional<TrackedFile> TrackedFile::from_note(const std::string& note, bool old_proof) {
+std::optional<TrackedFile> TrackedFile::from_note(const std::string& note, bool trust_old_format) {
   NoteReader reader{std::istringstream(note)};
   std::string kind;
   reader.in >> kind;
   TrackedFile out;
   if (kind == kOldInputNote) {
-    read_old_note(reader, out, old_proof);
+    read_old_note(reader, out, trust_old_format);
   } else if (kind == kInputNote) {
     each_common_field(out, out.place, out.progress, std::ref(reader));
     each_later_field(out, std::ref(reader));
@@ -167,9 +172,10 @@ std::optional<TrackedFile> TrackedFile::from_note(const std::string& note, bool 
     return std::nullopt;
   }
   if (!reader.good || !reader.ended() || out.source > kSourceIdBits || out.place > Place::kGone ||
-      out.progress > Progress::kAbandoned || out.checked > Checked::kSamples ||
-      out.doubt >= KeepReason::kNoData || out.accounted > out.stored.bytes ||
-      out.tail.bytes > out.stored.bytes || (out.place == Place::kHome && out.path != out.home))
+      out.progress > Progress::kAbandoned || out.checked > Checked::kHeadAndTail ||
+      out.keep_reason >= KeepReason::kNoData || out.accounted > out.stored.bytes ||
+      out.tail.bytes > out.stored.bytes ||
+      (out.place == Place::kActivePath && out.path != out.active_path))
     return std::nullopt;
   return out;
 }
@@ -177,13 +183,14 @@ std::optional<TrackedFile> TrackedFile::from_note(const std::string& note, bool 
 void ActivePathIndex::update() {
   order_.resize(files_.size());
   std::iota(order_.begin(), order_.end(), 0);
-  std::ranges::stable_sort(order_, {},
-                           [&](std::uint32_t i) { return std::string_view(files_[i].home); });
+  std::ranges::stable_sort(
+      order_, {}, [&](std::uint32_t i) { return std::string_view(files_[i].active_path); });
 }
 
-std::span<const std::uint32_t> ActivePathIndex::with(std::string_view home) const {
-  return std::ranges::equal_range(
-      order_, home, {}, [&](std::uint32_t i) { return std::string_view(files_[i].home); });
+std::span<const std::uint32_t> ActivePathIndex::with(std::string_view active_path) const {
+  return std::ranges::equal_range(order_, active_path, {}, [&](std::uint32_t i) {
+    return std::string_view(files_[i].active_path);
+  });
 }
 
 }  // namespace spool

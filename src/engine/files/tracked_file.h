@@ -1,5 +1,11 @@
 #pragma once
-/// What produce knows of one input file, and its line in the state file of --resume.
+/// What `spool produce --resume` or `-f` knows about one input file: where it is, how much of it is
+/// stored, and checksums by which it is recognized after a rename, a rotation or a rewrite.
+/// FileTracker updates it in each scan for input files, and FileLoader as it reads. With --resume,
+/// each TrackedFile is one note (a line) of the resume file.
+///
+/// A file's text is its content after decompression and conversion to UTF-8, and positions count
+/// bytes of the text. An atomic file is one that --resume --transaction stores whole or not at all.
 
 #include <memory>
 #include <optional>
@@ -17,131 +23,159 @@
 
 namespace spool {
 
-/// The numbers of its enums are saved.
+/// The resume file has the numbers of Place, Progress and Checked, so they must not change.
 struct TrackedFile {
   static constexpr std::size_t kLeadBytes = 256;
   static constexpr std::size_t kHeadBytes = std::size_t{64} << 10;
   static constexpr std::int64_t kNever = INT64_MAX;
 
+  /// Where the file is, compared with `active_path`.
   enum class Place : std::uint8_t {
-    kHome = 0,
-    kRotated = 1,   ///< it is not at its home, or its origin is a link that leads elsewhere now
-    kReplaced = 2,  ///< the file at its home is too short so far to be compared with it
-    kGone = 3,
+    kActivePath = 0,
+    kRotated = 1,   ///< It has left `active_path`, or `name` is a link that now leads elsewhere.
+    kReplaced = 2,  ///< Another file took its path, and is still too short to compare with it.
+    kGone = 3,      ///< It was deleted or overwritten, or moved where no scan finds it.
   };
+  /// How far the loading of `version` has come.
   enum class Progress : std::uint8_t {
-    kUnread = 0,     ///< this version may have text that is not stored
-    kStored = 1,     ///< all of this version is
-    kLeaving = 2,    ///< and --after is disposing of it; it is forgotten once it is gone
-    kAbandoned = 3,  ///< it is bad, and was renamed so that no argument matches it
-    // These are saved as kUnread.
-    kHeldBack = 4,  ///< its last record is unfinished
-    kRefused = 5,   ///< this version has an error, and the user was told
-    kWaiting = 6,   ///< it may continue the file that it replaced, once it is long enough
+    kUnread = 0,     ///< It may have text that is not stored.
+    kStored = 1,     ///< All of it is stored.
+    kLeaving = 2,    ///< It is stored, and --after is removing it. It is forgotten once gone.
+    kAbandoned = 3,  ///< The user has withdrawn it, as by a rename, so the rest is not loaded.
+    // These are saved as kUnread, or as kAbandoned if `refused` is set.
+    kHeldBack = 4,  ///< Its last record is unfinished.
+    kRefused = 5,   ///< It has an error, which was reported to the user.
+    /// It is too short so far to tell whether it continues the file it replaced.
+    kWaiting = 6,
   };
-  /// How much of the stored text was compared with this version.
-  enum class Checked : std::uint8_t { kAllText = 0, kSamples = 1 };
+  /// How much of the stored text was compared with `version`: all of it, or at most `head` and
+  /// `tail`.
+  enum class Checked : std::uint8_t { kAllText = 0, kHeadAndTail = 1 };
+  /// Whether the file arguments of this run match the file.
   enum class Scope : std::uint8_t {
-    kDormant,   ///< the command line does not cover it
-    kFollowed,  ///< it covers a name that the file had
-    kNamed,     ///< it covers the present name
+    kDormant,   ///< They do not, so it is only remembered.
+    kFollowed,  ///< They match a name that it had, or a copy of it.
+    kNamed,     ///< They match its present name.
   };
 
-  std::int32_t source = 0;  ///< for ResumingProducer
-  Place place = Place::kHome;
+  std::int32_t source = 0;  ///< The number by which ResumingProducer knows the file.
+  Place place = Place::kActivePath;
   Progress progress = Progress::kUnread;
   Checked checked = Checked::kAllText;
-  KeepReason doubt = KeepReason::kNone;
-  bool lacks_data = false;  ///< KeepReason::kNoData
-  std::string name;         ///< as the user gave it
-  std::string origin;       ///< its absolute form
-  std::string home;         ///< where that name led; rotation moves the file away from there
-  std::string path;         ///< where it was last seen
-  FileVersion version;      ///< as it was last seen; no id once its content was overwritten
+  KeepReason keep_reason = KeepReason::kNone;  ///< Why --after must not delete the file.
+  /// KeepReason::kNoData applies as well. It is separate because later text can clear it.
+  bool lacks_data = false;
+  std::string name;           ///< The name as the user gave it, or as a glob matched it.
+  std::string absolute_name;  ///< `name` made absolute, with links unresolved.
+  /// The real path that `name` led to. A log's rotations, such as app.log.1, keep the log's.
+  std::string active_path;
+  std::string path;     ///< Where the file was last seen.
+  FileVersion version;  ///< The file as last seen. The id is cleared if it was overwritten.
   LastChange last_change;
-  /// Rotated files of its home that are older than this predate the job, and are not loaded.
+  /// Rotations of `active_path` that are older than this time predate the job, and are not loaded.
   std::int64_t since_ns = 0;
 
-  TextChecksum stored;  ///< of all the text that has become records; its size is the position
-  /// Of the first line, up to kLeadBytes. Of a longer start while a delivery is not begun().
+  /// The length and CRC of all the text that is processed. Reading resumes at `stored.bytes`.
+  TextChecksum stored;
+  /// The first line, up to kLeadBytes. It may be longer for an atomic file that is not begun().
   TextChecksum lead;
-  TextChecksum head;    ///< of up to kHeadBytes at the start; saved before the first record is sent
-  TextChecksum tail;    ///< of the last bytes of `stored`
-  TextChecksum copied;  ///< of a rotated copy, all of which was compared with this file
-  /// The bytes of `stored` that are in a record, in a whole dead letter, or framing.
+  /// The start, up to kHeadBytes. Unless the file is atomic, it is saved before any record is sent.
+  TextChecksum head;
+  TextChecksum tail;  ///< The last bytes of `stored`, which are checked before reading resumes.
+  /// The text of a rotated copy, as copytruncate makes it, that was found to match this file.
+  TextChecksum copied;
+  /// The bytes of `stored` that are in a record, in a whole dead letter, or framing. If any are
+  /// missing, as for a skipped record, --after does not delete the file.
   std::int64_t accounted = 0;
-  Framer::Mark mark;
-  LineHashes sketch;  ///< while nothing is stored; it is saved in place of the number of `mark`
+  /// The framer's state at the end of `stored`, such as the line number.
+  Framer::Mark parser_position;
+  /// Hashes of early lines, which show whether a changed file was corrected or replaced. They are
+  /// saved only while nothing is stored, in place of `parser_position.number`.
+  LineHashes line_hashes;
+  /// The CSV separator and header, which are needed to resume in the middle of the file. With
+  /// --pipe, they are those of the command's output.
   std::string dialect;
-  /// Where a record was ended by a pause or a rotation, and not by the text. It is saved before
-  /// that record is sent, so that a rerun ends it at the same place.
-  std::int64_t cut = 0;
+  /// The position at which a pause or a rotation, and not the text, ended a record; 0 if none.
+  /// Except with --pipe, it is saved before that record is sent, so that a rerun ends it there too.
+  std::int64_t forced_end = 0;
 
-  // Not saved.
-  std::shared_ptr<OpenFile> open;  ///< with -f, so that it can be finished wherever it is moved
-  std::optional<std::string> encoding;  ///< an earlier one of the job, in which all of it is stored
-  std::shared_ptr<FieldEvidence> evidence;  ///< once this attempt reads it with --where or --jq
-  bool fits_encoding = false;  ///< its stored text is known to be the same in the command's
+  // The remaining fields are not saved.
+  /// -f holds the file open, to finish it wherever it is moved.
+  std::shared_ptr<OpenFile> open;
+  /// An earlier --encoding of the job, if the stored text matches only in that one.
+  std::optional<std::string> earlier_encoding;
+  std::shared_ptr<FieldEvidence> evidence;  ///< What --where and --jq have met in its records.
+  bool fits_encoding = false;  ///< This run's --encoding is known to give the same stored text.
   Scope scope = Scope::kDormant;
-  /// A delivery that was refused under a matching name. It is saved as Progress::kAbandoned, which
-  /// ends when an argument matches the file.
+  /// It is an atomic file that was refused while an argument matched it. That is saved as
+  /// Progress::kAbandoned, which ends when an argument matches the file.
   bool refused = false;
-  bool has_records = false;  ///< by this run's reading; otherwise any stored text counts
-  bool finishing = false;    ///< it was not read, but should soon be finished
-  bool rewound = false;      ///< until the next look
-  bool synced = false;       ///< this version is durable, or cannot be made so
-  /// By the steady clock: until then, a follower has nothing to do for this version.
+  /// The file has had a record. Text that an earlier run stored counts, unless it is only a header.
+  bool has_records = false;
+  /// It is unread because it was still being written just now. The next file of its log waits.
+  bool finishing = false;
+  bool rewound = false;  ///< rewind() sets it, and FileLoader clears it after the next scan.
+  bool synced = false;   ///< `version` was flushed to disk, or cannot be.
+  /// The steady-clock time before which there is nothing to do for `version`, or kNever.
   std::int64_t due_ms = 0;
-  /// By the steady clock: when it stops waiting for the last record of its rotation; 0 if it is not
-  /// waiting.
+  /// The steady-clock time at which the file stops waiting for the last record of its rotated
+  /// predecessor; 0 if it is not waiting.
   std::int64_t wait_ends_ms = 0;
 
+  /// Returns the `lead` of a text that begins with `start`.
   [[nodiscard]] static TextChecksum lead_of(std::string_view start);
-  [[nodiscard]] bool wanted() const { return scope != Scope::kDormant; }
-  [[nodiscard]] bool rotated() const { return place != Place::kHome; }
+  [[nodiscard]] bool in_scope() const { return scope != Scope::kDormant; }
+  /// Returns whether the file has left `active_path` in any way, so it is also true if gone().
+  [[nodiscard]] bool rotated() const { return place != Place::kActivePath; }
   [[nodiscard]] bool gone() const { return place == Place::kGone; }
-  [[nodiscard]] bool done() const {
+  [[nodiscard]] bool all_stored() const {
     return progress == Progress::kStored || progress == Progress::kLeaving;
   }
-  /// Whether records of it may be in the target.
+  /// Returns whether records of the file may be in the target.
   [[nodiscard]] bool begun() const { return head.bytes > 0 || stored.bytes > 0; }
-  /// Whether `now` may have other text than `version`. A rename or a chmod is no change.
+  /// Returns whether `now` may have other text than `version`. A rename or a chmod is no change.
   [[nodiscard]] bool is_changed(const FileVersion& now, const std::string& now_path) const;
-  /// Takes the version and the path that a look has found.
+  /// Adopts the version and path that a scan has found. A changed file becomes kUnread, unless it
+  /// is abandoned. So does a refused file that was renamed.
   void observe(const FileVersion& now, const std::string& now_path);
-  void cast_doubt(KeepReason why) { doubt = harder(doubt, why); }
-  [[nodiscard]] KeepReason hardest_doubt() const {
-    return lacks_data ? harder(doubt, KeepReason::kNoData) : doubt;
+  /// Merges `why` into `keep_reason`. The reason that is harder to clear prevails.
+  void add_keep_reason(KeepReason why) { keep_reason = stricter(keep_reason, why); }
+  [[nodiscard]] KeepReason overall_keep_reason() const {
+    return lacks_data ? stricter(keep_reason, KeepReason::kNoData) : keep_reason;
   }
-  void refuse_delivery() {
+  void refuse_atomic_file() {
     progress = Progress::kRefused;
     refused = scope == Scope::kNamed;
   }
-  [[nodiscard]] bool is_set_aside() const {
-    return progress == Progress::kAbandoned || (refused && !done());
+  [[nodiscard]] bool is_refused_or_abandoned() const {
+    return progress == Progress::kAbandoned || (refused && !all_stored());
   }
+  /// Returns the entry by which the file is recognized if it arrives again after --after.
   [[nodiscard]] RemovedFiles::File as_removed() const {
-    return {TextChecksum::of(origin).crc, stored.bytes, stored.crc};
+    return {TextChecksum::of(absolute_name).crc, stored.bytes, stored.crc};
   }
-  /// Forgets what was stored, but not how the text begins.
+  /// Forgets what was stored, so that the file is read again. `lead` and `head` remain.
   void rewind();
   void check_invariants() const;
 
+  /// Returns the file's line for the resume file.
   [[nodiscard]] std::string note() const;
-  /// `old_proof`: whether, with this command's options, the verdict of an older release that all
-  /// records are stored is a proof.
+  /// Reads such a line, or returns nullopt if it is malformed. Without `trust_old_format`, stored
+  /// text in the format of older releases gets KeepReason::kOlderRelease, because with some options
+  /// they could leave out text and not save that fact.
   [[nodiscard]] static std::optional<TrackedFile> from_note(const std::string& note,
-                                                            bool old_proof);
+                                                            bool trust_old_format);
 };
 
-/// Finds tracked files by their homes. Borrows them.
+/// Finds tracked files by `active_path`, which a log shares with its rotations. It borrows the
+/// vector.
 class ActivePathIndex {
  public:
   explicit ActivePathIndex(const std::vector<TrackedFile>& files) : files_(files) { update(); }
-  /// After the files or their homes have changed.
+  /// Rebuilds the index. Call it after the vector or an `active_path` has changed.
   void update();
-  /// Their places in the vector, in ascending order.
-  [[nodiscard]] std::span<const std::uint32_t> with(std::string_view home) const;
+  /// Returns the indexes in the vector of the files with this active path, in ascending order.
+  [[nodiscard]] std::span<const std::uint32_t> with(std::string_view active_path) const;
 
  private:
   const std::vector<TrackedFile>& files_;

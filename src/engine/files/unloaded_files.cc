@@ -28,18 +28,19 @@ Result<TextChecksum> read_head(const TrackedFile& file, std::int64_t bytes,
 
 TrackedFile seen_at(const std::string& path) {
   TrackedFile out;
-  out.home = out.path = path;
+  out.active_path = out.path = path;
   out.version = version_of(path).value_or(FileVersion());
   return out;
 }
 
-/// Whether `now` may have all the text of `seen`: as that file, a replacement, or a rotated copy.
+/// Returns whether `now` may have all the text of `seen`: as that file, a replacement, or a rotated
+/// copy.
 bool may_hold(const TrackedFile& now, const TrackedFile& seen,
               const FileText::Decoding& decoding = {true}) {
   if (now.version.id == FileId()) return false;
   const bool same_time = has_same_time(now.version, seen.version);
-  const bool related = now.path == seen.path || now.home == seen.home ||
-                       (same_time && is_named_like(now.path, seen.home));
+  const bool related = now.path == seen.path || now.active_path == seen.active_path ||
+                       (same_time && is_named_like(now.path, seen.active_path));
   if (now.version.id != seen.version.id) {
     if (same_time && (stem_of(seen.path) == now.path || stem_of(now.path) == seen.path))
       return true;
@@ -50,9 +51,9 @@ bool may_hold(const TrackedFile& now, const TrackedFile& seen,
     if (same_time && now.path != seen.path && !now.begun() && is_archive_name(now.path))
       return true;
   }
-  const bool packed = now.path != seen.path && (unpacked_name(now.path) != now.path ||
-                                                unpacked_name(seen.path) != seen.path);
-  return (packed || now.version.size >= seen.version.size) &&
+  const bool compressed = now.path != seen.path && (uncompressed_name(now.path) != now.path ||
+                                                    uncompressed_name(seen.path) != seen.path);
+  return (compressed || now.version.size >= seen.version.size) &&
          read_head(now, seen.head.bytes, decoding).value_or(seen.head) == seen.head;
 }
 
@@ -62,15 +63,16 @@ class SeenRelatives {
   explicit SeenRelatives(const std::vector<TrackedFile>& files) {
     for (const TrackedFile& f : files) {
       by_id_.emplace(f.version.id, &f);
-      by_name_.emplace(f.home, &f);
-      if (f.path != f.home) by_name_.emplace(f.path, &f);
+      by_name_.emplace(f.active_path, &f);
+      if (f.path != f.active_path) by_name_.emplace(f.path, &f);
     }
   }
   [[nodiscard]] bool any_of(const TrackedFile& seen, const auto& test) const {
     const auto any = [&](const auto& range) {
       return std::any_of(range.first, range.second, [&](const auto& f) { return test(*f.second); });
     };
-    return any(by_id_.equal_range(seen.version.id)) || any(by_name_.equal_range(seen.home)) ||
+    return any(by_id_.equal_range(seen.version.id)) ||
+           any(by_name_.equal_range(seen.active_path)) ||
            any(by_name_.equal_range(stem_of(seen.path)));
   }
 
@@ -79,27 +81,27 @@ class SeenRelatives {
   std::multimap<std::string_view, const TrackedFile*> by_name_;
 };
 
-/// Whether the text is stored, or the tracker itself would report its loss.
+/// Returns whether the text is stored, or the tracker itself would report its loss.
 bool is_known(const TrackedFile& seen, const SeenRelatives& tracked) {
   return tracked.any_of(seen, [&](const TrackedFile& f) {
-    if (f.version.id != seen.version.id)  // a copy
-      return f.done() && has_same_time(seen.version, f.version) &&
+    if (f.version.id != seen.version.id)  // It may be a copy.
+      return f.all_stored() && has_same_time(seen.version, f.version) &&
              (seen.path == f.path ? seen.version.size == f.version.size
-                                  : is_rotation_of(seen.path, f.home));
+                                  : is_rotation_of(seen.path, f.active_path));
     const bool is_later = is_before(ctime_of(seen.version), ctime_of(f.version));
     // A run that --strict has stopped for the loss has saved the text that took its place.
-    if (!f.done()) return !f.gone() && f.version.size > 0 && !is_later;
+    if (!f.all_stored()) return !f.gone() && f.version.size > 0 && !is_later;
     return f.version.size == seen.version.size || is_later;
   });
 }
 
 Result<void> lose_seen(const FileTracker& tracker, const TrackedFile& seen) {
   if (seen.stored.bytes > 0)
-    return tracker.lose(
+    return tracker.report_lost_text(
         fmt::format("'{}' {}; what was loaded from it since the backup is lost", seen.path,
                     version_of(seen.path) ? "was truncated or replaced" : "is gone"),
         {"if you have a copy, put it back"});
-  return tracker.lose(
+  return tracker.report_lost_text(
       fmt::format("'{}' {}; the text that could not be loaded from it earlier is lost", seen.path,
                   version_of(seen.path) ? "was truncated or replaced" : "is gone"));
 }
@@ -145,8 +147,9 @@ void UnloadedFiles::add(const TrackedFile& file) {
   changed_ = true;
 }
 
-Result<void> UnloadedFiles::note_failure(const FileOptions& options, const ResumeOptions& resume,
-                                         std::optional<Error>& unsaved) {
+Result<void> UnloadedFiles::remember_after_failure(const FileOptions& options,
+                                                   const ResumeOptions& resume,
+                                                   std::optional<Error>& unsaved) {
   Fs& fs = *UnloadedFiles(resume).fs_;
   TRY(check_replaceable(resume.path));
   const auto lock = fs.open(resume.path, OpenMode::kReadWrite, kSeenMode);
@@ -163,8 +166,8 @@ Result<void> UnloadedFiles::note_failure(const FileOptions& options, const Resum
     for (const auto& [path, found] : *files) {
       if (!found.named() || (!found.literal && is_backup_of(path, backup_base(path)))) continue;
       TrackedFile file = seen_at(path);
-      file.home = found.home;
-      if (file.home != path) file.place = TrackedFile::Place::kRotated;
+      file.active_path = found.active_path;
+      if (file.active_path != path) file.place = TrackedFile::Place::kRotated;
       if (file.version.size > 0 && !is_known(file, relatives)) seen.add(file);
     }
   // Without its folder there is no job.
@@ -173,8 +176,9 @@ Result<void> UnloadedFiles::note_failure(const FileOptions& options, const Resum
   return {};
 }
 
-Result<void> UnloadedFiles::note_going_back(const ResumeOptions& resume, const InputProgress& from,
-                                            const InputProgress& to) {
+Result<void> UnloadedFiles::remember_before_going_back(const ResumeOptions& resume,
+                                                       const InputProgress& from,
+                                                       const InputProgress& to) {
   const auto later = FileCheckpoint::parse(from.notes, false).value_or(FileCheckpoint::Saved());
   const auto restored = FileCheckpoint::parse(to.notes, false).value_or(FileCheckpoint::Saved());
   std::map<std::int32_t, TextChecksum> in_backup;
@@ -198,7 +202,7 @@ Result<void> UnloadedFiles::review(FileTracker& tracker) {
     const TrackedFile& seen = at->second;
     const auto has_it = [&](const TrackedFile& f) {
       // The head of a file that was once tracked is that of its converted text.
-      return f.wanted() && (!f.gone() || f.open) &&
+      return f.in_scope() && (!f.gone() || f.open) &&
              (may_hold(f, seen) || may_hold(f, seen, tracker.decoding(f)));
     };
     if (!relatives.any_of(seen, has_it) && std::ranges::none_of(tracker.files(), has_it)) {

@@ -1,8 +1,9 @@
 #pragma once
-/// Remembers files that a run has seen but could not track, because they were unreadable or the
-/// target had failed, so that a later look can report their loss. They are kept beside the resume
-/// file, since a checkpoint needs the target. They never decide what is loaded. The same serves for
-/// the files that have to be read again after a restore.
+/// Lets `spool produce --resume` report the loss of files that it saw but could not put in a
+/// checkpoint, because they were unreadable or the target was down. It does the same for files that
+/// have to be read again after the target was restored from a backup. A checkpoint needs the
+/// target, so the list is a file of its own: the resume file's name plus `.seen`. The list only
+/// causes warnings, or a failure with --strict, and never decides what is loaded.
 
 #include <map>
 #include <optional>
@@ -14,36 +15,48 @@
 
 namespace spool {
 
+/// FileLoader calls read() at its start, review() after each scan, and save() once a checkpoint has
+/// the files that left the list. The two remember_ functions work without a FileLoader.
 class UnloadedFiles {
  public:
-  /// The caller holds the lock of the resume file, whose files are `tracked`.
+  /// Reads the list, which is empty if its file is missing, and drops the files that `tracked`
+  /// accounts for. `tracked` comes from the resume file, whose lock the caller holds. Fails with
+  /// Errc::kConflict if the list is damaged or from a newer release.
   [[nodiscard]] static Result<UnloadedFiles> read(const ResumeOptions& resume,
                                                   const std::vector<TrackedFile>& tracked);
-  /// After a failed attempt has closed the resume file: saves what the arguments name now. Does
-  /// nothing while another run has the lock. `unsaved` gets the error of the write, if that fails.
-  [[nodiscard]] static Result<void> note_failure(const FileOptions& options,
-                                                 const ResumeOptions& resume,
-                                                 std::optional<Error>& unsaved);
-  /// For ResumeOptions::before_going_back: saves the files that have to be read again.
-  [[nodiscard]] static Result<void> note_going_back(const ResumeOptions& resume,
-                                                    const InputProgress& from,
-                                                    const InputProgress& to);
+  /// Adds the non-empty files that the arguments match now and that the resume file does not
+  /// account for, and saves the list. Call it after a failed attempt has closed the resume file. It
+  /// does nothing while another run has the lock. A failure to write is put in `unsaved`, and not
+  /// returned.
+  [[nodiscard]] static Result<void> remember_after_failure(const FileOptions& options,
+                                                           const ResumeOptions& resume,
+                                                           std::optional<Error>& unsaved);
+  /// Adds the files whose progress is lost by going back from the checkpoint `from` to the earlier
+  /// one `to`, and saves the list. It serves as ResumeOptions::before_going_back.
+  [[nodiscard]] static Result<void> remember_before_going_back(const ResumeOptions& resume,
+                                                               const InputProgress& from,
+                                                               const InputProgress& to);
 
-  /// After a look: reports the files whose text is gone, and keeps those that are still untracked.
+  /// Reports and drops the files whose text is gone. Also drops those that are tracked or readable
+  /// now, and adds the tracker's unreadable files. A loss is an error with --strict.
   [[nodiscard]] Result<void> review(FileTracker& tracker);
-  /// For a run that fails before its first look: reports the files that have left without a trace.
+  /// Reports and drops the files of which their folder has no trace, and saves the list. It
+  /// replaces review() in a run that fails before its first scan.
   [[nodiscard]] Result<void> review_missing(const FileTracker& tracker);
+  /// Returns whether the list has changed since it was read or saved.
   [[nodiscard]] bool changed() const { return changed_; }
+  /// Replaces the file atomically if the list has changed, or removes it if the list is empty.
   [[nodiscard]] Result<void> save();
 
  private:
   explicit UnloadedFiles(const ResumeOptions& resume);
+  /// Adds a file, in place of the earlier entries for its path whose text it may still have.
   void add(const TrackedFile& file);
 
   Fs* fs_;
   std::string path_;
-  /// By path. Each has only its path, its version and, if it was readable, its head. One whose
-  /// records a restore has lost also has `stored`.
+  /// The list, by path. Most entries have only their paths, their version and, if the file was
+  /// readable, a `head` of 4 KiB. One from a restore is a full copy, with `stored`.
   std::multimap<std::string, TrackedFile> files_;
   bool changed_ = false;
 };

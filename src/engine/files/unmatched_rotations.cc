@@ -22,30 +22,31 @@ void UnmatchedRotations::list_folders_in(const std::string& parent) {
     each_entry(folder.path(), [&](const Entry& file) {
       const std::string path = file.path().string();
       if (snapshot_.at(path) != nullptr) return;
-      for (const std::string& home : rotation_homes(unpacked_name(path)))
-        by_log_name_.emplace(base_name(home), path);
+      for (const std::string& active_path : possible_active_paths(uncompressed_name(path)))
+        by_log_name_.emplace(base_name(active_path), path);
     });
   });
 }
 
-std::optional<UnmatchedRotations::Stray> UnmatchedRotations::find(const TrackedFile& file) {
-  const std::string folder = folder_name(file.home);
+std::optional<UnmatchedRotations::Rotation> UnmatchedRotations::find(const TrackedFile& file) {
+  const std::string folder = folder_name(file.active_path);
   list_folders_in(folder);
   list_folders_in(folder_name(folder.substr(0, folder.size() - 1)));
   const TextChecksum& known = file.begun() ? file.head : file.lead;
-  std::optional<Stray> out;
+  std::optional<Rotation> out;
   bool confirmed = false;
-  for (auto [at, end] = by_log_name_.equal_range(base_name(file.home)); at != end; ++at) {
+  for (auto [at, end] = by_log_name_.equal_range(base_name(file.active_path)); at != end; ++at) {
     const std::string& path = at->second;
     const auto version = version_of(path);
+    // A rotation belongs to another log if its own folder has a file with the log's name.
     if (!version || version->size == 0 || is_older_copy(*version, file.version) ||
-        finder_.excludes(path) || version_of(beside(file.home, path)))  // a log of that folder
+        finder_.excludes(path) || version_of(beside(file.active_path, path)))
       continue;
     confirmed =
-        confirmed || known.begins(evidence_.start({path, *version}, known.bytes).value_or(""));
-    const bool grown = unpacked_name(path) == path && version->size > file.version.size;
+        confirmed || known.begins(inspector_.start({path, *version}, known.bytes).value_or(""));
+    const bool grown = uncompressed_name(path) == path && version->size > file.version.size;
     if (!out || !out->has_new_text)
-      out = Stray{path, grown || !file.done() || is_older(file.version, *version)};
+      out = Rotation{path, grown || !file.all_stored() || is_older(file.version, *version)};
   }
   return confirmed ? out : std::nullopt;
 }

@@ -1,6 +1,7 @@
 #pragma once
-/// Finds the rotations of a log that no argument matches, in the folders below and beside its own,
-/// as logrotate's olddir makes them. They are only reported.
+/// Finds the rotations of a log that no argument of `spool produce` matches, because they are in
+/// another folder, as with logrotate's olddir. FileTracker asks when a log has vanished or was
+/// rewritten, and suggests an argument to the user. Such files are never loaded.
 
 #include <map>
 #include <optional>
@@ -11,28 +12,36 @@
 
 namespace spool {
 
-/// For one look. Borrows its arguments.
+/// It searches the folders directly below and beside the log's own. An object serves one scan,
+/// lists each folder once, and borrows its arguments.
 class UnmatchedRotations {
  public:
   UnmatchedRotations(const FileFinder& finder, const FileSnapshot& snapshot,
-                     FileInspector& evidence)
-      : finder_(finder), snapshot_(snapshot), evidence_(evidence) {}
+                     FileInspector& inspector)
+      : finder_(finder), snapshot_(snapshot), inspector_(inspector) {}
 
-  struct Stray {
+  struct Rotation {
     std::string path;
+    /// The file may have text that is not stored, by its size or mtime, or because the log was not
+    /// all stored.
     bool has_new_text = false;
   };
-  /// nullopt unless one of them begins as `file` did.
-  [[nodiscard]] std::optional<Stray> find(const TrackedFile& file);
+  /// Returns a file there that is named as a rotation of `file`, is not older and is not excluded,
+  /// and prefers one with new text. Returns nullopt unless at least one such file begins as `file`
+  /// did.
+  [[nodiscard]] std::optional<Rotation> find(const TrackedFile& file);
 
  private:
+  /// Adds the rotations in the direct subfolders of `parent` that the snapshot lacks.
   void list_folders_in(const std::string& parent);
 
   const FileFinder& finder_;
   const FileSnapshot& snapshot_;
-  FileInspector& evidence_;
-  int entries_left_ = 10'000;  ///< bounds the cost beside a large archive
-  std::set<std::string> parents_;
+  FileInspector& inspector_;
+  /// The search ends after so many directory entries, which bounds its cost beside a large archive.
+  int entries_left_ = 10'000;
+  std::set<std::string> parents_;  ///< The folders whose subfolders were listed.
+  /// The paths of those rotations, by the base name of their log.
   std::multimap<std::string, std::string, std::less<>> by_log_name_;
 };
 

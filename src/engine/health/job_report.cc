@@ -14,13 +14,13 @@ namespace {
 
 constexpr std::int64_t kReportVersion = 1;
 constexpr std::size_t kReportedErrorBytesMax = 500;
-/// Keeps sums and differences of a report's numbers from overflowing.
+/// This limit keeps sums and differences of a report's numbers from overflowing.
 constexpr std::int64_t kReportNumberMax = std::int64_t{1} << 60;
-/// By JobReport::Run.
+/// JobReport::Run indexes these.
 constexpr auto kRunNames =
     std::to_array<std::string_view>({"running", "succeeded", "failed", "stopped"});
 
-/// Calls `field` with the name and the place of each member, in the order of the JSON.
+/// Calls `field` with the name of each member and a reference to it, in the order of the JSON.
 void for_report_fields(auto& r, auto&& field) {
   field("command", r.command);
   field("host", r.host);
@@ -41,7 +41,7 @@ void for_report_fields(auto& r, auto&& field) {
   field("error", r.error);
 }
 
-/// The same for the members that a report of spool 0.9.0 lacks.
+/// Does the same for the members that a report of spool 0.9.0 lacks.
 void for_optional_report_fields(auto& r, auto&& field) {
   field("caught_up", r.caught_up);
   field("refused_file", r.refused_file);
@@ -59,6 +59,7 @@ void assume_optional_fields(JobReport& r) {
   r.lost_offsets = r.lost;
 }
 
+/// Appends the values of a report as JSON.
 struct ReportWriter {
   std::string out;
 
@@ -82,49 +83,49 @@ struct ReportWriter {
   }
 };
 
-/// Each returns false for a value of the wrong type.
+/// Reads the values of a report from JSON. Each function returns false for an invalid value.
 struct ReportReader {
-  static bool take(JsonElement json, bool& out) { return json.get(out) == simdjson::SUCCESS; }
-  static bool take(JsonElement json, std::int64_t& out) {
+  static bool read(JsonElement json, bool& out) { return json.get(out) == simdjson::SUCCESS; }
+  static bool read(JsonElement json, std::int64_t& out) {
     if (json.get(out) != simdjson::SUCCESS || out < 0) return false;
     out = std::min(out, kReportNumberMax);
     return true;
   }
-  static bool take(JsonElement json, TimestampMs& out) {
+  static bool read(JsonElement json, TimestampMs& out) {
     std::int64_t ms = 0;
-    if (!take(json, ms)) return false;
+    if (!read(json, ms)) return false;
     out = TimestampMs(ms);
     return true;
   }
-  static bool take(JsonElement json, std::string& out) {
+  static bool read(JsonElement json, std::string& out) {
     std::string_view text;
     if (json.get(text) != simdjson::SUCCESS) return false;
     out = text;
     return true;
   }
-  static bool take(JsonElement json, JobReport::Run& out) {
+  static bool read(JsonElement json, JobReport::Run& out) {
     std::string name;
-    if (!take(json, name)) return false;
+    if (!read(json, name)) return false;
     const auto* const found = std::ranges::find(kRunNames, name);
     if (found == kRunNames.end()) return false;
     out = static_cast<JobReport::Run>(found - kRunNames.begin());
     return true;
   }
-  static bool take(JsonElement json, std::vector<std::string>& out) {
+  static bool read(JsonElement json, std::vector<std::string>& out) {
     simdjson::dom::array values;
     if (json.get(values) != simdjson::SUCCESS) return false;
     for (const JsonElement value : values)
-      if (!take(value, out.emplace_back())) return false;
+      if (!read(value, out.emplace_back())) return false;
     return true;
   }
   template <class T>
-  static bool take(JsonElement json, std::optional<T>& out) {
-    return json.is_null() || take(json, out.emplace());
+  static bool read(JsonElement json, std::optional<T>& out) {
+    return json.is_null() || read(json, out.emplace());
   }
-  /// Also false if `object` lacks the member.
-  static bool take_member(JsonElement object, std::string_view name, auto& out) {
+  /// Also returns false if `object` lacks the member.
+  static bool read_member(JsonElement object, std::string_view name, auto& out) {
     JsonElement member;
-    return object[name].get(member) == simdjson::SUCCESS && take(member, out);
+    return object[name].get(member) == simdjson::SUCCESS && read(member, out);
   }
 };
 
@@ -145,25 +146,25 @@ Result<JobReport> JobReport::parse(std::string_view json) {
   JsonDocument document;
   const JsonElement* const root = document.parse(json);
   std::int64_t version = 0;
-  if (root == nullptr || !ReportReader::take_member(*root, "version", version))
+  if (root == nullptr || !ReportReader::read_member(*root, "version", version))
     return fail(Errc::kInvalid, "its last record is not a report");
   if (version != kReportVersion)
     return fail(Errc::kInvalid,
                 fmt::format("its report has version {}, which needs a newer spool", version));
   JobReport out;
   std::string_view bad;
-  const auto take_member = [&](std::string_view name, auto& value) {
-    if (!ReportReader::take_member(*root, name, value)) bad = name;
+  const auto read_member = [&](std::string_view name, auto& value) {
+    if (!ReportReader::read_member(*root, name, value)) bad = name;
   };
-  for_report_fields(out, take_member);
+  for_report_fields(out, read_member);
   JsonElement summary;
   if ((*root)["summary"].get(summary) != simdjson::SUCCESS ||
-      !ReportReader::take_member(summary, "lost", out.lost))
+      !ReportReader::read_member(summary, "lost", out.lost))
     bad = "summary";
   if ((*root)["last_activity"].error() == simdjson::NO_SUCH_FIELD) {
     assume_optional_fields(out);
   } else {
-    for_optional_report_fields(out, take_member);
+    for_optional_report_fields(out, read_member);
   }
   if (!bad.empty()) return fail(Errc::kInvalid, fmt::format("its report has no valid '{}'", bad));
   out.summary = simdjson::minify(summary);

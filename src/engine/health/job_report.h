@@ -1,7 +1,9 @@
 #pragma once
-/// What a job with --name says about itself; spool-monitoring(7) has the JSON form.
+/// The report that a command with --name stores about itself in the status topic, from which
+/// `groups status` derives its health. A job is all runs with the same name, and only its latest
+/// report is kept. ReportTracker builds reports; spool-monitoring(7) has their JSON form.
 ///
-/// A report has no command line and no output of a program.
+/// A report has neither the command line nor a program's output, because these may have secrets.
 
 #include <cstdint>
 #include <optional>
@@ -14,11 +16,12 @@
 
 namespace spool {
 
-/// What follows from the command line.
+/// What the command line says that the job reads and writes.
 struct JobDescription {
-  bool follow = false;
+  bool follow = false;  ///< The job has -f.
   std::optional<std::string> group = {};
-  /// Topics of the report's own directory or cluster. Other places are never valid topic names.
+  /// A source or target is a topic of the report's own directory or cluster, or else a text that is
+  /// not a valid topic name, such as kStdinSource.
   std::vector<std::string> sources = {};
   std::vector<std::string> targets = {};
   std::optional<std::string> dead_letter_topic = {};
@@ -30,34 +33,40 @@ struct JobDescription {
 inline constexpr const char* kStdinSource = "(stdin)";
 
 struct JobReport {
-  /// kStopped is by a signal, which says nothing about the job's health.
+  /// kStopped means that a signal ended the run, which says nothing about the job's health. The
+  /// values index a table of names.
   enum class Run : std::uint8_t { kRunning, kSucceeded, kFailed, kStopped };
 
-  std::string command = {};
+  std::string command = {};  ///< The name of spool's command, such as "produce".
   std::string host = {};
   JobDescription job = {};
-  std::optional<std::int64_t> expect_run_ms = {};
-  std::optional<std::int64_t> expect_result_ms = {};
+  std::optional<std::int64_t> expect_run_ms = {};     ///< The value of --expect-run.
+  std::optional<std::int64_t> expect_result_ms = {};  ///< The value of --expect-result.
 
-  TimestampMs time = {};
+  TimestampMs time = {};  ///< The time at which the report was made.
   Run run = Run::kRunning;
-  std::optional<std::int64_t> exit_status = {};
-  std::string summary = "{}";  ///< the JSON object of --summary
-  std::int64_t lost = 0;       ///< as in `summary`; set only by parse()
-  std::int64_t retrying_ms = 0;
-  std::optional<std::string> error = {};
+  std::optional<std::int64_t> exit_status = {};  ///< It is unset while the job runs.
+  std::string summary = "{}";                    ///< The JSON object of --summary.
+  std::int64_t lost = 0;         ///< A copy of the count in `summary`. Only parse() sets it.
+  std::int64_t retrying_ms = 0;  ///< How long the run has been retrying without progress.
+  std::optional<std::string> error = {};  ///< The cause of the failure or of the retries.
 
   /// The run has done all the work that its group or resume file had left.
   bool caught_up = false;
-  std::optional<std::string> refused_file = {};  ///< With -f: one that was refused and still waits.
+  /// With -f, the path of a file that produce has refused, and that still waits for a correction.
+  std::optional<std::string> refused_file = {};
 
-  // These outlast a run; see carry_over().
-  /// The time of the last result, or else of the first report.
+  // The remaining fields outlast a run; see carry_over().
+
+  /// The time of the last result, or else of the job's first report. A result is a record that was
+  /// written, or processed by a program.
   std::optional<TimestampMs> last_result = {};
   bool has_had_result = false;
-  /// When a run last finished or settled a record, or else the time of the first report.
+  /// The last time that a run ended without a signal or completed a record, or else the time of the
+  /// job's first report.
   std::optional<TimestampMs> last_activity = {};
-  /// The last failure, unless a run has succeeded, caught up or had a result since.
+  /// The time and exit status of the last failure. They are cleared once a run has succeeded,
+  /// caught up or had a result.
   std::optional<TimestampMs> failed_at = {};
   std::optional<std::int64_t> failed_status = {};
   /// The time and the count of the last report that had lost offsets.
@@ -65,18 +74,20 @@ struct JobReport {
   std::int64_t lost_offsets = 0;
 
   [[nodiscard]] std::string json() const;
-  /// Errc::kInvalid, also for a later version.
+  /// Fails with Errc::kInvalid for a text that is not a report, or has another version. A report of
+  /// spool 0.9.0 gets values that raise no false alarm for the fields that it lacks.
   [[nodiscard]] static Result<JobReport> parse(std::string_view json);
 
-  /// Completes a report that knows only its own run. Afterwards it has a `last_result` and a
-  /// `last_activity`.
+  /// Fills in the fields that outlast a run, from this run's facts and the job's `earlier` report.
+  /// Afterwards `last_result` and `last_activity` are set.
   void carry_over(const std::optional<JobReport>& earlier);
 
   bool operator==(const JobReport&) const = default;
 };
 
-/// An error as a report may have it: one printable line of limited size, without the text of a
-/// pipeline's stage, which is part of the command line.
+/// Returns an error's text in a form that is fit for a report: its first line, made printable and
+/// cut after 500 bytes. It removes the command of a failed stage of a shell pipeline, because that
+/// is part of the command line.
 [[nodiscard]] std::string reportable_error(std::string_view text);
 
 }  // namespace spool

@@ -18,7 +18,7 @@ namespace {
 constexpr std::chrono::milliseconds kObserveEvery{250};
 /// The last report delays the exit by at most this, which suffices for a distant cluster.
 constexpr std::int64_t kFinalReportMs = 15'000;
-/// This limit applies instead after a signal, or once the cluster has failed to take a report.
+/// This limit applies instead after a signal, or once the cluster has failed to store a report.
 constexpr std::int64_t kHurriedReportMs = 4000;
 
 Result<void> no_answer_within(std::int64_t ms) {
@@ -27,14 +27,14 @@ Result<void> no_answer_within(std::int64_t ms) {
 
 }  // namespace
 
-JobReporter::JobReporter(std::string name, ReportTracker watch,
-                         std::shared_ptr<const RecordCounters> account, Reporter reporter,
+JobReporter::JobReporter(std::string name, ReportTracker tracker,
+                         std::shared_ptr<const RecordCounters> counters, Reporter reporter,
                          const ReportProcess::Work& work)
     : name_(std::move(name)),
-      account_(std::move(account)),
+      counters_(std::move(counters)),
       reporter_(std::move(reporter)),
       process_(work),
-      watch_(std::move(watch)) {
+      tracker_(std::move(tracker)) {
   job_pulse::watch();
   const SignalsBlocked blocked;
   thread_ = std::thread([this] {
@@ -46,30 +46,30 @@ JobReporter::JobReporter(std::string name, ReportTracker watch,
 
 void JobReporter::describe(JobDescription job) {
   const std::lock_guard guard(mutex_);
-  watch_.describe(std::move(job));
+  tracker_.describe(std::move(job));
 }
 
 void JobReporter::observe() {
-  const auto pulse = job_pulse::read(watch_.has_progress(account_->totals()), steady_ms());
+  const auto pulse = job_pulse::read(tracker_.has_progress(counters_->totals()), steady_ms());
   // The counts are read again, so that they include all that came before a catch-up.
-  watch_.observe(account_->totals(), pulse, SystemClock().now());
+  tracker_.observe(counters_->totals(), pulse, SystemClock().now());
 }
 
 void JobReporter::tick() {
   observe();
   if (process_.unanswered() > 0) {
     if (const auto answer = process_.await_answer(0)) {
-      note_answer(*answer);
+      on_answer(*answer);
     } else if (steady_ms() - sent_ms_ >= kStalledMs) {
-      note_answer(no_answer_within(kStalledMs));
+      on_answer(no_answer_within(kStalledMs));
     }
-  } else if (const auto report = watch_.take_due(steady_ms())) {
+  } else if (const auto report = tracker_.take_due(steady_ms())) {
     process_.send(report->json());
     sent_ms_ = steady_ms();
   }
 }
 
-void JobReporter::note_answer(const Result<void>& answer) {
+void JobReporter::on_answer(const Result<void>& answer) {
   if (std::exchange(warned_, !answer) || answer) return;
   reporter_.warning(fmt::format("cannot report job '{}' to topic '{}': {}", name_, kStatusTopic,
                                 answer.error().summary()),
@@ -79,7 +79,7 @@ void JobReporter::note_answer(const Result<void>& answer) {
 void JobReporter::finish(int exit_status) {
   stop_thread();
   observe();
-  process_.send(watch_.final_report(exit_status).json());
+  process_.send(tracker_.final_report(exit_status).json());
   const std::int64_t start_ms = steady_ms();
   std::int64_t limit_ms = kFinalReportMs;
   std::optional<Result<void>> answer;
@@ -88,11 +88,11 @@ void JobReporter::finish(int exit_status) {
     if (exit_status > status::kSignal || pending_signal() != 0 || has_failed)
       limit_ms = kHurriedReportMs;
     const std::int64_t left_ms = start_ms + limit_ms - steady_ms();
-    if (left_ms <= 0) return note_answer(no_answer_within(limit_ms));
+    if (left_ms <= 0) return on_answer(no_answer_within(limit_ms));
     if (auto next = process_.await_answer(std::min<std::int64_t>(left_ms, kObserveEvery.count())))
       answer = std::move(next);
   }
-  if (answer) note_answer(*answer);
+  if (answer) on_answer(*answer);
   process_.await_exit(std::min(start_ms + limit_ms - steady_ms(), kHurriedReportMs));
 }
 

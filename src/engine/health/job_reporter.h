@@ -1,5 +1,7 @@
 #pragma once
-/// Sends the reports of a named job, from a thread of its own and at the exit.
+/// Sends the reports of a command with --name, while it runs and at its exit. A thread samples the
+/// record counters and job_pulse four times a second, ReportTracker decides what to report and
+/// when, and ReportProcess stores the reports.
 ///
 /// The last report can delay the exit by 15 seconds, by 4 after a signal, and by 3 if the cluster
 /// is unreachable. --dry-run, --peek, --backlog and --set-cursor send no report.
@@ -15,36 +17,42 @@
 
 namespace spool {
 
-/// A failed report is a warning, and has no other effect on the job.
+/// A report that cannot be stored causes one warning until another succeeds, and has no other
+/// effect on the job. While a report is unanswered, only finish() sends another.
 class JobReporter {
  public:
-  /// Call it before any thread is started.
-  JobReporter(std::string name, ReportTracker watch, std::shared_ptr<const RecordCounters> account,
-              Reporter reporter, const ReportProcess::Work& work);
+  /// Starts the process and the thread. It forks, so call it before any other thread is started.
+  JobReporter(std::string name, ReportTracker tracker,
+              std::shared_ptr<const RecordCounters> counters, Reporter reporter,
+              const ReportProcess::Work& work);
+  /// Sends no report; finish() does that.
   ~JobReporter() { stop_thread(); }
   JobReporter(const JobReporter&) = delete;
   JobReporter& operator=(const JobReporter&) = delete;
 
+  /// Sets the job's sources and targets for later reports.
   void describe(JobDescription job);
-  /// Sends the last report, and waits a limited time until it is stored.
+  /// Stops the thread, sends the last report, and waits a limited time until it is stored.
   void finish(int exit_status);
 
  private:
+  /// Gives the current counts and pulse to the tracker.
   void observe();
+  /// Observes, and then either checks for the last report's answer or sends a report that is due.
   void tick();
-  void note_answer(const Result<void>& answer);
+  void on_answer(const Result<void>& answer);
   void stop_thread();
 
   const std::string name_;
-  const std::shared_ptr<const RecordCounters> account_;
+  const std::shared_ptr<const RecordCounters> counters_;
   const Reporter reporter_;
   ReportProcess process_;
-  std::mutex mutex_;  ///< guards `watch_` and `stopping_`, while the thread runs
+  std::mutex mutex_;  ///< Guards `tracker_` and `stopping_` while the thread runs.
   std::condition_variable stop_;
-  ReportTracker watch_;
+  ReportTracker tracker_;
   bool stopping_ = false;
-  bool warned_ = false;  ///< since a report was last stored
-  std::int64_t sent_ms_ = 0;
+  bool warned_ = false;       ///< A warning was given since a report was last stored.
+  std::int64_t sent_ms_ = 0;  ///< The steady time at which the thread last sent a report.
   std::thread thread_;
 };
 

@@ -17,7 +17,8 @@ bool is_running(const JobReport& r) {
   return r.run == JobReport::Run::kRunning;
 }
 
-/// A running job may have worked since its report, so it is judged as of that report.
+/// Returns the time up to which the job's activity is known. A running job may have worked since
+/// its report.
 TimestampMs known_until(const JobReport& r, TimestampMs now) {
   return is_running(r) ? r.time : now;
 }
@@ -26,7 +27,7 @@ std::string lost_text(std::int64_t offsets) {
   return fmt::format("{} lost offset{}", offsets, offsets == 1 ? "" : "s");
 }
 
-// Each of these gives its reason, or nothing if the state does not fit.
+// Each of these returns the reason for its state, or an empty text if the state does not apply.
 
 std::string why_failing(const JobReport& r, TimestampMs now) {
   const std::string error = r.error ? ": " + *r.error : "";
@@ -47,12 +48,12 @@ std::string why_lost(const JobReport* r, const GroupFacts* group, TimestampMs no
   if (r->lost > 0)
     return is_running(*r)
                ? fmt::format("has counted {} since its start; this clears {} after a restart",
-                             lost_text(r->lost), span_text(kLossShownMs))
+                             lost_text(r->lost), span_text(kLossReportedMs))
                : "its last run has counted " + lost_text(r->lost);
-  if (!r->lost_at || now - *r->lost_at > kLossShownMs) return {};
+  if (!r->lost_at || now - *r->lost_at > kLossReportedMs) return {};
   return fmt::format("an earlier run has counted {}, {} ago; this clears after {}",
                      lost_text(r->lost_offsets), span_text(now - *r->lost_at),
-                     span_text(kLossShownMs));
+                     span_text(kLossReportedMs));
 }
 
 /// Checks --expect-run.
@@ -94,18 +95,20 @@ std::string why_lagging(const GroupFacts& g, const StatusLimits& limits) {
   return limits.lag || limits.lag_ms ? g.unknown_lag : std::string();
 }
 
-std::string why_dead_letters(const UnreadDeadLetters& letters, const StatusLimits& limits) {
+std::string why_dead_letters(const UnreadDeadLetters& dead_letters, const StatusLimits& limits) {
   if (!limits.dead_letters) return {};
-  if (!letters.count) return fmt::format("cannot count the dead letters in '{}'", letters.topic);
-  if (*letters.count <= *limits.dead_letters) return {};
-  return fmt::format("'{}' has {} unread dead letter{}, more than {}", letters.topic,
-                     *letters.count, *letters.count == 1 ? "" : "s", *limits.dead_letters);
+  if (!dead_letters.count)
+    return fmt::format("cannot count the dead letters in '{}'", dead_letters.topic);
+  if (*dead_letters.count <= *limits.dead_letters) return {};
+  return fmt::format("'{}' has {} unread dead letter{}, more than {}", dead_letters.topic,
+                     *dead_letters.count, *dead_letters.count == 1 ? "" : "s",
+                     *limits.dead_letters);
 }
 
 }  // namespace
 
 JobVerdict job_state(const JobReport* report, const GroupFacts* group,
-                     const UnreadDeadLetters* letters, const StatusLimits& limits,
+                     const UnreadDeadLetters* dead_letters, const StatusLimits& limits,
                      TimestampMs now) {
   const auto of_job = [&](auto why) { return report != nullptr ? why(*report, now) : ""; };
   const auto verdicts = std::to_array<JobVerdict>(
@@ -114,7 +117,8 @@ JobVerdict job_state(const JobReport* report, const GroupFacts* group,
        {JobState::kLate, of_job(why_late)},
        {JobState::kNoResults, of_job(why_no_results)},
        {JobState::kLagging, group != nullptr ? why_lagging(*group, limits) : ""},
-       {JobState::kDeadLetters, letters != nullptr ? why_dead_letters(*letters, limits) : ""}});
+       {JobState::kDeadLetters,
+        dead_letters != nullptr ? why_dead_letters(*dead_letters, limits) : ""}});
   for (const JobVerdict& verdict : verdicts)
     if (!verdict.reason.empty()) return verdict;
   return {};

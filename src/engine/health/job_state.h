@@ -1,8 +1,9 @@
 #pragma once
-/// The state that `groups status` gives a job or a group. No I/O, and no clock.
+/// Decides which state `groups status` shows for a job with --name or a consumer group. The caller
+/// gathers the facts and gives the time, so this code does no I/O.
 ///
 /// Until a job's first activity or result, --expect-run and --expect-result count from its first
-/// report. A running job without -f is judged as of its last report.
+/// report. For a running job they count only up to its last report, since it may have worked since.
 
 #include <array>
 #include <cstdint>
@@ -14,14 +15,17 @@
 
 namespace spool {
 
-/// The first that fits counts.
+/// If several states apply, the first in this order is shown.
 enum class JobState : std::uint8_t {
+  /// The job has failed and not recovered, has retried for kFailingRetryMs, or has refused a file.
   kFailing,
-  kLost,
+  kLost,  ///< Offsets were deleted before the group read them, or the job has counted lost offsets.
+  /// The job has missed --expect-run. Or it has -f or was running, and has sent no report for
+  /// kSilentJobMs. A running job that waits for input (-f or stdin) cannot miss --expect-run.
   kLate,
-  kNoResults,
-  kLagging,
-  kDeadLetters,
+  kNoResults,    ///< The job has missed --expect-result.
+  kLagging,      ///< The group exceeds a limit on its lag, or that limit cannot be checked.
+  kDeadLetters,  ///< The unread dead letters exceed their limit, or cannot be counted.
   kOk
 };
 inline constexpr auto kJobStateNames = std::to_array<std::string_view>(
@@ -30,29 +34,31 @@ inline constexpr auto kJobStateNames = std::to_array<std::string_view>(
   return kJobStateNames.at(static_cast<std::size_t>(state));
 }
 
-/// A running job that has retried for so long without progress is failing.
+/// A running job that has retried for this long without progress is failing.
 inline constexpr std::int64_t kFailingRetryMs = 60'000;
-/// A job that should be running is late after so long without a report.
+/// A job that should be running is late after this long without a report.
 inline constexpr std::int64_t kSilentJobMs = 300'000;
-/// A job's loss outlasts its next runs by so long, because checks and alert rules are slower.
-inline constexpr std::int64_t kLossShownMs = 3'600'000;
+/// A job stays kLost for this long after its last report with a loss, even if later runs lose
+/// nothing. Checks and alert rules may run less often than the job, and would otherwise miss it.
+inline constexpr std::int64_t kLossReportedMs = 3'600'000;
 
-/// Of all partitions of a group.
+/// The facts about a consumer group, over all of its partitions.
 struct GroupFacts {
   std::string name;
-  std::int64_t lost = 0;         ///< offsets that were deleted unread
-  std::int64_t lag = 0;          ///< may be 0 if only transaction markers make it exceed the limit
-  std::int64_t lag_ms = 0;       ///< the age of the oldest unread record, if that has a limit
-  std::string unknown_lag = {};  ///< why the lag or the age of a partition is not known
+  std::int64_t lost = 0;  ///< The number of offsets that were deleted unread.
+  /// The total lag. It may be 0 if only transaction markers would make it exceed the limit.
+  std::int64_t lag = 0;
+  std::int64_t lag_ms = 0;  ///< The age of the oldest unread record. It is 0 if that has no limit.
+  std::string unknown_lag = {};  ///< Says why a partition's lag or age is not known, or is empty.
 };
 
 /// The records of a job's dead-letter topic that no group has committed past.
 struct UnreadDeadLetters {
   std::string topic;
-  std::optional<std::int64_t> count;  ///< Unset if the topic cannot be read.
+  std::optional<std::int64_t> count;  ///< It is unset if the topic cannot be read.
 };
 
-/// The options of `groups status` that set a limit.
+/// The options of `groups status` that set a limit. A value that equals its limit is healthy.
 struct StatusLimits {
   std::optional<std::int64_t> lag = {};
   std::optional<std::int64_t> lag_ms = {};
@@ -61,16 +67,17 @@ struct StatusLimits {
 
 struct JobVerdict {
   JobState state = JobState::kOk;
-  std::string reason = {};  ///< empty if it is OK
+  std::string reason = {};  ///< Explains the state to the user. It is empty for kOk.
 };
 
-/// `report` is null for a group without a named job, `group` for a job without a group, and
-/// `letters` if there is no dead-letter topic or no limit for it.
+/// Returns the state at the time `now`. `report` is null for a group without a named job, `group`
+/// for a job without a group, and `dead_letters` if there is no such topic or no limit for it.
 [[nodiscard]] JobVerdict job_state(const JobReport* report, const GroupFacts* group,
-                                   const UnreadDeadLetters* letters, const StatusLimits& limits,
-                                   TimestampMs now);
+                                   const UnreadDeadLetters* dead_letters,
+                                   const StatusLimits& limits, TimestampMs now);
 
-/// The same words for `groups status` and `groups describe`.
+/// Returns the text with which `groups status` and `groups describe` report deleted, unread
+/// offsets.
 [[nodiscard]] std::string describe_unread_loss(std::string_view group, std::int64_t offsets);
 
 }  // namespace spool

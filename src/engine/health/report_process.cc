@@ -16,11 +16,11 @@
 namespace spool {
 namespace {
 
-/// The first byte of an answer. After the second comes the error's text.
+/// An answer begins with one of these bytes. The error's text follows kReportFailed.
 constexpr char kReportStored = '+';
 constexpr char kReportFailed = '-';
 
-/// One whole message; empty at the end.
+/// Returns one whole message, or an empty text once the other end has closed.
 std::string receive_packet(int socket) {
   ssize_t size = -1;
   do {
@@ -81,7 +81,7 @@ ReportProcess::ReportProcess(const Work& work) {
 }
 
 ReportProcess::~ReportProcess() {
-  // Not waited for, since it may be stuck on a disk.
+  // The child is not waited for, since it may be stuck on a disk.
   if (pid_ > 0 && ::waitpid(pid_, nullptr, WNOHANG) == 0) ::kill(pid_, SIGKILL);
   if (socket_ >= 0) ::close(socket_);
 }

@@ -16,7 +16,6 @@ std::int64_t results_of(const RecordCounters::Totals& totals) {
 
 }  // namespace
 
-// No report is due at the start, where it would hide a crash loop.
 ReportTracker::ReportTracker(JobReport report, bool has_resume_file, std::int64_t now_ms)
     : report_(std::move(report)),
       has_resume_file_(has_resume_file),
@@ -32,7 +31,7 @@ void ReportTracker::observe(const RecordCounters::Totals& totals, const job_puls
   if (totals.read > totals_.read) report_.last_activity = now;
   totals_ = totals;
   pulse_ = pulse;
-  // The account takes back what a failed attempt or an aborted transaction has not stored.
+  // The counts go down by what a failed attempt or an aborted transaction has not stored.
   const std::int64_t results = results_of(totals);
   if (results <= 0) report_.last_result.reset();
   if (results < results_) results_ = results;

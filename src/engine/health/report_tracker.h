@@ -1,8 +1,9 @@
 #pragma once
-/// Follows one run of a named job: what its report says, and when one is due. No I/O, and no clock.
+/// Builds the reports of one run of a command with --name, and decides when one is due. JobReporter
+/// gives it the counts and the time, so it does no I/O.
 ///
-/// No report is due at the start, because it would hide a crash loop. With -f, one is due when the
-/// job first catches up.
+/// A report is due every minute, and at once when one of the UrgentFacts changes. None is due at
+/// the start, because a job that keeps crashing would then seem to be running.
 
 #include <cstdint>
 #include <optional>
@@ -13,43 +14,51 @@
 
 namespace spool {
 
+/// Its reports know only this run; JobReport::carry_over() adds the job's history when they are
+/// stored. The class is not thread-safe.
 class ReportTracker {
  public:
-  /// `report` has what follows from the command line. `has_resume_file` says that the job keeps its
-  /// position even without a group. Times in `_ms` are of the steady clock.
+  /// `report` has the fields that follow from the command line. `has_resume_file` says that the job
+  /// keeps its position even without a group. Each `now_ms` is a time of the steady clock.
   ReportTracker(JobReport report, bool has_resume_file, std::int64_t now_ms);
 
   void describe(JobDescription job) { report_.job = std::move(job); }
-  /// Whether records were settled since the last observe().
+  /// Returns whether records were written, processed by a program or dead-lettered since the last
+  /// observe(). Records that were skipped, or filtered before the program, are not progress.
   [[nodiscard]] bool has_progress(const RecordCounters::Totals& totals) const;
-  /// Call it often: a result gets the time of the first call that sees it.
+  /// Updates the report. Call it often, because a result gets the time of the first call that sees
+  /// it. Results do not count while the job is restarting, since they may still be rolled back.
   void observe(const RecordCounters::Totals& totals, const job_pulse::Reading& pulse,
                TimestampMs now);
 
-  /// The report of a running job, if one is due. It then counts as sent.
+  /// Returns the report of a running job if one is due. It then counts as sent.
   [[nodiscard]] std::optional<JobReport> take_due(std::int64_t now_ms);
-  /// After a last observe(). A status above status::kSignal stands for a signal.
+  /// Returns the report for the exit; call observe() first. The run has succeeded if the status is
+  /// 0, or if --timeout has ended an idle job with -f. It is stopped if the status is above
+  /// status::kSignal, which stands for a signal. Otherwise it has failed.
   [[nodiscard]] JobReport final_report(int exit_status) const;
 
  private:
-  /// A change of any of these makes a report due at once.
   struct UrgentFacts {
-    bool follower_caught_up = false;
-    bool retries_in_vain = false;
+    bool follower_caught_up = false;  ///< The job has -f, and has caught up at least once.
+    bool retries_in_vain = false;     ///< It has retried for kFailingRetryMs without progress.
     bool has_refused_file = false;
-    bool has_lost = false;
+    bool has_lost = false;  ///< It has counted lost offsets.
 
     bool operator==(const UrgentFacts&) const = default;
   };
 
   JobReport report_;
   const bool has_resume_file_;
+  // The last observe() was given the next two.
   RecordCounters::Totals totals_;
   job_pulse::Reading pulse_;
-  std::int64_t results_ = 0;       ///< the greatest count that `last_result` stands for
-  bool error_is_outdated_ = true;  ///< a result has followed it, so the next error replaces it
-  std::int64_t due_ms_;
-  UrgentFacts reported_;
+  std::int64_t results_ = 0;  ///< The count of results that JobReport::last_result already covers.
+  /// The report has no error yet, or a result has followed it. Only then does a new error replace
+  /// it.
+  bool error_is_outdated_ = true;
+  std::int64_t due_ms_;   ///< The time of the next periodic report.
+  UrgentFacts reported_;  ///< The facts as of the last report.
 };
 
 }  // namespace spool

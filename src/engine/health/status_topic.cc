@@ -10,8 +10,9 @@
 namespace spool {
 namespace {
 
-/// Kafka's minimum. Only closed segments are compacted, and a command that closes one starts the
-/// compaction itself, so this is about all that the topic has beyond one report for each job.
+/// This is Kafka's minimum. Only closed segments are compacted, and a command that closes one
+/// starts the compaction itself, so this is about all that the topic has beyond one report for each
+/// job.
 constexpr std::string_view kStatusSegmentBytes = "1048576";
 /// The search for one job's report reads so many offsets at the end, and then ever more before
 /// them.
@@ -25,7 +26,7 @@ struct LastStatusRecord {
 };
 using LastStatusRecords = std::map<std::string, LastStatusRecord, std::less<>>;
 
-void take_status_record(const PartitionReader& reader, LastStatusRecords& all) {
+void remember_status_record(const PartitionReader& reader, LastStatusRecords& all) {
   const RecordView& record = reader.record();
   auto found = all.find(*record.key);
   if (found == all.end()) found = all.try_emplace(std::string(*record.key)).first;
@@ -51,7 +52,7 @@ Result<void> read_status_partition(PartitionReader& reader, const std::optional<
       if (!more) break;
       const auto& key = reader.record().key;
       if (!key || (only && *key != *only)) continue;
-      take_status_record(reader, all);
+      remember_status_record(reader, all);
       is_found = true;
     }
     if (is_found || from == log_start) break;
@@ -87,7 +88,7 @@ Result<std::map<std::string, std::string>> read_last_values(
   return out;
 }
 
-/// Gives nullopt if the job has no valid report.
+/// Returns nullopt if the job has no valid report.
 Result<std::optional<JobReport>> read_job_report(Backend& backend, const std::string& name) {
   TRY_ASSIGN(const auto stored, read_last_values(backend, Reporter(), name));
   if (stored.empty()) return std::nullopt;
@@ -138,16 +139,16 @@ Result<void> store_job_report(Backend& backend, const std::string& name, JobRepo
   }
   report.carry_over(earlier);
   ProducerOptions options;
-  options.partitioner = PartitionerKind::kMurmur2;  // whatever the client properties say
+  options.partitioner = PartitionerKind::kMurmur2;  // Client properties must not change it.
   TRY_ASSIGN(const auto producer, backend.producer(options));
   TRY_ASSIGN(TopicProducer* const topic, open_status_topic(*producer));
   const std::string json = report.json();
   const ProducerRecord record{report.time, name, json, {}};
   TRY_ASSIGN(const PartitionId partition, topic->assign(record, std::nullopt, {}));
-  (void)topic->send(partition, record);  // finish() has the error
+  (void)topic->send(partition, record);  // finish() returns any error.
   TRY(producer->finish());
   earlier = std::move(report);
-  (void)producer->close();  // its error loses no record
+  (void)producer->close();  // An error here loses no record.
   return {};
 }
 

@@ -1,10 +1,10 @@
 #pragma once
-/// Reads and writes the topic that has the reports of named jobs.
+/// Reads and writes the status topic, which has the latest report of each job with --name.
+/// `groups status` reads it, and a job's ReportProcess writes it.
 ///
 /// The first report creates `spool-status`, an ordinary compacted topic whose keys are the jobs'
-/// names. It stays small without a broker too. If a cluster refuses its configs, the topic gets
-/// only cleanup.policy=compact. A directory without topics gets no report, because a restore or a
-/// joining node would then find it in use.
+/// names. It has small segments, so that it stays small even without a broker. If a cluster refuses
+/// that config, the topic gets only cleanup.policy=compact.
 
 #include <map>
 #include <optional>
@@ -16,13 +16,19 @@
 
 namespace spool {
 
-/// The last value of each key that has no tombstone; empty if the topic does not exist.
+/// Returns the JSON of each job's last report by the job's name, without jobs whose last record is
+/// a tombstone. The result is empty if the topic does not exist. In a directory, a damaged batch is
+/// skipped with a warning.
 [[nodiscard]] Result<std::map<std::string, std::string>> read_status_topic(
     Backend& backend, const Reporter& reporter);
 
-/// Completes the report from `earlier`, which it reads if it has none, and stores it. Then
-/// `earlier` is that report. Creates the topic if it is missing, but not in a directory without
-/// topics.
+/// Completes `report` with JobReport::carry_over(), and stores it under the key `name`. It creates
+/// the topic if that is missing. `earlier` caches the job's last report: it is read from the topic
+/// if it is unset, and becomes the new report on success. A user who may not read the topic can
+/// still store a report that has a result.
+///
+/// Fails with Errc::kNotFound in a directory that has no topics yet, because a restore or a joining
+/// node would otherwise find that directory in use.
 [[nodiscard]] Result<void> store_job_report(Backend& backend, const std::string& name,
                                             JobReport report, std::optional<JobReport>& earlier);
 

@@ -1,9 +1,11 @@
 #pragma once
-/// The bad records of produce. Each stops the load, is skipped, or waits here until all its text is
-/// read, and then becomes a dead letter.
+/// Applies --on-bad and --dead-letter to the input of `spool produce`. A bad record is malformed,
+/// or the topic refuses it. It stops the load, is skipped, or becomes a dead letter. A dead letter
+/// waits here until all of its text is read; RecordLoader then passes it to the LoadSink.
 ///
-/// With --resume, a rerun must give each record the same number. A skipped record that is malformed
-/// has none. One that the topic refuses has one, because the topic may take it at another time.
+/// With --resume, a rerun must give each record the same number (see RecordNumbers). A malformed
+/// record that is skipped gets no number. A refused record gets one, because the topic may accept
+/// it in another run.
 
 #include <functional>
 #include <optional>
@@ -15,84 +17,100 @@
 
 namespace spool {
 
-/// For one thread. Borrows everything. Each call is about the framer's last record.
+/// Serves one attempt, on one thread, and borrows its arguments. A call about a record refers to
+/// the one that the framer has parsed last.
 class BadRecordHandler {
  public:
-  /// It also gets the records that the framer itself finds bad.
-  BadRecordHandler(Framer& framer, LoadTarget& target, CountedBadRecords& tally, Restarts& restarts,
-                   const ProduceOptions& options, RecordCounters& account);
+  /// Sets Framer::on_skip, to receive the records that the framer itself finds malformed.
+  BadRecordHandler(Framer& framer, LoadTarget& target, CountedBadRecords& counted,
+                   Restarts& restarts, const ProduceOptions& options, RecordCounters& counters);
 
-  std::function<void()> on_bad;          ///< may be empty
-  KeepReason doubt = KeepReason::kNone;  ///< about the text that is being taken
-  void cast_doubt(KeepReason why) {
-    if (why != KeepReason::kNone) doubt = harder(doubt, why);
+  /// If set, this is called for each record that is skipped or becomes a dead letter.
+  std::function<void()> on_bad;
+  /// This is why --after must keep the file that is being parsed. RecordLoader reads and clears it.
+  KeepReason keep_reason = KeepReason::kNone;
+  /// Adds a reason. Of two reasons, the one that is harder to clear remains.
+  void add_keep_reason(KeepReason why) {
+    if (why != KeepReason::kNone) keep_reason = stricter(keep_reason, why);
   }
 
-  /// With --resume, once the records are numbered.
+  /// Forgets the refusals that the checkpoint has passed, and calls count_stored(). Call it only
+  /// with --resume, after LoadTarget::begin_numbering().
   void begin_attempt();
-  /// If the file's text `is_ignored`, so are its bad records.
+  /// Begins a file. With `is_ignored` (--skip-existing), its bad records are dropped uncounted.
   void begin_file(bool is_ignored);
 
-  // These fail if the record stops the load.
+  /// Handles a malformed record. Fails if the options say that it stops the load.
   [[nodiscard]] Result<void> reject(const Error& why) {
     return framer_.bad(why.code, why.context, why.hints);
   }
-  /// With --resume, for a record that the topic does not take.
+  /// Handles a record that the topic does not accept, and fails as reject() does. It requires
+  /// --resume. Each record number stands for one choice of the partitioner, so this makes that
+  /// choice unless the caller already has (`chose_partition`).
   [[nodiscard]] Result<void> refuse(const ProducerRecord& record, const Error& why,
                                     bool chose_partition);
-  /// Whether brokers have refused records in earlier attempts; and if this is one, why.
+  /// Returns whether a broker refused any record in an earlier attempt.
   [[nodiscard]] bool expects_refusals() const { return !restarts_.refusals.empty(); }
+  /// Returns the error with which a broker refused this record in an earlier attempt, or null.
   [[nodiscard]] const Error* broker_refusal() const;
-  /// Whether the job has refused such a record before.
+  /// Returns whether the resume file shows that the topic has refused a record like this one: as
+  /// large, or also without a key. After a refusal for any other cause, it is true of all records.
   [[nodiscard]] bool is_of_refused_kind(const ProducerRecord& record) const;
-  /// After each record. Returns whether a checkpoint must follow it.
+  /// Ends a record. Returns true if it was refused and a checkpoint must be saved before the next.
   bool end_record() {
     at_refusal_ = false;
     return std::exchange(saves_refusal_, false);
   }
 
-  /// Whether the record is to become a dead letter. It then needs its text, in any pieces.
-  [[nodiscard]] bool has_letter() const { return letter_.has_value(); }
+  /// Returns whether the record is to become a dead letter. If so, pass its input to add_text(), in
+  /// any number of pieces, and then call take_dead_letter() and finish_dead_letter().
+  [[nodiscard]] bool has_dead_letter() const { return dead_letter_.has_value(); }
   void add_text(std::string_view text);
-  struct Letter {
+  struct DeadLetter {
     Error why;
     std::string text = {};
-    std::size_t bytes = 0;         ///< of input; beyond a limit, `text` does not grow with it
-    bool chose_partition = false;  ///< the partitioner was asked for its record
+    std::size_t bytes = 0;  ///< The size of the record's input; `text` stops growing at a limit.
+    bool chose_partition = false;  ///< The partitioner was already asked for the record.
     bool truncated = false;
   };
-  [[nodiscard]] Letter take_letter() { return *std::exchange(letter_, std::nullopt); }
-  /// Makes its text the value to store. Fails if the letter has been refused too.
-  [[nodiscard]] Result<void> finish_letter(Letter& letter);
-  /// That value depends only on the input, so that a rerun can compare it with the stored one.
-  [[nodiscard]] std::string_view letter_value(std::string_view text) const;
-  /// Before a letter is sent without a program. False if an earlier attempt has counted it.
-  [[nodiscard]] bool count_letter();
+  [[nodiscard]] DeadLetter take_dead_letter() { return *std::exchange(dead_letter_, std::nullopt); }
+  /// Replaces its text by dead_letter_value(), and adds a keep reason if that loses input. Fails
+  /// with Errc::kConflict if brokers have refused the record or its dead letter in over 20
+  /// attempts.
+  [[nodiscard]] Result<void> finish_dead_letter(DeadLetter& dead_letter);
+  /// Returns `text` without its framing, truncated to fit the dead-letter topic. The result does
+  /// not depend on how the input was read, so a rerun can compare it with the stored value.
+  [[nodiscard]] std::string_view dead_letter_value(std::string_view text) const;
+  /// Counts the input of a dead letter as read; DirectLoadSink calls it before sending one. Returns
+  /// false, and counts nothing, if an earlier attempt has counted the record.
+  [[nodiscard]] bool count_dead_letter();
 
-  /// Sets the account to what the target has. Dead letters that it lacks stay counted only if the
-  /// command `goes_on` to send them again.
+  /// Sets the record counters to what the target has stored. Dead letters that no checkpoint covers
+  /// stay counted only if the command `goes_on`, and so will send them again.
   void count_stored(bool goes_on);
-  /// Those letters.
-  std::int64_t unsaved_letters() { return target_.numbers ? tally_.unsaved_letters(saved()) : 0; }
-  /// After the delivery of this source was rolled back.
-  void forget_delivery(std::int32_t source);
+  /// Returns how many counted dead letters no checkpoint covers yet; 0 without --resume.
+  std::int64_t unsaved_dead_letters() {
+    return target_.numbers ? counted_.unsaved_dead_letters(saved()) : 0;
+  }
+  /// Forgets the unsaved dead letters and the refusals of a file whose atomic load was rolled back.
+  void forget_atomic_load(std::int32_t source);
 
  private:
   [[nodiscard]] ResumeFile& file() const { return *target_.producer().resume_file(); }
   [[nodiscard]] const InputProgress& saved() const { return file().state().done.input; }
-  [[nodiscard]] Result<void> pass_over(Error why);
+  [[nodiscard]] Result<void> skip_or_dead_letter(Error why);
   [[nodiscard]] bool is_new();
 
   Framer& framer_;
   LoadTarget& target_;
-  CountedBadRecords& tally_;
+  CountedBadRecords& counted_;
   Restarts& restarts_;
   const ProduceOptions& options_;
-  RecordCounters& account_;
-  std::optional<Letter> letter_;
+  RecordCounters& counters_;
+  std::optional<DeadLetter> dead_letter_;  ///< The dead letter whose text is being collected.
   bool is_ignored_ = false;
-  bool at_refusal_ = false;     ///< the topic has refused the present record
-  bool saves_refusal_ = false;  ///< a checkpoint must follow it
+  bool at_refusal_ = false;     ///< The topic has refused the present record.
+  bool saves_refusal_ = false;  ///< A checkpoint must follow the present record.
 };
 
 }  // namespace spool

@@ -17,12 +17,12 @@ void CountedBadRecords::begin_attempt(const InputProgress& saved) {
   });
 }
 
-bool CountedBadRecords::add_malformed(std::int32_t source, Place place) {
+bool CountedBadRecords::add_malformed(std::int32_t source, Position position) {
   if (const auto earlier = earlier_.find(source); earlier != earlier_.end()) {
-    if (place <= earlier->second) return false;
+    if (position <= earlier->second) return false;
     earlier_.erase(earlier);
   }
-  last_[source] = place;
+  last_[source] = position;
   return true;
 }
 
@@ -33,20 +33,20 @@ bool CountedBadRecords::add_refused(Number record, const InputProgress& saved) {
   return refused_.insert(record).second;
 }
 
-std::int64_t CountedBadRecords::unsaved_letters(const InputProgress& saved) {
-  while (!unsaved_letters_.empty() && is_saved(unsaved_letters_.front(), saved))
-    unsaved_letters_.pop_front();
-  return std::ssize(unsaved_letters_);
+std::int64_t CountedBadRecords::unsaved_dead_letters(const InputProgress& saved) {
+  while (!unsaved_dead_letters_.empty() && is_saved(unsaved_dead_letters_.front(), saved))
+    unsaved_dead_letters_.pop_front();
+  return std::ssize(unsaved_dead_letters_);
 }
 
 std::int64_t CountedBadRecords::forget_source(std::int32_t source) {
   const auto is_of_source = [&](const Number& record) { return record.first == source; };
   last_.erase(source);
   std::erase_if(refused_, is_of_source);
-  return static_cast<std::int64_t>(std::erase_if(unsaved_letters_, is_of_source));
+  return static_cast<std::int64_t>(std::erase_if(unsaved_dead_letters_, is_of_source));
 }
 
-void CountedBadRecords::forget_places() {
+void CountedBadRecords::forget_positions() {
   last_.clear();
   earlier_.clear();
 }

@@ -1,6 +1,7 @@
 #pragma once
-/// The bad records that a command has counted. After a restart, produce reads again what follows
-/// its last checkpoint, and must not count or report those a second time.
+/// Remembers the bad records that `spool produce --resume` has counted and reported. After a
+/// restart the command reads again what follows its last checkpoint, and BadRecordHandler asks here
+/// so that no record counts twice. A source is an input file or the command of --cursor-from.
 
 #include <deque>
 #include <map>
@@ -11,36 +12,43 @@
 
 namespace spool {
 
-/// Outlasts the attempts of a command.
+/// Outlasts the attempts of a command. It is not thread-safe.
 class CountedBadRecords {
  public:
-  using Number = std::pair<std::int32_t, Offset>;       ///< a source, and a record's number in it
-  using Place = std::pair<std::int64_t, std::int64_t>;  ///< as Framer::position()
+  using Number = std::pair<std::int32_t, Offset>;  ///< A source, and a record's number in it.
+  using Position = std::pair<std::int64_t, std::int64_t>;  ///< A value of Framer::position().
 
-  /// The records from the `saved` checkpoint on are about to be read again.
+  /// Begins an attempt that reads again from the `saved` checkpoint.
   void begin_attempt(const InputProgress& saved);
-  // These two note a record, and return false if an earlier attempt has done so.
-  [[nodiscard]] bool add_malformed(std::int32_t source, Place place);
+  /// Remembers a malformed record. Returns false if an earlier attempt has counted it, which is
+  /// assumed of all that are at or before the last one that it counted in this source.
+  [[nodiscard]] bool add_malformed(std::int32_t source, Position position);
+  /// Remembers a record that the topic has refused. Returns false if it is already known.
   [[nodiscard]] bool add_refused(Number record, const InputProgress& saved);
-  /// Notes that a letter is sent for a record that a broker has refused. Returns how often it was.
-  [[nodiscard]] int count_attempt(Number record) { return ++refused_letters_[record]; }
+  /// Counts an attempt to send a dead letter for a record that a broker has refused. Returns the
+  /// number of such attempts, including this one.
+  [[nodiscard]] int count_attempt(Number record) { return ++dead_letter_attempts_[record]; }
 
-  void add_letter(Number record) { unsaved_letters_.push_back(record); }
-  /// How many of those the checkpoint has not passed. Forgets the others.
-  std::int64_t unsaved_letters(const InputProgress& saved);
+  /// Remembers that a dead letter was counted for the record. Call it in the order of sending.
+  void add_dead_letter(Number record) { unsaved_dead_letters_.push_back(record); }
+  /// Returns how many dead letters the `saved` checkpoint does not cover, and forgets the others.
+  std::int64_t unsaved_dead_letters(const InputProgress& saved);
 
-  /// The source's unsaved records are rolled back. Returns how many dead letters that removes.
+  /// Forgets the bad records of a source that was rolled back. Returns the number of dead letters
+  /// among them.
   [[nodiscard]] std::int64_t forget_source(std::int32_t source);
-  /// For an input whose lines are counted anew.
-  void forget_places();
+  /// Forgets the malformed records, for an input whose line numbers start again.
+  void forget_positions();
 
  private:
-  std::map<std::int32_t, Place> last_;     ///< by source: of the last malformed record
-  std::map<std::int32_t, Place> earlier_;  ///< the same when this attempt began, until it is passed
-  /// Noted one by one, because brokers do not refuse records in input order.
+  std::map<std::int32_t, Position> last_;  ///< The last malformed record of each source.
+  std::map<std::int32_t, Position>
+      /// This is `last_` as the attempt began. An entry is erased once the attempt is beyond it.
+      earlier_;
+  /// Refused records are kept one by one, because brokers do not refuse them in input order.
   std::set<Number> refused_;
-  std::map<Number, int> refused_letters_;
-  std::deque<Number> unsaved_letters_;
+  std::map<Number, int> dead_letter_attempts_;
+  std::deque<Number> unsaved_dead_letters_;
 };
 
 }  // namespace spool

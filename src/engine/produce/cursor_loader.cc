@@ -4,7 +4,7 @@
 
 namespace spool {
 
-/// Whether the record is new, and has no fault that the cursor shows.
+/// Returns whether the record is to be stored. A new one on which the cursor's query fails is bad.
 Result<bool> CursorLoader::is_new(const ParsedRecord& parsed) {
   std::optional<Error> bad;
   const auto is_unseen = command_.current().admit(parsed.value.value_or(""), bad);
@@ -12,26 +12,26 @@ Result<bool> CursorLoader::is_new(const ParsedRecord& parsed) {
   if (bad && options_.framing.json_lines &&
       (parsed.value == "{" || parsed.value.value_or("").starts_with('[')))
     bad->hints.emplace_back("for an array or indented JSON, add --input json");
-  if (*is_unseen && bad) TRY(rejects_.reject(*bad));
+  if (*is_unseen && bad) TRY(bad_records_.reject(*bad));
   return *is_unseen && !bad;
 }
 
 Result<bool> CursorLoader::is_new_text(std::string_view text) {
-  // The last element of one run's array is the first of the next run's.
+  // A tie may end one run's array and begin the next one's, so the brackets must not be compared.
   if (options_.framing.mode == FramingOptions::Mode::kJsonValues) {
     text.remove_prefix(std::min(text.find_first_not_of("[, \t\r\n"), text.size()));
     text = text.substr(0, text.find_last_not_of("], \t\r\n") + 1);
   }
-  return command_.current().admit_unparsed(rejects_.letter_value(text));
+  return command_.current().admit_unparsed(bad_records_.dead_letter_value(text));
 }
 
-Result<void> CursorLoader::take_output(Buffer& text, std::size_t old, bool eof) {
+Result<void> CursorLoader::parse_output(Buffer& text, std::size_t old, bool eof) {
   decoder_.convert(text, old, eof);
   text.make_room(JsonRecordParser::kPadding);
   std::size_t used = 0;
-  for (ParseProgress taken{.mark = {}, .partial = true}; std::exchange(taken, {}).partial;
-       used += taken.used) {
-    TRY_ASSIGN(const bool goes_on, take_text(text.text().substr(used), eof, taken));
+  for (ParseProgress progress{.position = {}, .has_more = true};
+       std::exchange(progress, {}).has_more; used += progress.used) {
+    TRY_ASSIGN(const bool goes_on, parse_text(text.text().substr(used), eof, progress));
     if (!goes_on) return fail(Errc::kCancelled, "cancelled");
   }
   text.consume_front(used);
@@ -40,7 +40,7 @@ Result<void> CursorLoader::take_output(Buffer& text, std::size_t old, bool eof) 
 }
 
 Result<void> CursorLoader::run() {
-  rejects_.on_bad = [this] { command_.current().note_bad(); };
+  bad_records_.on_bad = [this] { command_.current().on_bad_record(); };
   target_.numbers->add(0);
   const auto begin_output = [this] {
     begin_input({}, {});
@@ -48,16 +48,16 @@ Result<void> CursorLoader::run() {
     target_.numbers->select(0);
   };
   const auto goes_on = [this] {
-    note_working();
+    on_working();
     // Bad records are known by their lines, which each run counts anew.
-    tally_.forget_places();
+    counted_.forget_positions();
     if (!options_.follow) return true;
     target_.producer().follow_partitions();
     return !stops_for_partitions();
   };
   const auto loaded =
       command_.load({target_.producer(), waiter_.downstream(), options_.framing, begin_output,
-                     std::bind_front(&CursorLoader::take_output, this), goes_on});
+                     std::bind_front(&CursorLoader::parse_output, this), goes_on});
   decoder_.end();
   return loaded;
 }

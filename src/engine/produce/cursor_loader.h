@@ -1,30 +1,36 @@
 #pragma once
-/// The RecordLoader of --cursor-from. It takes the output of each run of a CursorCommand, and drops
-/// the records that an earlier run has given.
+/// The RecordLoader of `spool produce --cursor-from`. It parses the output of each run of the
+/// user's command, which CursorCommand starts, and drops the records that an earlier run has
+/// stored.
 
 #include "engine/produce/input_decoder.h"
 #include "engine/produce/record_loader.h"
 
 namespace spool {
 
+/// Serves one attempt, on one thread. It borrows `command` and `counted`, which outlast the
+/// attempt.
 class CursorLoader final : public RecordLoader {
  public:
-  CursorLoader(const Parts& parts, CursorCommand& command, CountedBadRecords& tally)
+  CursorLoader(const Parts& parts, CursorCommand& command, CountedBadRecords& counted)
       : RecordLoader(parts),
         command_(command),
-        tally_(tally),
-        decoder_(framer_, options_, parts.common.reporter) {}
+        counted_(counted),
+        decoder_(framer_, options_, parts.engine.reporter) {}
 
+  /// Runs the command as often as the options say, and stores its records; see
+  /// CursorCommand::load(). Call it once, after LoadSink::start().
   [[nodiscard]] Result<void> run();
 
  private:
   Result<bool> is_new(const ParsedRecord& parsed) override;
   Result<bool> is_new_text(std::string_view text) override;
-  void note_selected() override { command_.current().note_selected(); }
-  [[nodiscard]] Result<void> take_output(Buffer& text, std::size_t old, bool eof);
+  void on_selected() override { command_.current().on_selected(); }
+  /// Implements CursorCommand::Sink::parse, after converting the new bytes to UTF-8.
+  [[nodiscard]] Result<void> parse_output(Buffer& text, std::size_t old, bool eof);
 
   CursorCommand& command_;
-  CountedBadRecords& tally_;
+  CountedBadRecords& counted_;
   InputDecoder decoder_;
 };
 

@@ -35,7 +35,7 @@ Result<void> DirectLoadSink::shape(const ParsedRecord& parsed, ProducerRecord& r
         "--timestamp-from: a tombstone is a bad record in a job that an earlier release began",
         {"to store later tombstones, run the job once without --on-bad skip or --dead-letter"});
   if (shaped.new_key && parsed.partition && record.key != parsed.key &&
-      !std::exchange(told_of_partitions_, true))
+      !std::exchange(warned_of_partitions_, true))
     advise_of_named_partitions(target_.topic(), advice_);
   return {};
 }
@@ -44,7 +44,7 @@ Result<bool> DirectLoadSink::admit(const ParsedRecord& parsed, ProducerRecord& r
                                    std::string_view text) {
   if (!target_.shaper()->is_identity())
     if (const auto shaped = shape(parsed, record); !shaped) {
-      TRY(is_bad_record(shaped.error()) ? rejects_.reject(shaped.error()) : shaped);
+      TRY(is_bad_record(shaped.error()) ? bad_records_.reject(shaped.error()) : shaped);
       return false;
     }
   TopicProducer& topic = target_.topic();
@@ -53,80 +53,82 @@ Result<bool> DirectLoadSink::admit(const ParsedRecord& parsed, ProducerRecord& r
                              ? topic.choose(record, parsed.partition, kProduceRemedies.partition)
                              : topic.assign(record, parsed.partition, kProduceRemedies);
   if (!partition) {
-    TRY(numbered ? rejects_.refuse(record, partition.error(), false)
-                 : rejects_.reject(partition.error()));
+    TRY(numbered ? bad_records_.refuse(record, partition.error(), false)
+                 : bad_records_.reject(partition.error()));
     return false;
   }
   partition_ = *partition;
   return numbers_ ? admit_numbered(record, text) : true;
 }
 
-/// The topic's configs may have changed since an earlier attempt or run, so what happened to the
-/// record then comes first.
+/// The topic's configs may have changed since an earlier attempt or run. What happened to the
+/// record then takes precedence over what the topic would do now.
 Result<bool> DirectLoadSink::admit_numbered(ProducerRecord& record, std::string_view text) {
   const auto [source, number] = numbers_->upcoming();
   record.origin = {source, number};
-  if (const Error* const refusal = rejects_.broker_refusal()) return refuse(record, *refusal);
+  if (const Error* const refusal = bad_records_.broker_refusal()) return refuse(record, *refusal);
   TRY_ASSIGN(const EarlierFate fate, target_.topic().earlier_fate(partition_, record));
   if (fate == EarlierFate::kStored) return true;
   const Result<void> allowed = target_.topic().check(record, kProduceRemedies.key);
-  TRY_ASSIGN(const bool is_letter, has_dead_letter(record, text));
+  TRY_ASSIGN(const bool is_dead_letter, is_stored_as_dead_letter(record, text));
   if (!allowed) return refuse(record, allowed.error());
   const bool left_out = fate == EarlierFate::kLeftOut &&
                         !target_.producer().resume_file()->options.resend_doubtful &&
-                        rejects_.is_of_refused_kind(record);
-  if (!is_letter && !left_out) return true;
+                        bad_records_.is_of_refused_kind(record);
+  if (!is_dead_letter && !left_out) return true;
   return refuse(record, {Errc::kInvalid, 0, "the interrupted load went on without this record"});
 }
 
 Result<bool> DirectLoadSink::refuse(const ProducerRecord& record, const Error& why) {
   TRY(target_.topic().leave_out(partition_, record.origin));
-  TRY(rejects_.refuse(record, why, true));
+  TRY(bad_records_.refuse(record, why, true));
   return false;
 }
 
-/// Whether an interrupted run has stored the record that was read from `text` as a dead letter.
-Result<bool> DirectLoadSink::has_dead_letter(const ProducerRecord& record, std::string_view text) {
+/// Returns whether an interrupted run has stored the record of `text` as a dead letter.
+Result<bool> DirectLoadSink::is_stored_as_dead_letter(const ProducerRecord& record,
+                                                      std::string_view text) {
   TopicProducer* const topic = target_.dead_letters();
   if (topic == nullptr) return false;
   const PartitionId partition = topic->info().partitions.front();
   if (topic->stored_ahead(record.origin.source, partition) < record.origin.offset) return false;
-  const ProducerRecord letter{
-      record.timestamp, std::nullopt, rejects_.letter_value(text), {}, record.origin};
-  TRY_ASSIGN(const EarlierFate fate, topic->earlier_fate(partition, letter));
+  const ProducerRecord dead_letter{
+      record.timestamp, std::nullopt, bad_records_.dead_letter_value(text), {}, record.origin};
+  TRY_ASSIGN(const EarlierFate fate, topic->earlier_fate(partition, dead_letter));
   return fate == EarlierFate::kStored;
 }
 
 bool DirectLoadSink::send(const ParsedRecord& /*parsed*/, ProducerRecord& record, TimestampMs now) {
   if (target_.retention)
-    rejects_.cast_doubt(
+    bad_records_.add_keep_reason(
         target_.retention->add({1, record.bytes(), record.timestamp, partition_}, now));
-  record.origin.offset = Offset(taken());
+  record.origin.offset = Offset(accepted());
   count(1);
   return numbers_ ? numbers_->send(target_.topic(), partition_, record)
                   : target_.topic().send(partition_, record);
 }
 
-Result<bool> DirectLoadSink::send_letter(const BadRecordHandler::Letter& letter) {
+Result<bool> DirectLoadSink::send_dead_letter(const BadRecordHandler::DeadLetter& dead_letter) {
   TopicProducer& topic = *target_.dead_letters();
-  // A rerun looks for the letter, so the partitioner has no say.
+  // The partition is fixed, so that a rerun can find the dead letter.
   const PartitionId partition = topic.info().partitions.front();
   bool is_new = false;
   bool sent = false;
   const auto send_one = [&](PartitionId /*chosen*/, ProducerRecord& record) {
     const bool stored = numbers_ && topic.stored_ahead(numbers_->upcoming().first, partition) >=
                                         numbers_->upcoming().second;
-    is_new = !stored && rejects_.count_letter();
+    is_new = !stored && bad_records_.count_dead_letter();
     // Each record number stands for one choice of the partitioner.
-    if (numbers_ && !letter.chose_partition) (void)target_.topic().partition_for(std::nullopt);
+    if (numbers_ && !dead_letter.chose_partition) (void)target_.topic().partition_for(std::nullopt);
     sent = numbers_ ? numbers_->send(topic, partition, record) : topic.send(partition, record);
     return Result<void>();
   };
-  const DeadLetters::Facts facts{{.file = file_name_, .line = framer_.position().first},
-                                 {.text = letter.why.message(), .truncated = letter.truncated}};
-  TRY(letters_.add(topic, {SystemClock().now(), std::nullopt, letter.text, {}}, facts, letter.why,
-                   send_one));
-  is_new ? letters_.committed() : letters_.discard();
+  const DeadLetters::Facts facts{
+      {.file = file_name_, .line = framer_.position().first},
+      {.text = dead_letter.why.message(), .truncated = dead_letter.truncated}};
+  TRY(dead_letters_.add(topic, {SystemClock().now(), std::nullopt, dead_letter.text, {}}, facts,
+                        dead_letter.why, send_one));
+  is_new ? dead_letters_.committed() : dead_letters_.discard();
   return sent;
 }
 
@@ -140,13 +142,13 @@ std::optional<LineSpan> DirectLoadSink::send_lines(std::string_view text, Timest
     return sender.send_delimited(options_.shape.timestamp, text, options_.framing.delimiter.front(),
                                  line_bytes_max().value_or(0), origin...);
   };
-  const auto sent =
-      numbers_ ? send_by(*numbers_) : send_by(target_.topic(), RecordOrigin{-1, Offset(taken())});
+  const auto sent = numbers_ ? send_by(*numbers_)
+                             : send_by(target_.topic(), RecordOrigin{-1, Offset(accepted())});
   if (!sent) return std::nullopt;
   count(sent->records);
   if (const TimestampMs given = options_.shape.timestamp.value_or(kNoTimestamp);
       target_.retention && sent->records > 0)
-    rejects_.cast_doubt(target_.retention->add(
+    bad_records_.add_keep_reason(target_.retention->add(
         {sent->records, sent->bytes, given == kNoTimestamp ? now : given, {}}, now));
   return LineSpan{sent->bytes, sent->records};
 }

@@ -1,5 +1,10 @@
 #pragma once
-/// The LoadSink without a program: it shapes each record, chooses its partition and sends it.
+/// The LoadSink of `spool produce` without --exec, --pipe or --jq. It passes each record through
+/// the RecordShaper, chooses its partition, and sends it to the producer.
+///
+/// With --resume, it repeats what an interrupted run did with a record, even if the topic's configs
+/// have changed since: a record that was stored stays so, and one that was refused is refused
+/// again. Dead letters all go to the first partition of their topic, where a rerun can find them.
 
 #include <string>
 
@@ -8,53 +13,58 @@
 
 namespace spool {
 
-/// Borrows everything.
+/// Serves one attempt, on one thread, and borrows its arguments. LoadSink describes the overrides.
 class DirectLoadSink final : public LoadSink {
  public:
-  DirectLoadSink(Framer& framer, LoadTarget& target, BadRecordHandler& rejects,
-                 const ProduceOptions& options, const EngineContext& common)
+  DirectLoadSink(Framer& framer, LoadTarget& target, BadRecordHandler& bad_records,
+                 const ProduceOptions& options, const EngineContext& engine)
       : framer_(framer),
         target_(target),
-        rejects_(rejects),
+        bad_records_(bad_records),
         options_(options),
-        account_(*common.account),
-        advice_{common.reporter, target.producer().resume_file()} {}
+        counters_(*engine.counters),
+        advice_{engine.reporter, target.producer().resume_file()} {}
 
   Result<void> start(FileLoader* files) override;
   Result<bool> admit(const ParsedRecord& parsed, ProducerRecord& record,
                      std::string_view text) override;
   bool send(const ParsedRecord& parsed, ProducerRecord& record, TimestampMs now) override;
-  Result<bool> send_letter(const BadRecordHandler::Letter& letter) override;
+  Result<bool> send_dead_letter(const BadRecordHandler::DeadLetter& dead_letter) override;
   std::optional<LineSpan> send_lines(std::string_view text, TimestampMs now) override;
   bool roll_back(std::int64_t records, const std::string& log) override;
   void begin_file(const InputFile& file, TextSink::Purpose /*purpose*/) override {
     file_name_ = file.name;
   }
   std::optional<std::size_t> line_bytes_max() const override;
+  /// Also adds the records to the record counters, as read and as written.
   void count(std::int64_t records) override {
     LoadSink::count(records);
-    account_.take(records);
-    account_.write(records);
+    counters_.count_read(records);
+    counters_.write(records);
   }
 
  private:
   [[nodiscard]] Result<void> shape(const ParsedRecord& parsed, ProducerRecord& record);
+  /// Does the part of admit() that only --resume needs.
   [[nodiscard]] Result<bool> admit_numbered(ProducerRecord& record, std::string_view text);
   [[nodiscard]] Result<bool> refuse(const ProducerRecord& record, const Error& why);
-  [[nodiscard]] Result<bool> has_dead_letter(const ProducerRecord& record, std::string_view text);
+  [[nodiscard]] Result<bool> is_stored_as_dead_letter(const ProducerRecord& record,
+                                                      std::string_view text);
 
   Framer& framer_;
   LoadTarget& target_;
   std::optional<RecordNumbers>& numbers_ = target_.numbers;
-  BadRecordHandler& rejects_;
+  BadRecordHandler& bad_records_;
   const ProduceOptions& options_;
-  RecordCounters& account_;
+  RecordCounters& counters_;
   const JobAdvice advice_;
-  DeadLetters letters_{account_};
+  DeadLetters dead_letters_{counters_};
   std::string file_name_;
-  PartitionId partition_;            ///< of the admitted record
-  bool rejects_tombstones_ = false;  ///< as the release did that began the job
-  bool told_of_partitions_ = false;
+  PartitionId partition_;  ///< The partition that admit() has chosen for send().
+  /// A tombstone without a time for --timestamp-from is a bad record. This is set only in a job
+  /// that an earlier release began, whose record numbers must not change.
+  bool rejects_tombstones_ = false;
+  bool warned_of_partitions_ = false;
 };
 
 }  // namespace spool

@@ -8,7 +8,7 @@
 namespace spool {
 namespace {
 
-/// For an input that was not read to its end: false if it is a file, and not all valid UTF-8.
+/// Reads the input again from its start. Returns false only if it is a file and not valid UTF-8.
 bool may_be_utf8_file(const std::string& name, const FileText::Decoding& decoding) {
   const std::string path = name.empty() ? "/dev/stdin" : name;
   const auto version = version_of(path);
@@ -21,7 +21,7 @@ bool may_be_utf8_file(const std::string& name, const FileText::Decoding& decodin
   for (Buffer piece;
        !text->looks_like_utf8() && text->read(piece, Input::kReadBytes).value_or(0) > 0;)
     piece.clear();
-  return !text->doubt() || text->looks_like_utf8();
+  return !text->encoding_problem() || text->looks_like_utf8();
 }
 
 }  // namespace
@@ -38,15 +38,15 @@ void InputDecoder::convert(Buffer& text, std::size_t from, bool eof) {
 }
 
 void InputDecoder::warn() {
-  if (const std::string doubt = decoder_.doubt();
-      !doubt.empty() && !std::exchange(has_warned_, true))
+  if (const std::string problem = decoder_.doubt();
+      !problem.empty() && !std::exchange(has_warned_, true))
     reporter_.warning(
-        fmt::format("{} {}", name_.empty() ? "standard input" : "'" + name_ + "'", doubt));
+        fmt::format("{} {}", name_.empty() ? "standard input" : "'" + name_ + "'", problem));
 }
 
 void InputDecoder::end() {
   if (!holds_warning()) return;
-  if (!may_be_utf8_file(name_, {options_.unpacks, options_.decoding(framer_, true)}))
+  if (!may_be_utf8_file(name_, {options_.decompresses, options_.decoding(framer_, true)}))
     decoder_.rule_out_utf8();
   warn();
 }

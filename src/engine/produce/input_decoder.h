@@ -1,5 +1,6 @@
 #pragma once
-/// Converts an input that is read as a stream to UTF-8, and warns once if its encoding is in doubt.
+/// Converts the input of `spool produce` to UTF-8, for OnePassInput and CursorLoader. It warns once
+/// for each input whose encoding seems wrong. (FileText does this for --resume and -f.)
 
 #include <string>
 
@@ -7,20 +8,24 @@
 
 namespace spool {
 
-/// Not thread-safe. Borrows `framer` and `options`.
+/// For each input, call begin() and then convert() after each read. It borrows `framer` and
+/// `options`, and is not thread-safe.
 class InputDecoder {
  public:
   InputDecoder(const Framer& framer, const ProduceOptions& options, Reporter reporter)
       : framer_(framer), options_(options), reporter_(std::move(reporter)) {}
 
-  /// `name` is empty for standard input.
+  /// Begins an input. `name` is empty for standard input and for a command's output.
   void begin(const std::string& name);
-  /// As TextDecoder::convert().
+  /// Converts the bytes of `text` from `from` on, in place, and gives any warning that is not held.
   void convert(Buffer& text, std::size_t from, bool eof);
-  /// Whether a warning waits for the end of the input, which may disprove it.
+  /// Returns whether a warning is held back: the input so far looks like UTF-8 although it is
+  /// converted from another encoding, and later input may disprove that.
   [[nodiscard]] bool holds_warning() const { return decoder_.looks_like_utf8() && !has_warned_; }
+  /// Gives the decoder's warning, if it has one and this input has had none.
   void warn();
-  /// For an input that the command may leave before its end.
+  /// Gives a held warning if the command stops before the end of the input. A regular file is first
+  /// read again as a whole, to see whether it really is valid UTF-8.
   void end();
   [[nodiscard]] TextDecoder& text() { return decoder_; }
 

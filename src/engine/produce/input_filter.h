@@ -1,6 +1,7 @@
 #pragma once
-/// Applies a RecordFilter to the records of produce, which are not stored yet and may be in a file
-/// that --after is about to delete.
+/// Applies --where and --grep in `spool produce`. RecordLoader uses it for the input, and
+/// ResultHooks for the output of --pipe. Besides filtering, it looks for signs of a mistyped
+/// expression, so that --after does not delete a file whose records were dropped by mistake.
 
 #include <vector>
 
@@ -10,20 +11,24 @@
 
 namespace spool {
 
-/// Not thread-safe.
+/// Wraps a RecordFilter. It is not thread-safe.
 class InputFilter {
  public:
-  /// Borrows `filter`. `reads_table`: each value is a row, and so has all the columns. `has_jq`:
-  /// --jq gets the records that pass.
+  /// Borrows `filter`. `reads_table` says that each value is a CSV row, and so has all the columns.
+  /// `has_jq` says that the records that pass go on to --jq, so passing does not yet count as
+  /// FieldEvidence::gave_data.
   InputFilter(const RecordFilter& filter, bool reads_table, bool has_jq)
       : filter_(filter), reads_table_(reads_table), has_jq_(has_jq) {}
 
   enum class Verdict : std::uint8_t {
     kWanted,
     kFiltered,
-    kFilteredInDoubt,  ///< --where has compared text with a number, or tested a missing column
+    /// The record is dropped, but --where compared text with a number or tested a missing column.
+    kFilteredByLikelyTypo,
   };
-  /// An error makes the record a bad one. `evidence` is that of its file, or null.
+  /// Tests a record for the target `topic`. Adds the fields that the filter found or missed to the
+  /// `evidence` of the record's file, which may be null. An error, as for a value that is not JSON,
+  /// makes the record a bad one; a blank value is only filtered out.
   [[nodiscard]] Result<Verdict> test(const ProducerRecord& record, std::string_view topic,
                                      FieldEvidence* evidence);
 

@@ -6,11 +6,11 @@
 namespace spool {
 namespace {
 
-/// A writer of lines or pages pays for waking spool with each. A pause lets them gather instead.
+/// A writer of small pieces pays for waking spool with each. A pause lets them gather instead.
 constexpr std::size_t kSmallReadBytes = std::size_t{32} << 10;
 constexpr int kInputPauseMs = 1;
 
-/// Whether more text follows the first record.
+/// Returns whether more text follows the first record.
 bool exceeds_one_record(std::string_view text, std::string_view delimiter) {
   const std::size_t end = text.find(delimiter);
   return end != std::string_view::npos && end + delimiter.size() < text.size();
@@ -18,7 +18,7 @@ bool exceeds_one_record(std::string_view text, std::string_view delimiter) {
 
 }  // namespace
 
-void InputWaiter::note_read(std::string_view fresh) {
+void InputWaiter::on_read(std::string_view fresh) {
   // With --report or -T, the writer may wait for spool's output. --rate has its own pauses. A
   // program takes no records after a signal, so those that gathered in a pause would be lost.
   const bool may_pause =
@@ -29,7 +29,7 @@ void InputWaiter::note_read(std::string_view fresh) {
 }
 
 bool InputWaiter::signalled_after_pause() {
-  return pause_ == Pause::kTaken && pending_signal() != 0 && output_problem() == 0 &&
+  return pause_ == Pause::kDone && pending_signal() != 0 && output_problem() == 0 &&
          !downstream_.failed();
 }
 
@@ -56,7 +56,7 @@ bool InputWaiter::wait(std::int64_t until_ms, int watch_fd) {
     const bool pauses = pause_ == Pause::kDue;
     if (pauses) {
       set.at_most(kInputPauseMs);
-      pause_ = Pause::kTaken;
+      pause_ = Pause::kDone;
     }
     const Input::Event event = input_.wait(set, !tracked && !pauses);
     pollfd watch{watch_fd, POLLIN, 0};

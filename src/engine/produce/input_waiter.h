@@ -1,6 +1,7 @@
 #pragma once
-/// All the waiting of produce: for input, for --linger and for --rate. Meanwhile it keeps the
-/// producer or program going, and notices each reason to stop reading.
+/// Does the waiting of `spool produce`: for input, for --linger and for --rate. While it waits, it
+/// keeps the Downstream (the user's program, or else the producer) working. It also notices the
+/// reasons to stop reading: a signal, --timeout, a failure of the Downstream, or one of stdout.
 
 #include <optional>
 #include <string_view>
@@ -12,7 +13,7 @@
 
 namespace spool {
 
-/// For one thread. Borrows everything. A function that waits returns false if reading is to stop.
+/// Serves one attempt, on one thread, and borrows its arguments.
 class InputWaiter {
  public:
   InputWaiter(Input& input, Downstream& downstream, const ProduceOptions& options,
@@ -23,44 +24,47 @@ class InputWaiter {
         timeout_ms_(timeout_ms),
         observer_(observer) {}
 
-  /// Waits for input, and flushes the producer once --linger has passed. Also returns at
-  /// `until_ms`, unless that is 0. With tracked files, `watch_fd` stands for the input.
+  /// Waits until the input is readable, or until `until_ms` on the steady clock unless that is 0.
+  /// With --resume or -f, it watches `watch_fd` in place of the input. It flushes the Downstream
+  /// when --linger has passed, or at once without --linger. Returns false if reading must stop.
   [[nodiscard]] bool wait(std::int64_t until_ms = 0, int watch_fd = -1);
-  /// Delays the record after so many as --rate requires, except after a signal or a failure of
-  /// stdout.
+  /// Waits until --rate allows the next record, given the number of `records` before it. A signal
+  /// or a failure of stdout ends the wait early. Returns false only if the Downstream has failed.
   [[nodiscard]] bool pace(std::int64_t records);
-  /// If only stdout has failed, the records already read are still stored.
+  /// Returns whether reading must stop, for any reason but --timeout. If only stdout has failed,
+  /// the records that were already read are still stored.
   [[nodiscard]] bool must_stop() {
     return pending_signal() != 0 || output_problem() != 0 || downstream_.failed();
   }
 
   /// Restarts --timeout.
-  void note_input() {
+  void on_input() {
     if (timeout_ms_) last_input_ms_ = steady_ms();
   }
-  /// After each read of a stream. If `fresh` shows a writer of small pieces, the next wait() begins
-  /// with a pause in which input does not wake spool.
-  void note_read(std::string_view fresh);
-  /// Whether a signal is the only reason to stop, and may have overtaken input during a pause.
+  /// Examines the `fresh` bytes of a read by OnePassInput. If they are a small piece from a pipe,
+  /// the next wait() begins with a pause of 1 ms, in which input gathers without waking spool.
+  void on_read(std::string_view fresh);
+  /// Returns whether a signal is the only reason to stop, and such a pause has followed the last
+  /// read. The pipe may then hold input that was written before the signal.
   [[nodiscard]] bool signalled_after_pause();
-  /// Starts --linger.
-  void note_record() {
+  /// Starts --linger, unless an earlier record is still waiting for its flush.
+  void on_record() {
     if (options_.producer.linger_ms && flush_at_ms_ == 0)
       flush_at_ms_ = steady_ms() + *options_.producer.linger_ms;
   }
-  void note_output_problem(int problem) { tee_problem_ = problem; }
+  void remember_tee_errno(int problem) { tee_errno_ = problem; }
 
-  /// The program if there is one, else the producer.
   [[nodiscard]] Downstream& downstream() const { return downstream_; }
+  /// Returns whether wait() has ended because of --timeout.
   [[nodiscard]] bool timed_out() const { return timed_out_; }
-  /// The errno of a failed write to stdout, or 0.
+  /// Returns the errno of a failed write to stdout by -T or --report, or 0.
   [[nodiscard]] int output_problem() const {
-    return tee_problem_ != 0 ? tee_problem_ : observer_.report_problem();
+    return tee_errno_ != 0 ? tee_errno_ : observer_.report_problem();
   }
 
  private:
-  /// Since the last read.
-  enum class Pause { kNone, kDue, kTaken };
+  /// Says how far the pause after the last read has come.
+  enum class Pause { kNone, kDue, kDone };
 
   void flush() {
     if (downstream_.flush()) flush_at_ms_ = 0;
@@ -71,12 +75,12 @@ class InputWaiter {
   const ProduceOptions& options_;
   const std::optional<std::int64_t> timeout_ms_;
   const LoadObserver& observer_;
-  std::int64_t flush_at_ms_ = 0;  ///< when --linger ends; 0 if no record lingers
-  std::int64_t last_input_ms_ = 0;
-  std::int64_t rate_start_ms_ = 0;
+  std::int64_t flush_at_ms_ = 0;    ///< The end of --linger, or 0 if no record waits.
+  std::int64_t last_input_ms_ = 0;  ///< The start of --timeout.
+  std::int64_t rate_start_ms_ = 0;  ///< The time of the first record, for --rate.
   Pause pause_ = Pause::kNone;
   bool timed_out_ = false;
-  int tee_problem_ = 0;
+  int tee_errno_ = 0;
 };
 
 }  // namespace spool

@@ -8,33 +8,37 @@
 namespace spool {
 
 LoadAttempt::LoadAttempt(const Destination& to, Framer framer, schema::Serdes serdes,
-                         RestartState& memory, const ProduceOptions& options,
-                         const EngineContext& common, LoadObserver& observer)
-    : memory_(memory),
+                         RestartState& restart_state, const ProduceOptions& options,
+                         const EngineContext& engine, LoadObserver& observer)
+    : restart_state_(restart_state),
       options_(options),
-      common_(common),
+      engine_(engine),
       framer_(std::move(framer)),
-      target_(to.backend, to.producer, std::move(serdes), options, common, observer),
+      target_(to.backend, to.producer, std::move(serdes), options, engine, observer),
       waiter_(input_, to.program != nullptr ? static_cast<Downstream&>(*to.program) : to.producer,
-              options, common.timeout_ms, observer) {
+              options, engine.timeout_ms, observer) {
   if (to.program != nullptr) {
-    intake_ = std::make_unique<ProgramLoadSink>(*to.program, framer_, target_, rejects_,
-                                                memory.program, memory.restarts, options, common);
+    sink_ = std::make_unique<ProgramLoadSink>(*to.program, framer_, target_, bad_records_,
+                                              restart_state.program, restart_state.restarts,
+                                              options, engine);
   } else {
-    intake_ = std::make_unique<DirectLoadSink>(framer_, target_, rejects_, options, common);
+    sink_ = std::make_unique<DirectLoadSink>(framer_, target_, bad_records_, options, engine);
   }
-  const RecordLoader::Parts parts{framer_,         *intake_, rejects_, target_, waiter_,
-                                  memory.restarts, observer, options,  common};
+  const RecordLoader::Parts parts{framer_,  *sink_,  bad_records_,
+                                  target_,  waiter_, restart_state.restarts,
+                                  observer, options, engine};
   if (options.cursor) {
-    if (!memory.cursor) memory.cursor.emplace(*options.cursor, common, to.backend.scratch_dir());
-    loader_ = std::make_unique<CursorLoader>(parts, *memory.cursor, memory.rejects);
+    if (!restart_state.cursor)
+      restart_state.cursor.emplace(*options.cursor, engine, to.backend.scratch_dir());
+    loader_ = std::make_unique<CursorLoader>(parts, *restart_state.cursor,
+                                             restart_state.counted_bad_records);
   } else if (options.piped) {
-    loader_ = std::make_unique<PipeLoader>(parts, static_cast<ProgramLoadSink&>(*intake_));
+    loader_ = std::make_unique<PipeLoader>(parts, static_cast<ProgramLoadSink&>(*sink_));
   } else {
     loader_ = std::make_unique<RecordLoader>(parts);
   }
-  if (memory.program.failure) loader_->only_catch_up();
-  stream_.emplace(input_, framer_, *loader_, waiter_, options, common.reporter);
+  if (restart_state.program.failure) loader_->only_catch_up();
+  one_pass_input_.emplace(input_, framer_, *loader_, waiter_, options, engine.reporter);
 }
 
 Result<void> LoadAttempt::open_input() {
@@ -43,65 +47,67 @@ Result<void> LoadAttempt::open_input() {
   const FileText::Decoding decoding = options_.file_decoding(framer_);
   TRY_ASSIGN(files_,
              FileLoader::open({input_options_, decoding, framer_, *loader_, waiter_.downstream(),
-                               *common_.account, memory_.files, common_.reporter}));
+                               *engine_.counters, restart_state_.files, engine_.reporter}));
   return {};
 }
 
 Result<void> LoadAttempt::open_target() {
   TRY(target_.open());
-  TRY(intake_->start(files_.get()));
+  TRY(sink_->start(files_.get()));
   const ResumeFile* const file = target_.producer().resume_file();
   if (file == nullptr) return {};
   if (input_options_.framing.mode == FramingOptions::Mode::kCsv)
     framer_.csv().keeps_old_rules = target_.numbers->keeps_old_table_rules();
-  rejects_.begin_attempt();
+  bad_records_.begin_attempt();
   const std::int64_t stored = file->state().done.target.count;
-  const std::int64_t letters = common_.account->totals().dead_lettered - rejects_.unsaved_letters();
-  if (!memory_.stored_before) memory_.stored_before = stored;
-  taken_earlier_ = std::max<std::int64_t>(stored - *memory_.stored_before - letters, 0);
-  loader_->count_stored(taken_earlier_);
+  const std::int64_t dead_letters =
+      engine_.counters->totals().dead_lettered - bad_records_.unsaved_dead_letters();
+  if (!restart_state_.stored_before) restart_state_.stored_before = stored;
+  accepted_earlier_ =
+      std::max<std::int64_t>(stored - *restart_state_.stored_before - dead_letters, 0);
+  loader_->deduct_from_count(accepted_earlier_);
   return {};
 }
 
 Result<void> LoadAttempt::read_source(const OptionSignature& settings) {
   if (options_.cursor) {
     auto done = static_cast<CursorLoader&>(*loader_).run();
-    if (options_.program.jq) static_cast<ProgramLoadSink&>(*intake_).program().uncount_unsaved();
+    if (options_.program.jq) static_cast<ProgramLoadSink&>(*sink_).program().uncount_unsaved();
     return done;
   }
-  if (!options_.read_input) return loader_->take_given();
-  waiter_.note_input();
+  if (!options_.read_input) return loader_->send_given();
+  waiter_.on_input();
   if (loader_->count_reached()) return {};
   return files_ ? files_->run(settings, target_.numbers ? &*target_.numbers : nullptr)
-                : stream_->run();
+                : one_pass_input_->run();
 }
 
 Result<void> LoadAttempt::read(const OptionSignature& settings) {
   auto done = read_source(settings);
   if (std::string dialect; waiter_.timed_out()) (void)loader_->end_run(done, dialect);
-  if (memory_.program.failure) return fail(*memory_.program.failure);
+  if (restart_state_.program.failure) return fail(*restart_state_.program.failure);
   return done;
 }
 
 bool LoadAttempt::start_over() {
-  const auto dropped = files_ ? files_->dropped_delivery() : std::nullopt;
+  const auto dropped = files_ ? files_->dropped_source() : std::nullopt;
   if (!dropped) return false;
   (void)waiter_.downstream().finish();
   (void)target_.producer().close();
-  rejects_.forget_delivery(*dropped);
-  rejects_.count_stored(true);
-  common_.account->give_back_pending();
-  memory_.restarts.again();
+  bad_records_.forget_atomic_load(*dropped);
+  bad_records_.count_stored(true);
+  engine_.counters->give_back_pending();
+  restart_state_.restarts.again();
   return true;
 }
 
 bool LoadAttempt::absorb(const Error& error) {
-  Restarts& restarts = memory_.restarts;
-  if (!intake_->holds_back_log()) {
+  Restarts& restarts = restart_state_.restarts;
+  if (!sink_->holds_back_log()) {
     if (restarts.absorb_refusal(waiter_.downstream(), error)) return true;
-    if ((options_.resume || (options_.follow && taken() == 0)) && restarts.absorb(error))
+    if ((options_.resume || (options_.follow && accepted() == 0)) && restarts.absorb(error))
       return true;
-    if (!intake_->must_catch_up(error)) return false;
+    if (!sink_->must_catch_up(error)) return false;
   }
   restarts.again();
   return true;
@@ -112,8 +118,8 @@ void LoadAttempt::prepare_restart() {
 }
 
 void LoadAttempt::report_mistakes() const {
-  if (options_.filter) options_.filter->report_mistakes(common_.reporter);
-  if (options_.program.jq) options_.program.jq->report_mistakes(common_.reporter);
+  if (options_.filter) options_.filter->report_mistakes(engine_.reporter);
+  if (options_.program.jq) options_.program.jq->report_mistakes(engine_.reporter);
   target_.shaper()->times().report();
 }
 

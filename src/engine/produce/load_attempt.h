@@ -1,10 +1,12 @@
 #pragma once
-/// One attempt of produce. It builds the chain that the options ask for:
+/// One attempt of `spool produce`. It builds the chain that the options ask for, and reads the
+/// input through it:
 ///
-///     OnePassInput, FileLoader or CursorCommand -> RecordLoader -> Intake -> Downstream
+///     OnePassInput, FileLoader or CursorCommand -> RecordLoader -> LoadSink -> Downstream
 ///
-/// and reads the input. The command then finishes or commits the Downstream. After an error that
-/// absorb() takes, Restarts runs another attempt, which resumes.
+/// The Downstream is the user's program if there is one, and otherwise the producer. The caller, in
+/// cmd/produce, finishes or commits it afterwards. A command is usually one attempt. After an error
+/// that absorb() accepts, Restarts runs another, which resumes from the last checkpoint.
 
 #include <memory>
 #include <optional>
@@ -15,74 +17,88 @@
 
 namespace spool {
 
-/// For one thread.
+/// Call open_input(), open_target() and read() in that order, and stop at the first error. Last,
+/// call prepare_restart() if another attempt follows, and otherwise report_mistakes(). It is for
+/// one thread.
 class LoadAttempt {
  public:
-  /// What outlasts the attempts of a command.
+  /// Holds what outlasts the attempts of a command.
   struct RestartState {
     Restarts restarts;
     FileLoader::RestartState files = {};
     ProgramLoadSink::RestartState program = {};
-    CountedBadRecords rejects = {};
-    std::optional<CursorCommand> cursor = {};
-    std::optional<std::int64_t> stored_before = {};  ///< by earlier commands with the resume file
+    CountedBadRecords counted_bad_records = {};
+    std::optional<CursorCommand> cursor = {};  ///< The first attempt of --cursor-from creates it.
+    /// The records that earlier commands have stored with the same resume file.
+    std::optional<std::int64_t> stored_before = {};
   };
   struct Destination {
     Backend& backend;
     Producer& producer;
-    ProgramDriver* program = nullptr;  ///< in front of the producer
+    ProgramDriver* program = nullptr;  ///< It is null without --exec, --pipe or --jq.
   };
   /// Borrows all that it gets by reference.
-  LoadAttempt(const Destination& to, Framer framer, schema::Serdes serdes, RestartState& memory,
-              const ProduceOptions& options, const EngineContext& common, LoadObserver& observer);
+  LoadAttempt(const Destination& to, Framer framer, schema::Serdes serdes,
+              RestartState& restart_state, const ProduceOptions& options,
+              const EngineContext& engine, LoadObserver& observer);
 
-  /// The first step, so that no topic is created for an input that cannot be read.
+  /// Opens the input. This comes first so that no topic is created if the input cannot be read.
   [[nodiscard]] Result<void> open_input();
+  /// Opens or creates the topics, and starts the program. With --resume, it also restores the
+  /// counts.
   [[nodiscard]] Result<void> open_target();
-  /// Returns at the end of the input, at a signal or --timeout, or if the Downstream has failed.
+  /// Reads and sends records until the input ends, -c is reached, a signal comes, --timeout passes
+  /// or the Downstream fails, which keeps its own error. Fails if the input cannot be read, or if a
+  /// bad record stops the load. FileLoader compares `settings` with those of the previous run.
   [[nodiscard]] Result<void> read(const OptionSignature& settings);
-  /// If a delivery has failed or changed: ends this attempt, so that the next one reads again what
-  /// was held, and returns true.
+  /// Call this after read(). If a file's atomic load was abandoned, because the file failed or
+  /// changed, it closes the producer, asks for another attempt and returns true.
   [[nodiscard]] bool start_over();
-  /// Whether another attempt will deal with the error, which is then not to be reported.
+  /// Returns true, and asks for another attempt, if that will deal with the error. The caller must
+  /// then not report it.
   [[nodiscard]] bool absorb(const Error& error);
-  /// As BadRecordHandler::count_stored().
-  void count_stored(bool goes_on) { rejects_.count_stored(goes_on); }
-  /// The last step, if another attempt follows.
+  /// See BadRecordHandler::count_stored().
+  void count_stored(bool goes_on) { bad_records_.count_stored(goes_on); }
+  /// Saves the handles of the open files in the RestartState.
   void prepare_restart();
-  /// Or else: reports likely mistakes in the options.
+  /// Reports likely mistakes in --where, --grep, --jq and the timestamp options.
   void report_mistakes() const;
 
   [[nodiscard]] const Input& input() const { return input_; }
   [[nodiscard]] const Framer& framer() const { return framer_; }
   [[nodiscard]] const InputWaiter& waiter() const { return waiter_; }
-  [[nodiscard]] OnePassInput& stream() { return *stream_; }
-  [[nodiscard]] std::int64_t taken() const { return intake_->taken(); }
-  /// By this command, up to the checkpoint that this attempt resumes from.
-  [[nodiscard]] std::int64_t taken_earlier() const { return taken_earlier_; }
+  /// Returns the OnePassInput, which exists even if another reader was used.
+  [[nodiscard]] OnePassInput& one_pass_input() { return *one_pass_input_; }
+  /// Returns LoadSink::accepted(), which counts only this attempt.
+  [[nodiscard]] std::int64_t accepted() const { return sink_->accepted(); }
+  /// Returns how many records earlier attempts of this command have stored, without dead letters.
+  [[nodiscard]] std::int64_t accepted_earlier() const { return accepted_earlier_; }
+  /// Returns whether the command has accepted as many records as -c allows.
   [[nodiscard]] bool count_reached() const { return loader_->count_reached(); }
   [[nodiscard]] bool timed_out() const {
-    return waiter_.timed_out() || (memory_.cursor && memory_.cursor->timed_out());
+    return waiter_.timed_out() || (restart_state_.cursor && restart_state_.cursor->timed_out());
   }
 
  private:
   [[nodiscard]] Result<void> read_source(const OptionSignature& settings);
 
-  RestartState& memory_;
+  RestartState& restart_state_;
   const ProduceOptions& options_;
-  const EngineContext& common_;
+  const EngineContext& engine_;
   const FileOptions input_options_ = options_.of_input();
-  Input input_{options_.files, options_.unpacks};
+  Input input_{options_.files, options_.decompresses};
   Framer framer_;
   LoadTarget target_;
   InputWaiter waiter_;
-  BadRecordHandler rejects_{framer_,          target_,  memory_.rejects,
-                            memory_.restarts, options_, *common_.account};
-  std::unique_ptr<LoadSink> intake_;
+  BadRecordHandler bad_records_{
+      framer_,  target_,          restart_state_.counted_bad_records, restart_state_.restarts,
+      options_, *engine_.counters};
+  std::unique_ptr<LoadSink> sink_;
   std::unique_ptr<RecordLoader> loader_;
-  std::optional<OnePassInput> stream_;
-  std::unique_ptr<FileLoader> files_;  ///< with --resume or -f, instead of `stream_`
-  std::int64_t taken_earlier_ = 0;
+  std::optional<OnePassInput> one_pass_input_;
+  /// It reads the files of --resume or -f, and is null otherwise.
+  std::unique_ptr<FileLoader> files_;
+  std::int64_t accepted_earlier_ = 0;
 };
 
 }  // namespace spool

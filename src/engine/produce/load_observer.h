@@ -1,5 +1,6 @@
 #pragma once
-/// What a load tells its command, whose hints need the command line. This base class says nothing.
+/// The calls from a LoadAttempt back to `spool produce` in cmd, for the hints and the progress
+/// display, which need the command line. The base class does nothing.
 
 #include <string>
 #include <string_view>
@@ -10,21 +11,23 @@
 
 namespace spool {
 
+/// All calls come from the thread that loads.
 class LoadObserver {
  public:
   virtual ~LoadObserver() = default;
 
-  /// Once in each attempt for each target.
+  /// Is called when an attempt first opens a target topic, but not for the dead-letter topic.
   virtual void on_topic(const TopicInfo& /*topic*/) {}
-  /// For each name in the header of a table.
+  /// Is called for each column name in a CSV header.
   virtual void on_column(const std::string& /*name*/) {}
-  // As those of TextSink.
+  /// Receives the first bytes of an input, to give hints about mistakes such as binary data.
   virtual void inspect(const std::string& /*path*/, std::string_view /*start*/) {}
+  /// Returns the end of a hint, "run: COMMAND": the user's command with `changes`, for only `file`.
   [[nodiscard]] virtual std::string rerun_hint(const TrackedFile& /*file*/,
                                                const TextSink::OptionChanges& /*changes*/) {
     return {};
   }
-  /// The errno with which --report has failed to write, or 0.
+  /// Returns the errno with which --report has failed to write, or 0.
   [[nodiscard]] virtual int report_problem() const { return 0; }
   [[nodiscard]] virtual ProgressMeter& progress() { return no_progress_; }
 

@@ -1,7 +1,8 @@
 #pragma once
-/// Where the records of produce go once they are parsed and selected: straight to the producer
-/// (DirectLoadSink), or to a program (ProgramLoadSink). With --resume, an intake uses up one record
-/// number for each record or dead letter that it takes.
+/// Receives the records of `spool produce` from RecordLoader, once they are parsed and filtered.
+/// DirectLoadSink sends them to the producer, and ProgramLoadSink to the user's program; either of
+/// those is the Downstream. With --resume, each record or dead letter that a sink sends uses up one
+/// record number (see RecordNumbers).
 
 #include <optional>
 #include <string_view>
@@ -14,53 +15,62 @@ namespace spool {
 
 class FileLoader;
 
-/// For one thread. A false or nullopt from a function that sends means that the Downstream has
-/// failed. `now` is when the text was read.
+/// Call start() once and begin_file() for each input. Then call admit() and send() for each record,
+/// or send_lines() for a block. A function that sends returns false or nullopt if the Downstream
+/// has failed, and its `now` is the time at which the text was read. It is for one thread.
 class LoadSink {
  public:
   virtual ~LoadSink() = default;
 
-  /// After LoadTarget::open(). Calls LoadTarget::begin_numbering(). `files` is null for a stream.
+  /// Starts any program, and calls LoadTarget::begin_numbering(). Call it after LoadTarget::open().
+  /// `files` is null unless a FileLoader reads the input.
   [[nodiscard]] virtual Result<void> start(FileLoader* files) = 0;
   virtual void begin_file(const InputFile& file, TextSink::Purpose purpose) = 0;
 
-  /// Prepares the record that was read from `text`. False if it has gone to the BadRecordHandler
-  /// instead.
+  /// Checks and completes `record`, which was parsed from `text`. Returns false if the record is
+  /// bad and has gone to the BadRecordHandler. An error stops the load.
   [[nodiscard]] virtual Result<bool> admit(const ParsedRecord& parsed, ProducerRecord& record,
                                            std::string_view text) = 0;
-  /// After that has returned true.
+  /// Sends the record for which admit() has just returned true.
   [[nodiscard]] virtual bool send(const ParsedRecord& parsed, ProducerRecord& record,
                                   TimestampMs now) = 0;
-  [[nodiscard]] virtual Result<bool> send_letter(const BadRecordHandler::Letter& letter) = 0;
+  [[nodiscard]] virtual Result<bool> send_dead_letter(
+      const BadRecordHandler::DeadLetter& dead_letter) = 0;
 
-  /// The longest line that needs no admit(); nullopt if each one does.
+  /// Returns the length of the longest line that send_lines() accepts, or nullopt if every record
+  /// needs admit(), as when the topic requires keys.
   [[nodiscard]] virtual std::optional<std::size_t> line_bytes_max() const = 0;
-  /// Takes a block of such lines from the front of `text`. It may take none.
+  /// Sends whole lines from the front of `text`, each as the value of a record. Returns how many
+  /// lines and bytes it has sent, which may be none.
   [[nodiscard]] virtual std::optional<LineSpan> send_lines(std::string_view text,
                                                            TimestampMs now) = 0;
 
-  /// The valid records of this attempt, including one that could not be sent.
-  [[nodiscard]] std::int64_t taken() const { return taken_; }
-  /// The functions that send do this themselves.
-  virtual void count(std::int64_t records) { taken_ += records; }
+  /// Returns the number of valid records in this attempt, including one whose sending failed. Dead
+  /// letters and filtered records are not among them.
+  [[nodiscard]] std::int64_t accepted() const { return accepted_; }
+  /// Adds to accepted(). The functions that send call it themselves.
+  virtual void count(std::int64_t records) { accepted_ += records; }
 
-  // For a delivery, which is stored whole or not at all.
-  /// From now on, RecordNumbers::deferred holds what would be sent.
+  // These three serve an atomic load (--resume --transaction), which stores all of a file or none.
+  /// Makes a program's results wait in RecordNumbers::deferred, so that they can be rolled back.
   virtual void begin_deferring() {}
-  /// Waits until all that was sent has reached the producer.
+  /// Waits until the program's results for all records have reached the producer.
   [[nodiscard]] virtual Result<void> drain() { return {}; }
-  /// Forgets the last `records`, which are of that log. False if the target has some of them.
+  /// Takes back the last `records`, which are from the log with the active path `log`. Returns
+  /// false if the target already has some of them.
   [[nodiscard]] virtual bool roll_back(std::int64_t records, const std::string& log) = 0;
 
-  /// As TextSink::program_failure().
+  /// Returns the error of the user's program, if it has failed, the target has not, and no signal
+  /// is pending.
   [[nodiscard]] virtual std::optional<Error> program_failure() { return std::nullopt; }
-  /// Whether another attempt must go on without the log on which the program has failed.
+  /// Returns whether the program has failed on one log, and another attempt must load the others.
   [[nodiscard]] virtual bool holds_back_log() const { return false; }
-  /// Whether one must first move the checkpoint up to that failure, and then report the error.
+  /// Returns whether another attempt must first move the checkpoint up to the record on which the
+  /// program has failed. If so, it keeps `error` for that attempt to report.
   [[nodiscard]] virtual bool must_catch_up(const Error& /*error*/) { return false; }
 
  private:
-  std::int64_t taken_ = 0;
+  std::int64_t accepted_ = 0;
 };
 
 }  // namespace spool

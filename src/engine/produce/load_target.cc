@@ -5,22 +5,22 @@
 namespace spool {
 
 LoadTarget::LoadTarget(Backend& backend, Producer& producer, schema::Serdes serdes,
-                       const ProduceOptions& options, const EngineContext& common,
+                       const ProduceOptions& options, const EngineContext& engine,
                        LoadObserver& observer)
     : backend_(backend),
       producer_(producer),
       options_(options),
-      strict_(common.account->strict()),
-      reporter_(common.reporter),
+      strict_(engine.counters->strict()),
+      reporter_(engine.reporter),
       observer_(observer),
       encoder_(std::make_shared<RecordEncoder>(
           std::move(serdes), options.framing.mode == FramingOptions::Mode::kJson)),
       shaper_(std::make_shared<RecordShaper>(
-          options.shape, options.framing.schemas.any() ? encoder_ : nullptr, common.reporter)) {}
+          options.shape, options.framing.schemas.any() ? encoder_ : nullptr, engine.reporter)) {}
 
 Result<void> LoadTarget::open() {
   if (options_.topic) TRY(select_topic(*options_.topic));
-  // A job that leaves out bad records lets the broker decide, whose clock counts.
+  // A job that goes on after refused records lets the broker decide, because its clock counts.
   if (const ShapeOptions& shape = options_.shape;
       options_.topic && (shape.timestamp_from || shape.timestamp_format) &&
       options_.program.bad_records.stops(RecordFault::kRefused))
@@ -55,7 +55,8 @@ void LoadTarget::attach(CsvOptions& csv, bool encoded) {
   ResumeFile* const file = producer_.resume_file();
   if (file != nullptr)
     csv.on_total = [file](std::string text) { file->advise_once("total", std::move(text)); };
-  // A header with repeated or empty names may be a title or data.
+  // A header with repeated or empty names may be a title or data. Setting this callback lets the
+  // reader number such names, which is too risky for --after and --strict.
   if (!options_.after && !strict_)
     csv.on_numbered = [file, reporter = reporter_](std::string text) {
       file != nullptr ? file->advise_once("column-names", std::move(text))

@@ -13,8 +13,8 @@
 namespace spool {
 namespace {
 
-constexpr int kFeedPause = 16;
-/// Linux keeps so much of a line that is being edited, and drops the rest without a sign.
+constexpr int kBulkPauseReads = 16;
+/// Linux keeps this much of a line that is typed at a terminal, and silently drops the rest.
 constexpr std::size_t kTerminalLineMax = 4095;
 constexpr std::size_t kBufferKeep = std::size_t{1} << 20;
 
@@ -31,8 +31,8 @@ std::string OnePassInput::following_hint() const {
                      options_.files.empty() ? "" : " in place of '-'");
 }
 
-/// A terminal gives one line to each read. One that it has cut is a bad record.
-Result<void> OnePassInput::drop_cut_line(std::size_t from) {
+/// Rejects the last read if it is a line that the terminal has truncated. Each read gives one line.
+Result<void> OnePassInput::reject_truncated_line(std::size_t from) {
   termios mode{};
   if (buffer_.size() - from != kTerminalLineMax + 1 || !input_.name().empty() ||
       ::tcgetattr(STDIN_FILENO, &mode) != 0 || (mode.c_lflag & ICANON) == 0)
@@ -48,30 +48,30 @@ Result<void> OnePassInput::drop_cut_line(std::size_t from) {
 /// Copies input to stdout. If that fails, this input is still stored, but no more is read.
 void OnePassInput::tee(std::string_view text) {
   if (!options_.tee || text.empty() || write_shown(text)) return;
-  waiter_.note_output_problem(errno);
+  waiter_.remember_tee_errno(errno);
   tee_lost_ = text.size();
 }
 
-/// Takes the records in the first `bytes` of the buffer.
-Result<bool> OnePassInput::take_buffer(std::size_t bytes, bool eof) {
+/// Parses the records in the first `bytes` of the buffer, and removes their text.
+Result<bool> OnePassInput::parse_buffer(std::size_t bytes, bool eof) {
   buffer_.make_room(JsonRecordParser::kPadding);
-  TextSink::ParseProgress taken;
-  auto goes_on = loader_.take_text(buffer_.text().substr(0, bytes), eof, taken);
-  buffer_.consume_front(taken.used);
+  TextSink::ParseProgress progress;
+  auto goes_on = loader_.parse_text(buffer_.text().substr(0, bytes), eof, progress);
+  buffer_.consume_front(progress.used);
   if (buffer_.empty()) buffer_.shrink(kBufferKeep);
   return goes_on;
 }
 
-/// With -f and --record-start, a pause completes the lines that wait.
+/// Waits for input. With -f on standard input, a pause completes the whole lines in the buffer.
 Result<bool> OnePassInput::wait_for_text() {
   if (input_.readable_now()) return true;
   if (const std::size_t lines = options_.live_pipe ? buffer_.text().rfind('\n') + 1 : 0;
       lines > 0) {
     if (!waiter_.wait(steady_ms() + kRecordIdleMs)) return false;
     if (input_.readable_now()) return true;
-    if (auto goes_on = take_buffer(lines, true); goes_on != true) return goes_on;
+    if (auto goes_on = parse_buffer(lines, true); goes_on != true) return goes_on;
   }
-  // A live input has no end to wait for.
+  // A live input may never end, so a pause releases the decoder's warning.
   if (decoder_.holds_warning()) {
     if (!waiter_.wait(steady_ms() + kRecordIdleMs)) return false;
     if (!input_.readable_now()) decoder_.warn();
@@ -79,27 +79,27 @@ Result<bool> OnePassInput::wait_for_text() {
   return waiter_.wait();
 }
 
-/// Stores part of a large file of plain lines on two threads. False if it stored nothing.
-bool OnePassInput::feed() {
+/// Stores part of a large file of plain lines on two threads. Returns false if it stored nothing.
+bool OnePassInput::send_in_bulk() {
   if (options_.tee || !decoder_.text().passes_unchanged()) return false;
-  if (feed_pause_ > 0) {
-    --feed_pause_;
+  if (bulk_pause_ > 0) {
+    --bulk_pause_;
     return false;
   }
-  const auto records = loader_.take_in_bulk(input_, buffer_);
+  const auto records = loader_.send_in_bulk(input_, buffer_);
   if (!records) return false;
-  waiter_.note_input();
+  waiter_.on_input();
   loader_.show_progress(input_.bytes_read(), total_bytes_);
-  if (*records == 0) feed_pause_ = kFeedPause;
+  if (*records == 0) bulk_pause_ = kBulkPauseReads;
   return *records > 0;
 }
 
-/// After a read, which has added the buffer's bytes from that one on.
-Result<bool> OnePassInput::take_fresh(std::size_t from, bool eof) {
-  TRY(drop_cut_line(from));
+/// Copies, converts and parses the bytes that a read has added to the buffer, from `from` on.
+Result<bool> OnePassInput::parse_fresh(std::size_t from, bool eof) {
+  TRY(reject_truncated_line(from));
   const std::string_view fresh = buffer_.text().substr(from);
   if (!fresh.empty() && !std::exchange(inspected_, true)) loader_.inspect(input_.name(), fresh);
-  // Whoever reads what is given back may copy it too.
+  // The input after -c is given back to its next reader, so -T must not copy that part.
   std::string held;
   if (options_.tee && options_.count && input_.gives_back()) {
     held = fresh;
@@ -107,7 +107,7 @@ Result<bool> OnePassInput::take_fresh(std::size_t from, bool eof) {
     tee(fresh);
   }
   decoder_.convert(buffer_, from, eof);
-  auto goes_on = take_buffer(buffer_.size(), eof);
+  auto goes_on = parse_buffer(buffer_.size(), eof);
   if (goes_on == false && loader_.count_reached()) {
     const std::size_t rest = decoder_.text().input_bytes(buffer_.text());
     input_.give_back(rest);
@@ -117,13 +117,13 @@ Result<bool> OnePassInput::take_fresh(std::size_t from, bool eof) {
   return goes_on;
 }
 
-/// Takes what the pipe holds now, which spool would have read before the signal but for its pause.
-Result<void> OnePassInput::take_rest_of_pipe() {
+/// Parses what the pipe holds now, which spool would have read before the signal but for its pause.
+Result<void> OnePassInput::parse_rest_of_pipe() {
   const std::size_t before = buffer_.size();
   const std::size_t bytes = input_.left_in_pipe();
   if (bytes == 0) return {};
   TRY(input_.read_within(buffer_, bytes));
-  TRY(take_fresh(before, false));
+  TRY(parse_fresh(before, false));
   if (loader_.count_reached()) buffer_.clear();  // The rest is unwanted, not an unfinished record.
   return {};
 }
@@ -137,22 +137,22 @@ Result<bool> OnePassInput::read_file() {
   for (;;) {
     TRY_ASSIGN(const bool is_readable, wait_for_text());
     if (!is_readable || waiter_.must_stop()) {
-      if (waiter_.signalled_after_pause()) TRY(take_rest_of_pipe());
+      if (waiter_.signalled_after_pause()) TRY(parse_rest_of_pipe());
       return false;
     }
-    if (feed()) continue;
+    if (send_in_bulk()) continue;
     const std::size_t before = buffer_.size();
     TRY_ASSIGN(const Input::Got got,
                input_.read(buffer_, options_.rate ? Input::kRatedReadBytes : Input::kReadBytes));
     if (got == Input::Got::kEnd) return false;
     const bool eof = got == Input::Got::kFileEnd;
     if (eof) waiting_.reset();
-    waiter_.note_input();
-    waiter_.note_read(buffer_.text().substr(before));
-    if (auto goes_on = take_fresh(before, eof); goes_on != true) return goes_on;
+    waiter_.on_input();
+    waiter_.on_read(buffer_.text().substr(before));
+    if (auto goes_on = parse_fresh(before, eof); goes_on != true) return goes_on;
     waiter_.downstream().poll();
     loader_.show_progress(input_.bytes_read(), total_bytes_);
-    const bool enough = loader_.has_had_enough();
+    const bool enough = loader_.drops_rest_of_input();
     if (std::string dialect; eof || enough) return loader_.end_run({}, dialect) && !enough;
   }
 }

@@ -1,6 +1,7 @@
 #pragma once
-/// Reads standard input, or each named file once from its start to its end, and gives the text to a
-/// RecordLoader. With --resume or -f, FileLoader takes its place.
+/// Reads the input of a plain `spool produce`: standard input, or each named file once from its
+/// start to its end. It converts the text to UTF-8, copies it to stdout for -T, and gives it to a
+/// RecordLoader. It saves no position; for files with --resume or -f, FileLoader takes its place.
 
 #include <optional>
 #include <string>
@@ -11,7 +12,7 @@
 
 namespace spool {
 
-/// For one thread. Borrows everything.
+/// Serves one attempt, on one thread, and borrows its arguments.
 class OnePassInput {
  public:
   OnePassInput(Input& input, Framer& framer, RecordLoader& loader, InputWaiter& waiter,
@@ -23,33 +24,38 @@ class OnePassInput {
         options_(options),
         decoder_(framer, options, reporter) {}
 
+  /// Reads until the input ends, -c is reached or the InputWaiter says to stop. Fails if the input
+  /// cannot be read, or if a bad record stops the load.
   [[nodiscard]] Result<void> run();
 
-  // After that.
-  /// Removes and counts the records that were read whole, and not taken because nothing could be
-  /// stored.
+  // The following functions serve the command's closing messages, after run().
+  /// Counts and drops the complete records that were read, but not sent because the load stopped.
+  /// Returns 0 if -c stopped it.
   [[nodiscard]] std::int64_t count_rest();
-  [[nodiscard]] std::size_t untaken_bytes() const { return buffer_.size(); }
-  /// Whether the input is regular files, which keep what was not read.
+  /// Returns how many bytes were read and not parsed. After count_rest(), they are an unfinished
+  /// record, unless -c was reached.
+  [[nodiscard]] std::size_t unparsed_bytes() const { return buffer_.size(); }
+  /// Returns whether this class has read regular files, which still have what was not read.
   [[nodiscard]] bool reads_files() const { return !options_.tracks_files() && total_bytes_ > 0; }
-  /// Of the failed write of -T.
+  /// Returns the size of the text that -T failed to write, or 0.
   [[nodiscard]] std::size_t uncopied_bytes() const { return tee_lost_; }
 
-  /// Whether --pipe waits for the end of a standard input that -f would cut into runs; and the hint
-  /// for that.
+  /// Returns whether --pipe reads a standard input that is no regular file, without -f or
+  /// --transaction. -f would divide that input into several runs of the command.
   [[nodiscard]] bool pipes_open_input() const;
+  /// Returns the hint that suggests -f for such an input.
   [[nodiscard]] std::string following_hint() const;
 
  private:
-  // Those that return a Result<bool> give false if the load is to stop.
+  // A function that returns Result<bool> gives false if the load must stop.
   [[nodiscard]] Result<void> read_all();
   [[nodiscard]] Result<bool> read_file();
   [[nodiscard]] Result<bool> wait_for_text();
-  [[nodiscard]] Result<void> take_rest_of_pipe();
-  [[nodiscard]] bool feed();
-  [[nodiscard]] Result<bool> take_fresh(std::size_t from, bool eof);
-  [[nodiscard]] Result<bool> take_buffer(std::size_t bytes, bool eof);
-  [[nodiscard]] Result<void> drop_cut_line(std::size_t from);
+  [[nodiscard]] Result<void> parse_rest_of_pipe();
+  [[nodiscard]] bool send_in_bulk();
+  [[nodiscard]] Result<bool> parse_fresh(std::size_t from, bool eof);
+  [[nodiscard]] Result<bool> parse_buffer(std::size_t bytes, bool eof);
+  [[nodiscard]] Result<void> reject_truncated_line(std::size_t from);
   void tee(std::string_view text);
 
   Input& input_;
@@ -59,10 +65,11 @@ class OnePassInput {
   const ProduceOptions& options_;
   const std::int64_t total_bytes_ = options_.command.empty() ? input_.total_bytes() : 0;
   InputDecoder decoder_;
-  Buffer buffer_;
-  std::optional<LongWait> waiting_;  ///< for the end of the input
-  bool inspected_ = false;           ///< the start of the present file
-  int feed_pause_ = 0;               ///< reads before feed() tries again
+  Buffer buffer_;  ///< The UTF-8 text that is not parsed yet.
+  /// It tells the user that --pipe is waiting for the end of the input.
+  std::optional<LongWait> waiting_;
+  bool inspected_ = false;  ///< The start of the present file was inspected.
+  int bulk_pause_ = 0;      ///< The number of reads before send_in_bulk() tries again.
   std::size_t tee_lost_ = 0;
 };
 

@@ -53,43 +53,44 @@ std::optional<LineSpan> PipeLoader::feed(std::string_view text, std::size_t line
   return lines;
 }
 
-/// --skip-lines. False if the text ends before the last of them.
-Result<bool> PipeLoader::skip_first_lines(std::string_view text, bool eof, ParseProgress& taken) {
+/// Applies --skip-lines. Returns false if the text ends before the last of those lines.
+Result<bool> PipeLoader::skip_first_lines(std::string_view text, bool eof,
+                                          ParseProgress& progress) {
   const std::int64_t skip_lines = purpose_ == Purpose::kArchive ? 0 : options_.framing.skip_lines;
   for (ParsedRecord none; framer_.position().first < skip_lines;) {
-    TRY_ASSIGN(const Framer::Step step, framer_.next(text.substr(taken.used), eof, none));
+    TRY_ASSIGN(const Framer::Step step, framer_.next(text.substr(progress.used), eof, none));
     if (step.got != Framer::Got::kSkipped) return false;
-    taken.used += step.consumed;
-    taken.accounted += step.consumed;
-    taken.has_header = true;
-    taken.settle(framer_);
+    progress.used += step.consumed;
+    progress.accounted += step.consumed;
+    progress.has_header = true;
+    progress.set_boundary(framer_);
   }
   return true;
 }
 
-Result<bool> PipeLoader::take_records(std::string_view text, bool eof, ParseProgress& taken) {
-  if (purpose_ == Purpose::kSkip) return RecordLoader::take_records(text, eof, taken);
-  TRY_ASSIGN(const bool skipped, skip_first_lines(text, eof, taken));
+Result<bool> PipeLoader::parse_records(std::string_view text, bool eof, ParseProgress& progress) {
+  if (purpose_ == Purpose::kSkip) return RecordLoader::parse_records(text, eof, progress);
+  TRY_ASSIGN(const bool skipped, skip_first_lines(text, eof, progress));
   if (!skipped) return true;
-  while (taken.used < text.size() || (eof && (long_line_bytes_ > 0 || !framer_.at_record()))) {
+  while (progress.used < text.size() || (eof && (long_line_bytes_ > 0 || !framer_.at_record()))) {
     TRY(stop_if_caught_up());
-    const std::string_view rest = text.substr(taken.used);
+    const std::string_view rest = text.substr(progress.used);
     const std::size_t most =
         gets_all_ || rest.size() <= line_bytes_max_ ? SIZE_MAX : line_bytes_max_;
     if (!framer_.at_record() || (most != SIZE_MAX && rest.find('\n') > most)) {
       // The framer rejects a line that exceeds the limit, or as much of it as there is.
-      if (auto goes_on = take_next(rest, eof, taken); goes_on != true) return goes_on;
+      if (auto goes_on = parse_next(rest, eof, progress); goes_on != true) return goes_on;
       continue;
     }
     const auto lines = feed(rest, most, eof);
     if (!lines) return false;
-    taken.used += lines->bytes;
+    progress.used += lines->bytes;
     long_line_bytes_ += lines->bytes;
     if (lines->count == 0) break;
     framer_.count_lines(lines->count);
-    taken.accounted += std::exchange(long_line_bytes_, 0);
-    taken.has_record = true;
-    taken.settle(framer_);
+    progress.accounted += std::exchange(long_line_bytes_, 0);
+    progress.has_record = true;
+    progress.set_boundary(framer_);
   }
   return true;
 }
@@ -99,7 +100,7 @@ bool PipeLoader::end_run(const Result<void>& read, std::string& dialect) {
   if (!read && !options_.program.batched) command_.program().abandon(read.error());
   command_.program().end_run(options_.framing.mode == FramingOptions::Mode::kCsv);
   dialect = command_.file().dialect;
-  waiter_.note_input();
+  waiter_.on_input();
   return !waiter_.must_stop();
 }
 

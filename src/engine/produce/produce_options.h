@@ -1,5 +1,6 @@
 #pragma once
-/// What the options of produce mean.
+/// The options of `spool produce`, as cmd/produce reads them from the command line. The base,
+/// FileOptions, has those that say which files are loaded and how.
 
 #include <cstdint>
 #include <optional>
@@ -17,54 +18,63 @@
 namespace spool {
 
 struct ProduceOptions : FileOptions {
-  std::optional<std::string> topic;
-  std::optional<std::string> dead_letter;
+  std::optional<std::string> topic;        ///< The target. Without one, each record names its own.
+  std::optional<std::string> dead_letter;  ///< The topic of --dead-letter.
   ShapeOptions shape;
-  bool live_pipe =
-      false;  ///< -f on standard input: a pause ends a record of --record-start, or a run
-  std::vector<std::string> values;  ///< records that are given by --value
+  /// -f was given for standard input, so a pause ends a record of --record-start, or a run of
+  /// --pipe. FileOptions::follow is then false.
+  bool live_pipe = false;
+  std::vector<std::string> values;  ///< The records of --value.
+  /// It is false if no file, standard input or command output is to be read.
   bool read_input = true;
-  bool one_tombstone = false;
-  std::optional<std::int64_t> count;
-  bool tee = false;
-  bool report = false;
+  bool one_tombstone = false;         ///< The only record is a tombstone for the key of -k.
+  std::optional<std::int64_t> count;  ///< -c stops after this many records.
+  bool tee = false;                   ///< -T copies the input to stdout.
+  bool report = false;                ///< --report prints each stored record in `report_format`.
   std::string report_format = "%p %o";
   ProducerOptions producer;
-  GroupOptions program;                ///< --exec and its options
-  std::optional<RecordFilter> filter;  ///< --where and --grep
-  std::string program_delimiter;       ///< ends each record for the program
-  std::vector<std::string> command;    ///< with a transaction: whose output is the input
-  std::optional<CursorOptions> cursor;
-  bool only_plain_options = false;  ///< see OptionTraits::plain
-  bool unpacks = true;  ///< named files are decompressed; some framings take bytes as they are
-  bool previews_resume = false;  ///< --dry-run has taken --resume away
+  GroupOptions program;                ///< --exec, --pipe or --jq, with their options and --on-bad.
+  std::optional<RecordFilter> filter;  ///< --where and --grep.
+  std::string program_delimiter;       ///< It ends each record that the program gets.
+  /// The command whose output is the input, with --transaction or --cursor-from.
+  std::vector<std::string> command;
+  std::optional<CursorOptions> cursor;  ///< It is set by --cursor-from or --set-cursor.
+  /// No option needs to look into a record; see OptionTraits::plain.
+  bool only_plain_options = false;
+  /// Named files are decompressed. This is false with a framing that may hold binary data.
+  bool decompresses = true;
+  bool previews_resume = false;  ///< --resume was given, but --dry-run has cleared `resume`.
 
+  /// Returns whether named files are read by FileLoader, and not by OnePassInput.
   [[nodiscard]] bool tracks_files() const { return resume || previews_resume || follow; }
-  /// Whether the time is taken from the text of the input, before filters and programs.
+  /// Returns whether --timestamp-format reads each line of the input, before filters and programs.
   [[nodiscard]] bool times_input() const {
     return shape.timestamp_format && !shape.timestamp_from && !times_results;
   }
-  /// Whether each line is a value and nothing else is to be looked at.
+  /// Returns whether each line is just a value, so that lines can be sent in blocks without
+  /// parsing.
   [[nodiscard]] bool plain_lines() const {
     return only_plain_options && framing.delimiter.size() == 1 && !chooses_singly();
   }
-  /// Whether records without a key change their partition each time.
+  /// Returns whether the partitioner chooses anew for each record without a key.
   [[nodiscard]] bool chooses_singly() const {
     const PartitionerKind kind = producer.partitioner.value_or(producer.default_partitioner);
     return kind == PartitionerKind::kRoundRobin || kind == PartitionerKind::kRandom;
   }
-  /// Lines are taken for UTF-16 only in `named` files.
+  /// Returns how to convert an input to UTF-8. A framer that transcodes, as for JSON and CSV,
+  /// detects UTF-16 in any input. Lines are UTF-16 only in a `named` file with a byte order mark.
   [[nodiscard]] TextDecoder::Options decoding(const Framer& framer, bool named) const {
     using Utf16 = TextDecoder::Utf16;
-    const Utf16 utf16 = framer.transcodes() ? Utf16::kByMarkOrZeros
-                        : unpacks && named  ? Utf16::kByMark
-                                            : Utf16::kNever;
+    const Utf16 utf16 = framer.transcodes()     ? Utf16::kByMarkOrZeros
+                        : decompresses && named ? Utf16::kByMark
+                                                : Utf16::kNever;
     return {utf16, encoding};
   }
   [[nodiscard]] FileText::Decoding file_decoding(const Framer& framer) const {
-    return {unpacks, decoding(framer, true), pipes_archives};
+    return {decompresses, decoding(framer, true), pipes_archives};
   }
-  /// With --pipe the input is lines, and `framing` is for the command's output.
+  /// Returns the options for reading the input. With --pipe, `framing` describes the command's
+  /// output, so the result has the framing of plain lines instead.
   [[nodiscard]] FileOptions of_input() const {
     FileOptions out = static_cast<const FileOptions&>(*this);
     if (!piped) return out;

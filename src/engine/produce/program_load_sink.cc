@@ -9,13 +9,13 @@
 namespace spool {
 namespace {
 
-/// The record that `framer` has just returned, in the form that the results have too. It may
-/// borrow from `scratch`.
+/// Returns the framer's last record as the program gets it, which is the form that its results have
+/// too. The text may borrow from `scratch`.
 std::string_view text_for_program(const FramingOptions& framing, const Framer& framer,
                                   const ParsedRecord& parsed, std::string& scratch) {
   if (framing.key_delimiter) return framer.text();
   if (framing.mode == FramingOptions::Mode::kJson) {
-    // A string has no raw line end, so these stand between tokens.
+    // A JSON string has no raw line end, so these are between tokens and can be removed.
     scratch = framer.text();
     std::erase_if(scratch, [](char c) { return c == '\n' || c == '\r'; });
     return scratch;
@@ -32,20 +32,20 @@ Result<void> ProgramLoadSink::start(FileLoader* files) {
   // With --dead-letter, a failure that stops the program is not that of one record or file.
   if ((options_.follow || options_.framing.on_bad == FramingOptions::OnBad::kSkip) &&
       !options_.files.empty() && !options_.names_one_file() && !options_.dead_letter &&
-      !options_.producer.transactional && !common_.account->strict() && !memory_.failure)
+      !options_.producer.transactional && !engine_.counters->strict() && !restart_state_.failure)
     program_.on_failed_file = std::bind_front(&ProgramLoadSink::on_failed_file, this);
   program_.input().has_any_topic = true;
   const ProgramDriver::Partition all{{*options_.topic, PartitionId(0)},
                                      std::nullopt,
                                      {&target_.topic(), ResultRoute::Copies::kKeepPartition}};
-  ProgramDriver::Job job{rules_.make(), {all}, target_.dead_letters()};
+  ProgramDriver::Job job{hooks_.make_runner_options(), {all}, target_.dead_letters()};
   if (options_.program.bad_records.skips(RecordFault::kRefused))
     job.skip_note = [file = program_.resume_file()](std::int32_t source) {
-      return FileCheckpoint::doubt_note(file->source(source).at.partition.value(),
-                                        KeepReason::kSkippedRecord);
+      return FileCheckpoint::keep_reason_note(file->source(source).at.partition.value(),
+                                              KeepReason::kSkippedRecord);
     };
   if (options_.piped) {
-    // The output of a batch is parsed twice.
+    // The output of a batch is parsed twice, and this reporter drops repeated messages.
     job.rules.framing.reporter = restarts_.reporter();
     if (files != nullptr) job.rules.framing.csv.check = files->header_check();
     job.rules.on_no_results = [this]() -> Result<void> {
@@ -56,10 +56,10 @@ Result<void> ProgramLoadSink::start(FileLoader* files) {
                    shell_word(base_name(file_->locate()))});
     };
   }
-  TRY(restarts_.counting(target_.producer(), *common_.account,
-                         [&] { return program_.start(std::move(job)); }));
+  TRY(restarts_.count_stored_by(target_.producer(), *engine_.counters,
+                                [&] { return program_.start(std::move(job)); }));
   target_.begin_numbering(std::bind_front(&ProgramDriver::processed, &program_));
-  if (memory_.failure) program_.leave_unfinished();
+  if (restart_state_.failure) program_.leave_unfinished();
   return {};
 }
 
@@ -70,15 +70,15 @@ void ProgramLoadSink::begin_file(const InputFile& file, TextSink::Purpose purpos
 
 Result<bool> ProgramLoadSink::admit(const ParsedRecord& /*parsed*/, ProducerRecord& record,
                                     std::string_view /*text*/) {
-  const Error* const refusal = rejects_.broker_refusal();
+  const Error* const refusal = bad_records_.broker_refusal();
   if (refusal == nullptr) return true;
-  TRY(rejects_.refuse(record, *refusal, true));
+  TRY(bad_records_.refuse(record, *refusal, true));
   return false;
 }
 
 InputSource ProgramLoadSink::next_source(std::int64_t line) {
   const auto [source, number] =
-      target_.numbers ? target_.numbers->upcoming() : std::pair(-1, Offset(taken()));
+      target_.numbers ? target_.numbers->upcoming() : std::pair(-1, Offset(accepted()));
   return {{source, number}, file_, line};
 }
 
@@ -97,19 +97,19 @@ bool ProgramLoadSink::add(const ProducerRecord& record, std::optional<PartitionI
 bool ProgramLoadSink::send(const ParsedRecord& parsed, ProducerRecord& record,
                            TimestampMs /*now*/) {
   if (options_.program.jq) target_.shaper()->apply_given(record, file_->name);
-  if (splits_input_ && framer_.position().second > 0) {
-    splits_input_ = false;
-    common_.reporter.warning(
+  if (warns_of_split_ && framer_.position().second > 0) {
+    warns_of_split_ = false;
+    engine_.reporter.warning(
         "--input json has already split the array, so .[] in --jq splits each of its elements",
         {"to store each element as a record, leave out .[]"});
   }
   if (!options_.program.jq)
     record.value = text_for_program(options_.framing, framer_, parsed, text_);
-  if (options_.shape.source_key) record.key = file_->name;  // so that -j keeps a file's order
+  if (options_.shape.source_key) record.key = file_->name;  // -j keeps a key's order.
   if (parsed.partition && target_.topic().obeys_named_partitions() &&
       std::cmp_greater_equal(parsed.partition->value(), target_.topic().partition_count()) &&
-      !std::exchange(told_of_partitions_, true))
-    common_.reporter.advice(
+      !std::exchange(warned_of_partitions_, true))
+    engine_.reporter.advice(
         fmt::format("topic '{}' has fewer partitions than the input, so results "
                     "cannot stay in partition {}",
                     target_.topic().name(), parsed.partition->value()),
@@ -119,15 +119,15 @@ bool ProgramLoadSink::send(const ParsedRecord& parsed, ProducerRecord& record,
   return added;
 }
 
-Result<bool> ProgramLoadSink::send_letter(const BadRecordHandler::Letter& letter) {
-  Failure failure{.text = letter.why.message(), .truncated = letter.truncated};
-  // The stage names the place by itself.
+Result<bool> ProgramLoadSink::send_dead_letter(const BadRecordHandler::DeadLetter& dead_letter) {
+  Failure failure{.text = dead_letter.why.message(), .truncated = dead_letter.truncated};
+  // The ProgramDriver adds the place itself.
   if (const std::string place = framer_.place() + ": "; failure.text.starts_with(place))
     failure.text.erase(0, place.size());
-  return add({SystemClock().now(), std::nullopt, letter.text, {}}, std::nullopt, &failure);
+  return add({SystemClock().now(), std::nullopt, dead_letter.text, {}}, std::nullopt, &failure);
 }
 
-LineSpan ProgramLoadSink::counted(LineSpan lines) {
+LineSpan ProgramLoadSink::count_lines(LineSpan lines) {
   if (target_.numbers) target_.numbers->advance(lines.count);
   count(lines.count);
   return lines;
@@ -142,7 +142,7 @@ std::optional<LineSpan> ProgramLoadSink::send_lines(std::string_view text, std::
   const auto lines = program_.add_lines(text, line_max, options_.shape.timestamp.value_or(now),
                                         next_source(framer_.position().first + 1));
   if (!lines) return std::nullopt;
-  return counted(*lines);
+  return count_lines(*lines);
 }
 
 std::optional<LineSpan> ProgramLoadSink::send_joined(std::string_view text, std::int64_t lines,
@@ -157,19 +157,19 @@ std::optional<LineSpan> ProgramLoadSink::send_joined(std::string_view text, std:
                           &headers_};
   if (!program_.add({0, all.at, stored, text, {}, std::nullopt, std::nullopt}, source))
     return std::nullopt;
-  return counted({text.size(), lines});
+  return count_lines({text.size(), lines});
 }
 
 std::optional<LineSpan> ProgramLoadSink::send_unended(std::string_view text, bool goes_on) {
   if (!program_.add_unended(text, goes_on, next_source(framer_.position().first + 1)))
     return std::nullopt;
-  return counted({text.size(), goes_on ? 0 : 1});
+  return count_lines({text.size(), goes_on ? 0 : 1});
 }
 
 bool ProgramLoadSink::roll_back(std::int64_t records, const std::string& log) {
   if (!program_.roll_back(target_.numbers->deferred, log)) return false;
   count(-records);
-  rejects_.count_stored(true);
+  bad_records_.count_stored(true);
   return true;
 }
 
@@ -178,29 +178,30 @@ std::optional<Error> ProgramLoadSink::program_failure() {
   return program_.failure();
 }
 
-/// With a resume file the reader's position has to go back, which takes another attempt.
+/// Reports that the program has failed on `file`. Returns whether this attempt can go on with the
+/// other files. With --resume it cannot, because the reader's position has to go back.
 bool ProgramLoadSink::on_failed_file(const InputFile& file, const Error& why) {
-  if (memory_.failed_file != Errc::kCancelled) memory_.failed_file = why.code;
+  if (restart_state_.failed_file != Errc::kCancelled) restart_state_.failed_file = why.code;
   holds_back_log_ = options_.resume.has_value();
   if (holds_back_log_ &&
-      !files_->note_failure(rules_.file_number_at(program_.input()[0].committed), why))
+      !files_->on_program_failure(hooks_.file_number_at(program_.input()[0].committed), why))
     return false;
-  Diagnostic told{Level::kWarning, why.summary(), why.hints};
-  told.hints.push_back(
+  Diagnostic diagnostic{Level::kWarning, why.summary(), why.hints};
+  diagnostic.hints.push_back(
       options_.resume
           ? fmt::format("other logs go on; the rest of '{}' waits for {}the next run", file.name,
                         options_.follow ? "a change to the failed file, or " : "")
           : fmt::format("other files go on, so give another run only the rest of '{}'", file.name));
-  return common_.account->skip_file(std::move(told), {}) && !holds_back_log_;
+  return engine_.counters->skip_file(std::move(diagnostic), {}) && !holds_back_log_;
 }
 
 bool ProgramLoadSink::must_catch_up(const Error& error) {
-  if (options_.deliveries || options_.cursor || memory_.failure || pending_signal() != 0)
+  if (options_.atomic_files || options_.cursor || restart_state_.failure || pending_signal() != 0)
     return false;
   if (program_.stopped_within_file() ||
       (options_.resume && program_.program_failed() && program_.unprocessed() > 0))
-    memory_.failure = error;
-  return memory_.failure.has_value();
+    restart_state_.failure = error;
+  return restart_state_.failure.has_value();
 }
 
 }  // namespace spool

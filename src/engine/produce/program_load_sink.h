@@ -1,6 +1,9 @@
 #pragma once
-/// The LoadSink with --exec, --pipe or --jq: it gives the records to a ProgramDriver, as one
-/// partition. If the program fails on one of several logs, it lets the others go on.
+/// The LoadSink of `spool produce` with --exec, --pipe or --jq. It gives all records to a
+/// ProgramDriver, as one input partition, and ResultHooks supplies the rules for their results.
+///
+/// If the program fails on one of several logs (a log is a file with its rotations), the others go
+/// on. That needs -f or --on-bad skip, and none of --dead-letter, --transaction and --strict.
 
 #include <memory>
 #include <set>
@@ -13,34 +16,36 @@
 
 namespace spool {
 
-/// Borrows everything.
+/// Serves one attempt, on one thread, and borrows its arguments. LoadSink describes the overrides.
 class ProgramLoadSink final : public LoadSink {
  public:
-  /// What outlasts a restart of the command.
+  /// Holds what outlasts the attempts of a command.
   struct RestartState {
-    /// The last attempt reads up to the record that has failed, so that the checkpoint is exactly
-    /// there, and the file may be corrected from there on.
+    /// The program's error, if must_catch_up() has kept it. One last attempt reads up to the failed
+    /// record, so that the checkpoint is exactly there and the user can correct the rest of the
+    /// file.
     std::optional<Error> failure;
-    std::optional<Errc> failed_file;       ///< how the program failed on one, while others went on
-    std::set<std::string> started_within;  ///< for ResultHooks
+    /// The kind of error on a log that was left out while the others went on.
+    std::optional<Errc> failed_file;
+    std::set<std::string> warned_mid_file;  ///< See the constructor of ResultHooks.
   };
   ProgramLoadSink(ProgramDriver& program, Framer& framer, LoadTarget& target,
-                  BadRecordHandler& rejects, RestartState& memory, Restarts& restarts,
-                  const ProduceOptions& options, const EngineContext& common)
+                  BadRecordHandler& bad_records, RestartState& restart_state, Restarts& restarts,
+                  const ProduceOptions& options, const EngineContext& engine)
       : program_(program),
         framer_(framer),
         target_(target),
-        rejects_(rejects),
-        memory_(memory),
+        bad_records_(bad_records),
+        restart_state_(restart_state),
         restarts_(restarts),
         options_(options),
-        common_(common) {}
+        engine_(engine) {}
 
   Result<void> start(FileLoader* files) override;
   Result<bool> admit(const ParsedRecord& parsed, ProducerRecord& record,
                      std::string_view text) override;
   bool send(const ParsedRecord& parsed, ProducerRecord& record, TimestampMs now) override;
-  Result<bool> send_letter(const BadRecordHandler::Letter& letter) override;
+  Result<bool> send_dead_letter(const BadRecordHandler::DeadLetter& dead_letter) override;
   std::optional<LineSpan> send_lines(std::string_view text, TimestampMs now) override;
   bool roll_back(std::int64_t records, const std::string& log) override;
   void begin_file(const InputFile& file, TextSink::Purpose purpose) override;
@@ -51,43 +56,47 @@ class ProgramLoadSink final : public LoadSink {
   bool holds_back_log() const override { return holds_back_log_ && program_.program_failed(); }
   bool must_catch_up(const Error& error) override;
 
-  // For --pipe, as send_lines().
+  // PipeLoader uses the following functions. Those that send return nullopt as send_lines() does.
+  /// Works as the other send_lines(), but for lines of up to `line_max` bytes.
   [[nodiscard]] std::optional<LineSpan> send_lines(std::string_view text, std::size_t line_max,
                                                    TimestampMs now);
-  /// So many lines as one record of a --batch.
+  /// Sends `text`, which has that many `lines`, as one record, so that no --batch divides it.
   [[nodiscard]] std::optional<LineSpan> send_joined(std::string_view text, std::int64_t lines,
                                                     TimestampMs now);
-  /// As ProgramDriver::add_unended().
+  /// Sends text that has no line end. With `goes_on`, more of the same line follows.
   [[nodiscard]] std::optional<LineSpan> send_unended(std::string_view text, bool goes_on);
   [[nodiscard]] ProgramDriver& program() const { return program_; }
   [[nodiscard]] InputFile& file() const { return *file_; }
 
  private:
+  /// Returns the file and number of the next record. `line` is its line number, for messages.
   [[nodiscard]] InputSource next_source(std::int64_t line);
+  /// Gives the driver a record, or with `rejected` a dead letter, which bypasses the program.
   [[nodiscard]] bool add(const ProducerRecord& record, std::optional<PartitionId> partition,
                          const Failure* rejected);
-  [[nodiscard]] LineSpan counted(LineSpan lines);
+  [[nodiscard]] LineSpan count_lines(LineSpan lines);
   [[nodiscard]] bool on_failed_file(const InputFile& file, const Error& why);
 
   ProgramDriver& program_;
   Framer& framer_;
   LoadTarget& target_;
-  BadRecordHandler& rejects_;
-  RestartState& memory_;
+  BadRecordHandler& bad_records_;
+  RestartState& restart_state_;
   Restarts& restarts_;
   const ProduceOptions& options_;
-  const EngineContext& common_;
+  const EngineContext& engine_;
   const std::size_t line_bytes_max_ = options_.of_input().framing.record_bytes_max;
-  ResultHooks rules_{program_, target_, memory_.started_within, options_, common_};
-  std::shared_ptr<InputFile> file_ = std::make_shared<InputFile>();  ///< of the next record
-  bool is_archive_ = false;
+  ResultHooks hooks_{program_, target_, restart_state_.warned_mid_file, options_, engine_};
+  /// The file of the next record.
+  std::shared_ptr<InputFile> file_ = std::make_shared<InputFile>();
+  bool is_archive_ = false;  ///< That file is an archive, for which the command must give a result.
   FileLoader* files_ = nullptr;
-  std::string text_;
+  std::string text_;  ///< With `headers_`, it is scratch space for one record.
   std::vector<HeaderView> headers_;
-  bool holds_back_log_ = false;  ///< the next attempt does, because the program has failed on it
-  /// Until the warning is given.
-  bool splits_input_ = options_.program.jq && options_.program.jq->iterates_input();
-  bool told_of_partitions_ = false;
+  bool holds_back_log_ = false;  ///< The next attempt must leave out the log that has failed.
+  /// --jq iterates over its input, and the warning that arrays are already split is still due.
+  bool warns_of_split_ = options_.program.jq && options_.program.jq->iterates_input();
+  bool warned_of_partitions_ = false;
 };
 
 }  // namespace spool

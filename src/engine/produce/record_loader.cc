@@ -11,7 +11,7 @@
 namespace spool {
 namespace {
 
-/// The producer is asked whether a checkpoint is due once in so much input.
+/// The producer is asked whether a checkpoint is due once for every so many bytes of input.
 constexpr std::size_t kDueCheckBytes = std::size_t{8} << 10;
 
 Result<void> check_named_topic(const ParsedRecord& parsed) {
@@ -27,14 +27,14 @@ Result<void> check_named_topic(const ParsedRecord& parsed) {
 
 RecordLoader::RecordLoader(const Parts& parts)
     : framer_(parts.framer),
-      rejects_(parts.rejects),
+      bad_records_(parts.bad_records),
       target_(parts.target),
       waiter_(parts.waiter),
       options_(parts.options),
-      intake_(parts.intake),
+      sink_(parts.sink),
       restarts_(parts.restarts),
       observer_(parts.observer),
-      common_(parts.common) {
+      engine_(parts.engine) {
   if (options_.filter)
     filter_.emplace(*options_.filter, options_.framing.mode == FramingOptions::Mode::kCsv,
                     options_.program.jq.has_value());
@@ -45,9 +45,9 @@ void RecordLoader::begin_input(const std::string& path, const InputFile& file, P
   purpose_ = purpose;
   file_name_ = file.name;
   evidence_ = file.evidence;
-  rejects_.begin_file(purpose == Purpose::kSkip);
+  bad_records_.begin_file(purpose == Purpose::kSkip);
   framer_.begin_file(path);
-  intake_.begin_file(file, purpose);
+  sink_.begin_file(file, purpose);
   target_.shaper()->times().select(file.log, file.modified);
 }
 
@@ -59,7 +59,7 @@ void RecordLoader::begin_file(const TrackedFile& file, Purpose purpose) {
   begin_input(file.path,
               {file.name,
                {},
-               file.home,
+               file.active_path,
                locate,
                TimestampMs(file.version.modified_ns / 1'000'000),
                file.evidence},
@@ -72,14 +72,14 @@ void RecordLoader::begin_file(const TrackedFile& file, Purpose purpose) {
 /// Points out likely mistakes in a record that is stored nevertheless.
 void RecordLoader::warn_about(const ParsedRecord& parsed) {
   if (const auto* json = framer_.json(); json != nullptr && !json->warning().empty())
-    common_.reporter.report(json->diagnostic(framer_.place()));
+    engine_.reporter.report(json->diagnostic(framer_.place()));
   if (framer_.json() != nullptr && !options_.program.exec && framer_.json()->drops_field())
-    rejects_.cast_doubt(KeepReason::kDroppedField);
+    bad_records_.add_keep_reason(KeepReason::kDroppedField);
   if (options_.shape.timestamp_from || options_.shape.timestamp_format) return;
   const std::int64_t ms =
       parsed.timestamp && !options_.shape.timestamp ? parsed.timestamp->value() : 0;
   if (ms >= 1'000'000'000 && ms < 10'000'000'000 && !std::exchange(warned_of_seconds_, true))
-    common_.reporter.warning(
+    engine_.reporter.warning(
         fmt::format("{}: timestamp {} is read as milliseconds, a date in 1970, so "
                     "retention may delete the record",
                     framer_.place(), ms),
@@ -87,28 +87,29 @@ void RecordLoader::warn_about(const ParsedRecord& parsed) {
 }
 
 Result<bool> RecordLoader::reject(const Error& why) {
-  TRY(rejects_.reject(why));
+  TRY(bad_records_.reject(why));
   return true;
 }
 
-Result<bool> RecordLoader::send_letter(BadRecordHandler::Letter letter) {
+Result<bool> RecordLoader::send_dead_letter(BadRecordHandler::DeadLetter dead_letter) {
   TRY(stop_if_caught_up());
-  TRY(rejects_.finish_letter(letter));
-  return intake_.send_letter(letter);
+  TRY(bad_records_.finish_dead_letter(dead_letter));
+  return sink_.send_dead_letter(dead_letter);
 }
 
-/// Counts a record that does not. An error makes it a bad one.
+/// Returns whether the record passes the filters, and counts it if not. An error makes it a bad
+/// one.
 Result<bool> RecordLoader::passes_filter(const ParsedRecord& parsed, ProducerRecord record) {
   target_.shaper()->apply_given(record, file_name_);
   TRY_ASSIGN(const auto verdict,
              filter_->test(record, options_.topic ? *options_.topic : parsed.topic.value_or(""),
                            evidence_.get()));
   if (verdict == InputFilter::Verdict::kWanted) return true;
-  if (verdict == InputFilter::Verdict::kFilteredInDoubt)
-    rejects_.cast_doubt(KeepReason::kMistypedFilter);
+  if (verdict == InputFilter::Verdict::kFilteredByLikelyTypo)
+    bad_records_.add_keep_reason(KeepReason::kMistypedFilter);
   ++filtered_;
-  common_.account->take();
-  common_.account->filter();
+  engine_.counters->count_read();
+  engine_.counters->filter();
   return false;
 }
 
@@ -119,14 +120,14 @@ Result<bool> RecordLoader::send(const ParsedRecord& parsed, ProducerRecord& reco
     TRY(target_.select_topic(*parsed.topic));
   }
   if (!parsed.value_given && !options_.framing.tombstones) return reject(framer_.missing_value());
-  TRY_ASSIGN(const bool admitted, intake_.admit(parsed, record, text));
+  TRY_ASSIGN(const bool admitted, sink_.admit(parsed, record, text));
   if (!admitted) return true;
   if (parsed.timestamp || framer_.json() != nullptr) warn_about(parsed);
-  waiter_.note_record();
-  return intake_.send(parsed, record, now_) && !count_reached();
+  waiter_.on_record();
+  return sink_.send(parsed, record, now_) && !count_reached();
 }
 
-Result<bool> RecordLoader::take_record(const ParsedRecord& parsed, std::string_view text) {
+Result<bool> RecordLoader::accept_record(const ParsedRecord& parsed, std::string_view text) {
   // Even a line that is not stored gives its time to the next ones.
   const auto time = options_.times_input()
                         ? target_.shaper()->times().of_line(parsed.value.value_or(""), now_)
@@ -142,11 +143,11 @@ Result<bool> RecordLoader::take_record(const ParsedRecord& parsed, std::string_v
     if (!passes) return reject(passes.error());
     if (!*passes) return true;
   }
-  note_selected();
+  on_selected();
   if (!time) return reject(time.error());
   if (options_.rate) {
-    if (!waiter_.pace(intake_.taken())) {
-      intake_.count(1);
+    if (!waiter_.pace(sink_.accepted())) {
+      sink_.count(1);
       return false;
     }
     now_ = SystemClock().now();
@@ -157,124 +158,125 @@ Result<bool> RecordLoader::take_record(const ParsedRecord& parsed, std::string_v
   return send(parsed, record, text);
 }
 
-/// `text` is what the step has consumed. Each kind of step that stores or explains it counts it in
-/// ParseProgress::accounted.
-[[gnu::always_inline]] inline Result<bool> RecordLoader::take_step(const Framer::Step& step,
-                                                                   std::string_view text,
-                                                                   const ParsedRecord& record,
-                                                                   ParseProgress& taken) {
+/// Handles one step of the framer, which has consumed `text`. The text is accounted for, as --after
+/// requires, only if it is a sent or filtered record, a dead letter, or known framing.
+[[gnu::always_inline]] inline Result<bool> RecordLoader::handle_step(const Framer::Step& step,
+                                                                     std::string_view text,
+                                                                     const ParsedRecord& record,
+                                                                     ParseProgress& progress) {
   bool goes_on = true;
   std::size_t accounted = 0;
-  bool settles = !text.empty();
+  bool completes_text = !text.empty();
   if (step.got == Framer::Got::kRecord) {
-    const std::int64_t before = intake_.taken() + filtered_;
-    TRY_ASSIGN(goes_on, take_record(record, text));
-    if (intake_.taken() + filtered_ > before) {
+    const std::int64_t before = sink_.accepted() + filtered_;
+    TRY_ASSIGN(goes_on, accept_record(record, text));
+    if (sink_.accepted() + filtered_ > before) {
       accounted = text.size();
-      taken.has_record = true;
+      progress.has_record = true;
     }
   }
-  if (rejects_.has_letter()) {
-    rejects_.add_text(text);
+  if (bad_records_.has_dead_letter()) {
+    bad_records_.add_text(text);
     if (framer_.at_record() || step.got == Framer::Got::kEnd) {
-      BadRecordHandler::Letter letter = rejects_.take_letter();
-      accounted = letter.bytes;
-      settles = true;
+      BadRecordHandler::DeadLetter dead_letter = bad_records_.take_dead_letter();
+      accounted = dead_letter.bytes;
+      completes_text = true;
       TRY_ASSIGN(const bool is_unseen,
-                 step.got == Framer::Got::kRecord ? true : is_new_text(letter.text));
-      TRY_ASSIGN(goes_on, is_unseen ? send_letter(std::move(letter)) : true);
+                 step.got == Framer::Got::kRecord ? true : is_new_text(dead_letter.text));
+      TRY_ASSIGN(goes_on, is_unseen ? send_dead_letter(std::move(dead_letter)) : true);
     }
   } else if (step.got == Framer::Got::kSkipped && step.skipped != SkippedText::kUnexplained) {
     accounted = text.size();
-    taken.has_header = taken.has_header || step.skipped == SkippedText::kHeader;
+    progress.has_header = progress.has_header || step.skipped == SkippedText::kHeader;
   }
-  taken.used += text.size();
-  if (framer_.at_record() && (settles || step.got == Framer::Got::kEnd)) {
-    taken.accounted += accounted;
-    taken.settle(framer_);
+  progress.used += text.size();
+  if (framer_.at_record() && (completes_text || step.got == Framer::Got::kEnd)) {
+    progress.accounted += accounted;
+    progress.set_boundary(framer_);
   }
   return goes_on;
 }
 
-Result<bool> RecordLoader::take_next(std::string_view text, bool eof, ParseProgress& taken) {
+Result<bool> RecordLoader::parse_next(std::string_view text, bool eof, ParseProgress& progress) {
   ParsedRecord record;
   TRY_ASSIGN(const Framer::Step step, framer_.next(text, eof, record));
-  return take_step(step, text.substr(0, step.consumed), record, taken);
+  return handle_step(step, text.substr(0, step.consumed), record, progress);
 }
 
-/// Whether the next records need no parsing or validation beyond finding the delimiter.
+/// Returns whether the next records need no parsing or validation beyond finding the delimiter.
 bool RecordLoader::at_plain_lines() const {
-  return options_.plain_lines() && intake_.line_bytes_max() && framer_.at_record() &&
-         !rejects_.expects_refusals() && purpose_ != Purpose::kSkip && !catches_up();
+  return options_.plain_lines() && sink_.line_bytes_max() && framer_.at_record() &&
+         !bad_records_.expects_refusals() && purpose_ != Purpose::kSkip && !catches_up();
 }
 
 /// Sends lines a batch at a time. The framer handles whatever this leaves in the buffer.
-bool RecordLoader::take_plain_lines(std::string_view text, ParseProgress& taken) {
+bool RecordLoader::send_plain_lines(std::string_view text, ParseProgress& progress) {
   for (;;) {
-    const auto sent = intake_.send_lines(text.substr(taken.used), now_);
+    const auto sent = sink_.send_lines(text.substr(progress.used), now_);
     if (!sent || sent->count == 0) return sent.has_value();
-    waiter_.note_record();
+    waiter_.on_record();
     framer_.count_lines(sent->count);
-    taken.used += sent->bytes;
-    taken.accounted += sent->bytes;
-    taken.settle(framer_);
-    taken.partial = target_.numbers && waiter_.downstream().checkpoint_due(false);
-    if (taken.partial) return true;
+    progress.used += sent->bytes;
+    progress.accounted += sent->bytes;
+    progress.set_boundary(framer_);
+    progress.has_more = target_.numbers && waiter_.downstream().checkpoint_due(false);
+    if (progress.has_more) return true;
   }
 }
 
-std::optional<std::int64_t> RecordLoader::take_in_bulk(Input& input, Buffer& buffer) {
+std::optional<std::int64_t> RecordLoader::send_in_bulk(Input& input, Buffer& buffer) {
   target_.producer().follow_partitions();
   if (options_.program.has_program() || !at_plain_lines() || input.left_of_file() < kFeedBytesMin)
     return std::nullopt;
-  const FeedRules rules{options_.framing.delimiter.front(), *intake_.line_bytes_max(),
+  const FeedRules rules{options_.framing.delimiter.front(), *sink_.line_bytes_max(),
                         options_.shape.timestamp};
   const std::int64_t records = feed_run(input, target_.topic(), rules, buffer);
-  intake_.count(records);
-  waiter_.note_record();
+  sink_.count(records);
+  waiter_.on_record();
   framer_.count_lines(records);
   return records;
 }
 
-Result<bool> RecordLoader::take_records(std::string_view text, bool eof, ParseProgress& taken) {
-  if (at_plain_lines() && !take_plain_lines(text, taken)) return false;
-  if (taken.partial) return true;
+Result<bool> RecordLoader::parse_records(std::string_view text, bool eof, ParseProgress& progress) {
+  if (at_plain_lines() && !send_plain_lines(text, progress)) return false;
+  if (progress.has_more) return true;
   ParsedRecord record;
   for (;;) {
-    TRY_ASSIGN(const Framer::Step step, framer_.next(text.substr(taken.used), eof, record));
+    TRY_ASSIGN(const Framer::Step step, framer_.next(text.substr(progress.used), eof, record));
     TRY_ASSIGN(const bool goes_on,
-               take_step(step, text.substr(taken.used, step.consumed), record, taken));
+               handle_step(step, text.substr(progress.used, step.consumed), record, progress));
     if (step.got == Framer::Got::kEnd) return goes_on;
-    taken.passed_refusal = rejects_.end_record() && !options_.program.has_program();
-    taken.partial = target_.numbers && step.got == Framer::Got::kRecord &&
-                    (options_.rate || taken.passed_refusal || target_.topic().folds_as_before() ||
-                     (taken.used % kDueCheckBytes < step.consumed &&
-                      waiter_.downstream().checkpoint_due(false)));
-    if (!goes_on || taken.partial || step.got == Framer::Got::kNeedMore) return goes_on;
+    progress.needs_checkpoint = bad_records_.end_record() && !options_.program.has_program();
+    progress.has_more =
+        target_.numbers && step.got == Framer::Got::kRecord &&
+        (options_.rate || progress.needs_checkpoint || target_.topic().folds_as_before() ||
+         (progress.used % kDueCheckBytes < step.consumed &&
+          waiter_.downstream().checkpoint_due(false)));
+    if (!goes_on || progress.has_more || step.got == Framer::Got::kNeedMore) return goes_on;
   }
 }
 
-Result<bool> RecordLoader::take_text(std::string_view text, bool eof, ParseProgress& taken) {
+Result<bool> RecordLoader::parse_text(std::string_view text, bool eof, ParseProgress& progress) {
   now_ = SystemClock().now();
   target_.producer().follow_partitions();
-  return take_records(text, eof, taken);
+  return parse_records(text, eof, progress);
 }
 
-Result<bool> RecordLoader::take(std::string_view text, bool eof, ParseProgress& taken) {
-  // A delivery and a run of --pipe have no checkpoint within them, nor has skipped text.
-  if (!options_.deliveries && !options_.piped && purpose_ != Purpose::kSkip &&
+Result<bool> RecordLoader::parse(std::string_view text, bool eof, ParseProgress& progress) {
+  // No checkpoint is possible within an atomic load, a run of --pipe or skipped text.
+  if (!options_.atomic_files && !options_.piped && purpose_ != Purpose::kSkip &&
       stops_for_partitions())
     return false;
-  const auto goes_on = take_text(text, eof, taken);
-  if (framer_.take_risky_guess()) rejects_.cast_doubt(KeepReason::kGuessedForm);
-  taken.doubt = std::exchange(rejects_.doubt, KeepReason::kNone);
+  const auto goes_on = parse_text(text, eof, progress);
+  if (framer_.take_risky_guess()) bad_records_.add_keep_reason(KeepReason::kGuessedForm);
+  progress.keep_reason = std::exchange(bad_records_.keep_reason, KeepReason::kNone);
   TRY(goes_on);
-  if (taken.used > 0) waiter_.note_input();
+  if (progress.used > 0) waiter_.on_input();
   waiter_.downstream().poll();
   return *goes_on && !waiter_.must_stop();
 }
 
-Result<void> RecordLoader::take_given() {
+Result<void> RecordLoader::send_given() {
   now_ = SystemClock().now();
   ParsedRecord record;
   std::vector<std::optional<std::string_view>> values(options_.values.begin(),
@@ -282,10 +284,10 @@ Result<void> RecordLoader::take_given() {
   if (options_.one_tombstone) values.emplace_back(std::nullopt);
   for (const auto& value : values) {
     TRY_ASSIGN(const bool fits, framer_.take_given(value, record));
-    TRY_ASSIGN(bool goes_on, fits ? take_record(record) : true);
-    if (rejects_.has_letter()) {
-      rejects_.add_text(value.value_or(""));
-      TRY_ASSIGN(goes_on, send_letter(rejects_.take_letter()));
+    TRY_ASSIGN(bool goes_on, fits ? accept_record(record) : true);
+    if (bad_records_.has_dead_letter()) {
+      bad_records_.add_text(value.value_or(""));
+      TRY_ASSIGN(goes_on, send_dead_letter(bad_records_.take_dead_letter()));
     }
     if (!goes_on) return {};
   }
@@ -294,10 +296,10 @@ Result<void> RecordLoader::take_given() {
 
 Result<void> RecordLoader::reject_line(std::string_view line, const Error& why) {
   framer_.count_lines(1);
-  TRY(rejects_.reject(why));
-  if (!rejects_.has_letter()) return {};
-  rejects_.add_text(line);
-  TRY(send_letter(rejects_.take_letter()));
+  TRY(bad_records_.reject(why));
+  if (!bad_records_.has_dead_letter()) return {};
+  bad_records_.add_text(line);
+  TRY(send_dead_letter(bad_records_.take_dead_letter()));
   return {};
 }
 
@@ -307,18 +309,18 @@ bool RecordLoader::stops_for_partitions() {
   return true;
 }
 
-void RecordLoader::begin_delivery(const TrackedFile& file, bool defers) {
+void RecordLoader::begin_atomic_file(const TrackedFile& file, bool defers) {
   if (!defers) return;
   target_.numbers->select(file.source);
   const auto [source, number] = target_.numbers->upcoming();
-  before_delivery_ = {source, number, intake_.taken()};
+  before_atomic_load_ = {source, number, sink_.accepted()};
   target_.numbers->deferred.begin();
-  intake_.begin_deferring();
+  sink_.begin_deferring();
 }
 
-Result<TextSink::LoadStats> RecordLoader::end_delivery() {
-  TRY(intake_.drain());
-  return target_.retention->yield();
+Result<TextSink::LoadStats> RecordLoader::end_atomic_file() {
+  TRY(sink_.drain());
+  return target_.retention->stats();
 }
 
 TextSink::Expressions RecordLoader::expressions() {
@@ -331,22 +333,22 @@ TextSink::Expressions RecordLoader::expressions() {
 bool RecordLoader::has_all_evidence(bool waits) {
   // A filter in front of the program has seen all records.
   if (!options_.program.jq && !options_.piped) return true;
-  return waits && intake_.drain();  // the checkpoint has its error
+  return waits && sink_.drain();  // The next checkpoint returns any error.
 }
 
-void RecordLoader::note_caught_up() {
-  spool::note_caught_up(options_.program);
+void RecordLoader::on_caught_up() {
+  spool::on_caught_up(options_.program);
 }
 
 bool RecordLoader::roll_back(const TrackedFile& file) {
   RecordNumbers& numbers = *target_.numbers;
   if (!numbers.deferred.is_active() ||
-      !intake_.roll_back(intake_.taken() - before_delivery_.taken, file.home))
+      !sink_.roll_back(sink_.accepted() - before_atomic_load_.accepted, file.active_path))
     return false;
   numbers.deferred.drop();
-  numbers.take_back(file.source, before_delivery_.number);
-  rejects_.forget_delivery(before_delivery_.source);
-  common_.account->give_back_pending();
+  numbers.rewind_to(file.source, before_atomic_load_.number);
+  bad_records_.forget_atomic_load(before_atomic_load_.source);
+  engine_.counters->give_back_pending();
   return true;
 }
 

@@ -19,7 +19,8 @@ FramingOptions framing_of_results(const ProduceOptions& options) {
     out = given;
     out.skip_lines = 0;
     out.padded = false;
-    if (options.dead_letter) out.on_bad = FramingOptions::OnBad::kStop;  // its input goes there
+    // The input of a bad result becomes the dead letter.
+    if (options.dead_letter) out.on_bad = FramingOptions::OnBad::kStop;
     return out;
   }
   if (given.mode == Mode::kJson || given.mode == Mode::kWhole) out.mode = given.mode;
@@ -34,7 +35,7 @@ FramingOptions framing_of_results(const ProduceOptions& options) {
   return out;
 }
 
-/// Also for its rotations and compressed copies.
+/// Returns whether the file is named *.csv or *.tsv, or is a rotation or compressed copy of one.
 bool is_table_name(const std::string& path) {
   std::vector<std::string> names = rotation_bases(absolute_name(path));
   names.push_back(path);
@@ -43,30 +44,30 @@ bool is_table_name(const std::string& path) {
   });
 }
 
-/// Those that follow from the options alone.
-RunnerOptions fixed_rules(const ProduceOptions& options) {
-  RunnerOptions rules{.options = options.program,
-                      .follows = options.follow || options.live_pipe,
-                      .is_live = options.follow || options.files.empty(),
-                      .cuts_runs = options.live_pipe,
-                      .delimiter = options.program_delimiter};
-  rules.options.to = options.topic;
-  rules.rerun_repeats = !options.resume && !options.producer.transactional;
-  rules.has_on_bad = options.framing.on_bad != FramingOptions::OnBad::kStop;
-  rules.rerun_keeps_offsets =
-      options.names_one_file() && !options.producer.transactional && !rules.has_on_bad;
-  rules.json = options.framing.mode == FramingOptions::Mode::kJson;
-  rules.reads_table = options.framing.mode == FramingOptions::Mode::kCsv;
-  rules.framing_advice = options.framing.record_start
-                             ? "with -0, a NUL byte ends each record and each result"
-                             : "--pipe gives the command the file as it is";
+/// Returns the RunnerOptions that follow from the command line alone.
+RunnerOptions fixed_runner_options(const ProduceOptions& options) {
+  RunnerOptions runner_options{.options = options.program,
+                               .follows = options.follow || options.live_pipe,
+                               .is_live = options.follow || options.files.empty(),
+                               .cuts_runs = options.live_pipe,
+                               .delimiter = options.program_delimiter};
+  runner_options.options.to = options.topic;
+  runner_options.rerun_repeats = !options.resume && !options.producer.transactional;
+  runner_options.has_on_bad = options.framing.on_bad != FramingOptions::OnBad::kStop;
+  runner_options.rerun_keeps_offsets =
+      options.names_one_file() && !options.producer.transactional && !runner_options.has_on_bad;
+  runner_options.json = options.framing.mode == FramingOptions::Mode::kJson;
+  runner_options.reads_table = options.framing.mode == FramingOptions::Mode::kCsv;
+  runner_options.framing_advice = options.framing.record_start
+                                      ? "with -0, a NUL byte ends each record and each result"
+                                      : "--pipe gives the command the file as it is";
   // --pipe would give the command other text than it gets now.
   if (options.framing.mode != FramingOptions::Mode::kDelimiter || options.framing.record_start)
-    rules.filter_advice =
+    runner_options.filter_advice =
         "To drop records, use --grep or --where; --pipe takes any filter, but gives it the file as "
         "it is, and applies --input and other framing to its output";
-  rules.framing = framing_of_results(options);
-  return rules;
+  runner_options.framing = framing_of_results(options);
+  return runner_options;
 }
 
 }  // namespace
@@ -76,19 +77,19 @@ std::int32_t ResultHooks::file_number_at(Offset offset) const {
   return program_.resume_file()->source(source).at.partition.value();
 }
 
-void ResultHooks::doubt_input(Offset offset, KeepReason why) {
+void ResultHooks::add_keep_reason(Offset offset, KeepReason why) {
   if (!options_.resume || options_.cursor || why == KeepReason::kNone) return;
-  const std::string note = FileCheckpoint::doubt_note(file_number_at(offset), why);
-  // The records of a file may raise several doubts in turn, and each new note is a checkpoint.
+  const std::string note = FileCheckpoint::keep_reason_note(file_number_at(offset), why);
+  // A file's records may give several reasons in turn, and each new note costs a checkpoint.
   const InputProgress::Notes& notes = program_.resume_file()->input().notes;
   auto recent = notes.end();
   recent.index -= std::min(notes.size(), static_cast<std::size_t>(KeepReason::kLast));
   if (std::find(recent, notes.end(), note) == notes.end()) program_.add_note(note);
 }
 
-void ResultHooks::tell_of_start(Offset offset) {
+void ResultHooks::warn_of_mid_file_start(Offset offset) {
   const InputPlace place = program_.input().place({}, offset);
-  if (place.line <= options_.framing.skip_lines + 1 || !started_within_.insert(*place.file).second)
+  if (place.line <= options_.framing.skip_lines + 1 || !warned_mid_file_.insert(*place.file).second)
     return;
   const bool settle_helps =
       options_.tracks_files() && !options_.settle_given && !options_.program.batched;
@@ -104,12 +105,12 @@ void ResultHooks::tell_of_start(Offset offset) {
   if (options_.program.batched)
     hints.emplace_back("without --batch, one command gets all of the new text");
   if (!place.file->empty() && is_table_name(*place.file))
-    return common_.reporter.warning(std::move(text), std::move(hints));
-  JobAdvice{common_.reporter, program_.resume_file()}.give("mid-file", std::move(text),
+    return engine_.reporter.warning(std::move(text), std::move(hints));
+  JobAdvice{engine_.reporter, program_.resume_file()}.give("mid-file", std::move(text),
                                                            std::move(hints));
 }
 
-/// As RunnerOptions::select.
+/// Gives a result its time and applies the filter. Returns false if the filter drops it.
 Result<bool> ResultHooks::select_result(Offset offset, ProducerRecord& record, bool is_trial) {
   const InputFile& file = file_at(offset);
   if (!options_.times_input()) target_.shaper()->times().select(file.log, file.modified, is_trial);
@@ -121,67 +122,69 @@ Result<bool> ResultHooks::select_result(Offset offset, ProducerRecord& record, b
   if (filter_) {
     target_.shaper()->apply_given(record, file.name);
     TRY_ASSIGN(const auto verdict, filter_->test(record, *options_.topic, file.evidence.get()));
-    if (verdict == InputFilter::Verdict::kFilteredInDoubt)
-      doubt_input(offset, KeepReason::kMistypedFilter);
+    if (verdict == InputFilter::Verdict::kFilteredByLikelyTypo)
+      add_keep_reason(offset, KeepReason::kMistypedFilter);
     if (verdict != InputFilter::Verdict::kWanted) return false;
   }
   TRY(time);
   return true;
 }
 
-void ResultHooks::add_shaping(RunnerOptions& rules) {
+void ResultHooks::add_shaping(RunnerOptions& runner_options) {
   const bool filters = options_.piped && options_.filter;
-  if (filters) filter_.emplace(*options_.filter, rules.reads_table, false);
+  if (filters) filter_.emplace(*options_.filter, runner_options.reads_table, false);
   const bool counts_results = options_.after && (options_.filter || options_.follow ||
                                                  target_.topic().config().retention_bytes() >= 0);
-  rules.shaper = target_.shaper();
+  runner_options.shaper = target_.shaper();
   if (ResumeFile* const file = program_.resume_file())
-    rules.keeps_unchanged_keys = file->keeps_old_rules(
+    runner_options.keeps_unchanged_keys = file->keeps_old_rules(
         options_.shape.key_from &&
-        (rules.json || options_.framing.mode == FramingOptions::Mode::kFormat));
+        (runner_options.json || options_.framing.mode == FramingOptions::Mode::kFormat));
   if (options_.shape.source_key || options_.shape.source_header)
-    rules.file_name = [this](Offset offset) -> std::string_view { return file_at(offset).name; };
+    runner_options.file_name = [this](Offset offset) -> std::string_view {
+      return file_at(offset).name;
+    };
   if (filters || options_.shape.timestamp_format || options_.shape.timestamp_from)
-    rules.select = std::bind_front(&ResultHooks::select_result, this);
+    runner_options.select = std::bind_front(&ResultHooks::select_result, this);
   if (options_.resume && (!target_.shaper()->is_identity() || filters || counts_results ||
-                          rules.framing.mode != FramingOptions::Mode::kDelimiter))
-    rules.on_shaped = [this](const ProducerRecord& record) {
-      doubt_input(
+                          runner_options.framing.mode != FramingOptions::Mode::kDelimiter))
+    runner_options.on_shaped = [this](const ProducerRecord& record) {
+      add_keep_reason(
           record.origin.offset,
           target_.retention->add({1, record.bytes(), record.timestamp, {}}, SystemClock().now()));
     };
 }
 
-RunnerOptions ResultHooks::make() {
-  RunnerOptions rules = fixed_rules(options_);
-  target_.attach(rules.framing.csv, true);
-  rules.chooses_singly = options_.chooses_singly();
-  rules.on_doubt = [this](KeepReason doubt, Offset from, Offset to) {
+RunnerOptions ResultHooks::make_runner_options() {
+  RunnerOptions runner_options = fixed_runner_options(options_);
+  target_.attach(runner_options.framing.csv, true);
+  runner_options.chooses_singly = options_.chooses_singly();
+  runner_options.on_keep_reason = [this](KeepReason keep_reason, Offset from, Offset to) {
     for (Offset offset = from; offset < to; offset = offset + 1)
-      doubt_input(offset, doubt);
+      add_keep_reason(offset, keep_reason);
   };
   if (options_.resume)
-    rules.evidence = [this](Offset offset) { return file_at(offset).evidence.get(); };
-  add_shaping(rules);
-  rules.on_skip = [this](Offset offset, Error why) {
-    if (!common_.account->strict()) doubt_input(offset, KeepReason::kSkippedRecord);
-    common_.account->take();
-    return common_.account->skip(RecordCounters::Cause::kBadInput, std::move(why));
+    runner_options.evidence = [this](Offset offset) { return file_at(offset).evidence.get(); };
+  add_shaping(runner_options);
+  runner_options.on_skip = [this](Offset offset, Error why) {
+    if (!engine_.counters->strict()) add_keep_reason(offset, KeepReason::kSkippedRecord);
+    engine_.counters->count_read();
+    return engine_.counters->skip(RecordCounters::Cause::kBadInput, std::move(why));
   };
-  if (!options_.piped) return rules;
+  if (!options_.piped) return runner_options;
 
-  rules.on_start = std::bind_front(&ResultHooks::tell_of_start, this);
-  if (rules.framing.mode != FramingOptions::Mode::kCsv) return rules;
-  rules.dialect = [this](Offset offset) {
+  runner_options.on_start = std::bind_front(&ResultHooks::warn_of_mid_file_start, this);
+  if (runner_options.framing.mode != FramingOptions::Mode::kCsv) return runner_options;
+  runner_options.dialect = [this](Offset offset) {
     return RunnerOptions::Dialect{file_at(offset).dialect, program_.input().place({}, offset).line >
                                                                options_.framing.skip_lines + 1};
   };
-  rules.keep_dialect = [this](Offset offset, const std::string& dialect) {
+  runner_options.keep_dialect = [this](Offset offset, const std::string& dialect) {
     if (!dialect.empty() && std::exchange(file_at(offset).dialect, dialect) != dialect &&
         options_.resume)
       program_.add_note(FileCheckpoint::dialect_note(file_number_at(offset), dialect));
   };
-  return rules;
+  return runner_options;
 }
 
 }  // namespace spool

@@ -1,7 +1,11 @@
 #pragma once
-/// What the options of produce mean for the results of its program. A result comes long after its
-/// input was read, so its file is looked up by the input's offset, and what --after must know of it
-/// goes straight into the checkpoint.
+/// Translates the options of `spool produce` into the RunnerOptions of its program: how results are
+/// framed, filtered and timed, and the callbacks that the Runner makes for them. ProgramLoadSink
+/// owns it.
+///
+/// A result comes long after its input was read. So a callback finds the input's file by the offset
+/// that the ProgramDriver gave the input, and adds any keep reason for --after straight to the
+/// checkpoint, as a note.
 
 #include <optional>
 #include <set>
@@ -13,38 +17,43 @@
 
 namespace spool {
 
-/// For one thread. Borrows everything.
+/// Serves one attempt, on one thread, and borrows its arguments.
 class ResultHooks {
  public:
-  /// `started_within` has the files of which the user knows that --pipe began in their middle.
-  ResultHooks(ProgramDriver& program, LoadTarget& target, std::set<std::string>& started_within,
-              const ProduceOptions& options, const EngineContext& common)
+  /// `warned_mid_file` has the files for which the user was told that a run of --pipe began in
+  /// their middle. It outlasts the attempt, so that each is named once.
+  ResultHooks(ProgramDriver& program, LoadTarget& target, std::set<std::string>& warned_mid_file,
+              const ProduceOptions& options, const EngineContext& engine)
       : program_(program),
         target_(target),
-        started_within_(started_within),
+        warned_mid_file_(warned_mid_file),
         options_(options),
-        common_(common) {}
+        engine_(engine) {}
 
-  /// Once the topic is open. The rules borrow this object.
-  [[nodiscard]] RunnerOptions make();
-  /// The TrackedFile::source of the program's input at that offset. Requires a resume file.
+  /// Returns the options, whose callbacks borrow this object. Call it after LoadTarget::open().
+  [[nodiscard]] RunnerOptions make_runner_options();
+  /// Returns the TrackedFile::source of the file of the input at `offset`. It requires --resume.
   [[nodiscard]] std::int32_t file_number_at(Offset offset) const;
 
  private:
   [[nodiscard]] InputFile& file_at(Offset offset) const {
     return *program_.input()[0].span_of(offset).source.file;
   }
-  void add_shaping(RunnerOptions& rules);
-  void doubt_input(Offset offset, KeepReason why);
-  void tell_of_start(Offset offset);
+  /// Adds the shaper, the filter, and the check of results against the topic's retention.
+  void add_shaping(RunnerOptions& runner_options);
+  /// Tells --after to keep the file of the input at `offset`. It does nothing without --resume, or
+  /// with --cursor-from.
+  void add_keep_reason(Offset offset, KeepReason why);
+  void warn_of_mid_file_start(Offset offset);
   [[nodiscard]] Result<bool> select_result(Offset offset, ProducerRecord& record, bool is_trial);
 
   ProgramDriver& program_;
   LoadTarget& target_;
-  std::set<std::string>& started_within_;
+  std::set<std::string>& warned_mid_file_;
   const ProduceOptions& options_;
-  const EngineContext& common_;
-  std::optional<InputFilter> filter_;  ///< with --pipe, whose output is filtered
+  const EngineContext& engine_;
+  /// It is set only for --pipe, whose output is filtered in place of its input.
+  std::optional<InputFilter> filter_;
 };
 
 }  // namespace spool

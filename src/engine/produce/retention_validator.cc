@@ -11,10 +11,10 @@
 namespace spool {
 namespace {
 
-/// About what a batch takes for a record, besides its contents.
+/// A batch needs about this many bytes for a record, besides its contents.
 constexpr std::int64_t kUsualRecordOverhead = 10;
-/// Small deliveries share a look at the offsets. An earlier look only makes the proof stricter.
-constexpr std::int64_t kRecountDeletedMs = 200;
+/// Small atomic loads share one fetch of the offsets. Older offsets only make the check stricter.
+constexpr std::int64_t kRefetchStartSumsMs = 200;
 constexpr std::int64_t kRereadConfigMs = 500;
 
 std::int64_t retained_age_ms(const TopicInfo& topic) {
@@ -28,37 +28,37 @@ std::int64_t retained_bytes(const TopicInfo& topic) {
 
 }  // namespace
 
-/// The producer follows only the configs of a directory.
-void RetentionValidator::follow_config() {
-  if (!guards_ || topic_.info().ours || !topic_.info().config_known ||
-      steady_ms() - configured_ms_ < kRereadConfigMs)
+/// Rereads the configs of a cluster's topic. The producer itself follows those of a directory.
+void RetentionValidator::reread_config_if_due() {
+  if (!rereads_config_ || topic_.info().ours || !topic_.info().config_known ||
+      steady_ms() - config_read_ms_ < kRereadConfigMs)
     return;
   if (!admin_) admin_ = backend_.admin().value_or(nullptr);
   TopicInfo now = topic_.info();
   now.config = {};
   now.config_known = false;
   if (admin_ && admin_->load_config(now) && now.config_known) reread_ = std::move(now);
-  configured_ms_ = steady_ms();
+  config_read_ms_ = steady_ms();
 }
 
 void RetentionValidator::begin() {
-  follow_config();
+  reread_config_if_due();
   const TopicInfo& topic = info();
-  age_max_ms_ = retained_age_ms(topic);
-  bytes_max_ = retained_bytes(topic);
-  yield_ = {};
-  expired_ = 0;
-  bytes_.clear();
-  if (bytes_max_ < 0 || !options_.transactional) return;
-  if (steady_ms() >= recount_ms_) {
-    harmless_ = count_deleted().harmless;
-    recount_ms_ = steady_ms() + kRecountDeletedMs;
+  retention_ms_ = retained_age_ms(topic);
+  retention_bytes_ = retained_bytes(topic);
+  stats_ = {};
+  expired_records_ = 0;
+  partition_bytes_.clear();
+  if (retention_bytes_ < 0 || !options_.transactional) return;
+  if (steady_ms() >= refetch_ms_) {
+    safe_start_sum_ = fetch_start_sums().safe;
+    refetch_ms_ = steady_ms() + kRefetchStartSumsMs;
   }
-  yield_.deleted = harmless_;
-  yield_.bytes_max = bytes_max_;
+  stats_.deleted = safe_start_sum_;
+  stats_.bytes_max = retention_bytes_;
 }
 
-RetentionValidator::Deleted RetentionValidator::count_deleted() {
+RetentionValidator::StartSums RetentionValidator::fetch_start_sums() {
   if (!admin_) admin_ = backend_.admin().value_or(nullptr);
   if (!admin_) return {};
   const auto ranges = admin_->log_ranges(topic_.info(), topic_.info().partitions);
@@ -79,33 +79,33 @@ std::string RetentionValidator::unlimit_command(std::string_view config) const {
 }
 
 KeepReason RetentionValidator::add_at_risk(const Records& records, TimestampMs now) {
-  const bool is_old = now - records.timestamp > age_max_ms_;
+  const bool is_old = now - records.timestamp > retention_ms_;
   if (is_old && options_.transactional) {
-    if (expired_ == 0 && bytes_max_ < 0) yield_.deleted = count_deleted().harmless;
+    if (expired_records_ == 0 && retention_bytes_ < 0) stats_.deleted = fetch_start_sums().safe;
     const std::int64_t ms = std::max<std::int64_t>(records.timestamp.value(), 0);
-    yield_.oldest_ms = expired_ == 0 ? ms : std::min(yield_.oldest_ms, ms);
-    expired_ += records.count;
+    stats_.oldest_ms = expired_records_ == 0 ? ms : std::min(stats_.oldest_ms, ms);
+    expired_records_ += records.count;
   }
-  if (bytes_max_ >= 0) {
+  if (retention_bytes_ >= 0) {
     const auto partition = options_.partition ? options_.partition : records.partition;
-    const std::int64_t bytes = bytes_[partition] +=
+    const std::int64_t bytes = partition_bytes_[partition] +=
         static_cast<std::int64_t>(records.bytes) + records.count * kUsualRecordOverhead;
     const std::int64_t each = bytes / (partition ? 1 : std::ssize(topic_.info().partitions));
-    if (each > bytes_max_ && !options_.transactional) return KeepReason::kOversized;
-    yield_.bytes = std::max(yield_.bytes, each);
+    if (each > retention_bytes_ && !options_.transactional) return KeepReason::kOversized;
+    stats_.bytes = std::max(stats_.bytes, each);
   }
   return is_old && !options_.transactional ? KeepReason::kExpired : KeepReason::kNone;
 }
 
-TextSink::LoadStats RetentionValidator::yield() const {
+TextSink::LoadStats RetentionValidator::stats() const {
   const TopicInfo& topic = info();
   // Only a broker applies the default retention.
   const bool applies = !topic.ours || topic.served || topic.config.is_set("retention.ms");
-  TextSink::LoadStats out = yield_;
-  if (expired_ > 0 && expired_ == out.records && applies)
+  TextSink::LoadStats out = stats_;
+  if (expired_records_ > 0 && expired_records_ == out.records && applies)
     out.expiry =
         Diagnostic{.text = fmt::format("every record is older than the retention of topic '{}', {}",
-                                       topic.name, human_seconds(age_max_ms_ / 1000)),
+                                       topic.name, human_seconds(retention_ms_ / 1000)),
                    .hints = {"to have the next run store and keep them, run: " +
                              unlimit_command("retention.ms")}};
   return out;
@@ -113,22 +113,23 @@ TextSink::LoadStats RetentionValidator::yield() const {
 
 TextSink::Risk RetentionValidator::risk(const TextSink::LoadStats& stored) {
   if (stored.oldest_ms < 0 && stored.bytes < 0) return {};
-  follow_config();
+  reread_config_if_due();
   const TopicInfo& topic = info();
-  const auto limited_by = [&](KeepReason doubt, std::string_view config) {
+  const auto limited_by = [&](KeepReason keep_reason, std::string_view config) {
     return TextSink::Risk{
-        doubt, {"to keep its records, so that it can leave, run: " + unlimit_command(config)}};
+        keep_reason,
+        {"to keep its records, so that it can leave, run: " + unlimit_command(config)}};
   };
   if (const std::int64_t most = retained_bytes(topic); most >= 0 && stored.bytes > most)
     return limited_by(KeepReason::kOversized, "retention.bytes");
   if (stored.oldest_ms >= 0 &&
       SystemClock().now().value() - stored.oldest_ms > retained_age_ms(topic))
     return limited_by(KeepReason::kExpired, "retention.ms");
-  const KeepReason doubt = stored.bytes >= 0 ? KeepReason::kOversized : KeepReason::kExpired;
-  const std::int64_t deleted = count_deleted().now;
-  if (deleted < 0 || stored.deleted < 0 || !topic.config_known) return {doubt};
+  const KeepReason keep_reason = stored.bytes >= 0 ? KeepReason::kOversized : KeepReason::kExpired;
+  const std::int64_t deleted = fetch_start_sums().now;
+  if (deleted < 0 || stored.deleted < 0 || !topic.config_known) return {keep_reason};
   if (deleted <= stored.deleted) return {};
-  return {doubt,
+  return {keep_reason,
           {"the topic deleted records before its limit was raised; to store the whole file again, "
            "copy it to a new name and remove it"}};
 }

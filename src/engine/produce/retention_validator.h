@@ -1,6 +1,8 @@
 #pragma once
-/// Compares the records of one reading of a file with the retention of their topic. A record that
-/// may be deleted as soon as it is stored is no proof for --after.
+/// Keeps `spool produce --resume --after` from deleting a file whose records the topic's retention
+/// may delete at once. It compares the age and size of the records of one reading of a file with
+/// retention.ms and retention.bytes. LoadTarget owns it, and DirectLoadSink or ResultHooks feeds
+/// it.
 
 #include <map>
 #include <memory>
@@ -13,57 +15,67 @@
 
 namespace spool {
 
+/// Call begin() for each reading of a file, and add() for its records. It is for one thread.
 class RetentionValidator {
  public:
-  /// Borrows the first three. `guards`: a file or a status depends on the result.
+  /// Borrows the first three arguments. With `rereads_config`, it notices a change of retention on
+  /// a cluster too. Set that for --after and --strict, whose outcome depends on the result.
   RetentionValidator(Backend& backend, const TopicProducer& topic, const ProducerOptions& options,
-                     bool guards)
-      : backend_(backend), topic_(topic), options_(options), guards_(guards) {}
+                     bool rereads_config)
+      : backend_(backend), topic_(topic), options_(options), rereads_config_(rereads_config) {}
 
-  /// Starts anew, with the topic's present configs.
+  /// Resets the counts, and takes the limits from the topic's present configs.
   void begin();
+  /// Describes one record, or several with the same timestamp. `bytes` is their total.
   struct Records {
     std::int64_t count = 0;
     std::size_t bytes = 0;
     TimestampMs timestamp;
-    std::optional<PartitionId> partition;  ///< if it is unknown, they count as evenly spread
+    std::optional<PartitionId> partition;  ///< If it is unknown, they count as evenly spread.
   };
-  /// The age and size of a delivery are left to yield().
+  /// Counts the records. Returns kOversized if the reading now exceeds retention.bytes in a
+  /// partition, or else kExpired if they are too old. With a transactional producer it always
+  /// returns kNone, because an atomic load is validated as a whole, from stats().
   [[nodiscard]] KeepReason add(const Records& records, TimestampMs now) {
-    yield_.records += records.count;
-    return bytes_max_ < 0 && now - records.timestamp <= age_max_ms_ ? KeepReason::kNone
-                                                                    : add_at_risk(records, now);
+    stats_.records += records.count;
+    return retention_bytes_ < 0 && now - records.timestamp <= retention_ms_
+               ? KeepReason::kNone
+               : add_at_risk(records, now);
   }
-  [[nodiscard]] TextSink::LoadStats yield() const;
-  /// As TextSink::retention_risk().
+  /// Sums up the records since begin(), at the end of an atomic load.
+  [[nodiscard]] TextSink::LoadStats stats() const;
+  /// Checks the stats() of a file that was stored earlier against the topic as it is now. The
+  /// reason is kNone if the records are within the limits, and none of them can have been deleted.
   [[nodiscard]] TextSink::Risk risk(const TextSink::LoadStats& stored);
 
  private:
   [[nodiscard]] KeepReason add_at_risk(const Records& records, TimestampMs now);
-  /// -1 if they are unknown.
-  struct Deleted {
-    std::int64_t now = -1;       ///< the sum of the log start offsets
-    std::int64_t harmless = -1;  ///< up to this sum, no record that is yet to be sent is deleted
+  /// Holds sums of the topic's log start offsets, which grow as records are deleted; -1 is unknown.
+  struct StartSums {
+    std::int64_t now = -1;
+    std::int64_t safe = -1;  ///< Up to this sum, no record that is yet to be sent is deleted.
   };
-  void follow_config();
+  void reread_config_if_due();
   [[nodiscard]] const TopicInfo& info() const { return reread_ ? *reread_ : topic_.info(); }
-  [[nodiscard]] Deleted count_deleted();
+  [[nodiscard]] StartSums fetch_start_sums();
+  /// Returns the spool command that lifts this limit of the topic, for a hint.
   [[nodiscard]] std::string unlimit_command(std::string_view config) const;
 
   Backend& backend_;
   const TopicProducer& topic_;
   const ProducerOptions& options_;
-  const bool guards_;
-  std::optional<TopicInfo> reread_;
-  std::int64_t configured_ms_ = steady_ms();
-  std::unique_ptr<Admin> admin_;  ///< once it is needed
-  std::int64_t age_max_ms_ = INT64_MAX;
-  std::int64_t bytes_max_ = -1;  ///< of a partition
-  TextSink::LoadStats yield_;
-  std::int64_t harmless_ = -1;
-  std::int64_t recount_ms_ = 0;  ///< by the steady clock
-  std::int64_t expired_ = 0;
-  std::map<std::optional<PartitionId>, std::int64_t> bytes_;
+  const bool rereads_config_;
+  std::optional<TopicInfo> reread_;  ///< The topic with its configs as last reread.
+  std::int64_t config_read_ms_ = steady_ms();
+  std::unique_ptr<Admin> admin_;  ///< It is created on first use.
+  std::int64_t retention_ms_ = INT64_MAX;
+  std::int64_t retention_bytes_ = -1;  ///< The limit for each partition, or -1 for none.
+  TextSink::LoadStats stats_;
+  std::int64_t safe_start_sum_ = -1;  ///< The cached StartSums::safe.
+  std::int64_t refetch_ms_ = 0;       ///< The steady-clock time at which that cache expires.
+  std::int64_t expired_records_ = 0;
+  /// This has the estimated bytes of each partition since begin(); nullopt is an unknown partition.
+  std::map<std::optional<PartitionId>, std::int64_t> partition_bytes_;
 };
 
 }  // namespace spool

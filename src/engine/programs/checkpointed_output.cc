@@ -11,14 +11,14 @@
 namespace spool {
 namespace {
 
-/// A later checkpoint replaces the last of so many.
+/// Once so many checkpoints are deferred, a further one replaces the newest.
 constexpr std::size_t kDeferredMax = 3;
 constexpr std::size_t kWindowMax = std::size_t{24} << 20;
-/// A window is one transaction on a cluster, so it follows the pace of the link.
+/// On a cluster a window is one transaction, so it is sized to commit in kWindowCommitMs.
 constexpr std::size_t kWindowMin = std::size_t{32} << 10;
 constexpr std::size_t kWindowFirst = std::size_t{256} << 10;
 constexpr std::int64_t kWindowCommitMs = 2000;
-/// Of large output, a part is committed after so long.
+/// A part of a large output is committed after so long.
 constexpr std::int64_t kPartMs = 500;
 constexpr std::size_t kPartCheckBytes = std::size_t{8} << 10;
 /// Results without keys move on to another partition after about a batch.
@@ -40,7 +40,7 @@ bool always_seals(Producer& target) {
   return target.resume_file() != nullptr && target.directory() != nullptr;
 }
 
-/// Whether the results of an earlier run are numbered, as they are in a directory.
+/// Returns whether the results of an earlier run are numbered, as they are in a directory.
 bool has_numbered_results(const ResumeFile& file) {
   return !file.is_for_cluster() || !file.target().unsaved.empty();
 }
@@ -57,40 +57,40 @@ HeldResults held_results_for(Producer& target, Backend& backend, bool in_parts) 
   return out;
 }
 
-/// More commits than can be unsaved at once.
+/// The counters are kept for more commits than can be unsaved at once.
 constexpr std::size_t kCountsKept = 4;
 
 }  // namespace
 
 CheckpointedOutput::CheckpointedOutput(Producer& target, InputQueue& queue, Backend& backend,
-                                       bool piped, const EngineContext& common,
+                                       bool piped, const EngineContext& engine,
                                        ResultRefusal& refusal)
     : target_(target),
       queue_(queue),
-      common_(common),
+      engine_(engine),
       refusal_(refusal),
       file_(target.resume_file()),
       piped_(piped),
-      follows_link_(file_ != nullptr && backend.store() == nullptr && !piped),
-      window_bytes_(follows_link_ ? kWindowFirst : window_for_disk(file_)),
+      adapts_window_(file_ != nullptr && backend.store() == nullptr && !piped),
+      window_bytes_(adapts_window_ ? kWindowFirst : window_for_disk(file_)),
       held_(held_results_for(target, backend, piped || refusal.seals_first)) {}
 
 Result<void> CheckpointedOutput::load_sealed() {
-  const auto mark = std::exchange(program_.held, std::nullopt);
-  if (held_.path().empty() || (results_ < 0 && !mark)) return {};
+  const auto partly_stored = std::exchange(program_.held, std::nullopt);
+  if (held_.path().empty() || (results_source_ < 0 && !partly_stored)) return {};
   TRY_ASSIGN(const auto note, held_.load());
   const auto sealed = parse_resume_state(note.value_or(""), held_.path(), file_->options.kind);
   Parts parts{file_->input()};
   parts.before.program = program_;
-  // Otherwise a checkpoint has passed them, or they belong to another job.
+  // The results are not pending if a checkpoint has passed them, or they belong to another job.
   bool pending = sealed && sealed->done.input.program;
   if (pending) {
     parts.sealed = *sealed->done.input.program;
     if (!parts.sealed.held) parts.sealed.held = InputProgress::Held{0, *held_.seal_id()};
   }
-  if (mark) {
-    parts.stored = mark->stored;
-    pending = pending && mark->seal == parts.sealed.held->seal;
+  if (partly_stored) {
+    parts.stored = partly_stored->stored;
+    pending = pending && partly_stored->seal == parts.sealed.held->seal;
     if (!pending)
       TRY(file_->decide(
           fmt::format("the target has only a part of the output of --pipe, and '{}' with the rest "
@@ -98,10 +98,10 @@ Result<void> CheckpointedOutput::load_sealed() {
                       held_.path()),
           "run the command again, so that this part is repeated", ""));
   } else {
-    pending =
-        pending && sealed->done.input.sources.size() == 1 &&
-        sealed->done.input.sources.front().producer_id == file_->source(results_).producer_id &&
-        sealed->done.input.sources.front().next == file_->source(results_).next;
+    pending = pending && sealed->done.input.sources.size() == 1 &&
+              sealed->done.input.sources.front().producer_id ==
+                  file_->source(results_source_).producer_id &&
+              sealed->done.input.sources.front().next == file_->source(results_source_).next;
   }
   if (!pending) {
     held_.clear();
@@ -111,7 +111,7 @@ Result<void> CheckpointedOutput::load_sealed() {
   parts_ = std::move(parts);
   program_ = *sealed->done.input.program;
   program_.held.reset();
-  held_records_ = sealed->done.target.count;
+  held_input_records_ = sealed->done.target.count;
   sealed_topics_.emplace(sealed->done.input.notes.begin(), sealed->done.input.notes.end());
   return {};
 }
@@ -120,7 +120,7 @@ Result<void> CheckpointedOutput::load() {
   if (file_ == nullptr) return {};
   auto& sources = file_->input().sources;
   program_ = file_->input().program.value_or(InputProgress::Program());
-  if (has_numbered_results(*file_)) results_ = file_->input().results_source();
+  if (has_numbered_results(*file_)) results_source_ = file_->input().results_source();
   TRY(load_sealed());
   for (const auto& [source, last] : program_.processed) {
     if (source >= std::ssize(sources))
@@ -142,45 +142,45 @@ Result<void> CheckpointedOutput::start(Targets targets) {
   auto stored = store_sealed();
   if (!stored && target_.refused())
     stored = fail(stored.error().at(fmt::format("a result that is held in '{}'", held_.path())));
-  return note(stored);
+  return remember_status(stored);
 }
 
 Result<void> CheckpointedOutput::store_sealed() {
-  if (always_seals(target_) && results_ < 0) results_ = file_->add_results_source();
+  if (always_seals(target_) && results_source_ < 0) results_source_ = file_->add_results_source();
   saved_ = file_->input();
   const auto unsaved = [&](std::int32_t source) {
     const auto last = topics_.front()->stored_ahead(source, std::nullopt);
     return last.value_or(Offset(-1)) + 1 - file_->source(source).next;
   };
   for (std::int32_t source = 0; source < std::ssize(saved_.sources); ++source)
-    if (source != results_ && unsaved(source) > 0)
+    if (source != results_source_ && unsaved(source) > 0)
       return fail(Errc::kConflict,
                   fmt::format("the {} with '{}' was interrupted, and had no program",
                               job_of(file_->options.kind), file_->options.path),
                   {"finish it without a program"});
-  std::int64_t letters = 0;
+  std::int64_t dead_letter_count = 0;
   if (sealed_topics_) {
     std::vector<TopicProducer*> to;
     for (const std::string& name : *sealed_topics_) {
       TRY_ASSIGN(to.emplace_back(), name == "-" ? nullptr : target_.open_topic(name));
     }
-    if (results_ < 0 || file_->is_for_cluster())
-      TRY(save_part(Producer::Save::kNow));  // a cluster's first epoch
-    if (passes_refusals()) TRY(remove_refused(to));
-    TRY_ASSIGN(letters, count_letters(to));
-    numbers_held_ = true;
+    if (results_source_ < 0 || file_->is_for_cluster())
+      TRY(save_part(Producer::Save::kNow));  // this starts a cluster's first epoch
+    if (tolerates_refusals()) TRY(remove_refused(to));
+    TRY_ASSIGN(dead_letter_count, count_dead_letters(to));
+    sealed_first_ = true;
     TRY(send(to));
   }
-  if (const std::int64_t count = results_ < 0 ? 0 : unsaved(results_); count > 0) {
+  if (const std::int64_t count = results_source_ < 0 ? 0 : unsaved(results_source_); count > 0) {
     TRY(file_->decide(fmt::format("the target has {} results that the file does not know, and '{}' "
                                   "is missing or has others",
                                   count, held_.path()),
                       "process their records again, so that those results may be repeated", ""));
-    file_->source(results_).next = file_->source(results_).next + count;
+    file_->source(results_source_).next = file_->source(results_source_).next + count;
   }
   if (!sealed_topics_) return {};
   TRY(save(Producer::Save::kNow));
-  count_sealed(letters);
+  count_sealed(dead_letter_count);
   return {};
 }
 
@@ -213,7 +213,7 @@ Result<void> CheckpointedOutput::verify(const InputSource& source, std::uint64_t
 void CheckpointedOutput::poll() {
   target_.poll();
   if (!flushed_) flushed_ = target_.flush();
-  if (status_ && target_.failed()) note(target_.finish());
+  if (status_ && target_.failed()) remember_status(target_.finish());
 }
 
 QueuedHead CheckpointedOutput::head_for(TopicProducer& topic, PartitionId partition,
@@ -237,39 +237,41 @@ Result<void> CheckpointedOutput::add_lines(TopicProducer& topic, PartitionId par
 
 void CheckpointedOutput::discard() {
   held_.clear();
-  // They may have filled the disk. Results that were sealed before them are stored by now.
-  if (piped_ && status_ && note(target_.await_checkpoint())) held_.remove();
+  // The results may have filled the disk. Those that were sealed before them are stored by now.
+  if (piped_ && status_ && remember_status(target_.await_checkpoint())) held_.remove();
 }
 
 std::string CheckpointedOutput::seal_note(const std::vector<TopicProducer*>& to,
                                           const InputProgress::Program& program) const {
   ResumeState note;
   note.kind = file_->options.kind;
-  if (results_ >= 0) note.done.input.sources = {file_->source(results_)};
+  if (results_source_ >= 0) note.done.input.sources = {file_->source(results_source_)};
   note.done.input.program = program;
-  note.done.target.count = held_records_;
+  note.done.target.count = held_input_records_;
   for (const TopicProducer* topic : to) {
-    const bool is_aside = targets_.aside != nullptr && topic == targets_.dead_letters;
-    note.done.input.notes.push_back(topic == nullptr || is_aside ? "-" : topic->name());
+    const bool is_separate =
+        targets_.dead_letter_producer != nullptr && topic == targets_.dead_letters;
+    note.done.input.notes.push_back(topic == nullptr || is_separate ? "-" : topic->name());
   }
   return format_resume_state(note);
 }
 
-Result<void> CheckpointedOutput::begin_aside() {
+Result<void> CheckpointedOutput::begin_separate_dead_letters() {
   if (file_ == nullptr) return {};
   TRY(target_.await_checkpoint());
   return file_->begin_dead_letters();
 }
 
-Result<void> CheckpointedOutput::send_aside() {
+Result<void> CheckpointedOutput::send_separate_dead_letters() {
   bool any = false;
   TRY(held_.each([&](const QueuedHead& head, const ProducerRecord& record) -> Result<void> {
     if (head.topic + 1 != std::ssize(topics_)) return {};
-    if (!std::exchange(any, true)) TRY(begin_aside());
-    (void)topics_.back()->send(PartitionId(head.partition), record);  // the checkpoint fails too
+    if (!std::exchange(any, true)) TRY(begin_separate_dead_letters());
+    (void)topics_.back()->send(PartitionId(head.partition),
+                               record);  // an error fails the checkpoint below
     return {};
   }));
-  return any ? targets_.aside->checkpoint({}, Producer::Save::kNow) : Result<void>();
+  return any ? targets_.dead_letter_producer->checkpoint({}, Producer::Save::kNow) : Result<void>();
 }
 
 Result<void> CheckpointedOutput::save_part(Producer::Save save) {
@@ -281,19 +283,18 @@ Result<void> CheckpointedOutput::save_part(Producer::Save save) {
   return save_as(parts_->before, save);
 }
 
-/// Leaves out the results whose topic is null.
 Result<void> CheckpointedOutput::send(const std::vector<TopicProducer*>& to) {
-  traces_input_ = results_ < 0 && target_.directory() == nullptr && !piped_ && !parts_;
+  traces_input_ = results_source_ < 0 && target_.directory() == nullptr && !piped_ && !parts_;
   std::int64_t stored_before = parts_ ? parts_->stored : 0;
   std::int64_t position = 0;  // a block has fewer lines than bytes, so this can number them
   std::int64_t part_ms = steady_ms();
   std::size_t unchecked_bytes = 0;
   const auto send_one = [&](const QueuedHead& head, ProducerRecord& record) -> Result<void> {
-    if (numbers_held_) record.origin.offset = Offset(position);
+    if (sealed_first_) record.origin.offset = Offset(position);
     position += static_cast<std::int64_t>(head.bytes());
     if (stored_before-- > 0) return {};
-    if (parts_ && unchecked_bytes >= std::min(kPartCheckBytes, common_.part_bytes)) {
-      if (std::exchange(unchecked_bytes, 0) >= common_.part_bytes ||
+    if (parts_ && unchecked_bytes >= std::min(kPartCheckBytes, engine_.part_bytes)) {
+      if (std::exchange(unchecked_bytes, 0) >= engine_.part_bytes ||
           target_.checkpoint_due(steady_ms() - part_ms >= kPartMs)) {
         TRY(save_part(Producer::Save::kBeside));
         part_ms = steady_ms();
@@ -302,13 +303,14 @@ Result<void> CheckpointedOutput::send(const std::vector<TopicProducer*>& to) {
     unchecked_bytes += head.bytes();
     if (parts_) ++parts_->stored;
     TopicProducer* const topic = to.at(static_cast<std::size_t>(head.topic));
-    if (head.partition == kGap && results_ >= 0)
-      file_->source(results_).next = file_->source(results_).next + 1;
+    if (head.partition == kGap && results_source_ >= 0)
+      file_->source(results_source_).next = file_->source(results_source_).next + 1;
     if (topic == nullptr) return {};
-    if (results_ >= 0) record.origin = {results_, file_->source(results_).next};
+    if (results_source_ >= 0)
+      record.origin = {results_source_, file_->source(results_source_).next};
     if (traces_input_) record.origin = queue_[head.source].origin_of(Offset(head.offset));
     const PartitionId partition(head.partition);
-    const std::int64_t before = results_ >= 0 ? topic->sent() : 0;
+    const std::int64_t before = results_source_ >= 0 ? topic->sent() : 0;
     const auto send_now = [topic, partition,
                            lines = head.key_bytes == QueuedHead::kLines](const ProducerRecord& r) {
       return lines ? send_lines(*topic, partition, {*r.value, r.timestamp, r.origin})
@@ -317,8 +319,8 @@ Result<void> CheckpointedOutput::send(const std::vector<TopicProducer*>& to) {
     const bool sent = deferred_results_ != nullptr && deferred_results_->is_active()
                           ? deferred_results_->add(record, send_now)
                           : send_now(record);
-    if (results_ >= 0)
-      file_->source(results_).next = record.origin.offset + (topic->sent() - before);
+    if (results_source_ >= 0)
+      file_->source(results_source_).next = record.origin.offset + (topic->sent() - before);
     if (sent) return {};
     TRY(target_.finish());
     return fail(Errc::kCancelled, "cancelled");
@@ -329,29 +331,28 @@ Result<void> CheckpointedOutput::send(const std::vector<TopicProducer*>& to) {
   return {};
 }
 
-/// Notes the last processed record of each source. Nothing is saved yet.
-Result<void> CheckpointedOutput::advance(const InputPositions& positions, const std::string& mark) {
+Result<void> CheckpointedOutput::advance(const InputPositions& positions,
+                                         const std::string& metadata) {
   if (targets_.before_commit) TRY(targets_.before_commit());
   for (const auto& [id, next] : positions) {
     if (file_ != nullptr)
       queue_.each_last(id, next, [&](const RecordOrigin& origin, std::uint64_t checksum) {
         program_.processed[origin.source] = {origin.offset, checksum};
       });
-    if (mark.empty()) program_.marks.erase(queue_[id].at);
-    if (!mark.empty()) program_.marks[queue_[id].at] = mark;
+    if (metadata.empty()) program_.metadata.erase(queue_[id].at);
+    if (!metadata.empty()) program_.metadata[queue_[id].at] = metadata;
   }
   return {};
 }
 
-/// Saves the positions, once their results are sent.
-Result<void> CheckpointedOutput::pass(const InputPositions& positions) {
+Result<void> CheckpointedOutput::save_positions(const InputPositions& positions) {
   for (const auto& [id, next] : positions)
     queue_.drop(id, next);
   return file_ != nullptr ? save(Producer::Save::kBeside) : Result<void>();
 }
 
 Result<void> CheckpointedOutput::store(const InputPositions& positions) {
-  note_counts();
+  remember_counts();
   const std::int64_t bytes = held_.bytes();
   if ((piped_ || refusal_.seals_first) && file_ != nullptr && bytes > 0 &&
       !target_.is_transactional()) {
@@ -361,16 +362,16 @@ Result<void> CheckpointedOutput::store(const InputPositions& positions) {
   TRY(advance(positions, {}));
   if (bytes > 0) {
     std::vector<TopicProducer*> to = topics_;
-    if (targets_.aside != nullptr) TRY(send_aside());
-    if (targets_.aside != nullptr) to.back() = nullptr;
-    // The commit point in a directory. It must precede forget_passed(), because a rerun starts
-    // from the checkpoint that the file has now.
+    if (targets_.dead_letter_producer != nullptr) TRY(send_separate_dead_letters());
+    if (targets_.dead_letter_producer != nullptr) to.back() = nullptr;
+    // This is the commit point in a directory. It must precede forget_checkpointed(), because a
+    // rerun starts from the checkpoint that the file has now.
     if (always_seals(target_)) TRY(seal());
-    numbers_held_ = parts_ && refusal_.seals_first;
-    if (numbers_held_) TRY(save_part(Producer::Save::kNow));
+    sealed_first_ = parts_ && refusal_.seals_first;
+    if (sealed_first_) TRY(save_part(Producer::Save::kNow));
     TRY(send(to));
   }
-  TRY(pass(positions));
+  TRY(save_positions(positions));
   if (bytes <= kResultsKeptMax) return {};
   TRY(target_.await_checkpoint());
   held_.remove();
@@ -380,27 +381,30 @@ Result<void> CheckpointedOutput::store(const InputPositions& positions) {
 Result<ProgramOutput::Commit> CheckpointedOutput::commit(const InputPositions& positions) {
   const std::size_t before = queue_.bytes();
   const std::int64_t began = steady_ms();
-  if (!status_ || !note(store(positions))) return fail(Errc::kCancelled, "the target has failed");
+  if (!status_ || !remember_status(store(positions)))
+    return fail(Errc::kCancelled, "the target has failed");
   flushed_ = target_.flush();
   for (TopicProducer* topic : topics_)
     topic->rotate();
   const std::size_t bytes = before - queue_.bytes();
   const std::int64_t ms = std::max<std::int64_t>(steady_ms() - began, 1);
-  if (follows_link_ && (ms > kWindowCommitMs || 2 * bytes >= window_bytes_))
+  if (adapts_window_ && (ms > kWindowCommitMs || 2 * bytes >= window_bytes_))
     window_bytes_ =
         std::clamp(bytes * kWindowCommitMs / static_cast<std::size_t>(ms), kWindowMin, kWindowMax);
   return Commit::kDone;
 }
 
-Result<bool> CheckpointedOutput::set_mark(int id, Offset position, const std::string& text) {
+Result<bool> CheckpointedOutput::commit_with_metadata(int id, Offset position,
+                                                      const std::string& text) {
   const InputPositions one{{id, position}};
-  if (status_ && note(advance(one, text)) && note(pass(one))) return true;
+  if (status_ && remember_status(advance(one, text)) && remember_status(save_positions(one)))
+    return true;
   return fail(Errc::kCancelled, "the target has failed");
 }
 
-Result<std::optional<std::string>> CheckpointedOutput::mark(int id) {
-  const auto found = program_.marks.find(queue_[id].at);
-  return std::optional(found == program_.marks.end() ? std::string() : found->second);
+Result<std::optional<std::string>> CheckpointedOutput::committed_metadata(int id) {
+  const auto found = program_.metadata.find(queue_[id].at);
+  return std::optional(found == program_.metadata.end() ? std::string() : found->second);
 }
 
 void CheckpointedOutput::defer_checkpoint(const InputProgress& input) {
@@ -420,7 +424,7 @@ void CheckpointedOutput::add_note(const std::string& text) {
   saved_.notes.push_back(text);
   for (Deferred& checkpoint : deferred_)
     checkpoint.input.notes.push_back(text);
-  if (note(save(Producer::Save::kBeside))) note(target_.await_checkpoint());
+  if (remember_status(save(Producer::Save::kBeside))) remember_status(target_.await_checkpoint());
 }
 
 bool CheckpointedOutput::has_due_checkpoint() const {
@@ -429,7 +433,6 @@ bool CheckpointedOutput::has_due_checkpoint() const {
                             [](const auto& p, Offset end) { return p.committed >= end; });
 }
 
-/// A replay can start at any offset, so its checkpoint says all.
 void CheckpointedOutput::advance_sources(SharedList<InputProgress::Source>& sources) const {
   for (const auto& [number, last] : program_.processed)
     if (InputProgress::Source& source = sources.change(static_cast<std::size_t>(number));
@@ -439,7 +442,7 @@ void CheckpointedOutput::advance_sources(SharedList<InputProgress::Source>& sour
     }
 }
 
-void CheckpointedOutput::forget_passed() {
+void CheckpointedOutput::forget_checkpointed() {
   std::erase_if(program_.processed, [&](const auto& entry) {
     const auto& [source, last] = entry;
     if (last.offset >= saved_.source(source).next) return false;
@@ -457,30 +460,32 @@ Result<void> CheckpointedOutput::save(Producer::Save save, bool input_ended) {
     saved_ = std::move(deferred_.front().input);
   if (file_ == nullptr) return target_.checkpoint(saved_, save);
   if (is_replay()) advance_sources(saved_.sources);
-  if (!is_replay()) forget_passed();
+  if (!is_replay()) forget_checkpointed();
   saved_.program = program_;
   if (is_replay()) saved_.program->processed.clear();
   const bool last = save == Producer::Save::kLast;
-  const bool settled =
-      last && !is_ahead() && program_.marks.empty() && queue_.uncommitted() == 0 && !unfinished;
-  if (settled) saved_.program.reset();
+  const bool complete =
+      last && !is_ahead() && program_.metadata.empty() && queue_.uncommitted() == 0 && !unfinished;
+  if (complete) saved_.program.reset();
   saved_.ended = input_ended && deferred_.empty();
   TRY(save_as(saved_, save));
   if (last) held_.remove();
   return {};
 }
 
-/// Saves `input` with the present count of results.
 Result<void> CheckpointedOutput::save_as(InputProgress& input, Producer::Save save) {
   // A job that has moved from a cluster gains the source of its results while it stores them.
-  for (auto added = static_cast<std::int32_t>(input.sources.size()); added <= results_; ++added)
+  for (auto added = static_cast<std::int32_t>(input.sources.size()); added <= results_source_;
+       ++added)
     input.sources.push_back(file_->source(added));
-  if (results_ >= 0) input.sources.set(static_cast<std::size_t>(results_), file_->source(results_));
+  if (results_source_ >= 0)
+    input.sources.set(static_cast<std::size_t>(results_source_), file_->source(results_source_));
   file_->end_dead_letters();
   return target_.checkpoint(input, save);
 }
 
-/// Grows with each commit. It visits only the sources that differ from those of the last call.
+/// Returns the sum of the positions of all sources, which grows with each commit. It visits only
+/// the sources that differ from those of the last call.
 std::int64_t CheckpointedOutput::total_progress(const InputProgress& input) {
   const auto position = [](const InputProgress::Source& s) {
     return s.is_results ? 0 : s.next.value();
@@ -497,13 +502,13 @@ std::int64_t CheckpointedOutput::total_progress(const InputProgress& input) {
   return sum_ + ahead;
 }
 
-void CheckpointedOutput::note_counts() {
+void CheckpointedOutput::remember_counts() {
   // A transaction may span any number of commits, and is undone up to its first.
   if (file_ != nullptr && target_.is_transactional() && !counts_.empty() &&
       counts_.back().first >= total_progress(file_->state().done.input))
     return;
   if (counts_.size() == kCountsKept) counts_.pop_front();
-  counts_.emplace_back(total_progress(saved_), common_.account->totals());
+  counts_.emplace_back(total_progress(saved_), engine_.counters->totals());
 }
 
 void CheckpointedOutput::uncount_unsaved() {
@@ -512,14 +517,14 @@ void CheckpointedOutput::uncount_unsaved() {
   const std::int64_t saved = total_progress(file_->state().done.input);
   const auto first = std::ranges::find_if(counts_, [&](const auto& c) { return c.first >= saved; });
   if (first == counts_.end()) return;
-  RecordCounters& account = *common_.account;
-  account.drop(first->second.dropped - account.totals().dropped);
-  account.process(first->second.processed - account.totals().processed, 0);
-  account.dead_letter(first->second.dead_lettered - account.totals().dead_lettered);
+  RecordCounters& counters = *engine_.counters;
+  counters.drop(first->second.dropped - counters.totals().dropped);
+  counters.process(first->second.processed - counters.totals().processed, 0);
+  counters.dead_letter(first->second.dead_lettered - counters.totals().dead_lettered);
   counts_.clear();
 }
 
-Result<std::int64_t> CheckpointedOutput::count_letters(const std::vector<TopicProducer*>& to) {
+Result<std::int64_t> CheckpointedOutput::count_dead_letters(const std::vector<TopicProducer*>& to) {
   std::int64_t count = 0;
   if (targets_.dead_letters == nullptr) return count;
   TRY(held_.each([&](const QueuedHead& head, const ProducerRecord& /*record*/) -> Result<void> {
@@ -530,12 +535,13 @@ Result<std::int64_t> CheckpointedOutput::count_letters(const std::vector<TopicPr
   return count;
 }
 
-/// A result that was refused takes the place of one input record.
-void CheckpointedOutput::count_sealed(std::int64_t letters) {
-  const std::int64_t records = std::max(held_records_, letters);
-  common_.account->take(records);
-  common_.account->process(records - letters, 0);
-  common_.account->dead_letter(letters);
+/// Counts the input records of the results that an earlier run has sealed. A result that was
+/// refused takes the place of one input record.
+void CheckpointedOutput::count_sealed(std::int64_t dead_letter_count) {
+  const std::int64_t records = std::max(held_input_records_, dead_letter_count);
+  engine_.counters->count_read(records);
+  engine_.counters->process(records - dead_letter_count, 0);
+  engine_.counters->dead_letter(dead_letter_count);
 }
 
 }  // namespace spool

@@ -34,9 +34,9 @@ constexpr int kEndPollMs = 20;
 constexpr std::size_t kErrorsKeptBytes = 2048;
 constexpr std::size_t kKeyVariableBytesMax = std::size_t{32} << 10;
 constexpr std::size_t kCommandReadBytes = std::size_t{256} << 10;
-constexpr std::size_t kKeptBlockBytes = std::size_t{64} << 10;
-/// For all runs together. Further output goes to scratch files.
-constexpr std::size_t kKeptBytesMax = std::size_t{4} << 20;
+constexpr std::size_t kCaptureBlockBytes = std::size_t{64} << 10;
+/// All runs together may hold so much output in blocks. Further output goes to scratch files.
+constexpr std::size_t kCaptureBytesMax = std::size_t{4} << 20;
 constexpr int kWidePipeBytes = 1 << 20;
 /// A slow command would wake spool for every page. Wide pipes let spool rest instead.
 constexpr std::size_t kTrickleBytes = std::size_t{32} << 10;
@@ -50,7 +50,7 @@ void close_fd(int& fd) {
   if (fd >= 0) ::close(std::exchange(fd, -1));
 }
 
-/// Our end does not block. The command's end is as usual.
+/// Opens a pipe whose end in spool does not block. The command's end blocks as usual.
 Result<void> open_pipe(int& ours, int& theirs, bool we_write) {
   std::array<int, 2> ends{};
   if (::pipe2(ends.data(), O_CLOEXEC) != 0)
@@ -121,7 +121,8 @@ std::vector<std::string> command_words(const GroupOptions& options, const std::s
   return words;
 }
 
-/// Empty if the command runs as it is. --stream needs no report, since it counts the answers.
+/// Returns the command, rewritten to report its stages' statuses, or an empty string if it runs as
+/// it is. --stream needs no report, since it counts the answers.
 std::string reporting_command(const GroupOptions& options, const ShellPipeline& pipeline) {
   if (pipeline.stages.size() < 2) return {};
   if (options.pipe) return pipeline.reporting(*options.exec, spare_descriptor());
@@ -135,7 +136,8 @@ constexpr const char* kStdinHint =
     "the command gets the records on its standard input, so a shell command can use \"$(cat)\" "
     "instead";
 
-/// Whether the command has a `{}` that is neither part of a script nor meant for another program.
+/// Returns whether the command has a `{}` that is neither part of a script nor meant for another
+/// program.
 bool has_xargs_placeholder(const GroupOptions& options) {
   std::vector<std::string> words = options.run;
   if (words.empty()) {
@@ -164,12 +166,12 @@ bool has_xargs_placeholder(const GroupOptions& options) {
 
 }  // namespace
 
-Result<void> prepare_program(const GroupOptions& options, const EngineContext& common) {
+Result<void> prepare_program(const GroupOptions& options, const EngineContext& engine) {
   if (options.grace_ms) set_signal_grace(*options.grace_ms);
   std::signal(SIGPIPE, SIG_IGN);
   if (has_xargs_placeholder(options))
-    common.reporter.advice("spool does not replace {} as xargs does", {kStdinHint});
-  if (!options.run.empty() || common.make_process) return {};
+    engine.reporter.advice("spool does not replace {} as xargs does", {kStdinHint});
+  if (!options.run.empty() || engine.make_process) return {};
   const std::string& command = *options.exec;
   if (command.find_first_not_of(" \t\n") == std::string::npos)
     return fail(Errc::kUsage, fmt::format("{} needs a command, but it is empty", options.flag()));
@@ -182,13 +184,13 @@ Result<void> prepare_program(const GroupOptions& options, const EngineContext& c
     return fail(Errc::kUsage,
                 fmt::format("{}: the command has a shell syntax error", options.flag()));
   if (const std::string argument = expanded_shell_argument(command); !argument.empty())
-    common.reporter.advice(
+    engine.reporter.advice(
         fmt::format("{}: the shell gets no arguments, so {} is empty", options.flag(), argument),
         {kStdinHint,
          fmt::format("if {} is meant for a program such as awk, put it in single quotes",
                      argument)});
   if (options.pipe && ShellPipeline::parse(command).has_unchecked_pipe)
-    common.reporter.advice(
+    engine.reporter.advice(
         "--pipe: the command has an inner pipe, whose earlier stages are not checked",
         {kPipefailHint});
   return {};
@@ -200,13 +202,13 @@ Level level_of_unread_input(const GroupOptions& options) {
 }
 
 std::unique_ptr<Process> CommandLauncher::make() {
-  return common_.make_process ? common_.make_process() : std::make_unique<Command>(*this);
+  return engine_.make_process ? engine_.make_process() : std::make_unique<Command>(*this);
 }
 
-CommandLauncher::CommandLauncher(const GroupOptions& options, const EngineContext& common,
+CommandLauncher::CommandLauncher(const GroupOptions& options, const EngineContext& engine,
                                  std::string scratch_dir)
     : options_(options),
-      common_(common),
+      engine_(engine),
       // A consumer may have no right to write to the log directory.
       scratch_dir_(::access(scratch_dir.c_str(), W_OK) == 0
                        ? std::move(scratch_dir)
@@ -232,14 +234,14 @@ bool CommandLauncher::shares_signal() {
   // A process group of their own keeps the terminal's signals from them, and --grace its SIGINT.
   const bool shielded =
       (signal != SIGTERM && options_.exec_timeout_ms) || (signal == SIGINT && options_.grace_ms);
-  return signal != 0 && !shielded && witness_.was_signalled();
+  return signal != 0 && !shielded && canary_.was_signalled();
 }
 
 std::optional<Buffer> CommandLauncher::lend_block() {
   if (spare_blocks_.empty()) {
-    if (blocks_made_ * kKeptBlockBytes >= kKeptBytesMax) return std::nullopt;
-    spare_blocks_.reserve(++blocks_made_);  // a destructor returns it
-    return Buffer(kKeptBlockBytes);
+    if (blocks_made_ * kCaptureBlockBytes >= kCaptureBytesMax) return std::nullopt;
+    spare_blocks_.reserve(++blocks_made_);  // ~Command() must not allocate to return it.
+    return Buffer(kCaptureBlockBytes);
   }
   Buffer block = std::move(spare_blocks_.back());
   spare_blocks_.pop_back();
@@ -271,7 +273,7 @@ Command::~Command() {
     launcher_.spare_blocks_.push_back(std::move(block));
 }
 
-Result<void> Command::give_whole(std::string_view input) {
+Result<void> Command::set_input_file(std::string_view input) {
   unread_fd_ = ::memfd_create("spool-input", MFD_CLOEXEC);
   if (unread_fd_ >= 0 && write_all(unread_fd_, input) && ::lseek(unread_fd_, 0, SEEK_SET) == 0) {
     const std::array<timespec, 2> never_read{{{0, 0}, {0, UTIME_OMIT}}};
@@ -281,20 +283,20 @@ Result<void> Command::give_whole(std::string_view input) {
   return fail(system_error(errno, "cannot buffer the command's input"));
 }
 
-/// Spares most jobs the wait for the guard's copy of the pipe to close.
+/// Writing ahead spares most jobs the wait for the guard's copy of the pipe to close.
 Result<std::size_t> Command::write_ahead(std::string_view input) {
   TRY(open_pipe(input_fd_, unread_fd_, true));
-  const std::size_t taken = write(input);
-  if (taken == input.size()) close_fd(input_fd_);
-  return taken;
+  const std::size_t accepted = write(input);
+  if (accepted == input.size()) close_fd(input_fd_);
+  return accepted;
 }
 
 Result<void> Command::start(Output output, const JobVariables& variables) {
   const GroupOptions& options = launcher_.options_;
-  if (!launcher_.guard_) TRY(launcher_.witness_.start());
+  if (!launcher_.guard_) TRY(launcher_.canary_.start());
   if (!launcher_.guard_)
     if (const auto guarded = launcher_.guard_.emplace().start(); !guarded)
-      launcher_.common_.reporter.advice("commands may outlive a killed spool: " +
+      launcher_.engine_.reporter.advice("commands may outlive a killed spool: " +
                                         guarded.error().message());
   static const std::string this_run = Uuid::random().text();
   processes_.id = fmt::format("{}.{}", this_run, ++launcher_.started_);
@@ -311,7 +313,7 @@ Result<void> Command::start(Output output, const JobVariables& variables) {
   int their_errors = -1;
   const auto pid = [&]() -> Result<int> {
     if (unread_fd_ < 0 && !variables.cursor) TRY(open_pipe(input_fd_, unread_fd_, true));
-    if (output != Output::kOurs) TRY(open_pipe(output_fd_, their_output, false));
+    if (output != Output::kInherited) TRY(open_pipe(output_fd_, their_output, false));
     if (options.dead_letter) TRY(open_pipe(errors_fd_, their_errors, false));
     SpawnOptions how{{unread_fd_, their_output, their_errors},
                      options.exec_timeout_ms.has_value(),
@@ -335,9 +337,9 @@ Result<void> Command::start(Output output, const JobVariables& variables) {
 
 std::size_t Command::write(std::string_view input) {
   const ssize_t n = input.empty() ? 0 : ::write(input_fd_, input.data(), input.size());
-  const auto taken = static_cast<std::size_t>(std::max<ssize_t>(n, 0));
-  moved_bytes_ += taken;
-  return taken;
+  const auto accepted = static_cast<std::size_t>(std::max<ssize_t>(n, 0));
+  moved_bytes_ += accepted;
+  return accepted;
 }
 
 void Command::close_input() {
@@ -357,14 +359,15 @@ std::size_t Command::unread() const {
 
 void Command::widen_pipes() {
   is_wide_ = true;
-  for (const int fd : {unread_fd_, output_fd_})  // only faster, so a refusal is no error
+  // This is only for speed, so a refusal is no error.
+  for (const int fd : {unread_fd_, output_fd_})
     if (fd >= 0 && !widen_pipe(fd, kWidePipeBytes)) is_wide_ = false;
 }
 
 Result<std::size_t> Command::read_pipe(Buffer& into, std::size_t most) {
   if (output_fd_ < 0) return 0;
   into.make_room(most);
-  const ssize_t n = ::read(output_fd_, into.end(), most);  // never waits, so is not interrupted
+  const ssize_t n = ::read(output_fd_, into.end(), most);  // It never waits, so no EINTR.
   if (n < 0 && errno == EAGAIN) return 0;
   if (n < 0) return fail(system_error(errno, "cannot read the command's output"));
   if (n == 0) close_fd(output_fd_);
@@ -374,49 +377,49 @@ Result<std::size_t> Command::read_pipe(Buffer& into, std::size_t most) {
 }
 
 /// spool writes the file itself, since a command may hide that the disk is full.
-Result<void> Command::keep_output() {
+Result<void> Command::capture_output() {
   for (std::size_t total = 0; total < kWidePipeBytes;) {
-    TRY_ASSIGN(const std::size_t got, read_pipe(kept_, kKeptBlockBytes - kept_.size()));
+    TRY_ASSIGN(const std::size_t got, read_pipe(tail_, kCaptureBlockBytes - tail_.size()));
     if (got == 0) break;
     total += got;
-    if (kept_.size() < kKeptBlockBytes) continue;
+    if (tail_.size() < kCaptureBlockBytes) continue;
     if (line_limit) {
       const bool ends =
-          line_limit->end && kept_.text().find(*line_limit->end) != std::string_view::npos;
-      line_bytes_ = ends ? 0 : line_bytes_ + kept_.size();
+          line_limit->end && tail_.text().find(*line_limit->end) != std::string_view::npos;
+      line_bytes_ = ends ? 0 : line_bytes_ + tail_.size();
       // A block more leaves room for the framing of a record.
-      if (line_bytes_ > line_limit->bytes + kKeptBlockBytes) {
+      if (line_bytes_ > line_limit->bytes + kCaptureBlockBytes) {
         close_fd(spill_fd_);
         return fail(Errc::kTooLarge, "an output line is too long");
       }
     }
     if (spill_fd_ < 0) {
       if (auto block = launcher_.lend_block()) {
-        blocks_.push_back(std::exchange(kept_, std::move(*block)));
+        blocks_.push_back(std::exchange(tail_, std::move(*block)));
         continue;
       }
       TRY_ASSIGN(spill_fd_, open_nameless(launcher_.scratch_dir_));
     }
-    if (!write_all(spill_fd_, kept_.text()))
+    if (!write_all(spill_fd_, tail_.text()))
       return fail(system_error(errno, fmt::format("cannot buffer the command's output in '{}'",
                                                   launcher_.scratch_dir_)));
-    spilled_bytes_ += kept_.size();
-    kept_.clear();
+    spilled_bytes_ += tail_.size();
+    tail_.clear();
   }
   return {};
 }
 
 Result<std::size_t> Command::read(Buffer& into) {
-  if (output_ != Output::kKept) return read_pipe(into, kCommandReadBytes);
+  if (output_ != Output::kCaptured) return read_pipe(into, kCommandReadBytes);
   const std::size_t before = into.size();
-  const std::size_t in_blocks = blocks_.size() * kKeptBlockBytes;
+  const std::size_t in_blocks = blocks_.size() * kCaptureBlockBytes;
   if (read_bytes_ < in_blocks) {
     const std::size_t end = std::min(in_blocks, read_bytes_ + kCommandReadBytes);
     into.make_room(end - read_bytes_);
-    for (std::size_t at = read_bytes_; at < end; at += kKeptBlockBytes)
-      into.append(blocks_[at / kKeptBlockBytes].bytes());
+    for (std::size_t at = read_bytes_; at < end; at += kCaptureBlockBytes)
+      into.append(blocks_[at / kCaptureBlockBytes].bytes());
   } else if (read_bytes_ >= in_blocks + spilled_bytes_) {
-    into.append(kept_.bytes().subspan(read_bytes_ - in_blocks - spilled_bytes_));
+    into.append(tail_.bytes().subspan(read_bytes_ - in_blocks - spilled_bytes_));
   } else {
     into.make_room(kCommandReadBytes);
     const ssize_t n = ::pread(spill_fd_, into.end(), kCommandReadBytes,
@@ -428,12 +431,12 @@ Result<std::size_t> Command::read(Buffer& into) {
   return into.size() - before;
 }
 
-std::size_t Command::shed() {
+std::size_t Command::shrink() {
   close_fd(unread_fd_);
   Buffer exact;
-  exact.append(kept_.bytes());
-  kept_ = std::move(exact);
-  return sizeof *this + kept_.capacity() + (end_ ? end_->errors.capacity() : 0) +
+  exact.append(tail_.bytes());
+  tail_ = std::move(exact);
+  return sizeof *this + tail_.capacity() + (end_ ? end_->errors.capacity() : 0) +
          (spill_fd_ >= 0 ? kDescriptorBytes : 0);
 }
 
@@ -441,7 +444,7 @@ void Command::terminate() {
   if (std::exchange(terminated_, true)) return;
   processes_.signal(SIGTERM);
   for (const int pid : processes_.pids)
-    ::kill(pid, SIGCONT);  // reading the terminal stops a background process group
+    ::kill(pid, SIGCONT);  // Reading the terminal stops a background process group.
 }
 
 void Command::stop(bool timed_out) {
@@ -472,15 +475,15 @@ bool Command::awaits_late_output() {
   if (!exited_ms_) exited_ms_ = steady_ms();
   if (steady_ms() - *exited_ms_ < kLateOutputMs) return true;
   launcher_.leaves_daemons_ = true;
-  launcher_.common_.reporter.warning(
+  launcher_.engine_.reporter.warning(
       "the command has left a process that keeps its standard output open; its output is dropped",
       {"wait for it in the command, or redirect its output"});
   return false;
 }
 
-/// For a lone pipeline of --pipe, replaces the shell's status by that of the stage that has failed,
-/// if any.
-void Command::judge_stages() {
+/// Reads the statuses of the pipeline's stages. For a lone pipeline of --pipe, it replaces the
+/// shell's status by that of the stage that has failed, if any.
+void Command::read_stage_statuses() {
   const ShellPipeline& pipeline = launcher_.pipeline_;
   if (*status_ == 0 && statuses_.get() < 0) return;
   std::string text((pipeline.stages.size() + 1) * sizeof "9999 255", '\0');
@@ -502,15 +505,15 @@ void Command::judge_stages() {
     return;
   }
   std::set<int> preferred = launcher_.options_.retry_on;
-  preferred.insert({126, 127});  // a missing program makes its neighbours fail too
-  pipeline.judge(statuses, unread() > 0, preferred, ending_);
+  preferred.insert({126, 127});  // A missing program makes its neighbours fail too.
+  pipeline.decide_status(statuses, unread() > 0, preferred, ending_);
   status_ = ending_.status;
 }
 
 void Command::explain_stages() {
   const GroupOptions& options = launcher_.options_;
   const ShellPipeline& pipeline = launcher_.pipeline_;
-  const bool printed = !kept_.empty() || !blocks_.empty() || spilled_bytes_ > 0;
+  const bool printed = !tail_.empty() || !blocks_.empty() || spilled_bytes_ > 0;
   // Status 1 is often an answer, as in `diff | wc -l`, unless a result is missing.
   const bool reports_1 = options.pipe || (options.to && pipeline.is_lone && !printed);
   pipeline.explain(*stage_statuses_, unread() > 0, reports_1, ending_);
@@ -522,7 +525,7 @@ const std::optional<CommandEnd>& Command::poll() {
   if (!status_) {
     status_ = end_status(pid_);
     if (status_) {
-      if (!launcher_.pipeline_.stages.empty()) judge_stages();
+      if (!launcher_.pipeline_.stages.empty()) read_stage_statuses();
       interrupted_ = interrupted_ || (*status_ == 0 && launcher_.shares_signal());
       close_fd(pid_fd_);
       processes_.pids.erase(std::exchange(processes_.shell, 0));
@@ -531,11 +534,11 @@ const std::optional<CommandEnd>& Command::poll() {
     }
   }
   relay_errors();
-  if (output_ == Output::kKept && kept_whole_) {
-    kept_whole_ = keep_output();
-    if (!kept_whole_) stop(false);
+  if (output_ == Output::kCaptured && capture_status_) {
+    capture_status_ = capture_output();
+    if (!capture_status_) stop(false);
     if (awaits_late_output()) return end_;
-    if (!kept_whole_ || status_) close_fd(output_fd_);
+    if (!capture_status_ || status_) close_fd(output_fd_);
   }
   if (output_ == Output::kPipe && launcher_.options_.pipe && awaits_late_output()) return end_;
   if (!status_ && signal_overdue()) {
@@ -565,7 +568,7 @@ void Command::prepare_wait(WaitSet& wait, bool writes, bool reads) const {
   const std::size_t moved = std::exchange(moved_bytes_, 0);
   if (launcher_.options_.pipe && is_wide_ && !status_ && moved > 0 && moved < kTrickleBytes)
     return wait.at_most(kTrickleRestMs);
-  if (reads || output_ == Output::kKept) wait.add(output_fd_);
+  if (reads || output_ == Output::kCaptured) wait.add(output_fd_);
   if (writes) wait.fds.push_back({input_fd_, POLLOUT, 0});
   if (waiting_ && output_fd_ < 0 && !terminated_) wait.at_most(0);
   if (pid_fd_ < 0 || terminated_) wait.at_most(kEndPollMs);

@@ -1,5 +1,9 @@
 #pragma once
-/// One run of the command of --exec: its pipes, its environment, and the end of all its processes.
+/// Runs the user's command, as for --exec, --run or --pipe, in a child process. A runner owns one
+/// CommandLauncher, which makes a Command for each run. process.h documents how to drive a Command.
+///
+/// --pipe uses bash, --run uses no shell of the user's, and the other options use sh. If a command
+/// begins with `set -o pipefail` and sh lacks that, it gets bash too.
 
 #include <cstdint>
 #include <memory>
@@ -19,50 +23,72 @@
 
 namespace spool {
 
-/// What all runs share. It must outlive them. Not thread-safe.
+/// Holds what all runs of a command share, and must outlive them. It is not thread-safe.
 class CommandLauncher {
  public:
-  CommandLauncher(const GroupOptions& options, const EngineContext& common,
+  /// Analyses the command in `options` at once, so that must not change later. It borrows the
+  /// options and the engine context. If `scratch_dir` is not writable, $TMPDIR or /tmp takes its
+  /// place.
+  CommandLauncher(const GroupOptions& options, const EngineContext& engine,
                   std::string scratch_dir);
   ~CommandLauncher();
   CommandLauncher(const CommandLauncher&) = delete;
   CommandLauncher& operator=(const CommandLauncher&) = delete;
 
+  /// Returns a Process that is not started yet. It is a Command, unless a simulator supplies its
+  /// own.
   [[nodiscard]] std::unique_ptr<Process> make();
-  /// Passes on what daemons of finished runs write to their standard error.
+  /// Copies to spool's standard error what the daemons that finished runs left behind have written
+  /// to theirs. Only --dead-letter makes that a pipe. The runner calls this in each poll.
   void relay_daemons();
+  /// Adds the pipes of those daemons.
   void prepare_wait(WaitSet& wait) const;
 
  private:
   friend class Command;
-  /// Whether the signal that spool got has reached the commands too.
+  /// Returns whether spool has got a signal that has reached the commands too.
   [[nodiscard]] bool shares_signal();
-  /// An empty block for kept output; nullopt while the runs hold all that they may.
+  /// Returns an empty block for captured output, or nullopt once the runs hold 4 MiB of them.
   [[nodiscard]] std::optional<Buffer> lend_block();
 
   const GroupOptions& options_;
-  const EngineContext& common_;
+  const EngineContext& engine_;
   const std::string scratch_dir_;
-  const ShellPipeline pipeline_;  ///< unless --run
+  const ShellPipeline pipeline_;  ///< It is empty with --run.
   const bool uses_bash_;
-  std::string reporting_;  ///< the command, if it is rewritten to report the statuses of its stages
-  std::vector<char*> environment_;  ///< ours, without the variables of a job
+  /// This is the command, rewritten to report the exit statuses of its pipeline's stages. It is
+  /// empty if the command runs as it is.
+  std::string reporting_;
+  /// This is spool's environment, without the variables of a job.
+  std::vector<char*> environment_;
+  /// It kills the commands if spool dies. The first run starts it.
   std::optional<JobGuard> guard_;
-  SignalCanary witness_;
-  std::int64_t started_ = 0;
-  std::vector<int> daemon_fds_;
+  SignalCanary canary_;
+  std::int64_t started_ = 0;     ///< It counts the runs, to give each its own SPOOL_JOB.
+  std::vector<int> daemon_fds_;  ///< These pipes of standard error have outlived their runs.
   std::vector<Buffer> spare_blocks_;
   std::size_t blocks_made_ = 0;
-  bool leaves_daemons_ = false;  ///< on a standard output
+  /// A run has left a process that keeps its standard output open, so later runs are not waited
+  /// for.
+  bool leaves_daemons_ = false;
 };
 
-/// Sets up the signals. Errc::kUsage for an empty command or a shell syntax error.
+/// Checks the command once, before any record is read, and gives advice on common mistakes such as
+/// `{}` or `$1`. It also ignores SIGPIPE and applies --grace. Fails with Errc::kUsage for an empty
+/// command or a shell syntax error.
 [[nodiscard]] Result<void> prepare_program(const GroupOptions& options,
-                                           const EngineContext& common);
+                                           const EngineContext& engine);
 
-/// For input that the command has left unread, which is the very purpose of head(1).
+/// Returns the level at which to report input that the command has left unread. That is a warning,
+/// unless the command begins with head(1), whose purpose it is.
 [[nodiscard]] Level level_of_unread_input(const GroupOptions& options);
 
+/// Manages one run of the command. When it is stopped, all its processes are signalled, and the run
+/// ends only once they are gone.
+///
+/// Captured output is stored in `blocks_`, then in a scratch file, and then in `tail_`. After the
+/// shell has succeeded, background processes may still print. --pipe waits until they close the
+/// output. --exec waits for 3 seconds, and then warns and drops the rest.
 class Command final : public Process {
  public:
   explicit Command(CommandLauncher& launcher) : launcher_(launcher) {}
@@ -70,7 +96,7 @@ class Command final : public Process {
   Command(const Command&) = delete;
   Command& operator=(const Command&) = delete;
 
-  Result<void> give_whole(std::string_view input) override;
+  Result<void> set_input_file(std::string_view input) override;
   Result<std::size_t> write_ahead(std::string_view input) override;
   Result<void> start(Output output, const JobVariables& variables) override;
   std::size_t write(std::string_view input) override;
@@ -78,11 +104,11 @@ class Command final : public Process {
   std::size_t unread() const override;
   void widen_pipes() override;
   Result<std::size_t> read(Buffer& into) override;
-  std::size_t shed() override;
-  /// What shed() counts a descriptor as.
+  std::size_t shrink() override;
+  /// shrink() counts an open scratch file as so much memory, which limits how many stay open.
   static constexpr std::size_t kDescriptorBytes = std::size_t{128} << 10;
   void rewind() override { read_bytes_ = 0; }
-  Result<void> kept_whole() const override { return kept_whole_; }
+  Result<void> capture_status() const override { return capture_status_; }
 
   void stop(bool timed_out) override;
   const std::optional<CommandEnd>& poll() override;
@@ -91,42 +117,47 @@ class Command final : public Process {
 
  private:
   [[nodiscard]] Result<std::size_t> read_pipe(Buffer& into, std::size_t most);
-  [[nodiscard]] Result<void> keep_output();
+  [[nodiscard]] Result<void> capture_output();
   [[nodiscard]] bool awaits_late_output();
   void terminate();
-  void judge_stages();
+  void read_stage_statuses();
   void explain_stages();
   void relay_errors();
 
   CommandLauncher& launcher_;
   JobProcesses processes_;
   int pid_ = -1;
+  /// It becomes readable when the shell exits, or is -1 if the system lacks that.
   int pid_fd_ = -1;
-  int input_fd_ = -1;
-  int unread_fd_ = -1;  ///< the command's end of that pipe
+  int input_fd_ = -1;  ///< This is spool's end of the command's standard input.
+  /// This is the command's end, or its input file. It stays open for unread().
+  int unread_fd_ = -1;
   int output_fd_ = -1;
-  int errors_fd_ = -1;
-  UniqueFd statuses_;  ///< where the shell reports those of a pipeline's stages
-  std::optional<std::vector<int>> stage_statuses_;  ///< unless they have decided the status
-  bool shows_access_ = false;  ///< its input is a file, whose access time was zeroed
-  bool is_wide_ = false;
-  mutable std::size_t moved_bytes_ = 0;  ///< through its pipes since the last wait
-  std::optional<LongWait> waiting_;
-  Output output_ = Output::kOurs;
-  std::vector<Buffer> blocks_;  ///< the beginning of a long output; each is full
-  int spill_fd_ = -1;           ///< what follows them
+  int errors_fd_ = -1;  ///< With --dead-letter, standard error passes through this pipe.
+  UniqueFd statuses_;   ///< The shell writes the statuses of a pipeline's stages to this file.
+  /// These are those statuses, if they only explain the shell's status and do not replace it.
+  std::optional<std::vector<int>> stage_statuses_;
+  /// The input is a file whose access time was zeroed, to detect a read.
+  bool shows_access_ = false;
+  bool is_wide_ = false;                 ///< widen_pipes() has succeeded.
+  mutable std::size_t moved_bytes_ = 0;  ///< So much went through the pipes since the last wait.
+  std::optional<LongWait> waiting_;      ///< It is set while --pipe waits for background processes.
+  Output output_ = Output::kInherited;
+  std::vector<Buffer> blocks_;  ///< They hold the beginning of a long output. Each is full.
+  int spill_fd_ = -1;           ///< This scratch file holds what follows the blocks.
   std::size_t spilled_bytes_ = 0;
-  std::size_t line_bytes_ = 0;  ///< of the last full blocks, which have no line end
-  Buffer kept_;                 ///< the rest of it
-  Result<void> kept_whole_;
-  std::size_t read_bytes_ = 0;
-  bool terminated_ = false;
+  /// This is the size of the latest full blocks that have no line end.
+  std::size_t line_bytes_ = 0;
+  Buffer tail_;  ///< It holds the rest of the output, which is less than a block.
+  Result<void> capture_status_;
+  std::size_t read_bytes_ = 0;  ///< read() has returned so much of the captured output.
+  bool terminated_ = false;     ///< SIGTERM has been sent.
   bool interrupted_ = false;
-  std::optional<std::int64_t> kill_at_ms_;
-  std::optional<std::int64_t> exited_ms_;
-  std::optional<int> status_;  ///< of the shell
-  CommandEnd ending_;
-  std::optional<CommandEnd> end_;
+  std::optional<std::int64_t> kill_at_ms_;  ///< After stop(), SIGKILL is due then.
+  std::optional<std::int64_t> exited_ms_;   ///< --exec began to wait for background processes then.
+  std::optional<int> status_;      ///< This is the shell's exit status, once it has exited.
+  CommandEnd ending_;              ///< It collects the facts for `end_`.
+  std::optional<CommandEnd> end_;  ///< It is set once the run has ended.
 };
 
 }  // namespace spool

@@ -42,12 +42,12 @@ Result<void> CommandOutput::begin() {
   return {};
 }
 
-void CommandOutput::note_doubt(KeepReason doubt) const {
-  if (rules_.on_doubt && rules_.options.pipe && pass_ == ResultBuilder::Pass::kAdd)
-    rules_.on_doubt(doubt, origin_.offset, origin_.offset + 1);
+void CommandOutput::report_keep_reason(KeepReason reason) const {
+  if (rules_.on_keep_reason && rules_.options.pipe && pass_ == ResultBuilder::Pass::kAdd)
+    rules_.on_keep_reason(reason, origin_.offset, origin_.offset + 1);
 }
 
-Result<void> CommandOutput::take(Buffer& text, bool eof) {
+Result<void> CommandOutput::parse(Buffer& text, bool eof) {
   // No output is not an empty record.
   if (!framer_ && text.empty())
     return eof ? records_.add_no_output(origin_, pass_) : Result<void>();
@@ -72,7 +72,7 @@ Result<void> CommandOutput::take(Buffer& text, bool eof) {
     if (step.got == Framer::Got::kRecord) {
       TRY(records_.add(record, *framer_, origin_, pass_));
       if (framer_->json() != nullptr && framer_->json()->drops_field())
-        note_doubt(KeepReason::kDroppedField);
+        report_keep_reason(KeepReason::kDroppedField);
     }
     rest.remove_prefix(step.consumed);
     mid_record_ = step.got == Framer::Got::kNeedMore;
@@ -80,13 +80,13 @@ Result<void> CommandOutput::take(Buffer& text, bool eof) {
   }
   text.consume_front(text.size() - rest.size());
   if (!eof) return {};
-  if (framer_->take_risky_guess()) note_doubt(KeepReason::kGuessedForm);
+  if (framer_->take_risky_guess()) report_keep_reason(KeepReason::kGuessedForm);
   if (rules_.keep_dialect && pass_ == ResultBuilder::Pass::kAdd)
     rules_.keep_dialect(origin_.offset, framer_->dialect());
   return {};
 }
 
-Result<void> print_kept_output(Process& command, bool raw, bool cut_off) {
+Result<void> print_captured_output(Process& command, bool raw, bool cut_off) {
   for (Buffer text;;) {
     TRY_ASSIGN(const std::size_t got, command.read(text));
     if (got == 0) return {};

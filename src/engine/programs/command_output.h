@@ -1,5 +1,7 @@
 #pragma once
-/// The whole output of one command of --exec or --pipe, on its way to records or standard output.
+/// Handles what one run of --exec or --pipe has printed. If results are stored in a topic,
+/// CommandOutput splits the text into records and passes them to the ResultBuilder. Otherwise
+/// print_captured_output() copies it to standard output. ExecRunner and PipeRunner call both.
 
 #include <optional>
 #include <string>
@@ -9,36 +11,48 @@
 
 namespace spool {
 
-/// Borrows everything. Not thread-safe.
+/// Parses the output of one run, once. With Pass::kValidate it only checks the records, and with
+/// Pass::kAdd it adds them to the open transaction. It borrows its arguments, and is not
+/// thread-safe.
+///
+/// If the output is CSV and the run continues a file, the header of the earlier run applies. A
+/// first line that repeats that header is not stored.
 class CommandOutput {
  public:
   CommandOutput(const RunnerOptions& rules, ResultBuilder& records, const ResultOrigin& origin,
                 ResultBuilder::Pass pass)
       : rules_(rules), records_(records), origin_(origin), pass_(pass) {}
 
-  /// Removes the whole records from the front of `text`, and with `eof` all of it.
-  [[nodiscard]] Result<void> take(Buffer& text, bool eof);
+  /// Makes records from the front of `text`, and removes what it has used. An incomplete last
+  /// record stays for the next call, unless `eof` says that the output ends here. No output at all
+  /// goes to ResultBuilder::add_no_output(). Fails at the first bad record that is not skipped;
+  /// earlier records have then been added.
+  [[nodiscard]] Result<void> parse(Buffer& text, bool eof);
 
  private:
   [[nodiscard]] Result<void> begin();
-  void note_doubt(KeepReason doubt) const;
+  void report_keep_reason(KeepReason reason) const;
 
   const RunnerOptions& rules_;
   ResultBuilder& records_;
   const ResultOrigin& origin_;
   const ResultBuilder::Pass pass_;
-  std::optional<Framer> framer_;  ///< from the first byte on
-  std::string header_;            ///< of an earlier run's CSV, until the first line is seen
-  bool mid_record_ = false;       ///< the framer has searched the start of the text already
+  std::optional<Framer> framer_;  ///< It splits the text, and is made when the first byte arrives.
+  std::string header_;  ///< It holds an earlier run's CSV header, until the first line is seen.
+  bool mid_record_ = false;  ///< The framer has already searched the incomplete record in `text`.
 };
 
-/// Set if output beyond it is certain to be refused as a record.
+/// Returns a line length beyond which output is certain to be refused as a record, so that the
+/// command can be stopped early. Returns nullopt with --on-bad skip, and for framings other than
+/// delimited text, JSON and whole output.
 [[nodiscard]] std::optional<Process::LineLimit> line_limit_of(const FramingOptions& framing);
-/// For the command of the option `flag`, which has exceeded that limit.
+/// Returns the error for a command that has exceeded that limit. `flag` is its option, such as
+/// --exec.
 [[nodiscard]] Error line_limit_error(std::string_view flag, const FramingOptions& framing);
 
-/// Prints what a command with Process::Output::kKept has written. Of a `cut_off` one, a last
-/// line without its end is left out, since the output of another would continue it.
-[[nodiscard]] Result<void> print_kept_output(Process& command, bool raw, bool cut_off = false);
+/// Copies the output of a command with Process::Output::kCaptured to standard output. Unless `raw`
+/// is set, control characters are escaped on a terminal. With `cut_off`, which is for a failed run,
+/// an unfinished last line is left out, since the next run's output would continue it.
+[[nodiscard]] Result<void> print_captured_output(Process& command, bool raw, bool cut_off = false);
 
 }  // namespace spool

@@ -13,7 +13,7 @@ namespace {
 constexpr std::string_view kDeadLetterPrefix = "spool.dlq.";
 constexpr std::size_t kDeadLetterErrorBytes = 2048;
 constexpr std::size_t kDeadLetterBytesMax = kRecordBytesMax + (std::size_t{1} << 20);
-/// For a cluster whose policy refuses that.
+/// This limit is tried if the cluster's policy refuses the larger one.
 constexpr std::size_t kModestDeadLetterBytes = std::size_t{8} << 20;
 
 /// Retention counts from the timestamp, so an old one could expire the dead letter on arrival.
@@ -87,32 +87,32 @@ Result<void> DeadLetters::add(TopicProducer& topic, const ProducerRecord& origin
   const auto added = dead_letter_headers(original, facts);
   for (const auto& [name, value] : added)
     headers.push_back({name, value});
-  ProducerRecord letter{dead_letter_timestamp(original.timestamp, topic.config()), original.key,
-                        original.value, headers};
-  if (!facts.failure.end.errors.empty() && letter.bytes() > topic.record_bytes_max())
-    letter.headers = letter.headers.first(headers.size() - 1);
-  TRY_ASSIGN(const PartitionId partition, assign_dead_letter(topic, letter));
-  TRY(send(partition, letter));
+  ProducerRecord dead_letter{dead_letter_timestamp(original.timestamp, topic.config()),
+                             original.key, original.value, headers};
+  if (!facts.failure.end.errors.empty() && dead_letter.bytes() > topic.record_bytes_max())
+    dead_letter.headers = dead_letter.headers.first(headers.size() - 1);
+  TRY_ASSIGN(const PartitionId partition, assign_dead_letter(topic, dead_letter));
+  TRY(send(partition, dead_letter));
   pending_.push_back(
       {Level::kEvent, fmt::format("{}; sent to '{}'", cause.summary(), topic.name()), cause.hints});
   return {};
 }
 
 void DeadLetters::committed() {
-  account_.dead_letter(pending());
-  announce();
+  counters_.dead_letter(pending());
+  report();
 }
 
-void DeadLetters::announce() {
-  for (Diagnostic& letter : pending_)
-    account_.report_dead_letter(std::move(letter));
+void DeadLetters::report() {
+  for (Diagnostic& dead_letter : pending_)
+    counters_.report_dead_letter(std::move(dead_letter));
   pending_.clear();
 }
 
-void report_dead_letters(const EngineContext& common, const std::optional<std::string>& topic) {
-  if (const std::int64_t n = common.account->totals().dead_lettered; n > 0)
-    common.reporter.event(fmt::format("{} record{} {}dead-lettered to '{}'", n, n == 1 ? "" : "s",
-                                      common.dry_run ? "would be " : "", *topic));
+void report_dead_letters(const EngineContext& engine, const std::optional<std::string>& topic) {
+  if (const std::int64_t n = engine.counters->totals().dead_lettered; n > 0)
+    engine.reporter.event(fmt::format("{} record{} {}dead-lettered to '{}'", n, n == 1 ? "" : "s",
+                                      engine.dry_run ? "would be " : "", *topic));
 }
 
 }  // namespace spool

@@ -1,5 +1,7 @@
 #pragma once
-/// The record that stands for a failed one in the topic of --dead-letter, in every command.
+/// Makes the records of `--dead-letter TOPIC` for consume, produce and replay. A dead letter has
+/// the key, value and headers of a record that has failed, and `spool.dlq.*` headers that say where
+/// it came from and why it failed. Those replace any such headers that the record had.
 
 #include <functional>
 #include <optional>
@@ -14,46 +16,54 @@
 
 namespace spool {
 
-/// Opens the topic. A missing one is created like `spec`, but keeps its records and takes any size
-/// that the cluster allows: a dead letter has more headers than its record, and may be less
-/// compressed.
+/// Opens the topic. A missing one is created like `spec`, but keeps its records for ever and
+/// accepts as large a record as the cluster allows: a dead letter has more headers than its record,
+/// and may be less compressed.
 [[nodiscard]] Result<TopicProducer*> open_dead_letter_topic(Producer& producer,
                                                             const std::string& name,
                                                             TopicSpec spec);
 
-/// Makes, counts and reports dead letters. Their owner sends and commits them, by its own protocol.
+/// Makes, counts and reports dead letters. Its owner sends and commits them, and then calls
+/// committed(), report() or discard(). So the user hears of a dead letter only once it is stored.
+/// One thread uses it.
 class DeadLetters {
  public:
-  explicit DeadLetters(RecordCounters& account) : account_(account) {}
+  explicit DeadLetters(RecordCounters& counters) : counters_(counters) {}
 
-  /// What the headers say.
+  /// The contents of the `spool.dlq.*` headers.
   struct Facts {
     InputPlace place;
     Failure failure;
+    /// The headers include the exit status and the number of attempts.
     bool has_program = false;
     std::optional<std::string> group = {};
-    /// In place of `place`: the record is a result, which this topic has refused.
+    /// If set, the record is a result that this topic has refused, and `place` is not used.
     std::optional<std::string> target = {};
   };
   using Send = std::function<Result<void>(PartitionId, ProducerRecord&)>;
-  /// Fails if the topic cannot take the letter. `cause` is for the user, and names the record.
+  /// Makes the dead letter for `original`, and gives it to `send` with its partition. `cause` is
+  /// the message for the user, and names the record. It fails if `send` does, or the topic cannot
+  /// accept the dead letter.
+  ///
+  /// The dead letter gets the current time if the original timestamp is missing, might be rejected
+  /// or would soon expire. The program's stderr is left out if it would make the record too large.
   [[nodiscard]] Result<void> add(TopicProducer& topic, const ProducerRecord& original,
                                  const Facts& facts, const Error& cause, const Send& send);
 
-  /// The letters that were added since the last of the next three calls.
+  /// Returns how many dead letters were added since the last committed(), report() or discard().
   [[nodiscard]] std::int64_t pending() const { return std::ssize(pending_); }
-  /// Counts and reports them.
+  /// Counts and reports the pending dead letters.
   void committed();
-  /// Only reports them, for an owner that counts them later.
-  void announce();
+  /// Reports them without counting them, for an owner that counts them later.
+  void report();
   void discard() { pending_.clear(); }
 
  private:
-  RecordCounters& account_;
-  std::vector<Diagnostic> pending_;
+  RecordCounters& counters_;
+  std::vector<Diagnostic> pending_;  ///< Each pending dead letter has its message here.
 };
 
-/// At the end of a command: says how many dead letters it has stored, if any.
-void report_dead_letters(const EngineContext& common, const std::optional<std::string>& topic);
+/// Reports how many records the command has dead-lettered to `topic`, if any. Call it at the end.
+void report_dead_letters(const EngineContext& engine, const std::optional<std::string>& topic);
 
 }  // namespace spool

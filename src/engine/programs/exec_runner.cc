@@ -1,6 +1,6 @@
-/// --exec without --stream, and --pipe with --batch: collects records into jobs, runs a command for
-/// each, and completes the jobs of a partition in offset order. Nothing here blocks on a command or
-/// a delay, so the loop keeps polling the group.
+/// The Runner for --exec without --stream, and for --pipe with --batch. It collects records into
+/// jobs, runs a command for each, and completes the jobs of a partition in offset order. Only
+/// finish() waits for a job or a retry delay, so the caller's loop keeps polling the group.
 
 #include <algorithm>
 #include <map>
@@ -28,58 +28,63 @@ namespace {
 constexpr int kJobPollMs = 50;
 /// Without -j, so many partitions are processed at once.
 constexpr std::int64_t kParallelPartitions = 16;
-/// With -j, a partition reads ahead until so many jobs could run, or memory forbids it. So many
-/// jobs that fail in a row open the CircuitBreaker.
+/// With -j, a partition reads ahead until so many jobs for each command could run, or memory
+/// forbids it. As many jobs that fail in a row open the CircuitBreaker.
 constexpr std::size_t kOpenJobsPerCommand = 2;
 constexpr std::size_t kJobsAheadBytes = std::size_t{32} << 20;
-/// The user is told of a job that keeps finished ones from being committed for so long.
-constexpr std::int64_t kHoldsUpMs = 10'000;
+/// A job is reported once it has kept finished ones from being committed for so long.
+constexpr std::int64_t kSlowFrontMs = 10'000;
 constexpr std::size_t kNarrowPipeBytes = std::size_t{64} << 10;
 constexpr std::int64_t kNsPerMs = 1'000'000;
 
+/// Each poll() first collects the commands that have ended, moves the finished jobs at the front of
+/// each partition into the transaction, and commits if that is due. It then starts the runnable
+/// jobs, oldest first. After a job has failed for good, finish() still completes the earlier jobs
+/// of its partition.
 class ExecRunner final : public Runner {
  public:
   explicit ExecRunner(RunnerContext& context)
       : context_(context),
         options_(context.rules.options),
-        launcher_(options_, context.common, context.scratch_dir),
+        launcher_(options_, context.engine, context.scratch_dir),
         results_(context),
-        crashes_(context),
-        log_(context.account(), context.reporter()) {}
+        poison_pills_(context),
+        log_(context.counters(), context.reporter()) {}
 
-  bool take(const InputRecord& record) override;
+  bool accept(const InputRecord& record) override;
   void reject(const InputRecord& record, const Failure& why) override;
   std::int64_t lines_wanted(int id) const override;
-  void take_lines(const InputLines& lines) override;
+  void accept_lines(const InputLines& lines) override;
   void end_run() override {
-    for (auto& [id, lane] : lanes_)
-      lane.jobs.back().close();
+    for (auto& [id, partition] : partitions_)
+      partition.jobs.back().close();
   }
   bool accepts(int id) const override;
   bool busy(int id) const override;
-  void release(int id) override { crashes_.leave(id); }
+  void release(int id) override { poison_pills_.leave(id); }
   bool idle() const override {
-    return lanes_.empty() && results_.empty() && !(results_.holds_back() && context_.input.ended());
+    return partitions_.empty() && results_.empty() &&
+           !(results_.holds_dead_letters() && context_.input.ended());
   }
-  bool working() const override { return !lanes_.empty() || (!idle() && !results_.lingers()); }
+  bool working() const override { return !partitions_.empty() || (!idle() && !results_.lingers()); }
   std::int64_t finished_ahead() const override {
     std::int64_t records = results_.staged_records();
-    for (const auto& [id, lane] : lanes_)
-      records += lane.finished_records;
+    for (const auto& [id, partition] : partitions_)
+      records += partition.finished_records;
     return records;
   }
 
   Result<void> poll() override {
-    if (working()) context_.input.note_activity();
-    if (!lanes_.empty()) results_.note_work();
+    if (working()) context_.input.on_activity();
+    if (!partitions_.empty()) results_.on_work();
     TRY(collect());
     offer_trial();
     return start_jobs();
   }
   void prepare_wait(WaitSet& wait) override;
-  Result<void> settle() override {
+  Result<void> resolve_commit() override {
     TRY(log_.open(options_.joblog));
-    return results_.settle();
+    return results_.resolve_commit();
   }
   Result<void> finish(bool clean) override;
 
@@ -88,146 +93,155 @@ class ExecRunner final : public Runner {
   using Stage = QueuedJob::Stage;
   using Pass = ResultBuilder::Pass;
 
-  static bool fills(const PartitionJobs& lane) {
-    return !lane.jobs.empty() && lane.jobs.back().stage == Stage::kNew && !lane.jobs.back().full();
+  static bool has_filling_job(const PartitionJobs& partition) {
+    return !partition.jobs.empty() && partition.jobs.back().stage == Stage::kNew &&
+           !partition.jobs.back().full();
   }
-  bool caught_up() const { return lanes_.empty() && !context_.input.has_records(); }
+  bool caught_up() const { return partitions_.empty() && !context_.input.has_records(); }
   std::int64_t commands_max() const { return options_.jobs.value_or(kParallelPartitions); }
   std::size_t open_jobs_max() const {
     return static_cast<std::size_t>(options_.jobs.value_or(0)) * kOpenJobsPerCommand;
   }
-  Job& filling_job(PartitionJobs& lane, const TopicPartition& at);
-  void note_added(int id, PartitionJobs& lane, Job& job);
-  bool has_room(const PartitionJobs& lane, bool retries_make_room) const;
+  Job& filling_job(PartitionJobs& partition, const TopicPartition& at);
+  void on_records_added(int id, PartitionJobs& partition, Job& job);
+  bool has_room(const PartitionJobs& partition, bool retries_make_room) const;
   void offer_trial();
   void count_failure(Job& job);
-  void find_runnable(int id, PartitionJobs& lane, std::vector<std::pair<Job*, int>>& out);
+  void find_runnable(int id, PartitionJobs& partition, std::vector<std::pair<Job*, int>>& out);
   bool reuse(int id, Job& job);
   Result<void> start_jobs();
-  Result<void> start(PartitionJobs& lane, Job& job);
+  Result<void> start(PartitionJobs& partition, Job& job);
   Result<void> collect();
-  Result<void> poll_command(int id, PartitionJobs& lane, Job& job);
+  Result<void> poll_command(int id, PartitionJobs& partition, Job& job);
   Result<void> check_input_was_read(Job& job);
   Result<void> on_failure(Job& job, Outcome outcome, const CommandEnd& end, std::string why);
-  Result<void> complete_front(int id, PartitionJobs& lane);
-  void tell_of_front(PartitionJobs& lane);
+  Result<void> complete_front(int id, PartitionJobs& partition);
+  void report_slow_front(PartitionJobs& partition);
   bool will_repeat(const Job& job) const;
   void warn_of_repeated_jobs(std::int64_t finished) const;
   void warn_of_vanished_failure(const Job& job);
-  Result<void> settle_doubt(int id, PartitionJobs& lane);
-  bool in_order() const { return !options_.jobs || options_.commits_each || own_offsets_; }
+  Result<void> resolve_unknown_outcome(int id, PartitionJobs& partition);
+  /// Returns whether each partition runs one job at a time, so that keys need no tracking.
+  bool in_order() const { return !options_.jobs || options_.commits_each || external_offsets_; }
   bool awaits_commit(int id) const;
-  Result<void> validate_output(int id, PartitionJobs& lane, Job& job);
+  Result<void> validate_output(int id, PartitionJobs& partition, Job& job);
   Result<void> refuse_output(Job& job, Error why);
-  void note_end(int id, PartitionJobs& lane, Job& job);
+  void remember_end(int id, PartitionJobs& partition, Job& job);
   Result<void> add_output(int id, Job& job, Pass pass);
 
   RunnerContext& context_;
   const GroupOptions& options_;
   CommandLauncher launcher_;
   ResultTransaction results_;
-  PoisonPillDetector crashes_;
+  PoisonPillDetector poison_pills_;
   JobLog log_;
-  ExternalOffsets* const own_offsets_ = context_.own_offsets;
-  FinishedJobCache* const kept_ = context_.kept;
+  ExternalOffsets* const external_offsets_ = context_.external_offsets;
+  FinishedJobCache* const job_cache_ = context_.job_cache;
   ProgramState* const state_ = context_.output.program_state();
-  std::map<int, PartitionJobs> lanes_;  ///< by assignment; none is empty
+  std::map<int, PartitionJobs> partitions_;  ///< The key is the assignment's ID. No queue is empty.
   std::int64_t serial_ = 0;
   std::int64_t running_ = 0;
   CircuitBreaker breaker_{open_jobs_max(), retry_backoff(options_)};
-  std::int64_t dropped_jobs_ = 0;   ///< that will_repeat(), and are not reported yet
-  std::int64_t next_start_ns_ = 0;  ///< for --rate
+  /// It counts dropped jobs that will_repeat(), until the warning.
+  std::int64_t dropped_jobs_ = 0;
+  std::int64_t next_start_ns_ = 0;  ///< --rate lets no command start before this time.
   bool finishing_ = false;
-  bool told_unread_ = false;
-  bool told_short_batch_ = false;
-  bool told_outage_ = false;
+  bool warned_of_unread_ = false;
+  bool warned_of_short_batch_ = false;
+  bool reported_outage_ = false;
   Buffer output_;
   Job::Buffers spare_;
-  std::map<std::int64_t, Result<void>> stops_;  ///< the failures that end the run, by serial
+  /// These are the failures that stop the runner, by serial.
+  std::map<std::int64_t, Result<void>> stops_;
 };
 
-QueuedJob& ExecRunner::filling_job(PartitionJobs& lane, const TopicPartition& at) {
-  if (!fills(lane)) lane.add(options_, at, ++serial_).reuse(std::exchange(spare_, {}));
-  return lane.jobs.back();
+QueuedJob& ExecRunner::filling_job(PartitionJobs& partition, const TopicPartition& at) {
+  if (!has_filling_job(partition))
+    partition.add(options_, at, ++serial_).reuse(std::exchange(spare_, {}));
+  return partition.jobs.back();
 }
 
-bool ExecRunner::take(const InputRecord& record) {
+bool ExecRunner::accept(const InputRecord& record) {
   if (const auto refusal = results_.refusal(record)) {
     reject(record, *refusal);
     return true;
   }
   results_.records.warn_if_split(record, options_.batch > 1);
-  PartitionJobs& lane = lanes_[record.id];
-  if (kept_ != nullptr && fills(lane) && kept_->ends_before(lane.jobs.back(), record.stored.offset))
-    lane.jobs.back().close();
-  Job& job = filling_job(lane, record.at);
-  job.add(record, record.shown_key && results_.records.needs_keys(record.id));
-  if (record.shown_key && !in_order()) lane.add_key(*record.shown_key);
-  note_added(record.id, lane, job);
+  PartitionJobs& partition = partitions_[record.id];
+  if (job_cache_ != nullptr && has_filling_job(partition) &&
+      job_cache_->ends_before(partition.jobs.back(), record.stored.offset))
+    partition.jobs.back().close();
+  Job& job = filling_job(partition, record.at);
+  job.add(record, record.decoded_key && results_.records.needs_keys(record.id));
+  if (record.decoded_key && !in_order()) partition.add_key(*record.decoded_key);
+  on_records_added(record.id, partition, job);
   return true;
 }
 
 std::int64_t ExecRunner::lines_wanted(int id) const {
   if (options_.batch == 1 || options_.dead_letter || options_.keep_metadata ||
-      context_.rules.key_delimiter || (kept_ != nullptr && kept_->expects_records(id)))
+      context_.rules.key_delimiter || (job_cache_ != nullptr && job_cache_->expects_records(id)))
     return 0;
-  const auto found = lanes_.find(id);
-  if (found == lanes_.end() || !fills(found->second)) return options_.batch;
+  const auto found = partitions_.find(id);
+  if (found == partitions_.end() || !has_filling_job(found->second)) return options_.batch;
   return found->second.jobs.back().lines_wanted();
 }
 
-void ExecRunner::take_lines(const InputLines& lines) {
-  PartitionJobs& lane = lanes_[lines.id];
-  Job& job = filling_job(lane, lines.at);
+void ExecRunner::accept_lines(const InputLines& lines) {
+  PartitionJobs& partition = partitions_[lines.id];
+  Job& job = filling_job(partition, lines.at);
   job.add_lines(lines, context_.rules.delimiter.front());
-  note_added(lines.id, lane, job);
+  on_records_added(lines.id, partition, job);
 }
 
-void ExecRunner::note_added(int id, PartitionJobs& lane, Job& job) {
+void ExecRunner::on_records_added(int id, PartitionJobs& partition, Job& job) {
   // A job that waits for its key cannot serve as a trial.
-  if (job.blockers == 0) breaker_.on_new_job(id);
-  lane.recount(job);
-  if (job.fills_memory() && job.count() < options_.batch && !std::exchange(told_short_batch_, true))
+  if (job.blocking_keys == 0) breaker_.on_new_job(id);
+  partition.recount(job);
+  if (job.fills_memory() && job.count() < options_.batch &&
+      !std::exchange(warned_of_short_batch_, true))
     context_.reporter().advice(
         fmt::format("--batch {}: a run ends after {} record{}, to bound its memory", options_.batch,
                     job.count(), job.count() == 1 ? "" : "s"));
 }
 
 void ExecRunner::reject(const InputRecord& record, const Failure& why) {
-  PartitionJobs& lane = lanes_[record.id];
-  Job& job = lane.add(options_, record.at, ++serial_);
+  PartitionJobs& partition = partitions_[record.id];
+  Job& job = partition.add(options_, record.at, ++serial_);
   job.add(record, false);
   job.failure = why;
   job.stage = Stage::kDone;
-  lane.recount(job);
+  partition.recount(job);
 }
 
 bool ExecRunner::accepts(int id) const {
-  const auto found = lanes_.find(id);
-  if (found == lanes_.end() || fills(found->second)) return true;
+  const auto found = partitions_.find(id);
+  if (found == partitions_.end() || has_filling_job(found->second)) return true;
   if (in_order()) return false;
   // What an earlier run has left unfinished is being retried, and so is not held back.
-  return has_room(found->second,
-                  breaker_.admits(id) || (kept_ != nullptr && kept_->next_precedes_finished(id)));
+  return has_room(found->second, breaker_.admits(id) || (job_cache_ != nullptr &&
+                                                         job_cache_->next_precedes_finished(id)));
 }
 
-/// Whether the partition may add a job. With `retries_make_room`, the jobs that wait for a retry do
-/// not count.
-bool ExecRunner::has_room(const PartitionJobs& lane, bool retries_make_room) const {
-  const std::size_t room = open_jobs_max() + (retries_make_room ? lane.retrying : 0);
-  // Each has its share, so that one that is held up leaves room for the others.
-  return lane.open.size() < room && lane.bytes < kJobsAheadBytes / lanes_.size();
+/// Returns whether the partition may add a job. With `retries_make_room`, the jobs that wait for a
+/// retry do not count.
+bool ExecRunner::has_room(const PartitionJobs& partition, bool retries_make_room) const {
+  const std::size_t room = open_jobs_max() + (retries_make_room ? partition.retrying : 0);
+  // Each partition has its share of the memory, so one that is held up leaves room for the others.
+  return partition.unblocked.size() < room &&
+         partition.bytes < kJobsAheadBytes / partitions_.size();
 }
 
 /// Lets the breaker choose among the partitions whose records it holds back.
 void ExecRunner::offer_trial() {
   if (in_order() || !breaker_.is_open()) return;
   std::vector<int> held;
-  for (const auto& [id, lane] : lanes_) {
+  for (const auto& [id, partition] : partitions_) {
     const auto input = context_.input.find(id);
-    if (input && input->has_records && !accepts(id) && has_room(lane, true)) held.push_back(id);
+    if (input && input->has_records && !accepts(id) && has_room(partition, true))
+      held.push_back(id);
   }
-  if (!held.empty() && !std::exchange(told_outage_, true))
+  if (!held.empty() && !std::exchange(reported_outage_, true))
     context_.reporter().event(
         fmt::format("-j: {} jobs in a row have failed; assuming an outage, and trying few new jobs "
                     "until one succeeds",
@@ -235,25 +249,28 @@ void ExecRunner::offer_trial() {
   breaker_.offer_trial(held, steady_ms());
 }
 
-/// An earlier run has already tried a job that comes before one that it finished.
+/// Counts a job's first failure in the breaker. A job that precedes a kept one was already tried by
+/// an earlier process, so its failure counts as a retry.
 void ExecRunner::count_failure(Job& job) {
-  const bool is_retry =
-      std::exchange(job.has_failed, true) || (kept_ != nullptr && kept_->precedes_finished(job));
+  const bool is_retry = std::exchange(job.has_ever_failed, true) ||
+                        (job_cache_ != nullptr && job_cache_->precedes_finished(job));
   if (!is_retry) breaker_.on_first_failure(steady_ms());
 }
 
 /// Work that has begun is completed, unless that takes long. The rest is left to the next owner.
 bool ExecRunner::busy(int id) const {
-  const auto found = lanes_.find(id);
-  if (results_.has(id) || found == lanes_.end()) return results_.has(id);
-  const PartitionJobs& lane = found->second;
-  if (std::ranges::any_of(lane.open, [](const auto& job) { return job.second->running(); }))
+  const auto found = partitions_.find(id);
+  if (results_.has(id) || found == partitions_.end()) return results_.has(id);
+  const PartitionJobs& partition = found->second;
+  if (std::ranges::any_of(partition.unblocked,
+                          [](const auto& job) { return job.second->running(); }))
     return true;
-  const Job& front = lane.jobs.front();
+  const Job& front = partition.jobs.front();
   if (front.stage == Stage::kDone || front.stage == Stage::kSignalled) return true;
   const std::int64_t starts = front.stage == Stage::kWaiting ? front.due_ms : 0;
-  return front.serial <= lane.last_begun &&
-         (!lane.revoked_ms || std::max(starts, steady_ms()) <= *lane.revoked_ms + kRevokedJobMs);
+  return front.serial <= partition.last_started &&
+         (!partition.revoked_ms ||
+          std::max(starts, steady_ms()) <= *partition.revoked_ms + kRevokedJobMs);
 }
 
 bool ExecRunner::awaits_commit(int id) const {
@@ -263,105 +280,109 @@ bool ExecRunner::awaits_commit(int id) const {
 }
 
 /// A new job is ready when it is full, or its partition has no more records and --linger is over.
-void ExecRunner::find_runnable(int id, PartitionJobs& lane,
+void ExecRunner::find_runnable(int id, PartitionJobs& partition,
                                std::vector<std::pair<Job*, int>>& out) {
   const std::int64_t now = steady_ms();
   const ProgramInput::Status p = *context_.input.find(id);
   const bool revoked = !finishing_ && p.revoking;
   const bool ended = finishing_ || p.finished;
   // What --pipe prints must not depend on when its input pauses.
-  const bool pauses = p.caught_up && (!options_.pipe || context_.rules.follows ||
-                                      (context_.input.pressed() && lane.jobs.size() == 1));
-  lane.revoked_ms = revoked ? std::optional(lane.revoked_ms.value_or(now)) : std::nullopt;
-  if (revoked && now > *lane.revoked_ms + kRevokedJobMs) return;
-  for (const auto& [serial, job] : lane.open) {
+  const bool pauses =
+      p.caught_up && (!options_.pipe || context_.rules.follows ||
+                      (context_.input.needs_commit() && partition.jobs.size() == 1));
+  partition.revoked_ms = revoked ? std::optional(partition.revoked_ms.value_or(now)) : std::nullopt;
+  if (revoked && now > *partition.revoked_ms + kRevokedJobMs) return;
+  for (const auto& [serial, job] : partition.unblocked) {
     // While finishing after a failure, only the jobs before it are still needed.
-    if (serial >= lane.failed || serial > lane.streak_end || (revoked && serial > lane.last_begun))
+    if (serial >= partition.stop_serial || serial > partition.streak_end ||
+        (revoked && serial > partition.last_started))
       break;
     bool ready = job->stage == Stage::kWaiting && job->due_ms <= now;
     if (job->stage == Stage::kNew)
-      ready = job->full() || ended || job != &lane.jobs.back() ||
+      ready = job->full() || ended || job != &partition.jobs.back() ||
               (pauses && now >= job->due_ms + options_.linger_ms);
-    if (ready && !job->doubtful && !awaits_commit(id)) out.emplace_back(job, id);
+    if (ready && !job->outcome_unknown && !awaits_commit(id)) out.emplace_back(job, id);
     if (in_order()) break;
   }
 }
 
-Result<void> ExecRunner::start(PartitionJobs& lane, Job& job) {
+Result<void> ExecRunner::start(PartitionJobs& partition, Job& job) {
   const bool captured = options_.to || options_.pipe || options_.jobs > 1;
   job.command = launcher_.make();
   if (options_.to) job.command->line_limit = line_limit_of(context_.rules.framing);
-  const bool whole = options_.commits_each || own_offsets_;
-  if (context_.rules.heading) job.headed = context_.rules.heading().append(job.input());
+  const bool whole = options_.commits_each || external_offsets_;
+  if (context_.rules.heading) job.csv_input = context_.rules.heading().append(job.input());
   const std::string_view text = job.text();
-  if (whole) TRY(job.command->give_whole(text));
-  TRY_ASSIGN(job.written, whole ? text.size() : job.command->write_ahead(text));
+  if (whole) TRY(job.command->set_input_file(text));
+  TRY_ASSIGN(job.bytes_written, whole ? text.size() : job.command->write_ahead(text));
   JobVariables variables = job.variables();
   if (state_) variables.state = state_->path();
   if (context_.rules.on_start) context_.rules.on_start(job.first());
-  TRY(job.command->start(captured ? Command::Output::kKept : Command::Output::kOurs, variables));
+  TRY(job.command->start(captured ? Command::Output::kCaptured : Command::Output::kInherited,
+                         variables));
   if (options_.pipe && job.input().size() > kNarrowPipeBytes) job.command->widen_pipes();
   ++running_;
   if (options_.rate) {
-    // A wait is in whole milliseconds, so so much lateness is made up for.
+    // Waits are in whole milliseconds, so up to 2 ms of lateness are made up for.
     next_start_ns_ = std::max(next_start_ns_, steady_ns() - 2 * kNsPerMs) +
                      static_cast<std::int64_t>(1e9 / *options_.rate);
   }
   job.schedule(Stage::kRunning);
-  lane.last_begun = std::max(lane.last_begun, job.serial);
+  partition.last_started = std::max(partition.last_started, job.serial);
   log_.running(job.serial, job.variables(), job.count(), job.due_ms);
-  job.written += job.command->write(text.substr(job.written));
-  if (job.written == text.size()) job.command->close_input();
+  job.bytes_written += job.command->write(text.substr(job.bytes_written));
+  if (job.bytes_written == text.size()) job.command->close_input();
   return {};
 }
 
 /// Finishes a new job with the output that an earlier run has kept, if there is any.
 bool ExecRunner::reuse(int id, Job& job) {
-  if (job.stage != Stage::kNew || std::exchange(job.looked_up, job.count()) == job.count())
+  if (job.stage != Stage::kNew || std::exchange(job.cache_lookup_count, job.count()) == job.count())
     return false;
-  job.command = kept_->reuse(job);
+  job.command = job_cache_->reuse(job);
   if (job.command && options_.to && !add_output(id, job, Pass::kValidate)) {
-    kept_->discard(job.at);
+    job_cache_->discard(job.at);
     job.command.reset();
   }
   if (!job.command) return false;
   job.schedule(Stage::kDone);
-  lanes_.at(id).recount(job, job.command->shed());
+  partitions_.at(id).recount(job, job.command->shrink());
   return true;
 }
 
 Result<void> ExecRunner::start_jobs() {
   if (pending_signal() != 0) return {};
   std::vector<std::pair<Job*, int>> runnable;
-  for (auto& [id, lane] : lanes_) {
+  for (auto& [id, partition] : partitions_) {
     if (!context_.input.find(id))
-      return {};  // its commands must end first, since it may be assigned again
-    TRY_ASSIGN(const bool entered, crashes_.enter(id, lane.jobs.front().at));
-    if (entered) find_runnable(id, lane, runnable);
+      return {};  // A lost partition's commands must end first, since it may be assigned again.
+    TRY_ASSIGN(const bool entered, poison_pills_.enter(id, partition.jobs.front().at));
+    if (entered) find_runnable(id, partition, runnable);
   }
   std::ranges::sort(runnable, {}, [](const auto& one) { return one.first->serial; });
-  if (kept_ != nullptr) {
+  if (job_cache_ != nullptr) {
     std::set<int> ids;
     for (const auto& [job, id] : runnable)
       ids.insert(id);
-    TRY_ASSIGN(const bool entered, kept_->enter(ids));
+    TRY_ASSIGN(const bool entered, job_cache_->enter(ids));
     if (!entered) return {};
     std::erase_if(runnable, [this](const auto& one) { return reuse(one.second, *one.first); });
   }
-  const bool cautious = crashes_.cautious();
+  const bool cautious = poison_pills_.cautious();
   if (cautious && running_ == 0) TRY(results_.commit());
   for (const auto& [job, id] : runnable) {
     if (running_ >= (cautious ? 1 : commands_max()) || steady_ns() < next_start_ns_) break;
-    PartitionJobs& lane = lanes_.at(id);
-    if (!context_.input.find(id) || (cautious && (!results_.empty() || job != &lane.jobs.front())))
+    PartitionJobs& partition = partitions_.at(id);
+    if (!context_.input.find(id) ||
+        (cautious && (!results_.empty() || job != &partition.jobs.front())))
       continue;
-    TRY_ASSIGN(const bool ready, state_ ? state_->prepare() : true);
+    TRY_ASSIGN(const bool ready, state_ ? state_->prepare_file() : true);
     if (!ready) break;
-    if (const auto records = results_.narrowed()) job->limit(*records);
-    if (crashes_.suspects(id)) job->limit(crashes_.limit(id));
+    if (const auto records = results_.bisect_limit()) job->limit(*records);
+    if (poison_pills_.suspects(id)) job->limit(poison_pills_.limit(id));
     TRY_ASSIGN(const auto verdict,
-               crashes_.begin(id, job->first(), job->count(), results_.holds_back()));
-    if (verdict == PoisonPillDetector::Verdict::kRun) TRY(start(lane, *job));
+               poison_pills_.begin(id, job->first(), job->count(), results_.holds_dead_letters()));
+    if (verdict == PoisonPillDetector::Verdict::kRun) TRY(start(partition, *job));
     if (verdict != PoisonPillDetector::Verdict::kDeadLetter) continue;
     job->failure = PoisonPillDetector::crash();
     job->schedule(Stage::kDone);
@@ -369,36 +390,39 @@ Result<void> ExecRunner::start_jobs() {
   return {};
 }
 
-/// A command need not read its input. But `read` in place of `while read` must not lose a batch.
+/// Handles a command that has succeeded without reading all its input. That is allowed, but `read`
+/// in place of `while read` must not lose a batch, so if --exec stopped exactly at the end of a
+/// record, the rest goes to the next command.
 Result<void> ExecRunner::check_input_was_read(Job& job) {
   const std::int64_t count = job.count();
   const std::size_t heading = job.text().size() - job.input().size();
   const auto [read, exactly] =
-      job.records_within(std::max(job.written - job.command->unread(), heading) - heading);
+      job.records_within(std::max(job.bytes_written - job.command->unread(), heading) - heading);
   if (read == count) return {};
   const std::string what =
       fmt::format("{}: the command read only {} of the {} records of its batch",
                   context_.place(job.at, job.first()), read, count);
   if (read > 0 && exactly && !options_.pipe) {
     job.limit(read);
-    if (!std::exchange(told_unread_, true))
+    if (!std::exchange(warned_of_unread_, true))
       context_.reporter().report(
           {level_of_unread_input(options_), what + "; the others go to the next command"});
     return {};
   }
   if (options_.pipe || (count > 1 && (read + 1 < count || exactly)))
     TRY(context_.skip_unread(what, job.at, job.first()));
-  if (context_.rules.on_doubt)
-    context_.rules.on_doubt(KeepReason::kUnreadByProgram, job.first() + read, job.next());
+  if (context_.rules.on_keep_reason)
+    context_.rules.on_keep_reason(KeepReason::kUnreadByProgram, job.first() + read, job.next());
   return {};
 }
 
-/// `why` is empty if the command's status says it.
+/// Retries, halves or dead-letters the job's range, or returns the error that stops the runner.
+/// `why` is empty if the command's status is the reason.
 Result<void> ExecRunner::on_failure(Job& job, Outcome outcome, const CommandEnd& end,
                                     std::string why) {
   using Action = ExecJob::Action;
   const Action action = job.on_failure(outcome);
-  job.doubtful = own_offsets_ && action != Action::kStop;
+  job.outcome_unknown = external_offsets_ && action != Action::kStop;
   const std::int64_t failures = job.attempts().failures;
   if (why.empty()) why = describe_failure(end, options_, failures, context_.stdout_closed());
   switch (action) {
@@ -430,11 +454,11 @@ Result<void> ExecRunner::on_failure(Job& job, Outcome outcome, const CommandEnd&
                                end)));
 }
 
-Result<void> ExecRunner::poll_command(int id, PartitionJobs& lane, Job& job) {
+Result<void> ExecRunner::poll_command(int id, PartitionJobs& partition, Job& job) {
   Process& command = *job.command;
   const std::string_view input = job.text();
-  job.written += command.write(input.substr(job.written));
-  if (job.written == input.size()) command.close_input();
+  job.bytes_written += command.write(input.substr(job.bytes_written));
+  if (job.bytes_written == input.size()) command.close_input();
   const auto& end = command.poll();
   if (!end) {
     if (options_.exec_timeout_ms && steady_ms() - job.due_ms >= *options_.exec_timeout_ms)
@@ -442,19 +466,19 @@ Result<void> ExecRunner::poll_command(int id, PartitionJobs& lane, Job& job) {
     return {};
   }
   --running_;
-  crashes_.survived(id, job.count());
+  poison_pills_.survived(id, job.count());
   log_.ended(job.serial);
   // An interrupted job runs again, so the log must not show it as a success.
   const int logged =
       end->interrupted && end->status == 0 ? status::kSignal + pending_signal() : end->status;
   log_.add(job.variables(), job.count(), logged, job.due_ms);
   job.schedule(Stage::kDone);
-  if (!context_.input.find(id)) return {};  // its next owner runs it again
-  if (auto kept = command.kept_whole(); !kept) {
-    if (kept.error().code == Errc::kTooLarge)
+  if (!context_.input.find(id)) return {};  // The next owner runs it again.
+  if (auto capture = command.capture_status(); !capture) {
+    if (capture.error().code == Errc::kTooLarge)
       return refuse_output(job, line_limit_error(options_.flag(), context_.rules.framing));
     job.stage = Stage::kFailed;
-    return kept;
+    return capture;
   }
   const Outcome outcome = outcome_of(*end, options_, context_.stopping());
   if (outcome == Outcome::kDone)
@@ -463,24 +487,26 @@ Result<void> ExecRunner::poll_command(int id, PartitionJobs& lane, Job& job) {
       return read;
     }
   context_.report_ignored_failure(*end, job.at, job.first());
-  std::string().swap(job.headed);
-  lane.recount(job, command.shed());
+  std::string().swap(job.csv_input);
+  partition.recount(job, command.shrink());
   if (outcome == Outcome::kDone) breaker_.on_success();
   if (outcome != Outcome::kDone) {
     count_failure(job);
     const bool discards =
         options_.to || (options_.pipe && (options_.may_retry() || options_.dead_letter));
-    const auto printed =
-        discards ? Result<void>() : print_kept_output(command, context_.rules.raw, options_.pipe);
+    const auto printed = discards
+                             ? Result<void>()
+                             : print_captured_output(command, context_.rules.raw, options_.pipe);
     TRY(on_failure(job, outcome, *end, {}));
     return printed;
   }
-  return options_.to ? validate_output(id, lane, job) : Result<void>();
+  return options_.to ? validate_output(id, partition, job) : Result<void>();
 }
 
-/// Before it is added, because the transaction also has the results of earlier jobs.
-Result<void> ExecRunner::validate_output(int id, PartitionJobs& lane, Job& job) {
-  const bool waits = context_.rules.dialect && &job != &lane.jobs.front();
+/// Checks a job's results before any is added, because the transaction also has the results of
+/// earlier jobs, and cannot drop only these.
+Result<void> ExecRunner::validate_output(int id, PartitionJobs& partition, Job& job) {
+  const bool waits = context_.rules.dialect && &job != &partition.jobs.front();
   job.stage = waits ? Stage::kUnparsed : Stage::kDone;
   if (waits) return {};
   const auto valid = add_output(id, job, Pass::kValidate);
@@ -488,7 +514,7 @@ Result<void> ExecRunner::validate_output(int id, PartitionJobs& lane, Job& job) 
 }
 
 Result<void> ExecRunner::refuse_output(Job& job, Error why) {
-  if (options_.bad_records.sets_aside(RecordFault::kRefused) && is_bad_record(why))
+  if (options_.bad_records.dead_letters(RecordFault::kRefused) && is_bad_record(why))
     return on_failure(job, Outcome::kRejected, *job.command->poll(), why.message());
   job.stage = Stage::kFailed;
   why.context += "; " + context_.uncommitted(job.at, job.first());
@@ -497,14 +523,15 @@ Result<void> ExecRunner::refuse_output(Job& job, Error why) {
   return fail(why.with_hint(dead_letter_hint(context_.rules, job.at)));
 }
 
-/// After poll_command(), and before the job log shows that the command has ended.
-void ExecRunner::note_end(int id, PartitionJobs& lane, Job& job) {
+/// Counts an ended job towards --max-failures, and caches its output. It is called after
+/// poll_command(), and before the job log shows that the command has ended.
+void ExecRunner::remember_end(int id, PartitionJobs& partition, Job& job) {
   if ((job.stage != Stage::kDone && job.stage != Stage::kSignalled) || !context_.input.find(id))
     return;
-  if (job.failure && options_.max_failures) lane.note_failure(job, *options_.max_failures);
-  if (kept_ == nullptr) return;
-  if (job.failure || job.command->poll()->has_failed_stage) return kept_->leave_out(job);
-  kept_->keep(job, *job.command);
+  if (job.failure && options_.max_failures) partition.on_dead_letter(job, *options_.max_failures);
+  if (job_cache_ == nullptr) return;
+  if (job.failure || job.command->poll()->has_failed_stage) return job_cache_->leave_out(job);
+  job_cache_->keep(job, *job.command);
 }
 
 Result<void> ExecRunner::add_output(int id, Job& job, Pass pass) {
@@ -517,7 +544,7 @@ Result<void> ExecRunner::add_output(int id, Job& job, Pass pass) {
   for (bool end = false; !end;) {
     TRY_ASSIGN(const std::size_t got, job.command->read(output_));
     end = got == 0;
-    TRY(output.take(output_, end));
+    TRY(output.parse(output_, end));
   }
   // A command may well make one line of a record that has several.
   const std::string& delimiter = context_.rules.delimiter;
@@ -533,45 +560,48 @@ void ExecRunner::warn_of_vanished_failure(const Job& job) {
                   "and are committed",
                   context_.place(job.at, job.next() - 1)),
       {"if the command needs a header or earlier lines, their results are wrong"});
-  if (context_.rules.on_doubt)
-    context_.rules.on_doubt(KeepReason::kVanishedFailure, job.next() - 1, job.next());
+  if (context_.rules.on_keep_reason)
+    context_.rules.on_keep_reason(KeepReason::kVanishedFailure, job.next() - 1, job.next());
 }
 
-Result<void> ExecRunner::complete_front(int id, PartitionJobs& lane) {
-  Job& job = lane.jobs.front();
-  job.stage = Stage::kFailed;  // unless all of this succeeds
+/// Moves the results or the dead letter of the first job's range into the transaction, or prints
+/// its output, and goes on to the next range or job.
+Result<void> ExecRunner::complete_front(int id, PartitionJobs& partition) {
+  Job& job = partition.jobs.front();
+  job.stage = Stage::kFailed;  // The job stays failed unless all of this succeeds.
   if (job.failure) {
     job.failure_unexplained = false;
-    TRY(results_.set_aside(
+    TRY(results_.dead_letter(
         {id, job.at, job.original(), *std::exchange(job.failure, std::nullopt)}));
   } else {
-    TRY(results_.end_failures());
+    TRY(results_.end_failure_streak());
     if (job.failure_unexplained && job.is_last()) warn_of_vanished_failure(job);
-    if (!options_.to) TRY(print_kept_output(*job.command, context_.rules.raw));
+    if (!options_.to) TRY(print_captured_output(*job.command, context_.rules.raw));
     if (options_.to)
       if (const auto added = add_output(id, job, Pass::kAdd); !added) {
-        if (kept_ != nullptr && is_bad_record(added.error())) kept_->discard(job.at);
-        return results_.spoil(added.error());
+        if (job_cache_ != nullptr && is_bad_record(added.error())) job_cache_->discard(job.at);
+        return results_.fail_permanently(added.error());
       }
     results_.complete(id, job.at, job.next(), job.count());
   }
   job.advance();
   job.schedule(Stage::kWaiting);
   if (job.remaining() > 0) return {};
-  lane.finish(job);
+  partition.finish(job);
   if (options_.batch > 1) spare_ = job.release_buffers();
-  lane.drop_front();
+  partition.drop_front();
   return {};
 }
 
-/// Before a failed batch runs again or is set aside: skips what its store has all the same.
-Result<void> ExecRunner::settle_doubt(int id, PartitionJobs& lane) {
-  Job& job = lane.jobs.front();
-  if (!job.doubtful || job.stage == Stage::kSignalled || pending_signal() != 0 ||
+/// Asks --offsets-from before a failed job runs again or is dead-lettered, and skips the records
+/// that the user's store has all the same.
+Result<void> ExecRunner::resolve_unknown_outcome(int id, PartitionJobs& partition) {
+  Job& job = partition.jobs.front();
+  if (!job.outcome_unknown || job.stage == Stage::kSignalled || pending_signal() != 0 ||
       (job.stage == Stage::kWaiting && job.due_ms > steady_ms()))
     return {};
-  const auto own = own_offsets_->ask();
-  job.doubtful = own && !*own;
+  const auto own = external_offsets_->ask();
+  job.outcome_unknown = own && !*own;
   if (!own) job.stage = Stage::kFailed;
   TRY(own);
   if (!*own || !(*own)->contains(job.at) || (*own)->at(job.at) <= job.first()) return {};
@@ -580,30 +610,32 @@ Result<void> ExecRunner::settle_doubt(int id, PartitionJobs& lane) {
   context_.reporter().event(
       fmt::format("{}: --offsets-from has the records below offset {}; continuing there",
                   job.name(), next.value()));
-  TRY(results_.end_failures());
-  for (; !lane.jobs.empty(); lane.drop_front())
-    context_.input.give_back(lane.jobs.front().remaining());
+  TRY(results_.end_failure_streak());
+  for (; !partition.jobs.empty(); partition.drop_front())
+    context_.input.give_back(partition.jobs.front().remaining());
   context_.input.rewind(id, next);
   results_.complete(id, at, next, 0);
   return {};
 }
 
-void ExecRunner::tell_of_front(PartitionJobs& lane) {
-  if (lane.jobs.empty() || lane.told_of_front || steady_ms() - lane.front_ms < kHoldsUpMs) return;
-  const Job& front = lane.jobs.front();
-  if (lane.last_begun <= front.serial || front.stage == Stage::kDone) return;
-  const auto done = std::ranges::count(lane.jobs, Stage::kDone, &Job::stage);
-  lane.told_of_front = done > 0;
+void ExecRunner::report_slow_front(PartitionJobs& partition) {
+  if (partition.jobs.empty() || partition.reported_slow_front ||
+      steady_ms() - partition.front_ms < kSlowFrontMs)
+    return;
+  const Job& front = partition.jobs.front();
+  if (partition.last_started <= front.serial || front.stage == Stage::kDone) return;
+  const auto done = std::ranges::count(partition.jobs, Stage::kDone, &Job::stage);
+  partition.reported_slow_front = done > 0;
   if (done > 0)
     context_.reporter().event(
         fmt::format("{} has not finished for {} s, and holds up the commit of {} later job{}",
-                    context_.place(front.at, front.first()), (steady_ms() - lane.front_ms) / 1000,
-                    done, done == 1 ? "" : "s"));
+                    context_.place(front.at, front.first()),
+                    (steady_ms() - partition.front_ms) / 1000, done, done == 1 ? "" : "s"));
 }
 
 bool ExecRunner::will_repeat(const Job& job) const {
   return job.command && (job.stage == Stage::kDone || job.stage == Stage::kUnparsed) &&
-         (kept_ == nullptr || !kept_->has(job));
+         (job_cache_ == nullptr || !job_cache_->has(job));
 }
 
 /// Without a saved position, the next run repeats everything anyway.
@@ -616,50 +648,55 @@ void ExecRunner::warn_of_repeated_jobs(std::int64_t finished) const {
                     finished, finished == 1 ? "" : "s"));
 }
 
+/// Polls the commands, completes the jobs that are next in order, and commits if that is due. It
+/// does all that even after an error, and returns the first one.
 Result<void> ExecRunner::collect() {
   Result<void> result;
-  const auto note = [&](const Result<void>& done) {
+  const auto keep_first_error = [&](const Result<void>& done) {
     if (result) result = done;
   };
   launcher_.relay_daemons();
-  for (auto& [id, lane] : lanes_) {
+  for (auto& [id, partition] : partitions_) {
     const std::int64_t now = steady_ms();
-    lane.retrying = 0;
-    for (auto next = lane.open.begin(); next != lane.open.end();) {
+    partition.retrying = 0;
+    for (auto next = partition.unblocked.begin(); next != partition.unblocked.end();) {
       Job& job = *next++->second;
       if (job.running()) {
-        note(poll_command(id, lane, job));
-        note_end(id, lane, job);
+        keep_first_error(poll_command(id, partition, job));
+        remember_end(id, partition, job);
       }
       if (job.stage == Stage::kWaiting) context_.retries.check(job.attempts(), now);
-      if (job.stage == Stage::kWaiting && job.due_ms > now) ++lane.retrying;
-      if (job.stage == Stage::kUnparsed) note(validate_output(id, lane, job));
+      if (job.stage == Stage::kWaiting && job.due_ms > now) ++partition.retrying;
+      if (job.stage == Stage::kUnparsed) keep_first_error(validate_output(id, partition, job));
       if (job.stage == Stage::kSignalled && job.due_ms <= steady_ms() && pending_signal() == 0)
         job.stage = Stage::kDone;
-      if (job.stage == Stage::kFailed) lane.failed = std::min(lane.failed, job.serial);
-      if (job.stage == Stage::kDone && job.is_last()) lane.finish(job);
+      if (job.stage == Stage::kFailed)
+        partition.stop_serial = std::min(partition.stop_serial, job.serial);
+      if (job.stage == Stage::kDone && job.is_last()) partition.finish(job);
     }
     const bool lost = !context_.input.find(id);
-    while (lost && !lane.jobs.empty() && !lane.jobs.front().running()) {
-      dropped_jobs_ += will_repeat(lane.jobs.front()) ? 1 : 0;
-      context_.input.give_back(lane.jobs.front().remaining());
-      lane.drop_front();
+    while (lost && !partition.jobs.empty() && !partition.jobs.front().running()) {
+      dropped_jobs_ += will_repeat(partition.jobs.front()) ? 1 : 0;
+      context_.input.give_back(partition.jobs.front().remaining());
+      partition.drop_front();
     }
-    if (lost && lane.jobs.empty()) warn_of_repeated_jobs(std::exchange(dropped_jobs_, 0));
-    if (!lost && !lane.jobs.empty() && results_.accepts()) note(settle_doubt(id, lane));
-    while (!lost && !lane.jobs.empty() && lane.jobs.front().stage == Stage::kDone &&
-           !lane.jobs.front().doubtful && !results_.full() && results_.accepts())
-      note(complete_front(id, lane));
-    if (!lane.jobs.empty() && lane.jobs.front().stage == Stage::kFailed) lane.failed = 0;
-    tell_of_front(lane);
+    if (lost && partition.jobs.empty()) warn_of_repeated_jobs(std::exchange(dropped_jobs_, 0));
+    if (!lost && !partition.jobs.empty() && results_.accepts())
+      keep_first_error(resolve_unknown_outcome(id, partition));
+    while (!lost && !partition.jobs.empty() && partition.jobs.front().stage == Stage::kDone &&
+           !partition.jobs.front().outcome_unknown && !results_.full() && results_.accepts())
+      keep_first_error(complete_front(id, partition));
+    if (!partition.jobs.empty() && partition.jobs.front().stage == Stage::kFailed)
+      partition.stop_serial = 0;
+    report_slow_front(partition);
   }
-  note(log_.flush());
-  std::erase_if(lanes_, [](const auto& lane) { return lane.second.jobs.empty(); });
-  if (result && lanes_.empty() && results_.holds_back() && results_.accepts() &&
-      context_.input.stands() && pending_signal() == 0)
-    note(results_.end_failures());
-  note(results_.commit_if_due(caught_up()));
-  if (options_.commits_each) note(context_.output.commit_released());
+  keep_first_error(log_.flush());
+  std::erase_if(partitions_, [](const auto& partition) { return partition.second.jobs.empty(); });
+  if (result && partitions_.empty() && results_.holds_dead_letters() && results_.accepts() &&
+      context_.input.is_exhausted() && pending_signal() == 0)
+    keep_first_error(results_.end_failure_streak());
+  keep_first_error(results_.commit_if_due(caught_up()));
+  if (options_.commits_each) keep_first_error(context_.output.commit_released());
   return result;
 }
 
@@ -669,13 +706,15 @@ void ExecRunner::prepare_wait(WaitSet& wait) {
   results_.prepare_wait(wait, caught_up());
   if (const std::int64_t ns = next_start_ns_ - steady_ns(); ns > 0) wait.at_most(ns / kNsPerMs + 1);
   const std::int64_t now = steady_ms();
-  for (const auto& [id, lane] : lanes_) {
-    const Job& front = lane.jobs.front();
+  for (const auto& [id, partition] : partitions_) {
+    const Job& front = partition.jobs.front();
     if (front.stage == Stage::kUnparsed) wait.at_most(0);
-    if (front.stage == Stage::kDone && !front.doubtful && results_.accepts()) wait.at_most(0);
-    for (const auto& [serial, job] : lane.open) {
+    if (front.stage == Stage::kDone && !front.outcome_unknown && results_.accepts())
+      wait.at_most(0);
+    for (const auto& [serial, job] : partition.unblocked) {
       if (job->running()) job->command->prepare_wait(wait, true, false);
-      if (job->stage == Stage::kDone && job->is_last()) wait.at_most(0);  // it frees its keys
+      // The next poll frees its keys.
+      if (job->stage == Stage::kDone && job->is_last()) wait.at_most(0);
       const std::int64_t due = job->due_ms + (job->stage == Stage::kNew ? options_.linger_ms : 0);
       if (due > now) wait.at_most(due - now);
     }
@@ -688,17 +727,17 @@ Result<void> ExecRunner::finish(bool clean) {
   // After a failure, only the partition that has it goes on, up to the failed job.
   for (bool in_group = true;;) {
     if (!clean || !result)
-      for (auto& [id, lane] : lanes_)
-        if (lane.failed == INT64_MAX) lane.failed = 0;
+      for (auto& [id, partition] : partitions_)
+        if (partition.stop_serial == INT64_MAX) partition.stop_serial = 0;
     const auto started = in_group ? start_jobs() : Result<void>();
     if (result) result = started;
     const auto goes_on = [](const auto& entry) {
       const Job& front = entry.second.jobs.front();
-      return front.serial < entry.second.failed || front.stage == Stage::kDone ||
+      return front.serial < entry.second.stop_serial || front.stage == Stage::kDone ||
              front.stage == Stage::kSignalled;
     };
     const bool pending = started && in_group && pending_signal() == 0 && results_.accepts() &&
-                         std::ranges::any_of(lanes_, goes_on);
+                         std::ranges::any_of(partitions_, goes_on);
     if (running_ == 0 && !pending) break;
     WaitSet wait;
     prepare_wait(wait);
@@ -714,18 +753,19 @@ Result<void> ExecRunner::finish(bool clean) {
     result = stops_.begin()->second;
   const auto finished = results_.finish();
   if (result) result = finished;
-  for (const auto& [id, lane] : lanes_)
-    if (const Job& job = lane.jobs.front(); job.fails_alone && finished && results_.accepts() &&
-                                            context_.input.find(id) && !context_.failed_record)
+  for (const auto& [id, partition] : partitions_)
+    if (const Job& job = partition.jobs.front(); job.fails_alone && finished &&
+                                                 results_.accepts() && context_.input.find(id) &&
+                                                 !context_.failed_record)
       context_.failed_record = context_.input.place(job.at, job.first());
-  if (!results_.in_doubt()) crashes_.finish();
-  for (const auto& [id, lane] : lanes_)
+  if (!results_.in_doubt()) poison_pills_.finish();
+  for (const auto& [id, partition] : partitions_)
     dropped_jobs_ +=
-        std::ranges::count_if(lane.jobs, std::bind_front(&ExecRunner::will_repeat, this));
+        std::ranges::count_if(partition.jobs, std::bind_front(&ExecRunner::will_repeat, this));
   warn_of_repeated_jobs(dropped_jobs_);
   if (clean && result && pending_signal() == 0)
-    for (const auto& [id, lane] : lanes_)
-      for (const Job& job : lane.jobs)
+    for (const auto& [id, partition] : partitions_)
+      for (const Job& job : partition.jobs)
         context_.input.give_back(job.remaining());
   return result;
 }

@@ -16,31 +16,31 @@
 namespace spool {
 namespace {
 
-constexpr std::size_t kOwnOffsetsBytesMax = std::size_t{16} << 20;
-constexpr std::size_t kShownLineBytes = 80;
-constexpr int kOwnOffsetsPollMs = 50;
+constexpr std::size_t kExternalOffsetsBytesMax = std::size_t{16} << 20;
+constexpr std::size_t kQuotedOffsetLineBytes = 80;
+constexpr int kExternalOffsetsPollMs = 50;
 
-Result<PartitionOffsets> parse_own_offsets(std::string_view text) {
+Result<PartitionOffsets> parse_external_offsets(std::string_view text) {
   PartitionOffsets out;
   for (const std::string_view line : split(text, '\n')) {
     if (line.find_first_not_of(" \t\r") == std::string_view::npos) continue;
     const auto entry = parse_offset_line(line);
     if (!entry || out.insert(*entry).first->second != entry->second)
-      return fail(
-          Errc::kInvalid,
-          fmt::format("--offsets-from: the line {} {}", in_quotes(line.substr(0, kShownLineBytes)),
-                      entry ? "contradicts an earlier one" : "is not TOPIC PARTITION OFFSET"));
+      return fail(Errc::kInvalid, fmt::format("--offsets-from: the line {} {}",
+                                              in_quotes(line.substr(0, kQuotedOffsetLineBytes)),
+                                              entry ? "contradicts an earlier one"
+                                                    : "is not TOPIC PARTITION OFFSET"));
   }
   return out;
 }
 
 }  // namespace
 
-ExternalOffsets::ExternalOffsets(const GroupOptions& options, const EngineContext& common,
+ExternalOffsets::ExternalOffsets(const GroupOptions& options, const EngineContext& engine,
                                  std::string scratch_dir)
     : options_(options),
-      reporter_(common.reporter),
-      launcher_(options_, common, std::move(scratch_dir)) {
+      reporter_(engine.reporter),
+      launcher_(options_, engine, std::move(scratch_dir)) {
   options_.exec = options.offsets_from;
   options_.run.clear();
   options_.pipe = false;
@@ -57,12 +57,12 @@ Result<std::optional<PartitionOffsets>> ExternalOffsets::ask() {
   for (const std::int64_t since = steady_ms();;) {
     const bool ended = command.poll().has_value();
     TRY_ASSIGN(const std::size_t got, command.read(output));
-    if (output.size() > kOwnOffsetsBytesMax)
+    if (output.size() > kExternalOffsetsBytesMax)
       return fail(Errc::kTooLarge, fmt::format("--offsets-from: more than {} MiB of output",
-                                               kOwnOffsetsBytesMax >> 20));
+                                               kExternalOffsetsBytesMax >> 20));
     if (ended && got == 0) break;
     if (steady_ms() - since >= options_.exec_timeout_ms.value_or(INT64_MAX)) command.stop(true);
-    WaitSet wait{{}, kOwnOffsetsPollMs};
+    WaitSet wait{{}, kExternalOffsetsPollMs};
     command.prepare_wait(wait, false, true);
     wait.wait();
   }
@@ -70,14 +70,14 @@ Result<std::optional<PartitionOffsets>> ExternalOffsets::ask() {
   const Outcome outcome = outcome_of(end, options_, pending_signal() != 0);
   if (outcome == Outcome::kDone) {
     attempts_ = {};
-    return parse_own_offsets(output.text());
+    return parse_external_offsets(output.text());
   }
   const std::string why = "--offsets-from: " + describe_failure(end, options_, 0, false);
   if (outcome != Outcome::kTryLater) return fail(program_failure(why));
   ++attempts_.waits;
   const std::int64_t delay_ms = attempts_.delay_ms(outcome, options_);
   reporter_.event(fmt::format("{}; retrying in {} ms", why, delay_ms));
-  job_pulse::note_retry(job_pulse::Retry::kProgram, why, delay_ms);
+  job_pulse::on_retry(job_pulse::Retry::kProgram, why, delay_ms);
   due_ms_ = steady_ms() + delay_ms;
   return std::nullopt;
 }

@@ -1,5 +1,7 @@
 #pragma once
-/// --offsets-from: asks the program's own store how far it has got.
+/// Runs the command of `consume --offsets-from`, which prints how far the user's own store, such as
+/// a database, has got. Subscription asks it where to start newly assigned partitions. ExecRunner
+/// asks it after a job has failed, because the job may have stored its records anyway.
 
 #include <optional>
 #include <string>
@@ -9,20 +11,26 @@
 
 namespace spool {
 
+/// It borrows the engine context, and is not thread-safe.
 class ExternalOffsets {
  public:
-  ExternalOffsets(const GroupOptions& options, const EngineContext& common,
+  ExternalOffsets(const GroupOptions& options, const EngineContext& engine,
                   std::string scratch_dir);
 
-  /// Runs the command to its end. nullopt while a status of --retry-on is being waited out.
+  /// Runs the command, waits for its end, and returns the next offset of each partition that it has
+  /// printed as a line `TOPIC PARTITION OFFSET`. --exec-timeout applies, but --retries does not.
+  ///
+  /// After a status of --retry-on, it returns nullopt, and keeps doing so without a run until the
+  /// retry delay is over. Any other failure of the command is an error, as are a malformed line,
+  /// two different offsets for a partition, and more than 16 MiB of output.
   [[nodiscard]] Result<std::optional<PartitionOffsets>> ask();
 
  private:
-  GroupOptions options_;  ///< with that command
+  GroupOptions options_;  ///< This is a copy in which `exec` is the command of --offsets-from.
   const Reporter reporter_;
   CommandLauncher launcher_;
   Attempts attempts_;
-  std::int64_t due_ms_ = 0;
+  std::int64_t due_ms_ = 0;  ///< The command does not run before this time on the steady clock.
 };
 
 }  // namespace spool

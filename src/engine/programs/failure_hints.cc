@@ -13,8 +13,8 @@ bool runs_for_each_record(const GroupOptions& options) {
   return options.batch == 1 && !options.stream && !options.pipes_all();
 }
 
-std::string mend_hint(const RunnerOptions& rules, const InputPlace& first, Outcome outcome,
-                      const CommandEnd& end) {
+std::string repair_hint(const RunnerOptions& rules, const InputPlace& first, Outcome outcome,
+                        const CommandEnd& end) {
   std::string_view cure = "fix the command or what made it fail";
   if (first.file) cure = "fix the command, or the input from that line on";
   if (end.timed_out) cure = "fix the command or raise --exec-timeout";
@@ -24,7 +24,8 @@ std::string mend_hint(const RunnerOptions& rules, const InputPlace& first, Outco
       rules.rerun_repeats ? "; without --resume, any results so far are then stored twice" : "");
 }
 
-/// Where no command can move the job's position, the shell can pass over the record.
+/// Returns the hint to skip the record in the shell, for a job whose position no spool command can
+/// move.
 std::string bypass_hint(const GroupOptions& options, const InputPlace& record) {
   if (record.file || !runs_for_each_record(options) || options.pipe || !options.run.empty() ||
       (options.commits() && !options.offsets_from))
@@ -35,7 +36,7 @@ std::string bypass_hint(const GroupOptions& options, const InputPlace& record) {
       record.at.topic, record.at.partition.value(), record.offset.value());
 }
 
-/// Prints nothing, and succeeds only for this record.
+/// Returns a command that prints nothing, and succeeds only for the record at this offset.
 std::string skipping_program(bool piped, Offset offset) {
   return fmt::format("{}[ $SPOOL_OFFSET = {} ]", piped ? "cat >/dev/null; " : "", offset.value());
 }
@@ -59,7 +60,7 @@ std::string dead_letter_hint(const RunnerOptions& rules, const TopicPartition& a
 Hints hints_for_failure(const RunnerOptions& rules, const InputPlace& first, Outcome outcome,
                         const CommandEnd& end) {
   if (outcome == Outcome::kInterrupted) return {};
-  Hints out{mend_hint(rules, first, outcome, end)};
+  Hints out{repair_hint(rules, first, outcome, end)};
   if (outcome != Outcome::kBrokenWorker) {
     out.push_back(dead_letter_hint(rules, first.at));
     out.push_back(bypass_hint(rules.options, first));

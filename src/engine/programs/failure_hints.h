@@ -1,5 +1,7 @@
 #pragma once
-/// The ways on after a program has stopped its job. Those that lose nothing come first.
+/// Builds the hints that tell the user how to go on after the program of --exec, --pipe or --jq has
+/// failed and stopped spool. The runners and their callers add them to the error. Hints that lose
+/// no record come first: repair the command, then use --dead-letter, and only then skip the record.
 
 #include <string>
 
@@ -7,19 +9,28 @@
 
 namespace spool {
 
-/// After a run on the records from `first` on has failed for good.
+/// Returns the hints for a run that has failed for good, and whose first record is `first`. There
+/// are none after an interruption, and a command that cannot be executed gets no advice to
+/// dead-letter or skip. A hint that does not apply may be an empty string.
 [[nodiscard]] Hints hints_for_failure(const RunnerOptions& rules, const InputPlace& first,
                                       Outcome outcome, const CommandEnd& end);
-/// The options that set failing records aside. Empty if the job has them, or cannot take them.
+/// Returns the hint to add --dead-letter, with a topic named after `at`. It is empty if the option
+/// is given already, or is not allowed: with --offsets-file, or with neither a group nor a target.
 [[nodiscard]] std::string dead_letter_hint(const RunnerOptions& rules, const TopicPartition& at);
-/// For consume, once all records before this one are committed. Empty if the next run would not
-/// start at the committed offset.
+/// Returns the hint with the spool command that moves consume past the failed record. All earlier
+/// records must be committed. `kept_jobs` is the number of finished jobs in the FinishedJobCache
+/// that the move would discard. The hint is empty if the next run would not start at the committed
+/// offset.
 [[nodiscard]] std::string skip_hint(const ConsumeOptions& options, const InputPlace& record,
                                     std::int64_t kept_jobs);
-/// The same for produce and replay with a resume file, unless `hints` has a way to skip it.
+/// Adds a hint on how to skip the failed record in produce or replay with --resume, unless `hints`
+/// has one. No command moves a resume file, so the hint is to delete the record, or to run once
+/// with a program that succeeds only for it. If this was such a run and has stopped at the next
+/// record, `hints` is replaced by the advice to go back to the real program.
 void add_resumed_skip_hint(const RunnerOptions& rules, const InputPlace& record, Hints& hints);
 
-/// Errc::kCancelled for a run that a program has ended. It is reported even after a signal.
+/// Returns the error with which a failed program stops spool. Its code is Errc::kCancelled, but its
+/// cause has it reported even after a signal.
 [[nodiscard]] inline Error program_failure(std::string what, Hints hints = {}) {
   return {Errc::kCancelled, 0, std::move(what), Cause::kProgramFailed, {}, std::move(hints)};
 }

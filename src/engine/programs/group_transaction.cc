@@ -13,7 +13,8 @@
 namespace spool {
 namespace {
 
-/// The same for every run of a static member, and for no other one: the last slash separates.
+/// Returns a name that is the same for every run of a static member, and differs from that of any
+/// other member, because slashes in the instance ID are escaped. It is empty for a dynamic member.
 std::string transactional_name_of(const GroupOptions& group) {
   if (!group.name || group.instance_id.value_or("").empty()) return {};
   std::string out = *group.name + '/';
@@ -55,7 +56,7 @@ Result<void> GroupTransaction::open() {
   const GroupOptions& group = options.group;
   const bool keeps_partition = options.json || !group.exec;
   ProducerOptions producing;
-  producing.transactional = producing.commits_offsets = true;  // opens no partition
+  producing.transactional = producing.commits_offsets = true;  // it opens no partition yet
   producing.outlasts_outages = options.follow;
   producing.transactional_name = transactional_name_of(group);
   producing.transactional_label = group.name.value_or("");
@@ -66,13 +67,13 @@ Result<void> GroupTransaction::open() {
   PartitionDefault partition_default(context_.reporter(), {});
   producing.on_created = [this, &group, keeps_partition, partition_default,
                           opened = SystemClock().now()](const std::string& topic) mutable {
-    if (context_.common.on_created) context_.common.on_created(topic);
+    if (context_.engine.on_created) context_.engine.on_created(topic);
     if (topic == group.dead_letter || topic == group.state) return;
     subscription_.created_outputs.push_back(topic);
     subscription_.outputs_missed = opened;
     if (!keeps_partition) partition_default.note_created(backend_, topic);
   };
-  TRY_ASSIGN(auto producer, open_producer(backend_, producing, context_.common));
+  TRY_ASSIGN(auto producer, open_producer(backend_, producing, context_.engine));
   if (group.to_may_be_time)
     if (const auto topic = producer->find_topic(*group.to);
         !topic && topic.error().code == Errc::kNotFound)
@@ -118,7 +119,7 @@ Result<void> GroupTransaction::open() {
   return {};
 }
 
-Result<bool> GroupTransaction::settle() {
+Result<bool> GroupTransaction::resolve_commit() {
   const GroupOptions& group = context_.options.group;
   if ((!producer_ || state_ == State::kBroken) && (group.to || group.dead_letter)) TRY(open());
   if (state_ == State::kReady) return false;
@@ -128,7 +129,7 @@ Result<bool> GroupTransaction::settle() {
   return took_effect;
 }
 
-/// Only here do configs change, and so not between validating results and storing them.
+/// Configs change only here, so they cannot change between validating results and storing them.
 ResultRoute GroupTransaction::route(int id) {
   producer_->follow_partitions();
   return route_of(*topic_, id);
@@ -146,7 +147,7 @@ std::optional<ResultRoute> GroupTransaction::route_to(std::string_view topic, in
   return route_of(*other->second, id);
 }
 
-Result<void> GroupTransaction::note_sent(bool sent) {
+Result<void> GroupTransaction::on_sent(bool sent) {
   holds_records_ = true;
   if (sent) return {};
   TRY(producer_->finish());
@@ -154,11 +155,10 @@ Result<void> GroupTransaction::note_sent(bool sent) {
 }
 
 void GroupTransaction::discard() {
-  if (program_state_) program_state_->discard();
+  if (program_state_) program_state_->discard_updates();
   if (std::exchange(holds_records_, false)) producer_->discard();
 }
 
-/// As after a crash: the group's offsets decide what is processed again.
 void GroupTransaction::start_over(const InputPositions& positions, State next) {
   for (const auto& [id, offset] : positions)
     subscription_.reassign(id);
@@ -168,7 +168,7 @@ void GroupTransaction::start_over(const InputPositions& positions, State next) {
 
 Result<ProgramOutput::Commit> GroupTransaction::commit(const InputPositions& positions) {
   CHECK(state_ == State::kReady);
-  if (context_.common.dry_run) {
+  if (context_.engine.dry_run) {
     TRY(producer_->finish());
     return Commit::kDone;
   }
@@ -177,7 +177,7 @@ Result<ProgramOutput::Commit> GroupTransaction::commit(const InputPositions& pos
     TRY(producer_->abort_transaction());
     return Commit::kAbandoned;
   }
-  if (program_state_) TRY(note_sent(program_state_->send()));
+  if (program_state_) TRY(on_sent(program_state_->send_updates()));
   // An older offset that was committed after a transaction in doubt would rewind the group, and the
   // transaction's records could be written twice. So older offsets go first.
   const auto has_older = [&](const auto& p) { return has_uncommitted_release(p.first); };
@@ -199,7 +199,7 @@ Result<ProgramOutput::Commit> GroupTransaction::commit(const InputPositions& pos
 }
 
 /// With --state or --dead-letter, a command needs the last commit before it gets more records: for
-/// its state file, and for the marks that count crashes.
+/// its state file, and for the metadata that counts crashes.
 bool GroupTransaction::send_ahead() {
   return overlapping_ != nullptr && !program_state_ && dead_letters_ == nullptr &&
          overlapping_->send_ahead();
@@ -212,8 +212,8 @@ bool GroupTransaction::outlasts(const Error& error) {
 }
 
 bool GroupTransaction::abandon(const InputPositions& positions) {
-  if (context_.counted()) return false;
-  (void)producer_->abort_transaction();  // else its timeout does
+  if (context_.count_reached()) return false;
+  (void)producer_->abort_transaction();  // if this fails, the transaction times out
   start_over(positions, State::kBroken);
   return true;
 }
@@ -227,7 +227,7 @@ void GroupTransaction::release(const InputPositions& positions) {
     subscription_.consume_skipped(*p);
   }
   if (overlapping_ == nullptr) holds_records_ = false;  // else it may hold the next window
-  if (program_state_) program_state_->committed();
+  if (program_state_) program_state_->on_commit();
   if (topic_ != nullptr) topic_->rotate();
   for (const auto& [name, other] : other_outputs_)
     other->rotate();
@@ -238,7 +238,8 @@ Offset GroupTransaction::position(int id) {
   return std::max(subscription_.find(id)->processed, committer_.ready(id));
 }
 
-Result<bool> GroupTransaction::set_mark(int id, Offset position, const std::string& text) {
+Result<bool> GroupTransaction::commit_with_metadata(int id, Offset position,
+                                                    const std::string& text) {
   const auto done = committer_.commit_by(
       {{id, position}}, [&](const auto& all) { return subscription_.commit(all, nullptr, text); });
   if (!done && done.error().code == Errc::kRebalancing) return false;
@@ -246,7 +247,7 @@ Result<bool> GroupTransaction::set_mark(int id, Offset position, const std::stri
   return true;
 }
 
-Result<std::optional<std::string>> GroupTransaction::mark(int id) {
+Result<std::optional<std::string>> GroupTransaction::committed_metadata(int id) {
   const auto text = subscription_.committed_metadata(*subscription_.find(id));
   if (!text && subscription_.outlasts(text.error())) return std::nullopt;
   TRY(text);
@@ -254,7 +255,7 @@ Result<std::optional<std::string>> GroupTransaction::mark(int id) {
 }
 
 void GroupTransaction::close() {
-  if (producer_) (void)producer_->close();  // all that counts is committed
+  if (producer_) (void)producer_->close();
 }
 
 }  // namespace spool

@@ -1,6 +1,8 @@
 #pragma once
-/// The ProgramOutput of consume: one transaction has the results, the state and the group's
-/// offsets.
+/// Stores the results of `spool consume --to TOPIC` exactly once. One Kafka transaction has the
+/// results, the dead letters, the updates of --state and the group's offsets. It is the
+/// ProgramOutput of consume: RunnerSink owns it, and it commits through the Subscription and the
+/// Committer.
 
 #include <map>
 #include <memory>
@@ -14,14 +16,22 @@
 
 namespace spool {
 
-/// Without --to and --dead-letter it only passes offsets to the Committer.
+/// Call resolve_commit() first, and close() last. Without --to and --dead-letter it opens no
+/// producer, and only hands released offsets to the Committer. One thread uses it.
+///
+/// When a transaction is abandoned, its partitions are assigned again and restart at the group's
+/// committed offsets, as after a crash. So no result is stored twice, even if the outcome is
+/// unknown.
 class GroupTransaction final : public ProgramOutput {
  public:
   GroupTransaction(SinkContext& context, Backend& backend);
 
   State state() const override { return state_; }
-  /// Creates missing topics to suit the input.
-  Result<bool> settle() override;
+  /// Opens a producer if there is none or it is broken, and creates missing topics to suit the
+  /// input. For a static member, that aborts the open transaction of a killed run. Then it finds
+  /// out whether a commit in doubt has taken effect.
+  Result<bool> resolve_commit() override;
+  /// Also picks up the topic's added partitions and changed configs.
   ResultRoute route(int id) override;
   std::optional<ResultRoute> route_to(std::string_view topic, int id) override;
   TopicProducer* dead_letters() override { return dead_letters_; }
@@ -29,21 +39,25 @@ class GroupTransaction final : public ProgramOutput {
 
   Result<void> add(TopicProducer& topic, PartitionId partition,
                    const ProducerRecord& record) override {
-    return note_sent(topic.send(partition, record));
+    return on_sent(topic.send(partition, record));
   }
   Result<void> add_lines(TopicProducer& topic, PartitionId partition,
                          const ResultLines& lines) override {
-    return note_sent(send_lines(topic, partition, lines));
+    return on_sent(send_lines(topic, partition, lines));
   }
   std::size_t bytes_max() const override {
     return producer_ ? producer_->transaction_bytes_max() : SIZE_MAX;
   }
   void discard() override;
 
+  /// Returns Commit::kLater while the group rebalances, and Commit::kAbandoned if a partition was
+  /// lost or an outage is to be waited out. With --dry-run it only flushes the printed records.
   Result<Commit> commit(const InputPositions& positions) override;
+  /// Works only on a cluster, and without --state and --dead-letter.
   bool send_ahead() override;
   bool is_sending() const override { return overlapping_->is_sending(); }
   bool outlasts(const Error& error) override;
+  /// Returns false once the command has read as many records as it was asked to.
   bool abandon(const InputPositions& positions) override;
   void release(const InputPositions& positions) override;
   Result<void> commit_released() override { return committer_.commit_now(); }
@@ -51,16 +65,18 @@ class GroupTransaction final : public ProgramOutput {
     return !committer_.up_to_date(id, Extent::kTaken);
   }
   Offset position(int id) override;
-  Result<bool> set_mark(int id, Offset position, const std::string& text) override;
-  Result<std::optional<std::string>> mark(int id) override;
+  Result<bool> commit_with_metadata(int id, Offset position, const std::string& text) override;
+  Result<std::optional<std::string>> committed_metadata(int id) override;
 
-  /// After the last commit.
+  /// Closes the producer. It ignores errors, because all results are committed by then.
   void close();
 
  private:
   [[nodiscard]] Result<void> open();
   [[nodiscard]] ResultRoute route_of(TopicProducer& topic, int id);
-  [[nodiscard]] Result<void> note_sent(bool sent);
+  /// Remembers that the producer holds records, and returns the producer's error unless `sent`.
+  [[nodiscard]] Result<void> on_sent(bool sent);
+  /// Drops the held results, has the partitions of `positions` assigned again, and enters `next`.
   void start_over(const InputPositions& positions, State next);
 
   SinkContext& context_;
@@ -70,11 +86,12 @@ class GroupTransaction final : public ProgramOutput {
   State state_ = State::kReady;
   std::optional<ProgramState> program_state_;
   std::unique_ptr<Producer> producer_;
-  OverlappingProducer* overlapping_ = nullptr;  ///< the same, on a cluster
-  TopicProducer* topic_ = nullptr;
+  OverlappingProducer* overlapping_ = nullptr;  ///< This is `producer_` if that can send ahead.
+  TopicProducer* topic_ = nullptr;              ///< This is the last --to, or null.
+  /// These are the topics of the other --to options, which a result may name.
   std::map<std::string, TopicProducer*, std::less<>> other_outputs_;
   TopicProducer* dead_letters_ = nullptr;
-  bool holds_records_ = false;
+  bool holds_records_ = false;  ///< The producer may have uncommitted records.
 };
 
 }  // namespace spool

@@ -1,9 +1,11 @@
-/// CheckpointedOutput: results that the target refuses after they were validated, because its
-/// config is hidden or has changed.
+/// This part of CheckpointedOutput lets --dead-letter and --on-bad skip get past a result that the
+/// target refuses although it was validated, because the topic's config is hidden or has changed.
 ///
-/// Their run may be partly stored, so it cannot be repeated. Instead the sealed results are
-/// replaced by a copy that has a gap for each refused one, and the dead letters at its end. All
-/// others keep their numbers, so the copy is stored exactly once in the same way as the original.
+/// The output of the program's run may be partly stored, so the run cannot be repeated. Instead the
+/// next attempt replaces the sealed results by a copy that has a gap for each refused one, and the
+/// dead letters at its end. All other results keep their numbers, so the copy is stored exactly
+/// once in the same way as the original. If the refused result cannot be found among sealed ones,
+/// one more attempt comes first, which seals all results before it sends them.
 
 #include <algorithm>
 
@@ -13,11 +15,12 @@
 namespace spool {
 
 bool CheckpointedOutput::retries_refusal() {
-  if (retries_ || status_ || !is_bad_record(status_.error()) || !passes_refusals()) return retries_;
+  if (retries_ || status_ || !is_bad_record(status_.error()) || !tolerates_refusals())
+    return retries_;
   const auto origin = target_.refused();
   const auto& saved = file_->state().done.input.program;
-  if (origin && numbers_held_ && saved && saved->held) {
-    retries_ = !refusal_.found;  // else the last attempt's could not be left out
+  if (origin && sealed_first_ && saved && saved->held) {
+    retries_ = !refusal_.found;  // it gives up if the last one could not be removed
     refusal_.found.emplace(origin->offset, status_.error());
   } else {
     retries_ = !std::exchange(refusal_.seals_first, true);
@@ -26,24 +29,24 @@ bool CheckpointedOutput::retries_refusal() {
 }
 
 /// Calls `kept` or `refused` for each sealed entry, or for each line of a block that is not stored.
-Result<void> CheckpointedOutput::judge_sealed(const std::vector<TopicProducer*>& to,
-                                              const HeldResults::Each& kept,
-                                              const OnRefused& refused) {
+Result<void> CheckpointedOutput::validate_sealed(const std::vector<TopicProducer*>& to,
+                                                 const HeldResults::Each& kept,
+                                                 const OnRefused& refused) {
   std::int64_t stored_before = parts_->stored;
   std::int64_t position = 0;
-  Offset number = results_ >= 0 ? file_->source(results_).next : Offset(0);
-  const auto verdict = [&](TopicProducer& topic, PartitionId partition,
-                           const ProducerRecord& record) -> Result<void> {
+  Offset number = results_source_ >= 0 ? file_->source(results_source_).next : Offset(0);
+  const auto validate = [&](TopicProducer& topic, PartitionId partition,
+                            const ProducerRecord& record) -> Result<void> {
     const Offset own = std::exchange(number, number + 1);
     if (&topic == targets_.dead_letters ||
-        (results_ >= 0 && topic.stored_ahead(results_, partition) >= own))
+        (results_source_ >= 0 && topic.stored_ahead(results_source_, partition) >= own))
       return {};
     if (refusal_.found && refusal_.found->first == own) return fail(refusal_.found->second);
     TRY(topic.check(record));
     return topic.check_timestamp(record.timestamp);
   };
   return held_.each([&](const QueuedHead& head, ProducerRecord& record) -> Result<void> {
-    if (results_ < 0) number = Offset(position);
+    if (results_source_ < 0) number = Offset(position);
     position += static_cast<std::int64_t>(head.bytes());
     if (stored_before-- > 0) return kept(head, record);
     if (head.partition == kGap) number = number + 1;
@@ -51,8 +54,8 @@ Result<void> CheckpointedOutput::judge_sealed(const std::vector<TopicProducer*>&
     if (topic == nullptr) return kept(head, record);
     const PartitionId partition(head.partition);
     if (head.key_bytes != QueuedHead::kLines) {
-      const auto taken = verdict(*topic, partition, record);
-      return taken ? kept(head, record) : refused(*topic, record, taken.error());
+      const auto valid = validate(*topic, partition, record);
+      return valid ? kept(head, record) : refused(*topic, record, valid.error());
     }
     const std::string_view text = *record.value;
     std::size_t from = 0;
@@ -63,57 +66,59 @@ Result<void> CheckpointedOutput::judge_sealed(const std::vector<TopicProducer*>&
     for (std::size_t at = 0, end = 0; at < text.size(); at = end + 1) {
       end = text.find(text.back(), at);
       const ProducerRecord line{record.timestamp, std::nullopt, text.substr(at, end - at), {}};
-      const auto taken = verdict(*topic, partition, line);
-      if (taken) continue;
+      const auto valid = validate(*topic, partition, line);
+      if (valid) continue;
       TRY(keep_until(at));
-      TRY(refused(*topic, line, taken.error()));
+      TRY(refused(*topic, line, valid.error()));
       from = end + 1;
     }
     return keep_until(text.size());
   });
 }
 
-/// Skips a refused result, or makes its dead letter. That goes into `letters` with `head`, unless
-/// another producer takes it.
-Result<void> CheckpointedOutput::pass_refused(const TopicProducer& topic,
-                                              const ProducerRecord& record, const Error& why,
-                                              QueuedHead head, HeldResults& letters) {
+/// Skips a refused result, or makes its dead letter. The dead letter is added to `dead_letters`
+/// with `head`, unless a separate producer sends it.
+Result<void> CheckpointedOutput::skip_or_dead_letter(const TopicProducer& topic,
+                                                     const ProducerRecord& record, const Error& why,
+                                                     QueuedHead head, HeldResults& dead_letters) {
   const Error error = why.at("a held result");
-  RecordCounters& account = *common_.account;
+  RecordCounters& counters = *engine_.counters;
   const bool skips = targets_.bad_records.skips(RecordFault::kRefused);
-  // A letter that joins the sealed results is counted with them.
-  if (skips || targets_.aside != nullptr) {
-    account.take();
-    held_records_ = std::max<std::int64_t>(held_records_ - 1, 0);
+  // A dead letter that joins the sealed results is counted with them.
+  if (skips || targets_.dead_letter_producer != nullptr) {
+    counters.count_read();
+    held_input_records_ = std::max<std::int64_t>(held_input_records_ - 1, 0);
   }
-  if (skips) return account.skip(RecordCounters::Cause::kBadInput, error);
+  if (skips) return counters.skip(RecordCounters::Cause::kBadInput, error);
   TopicProducer& dead = *targets_.dead_letters;
-  DeadLetters writer(account);
-  const auto send_letter = [&](PartitionId partition,
-                               const ProducerRecord& letter) -> Result<void> {
+  DeadLetters builder(counters);
+  const auto send_dead_letter = [&](PartitionId partition,
+                                    const ProducerRecord& dead_letter) -> Result<void> {
     head.partition = partition.value();
-    if (targets_.aside == nullptr) return letters.add(head, letter);
-    TRY(begin_aside());
-    return dead.send(partition, letter) ? Result<void>() : targets_.aside->finish();
+    if (targets_.dead_letter_producer == nullptr) return dead_letters.add(head, dead_letter);
+    TRY(begin_separate_dead_letters());
+    return dead.send(partition, dead_letter) ? Result<void>()
+                                             : targets_.dead_letter_producer->finish();
   };
-  TRY(writer.add(dead, record, {.place = {}, .failure = {why.summary()}, .target = topic.name()},
-                 error, send_letter));
-  targets_.aside != nullptr ? writer.committed() : writer.announce();
+  TRY(builder.add(dead, record, {.place = {}, .failure = {why.summary()}, .target = topic.name()},
+                  error, send_dead_letter));
+  targets_.dead_letter_producer != nullptr ? builder.committed() : builder.report();
   return {};
 }
 
 /// Saves that the files of the sealed results are not stored whole, so that --after keeps them.
-Result<void> CheckpointedOutput::note_skipped() {
+Result<void> CheckpointedOutput::save_skip_notes() {
   for (const auto& [source, last] : program_.processed)
     for (InputProgress* input : {&file_->input(), &saved_, &parts_->before})
       input->notes.push_back(targets_.skip_note(source));
   return save_part(Producer::Save::kNow);
 }
 
-/// `to` has the topics of the sealed results, and gains those of the gaps and the dead letters.
+/// Replaces the sealed results by a copy without the refused ones, if there are any. `to` has their
+/// topics, and gains those of the gaps and the dead letters.
 Result<void> CheckpointedOutput::remove_refused(std::vector<TopicProducer*>& to) {
   bool any = false;
-  TRY(judge_sealed(
+  TRY(validate_sealed(
       to, [](const auto&...) { return Result<void>(); },
       [&](const auto&...) {
         any = true;
@@ -125,26 +130,28 @@ Result<void> CheckpointedOutput::remove_refused(std::vector<TopicProducer*>& to)
     return static_cast<std::int32_t>(std::ranges::find(to, topic) - to.begin());
   };
   const QueuedHead gap{.partition = kGap, .topic = index_of(nullptr)};
-  const QueuedHead letter{
-      .topic = index_of(targets_.aside != nullptr ? nullptr : targets_.dead_letters)};
+  const QueuedHead dead_letter{
+      .topic =
+          index_of(targets_.dead_letter_producer != nullptr ? nullptr : targets_.dead_letters)};
   HeldResults copy = held_.sibling(held_.path() + kTempSuffix);
-  HeldResults letters = held_.sibling("");
+  HeldResults dead_letters = held_.sibling("");
   const auto keep = [&](const QueuedHead& head, const ProducerRecord& record) {
     return head.key_bytes == QueuedHead::kLines ? copy.add_lines(head, *record.value)
                                                 : copy.add(head, record);
   };
   const auto replaced = [&]() -> Result<void> {
-    TRY(judge_sealed(to, keep,
-                     [&](const auto& topic, const auto& record, const Error& why) -> Result<void> {
-                       TRY(pass_refused(topic, record, why, letter, letters));
-                       return copy.add(gap, {});
-                     }));
-    TRY(letters.each(keep));
-    if (targets_.aside != nullptr) TRY(targets_.aside->checkpoint({}, Producer::Save::kNow));
-    if (targets_.bad_records.skips(RecordFault::kRefused)) TRY(note_skipped());
-    // The dead-letter topic or partition may be new to the job. A rerun finds stored letters only
+    TRY(validate_sealed(
+        to, keep, [&](const auto& topic, const auto& record, const Error& why) -> Result<void> {
+          TRY(skip_or_dead_letter(topic, record, why, dead_letter, dead_letters));
+          return copy.add(gap, {});
+        }));
+    TRY(dead_letters.each(keep));
+    if (targets_.dead_letter_producer != nullptr)
+      TRY(targets_.dead_letter_producer->checkpoint({}, Producer::Save::kNow));
+    if (targets_.bad_records.skips(RecordFault::kRefused)) TRY(save_skip_notes());
+    // The dead-letter topic or partition may be new to the job. A rerun finds stored ones only
     // where the checkpoint has an end offset.
-    if (letters.bytes() > 0 && results_ >= 0) TRY(save_part(Producer::Save::kNow));
+    if (dead_letters.bytes() > 0 && results_source_ >= 0) TRY(save_part(Producer::Save::kNow));
     TRY(copy.seal(seal_note(to, parts_->sealed)));
     return held_.replace_by(copy);
   }();

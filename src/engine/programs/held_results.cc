@@ -21,13 +21,13 @@ constexpr std::size_t kHeldDirectMin = std::size_t{64} << 10;
 constexpr std::int64_t kWritebackBytes = std::int64_t{4} << 20;
 constexpr std::uint32_t kResultsMode = 0600;
 
-/// The results follow it, and the note follows them.
+/// The start of the file. The results follow it, and the note follows them.
 struct ResultsHeader {
   std::array<char, 16> magic{'s', 'p', 'o', 'o', 'l', ' ', 'r', 'e',
                              's', 'u', 'l', 't', 's', ' ', '2', '\n'};
   std::int64_t results_bytes = 0;
   std::uint32_t note_bytes = 0;
-  std::uint32_t crc = 0;  ///< of both
+  std::uint32_t crc = 0;  ///< It covers the results and the note.
 };
 constexpr std::int64_t kResultsAt = sizeof(ResultsHeader);
 constexpr std::size_t kResultsVersionAt = 14;
@@ -92,7 +92,7 @@ void HeldResults::clear() {
   seal_id_.reset();
 }
 
-/// Appends the next piece of the file. Errc::kCorrupt if it ends early.
+/// Appends the next piece of the file to `into`. Returns Errc::kCorrupt if the file ends early.
 Result<void> HeldResults::read(Buffer& into, std::int64_t& at, std::int64_t end) {
   const auto bytes = std::min(static_cast<std::size_t>(end - at), kHeldMemoryMax / 4);
   into.resize(into.size() + bytes);
@@ -118,7 +118,7 @@ Result<void> HeldResults::each(const Each& call) {
   };
   Buffer piece;
   for (std::int64_t at = kResultsAt; at < kResultsAt + spilled_;) {
-    // Only the rest of a large block and the next head, so that little has to be moved afterwards.
+    // For a large block, only its rest and the next head are read, so that little is moved later.
     std::int64_t end = kResultsAt + spilled_;
     if (piece.size() >= sizeof(QueuedHead))
       if (const std::size_t bytes = QueuedHead::at(piece.data()).bytes(); bytes >= kHeldDirectMin)

@@ -1,10 +1,11 @@
 #pragma once
-/// The results of a program between two commits: in memory, and beyond a few megabytes in a file.
+/// Holds the results of the user's program between two commits of `spool produce` or `spool
+/// replay`: in memory up to 1 MiB, and beyond that in a file. CheckpointedOutput owns it.
 ///
 /// A directory cannot store records and a checkpoint atomically, and the program may answer
-/// differently the next time. So there the file has a name, and seal() is the commit point: a run
-/// that finds sealed results stores those, instead of asking the program again.
-/// The same goes for results that a cluster gets in several transactions.
+/// differently the next time. So with --resume the file has a name, and seal() is the commit point:
+/// a run that finds sealed results stores those, instead of asking the program again. The same goes
+/// for results that a cluster gets in several transactions. spool-formats(5) describes the file.
 
 #include <functional>
 #include <memory>
@@ -17,11 +18,13 @@
 
 namespace spool {
 
-/// For one thread.
+/// Each commit is a series of add() calls, an optional seal(), each(), and clear(). A rerun calls
+/// load() in place of add() and seal(). One thread uses it.
 class HeldResults {
  public:
-  /// `before_write` comes before sealed results are overwritten. Without a `path`, the file is a
-  /// temporary one in `scratch_dir`.
+  /// `before_write` is called before each write to the file. It must wait until the results that
+  /// were sealed earlier are no longer needed. Without a `path`, the file is a nameless one in
+  /// `scratch_dir`.
   HeldResults(Fs& fs, std::string path, std::string scratch_dir,
               std::function<Result<void>()> before_write)
       : fs_(fs),
@@ -29,35 +32,45 @@ class HeldResults {
         scratch_dir_(std::move(scratch_dir)),
         before_write_(std::move(before_write)) {}
 
-  /// Whether the file is sure to be sealed, so that the disk may as well begin to write it.
+  /// Set this if the results will certainly be sealed, so that the kernel starts writing them
+  /// early.
   bool writes_back = false;
-  /// Gets the sealed results. It may link their file, so later results go to a new one.
+  /// If set, the job's mirror gets the sealed results. It may hard-link their file, so later
+  /// results go to a new file.
   JobMirror* mirror = nullptr;
 
+  /// Appends a result as an entry of queued_record.h. It fails if the file cannot be written.
   [[nodiscard]] Result<void> add(const QueuedHead& head, const ProducerRecord& record);
-  /// each() gives them as one value, with QueuedHead::kLines.
+  /// Appends a block of results. each() gives it as one value, with QueuedHead::kLines.
   [[nodiscard]] Result<void> add_lines(QueuedHead head, std::string_view text);
   using Each = std::function<Result<void>(const QueuedHead&, ProducerRecord&)>;
+  /// Calls `call` for each entry in order, and stops at the first error. The record is valid only
+  /// during the call. The results stay held.
   [[nodiscard]] Result<void> each(const Each& call);
+  /// Forgets the results, but leaves the file as it is for reuse.
   void clear();
 
-  /// Makes the results durable, together with `note`.
+  /// Writes the results and `note` to the file with a checksum, and syncs it. It requires a `path`.
   [[nodiscard]] Result<void> seal(std::string_view note);
-  /// Takes up the results that the file has, and returns their note; nullopt if none were sealed.
+  /// Makes the file's sealed results the held ones, and returns their note. Returns nullopt if the
+  /// file is missing, has no results, or fails its checksum.
   [[nodiscard]] Result<std::optional<std::string>> load();
-  /// Tells the results that were sealed or loaded from others; nullopt before that.
+  /// Returns the checksum that identifies the sealed or loaded results, or nullopt if they are
+  /// neither.
   [[nodiscard]] std::optional<std::uint32_t> seal_id() const { return seal_id_; }
   [[nodiscard]] std::int64_t bytes() const { return spilled_ + std::ssize(memory_); }
+  /// Closes and deletes the file and the mirror's copy, and ignores errors.
   void remove();
-  /// Empty results with another path.
+  /// Returns an empty HeldResults with another path and no mirror.
   [[nodiscard]] HeldResults sibling(std::string path) const {
     return {fs_, std::move(path), scratch_dir_, before_write_};
   }
-  /// Atomically takes over the sealed results of a sibling.
+  /// Renames the sealed file of a sibling over this one, which is atomic, and loads it.
   [[nodiscard]] Result<void> replace_by(const HeldResults& sealed);
   [[nodiscard]] const std::string& path() const { return path_; }
 
  private:
+  /// Appends `bytes` to the results in the file.
   [[nodiscard]] Result<void> spill(Bytes bytes);
   [[nodiscard]] Result<void> write(Bytes bytes, std::int64_t at);
   [[nodiscard]] Result<void> read(Buffer& into, std::int64_t& at, std::int64_t end);
@@ -67,11 +80,12 @@ class HeldResults {
   const std::string scratch_dir_;
   const std::function<Result<void>()> before_write_;
   std::unique_ptr<File> file_;
-  Buffer memory_;  ///< the last results, which follow those in the file
-  std::int64_t spilled_ = 0;
-  std::uint32_t crc_ = 0;  ///< of those in the file
+  Buffer memory_;             ///< These are the last results, which follow those in the file.
+  std::int64_t spilled_ = 0;  ///< The file has so many bytes of results.
+  std::uint32_t crc_ = 0;     ///< This is their checksum, if the file has a name.
   std::optional<std::uint32_t> seal_id_;
-  bool is_shared_ = false;  ///< `file_` may have another name
+  /// The mirror may have a link to `file_`, so it must not be overwritten.
+  bool is_shared_ = false;
 };
 
 }  // namespace spool

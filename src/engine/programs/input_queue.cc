@@ -8,7 +8,7 @@
 namespace spool {
 namespace {
 
-/// All partitions together keep so much memory while they are empty: what a full window grows to.
+/// Empty partitions together keep up to so much memory, which is what a full window grows to.
 constexpr std::size_t kQueueKeptBytes = std::size_t{40} << 20;
 
 }  // namespace
@@ -26,12 +26,13 @@ std::uint64_t InputQueue::checksum_of(const RecordView& record, const InputSourc
   return last_line_checksum(record.value->substr(record.value->rfind('\n') + 1), '\n');
 }
 
-/// A queued record. QueuedHead::topic is its Kind, and QueuedHead::source the number of records.
+/// A view of one entry of Partition::entries. QueuedHead::topic is its Kind, and QueuedHead::source
+/// is its number of records.
 struct InputQueue::Entry {
   enum Kind : std::int32_t {
-    kValue,      ///< the program reads its value and the delimiter
-    kFormatted,  ///< a second queued record has the shown key, the text, and its place in `types_`
-    kLines,      ///< its value is InputLines::text
+    kValue,      ///< The program reads the value and the delimiter.
+    kFormatted,  ///< A second record follows, with the decoded key, text and index in `types_`.
+    kLines,      ///< The value is InputLines::text.
   };
   Entry(const Partition& partition, std::size_t at)
       : data(partition.entries.data() + at), head(QueuedHead::at(data)), end(at + head.bytes()) {
@@ -49,7 +50,7 @@ struct InputQueue::Entry {
   [[nodiscard]] std::optional<PartitionId> partition() const {
     return head.partition < 0 ? std::nullopt : std::optional(PartitionId(head.partition));
   }
-  /// Where the first entry begins that has a record at or after `offset`.
+  /// Returns the position of the first entry that has a record at or after `offset`.
   [[nodiscard]] static std::size_t find(const Partition& partition, Offset offset) {
     std::size_t at = offset >= partition.end ? partition.entries.size() : 0;
     while (at < partition.entries.size() && Entry(partition, at).next() <= offset)
@@ -90,7 +91,7 @@ void InputQueue::add(const InputRecord& record, const InputSource& source,
   const RecordView& r = record.stored;
   Partition& p = extend(record.id, r.offset, 1, source);
   const bool is_value = rejected != nullptr || (r.value && r.value->data() == record.text.data() &&
-                                                r.key == record.shown_key);
+                                                r.key == record.decoded_key);
   append_queued(p.entries,
                 {.offset = r.offset.value(),
                  .source = 1,
@@ -104,7 +105,7 @@ void InputQueue::add(const InputRecord& record, const InputSource& source,
     const auto type = std::ranges::find(types_, record.type) - types_.begin();
     if (type == std::ssize(types_)) types_.push_back(record.type);
     append_queued(p.entries, {.offset = type},
-                  {r.timestamp, record.shown_key, joined.empty() ? record.text : joined, {}});
+                  {r.timestamp, record.decoded_key, joined.empty() ? record.text : joined, {}});
   }
   if (rejected != nullptr) p.rejected[r.offset] = *rejected;
   bytes_ += p.entries.size() - p.last;
@@ -122,24 +123,25 @@ void InputQueue::add(const InputLines& lines, const InputSource& source) {
   bytes_ += p.entries.size() - p.last;
 }
 
-void InputQueue::pass(Runner& runner, const InputRecord& record, const InputSource& source) {
+void InputQueue::send_directly(Runner& runner, const InputRecord& record,
+                               const InputSource& source) {
   Partition& p = extend(record.id, record.stored.offset, 1, source);
   p.delivered = p.end;
-  p.passed_checksum = checksum_of(record.stored, source);
-  account_.take();
-  const bool taken = runner.take(record);
-  CHECK(taken);
+  p.unqueued_checksum = checksum_of(record.stored, source);
+  counters_.count_read();
+  const bool accepted = runner.accept(record);
+  CHECK(accepted);
 }
 
-void InputQueue::pass(Runner& runner, const InputLines& lines, const InputSource& source) {
+void InputQueue::send_directly(Runner& runner, const InputLines& lines, const InputSource& source) {
   Partition& p = extend(lines.id, lines.first, lines.count, source);
   p.delivered = p.end;
   const bool ends_long_line = std::exchange(in_long_line_, lines.count == 0) && lines.count == 1;
   if (lines.count > 0)
-    p.passed_checksum =
+    p.unqueued_checksum =
         ends_long_line ? kAnyRecord : last_line_checksum(lines.text, rules_.delimiter.front());
-  account_.take(lines.count);
-  runner.take_lines(lines);
+  counters_.count_read(lines.count);
+  runner.accept_lines(lines);
 }
 
 void InputQueue::move_cursor(Partition& p, std::size_t cursor) {
@@ -154,16 +156,16 @@ bool InputQueue::deliver_record(Runner& runner, int id, const Entry& entry) {
   record.partition = entry.partition();
   if (entry.head.topic == Entry::kFormatted) {
     std::vector<HeaderView> none;
-    const RecordView shown = read_queued(entry.data + entry.head.bytes(), none);
-    record.text = *shown.value;
+    const RecordView decoded = read_queued(entry.data + entry.head.bytes(), none);
+    record.text = *decoded.value;
     record.ending = {};
-    record.shown_key = shown.key;
-    record.type = types_[static_cast<std::size_t>(shown.offset.value())];
+    record.decoded_key = decoded.key;
+    record.type = types_[static_cast<std::size_t>(decoded.offset.value())];
   }
-  account_.take();
+  counters_.count_read();
   if (const auto rejected = p.rejected.find(stored.offset); rejected != p.rejected.end()) {
     runner.reject(record, rejected->second);
-  } else if (!runner.take(record)) {
+  } else if (!runner.accept(record)) {
     return false;
   }
   p.delivered = entry.next();
@@ -171,7 +173,7 @@ bool InputQueue::deliver_record(Runner& runner, int id, const Entry& entry) {
   return true;
 }
 
-/// As much of the block as the runner wants.
+/// Delivers as much of the block as the runner wants, or a single line as an InputRecord.
 bool InputQueue::deliver_lines(Runner& runner, int id, const Entry& entry) {
   Partition& p = (*this)[id];
   const char delimiter = rules_.delimiter.front();
@@ -182,15 +184,15 @@ bool InputQueue::deliver_lines(Runner& runner, int id, const Entry& entry) {
   std::string_view text = entry.lines().substr(p.within);
   if (first + count < entry.next())
     text = text.substr(0, first_lines(text, delimiter, count).bytes);
-  account_.take(count);
+  counters_.count_read(count);
   if (wanted > 0) {
-    runner.take_lines({id, p.at, first, count, timestamp, text, entry.partition()});
+    runner.accept_lines({id, p.at, first, count, timestamp, text, entry.partition()});
   } else {
     headers_.clear();
     const std::string_view value =
         text.substr(0, text.size() - (text.ends_with(delimiter) ? 1 : 0));
     const RecordView stored{first, timestamp, std::nullopt, value, &headers_};
-    if (!runner.take({id, p.at, stored, text, {}, std::nullopt, entry.partition()})) return false;
+    if (!runner.accept({id, p.at, stored, text, {}, std::nullopt, entry.partition()})) return false;
   }
   p.delivered = first + count;
   p.within += text.size();
@@ -224,7 +226,7 @@ void InputQueue::each_last(int id, Offset next, const EachLast& each) const {
   if (next <= p.committed) return;
   if (p.entries.empty()) {
     CHECK(next == p.end);
-    return each(p.origin_of(next - 1), p.passed_checksum);
+    return each(p.origin_of(next - 1), p.unqueued_checksum);
   }
   std::vector<HeaderView> headers;
   std::size_t at = 0;
@@ -287,15 +289,15 @@ bool InputQueue::separate_files() {
   return true;
 }
 
-void InputQueue::hold_back(const std::string& log) {
-  held_logs_.insert(log);
+void InputQueue::block_log(const std::string& log) {
+  blocked_logs_.insert(log);
   Partition& p = partitions.front();
   // The records that stay get new offsets, so that those have no gaps.
   const Partition old = std::exchange(p, Partition{p.at, p.start, p.end, p.end, p.end});
   for (std::size_t at = 0; at < old.entries.size(); at = Entry(old, at).end) {
     const Entry entry(old, at);
     const Span& span = old.span_of(entry.first());
-    if (is_held(span.source)) continue;
+    if (is_blocked(span.source)) continue;
     QueuedHead head = entry.head;
     head.offset = p.end.value();
     if (const auto rejected = old.rejected.find(entry.first()); rejected != old.rejected.end())

@@ -1,6 +1,11 @@
 #pragma once
-/// The ProgramInput of produce and replay, which cannot read a record again: it keeps what they
-/// have read until the results are committed.
+/// Keeps the records that `spool produce` and `spool replay` have read for the user's program,
+/// until their results are committed. Those commands cannot read a record again, but a Runner may
+/// have to rewind, as for a retry. ProgramDriver adds the records and has them delivered to the
+/// runner, and CheckpointedOutput drops them after each commit.
+///
+/// The offsets in a queue of produce number the records of all files as one partition. The queue
+/// maps such an offset back to a file and line for messages, and to a RecordOrigin for checkpoints.
 
 #include <deque>
 #include <functional>
@@ -16,56 +21,69 @@
 
 namespace spool {
 
-/// What the results of a file's records need to know of it.
+/// Describes an input file of produce. All its queued records share this.
 struct InputFile {
-  std::string name;                          ///< empty for standard input
-  std::string dialect;                       ///< as RunnerOptions::Dialect::text
-  std::string log = name;                    ///< the same for a file and its rotations
-  std::function<std::string()> locate = {};  ///< for InputPlace::path
-  std::optional<TimestampMs> modified = {};  ///< for times without a year
+  std::string name;        ///< It is empty for standard input.
+  std::string dialect;     ///< This is the saved CSV dialect of the output of --pipe, if any.
+  std::string log = name;  ///< This is the same for a file and its rotations.
+  /// It returns the file's current path, unless it is empty.
+  std::function<std::string()> locate = {};
+  std::optional<TimestampMs> modified = {};  ///< It supplies the year for times that lack one.
+  /// It tracks which fields the file's records have.
   std::shared_ptr<FieldEvidence> evidence = {};
 };
 
-/// Where a record or a block is from.
+/// Says where a record, or the first record of a block, comes from.
 struct InputSource {
   RecordOrigin origin;
-  std::shared_ptr<InputFile> file = {};  ///< null for a topic
+  std::shared_ptr<InputFile> file = {};  ///< It is null for a topic.
   std::int64_t line = 0;
 };
 
-/// A longer line may reach --pipe in pieces, so no checksum is kept of it.
+/// A checkpoint has the checksum of the last processed record, by which a rerun notices a changed
+/// file. A line longer than this may reach --pipe in pieces, so it gets no checksum.
 inline constexpr std::size_t kWitnessedLineMax = std::size_t{1} << 20;
-/// Stands for the checksum of such a line, and of a record that was set aside before the program.
-/// If a broker has refused that, the next run does not know so, and sends it in another form.
+/// This checksum matches any record. It stands for such a long line, and for a file's record that
+/// is dead-lettered without reaching the program. If the reason was a broker's refusal, the next
+/// run does not know that, and adds the record in another form.
 inline constexpr std::uint64_t kAnyRecord = 0;
-/// Of the last line of a block.
+/// Returns the checksum of the last line of a block, or kAnyRecord if that line is too long.
 [[nodiscard]] std::uint64_t last_line_checksum(std::string_view text, char delimiter);
 
-/// For one thread. The id of a partition is its place in `partitions`.
+/// Fill in `partitions` before adding records; the index of a partition is its id. The queue has no
+/// size limit, so the caller watches bytes(). It counts a record as read when the runner gets it.
+/// One thread uses it.
 class InputQueue final : public ProgramInput {
  public:
-  /// Records with consecutive offsets, origins and lines.
+  /// A range of records with consecutive offsets, origins and lines. It ends where the next one
+  /// begins.
   struct Span {
     Offset first;
     InputSource source;
   };
+  /// Invariant: start <= committed <= delivered <= end.
   struct Partition {
     TopicPartition at;
     Offset start;
-    Offset committed = start;
-    Offset delivered = start;  ///< after the last record that the runner has taken
-    Offset end = start;        ///< after the last record
-    bool caught_up = true;
+    Offset committed = start;  ///< The results of the records below this are stored.
+    Offset delivered = start;  ///< The runner has the records below this.
+    Offset end = start;        ///< This follows the last record that was added.
+    bool caught_up = true;     ///< The runner need not wait for further records.
     std::deque<Span> spans = {};
 
-    Buffer entries = {};     ///< a record, or a block, which stays until all of it is committed
-    std::size_t cursor = 0;  ///< the entry that is to be delivered next
-    std::size_t within = 0;  ///< bytes of that block that are delivered
-    std::size_t last = 0;    ///< the last entry
+    /// Each entry is a record or a block, as in queued_record.h. A block stays until all its
+    /// records are committed.
+    Buffer entries = {};
+    /// This is the position in `entries` of the next entry to deliver.
+    std::size_t cursor = 0;
+    std::size_t within = 0;  ///< So many bytes of that entry's block are delivered.
+    std::size_t last = 0;    ///< This is the position in `entries` of the last entry.
+    /// These records are dead-lettered, for these reasons.
     std::map<Offset, Failure> rejected = {};
-    std::uint64_t passed_checksum = kAnyRecord;  ///< of the last record, if nothing is kept
+    /// The checksum of the last record that send_directly() has had, which is not in `entries`.
+    std::uint64_t unqueued_checksum = kAnyRecord;
 
-    /// Of a record that is not committed yet.
+    /// Returns the span of a record, which must not be committed yet.
     [[nodiscard]] const Span& span_of(Offset offset) const;
     [[nodiscard]] RecordOrigin origin_of(Offset offset) const {
       const Span& span = span_of(offset);
@@ -73,60 +91,66 @@ class InputQueue final : public ProgramInput {
     }
   };
 
-  /// Borrows both.
-  InputQueue(RecordCounters& account, const RunnerOptions& rules)
-      : account_(account), rules_(rules) {}
+  /// Borrows both arguments.
+  InputQueue(RecordCounters& counters, const RunnerOptions& rules)
+      : counters_(counters), rules_(rules) {}
 
   std::vector<Partition> partitions;
-  std::set<std::string, std::less<>> topics;  ///< for has_topic()
-  bool has_any_topic = false;                 ///< as the dumps that produce reads
-  bool is_ended = false;
-  bool is_pressed = false;
+  std::set<std::string, std::less<>> topics;  ///< has_topic() is true for these.
+  /// has_topic() is always true, as produce may read dumps of any topic.
+  bool has_any_topic = false;
+  bool is_ended = false;       ///< The caller will add no more records.
+  bool commit_needed = false;  ///< The caller adds no record until there is a commit.
 
-  /// `rejected` is null for a record that goes to the program.
+  /// Copies a record into the queue. With `rejected`, it is later given to Runner::reject().
   void add(const InputRecord& record, const InputSource& source, const Failure* rejected);
   void add(const InputLines& lines, const InputSource& source);
-  /// For a runner that never rewinds, and commits all that it has: hands over without keeping.
-  void pass(Runner& runner, const InputRecord& record, const InputSource& source);
-  void pass(Runner& runner, const InputLines& lines, const InputSource& source);
-  /// Gives the runner what it takes. False as Runner::take(). `expects_more`: a partition that has
-  /// delivered all is about to get more, so that a batch may wait for it.
+  /// Gives a record or a block to the runner without keeping it. The runner must accept it, never
+  /// rewind, and commit all its records at once, as that of --pipe without --batch does.
+  void send_directly(Runner& runner, const InputRecord& record, const InputSource& source);
+  void send_directly(Runner& runner, const InputLines& lines, const InputSource& source);
+  /// Gives the runner as many queued records as it accepts. Returns false if the runner has refused
+  /// one and accepts no more. `expects_more` says that further records are about to be added, so a
+  /// partition that has delivered everything does not yet count as caught up, and a batch may wait.
   [[nodiscard]] bool deliver(Runner& runner, bool expects_more);
+  /// Returns whether deliver() would hand over a record now.
   [[nodiscard]] bool can_deliver(const Runner& runner) const;
 
-  /// Calls `each` for the last record below `next` of each span.
   using EachLast = std::function<void(const RecordOrigin&, std::uint64_t checksum)>;
+  /// Calls `each` with the last record below `next` of each span that is still queued.
   void each_last(int id, Offset next, const EachLast& each) const;
-  /// Forgets the records below `next`.
+  /// Marks the records below `next` as committed, and frees them. They must have been delivered.
   void drop(int id, Offset next);
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
   [[nodiscard]] std::size_t undelivered_bytes() const { return bytes_ - delivered_bytes_; }
-  /// The offsets that are not committed.
+  /// Returns how many offsets are added but not committed, in all partitions.
   [[nodiscard]] std::int64_t uncommitted() const;
   [[nodiscard]] Partition& operator[](int id) { return partitions[static_cast<std::size_t>(id)]; }
   [[nodiscard]] const Partition& operator[](int id) const {
     return partitions[static_cast<std::size_t>(id)];
   }
 
-  // For the files of produce, after the runner has failed.
-  /// The file of the first uncommitted record; null if there is none.
+  // These let produce go on with its other files after the program has failed on one.
+  /// Returns the file of the first uncommitted record, or null if there is none.
   [[nodiscard]] std::shared_ptr<InputFile> first_uncommitted_file() const;
-  /// If the runner had records of several files: rewinds, and delivers each of those files only
-  /// after the one before it is committed, so that the next failure belongs to one.
+  /// Returns false unless the runner had uncommitted records of several files. Otherwise it
+  /// rewinds, and will deliver each of those files only once the one before it is committed, so
+  /// that the next failure belongs to a single file.
   [[nodiscard]] bool separate_files();
-  /// Drops the uncommitted records of this InputFile::log, and rewinds the others.
-  void hold_back(const std::string& log);
-  void release(const std::string& log) { held_logs_.erase(log); }
-  /// Whether the caller must not add this record, because its log is held back.
-  [[nodiscard]] bool is_held(const InputSource& source) const {
-    return !held_logs_.empty() && held_logs_.contains(source.file->log);
+  /// Drops the uncommitted records of the files with this InputFile::log, and blocks their further
+  /// records. The other records are rewound, and get new offsets after the old end.
+  void block_log(const std::string& log);
+  void unblock_log(const std::string& log) { blocked_logs_.erase(log); }
+  /// Returns whether the record's log is blocked, so that the caller must not add it.
+  [[nodiscard]] bool is_blocked(const InputSource& source) const {
+    return !blocked_logs_.empty() && blocked_logs_.contains(source.file->log);
   }
 
   std::optional<Status> find(int id) const override;
   bool has_records(const Among& among) const override;
   bool ended() const override { return is_ended && undelivered_bytes() == 0; }
-  bool pressed() const override { return is_pressed || awaits_earlier_file(); }
-  void give_back(std::int64_t records) override { account_.give_back(records); }
+  bool needs_commit() const override { return commit_needed || awaits_earlier_file(); }
+  void give_back(std::int64_t records) override { counters_.give_back(records); }
   void rewind(int id, Offset offset) override;
   InputPlace place(const TopicPartition& at, Offset offset) const override;
   bool has_topic(const std::string& name) const override {
@@ -135,23 +159,28 @@ class InputQueue final : public ProgramInput {
 
  private:
   struct Entry;
+  /// Moves the partition's end past `count` new records, and starts a span for them if need be.
   Partition& extend(int id, Offset first, std::int64_t count, const InputSource& source);
   [[nodiscard]] std::uint64_t checksum_of(const RecordView& record,
                                           const InputSource& source) const;
+  /// Returns whether separate_files() keeps the next record waiting for the previous file's commit.
   [[nodiscard]] bool awaits_earlier_file() const;
   void move_cursor(Partition& partition, std::size_t cursor);
   [[nodiscard]] bool deliver_record(Runner& runner, int id, const Entry& entry);
   [[nodiscard]] bool deliver_lines(Runner& runner, int id, const Entry& entry);
 
-  RecordCounters& account_;
+  RecordCounters& counters_;
   const RunnerOptions& rules_;
-  std::vector<std::shared_ptr<const JsonType>> types_;  ///< of the queued records
-  std::vector<HeaderView> headers_;
-  std::set<std::string> held_logs_;
-  std::optional<Offset> separated_end_;  ///< of the records that separate_files() applies to
+  /// The queued records refer to these by index.
+  std::vector<std::shared_ptr<const JsonType>> types_;
+  std::vector<HeaderView> headers_;  ///< The record that is being delivered borrows this.
+  std::set<std::string> blocked_logs_;
+  /// separate_files() applies to the records below this.
+  std::optional<Offset> separated_end_;
   std::size_t bytes_ = 0;
-  std::size_t delivered_bytes_ = 0;  ///< the sum of the cursors
-  bool in_long_line_ = false;        ///< pass() has had the start of one
+  std::size_t delivered_bytes_ = 0;  ///< This is the sum of the cursors.
+  /// send_directly() has had the start of a line, but not its end.
+  bool in_long_line_ = false;
 };
 
 }  // namespace spool

@@ -7,7 +7,7 @@ namespace {
 
 constexpr std::size_t kJobBytesMax = std::size_t{4} << 20;
 constexpr std::size_t kJobOriginalBytesMax = std::size_t{8} << 20;
-/// More than a block of InputLines has before its last line.
+/// A block of InputLines has less text than this before its last line.
 constexpr std::size_t kJobBlockBytesMax = std::size_t{512} << 10;
 
 }  // namespace
@@ -20,13 +20,13 @@ void ExecJob::add(const InputRecord& record, bool traces_key) {
   const RecordView& stored = record.stored;
   if (entries_.empty()) partition_ = record.partition;
   entries_.push_back({stored.offset, stored.timestamp, input_.size(),
-                      std::optional<std::string>(record.shown_key)});
-  copied_bytes_ += record.shown_key.value_or("").size();
+                      std::optional<std::string>(record.decoded_key)});
+  copied_bytes_ += record.decoded_key.value_or("").size();
   if (options_.dead_letter || options_.keep_metadata)
     copied_bytes_ += originals_.emplace_back(stored, options_.dead_letter.has_value()).bytes();
   if (input_.empty()) input_.reserve(record.text.size() + record.ending.size());
   input_.append(record.text).append(record.ending);
-  traced_.add(record.partition, traces_key ? record.shown_key : std::nullopt);
+  traced_.add(record.partition, traces_key ? record.decoded_key : std::nullopt);
   has_keys_ = has_keys_ || stored.key;
 }
 
@@ -77,7 +77,7 @@ const std::vector<std::size_t>& ExecJob::keys() {
 ResultOrigin ExecJob::origin(int id) const {
   return {.id = id,
           .offset = first(),
-          .kept = options_.keep_metadata ? &original() : nullptr,
+          .original = options_.keep_metadata ? &original() : nullptr,
           .partition = partition_,
           .keys = &traced_,
           .had_keys = has_keys_};

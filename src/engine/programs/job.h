@@ -1,6 +1,7 @@
 #pragma once
-/// The records that --exec has taken from one partition for one command, and which of them to run
-/// next.
+/// A job is the record, or the batch of records from one partition, for which --exec or --pipe
+/// --batch runs the user's command. ExecJob holds those records, and decides which of them run next
+/// after a failure. It does no I/O: ExecRunner fills it and runs the commands.
 
 #include <cstdint>
 #include <optional>
@@ -15,74 +16,93 @@
 
 namespace spool {
 
-/// The command runs on the current range, which is the whole job at first. With --dead-letter, a
-/// range that fails is bisected. Ranges complete in offset order, so each can be committed.
+/// A job is filled first, and then run. The command runs on the current range, which is at first
+/// the whole job. With --dead-letter, a range that fails is halved until a bad record is alone; a
+/// job of four whose third record is bad runs as 1-4, 1-2, 3-4, 3 and 4. Ranges complete in offset
+/// order, so each can be committed. The class is not thread-safe.
 class ExecJob {
+  /// Describes one record.
   struct Entry {
     Offset offset;
     TimestampMs timestamp;
-    std::size_t input_begin = 0;
-    std::optional<std::string> key;
+    std::size_t input_begin = 0;     ///< The record's text begins there in `input_`.
+    std::optional<std::string> key;  ///< This is the key after decoding.
   };
 
  public:
+  /// Makes an empty job. `options` must outlive it.
   ExecJob(const GroupOptions& options, TopicPartition partition)
       : at(std::move(partition)), options_(options) {}
 
   const TopicPartition at;
+  /// Returns the partition's name for messages, as in "orders-0".
   [[nodiscard]] std::string name() const;
 
-  /// Only before the first run. `traces_key`: as ResultBuilder::needs_keys().
+  /// Appends a record, which is allowed only before the first run. With `traces_key`, the job
+  /// remembers which partition the key came from; see ResultBuilder::needs_keys().
   void add(const InputRecord& record, bool traces_key);
-  /// As add(), for at most lines_wanted() records. Not with --dead-letter or --keep-metadata.
+  /// Appends a block of at most lines_wanted() records. It keeps no originals, so it must not be
+  /// used with --dead-letter or --keep-metadata.
   void add_lines(const InputLines& lines, char delimiter);
-  /// 0 if it might become full in the middle of a block.
+  /// Returns how many more records fit into --batch, or 0 if a block might exceed the memory limit.
   [[nodiscard]] std::int64_t lines_wanted() const;
-  /// It takes no further record.
+  /// Makes the job full(), whatever its size.
   void close() { closed_ = true; }
+  /// Returns whether the job has 4 MiB of text, or 8 MiB of copied keys and originals.
   [[nodiscard]] bool fills_memory() const;
+  /// Returns whether the job takes no more records: it is closed, has --batch records, or
+  /// fills_memory().
   [[nodiscard]] bool full() const;
+  /// Estimates the job's memory.
   [[nodiscard]] std::size_t bytes() const {
     return input_.size() + copied_bytes_ + entries_.size() * sizeof(Entry) + traced_.bytes();
   }
-  /// The number of records that are not completed.
+  /// Returns the number of records in the current range and after it.
   [[nodiscard]] std::int64_t remaining() const {
     return static_cast<std::int64_t>(entries_.size() - begin_);
   }
-  /// The hashes of its keys, after decoding.
+  /// Returns the distinct hashes of the decoded keys of the whole job.
   [[nodiscard]] const std::vector<std::size_t>& keys();
 
-  // The current range.
+  // These describe the current range, which must not be empty. input() is the text that the command
+  // reads, and next() is the offset after the last record.
   [[nodiscard]] std::string_view input() const;
   [[nodiscard]] std::int64_t count() const { return static_cast<std::int64_t>(end() - begin_); }
   [[nodiscard]] bool is_last() const { return end() == entries_.size(); }
   [[nodiscard]] Offset first() const { return entries_[begin_].offset; }
   [[nodiscard]] Offset next() const { return entries_[end() - 1].offset + 1; }
   [[nodiscard]] Attempts& attempts() { return attempts_; }
+  /// Returns the command's environment, which has a key only if the range is a single record.
   [[nodiscard]] JobVariables variables() const;
+  /// Describes the range as the source of results. `id` is that of its input partition.
   [[nodiscard]] ResultOrigin origin(int id) const;
-  /// Its first record. Requires --dead-letter or --keep-metadata.
+  /// Returns the range's first record as it was read. It requires --dead-letter or --keep-metadata.
   [[nodiscard]] const RecordCopy& original() const { return originals_[begin_]; }
 
-  /// Shortens the range to at most so many records.
+  /// Shortens the current range to at most so many records. The rest becomes the next range.
   void limit(std::int64_t records);
-  /// How many of its records end within its first `bytes`, and whether one ends exactly there.
+  /// Returns how many records end within the first `bytes` of input(), and whether those bytes end
+  /// exactly at a record's boundary.
   [[nodiscard]] std::pair<std::int64_t, bool> records_within(std::size_t bytes) const;
 
+  /// kRetry runs the same range again. After kRunFirstHalf, the range is already halved, and has
+  /// fresh attempts. kDeadLetter is only for a single record. kStop ends the spool command.
   enum class Action : std::uint8_t { kRetry, kRunFirstHalf, kDeadLetter, kStop };
-  /// Counts a failed run of the current range, and decides what follows.
+  /// Counts a failed run of the current range, and decides what follows. --retries applies to the
+  /// whole job and to single records, but not to the halves in between.
   [[nodiscard]] Action on_failure(Outcome outcome);
-  /// Completes the current range.
+  /// Completes the current range, and makes the next one current, with fresh attempts.
   void advance();
 
-  /// The memory of a completed job. If it were freed, the next job would fault it in again.
+  /// Holds the memory of a completed job. If it were freed, the next job would fault it in again.
   struct Buffers {
     std::string input;
     std::vector<Entry> entries;
   };
-  /// The last call. Returns nothing that was much too large for this job.
+  /// Moves the emptied buffers out, and must be the last call. Returns no memory if the buffers
+  /// were much larger than this job needed.
   [[nodiscard]] Buffers release_buffers();
-  /// Before the first record.
+  /// Adopts another job's buffers, before the first record is added.
   void reuse(Buffers buffers);
 
  private:
@@ -91,17 +111,18 @@ class ExecJob {
   }
 
   const GroupOptions& options_;
-  std::string input_;
+  std::string input_;  ///< It holds the text of all records.
   std::vector<Entry> entries_;
-  std::vector<RecordCopy> originals_;
-  std::vector<std::size_t> keys_;  ///< sorted
-  std::size_t hashed_ = 0;         ///< entries
-  std::size_t copied_bytes_ = 0;
-  std::size_t begin_ = 0;
-  std::vector<std::size_t> splits_;  ///< the ends of pending ranges, nearest last
-  Attempts attempts_;
-  InputKeys traced_;
-  std::optional<PartitionId> partition_;  ///< of its first record
+  std::vector<RecordCopy> originals_;  ///< It has one for each entry, or is empty; see original().
+  std::vector<std::size_t> keys_;      ///< It caches keys(), in sorted order.
+  std::size_t hashed_ = 0;             ///< `keys_` covers so many entries.
+  std::size_t copied_bytes_ = 0;  ///< This is the memory of the entries' keys and of `originals_`.
+  std::size_t begin_ = 0;         ///< The current range begins at this entry.
+  /// The pending ranges end at these entries. The nearest is last.
+  std::vector<std::size_t> splits_;
+  Attempts attempts_;  ///< These are the failures of the current range.
+  InputKeys traced_;   ///< It remembers the partitions that the records and their keys came from.
+  std::optional<PartitionId> partition_;  ///< The first record came from this partition.
   bool has_keys_ = false;
   bool closed_ = false;
 };

@@ -14,13 +14,13 @@
 
 namespace spool {
 
-JobLog::JobLog(RecordCounters& account, Reporter reporter)
-    : account_(account), reporter_(std::move(reporter)) {
-  account.set_status([this] { list(); });
+JobLog::JobLog(RecordCounters& counters, Reporter reporter)
+    : counters_(counters), reporter_(std::move(reporter)) {
+  counters.set_status([this] { list(); });
 }
 
 JobLog::~JobLog() {
-  account_.set_status({});
+  counters_.set_status({});
   if (fd_ >= 0) ::close(fd_);
 }
 
@@ -28,7 +28,7 @@ Result<void> JobLog::open(const std::optional<std::string>& path) {
   if (!path || fd_ >= 0) return {};
   path_ = *path;
   constexpr std::uint32_t kLogMode = 0664;
-  // Root gives a new one to the folder's owner.
+  // If root creates the file, log_dir_fs() gives it to the folder's owner.
   if (!posix_fs().stat(path_)) (void)log_dir_fs().open(path_, OpenMode::kCreate, kLogMode);
   fd_ = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, kLogMode);
   if (fd_ >= 0) return {};

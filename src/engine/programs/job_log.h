@@ -1,5 +1,7 @@
 #pragma once
-/// Shows the jobs of --exec: the finished attempts in --joblog, and the running ones on SIGUSR1.
+/// Shows the user what the command of --exec or --pipe is doing. It appends a JSON line to the file
+/// of --joblog for each finished attempt, and lists the running jobs when spool gets SIGUSR1. Each
+/// Runner that starts commands owns one JobLog.
 
 #include <cstdint>
 #include <map>
@@ -13,23 +15,33 @@
 
 namespace spool {
 
-/// For one thread; the account's thread lists the running jobs.
+/// All methods are for the runner's thread. The record counters' thread prints the list, which
+/// works without --joblog too. Times are on the steady clock.
 class JobLog {
  public:
-  JobLog(RecordCounters& account, Reporter reporter);
+  /// Registers for SIGUSR1 with the record counters, which must outlive this.
+  JobLog(RecordCounters& counters, Reporter reporter);
   ~JobLog();
   JobLog(const JobLog&) = delete;
   JobLog& operator=(const JobLog&) = delete;
 
+  /// Opens the file for appending, and creates it if necessary. It does nothing without a path, or
+  /// if the file is open already.
   [[nodiscard]] Result<void> open(const std::optional<std::string>& path);
+  /// Returns whether a file is open.
   [[nodiscard]] bool logs() const { return fd_ >= 0; }
 
-  /// Replaces what is shown of a job. `at` is its first record; the time is the steady clock's.
+  /// Adds the job with that number to the list, or updates it there. `at` describes its first
+  /// record, and `since_ms` is when the attempt began.
   void running(std::int64_t job, const JobVariables& at, std::int64_t records,
                std::int64_t since_ms);
+  /// Removes the job from the list.
   void ended(std::int64_t job);
-  /// Buffers the line of an attempt.
+  /// Buffers the line for an attempt that has just ended with that exit status. It does nothing
+  /// unless logs().
   void add(const JobVariables& at, std::int64_t records, int status, std::int64_t since_ms);
+  /// Writes the buffered lines. They are dropped even if that fails, and the destructor writes
+  /// none.
   [[nodiscard]] Result<void> flush();
 
  private:
@@ -42,13 +54,13 @@ class JobLog {
   };
   void list();
 
-  RecordCounters& account_;
+  RecordCounters& counters_;
   const Reporter reporter_;
   std::string path_;
   int fd_ = -1;
-  std::string lines_;
-  std::mutex mutex_;  ///< guards `running_`
-  std::map<std::int64_t, Running> running_;
+  std::string lines_;                        ///< These lines wait for flush().
+  std::mutex mutex_;                         ///< It guards `running_`.
+  std::map<std::int64_t, Running> running_;  ///< The key is the job's number.
 };
 
 }  // namespace spool

@@ -1,6 +1,6 @@
-/// Stores the results of --jq, or without it the records themselves.
-/// Invariant: a record is completed with all of its results, or adds none. Invariant: the pool
-/// is empty after each poll(), so commits and rebalances see what they would with one thread.
+/// The Runner that starts no command: it stores the results of --jq, or else the records
+/// themselves. A record is completed with all of its results, or adds none. The thread pool is
+/// empty after each poll(), so commits and rebalances see what they would with one thread.
 
 #include <fmt/format.h>
 
@@ -27,40 +27,41 @@ class JqRunner final : public Runner {
   explicit JqRunner(RunnerContext& context)
       : context_(context), rules_(context.rules), results_(context) {
     if (rules_.options.jq && !rules_.decodes_values && !rules_.decodes_keys &&
-        !rules_.filters_in_turn && !time_is_simulated())
+        !rules_.has_input_filter && !time_is_simulated())
       pool_.emplace(*rules_.options.jq, rules_.reads_table,
-                    std::bind_front(&JqRunner::take_in_turn, this));
+                    std::bind_front(&JqRunner::process_in_order, this));
   }
 
-  bool take(const InputRecord& record) override {
+  bool accept(const InputRecord& record) override {
     if (pool_ && is_for_pool(record)) {
       pool_->add(record);
     } else {
       drain();
-      take_in_turn(record, {});
+      process_in_order(record, {});
     }
     return status_.has_value();
   }
   void reject(const InputRecord& record, const Failure& why) override {
     drain();
-    if (status_) status_ = set_aside(record, why);
+    if (status_) status_ = add_dead_letter(record, why);
   }
   bool accepts(int /*id*/) const override {
     return status_ && results_.accepts() && !results_.full();
   }
   bool busy(int id) const override { return has_pooled() || results_.has(id); }
   bool idle() const override {
-    return !has_pooled() && results_.empty() && !(results_.holds_back() && context_.input.ended());
+    return !has_pooled() && results_.empty() &&
+           !(results_.holds_dead_letters() && context_.input.ended());
   }
   bool working() const override { return !idle() && !results_.lingers(); }
-  Result<void> settle() override { return results_.settle(); }
+  Result<void> resolve_commit() override { return results_.resolve_commit(); }
 
   Result<void> poll() override {
     drain();
     TRY(status_);
-    if (results_.holds_back() && results_.accepts() && context_.input.stands() &&
+    if (results_.holds_dead_letters() && results_.accepts() && context_.input.is_exhausted() &&
         pending_signal() == 0)
-      TRY(results_.end_failures());
+      TRY(results_.end_failure_streak());
     return results_.commit_if_due(caught_up());
   }
   void prepare_wait(WaitSet& wait) override { results_.prepare_wait(wait, caught_up()); }
@@ -73,7 +74,7 @@ class JqRunner final : public Runner {
 
  private:
   using Prepared = ResultBuilder::Prepared;
-  /// What the results of -J have done with the keys of their records so far.
+  /// Says what the results of -J have done with the keys of their records so far.
   enum class Keys : std::uint8_t { kNoResult, kKept, kChanged };
 
   bool caught_up() const { return !context_.input.has_records(); }
@@ -84,7 +85,7 @@ class JqRunner final : public Runner {
   bool transforms(const InputRecord& record) const {
     return rules_.options.jq && (record.stored.value || makes_records_);
   }
-  /// Null unless it is still needed.
+  /// Returns where to collect the fields of the record's file, or null if that is no longer needed.
   FieldEvidence* evidence_for(const InputRecord& record) const {
     FieldEvidence* const all = rules_.evidence ? rules_.evidence(record.stored.offset) : nullptr;
     return all != nullptr && !all->is_settled() ? all : nullptr;
@@ -96,21 +97,21 @@ class JqRunner final : public Runner {
   }
   bool is_for_pool(const InputRecord& record) {
     const RecordView& r = record.stored;
-    return ++taken_ > kUnpooledRecords && Crew::default_size() > 1 && !record.type &&
+    return ++records_seen_ > kUnpooledRecords && Crew::default_size() > 1 && !record.type &&
            content_bytes(r.key, r.value, *r.headers) < JqPool::kPieceBytes &&
-           !results_.narrowed() && !results_.fills_link(kPooledRoomBytes);
+           !results_.bisect_limit() && !results_.reaches_commit_size(kPooledRoomBytes);
   }
-  /// All earlier records have been processed.
-  void take_in_turn(const InputRecord& record, const Evaluated& known) {
+  /// Processes a record once all earlier ones are processed. `known` may hold its results already.
+  void process_in_order(const InputRecord& record, const Evaluated& known) {
     // One thread would have stopped before this record.
     if (!status_) return context_.input.give_back(1);
     evaluated_ = known;
     const auto refusal = results_.refusal(record);
-    if (auto done = refusal ? set_aside(record, *refusal) : process(record); !done)
+    if (auto done = refusal ? add_dead_letter(record, *refusal) : process(record); !done)
       status_ = std::move(done);
   }
 
-  /// For a select() that stores other records than it prints.
+  /// Suggests --where, for a select() that stores other records than it would print.
   void advise_of_where(std::string text) {
     advised_of_where_ = true;
     context_.late_advice.give("jq-selects", std::move(text),
@@ -124,7 +125,7 @@ class JqRunner final : public Runner {
           "--jq stores every tombstone, also one whose key or headers it does not select");
   }
 
-  /// With -J. Returns the number of results.
+  /// Evaluates the query for a tombstone with -J, and returns the number of results.
   Result<std::size_t> follow_tombstone(const InputRecord& record) {
     std::vector<std::string> targets(rules_.options.other_outputs.begin(),
                                      rules_.options.other_outputs.end());
@@ -139,11 +140,12 @@ class JqRunner final : public Runner {
     return values_.entries.size();
   }
 
-  /// For a tombstone whose new key needs the value. That key may well be the one that it has.
+  /// Warns or fails for a tombstone whose new key would need its value. That key may well be the
+  /// one that it has.
   Result<void> check_old_key(const InputRecord& record) {
     constexpr const char* kHint =
         "end the program with {key: ..., value: ...}, and make the key from $key";
-    if (keys_ == Keys::kChanged && context_.account().strict())
+    if (keys_ == Keys::kChanged && context_.counters().strict())
       return fail(Errc::kInvalid, "--jq: a tombstone has no value to take its new key from",
                   {kHint, kDropTombstonesHint});
     if (keys_ != Keys::kKept && !std::exchange(warned_of_old_key_, true))
@@ -155,10 +157,10 @@ class JqRunner final : public Runner {
     return {};
   }
 
-  /// For a tombstone whose partition needs the value.
+  /// Warns or fails for a tombstone whose partition would need its value.
   Result<void> check_unknown_partition(const InputRecord& record) {
     constexpr const char* kHint = "leave the partition out of the result, or make it from $key";
-    if (context_.account().strict())
+    if (context_.counters().strict())
       return fail(Errc::kInvalid, "--jq: a tombstone has no value to take its partition from",
                   {kHint, kDropTombstonesHint});
     if (!std::exchange(warned_of_partition_, true))
@@ -170,12 +172,12 @@ class JqRunner final : public Runner {
     return {};
   }
 
-  /// Returns the number of results.
+  /// Evaluates the query for a record, unless the pool has, and returns the number of results.
   Result<std::size_t> evaluate(const InputRecord& record) {
-    shown_ = record.stored;
-    shown_.key = record.shown_key;
-    if (shown_.value && rules_.decodes_values) shown_.value = record.text;
-    input_ = {shown_.value.value_or(""), &shown_, record.at.topic, record.at.partition.value(),
+    decoded_ = record.stored;
+    decoded_.key = record.decoded_key;
+    if (decoded_.value && rules_.decodes_values) decoded_.value = record.text;
+    input_ = {decoded_.value.value_or(""), &decoded_, record.at.topic, record.at.partition.value(),
               record.type.get()};
     if (!record.stored.value && makes_records_) return follow_tombstone(record);
     if (!record.stored.value && selects_by_metadata_ && !advised_of_where_) check_tombstone();
@@ -186,13 +188,13 @@ class JqRunner final : public Runner {
     const JsonQuery::Witness witness(evidence);
     const JsonQuery::Doubts before = JsonQuery::doubts_in_thread();
     const auto outcome = rules_.options.jq->transform(input_, values_);
-    if (outcome == false && rules_.on_doubt &&
+    if (outcome == false && rules_.on_keep_reason &&
         JsonQuery::doubts_in_thread().suggest_typo(before, rules_.reads_table))
-      rules_.on_doubt(KeepReason::kMistypedFilter, shown_.offset, shown_.offset + 1);
+      rules_.on_keep_reason(KeepReason::kMistypedFilter, decoded_.offset, decoded_.offset + 1);
     evaluated_ = {&values_, values_.entries};
     if (outcome) return values_.entries.size();
     if (!outcome.error().is_not_json) return fail(outcome.error().error());
-    // jq passes over a blank line too.
+    // jq skips a blank line too.
     if (input_.json.find_first_not_of(" \t\r") == std::string_view::npos && place_of(record).file)
       return 0;
     const std::string_view hint = schema_hint(input_.json);
@@ -209,34 +211,35 @@ class JqRunner final : public Runner {
           {"to encode them again, add --to-value-schema SCHEMA",
            "--where copies the original bytes, but leaves out tombstones"});
     const JsonResults::Entry& entry = evaluated_.entries[result];
-    shown_.value = input_.json = evaluated_.results->text_of(entry);
+    decoded_.value = input_.json = evaluated_.results->text_of(entry);
     input_.type = entry.type;
     if (makes_records_) TRY(read_changes(record, entry));
-    return results_.records.prepare(record, shown_.value, input_,
+    return results_.records.prepare(record, decoded_.value, input_,
                                     makes_records_ ? &changes_ : nullptr);
   }
 
-  /// With -J: reads the other fields of a result, which --key-from and --timestamp-from see too.
+  /// Reads the other fields of a result of -J, which --key-from and --timestamp-from see too.
   Result<void> read_changes(const InputRecord& record, const JsonResults::Entry& entry) {
     if (const auto read = parser_.parse(evaluated_.results->fields_of(entry), changes_); !read)
       return fail(read.error().at("--jq"));
     if (changes_.value_given) {
-      shown_.value = changes_.value;
+      decoded_.value = changes_.value;
     } else if (!entry.is_json && rules_.options.encoder) {
       quoted_.clear();
-      append_json_bytes(*shown_.value, quoted_);
-      shown_.value = quoted_;
+      append_json_bytes(*decoded_.value, quoted_);
+      decoded_.value = quoted_;
     }
-    input_.json = shown_.value.value_or("");
-    shown_.key = changes_.key_given ? changes_.key : record.shown_key;
+    input_.json = decoded_.value.value_or("");
+    decoded_.key = changes_.key_given ? changes_.key : record.decoded_key;
     if (record.stored.value && keys_ != Keys::kChanged)
-      keys_ = shown_.key == record.shown_key ? Keys::kKept : Keys::kChanged;
-    shown_.headers = changes_.headers_given ? &changes_.headers : record.stored.headers;
-    shown_.timestamp = changes_.timestamp.value_or(record.stored.timestamp);
+      keys_ = decoded_.key == record.decoded_key ? Keys::kKept : Keys::kChanged;
+    decoded_.headers = changes_.headers_given ? &changes_.headers : record.stored.headers;
+    decoded_.timestamp = changes_.timestamp.value_or(record.stored.timestamp);
     return {};
   }
 
-  /// Goes backwards, and returns the first result, which is usually the only one.
+  /// Checks all results before any is sent. It goes backwards, so that it can return the first,
+  /// which is usually the only one.
   Result<Prepared> validate(const InputRecord& record, std::size_t count) {
     for (;;) {
       auto result = prepare(record, --count);
@@ -250,14 +253,14 @@ class JqRunner final : public Runner {
                           ? results_.records.send(result->topic, result->partition, result->record)
                           : fail(result.error());
     ++results_.records.added.results;
-    return sent ? sent : results_.spoil(sent.error());
+    return sent ? sent : results_.fail_permanently(sent.error());
   }
 
   Result<void> process(const InputRecord& record) {
     const auto count = only_copies_ ? 1 : evaluate(record);
     if (!count) return handle_failure(record, count.error());
     if (*count == 0) {
-      TRY(results_.end_failures());
+      TRY(results_.end_failure_streak());
       ++results_.records.added.dropped;
       if (!rules_.options.counted_by.empty() && !advised_of_where_)
         advise_of_where(
@@ -266,7 +269,7 @@ class JqRunner final : public Runner {
     } else {
       const auto first = validate(record, *count);
       if (!first) return handle_failure(record, first.error());
-      TRY(results_.end_failures());
+      TRY(results_.end_failure_streak());
       TRY(send(first));
       for (std::size_t i = 1; i < *count; ++i)
         TRY(send(prepare(record, i)));
@@ -275,14 +278,15 @@ class JqRunner final : public Runner {
     return {};
   }
 
-  Result<void> set_aside(const InputRecord& record, const Failure& why) {
-    return results_.set_aside({record.id, record.at, RecordCopy(record.stored, true), why});
+  Result<void> add_dead_letter(const InputRecord& record, const Failure& why) {
+    return results_.dead_letter({record.id, record.at, RecordCopy(record.stored, true), why});
   }
 
   Result<void> handle_failure(const InputRecord& record, const Error& why) {
     if (!is_bad_record(why)) return fail(why);
     const BadRecordPolicy& policy = rules_.options.bad_records;
-    if (policy.sets_aside(RecordFault::kTransform)) return set_aside(record, {why.summary()});
+    if (policy.dead_letters(RecordFault::kTransform))
+      return add_dead_letter(record, {why.summary()});
     const InputPlace place = place_of(record);
     Error error = why.at(place.text());
     if (policy.skips(RecordFault::kTransform)) {
@@ -305,17 +309,17 @@ class JqRunner final : public Runner {
   const bool only_copies_ = !rules_.options.has_program();
   const bool selects_by_metadata_ = rules_.options.jq && rules_.options.jq->selects_by_metadata();
   const bool makes_records_ = rules_.options.jq && rules_.options.jq->makes_records();
-  /// Until the warning is given.
+  /// A query that only selects would store decoded values. This is reset by the warning about that.
   bool decodes_copies_ = rules_.decodes_values && !rules_.options.encoder && rules_.options.jq &&
                          rules_.options.jq->only_selects();
   bool advised_of_where_ = false;
   Keys keys_ = Keys::kNoResult;
   bool warned_of_old_key_ = false;
   bool warned_of_partition_ = false;
-  std::int64_t taken_ = 0;
+  std::int64_t records_seen_ = 0;
   std::optional<JqPool> pool_;
-  // Of the current record, and then of each of its results.
-  RecordView shown_;
+  // These describe the current record, and then each of its results.
+  RecordView decoded_;
   JsonInput input_;
   JsonResults values_;
   Evaluated evaluated_;

@@ -18,7 +18,7 @@ namespace {
 constexpr std::int64_t kRetryDoublingsMax = 5;
 constexpr std::int64_t kShutdownSkewMs = 250;
 
-/// Whether the shell could not find or execute it.
+/// Returns whether the shell could not find or execute the command.
 bool cannot_run(const CommandEnd& end) {
   return end.status == 126 || end.status == 127;
 }
@@ -47,19 +47,20 @@ Attempts::Action Attempts::count(Outcome outcome, const GroupOptions& options) {
   ++failures;
   if (outcome == Outcome::kInterrupted || outcome == Outcome::kBrokenWorker) return Action::kStop;
   if (outcome == Outcome::kBadRecord && failures <= options.retries) return Action::kRetry;
-  return options.bad_records.sets_aside(RecordFault::kCommand) ? Action::kSetAside : Action::kStop;
+  return options.bad_records.dead_letters(RecordFault::kCommand) ? Action::kDeadLetter
+                                                                 : Action::kStop;
 }
 
 std::int64_t Attempts::delay_ms(Outcome outcome, const GroupOptions& options) const {
   const bool later = outcome == Outcome::kTryLater;
   const std::int64_t full = retry_backoff(options).after((later ? waits : failures) - 1);
   if (!later) return full;
-  // So that the jobs of an outage do not all return at once.
+  // Jitter keeps the jobs of an outage from all returning at once.
   const std::int64_t now = steady_ns();
   return full - static_cast<std::int64_t>(XXH3_64bits(&now, sizeof now) >> 1) % (full / 2 + 1);
 }
 
-void RetryWatch::note_failure(Attempts& attempts, std::string text, std::int64_t now_ms) {
+void RetryWatch::on_failure(Attempts& attempts, std::string text, std::int64_t now_ms) {
   attempts.last_failure = std::move(text);
   if (!attempts.stuck_at_ms) attempts.stuck_at_ms = now_ms + kStalledMs;
   check(attempts, now_ms);
@@ -69,8 +70,8 @@ std::int64_t RetryWatch::plan(Attempts& attempts, Outcome outcome, const GroupOp
                               std::string text) {
   const std::int64_t delay_ms = attempts.delay_ms(outcome, options);
   reporter_.event(fmt::format("{}; retrying in {} ms", text, delay_ms));
-  job_pulse::note_retry(job_pulse::Retry::kProgram, text, delay_ms);
-  note_failure(attempts, std::move(text), steady_ms());
+  job_pulse::on_retry(job_pulse::Retry::kProgram, text, delay_ms);
+  on_failure(attempts, std::move(text), steady_ms());
   return delay_ms;
 }
 

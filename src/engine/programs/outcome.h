@@ -1,5 +1,8 @@
 #pragma once
-/// What the end of a command means for its records: one table for --exec, --batch, -j and --stream.
+/// Decides what happens to records after the user's command has exited: they are committed, retried
+/// or dead-lettered, or spool stops. --exec, --pipe, --stream and --cursor-from all use these
+/// rules. A runner classifies the exit with outcome_of(), and passes any failure to
+/// Attempts::count().
 
 #include <cstdint>
 #include <optional>
@@ -13,45 +16,53 @@
 namespace spool {
 
 enum class Outcome : std::uint8_t {
-  kDone,
-  kBadRecord,    ///< uses up an attempt; after the last one the record is set aside, or spool stops
-  kRejected,     ///< a bad record that gets no further attempt
-  kTryLater,     ///< runs again, without using up an attempt
-  kInterrupted,  ///< spool stops, and the records are not committed
-  kBrokenWorker,  ///< the same, because no record would fare better
+  kDone,          ///< The command has succeeded.
+  kBadRecord,     ///< It failed in an ordinary way or timed out, so --retries applies.
+  kRejected,      ///< Its status is in --reject-on, so the record gets no further attempt.
+  kTryLater,      ///< Its status is in --retry-on, so it runs again without using up an attempt.
+  kInterrupted,   ///< spool is stopping, and the records are not committed.
+  kBrokenWorker,  ///< Its status is 126 or 127. spool stops, since no record would fare better.
 };
 
-/// `stopping`: commands may now fail whatever their records are.
+/// Classifies an exit. An interrupted command is kInterrupted even with status 0. So is any failure
+/// while spool is `stopping`, after a signal or because its standard output is closed. Otherwise
+/// --retry-on comes first, then --reject-on, and then the meaning of 126 and 127.
 [[nodiscard]] Outcome outcome_of(const CommandEnd& end, const GroupOptions& options, bool stopping);
 
-/// The pauses before a job's retries, which start at --retry-delay.
+/// Returns the pauses before retries, which start at --retry-delay and double up to 32 times that.
 [[nodiscard]] Backoff retry_backoff(const GroupOptions& options);
 
-/// The failures of one record, or of one batch.
+/// Counts the failed runs of one record, or of one batch.
 struct Attempts {
-  std::int64_t failures = 0;
-  std::int64_t waits = 0;                        ///< after Outcome::kTryLater
-  std::optional<std::int64_t> stuck_at_ms = {};  ///< when its retries become a warning
-  std::string last_failure = {};                 ///< with its place
+  std::int64_t failures = 0;  ///< These runs have used up an attempt.
+  std::int64_t waits = 0;     ///< These runs have ended with Outcome::kTryLater.
+  /// RetryWatch warns at this time, and then sets it to INT64_MAX.
+  std::optional<std::int64_t> stuck_at_ms = {};
+  std::string last_failure = {};  ///< It says where and why, for that warning.
 
-  enum class Action : std::uint8_t { kRetry, kSetAside, kStop };
-  /// Counts an outcome other than kDone.
+  enum class Action : std::uint8_t { kRetry, kDeadLetter, kStop };
+  /// Counts an outcome other than kDone, and decides what follows. kTryLater is retried without
+  /// limit, and kBadRecord up to --retries times. After that, and for kRejected, the answer is
+  /// kDeadLetter with --dead-letter and kStop without. The other outcomes always stop.
   [[nodiscard]] Action count(Outcome outcome, const GroupOptions& options);
-  /// Before the retry after that outcome.
+  /// Returns the pause before the retry, once count() has counted that outcome. For kTryLater, up
+  /// to half of it is taken off at random.
   [[nodiscard]] std::int64_t delay_ms(Outcome outcome, const GroupOptions& options) const;
 };
 
-/// Warns once of a record that has been retried for kStalledMs. An outage hits all parallel jobs,
-/// so one warning stands for the records that get there within the next kStalledMs.
+/// Announces retries, and warns once of a record that has been retried for 30 seconds (kStalledMs).
+/// An outage hits all parallel jobs, so the records that get that far in the next 30 seconds cause
+/// no further warning. It is not thread-safe, and its times are on the steady clock.
 class RetryWatch {
  public:
   explicit RetryWatch(Reporter reporter) : reporter_(std::move(reporter)) {}
 
-  void note_failure(Attempts& attempts, std::string text, std::int64_t now_ms);
-  /// As note_failure(), and announces the retry. Returns the delay before it.
+  /// Remembers the text of a failure, starts the 30 seconds if it is the first, and calls check().
+  void on_failure(Attempts& attempts, std::string text, std::int64_t now_ms);
+  /// Reports that a retry follows, calls on_failure(), and returns the delay before the retry.
   [[nodiscard]] std::int64_t plan(Attempts& attempts, Outcome outcome, const GroupOptions& options,
                                   std::string text);
-  /// While the record waits for its next attempt.
+  /// Gives the warning if it is due. The runner calls it while a record waits for its next attempt.
   void check(Attempts& attempts, std::int64_t now_ms);
 
  private:
@@ -59,36 +70,40 @@ class RetryWatch {
   std::int64_t next_warning_ms_ = 0;
 };
 
-/// Why a record is set aside.
+/// Says why a record is dead-lettered, for the headers of the dead letter.
 struct Failure {
   std::string text;
   CommandEnd end = {};
-  std::int64_t attempts = 0;  ///< 0 if no command has seen it
-  bool truncated = false;     ///< only the start of the record was kept
-  /// Not if --where cannot test a record of a topic, which says nothing about the program.
-  bool counts = true;  ///< towards -c and --max-failures
+  std::int64_t attempts = 0;  ///< It is 0 if no command has seen the record.
+  bool truncated = false;     ///< Only the start of the record was kept.
+  /// The record counts towards -c and --max-failures. It does not if --where could not test it,
+  /// which says nothing about the program.
+  bool counts = true;
 
-  /// For a record of a topic that no program gets.
+  /// Returns the failure of a topic's record that never reaches the program.
   [[nodiscard]] static Failure of(const BadRecord& bad) {
     return {.text = bad.why.message(), .counts = bad.fault != RecordFault::kUntestable};
   }
 };
 
-/// "the command exited with status 1", and what is known of the cause.
+/// Returns a text such as "the command exited with status 1 (attempt 2 of 3)". `attempt` counts
+/// from 1, and 0 leaves it out.
 [[nodiscard]] std::string describe_failure(const CommandEnd& end, const GroupOptions& options,
                                            std::int64_t attempt, bool stdout_closed);
-/// How long a record waits before it is set aside: a supervisor may signal the command a little
-/// earlier than it signals spool.
+/// Returns how long to wait before dead-lettering the record: 250 ms if SIGINT, SIGTERM or SIGHUP
+/// has ended the command, and otherwise 0. A supervisor may signal the command a little earlier
+/// than it signals spool, and the record is then not at fault.
 [[nodiscard]] std::int64_t shutdown_skew_ms(const CommandEnd& end);
-/// Whether an error is about one record, which --dead-letter can set aside.
+/// Returns whether an error is about one record, so that --dead-letter can get past it.
 [[nodiscard]] inline bool is_bad_record(const Error& error) {
   return error.code == Errc::kInvalid || error.code == Errc::kTooLarge;
 }
 
-/// For an error that a smaller transaction might not have met: adds how --pipe gets one.
+/// Adds hints to an error of --pipe that a smaller transaction might have avoided, and returns any
+/// other error unchanged. `condition` is inserted after "--batch N" in the hint.
 [[nodiscard]] Error with_batch_advice(Error error, std::string_view condition = {});
 
-/// Work may start for this long after its partition is revoked.
+/// A partition's begun work may still start commands for this long after a rebalance revokes it.
 inline constexpr std::int64_t kRevokedJobMs = 10'000;
 
 }  // namespace spool

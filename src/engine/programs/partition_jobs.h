@@ -1,6 +1,11 @@
 #pragma once
-/// The jobs of one partition, in offset order, and which of them their keys allow to run. No call
-/// costs more for the jobs that are finished, or that wait for a key.
+/// The job queue of one partition, for --exec without --stream and for --pipe with --batch. A job
+/// is a record or a batch for which the user's command is run. With -j, jobs run in parallel, but a
+/// job waits for earlier ones that share a key with it, and all are committed in offset order.
+///
+/// This file only keeps the books, and its calls do not slow down as finished or blocked jobs pile
+/// up. ExecRunner runs the commands, and sets most of the public fields, all on one thread. Times
+/// are on the steady clock.
 
 #include <algorithm>
 #include <cstdint>
@@ -16,103 +21,127 @@
 
 namespace spool {
 
+/// Holds a job and its progress. A failed batch may be split; `stage` describes the current range
+/// of its records, as ExecJob explains.
 struct QueuedJob : ExecJob {
   enum class Stage : std::uint8_t {
-    kNew,      ///< has not run, and may take more records
-    kWaiting,  ///< runs again at due_ms
+    kNew,      ///< It has not run, and may get more records.
+    kWaiting,  ///< It runs again at `due_ms`, for a retry or for its next range.
     kRunning,
-    kUnparsed,   ///< has succeeded, but its output needs the CSV header of an earlier job
-    kSignalled,  ///< is dead-lettered at due_ms, unless spool is signalled too
-    kDone,       ///< waits for the earlier jobs of its partition
-    kFailed,     ///< ends the consumer
+    kUnparsed,   ///< It has succeeded, but its output needs the CSV header of an earlier job.
+    kSignalled,  ///< A stop signal ended it. Unless spool gets one too, it is kDone at `due_ms`.
+    kDone,       ///< It has succeeded or has a `failure`, and waits for the earlier jobs.
+    kFailed,     ///< It has failed for good, which ends the spool command.
   };
   QueuedJob(const GroupOptions& options, TopicPartition partition, std::int64_t number)
       : ExecJob(options, std::move(partition)), serial(number) {}
 
+  /// Enters the stage `next`, and sets `due_ms` to that delay from now.
   void schedule(Stage next, std::int64_t delay_ms = 0) {
     stage = next;
     due_ms = steady_ms() + delay_ms;
   }
   [[nodiscard]] bool running() const { return stage == Stage::kRunning; }
-  /// What the running command reads.
-  [[nodiscard]] std::string_view text() const { return headed.empty() ? input() : headed; }
+  /// Returns what the running command reads on its standard input.
+  [[nodiscard]] std::string_view text() const { return csv_input.empty() ? input() : csv_input; }
 
-  const std::int64_t serial;
+  const std::int64_t serial;  ///< Jobs are numbered as they are created, across all partitions.
   Stage stage = Stage::kNew;
-  std::int64_t due_ms = steady_ms();  ///< while it runs: when it started
-  std::unique_ptr<Process> command;   ///< of the latest run
-  std::size_t written = 0;
-  std::int64_t looked_up = 0;  ///< the records that it had when no kept output was found
-  std::string headed;          ///< while it runs with a RunnerOptions::heading: that and input()
-  bool has_failed = false;     ///< in any of its runs
-  bool fails_alone = false;    ///< it has stopped the consumer at a single bad record
-  bool doubtful = false;       ///< it has failed, but its own store may have its records
-  std::optional<Failure> failure;    ///< of a range that is set aside
-  bool failure_unexplained = false;  ///< it was bisected, and no record has been set aside since
+  /// This is when a delay ends. In kNew it is when the job was created, and in kRunning when the
+  /// run began.
+  std::int64_t due_ms = steady_ms();
+  std::unique_ptr<Process> command;  ///< This is the process of the latest run, with its output.
+  std::size_t bytes_written = 0;     ///< The command has been given so much of text().
+  /// This was count() at the last lookup in the FinishedJobCache.
+  std::int64_t cache_lookup_count = 0;
+  std::string csv_input;         ///< During a run with --csv, it holds the header line and input().
+  bool has_ever_failed = false;  ///< It makes the CircuitBreaker count the job only once.
+  bool fails_alone = false;      ///< The range is a single bad record that has stopped the runner.
+  /// The command has failed, but may have stored its records anyway. --offsets-from must be asked
+  /// before the job is retried or dead-lettered.
+  bool outcome_unknown = false;
+  /// If set, the current range is to be dead-lettered for this reason.
+  std::optional<Failure> failure;
+  /// The batch of --pipe failed and was halved, but none of its records has been dead-lettered
+  /// since.
+  bool failure_unexplained = false;
 
-  // The lane's.
-  std::size_t counted_bytes = 0;
-  std::int64_t counted_records = 0;  ///< in PartitionJobs::finished_records
-  std::int64_t blockers = 0;         ///< keys that an earlier job still has
-  std::vector<QueuedJob*> followers;
+  // Only PartitionJobs changes these.
+  std::size_t counted_bytes = 0;         ///< This is its share of PartitionJobs::bytes.
+  std::int64_t counted_records = 0;      ///< This is its share of PartitionJobs::finished_records.
+  std::int64_t blocking_keys = 0;        ///< Earlier jobs still hold so many of its keys.
+  std::vector<QueuedJob*> blocked_jobs;  ///< These later jobs wait for it, once for each key.
 };
 
+/// A job enters with add() and add_key(), frees its keys with finish(), and leaves with
+/// drop_front(). Its address never changes. Of the unfinished jobs with the same key, only the
+/// earliest can be in `unblocked`.
 class PartitionJobs {
  public:
-  std::deque<QueuedJob> jobs;
-  /// By serial: those that no key holds up, and that are not finished.
-  std::map<std::int64_t, QueuedJob*> open;
-  std::size_t retrying = 0;  ///< of those, the ones whose next attempt is not due yet
-  std::size_t bytes = 0;
-  std::int64_t finished_records = 0;
-  std::int64_t last_begun = 0;          ///< a serial
-  std::int64_t failed = INT64_MAX;      ///< the serial of the first job that has failed for good
-  std::int64_t streak_end = INT64_MAX;  ///< the serial of the job at which --max-failures will stop
-  std::optional<std::int64_t> revoked_ms;
-  std::int64_t front_ms = steady_ms();  ///< since when the first job has held up the commit
-  bool told_of_front = false;
+  std::deque<QueuedJob> jobs;  ///< It holds all jobs in offset order, including finished ones.
+  /// These are the unfinished jobs that wait for no key, by serial. Only they may run.
+  std::map<std::int64_t, QueuedJob*> unblocked;
+  std::size_t retrying = 0;  ///< So many of the unblocked jobs are waiting out a retry delay.
+  std::size_t bytes = 0;     ///< This is the estimated memory of `jobs`, which limits read-ahead.
+  std::int64_t finished_records = 0;  ///< The finished jobs in `jobs` have so many records.
+  std::int64_t last_started = 0;      ///< This is the highest serial that has been started.
+  /// No job starts from this serial on. It is that of the first job that has failed for good, or 0
+  /// to stop all jobs.
+  std::int64_t stop_serial = INT64_MAX;
+  /// --max-failures will stop at the job with this serial, so no later job starts.
+  std::int64_t streak_end = INT64_MAX;
+  std::optional<std::int64_t> revoked_ms;  ///< A rebalance began to take the partition away then.
+  std::int64_t front_ms = steady_ms();     ///< The first job has been the first since then.
+  bool reported_slow_front = false;  ///< The user has heard that the first job holds up the commit.
 
+  /// Appends an empty job. Serials must ascend.
   QueuedJob& add(const GroupOptions& options, const TopicPartition& at, std::int64_t serial) {
     QueuedJob& job = jobs.emplace_back(options, at, serial);
-    open.emplace(serial, &job);
+    unblocked.emplace(serial, &job);
     return job;
   }
-  /// The last job has got a record with this key.
+  /// Gives the key of a new record to the last job, and blocks that job if an unfinished earlier
+  /// one has the key. Keys are compared by their hashes.
   void add_key(std::string_view key) {
     QueuedJob& job = jobs.back();
     QueuedJob* const before = std::exchange(last_by_key_[std::hash<std::string_view>()(key)], &job);
     if (before == nullptr || before == &job) return;
-    before->followers.push_back(&job);
-    ++job.blockers;
-    open.erase(job.serial);
+    before->blocked_jobs.push_back(&job);
+    ++job.blocking_keys;
+    unblocked.erase(job.serial);
   }
-  /// `output` is what the job's command holds.
+  /// Updates `bytes` after the job's size has changed. `output` is the memory of its command's
+  /// output.
   void recount(QueuedJob& job, std::size_t output = 0) {
     const std::size_t now = kJobOverheadBytes + job.bytes() + output;
     bytes += now - std::exchange(job.counted_bytes, now);
   }
-  /// The job will not run again, so its keys are free.
+  /// Frees the keys of a job that will not run again, which may unblock later jobs. The job leaves
+  /// `unblocked`, but stays in `jobs`. For a job that is not in `unblocked`, it does nothing.
   void finish(QueuedJob& job) {
-    if (open.erase(job.serial) == 0) return;
+    if (unblocked.erase(job.serial) == 0) return;
     job.counted_records = job.remaining();
     finished_records += job.counted_records;
     for (const std::size_t key : job.keys())
       if (const auto last = last_by_key_.find(key);
           last != last_by_key_.end() && last->second == &job)
         last_by_key_.erase(last);
-    for (QueuedJob* follower : std::exchange(job.followers, {}))
-      if (--follower->blockers == 0) open.emplace(follower->serial, follower);
+    for (QueuedJob* follower : std::exchange(job.blocked_jobs, {}))
+      if (--follower->blocking_keys == 0) unblocked.emplace(follower->serial, follower);
   }
-  /// The job is to be set aside. Only neighbours in the input make a streak, because scattered bad
-  /// records often fail sooner than the good ones between them succeed.
-  void note_failure(const QueuedJob& job, std::int64_t streak) {
+  /// Is called once the job has a `failure`. Sets `streak_end` if that makes `limit` failed jobs in
+  /// a row. The row is in input order, because scattered bad records often fail sooner than the
+  /// good ones between them succeed. A failure without Failure::counts neither adds to the row nor
+  /// ends it.
+  void on_dead_letter(const QueuedJob& job, std::int64_t limit) {
     const auto has_failed = [](const QueuedJob& j) { return j.failure && j.is_last(); };
     const auto at = std::ranges::lower_bound(jobs, job.serial, {}, &QueuedJob::serial);
     for (auto next =
              std::find_if_not(std::make_reverse_iterator(at), jobs.rend(), has_failed).base();
          next != jobs.end() && has_failed(*next); ++next)
-      if (next->failure->counts && --streak == 0) streak_end = std::min(streak_end, next->serial);
+      if (next->failure->counts && --limit == 0) streak_end = std::min(streak_end, next->serial);
   }
+  /// Finishes the first job, if that is still needed, and destroys it.
   void drop_front() {
     finish(jobs.front());
     bytes -= jobs.front().counted_bytes;
@@ -120,12 +149,13 @@ class PartitionJobs {
     if (jobs.front().serial == streak_end) streak_end = INT64_MAX;
     jobs.pop_front();
     front_ms = steady_ms();
-    told_of_front = false;
+    reported_slow_front = false;
   }
 
  private:
   static constexpr std::size_t kJobOverheadBytes = sizeof(QueuedJob) + 256;
-  std::unordered_map<std::size_t, QueuedJob*> last_by_key_;  ///< unfinished ones, by hash
+  /// It maps the hash of each key to the last unfinished job that has the key.
+  std::unordered_map<std::size_t, QueuedJob*> last_by_key_;
 };
 
 }  // namespace spool

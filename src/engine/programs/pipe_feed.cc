@@ -21,43 +21,44 @@ Result<void> PipeFeed::add(std::string_view text, Process* command) {
     TRY(write_to(*command));
     if (unwritten() == 0) text.remove_prefix(command->write(text));
   }
-  last_.append(as_bytes(text));
-  if (!keep_in_ || last_.size() < kWaitingMax) return {};
+  tail_.append(as_bytes(text));
+  if (!retry_dir_ || tail_.size() < kWaitingMax) return {};
   if (spill_.get() < 0) {
-    TRY_ASSIGN(const int fd, open_nameless(*keep_in_));
+    TRY_ASSIGN(const int fd, open_nameless(*retry_dir_));
     spill_ = UniqueFd(fd);
   }
-  if (!write_all(spill_.get(), last_.text()))
+  if (!write_all(spill_.get(), tail_.text()))
     return fail(system_error(
-        errno, fmt::format("cannot keep the command's input in '{}' for a retry", *keep_in_)));
-  spilled_ += std::ssize(last_);
-  last_.clear();
+        errno, fmt::format("cannot keep the command's input in '{}' for a retry", *retry_dir_)));
+  spilled_ += std::ssize(tail_);
+  tail_.clear();
   return {};
 }
 
 Result<void> PipeFeed::write_to(Process& command) {
-  while (spill_written_ < spilled_) {
-    if (piece_.empty()) {
-      piece_.make_room(kWaitingMax);
-      const ssize_t n = ::pread(spill_.get(), piece_.data(), kWaitingMax, spill_written_);
+  while (spill_sent_ < spilled_) {
+    if (spill_piece_.empty()) {
+      spill_piece_.make_room(kWaitingMax);
+      const ssize_t n = ::pread(spill_.get(), spill_piece_.data(), kWaitingMax, spill_sent_);
       if (n <= 0) return fail(system_error(n < 0 ? errno : EIO, "cannot read the command's input"));
-      piece_.resize(static_cast<std::size_t>(n));
+      spill_piece_.resize(static_cast<std::size_t>(n));
     }
-    const std::size_t taken = command.write(piece_.text());
-    spill_written_ += static_cast<std::int64_t>(taken);
-    piece_.consume_front(taken);
-    if (!piece_.empty()) return {};
+    const std::size_t accepted = command.write(spill_piece_.text());
+    spill_sent_ += static_cast<std::int64_t>(accepted);
+    spill_piece_.consume_front(accepted);
+    if (!spill_piece_.empty()) return {};
   }
-  written_ += command.write(last_.text().substr(written_));
-  if (!keep_in_ && 2 * written_ >= last_.size()) last_.consume_front(std::exchange(written_, 0));
+  tail_sent_ += command.write(tail_.text().substr(tail_sent_));
+  if (!retry_dir_ && 2 * tail_sent_ >= tail_.size())
+    tail_.consume_front(std::exchange(tail_sent_, 0));
   return {};
 }
 
 void PipeFeed::rewind() {
-  CHECK(keep_in_);
-  spill_written_ = 0;
-  written_ = 0;
-  piece_.clear();
+  CHECK(retry_dir_);
+  spill_sent_ = 0;
+  tail_sent_ = 0;
+  spill_piece_.clear();
 }
 
 }  // namespace spool

@@ -1,5 +1,6 @@
 #pragma once
-/// The text for one run of --pipe, on its way to the command.
+/// Buffers the text for one run of --pipe without --batch, and writes it to the command's standard
+/// input as fast as the command reads. PipeRunner makes one PipeFeed for each run.
 
 #include <cstdint>
 #include <optional>
@@ -11,36 +12,42 @@
 
 namespace spool {
 
-/// Not thread-safe.
+/// Text that has been written is normally dropped. If the run may be retried, all text is retained
+/// instead, so that it can be written again. The class is not thread-safe, and never waits for the
+/// command.
 class PipeFeed {
  public:
-  /// With `keep_in`, the text is kept for another attempt, beyond a limit in a file in that folder.
-  /// All of it must then be added before the first write_to().
-  explicit PipeFeed(std::optional<std::string> keep_in) : keep_in_(std::move(keep_in)) {}
+  /// With `retry_dir`, the text is retained; each 256 KiB of it moves to a nameless file in that
+  /// folder. All text must then be added before the first write_to().
+  explicit PipeFeed(std::optional<std::string> retry_dir) : retry_dir_(std::move(retry_dir)) {}
 
-  /// A large block goes straight to `command`, if there is one, as far as its pipe has room.
+  /// Appends text. A block of 32 KiB or more goes straight to `command`, unless that is null, as
+  /// far as its pipe has room. Fails if the file cannot be made or written.
   [[nodiscard]] Result<void> add(std::string_view text, Process* command);
+  /// Returns whether more text should be added, which is so while less than 64 KiB is waiting.
+  /// There is always room for text that is retained.
   [[nodiscard]] bool has_room() const {
-    return keep_in_ || last_.size() - written_ < kWaitingMax / 4;
+    return retry_dir_ || tail_.size() - tail_sent_ < kWaitingMax / 4;
   }
-  /// Does not block.
+  /// Writes as much as the command's pipe takes now. Fails only if the file cannot be read.
   [[nodiscard]] Result<void> write_to(Process& command);
+  /// Returns how many bytes the command has not been given yet.
   [[nodiscard]] std::int64_t unwritten() const {
-    return spilled_ - spill_written_ + static_cast<std::int64_t>(last_.size() - written_);
+    return spilled_ - spill_sent_ + static_cast<std::int64_t>(tail_.size() - tail_sent_);
   }
-  /// For kept text: starts at the beginning again.
+  /// Makes write_to() start at the beginning again, for a retry. It requires `retry_dir`.
   void rewind();
 
  private:
   static constexpr std::size_t kWaitingMax = std::size_t{256} << 10;
 
-  const std::optional<std::string> keep_in_;
-  UniqueFd spill_;
-  std::int64_t spilled_ = 0;
-  std::int64_t spill_written_ = 0;
-  Buffer piece_;  ///< of the file, from `spill_written_` on
-  Buffer last_;   ///< follows the file
-  std::size_t written_ = 0;
+  const std::optional<std::string> retry_dir_;
+  UniqueFd spill_;  ///< This file holds the beginning of the retained text, if that is long.
+  std::int64_t spilled_ = 0;     ///< This is the size of the file.
+  std::int64_t spill_sent_ = 0;  ///< The command has been given so many bytes of the file.
+  Buffer spill_piece_;           ///< It holds a part of the file, from `spill_sent_` on.
+  Buffer tail_;                  ///< It holds the text that follows the file.
+  std::size_t tail_sent_ = 0;    ///< The command has been given so many bytes of `tail_`.
 };
 
 }  // namespace spool

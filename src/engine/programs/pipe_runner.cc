@@ -1,10 +1,11 @@
-/// --pipe without --batch: one run of the command gets all that is new, from all partitions.
+/// The Runner for --pipe without --batch, where one run of the command gets all new records from
+/// all partitions.
 ///
 /// Text streams to the command, and its output into the ProgramOutput, which holds it. Nothing else
 /// is held meanwhile, so a failed run is undone by dropping all that is.
 ///
 /// Invariant: a command sees the end of its input only once the run has all its records. A run that
-/// is cut short is killed instead, so that nobody takes a total of some records for that of all.
+/// is cut short is killed instead, so that it cannot print a total of some records as that of all.
 
 #include <algorithm>
 #include <map>
@@ -35,29 +36,29 @@ class PipeRunner final : public Runner {
       : context_(context),
         rules_(context.rules),
         options_(rules_.options),
-        launcher_(options_, context.common, context.scratch_dir),
+        launcher_(options_, context.engine, context.scratch_dir),
         results_(context),
-        log_(context.account(), context.reporter()) {}
+        log_(context.counters(), context.reporter()) {}
 
-  Result<void> settle() override {
+  Result<void> resolve_commit() override {
     TRY(log_.open(options_.joblog));
-    return results_.settle();
+    return results_.resolve_commit();
   }
   bool accepts(int id) const override;
-  bool take(const InputRecord& record) override;
+  bool accept(const InputRecord& record) override;
   std::int64_t lines_wanted(int /*id*/) const override { return INT64_MAX; }
-  void take_lines(const InputLines& lines) override;
+  void accept_lines(const InputLines& lines) override;
   void end_run() override {
-    if (phase_ == Phase::kTaking) close();
+    if (phase_ == Phase::kAccepting) close();
   }
-  bool drops_input() const override { return phase_ == Phase::kTaking && run_->succeeded; }
+  bool drops_input() const override { return phase_ == Phase::kAccepting && run_->succeeded; }
   bool busy(int id) const override {
     return results_.has(id) || (run_ && run_->parts.contains(id));
   }
   bool idle() const override { return phase_ == Phase::kIdle; }
   bool working() const override {
     if (phase_ == Phase::kIdle) return lingers() && context_.input.has_records();
-    return phase_ != Phase::kTaking || !run_->feed.has_room();
+    return phase_ != Phase::kAccepting || !run_->feed.has_room();
   }
   Result<void> poll() override;
   void prepare_wait(WaitSet& wait) override;
@@ -65,31 +66,32 @@ class PipeRunner final : public Runner {
 
  private:
   enum class Phase : std::uint8_t {
-    kIdle,        ///< then kTaking
-    kTaking,      ///< records; then kClosed
-    kClosed,      ///< the run has them all, and its command runs or waits for a retry
-    kCommitting,  ///< it has succeeded; then kIdle
+    kIdle,        ///< There is no run. The first record starts one.
+    kAccepting,   ///< The run gets records, and its command may be running already.
+    kClosed,      ///< The run has all its records. Its command runs, or waits for a retry.
+    kCommitting,  ///< The command has succeeded. kIdle follows the commit.
   };
-  /// A partition's records in the run.
+  /// Describes a partition's records in the run.
   struct Part {
     TopicPartition at;
     Offset first;
     Offset next;
     std::int64_t records = 0;
   };
-  struct Work {
-    explicit Work(std::optional<std::string> keep_in) : feed(std::move(keep_in)) {}
+  struct Run {
+    explicit Run(std::optional<std::string> keep_in) : feed(std::move(keep_in)) {}
     PipeFeed feed;
     std::map<int, Part> parts;
     std::int64_t records = 0;
     std::int64_t bytes = 0;
-    std::int64_t dropped_bytes = 0;  ///< that came after the command's end
+    std::int64_t dropped_bytes = 0;  ///< These came after the command had succeeded.
     InputKeys keys;
     bool traces_keys = false;
     ResultOrigin origin;
 
     Attempts attempts;
-    std::int64_t due_ms = 0;  ///< of the next attempt; while one runs, its start
+    /// This is when the next attempt is due, or when the running one began.
+    std::int64_t due_ms = 0;
     std::unique_ptr<Process> command;
     std::optional<CommandOutput> output;
     bool succeeded = false;
@@ -97,10 +99,11 @@ class PipeRunner final : public Runner {
     [[nodiscard]] const Part& first() const { return parts.at(origin.id); }
   };
 
-  /// The command then starts once all its input is kept.
+  /// Returns whether a run may be retried. Its command then starts only once all input is buffered.
   [[nodiscard]] bool may_retry() const { return options_.may_retry(); }
   [[nodiscard]] bool lingers() const { return steady_ms() < next_run_ms_; }
-  /// Leaves room for two more pieces, which one call of accepts() may let in.
+  /// Returns whether the run has reached its size limit. It leaves room for two more pieces of
+  /// text, which one call of accepts() may let in.
   [[nodiscard]] bool is_full() const {
     return rules_.cuts_runs && run_->bytes + 2 * largest_piece_ > run_bytes_max_;
   }
@@ -130,21 +133,21 @@ class PipeRunner final : public Runner {
   ResultTransaction results_;
   JobLog log_;
   Phase phase_ = Phase::kIdle;
-  std::optional<Work> run_;  ///< unless kIdle
+  std::optional<Run> run_;  ///< It is set in every phase but kIdle.
   std::pair<int, Part*> last_part_{-1, nullptr};
   Buffer output_;
-  std::int64_t began_ms_ = 0;     ///< the last run
-  std::int64_t next_run_ms_ = 0;  ///< for --linger
+  std::int64_t began_ms_ = 0;     ///< The latest run began then.
+  std::int64_t next_run_ms_ = 0;  ///< --linger lets no run begin before this time.
   std::int64_t run_bytes_max_ = kFollowedRunBytes;
   std::int64_t largest_piece_ = 0;
-  bool told_of_keys_ = false;
+  bool warned_of_keys_ = false;
   Result<void> status_;
 };
 
 bool PipeRunner::accepts(int /*id*/) const {
   if (!status_) return false;
   if (phase_ == Phase::kIdle) return results_.accepts() && !lingers();
-  return phase_ == Phase::kTaking && (run_->succeeded || run_->feed.has_room()) && !is_full();
+  return phase_ == Phase::kAccepting && (run_->succeeded || run_->feed.has_room()) && !is_full();
 }
 
 void PipeRunner::add_records(int id, const TopicPartition& at, Offset first, std::int64_t count) {
@@ -155,10 +158,10 @@ void PipeRunner::add_records(int id, const TopicPartition& at, Offset first, std
     began_ms_ = steady_ms();
     largest_piece_ = 0;
     last_part_.first = -1;
-    phase_ = Phase::kTaking;
+    phase_ = Phase::kAccepting;
     context_.input.hold_partitions(!rules_.cuts_runs);
   }
-  CHECK(phase_ == Phase::kTaking);
+  CHECK(phase_ == Phase::kAccepting);
   if (last_part_.first != id)
     last_part_ = {id, &run_->parts.try_emplace(id, Part{at, first, first}).first->second};
   last_part_.second->next = first + count;
@@ -176,10 +179,10 @@ void PipeRunner::add_text(std::string_view text) {
   }
 }
 
-bool PipeRunner::take(const InputRecord& record) {
+bool PipeRunner::accept(const InputRecord& record) {
   add_records(record.id, record.at, record.stored.offset, 1);
   results_.records.warn_if_split(record, true);
-  run_->keys.add(record.partition, run_->traces_keys ? record.shown_key : std::nullopt);
+  run_->keys.add(record.partition, run_->traces_keys ? record.decoded_key : std::nullopt);
   run_->origin.had_keys = run_->origin.had_keys || record.stored.key;
   if (run_->bytes == 0 && rules_.heading) add_text(rules_.heading());
   add_text(record.text);
@@ -187,14 +190,14 @@ bool PipeRunner::take(const InputRecord& record) {
   return true;
 }
 
-void PipeRunner::take_lines(const InputLines& lines) {
+void PipeRunner::accept_lines(const InputLines& lines) {
   add_records(lines.id, lines.at, lines.first, lines.count);
   run_->keys.add(lines.partition);
   add_text(lines.text);
 }
 
 void PipeRunner::close() {
-  CHECK(phase_ == Phase::kTaking);
+  CHECK(phase_ == Phase::kAccepting);
   phase_ = Phase::kClosed;
   context_.input.hold_partitions(false);
 }
@@ -219,12 +222,12 @@ void PipeRunner::drop_run() {
 
 Result<void> PipeRunner::start() {
   using Kind = Process::Output;
-  Work& run = *run_;
+  Run& run = *run_;
   if (rules_.on_start) rules_.on_start(run.origin.offset);
   run.command = launcher_.make();
   TRY(run.command->start(options_.to   ? Kind::kPipe
-                         : may_retry() ? Kind::kKept
-                                       : Kind::kOurs,
+                         : may_retry() ? Kind::kCaptured
+                                       : Kind::kInherited,
                          {.attempt = run.attempts.failures + 1, .waits = run.attempts.waits}));
   run.command->widen_pipes();
   run.due_ms = steady_ms();
@@ -235,24 +238,24 @@ Result<void> PipeRunner::start() {
 }
 
 Result<void> PipeRunner::parse_output(bool eof) {
-  const auto taken = run_->output->take(output_, eof);
-  if (taken && eof && rules_.on_no_results && results_.records.added.results == 0)
+  const auto parsed = run_->output->parse(output_, eof);
+  if (parsed && eof && rules_.on_no_results && results_.records.added.results == 0)
     return rules_.on_no_results();
-  if (taken || taken.error().code == Errc::kCancelled) return taken;
-  const Error error{.code = taken.error().code,
-                    .context = taken.error().summary() + "; " + uncommitted(),
-                    .hints = taken.error().hints};
+  if (parsed || parsed.error().code == Errc::kCancelled) return parsed;
+  const Error error{.code = parsed.error().code,
+                    .context = parsed.error().summary() + "; " + uncommitted(),
+                    .hints = parsed.error().hints};
   if (is_bad_record(error))
     return fail(error.with_hint(dead_letter_hint(rules_, run_->first().at)));
   return fail(with_batch_advice(error));
 }
 
 Result<void> PipeRunner::pump() {
-  Work& run = *run_;
+  Run& run = *run_;
   Process& command = *run.command;
   TRY(run.feed.write_to(command));
   if (phase_ == Phase::kClosed && run.feed.unwritten() == 0) command.close_input();
-  // First, so that all it wrote before its end is read below.
+  // Polling comes first, so that all that the command wrote before its end is read below.
   const auto& end = command.poll();
   for (std::size_t total = 0;
        options_.to && (end ? end->status == 0 : total < kOutputPerPollBytes);) {
@@ -268,16 +271,16 @@ Result<void> PipeRunner::pump() {
 }
 
 Result<void> PipeRunner::on_end(CommandEnd end) {
-  Work& run = *run_;
+  Run& run = *run_;
   log_.ended(0);
   log_.add(first_record(), run.records, end.status, run.due_ms);
   TRY(log_.flush());
-  TRY(run.command->kept_whole());
+  TRY(run.command->capture_status());
   const Outcome outcome = outcome_of(end, options_, context_.stopping());
   context_.report_ignored_failure(end, run.first().at, run.first().first);
   run.succeeded = outcome == Outcome::kDone;
   if (run.succeeded)
-    return options_.to ? parse_output(true) : print_kept_output(*run.command, rules_.raw);
+    return options_.to ? parse_output(true) : print_captured_output(*run.command, rules_.raw);
   const Attempts::Action action = run.attempts.count(outcome, options_);
   const std::string why =
       describe_failure(end, options_, run.attempts.failures, context_.stdout_closed());
@@ -298,7 +301,7 @@ Result<void> PipeRunner::on_end(CommandEnd end) {
 }
 
 Result<void> PipeRunner::complete() {
-  Work& run = *run_;
+  Run& run = *run_;
   CHECK(phase_ == Phase::kClosed && run.succeeded);
   const Part& first = run.first();
   const std::int64_t unread =
@@ -308,10 +311,10 @@ Result<void> PipeRunner::complete() {
                                          context_.place(first.at, first.first),
                                          human_bytes(run.bytes - unread), human_bytes(run.bytes)),
                              first.at, first.first));
-    if (rules_.on_doubt)
-      rules_.on_doubt(KeepReason::kUnreadByProgram, first.first, first.first + 1);
+    if (rules_.on_keep_reason)
+      rules_.on_keep_reason(KeepReason::kUnreadByProgram, first.first, first.first + 1);
   }
-  if (run.keys.overflowed() && !std::exchange(told_of_keys_, true))
+  if (run.keys.overflowed() && !std::exchange(warned_of_keys_, true))
     context_.reporter().event(
         fmt::format(
             "--pipe: after the first {} keys of a run, results are partitioned by their keys alone",
@@ -331,7 +334,7 @@ Result<void> PipeRunner::commit() {
   run_bytes_max_ = results_.accepts()
                        ? std::min(run_bytes_max_ + run_bytes_max_ / 4 + 1, kFollowedRunBytes)
                        : run_->bytes / 2;
-  context_.input.note_activity();
+  context_.input.on_activity();
   drop_run();
   return {};
 }
@@ -347,11 +350,12 @@ Result<void> PipeRunner::step() {
     drop_run();
     return {};
   }
-  if (working()) input.note_activity();
-  if (phase_ == Phase::kTaking) {
+  if (working()) input.on_activity();
+  if (phase_ == Phase::kAccepting) {
     const bool caught_up = rules_.cuts_runs && !input.has_records();
     if (caught_up) next_run_ms_ = began_ms_ + options_.linger_ms;
-    if (caught_up || is_full() || input.pressed() || (input.ended() && !input.expects_partitions()))
+    if (caught_up || is_full() || input.needs_commit() ||
+        (input.ended() && !input.expects_partitions()))
       close();
   }
   if (!run_->command && (phase_ == Phase::kClosed || !may_retry()) && steady_ms() >= run_->due_ms &&
@@ -388,7 +392,8 @@ void PipeRunner::prepare_wait(WaitSet& wait) {
 
 Result<void> PipeRunner::finish(bool clean) {
   Result<void> result = status_;
-  if (phase_ == Phase::kTaking && clean && pending_signal() == 0 && context_.input.ended()) close();
+  if (phase_ == Phase::kAccepting && clean && pending_signal() == 0 && context_.input.ended())
+    close();
   while (result && clean && phase_ == Phase::kClosed && (run_->command || pending_signal() == 0)) {
     result = poll();
     if (phase_ != Phase::kClosed) break;

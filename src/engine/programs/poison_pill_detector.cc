@@ -12,51 +12,54 @@
 namespace spool {
 namespace {
 
-/// Longer than the work between two commits takes, even one record at a time.
+/// This is longer than the work between two commits takes, even one record at a time.
 constexpr std::int64_t kCautiousMs = 3000;
-constexpr std::int64_t kFirstMark = -1;
+constexpr std::int64_t kNoCrashYet = -1;
 
-std::string crash_mark(std::int64_t crashes) {
-  return crashes < kFirstMark ? "" : fmt::format("{}{}", kCrashesWord, crashes);
+std::string crash_metadata(std::int64_t crashes) {
+  return crashes < kNoCrashYet ? "" : fmt::format("{}{}", kCrashesWord, crashes);
 }
 
 }  // namespace
 
-Result<bool> PoisonPillDetector::mark(int id, Offset offset, const std::string& metadata) {
-  TRY_ASSIGN(const bool marked, context_.output.set_mark(id, offset, metadata));
-  if (marked) lanes_[id].marked = offset;
-  return marked;
+Result<bool> PoisonPillDetector::commit_metadata(int id, Offset offset,
+                                                 const std::string& metadata) {
+  TRY_ASSIGN(const bool committed, context_.output.commit_with_metadata(id, offset, metadata));
+  if (committed) partitions_[id].offset = offset;
+  return committed;
 }
 
 Result<bool> PoisonPillDetector::enter(int id, const TopicPartition& at) {
   const GroupOptions& options = context_.rules.options;
-  if (!options.dead_letter || lanes_.contains(id)) return true;
-  TRY_ASSIGN(const auto metadata, context_.output.mark(id));
+  if (!options.dead_letter || partitions_.contains(id)) return true;
+  TRY_ASSIGN(const auto metadata, context_.output.committed_metadata(id));
   if (!metadata) return false;
   std::int64_t crashes = 0;
-  if (!number(metadata_value(*metadata, kCrashesWord), crashes) || crashes < kFirstMark)
-    crashes = kFirstMark - 1;
-  if (const auto own = own_marks_.find(at); own != own_marks_.end() && own->second == crashes)
+  if (!number(metadata_value(*metadata, kCrashesWord), crashes) || crashes < kNoCrashYet)
+    crashes = kNoCrashYet - 1;
+  if (const auto own = own_counts_.find(at); own != own_counts_.end() && own->second == crashes)
     --crashes;
-  Lane lane{.marked = context_.output.position(id), .found = crash_mark(crashes), .at = at};
+  Partition partition{.offset = context_.output.position(id),
+                      .original_metadata = crash_metadata(crashes),
+                      .at = at};
   if (crashes < 0) {
-    TRY_ASSIGN(const bool marked,
-               context_.output.set_mark(id, lane.marked, crash_mark(crashes + 1)));
-    if (!marked) return false;
-    own_marks_[at] = crashes + 1;
-    lanes_[id] = std::move(lane);
+    TRY_ASSIGN(const bool committed, context_.output.commit_with_metadata(
+                                         id, partition.offset, crash_metadata(crashes + 1)));
+    if (!committed) return false;
+    own_counts_[at] = crashes + 1;
+    partitions_[id] = std::move(partition);
     return true;
   }
   if (suspects_.empty())
     context_.reporter().event(
         fmt::format("{}: spool was killed here more than once, so it runs one job at a time for a "
                     "while, to find a fatal record",
-                    context_.place(at, lane.marked)));
-  lane.marked = context_.input.find(id)->start;
-  lane.crashes = crashes;
-  lane.cautious_for = options.batch * options.jobs.value_or(1);
-  lane.cautious_until_ms = steady_ms() + kCautiousMs;
-  lanes_[id] = std::move(lane);
+                    context_.place(at, partition.offset)));
+  partition.offset = context_.input.find(id)->start;
+  partition.crashes = crashes;
+  partition.cautious_for = options.batch * options.jobs.value_or(1);
+  partition.cautious_until_ms = steady_ms() + kCautiousMs;
+  partitions_[id] = std::move(partition);
   suspects_.insert(id);
   return true;
 }
@@ -75,23 +78,25 @@ bool PoisonPillDetector::cautious() const {
 Result<PoisonPillDetector::Verdict> PoisonPillDetector::begin(int id, Offset first,
                                                               std::int64_t records, bool held) {
   if (!suspects(id) || held) return Verdict::kRun;
-  Lane& lane = lanes_.at(id);
-  if (first != lane.marked) {
-    lane.crashes = 0;
-    lane.found.clear();
+  Partition& partition = partitions_.at(id);
+  if (first != partition.offset) {
+    partition.crashes = 0;
+    partition.original_metadata.clear();
   }
-  if (lane.crashes >= kCrashesMax && records == 1) return Verdict::kDeadLetter;
-  TRY_ASSIGN(const bool marked, mark(id, first, crash_mark(records == 1 ? lane.crashes + 1 : 0)));
-  return marked ? Verdict::kRun : Verdict::kNotNow;
+  if (partition.crashes >= kCrashesMax && records == 1) return Verdict::kDeadLetter;
+  TRY_ASSIGN(const bool committed,
+             commit_metadata(id, first, crash_metadata(records == 1 ? partition.crashes + 1 : 0)));
+  return committed ? Verdict::kRun : Verdict::kNotNow;
 }
 
 void PoisonPillDetector::survived(int id, std::int64_t records) {
   if (!suspects(id)) return;
-  Lane& lane = lanes_.at(id);
-  lane.crashes = 0;
-  lane.limit = std::max(lane.limit, 2 * records);
-  lane.cautious_for -= records;
-  if (lane.cautious_for <= 0 && steady_ms() >= lane.cautious_until_ms) suspects_.erase(id);
+  Partition& partition = partitions_.at(id);
+  partition.crashes = 0;
+  partition.limit = std::max(partition.limit, 2 * records);
+  partition.cautious_for -= records;
+  if (partition.cautious_for <= 0 && steady_ms() >= partition.cautious_until_ms)
+    suspects_.erase(id);
 }
 
 Failure PoisonPillDetector::crash() {
@@ -102,21 +107,22 @@ Failure PoisonPillDetector::crash() {
 }
 
 void PoisonPillDetector::leave(int id) {
-  const auto left = lanes_.extract(id);
+  const auto left = partitions_.extract(id);
   suspects_.erase(id);
   // After a transaction in doubt, this commit could rewind the group.
   if (!left || context_.output.state() != ProgramOutput::State::kReady) return;
-  const Lane& lane = left.mapped();
-  if (context_.output.position(id) > lane.marked ||
-      context_.output.set_mark(id, lane.marked, lane.found) == true)
-    own_marks_.erase(lane.at);
+  const Partition& partition = left.mapped();
+  if (context_.output.position(id) > partition.offset ||
+      context_.output.commit_with_metadata(id, partition.offset, partition.original_metadata) ==
+          true)
+    own_counts_.erase(partition.at);
 }
 
 void PoisonPillDetector::finish() {
   // If this fails, the next run is merely cautious.
-  for (const auto& [id, lane] : lanes_)
-    if (context_.input.find(id) && context_.output.position(id) <= lane.marked)
-      (void)mark(id, lane.marked, {});
+  for (const auto& [id, partition] : partitions_)
+    if (context_.input.find(id) && context_.output.position(id) <= partition.offset)
+      (void)commit_metadata(id, partition.offset, {});
 }
 
 }  // namespace spool

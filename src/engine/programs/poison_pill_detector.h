@@ -1,12 +1,14 @@
 #pragma once
-/// With --dead-letter, finds a record that takes down spool together with its command, as the
-/// out-of-memory killer does.
+/// With --dead-letter, finds a poison pill: a record whose command gets spool itself killed, for
+/// example by the out-of-memory killer. Without this, a restarted spool would die at the same
+/// record for ever. ExecRunner and StreamRunner consult the detector before they start commands.
 ///
-/// Before the first run in a partition, its offset is committed with the metadata
-/// `spool.crashes=-1`. Any progress, a handover and a clean exit clear that. One kill says nothing
-/// about the records, so a consumer that finds it only raises it to 0. A consumer that finds more
-/// is cautious for a while: it makes one small run at a time, each after such a commit, and counts
-/// there how often the record at the offset has been started alone.
+/// The evidence is kept as `spool.crashes=N` in the metadata of the partition's committed offset,
+/// which any ordinary commit clears. Before the first run in a partition, spool commits -1 there. A
+/// process that finds -1 knows of one kill, which says nothing about the records, so it only
+/// commits 0. A process that finds 0 or more treats the partition as a suspect. It then makes one
+/// small run at a time, and before each commits how often the run's record has been started alone.
+/// A record that has been started alone kCrashesMax times is dead-lettered without another run.
 
 #include <cstdint>
 #include <map>
@@ -17,50 +19,64 @@
 
 namespace spool {
 
+/// For each assigned partition, the runner calls enter(), then begin() and survived() around its
+/// runs, and at last leave() or finish(). Without --dead-letter, no partition is a suspect, and
+/// nothing is committed. The class is for the runner's thread.
 class PoisonPillDetector {
  public:
   static constexpr std::int64_t kCrashesMax = 5;
 
   explicit PoisonPillDetector(RunnerContext& context) : context_(context) {}
 
-  /// Before the partition's records are run. False: not now, because the group is rebalancing.
+  /// Reads and updates the partition's count, before any of its records is run. Returns false if it
+  /// must be called again later, as during a rebalance. After a success, further calls do nothing.
   [[nodiscard]] Result<bool> enter(int id, const TopicPartition& at);
-  /// Whether runs must be alone, with nothing uncommitted, and go through begin().
+  /// Returns whether a suspect partition has work left. The runner must then make one run at a
+  /// time, and commit all earlier results before each.
   [[nodiscard]] bool cautious() const;
-  /// Whether the partition is one that a crash was found in.
+  /// Returns whether the partition is a suspect. It stops being one once spool has survived as many
+  /// records as --batch times -j, and 3 seconds have passed.
   [[nodiscard]] bool suspects(int id) const;
-  /// The most records that such a run may have.
-  [[nodiscard]] std::int64_t limit(int id) const { return lanes_.at(id).limit; }
+  /// Returns the most records that a run of a suspect partition may have. The limit starts at 1,
+  /// and grows to twice the largest run that spool has survived.
+  [[nodiscard]] std::int64_t limit(int id) const { return partitions_.at(id).limit; }
 
+  /// After kNotNow, the count could not be committed, and begin() must be called again later.
   enum class Verdict : std::uint8_t { kRun, kNotNow, kDeadLetter };
-  /// `held`: an earlier record's dead letter is held back, so that no mark may pass it.
+  /// Decides whether a run of so many records, from `first` on, may start. For a suspect partition,
+  /// it commits the count first. `held` says that an earlier record's dead letter is not stored
+  /// yet; no offset may be committed past that, so the run starts uncounted.
   [[nodiscard]] Result<Verdict> begin(int id, Offset first, std::int64_t records, bool held);
-  /// The run that begin() allowed has ended, and spool is alive.
+  /// Is called when a run has ended, with any status, and spool is still alive.
   void survived(int id, std::int64_t records);
-  /// For the dead letter after Verdict::kDeadLetter.
+  /// Returns the reason for the dead letter after Verdict::kDeadLetter.
   [[nodiscard]] static Failure crash();
-  /// Before a partition is handed over: unless it has made progress, puts its metadata back.
+  /// Forgets a partition that goes to another member. Unless it has made progress, the metadata
+  /// that enter() found is committed again.
   void leave(int id);
-  /// Clears the metadata of partitions that made no progress.
+  /// Clears the count of the partitions that made no progress, when spool exits by itself. Errors
+  /// are ignored.
   void finish();
 
  private:
-  struct Lane {
-    Offset marked{-1};
-    std::int64_t crashes = 0;       ///< of the record at `marked`
-    std::int64_t cautious_for = 0;  ///< records
+  struct Partition {
+    Offset offset{-1};              ///< The count was last committed with this offset.
+    std::int64_t crashes = 0;       ///< The record at `offset` has killed spool so often.
+    std::int64_t cautious_for = 0;  ///< So many more records must be survived.
     std::int64_t cautious_until_ms = 0;
     std::int64_t limit = 1;
-    std::string found = {};  ///< the mark that enter() has met
+    /// This is the count that enter() found, as metadata. It is cleared once a later record runs.
+    std::string original_metadata = {};
     TopicPartition at = {};
   };
-  [[nodiscard]] Result<bool> mark(int id, Offset offset, const std::string& metadata);
+  [[nodiscard]] Result<bool> commit_metadata(int id, Offset offset, const std::string& metadata);
 
   RunnerContext& context_;
-  std::map<int, Lane> lanes_;  ///< by assignment
+  std::map<int, Partition> partitions_;  ///< The key is the ID of the assignment.
   std::set<int> suspects_;
-  /// What enter() has committed, because an outage can end an assignment without leave().
-  std::map<TopicPartition, std::int64_t> own_marks_;
+  /// These are the counts that enter() has committed. An outage can end an assignment without
+  /// leave(), and the next enter() must not mistake its own count for a kill.
+  std::map<TopicPartition, std::int64_t> own_counts_;
 };
 
 }  // namespace spool

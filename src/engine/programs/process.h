@@ -1,5 +1,7 @@
 #pragma once
-/// One run of the program of --exec, as the code that feeds it sees it. A simulator has its own.
+/// The interface to one run of the user's command, as for --exec, --pipe or --cursor-from. The
+/// runners get a Process from CommandLauncher::make(). Command implements it with a real child
+/// process, and the simulator in tests/sim has its own.
 
 #include <cstdint>
 #include <optional>
@@ -11,75 +13,93 @@
 
 namespace spool {
 
-/// What a command finds in SPOOL_TOPIC and its like. Missing ones are unset.
+/// Holds the values of the command's SPOOL_* environment variables. It borrows its strings.
 struct JobVariables {
-  std::int64_t attempt = 1;
+  std::int64_t attempt = 1;  ///< This is SPOOL_ATTEMPT, which counts from 1.
+  /// This is the input partition. If it is null, the topic, the partition, the offsets, the
+  /// timestamp and the key are all left unset.
   const TopicPartition* at = nullptr;
-  Offset offset = {};
+  Offset offset = {};  ///< Like `timestamp`, it is that of the run's first record.
   TimestampMs timestamp = {};
+  /// It is left unset if it is binary, or longer than 32 KiB.
   std::optional<std::string_view> key = {};
   Offset last_offset = {};
-  std::string_view state = {};  ///< a path
-  std::int64_t waits = 0;       ///< earlier tries that --retry-on has not counted as attempts
-  /// For the command of --cursor-from, which reads spool's own standard input.
+  std::string_view state = {};  ///< With --state, this is the path in SPOOL_STATE.
+  /// So many earlier runs ended with a status of --retry-on, and were no attempts.
+  std::int64_t waits = 0;
+  /// This is SPOOL_CURSOR, for --cursor-from. Such a command inherits spool's standard input.
   std::optional<std::string_view> cursor = {};
 
+  /// Returns SPOOL_TRY, which counts all runs.
   [[nodiscard]] std::int64_t tries() const { return attempt + waits; }
 };
 
-/// How a run ended.
+/// Says how a run ended.
 struct CommandEnd {
-  int status = 0;  ///< as a shell says it: 128 + n for signal n, and 124 after a timeout
+  int status = 0;  ///< As in a shell, it is 128 + n after signal n, and 124 after a timeout.
   bool timed_out = false;
-  bool interrupted = false;  ///< it got spool's signal too, or spool had to stop it
-  std::string errors = {};   ///< the end of its standard error, with --dead-letter
-  // Of a shell pipeline.
-  std::string stage = {};            ///< names the stage that `status` is from
-  Hints hints = {};                  ///< for the error
-  std::string ignored_failure = {};  ///< of a stage whose status the shell does not pass on
-  bool has_failed_stage = false;     ///< such a stage, even if it is not reported
+  bool interrupted = false;  ///< A signal for spool reached the command too, or made spool stop it.
+  std::string errors = {};   ///< With --dead-letter, it holds the last 2 KiB of standard error.
+  // These describe a command that is a shell pipeline; see ShellPipeline.
+  std::string stage = {};  ///< It names the stage that `status` is from, if that is known.
+  Hints hints = {};        ///< They belong to the error or warning about this run.
+  /// It describes a failed stage whose status the shell did not pass on, if that is worth a
+  /// warning.
+  std::string ignored_failure = {};
+  bool has_failed_stage = false;  ///< There was such a stage, even if it is not worth a warning.
 };
 
-/// Never blocks, except that destroying a running one kills it and waits for that.
+/// The caller may first call set_input_file() or write_ahead(). It then calls start(), and repeats
+/// write(), read() and poll() until poll() reports the end. No method waits for the command, but
+/// destroying a running Process kills it and waits for that. The class is for one thread.
 class Process {
  public:
-  enum class Output : std::uint8_t { kOurs, kKept, kPipe };
+  /// Says where the command's standard output goes. With kInherited, it is spool's own. With
+  /// kCaptured, poll() collects all of it, to be read after the end. With kPipe, the caller must
+  /// read() it while the command runs.
+  enum class Output : std::uint8_t { kInherited, kCaptured, kPipe };
   virtual ~Process() = default;
 
   struct LineLimit {
     std::size_t bytes = 0;
-    std::optional<char> end;  ///< without one, all output is one line
+    std::optional<char> end;  ///< This byte ends a line. Without one, all output is one line.
   };
-  /// Soon after kept output has a longer line, kept_whole() fails with Errc::kTooLarge.
+  /// Soon after captured output has a longer line, capture_status() fails with Errc::kTooLarge.
   std::optional<LineLimit> line_limit;
 
-  /// Before start(): makes its input a file, which a kill of spool cannot cut short as it can a
-  /// pipe.
-  [[nodiscard]] virtual Result<void> give_whole(std::string_view input) = 0;
-  /// Before start(): as write(), for all of its input, which is closed if the pipe takes it whole.
+  /// Makes `input` the command's whole standard input, as a file in memory. If spool is killed, the
+  /// command still sees all of it, which a pipe cannot promise.
+  [[nodiscard]] virtual Result<void> set_input_file(std::string_view input) = 0;
+  /// Writes the start of the command's whole input before it runs, and returns how much the pipe
+  /// took. If that is all, the input is closed.
   [[nodiscard]] virtual Result<std::size_t> write_ahead(std::string_view /*input*/) { return 0; }
   [[nodiscard]] virtual Result<void> start(Output output, const JobVariables& variables) = 0;
-  /// Returns how much of `input` the pipe took.
+  /// Returns how much of `input` the pipe took, which may be nothing.
   [[nodiscard]] virtual std::size_t write(std::string_view input) = 0;
   virtual void close_input() = 0;
-  /// The bytes in its input pipe, also after its end.
+  /// Returns how many of the bytes that were written the command has not read. It works after the
+  /// end too, until shrink().
   [[nodiscard]] virtual std::size_t unread() const = 0;
-  /// For a command that moves much data.
+  /// Enlarges the pipes if the system allows that, for a command that moves much data.
   virtual void widen_pipes() {}
-  /// Appends the next piece of its output, and returns its size: 0 if there is no more for now.
+  /// Appends the next piece of the output, and returns its size: 0 if there is no more for now.
   [[nodiscard]] virtual Result<std::size_t> read(Buffer& into) = 0;
-  /// After its end: lets go of all but its output. Returns what keeping that costs in memory.
-  [[nodiscard]] virtual std::size_t shed() { return 0; }
-  /// With Output::kKept, makes read() start at the beginning again.
+  /// After the end, frees all but the output. Returns an estimate of the memory that remains.
+  [[nodiscard]] virtual std::size_t shrink() { return 0; }
+  /// Makes read() start at the beginning again, for Output::kCaptured.
   virtual void rewind() = 0;
-  /// An error if the output could not be kept. The command is then stopped.
-  [[nodiscard]] virtual Result<void> kept_whole() const { return {}; }
-  /// SIGTERM to all its processes now, and SIGKILL after a second.
+  /// Returns an error if the output could not be captured. The command has then been told to stop.
+  [[nodiscard]] virtual Result<void> capture_status() const { return {}; }
+  /// Sends SIGTERM to all the command's processes now; poll() sends SIGKILL a second later.
+  /// `timed_out` makes the run end as a timeout.
   virtual void stop(bool timed_out) = 0;
-  /// Sends the signals that are due. Set once the command has ended.
+  /// Checks on the command, and sends the signals that are due. Returns how the run ended, or
+  /// nullopt while it has not.
   [[nodiscard]] virtual const std::optional<CommandEnd>& poll() = 0;
-  /// As CommandEnd::interrupted, but already before its end.
+  /// Returns CommandEnd::interrupted as far as it is known before the end.
   [[nodiscard]] virtual bool interrupted() const { return false; }
+  /// Adds what poll() waits for. `writes` and `reads` say that the caller also waits to write input
+  /// or to read output.
   virtual void prepare_wait(WaitSet& wait, bool writes, bool reads) const = 0;
 };
 

@@ -9,27 +9,27 @@
 namespace spool {
 namespace {
 
-/// The caller waits while so much is not delivered to the program.
+/// The caller waits while so many queued bytes have not reached the runner.
 constexpr std::size_t kUndeliveredMax = std::size_t{256} << 10;
 constexpr std::size_t kBlocksPerWindow = 8;
 
 }  // namespace
 
 ProgramDriver::ProgramDriver(Producer& target, const GroupOptions& options, Backend& backend,
-                             const EngineContext& common, ResultRefusal& refusal)
+                             const EngineContext& engine, ResultRefusal& refusal)
     : target_(target),
       rules_{options},
-      queue_(*common.account, rules_),
-      commits_(target, queue_, backend, options.pipe, common, refusal),
-      wiring_{rules_, common, queue_, commits_, backend.scratch_dir()} {}
+      queue_(*engine.counters, rules_),
+      output_(target, queue_, backend, options.pipe, engine, refusal),
+      context_{rules_, engine, queue_, output_, backend.scratch_dir()} {}
 
 Result<std::unique_ptr<ProgramDriver>> ProgramDriver::open(Producer& target,
                                                            const GroupOptions& options,
                                                            Backend& backend,
-                                                           const EngineContext& common,
+                                                           const EngineContext& engine,
                                                            ResultRefusal& refusal) {
-  std::unique_ptr<ProgramDriver> out(new ProgramDriver(target, options, backend, common, refusal));
-  TRY(out->commits_.load());
+  std::unique_ptr<ProgramDriver> out(new ProgramDriver(target, options, backend, engine, refusal));
+  TRY(out->output_.load());
   return out;
 }
 
@@ -40,29 +40,29 @@ Result<void> ProgramDriver::start(Job job) {
   rules_ = std::move(job.rules);
   CheckpointedOutput::Targets targets{{},
                                       job.dead_letters,
-                                      job.aside,
+                                      job.dead_letter_producer,
                                       std::move(job.before_commit),
                                       std::move(job.skip_note),
                                       rules_.options.bad_records};
   for (const Partition& p : job.partitions)
     targets.routes.push_back(p.route);
-  TRY(with_refusal_hints(commits_.start(std::move(targets))));
+  TRY(with_refusal_hints(output_.start(std::move(targets))));
   for (const Partition& p : job.partitions) {
-    queue_.partitions.push_back({p.at, p.start ? *p.start : Offset(commits_.count_processed())});
+    queue_.partitions.push_back({p.at, p.start ? *p.start : Offset(output_.count_processed())});
     queue_.topics.insert(p.at.topic);
   }
-  wiring_.late_advice.file = resume_file();
-  runner_ = make_runner(wiring_);
-  TRY(runner_->settle());
+  context_.late_advice.file = resume_file();
+  runner_ = make_runner(context_);
+  TRY(runner_->resolve_commit());
   phase_ = Phase::kRunning;
   return {};
 }
 
-/// Gives the runner what it takes, and lets it work. Does not block.
+/// Gives the runner the records that it accepts, and polls it. It does not wait for the program.
 void ProgramDriver::step() {
   while (phase_ == Phase::kRunning && pending_signal() == 0) {
     const bool expects_more =
-        flowing_ && !queue_.is_pressed &&
+        flowing_ && !queue_.commit_needed &&
         (queue_.partitions.size() == 1 || queue_.undelivered_bytes() < kUndeliveredMax);
     if (!queue_.deliver(*runner_, expects_more)) {
       stop();
@@ -83,11 +83,11 @@ void ProgramDriver::stop() {
   const auto cancelled = [](const Result<void>& r) {
     return !r && r.error().code == Errc::kCancelled;
   };
-  // Of parallel jobs that have failed, finish() names the one where the results end.
+  // If several parallel jobs have failed, finish() names the one at which the results end.
   const bool parallel = rules_.options.jobs > 1 && !rules_.options.stream;
   if (program_status_ || (parallel && cancelled(program_status_) && cancelled(finished)))
     program_status_ = finished;
-  const auto failed = std::exchange(wiring_.failed_record, std::nullopt);
+  const auto failed = std::exchange(context_.failed_record, std::nullopt);
   if (failed && !program_status_ && resume_file() != nullptr && resume_file()->options.is_users)
     add_resumed_skip_hint(rules_, *failed, program_status_.error().hints);
 }
@@ -99,7 +99,7 @@ void ProgramDriver::abandon(const Error& why) {
   recover();
 }
 
-/// After a failure: starts another runner, if on_failed_file lets the other files go on.
+/// Starts another runner after a failure, if on_failed_file lets the other files go on.
 void ProgramDriver::recover() {
   if (!on_failed_file || !program_failed() || pending_signal() != 0) return;
   const auto file = queue_.first_uncommitted_file();
@@ -107,10 +107,10 @@ void ProgramDriver::recover() {
   const GroupOptions& options = rules_.options;
   const bool mixes_files = options.stream || (options.batch > 1 && !options.pipe);
   if (mixes_files && queue_.separate_files()) {
-    wiring_.reporter().event(
+    context_.reporter().event(
         "the command has failed on the records of several files; trying each file alone");
   } else if (on_failed_file(*file, failure())) {
-    queue_.hold_back(file->log);
+    queue_.block_log(file->log);
   } else {
     return;
   }
@@ -119,26 +119,26 @@ void ProgramDriver::recover() {
 
 bool ProgramDriver::roll_back(const DeferredRecords& records, const std::string& log) {
   abandon({Errc::kCancelled, 0, "cancelled"});
-  if (!records.is_active() || !commits_.status() || pending_signal() != 0) return false;
-  queue_.hold_back(log);
-  queue_.release(log);
-  commits_.roll_back();
+  if (!records.is_active() || !output_.status() || pending_signal() != 0) return false;
+  queue_.block_log(log);
+  queue_.unblock_log(log);
+  output_.roll_back();
   restart_runner();
   return phase_ == Phase::kRunning;
 }
 
 Result<void> ProgramDriver::drain() {
-  press_until([&] { return queue_.uncommitted() == 0; });
+  commit_until([&] { return queue_.uncommitted() == 0; });
   TRY(status());
   return queue_.uncommitted() > 0 ? fail(Errc::kCancelled, "cancelled") : Result<void>();
 }
 
 void ProgramDriver::restart_runner() {
   runner_.reset();
-  commits_.discard();
-  wiring_.account().give_back_pending();
-  runner_ = make_runner(wiring_);
-  program_status_ = runner_->settle();
+  output_.discard();
+  context_.counters().give_back_pending();
+  runner_ = make_runner(context_);
+  program_status_ = runner_->resolve_commit();
   if (program_status_) phase_ = Phase::kRunning;
 }
 
@@ -151,11 +151,11 @@ void ProgramDriver::run_until(const std::function<bool()>& done) {
   }
 }
 
-/// Makes the runner commit without waiting for more records.
-void ProgramDriver::press_until(const std::function<bool()>& done) {
-  queue_.is_pressed = true;
+/// Works as run_until(), but makes the runner commit without waiting for more records.
+void ProgramDriver::commit_until(const std::function<bool()>& done) {
+  queue_.commit_needed = true;
   run_until(done);
-  queue_.is_pressed = false;
+  queue_.commit_needed = false;
 }
 
 void ProgramDriver::prepare_wait(WaitSet& wait) {
@@ -164,8 +164,8 @@ void ProgramDriver::prepare_wait(WaitSet& wait) {
 }
 
 void ProgramDriver::poll() {
-  commits_.poll();
-  if (!commits_.status() && phase_ == Phase::kRunning) stop();
+  output_.poll();
+  if (!output_.status() && phase_ == Phase::kRunning) stop();
   step();
 }
 
@@ -174,69 +174,71 @@ bool ProgramDriver::flush() {
   return true;
 }
 
-/// Before a record is added, so that no commit has one that the caller has not counted yet.
+/// Waits until a record can be added, and returns false if the driver has stopped. The wait comes
+/// before the record is added, so that no commit has a record that the caller has not counted yet.
 bool ProgramDriver::make_room(int id) {
   if (phase_ != Phase::kRunning) return false;
   flowing_ = true;
-  if (passes()) {
+  if (bypasses_queue()) {
     // The output of a run has one target.
-    const TopicProducer* const target = commits_.route(id).topic;
+    const TopicProducer* const target = output_.route(id).topic;
     if (std::exchange(last_target_, target) != target) runner_->end_run();
     if (!runner_->accepts(id)) run_until([&] { return runner_->accepts(id); });
     return phase_ == Phase::kRunning && runner_->accepts(id);
   }
-  if (queue_.bytes() >= commits_.window_bytes())
-    press_until([&] { return 2 * queue_.bytes() <= commits_.window_bytes(); });
+  if (queue_.bytes() >= output_.window_bytes())
+    commit_until([&] { return 2 * queue_.bytes() <= output_.window_bytes(); });
   if (queue_.undelivered_bytes() >= kUndeliveredMax)
     run_until([&] { return queue_.undelivered_bytes() < kUndeliveredMax; });
   return phase_ == Phase::kRunning;
 }
 
-/// For records that an earlier run has processed. `checksum` is that of the last.
+/// Skips `count` records that an earlier run has processed. `checksum` is that of the last one.
 bool ProgramDriver::skip(const InputSource& source, std::int64_t count, std::uint64_t checksum) {
-  if (count == commits_.count_repeated(source.origin))
-    if (const auto same = commits_.verify(source, checksum); !same) abandon(same.error());
+  if (count == output_.count_repeated(source.origin))
+    if (const auto same = output_.verify(source, checksum); !same) abandon(same.error());
   return phase_ == Phase::kRunning;
 }
 
 bool ProgramDriver::add(const InputRecord& record, const InputSource& source,
                         const Failure* rejected) {
-  if (commits_.count_repeated(source.origin) > 0)
+  if (output_.count_repeated(source.origin) > 0)
     return skip(source, 1, record_checksum(record.stored.key, record.stored.value));
   if (!make_room(record.id)) {
-    ++turned_away_;
+    ++refused_records_;
     return false;
   }
-  if (queue_.is_held(source)) return true;
+  if (queue_.is_blocked(source)) return true;
   if (source.file && record.stored.offset != queue_[0].end) {  // recover() has renumbered the queue
     RecordView stored = record.stored;
     stored.offset = queue_[0].end;
     return add(
-        {0, record.at, stored, record.text, record.ending, record.shown_key, record.partition},
+        {0, record.at, stored, record.text, record.ending, record.decoded_key, record.partition},
         source, rejected);
   }
-  passes() ? queue_.pass(*runner_, record, source) : queue_.add(record, source, rejected);
+  bypasses_queue() ? queue_.send_directly(*runner_, record, source)
+                   : queue_.add(record, source, rejected);
   return true;
 }
 
 bool ProgramDriver::add_block(std::string_view text, std::int64_t count, TimestampMs timestamp,
                               const InputSource& source) {
-  if (commits_.count_repeated(source.origin) > 0)
+  if (output_.count_repeated(source.origin) > 0)
     return skip(source, count, last_line_checksum(text, rules_.delimiter.front()));
   if (!make_room(0)) return false;
-  if (queue_.is_held(source)) return true;
+  if (queue_.is_blocked(source)) return true;
   const InputLines lines{0, queue_[0].at, queue_[0].end, count, timestamp, text, std::nullopt};
-  passes() ? queue_.pass(*runner_, lines, source) : queue_.add(lines, source);
+  bypasses_queue() ? queue_.send_directly(*runner_, lines, source) : queue_.add(lines, source);
   return true;
 }
 
 std::optional<LineSpan> ProgramDriver::add_lines(std::string_view text, std::size_t line_max,
                                                  TimestampMs timestamp, const InputSource& source) {
   const char delimiter = rules_.delimiter.front();
-  const std::size_t most = std::min(kUndeliveredMax, commits_.window_bytes() / kBlocksPerWindow);
+  const std::size_t most = std::min(kUndeliveredMax, output_.window_bytes() / kBlocksPerWindow);
   if (const std::size_t end = text.find(delimiter, most); end != std::string_view::npos)
     text = text.substr(0, end + 1);
-  const std::int64_t repeated = commits_.count_repeated(source.origin);
+  const std::int64_t repeated = output_.count_repeated(source.origin);
   const LineSpan lines =
       first_lines(text, delimiter, repeated > 0 ? repeated : INT64_MAX, 0, line_max);
   if (lines.count == 0 || add_block(text.substr(0, lines.bytes), lines.count, timestamp, source))
@@ -245,7 +247,7 @@ std::optional<LineSpan> ProgramDriver::add_lines(std::string_view text, std::siz
 }
 
 bool ProgramDriver::add_unended(std::string_view text, bool goes_on, const InputSource& source) {
-  CHECK(goes_on ? passes() : rules_.options.pipe);
+  CHECK(goes_on ? bypasses_queue() : rules_.options.pipe);
   return add_block(text, goes_on ? 0 : 1, SystemClock().now(), source);
 }
 
@@ -253,18 +255,19 @@ void ProgramDriver::end_run(bool waits) {
   run_until([&] { return queue_.undelivered_bytes() == 0; });
   if (phase_ != Phase::kRunning || pending_signal() != 0) return;
   runner_->end_run();
-  if (waits || passes()) press_until([&] { return runner_->idle(); });
+  if (waits || bypasses_queue()) commit_until([&] { return runner_->idle(); });
 }
 
 Result<void> ProgramDriver::checkpoint(const InputProgress& input, Save save) {
-  if (phase_ == Phase::kOpening) return commits_.note(target_.checkpoint(input, save));
+  if (phase_ == Phase::kOpening) return output_.remember_status(target_.checkpoint(input, save));
   checkpointed_ = true;
   input_ended_ = input.ended;
-  if (status()) commits_.defer_checkpoint(input);
+  if (status()) output_.defer_checkpoint(input);
   if (save == Save::kLast) return finish();
   TRY(save == Save::kNow ? drain() : status());
-  return save == Save::kNow || commits_.has_due_checkpoint() ? commits_.note(commits_.save(save))
-                                                             : Result<void>();
+  return save == Save::kNow || output_.has_due_checkpoint()
+             ? output_.remember_status(output_.save(save))
+             : Result<void>();
 }
 
 void ProgramDriver::discard() {
@@ -273,21 +276,21 @@ void ProgramDriver::discard() {
 }
 
 Result<void> ProgramDriver::finish() {
-  // A run that is to get all is complete only by end_run().
-  if (phase_ == Phase::kRunning && !passes()) {
+  // Only end_run() completes a run of --pipe without --batch.
+  if (phase_ == Phase::kRunning && !bypasses_queue()) {
     flowing_ = false;
     queue_.is_ended = true;
     run_until([&] { return queue_.ended() && runner_->idle(); });
   }
   if (phase_ == Phase::kRunning) stop();
-  if (std::exchange(phase_, Phase::kSaved) == Phase::kStopped && checkpointed_ && commits_.status())
-    commits_.note(commits_.save(Save::kLast, input_ended_));
-  if (!commits_.note(target_.finish())) commits_.uncount_unsaved();
+  if (std::exchange(phase_, Phase::kSaved) == Phase::kStopped && checkpointed_ && output_.status())
+    output_.remember_status(output_.save(Save::kLast, input_ended_));
+  if (!output_.remember_status(target_.finish())) output_.uncount_unsaved();
   return with_refusal_hints(status());
 }
 
 Result<void> ProgramDriver::with_refusal_hints(Result<void> done) {
-  if (done || commits_.status() || !target_.refused() || refused()) return done;
+  if (done || output_.status() || !target_.refused() || refused()) return done;
   Hints& hints = done.error().hints;
   hints.emplace_back("if the topic should accept this result, change its config and run again");
   if (resume_file() != nullptr && !target_.is_transactional())
@@ -299,7 +302,7 @@ std::optional<RecordOrigin> ProgramDriver::refused() {
   const auto origin = target_.refused();
   // The next attempt may even store the result, with a larger limit or another codec.
   if (origin && origin->source == RecordOrigin::kUntraced) return origin;
-  return rules_.options.batch == 1 && commits_.traces_input() ? origin : std::nullopt;
+  return rules_.options.batch == 1 && output_.traces_input() ? origin : std::nullopt;
 }
 
 }  // namespace spool

@@ -1,7 +1,12 @@
 #pragma once
-/// How produce and replay give their records to a Runner, between an InputQueue and
-/// CheckpointedOutput. The runner works on the caller's thread: while that adds records, polls or
-/// waits.
+/// Runs the user's program (--exec, --pipe or --jq) for `spool produce` and `spool replay`. The
+/// command adds the records that it reads, and uses the driver in place of its Producer for
+/// checkpoints and polling. The driver connects three parts:
+///
+///   command -> InputQueue -> Runner -> CheckpointedOutput -> the target's Producer
+///
+/// It has no thread. The runner works only while the command adds records, polls or waits in a
+/// call.
 
 #include <memory>
 #include <optional>
@@ -13,116 +18,148 @@
 
 namespace spool {
 
+/// Call open(), open the target's topics, call start(), add records and checkpoints, and end with
+/// finish(). After the program or the target has failed, no more records are accepted, and finish()
+/// returns the error. The target's error comes before the program's.
 class ProgramDriver final : public Downstream {
  public:
-  /// Before the target's topics are opened. Borrows everything but `options`.
+  /// Makes a driver, and loads the progress of an earlier run. Call it before the target's topics
+  /// are opened. It copies `options` and borrows the rest.
   [[nodiscard]] static Result<std::unique_ptr<ProgramDriver>> open(Producer& target,
                                                                    const GroupOptions& options,
                                                                    Backend& backend,
-                                                                   const EngineContext& common,
+                                                                   const EngineContext& engine,
                                                                    ResultRefusal& refusal);
 
+  /// An input partition. All the files of produce are a single one.
   struct Partition {
     TopicPartition at;
-    /// The offset of its next record. Without one, the records are numbered over all sources.
+    /// The offset of its next record. If it is unset, that is the number of records processed so
+    /// far.
     std::optional<Offset> start;
-    ResultRoute route;
+    ResultRoute route;  ///< Its results go there.
   };
   struct Job {
     RunnerOptions rules;
-    std::vector<Partition> partitions;  ///< their places are their ids
-    TopicProducer* dead_letters = nullptr;
-    Producer* aside = nullptr;  ///< has `dead_letters`, unless the target has
-    /// Makes the records that were read durable at their source.
+    std::vector<Partition> partitions;      ///< The index of a partition is its id.
+    TopicProducer* dead_letters = nullptr;  ///< This is the topic of --dead-letter, or null.
+    /// The producer of `dead_letters`; it is null if that is the target.
+    Producer* dead_letter_producer = nullptr;
+    /// It is called before each commit, to make the records that were read durable at their source.
     std::function<Result<void>()> before_commit = {};
     CheckpointedOutput::SkipNote skip_note = {};
   };
-  /// After the topics are open, and before the first checkpoint.
+  /// Stores what an earlier run has sealed, and makes the runner. Call it after the topics are open
+  /// and before the first checkpoint. It does nothing for a job without partitions.
   [[nodiscard]] Result<void> start(Job job);
 
-  /// If set, it is told on which file the program has failed. If it returns true, the rest of that
-  /// log is dropped and the others go on, which a job with a resume file must not allow.
+  /// If set, it is called with the file on which the program has failed. If it returns true, the
+  /// rest of that file and of its rotations is dropped, and a new runner goes on with the other
+  /// files. A job with a resume file must not allow that.
   std::function<bool(const InputFile&, const Error&)> on_failed_file;
 
-  // These wait while too much is under way, and drop what an earlier run has processed.
-  /// `rejected` says why the record is not for the program. False if the stage has stopped.
+  // The next three functions wait while too much input is queued, and skip the records that an
+  // earlier run has processed.
+  /// Adds a record. With `rejected`, the record is dead-lettered for that reason in its turn, and
+  /// the program does not get it. Returns false if the driver has stopped.
   [[nodiscard]] bool add(const InputRecord& record, const InputSource& source,
                          const Failure* rejected = nullptr);
-  /// Takes a block of whole lines from the front of `text`, for partition 0. It may take none.
-  /// nullopt if the stage has stopped.
+  /// Adds a block of whole lines from the front of `text` to partition 0, and returns its extent.
+  /// The block ends before a line longer than `line_max`, and may be empty. Returns nullopt if the
+  /// driver has stopped.
   [[nodiscard]] std::optional<LineSpan> add_lines(std::string_view text, std::size_t line_max,
                                                   TimestampMs timestamp, const InputSource& source);
-  /// With --pipe: text without a line end. Only without --batch may the line go on after it.
+  /// Adds text without a line end, for --pipe. `goes_on` says that the next call continues the
+  /// line, which is allowed only without --batch. Returns false if the driver has stopped.
   [[nodiscard]] bool add_unended(std::string_view text, bool goes_on, const InputSource& source);
-  /// With --pipe: the command has had all its input. `waits` for the commit, as one without --batch
-  /// always does.
+  /// Ends the input of the current run of --pipe. With `waits`, and always without --batch, it
+  /// waits until the run's results are committed.
   void end_run(bool waits);
-  /// Ends the program, because its input has failed.
+  /// Stops the program with the error `why`, because its input has failed. `on_failed_file`
+  /// applies.
   void abandon(const Error& why);
-  /// Waits for the results of all records.
+  /// Waits until all added records are committed. Returns Errc::kCancelled after a signal.
   [[nodiscard]] Result<void> drain();
-  /// As CheckpointedOutput::defer_to(), before the records of a delivery.
-  void defer_to(DeferredRecords& records) { commits_.defer_to(records); }
-  /// Forgets that delivery, and starts another runner. False if the target has some of its results.
+  /// Gives the results to `records` while that is active. Call it before the records of an atomic
+  /// file.
+  void defer_to(DeferredRecords& records) { output_.defer_to(records); }
+  /// Drops the records and the progress of that file, whose InputFile::log is `log`, and starts a
+  /// new runner. Returns false if the target already has some of its results, or the job cannot go
+  /// on.
   [[nodiscard]] bool roll_back(const DeferredRecords& records, const std::string& log);
-  /// After discard(): takes the records of that transaction out of the account.
-  void uncount_unsaved() { commits_.uncount_unsaved(); }
-  /// As Runner::drops_input().
+  /// Removes the records of an aborted transaction from the record counters. Call it after
+  /// discard().
+  void uncount_unsaved() { output_.uncount_unsaved(); }
+  /// Returns whether the program has succeeded before the end of its input, so that the rest is
+  /// dropped.
   [[nodiscard]] bool drops_input() const { return runner_->drops_input(); }
 
   [[nodiscard]] InputQueue& input() { return queue_; }
-  void note_input(CommitPolicy::Input input) { wiring_.latest_input = input; }
-  /// As CheckpointedOutput::processed().
+  /// Describes the latest input to the runner's CommitPolicy.
+  void on_input(CommitPolicy::Input input) { context_.latest_input = input; }
+  /// Returns the last record of `source` whose results are stored, if no checkpoint has passed it.
   [[nodiscard]] std::optional<Offset> processed(std::int32_t source) const {
-    return commits_.processed(source);
+    return output_.processed(source);
   }
   /// Appends a note to ResumeFile::input(). It is saved before any further results are stored.
-  void add_note(const std::string& text) { commits_.add_note(text); }
-  [[nodiscard]] bool program_failed() const { return !program_status_ && commits_.status(); }
+  void add_note(const std::string& text) { output_.add_note(text); }
+  /// Returns whether the program has failed while the target has not.
+  [[nodiscard]] bool program_failed() const { return !program_status_ && output_.status(); }
+  /// Returns the program's error. It requires program_failed().
   [[nodiscard]] const Error& failure() const { return program_status_.error(); }
-  /// This run only catches up with a failure, so the next one needs a program too.
-  void leave_unfinished() { commits_.unfinished = true; }
-  /// Of files: the records that were added, and whose results are not stored.
-  [[nodiscard]] std::int64_t unprocessed() const { return queue_.uncommitted() + turned_away_; }
-  /// Whether the program has failed, after records of a file that no checkpoint has passed.
-  [[nodiscard]] bool stopped_within_file() const { return program_failed() && commits_.is_ahead(); }
+  /// Makes the last checkpoint say that the next run needs a program too. It is for an attempt that
+  /// only stores the records before a known failure.
+  void leave_unfinished() { output_.unfinished = true; }
+  /// Returns how many records of files were offered but not committed, with those that add()
+  /// refused.
+  [[nodiscard]] std::int64_t unprocessed() const { return queue_.uncommitted() + refused_records_; }
+  /// Returns whether the program has failed with results stored that no checkpoint has passed.
+  [[nodiscard]] bool stopped_within_file() const { return program_failed() && output_.is_ahead(); }
 
   ResumeFile* resume_file() const override { return target_.resume_file(); }
-  /// Save::kNow waits for the results of all records, and Save::kLast for the program's end.
+  /// Defers `input` until the records added so far are committed. Save::kNow waits for that, and
+  /// Save::kLast calls finish(). Before start(), it goes straight to the target.
   Result<void> checkpoint(const InputProgress& input, Save save) override;
   void prepare_wait(WaitSet& wait) override;
   void poll() override;
+  /// Tells the runner that the input has paused, so that it need not wait to fill a batch.
   bool flush() override;
   bool failed() override { return !status() || target_.failed(); }
+  /// Lets the program process the queued records, ends it, saves the last checkpoint, and finishes
+  /// the target. A run of --pipe without --batch is complete only if end_run() was called first.
   Result<void> finish() override;
+  /// Returns the input record whose result a broker has refused, if that can be known. It cannot
+  /// with --batch or --pipe.
   std::optional<RecordOrigin> refused() override;
-  bool retries_refusal() override { return commits_.retries_refusal(); }
-  /// Also ends the program.
+  bool retries_refusal() override { return output_.retries_refusal(); }
+  /// Drops the target's open transaction, and ends the program.
   void discard() override;
 
  private:
   enum class Phase : std::uint8_t {
-    kOpening,  ///< topics are opened; then kRunning
-    kRunning,  ///< then kStopped
-    kStopped,  ///< the program has ended, for whatever reason; then kSaved
-    kSaved,    ///< the last checkpoint was tried
+    kOpening,  ///< start() has not made the runner yet.
+    kRunning,  ///< The runner accepts records.
+    kStopped,  ///< The runner has ended. restart_runner() leads back to kRunning.
+    kSaved,    ///< finish() has tried to save the last checkpoint.
   };
 
   ProgramDriver(Producer& target, const GroupOptions& options, Backend& backend,
-                const EngineContext& common, ResultRefusal& refusal);
+                const EngineContext& engine, ResultRefusal& refusal);
   [[nodiscard]] const Result<void>& status() const {
-    return commits_.status() ? program_status_ : commits_.status();
+    return output_.status() ? program_status_ : output_.status();
   }
-  /// Whether the queue keeps nothing, because records go straight to the runner.
-  [[nodiscard]] bool passes() const { return rules_.options.pipes_all(); }
+  /// Returns whether records go straight to the runner, as they do for --pipe without --batch.
+  [[nodiscard]] bool bypasses_queue() const { return rules_.options.pipes_all(); }
   [[nodiscard]] bool skip(const InputSource& source, std::int64_t count, std::uint64_t checksum);
   [[nodiscard]] bool make_room(int id);
   [[nodiscard]] bool add_block(std::string_view text, std::int64_t count, TimestampMs timestamp,
                                const InputSource& source);
+  /// Adds hints to the error if the target has refused a result whose input record is unknown.
   [[nodiscard]] Result<void> with_refusal_hints(Result<void> done);
   void step();
+  /// Polls and waits until `done` returns true, the runner stops, or a signal arrives.
   void run_until(const std::function<bool()>& done);
-  void press_until(const std::function<bool()>& done);
+  void commit_until(const std::function<bool()>& done);
   void stop();
   void recover();
   void restart_runner();
@@ -130,15 +167,16 @@ class ProgramDriver final : public Downstream {
   Producer& target_;
   RunnerOptions rules_;
   InputQueue queue_;
-  CheckpointedOutput commits_;
-  RunnerContext wiring_;
-  std::unique_ptr<Runner> runner_;  ///< from kRunning on
+  CheckpointedOutput output_;
+  RunnerContext context_;
+  std::unique_ptr<Runner> runner_;  ///< It is null until start().
   Phase phase_ = Phase::kOpening;
-  const TopicProducer* last_target_ = nullptr;  ///< of the last record that was passed
-  bool flowing_ = false;                        ///< the caller has not paused since its last record
-  std::int64_t turned_away_ = 0;                ///< records, after the program has stopped
-  bool checkpointed_ = false;
-  bool input_ended_ = false;  ///< as the last checkpoint has it
+  /// This is the topic for the results of the last record that bypassed the queue.
+  const TopicProducer* last_target_ = nullptr;
+  bool flowing_ = false;              ///< The caller has not called flush() since its last record.
+  std::int64_t refused_records_ = 0;  ///< add() has refused so many records.
+  bool checkpointed_ = false;         ///< checkpoint() has been called since start().
+  bool input_ended_ = false;          ///< This is InputProgress::ended of the last checkpoint.
   Result<void> program_status_;
 };
 

@@ -1,6 +1,10 @@
 #pragma once
-/// What a Runner knows of its input. The input is a set of partitions, each with an id and with
-/// records in the order of their offsets. The files of produce count as one partition.
+/// Describes the records that the user's program (--exec, --pipe or --jq) processes, so that a
+/// Runner works alike in `spool consume`, `produce` and `replay`.
+///
+/// The input is a set of partitions, each with records in the order of their offsets. The files of
+/// produce count as one partition. A partition has an integer id. In consume it gets a new id each
+/// time that it is assigned, so work under an old id is known to be outdated.
 
 #include <cstdint>
 #include <functional>
@@ -13,91 +17,104 @@
 
 namespace spool {
 
-/// Borrowed for the call that takes it.
+/// One record for a Runner. It borrows its data, which is valid only during the call that gets it.
 struct InputRecord {
-  int id = 0;
+  int id = 0;  ///< This identifies the input partition.
   const TopicPartition& at;
-  const RecordView& stored;  ///< as the input has it, without decoding
-  /// What the program reads is `text` and then `ending`.
+  const RecordView& stored;  ///< This is the record as the input has it, without decoding.
+  /// The program reads `text` and then `ending`.
   std::string_view text = {};
   std::string_view ending = {};
-  std::optional<std::string_view> shown_key = stored.key;  ///< after decoding
-  /// That the record is from. In a file, only a JSON record can name one.
+  /// A schema has decoded it, if there is one.
+  std::optional<std::string_view> decoded_key = stored.key;
+  /// The partition that the record comes from. In a file, only a JSON record can name one.
   std::optional<PartitionId> partition = at.partition;
-  std::shared_ptr<const JsonType> type = {};  ///< without a command: of a decoded `text`
+  /// The type of `text` if a schema has decoded it. It is set only if no command runs, as with
+  /// --jq.
+  std::shared_ptr<const JsonType> type = {};
 };
 
-/// A block of records that differ only in their values, and have no keys or headers.
+/// A block of records that differ only in their values, and have no keys or headers. Handing over a
+/// block is faster than handing over each record.
 struct InputLines {
   int id = 0;
   const TopicPartition& at;
-  Offset first;  ///< the other offsets follow without a gap
+  Offset first;  ///< The other offsets follow this one without a gap.
   std::int64_t count = 0;
   TimestampMs timestamp;
   /// Each value is followed by a one-byte delimiter, and does not contain it. Only for --pipe may
-  /// the last line lack its end, or be continued by the next block, which then counts it.
+  /// the last line lack its delimiter, or be continued by the next block, which then counts it.
   std::string_view text;
   std::optional<PartitionId> partition = at.partition;
 };
 
-/// Where a record is, for messages and dead letters.
+/// Says where a record is, for messages and for the headers of dead letters.
 struct InputPlace {
   TopicPartition at = {};
   Offset offset = {};
-  std::optional<std::string> file = {};  ///< unless it is in a topic; empty for standard input
-  std::int64_t line = 0;
-  std::string_view unit = "line";
-  std::string path = {};  ///< for messages: where `file` is now, if it may have been rotated
+  /// The name of the record's file. It is empty for standard input, and unset for a topic.
+  std::optional<std::string> file = {};
+  std::int64_t line = 0;           ///< This is the record's place in the file.
+  std::string_view unit = "line";  ///< `line` counts lines, or else "record"s.
+  /// The current path of `file`, which may have been rotated. Messages prefer it unless it is
+  /// empty.
+  std::string path = {};
 
-  /// As "t-0 offset 5" or "'orders.log' line 6".
+  /// Returns a text such as "t-0 offset 5" or "'orders.log' line 6".
   [[nodiscard]] std::string text() const;
-  /// As "t-0 is not committed from offset 5".
+  /// Returns a text such as "t-0 is not committed from offset 5".
   [[nodiscard]] std::string uncommitted() const;
 };
 
-/// For the runner's thread.
+/// Lets a Runner ask about its input and rewind it; the records themselves are pushed to the
+/// runner. InputQueue implements it for produce and replay, and SubscribedInput for consume. Only
+/// the runner's thread uses it.
 class ProgramInput {
  public:
   virtual ~ProgramInput() = default;
 
+  /// The state of one partition.
   struct Status {
-    bool has_records = false;  ///< a record is waiting, or on its way
-    bool caught_up = false;
-    bool finished = false;   ///< no further record will come
-    bool revoking = false;   ///< its group waits for it
-    bool in_flight = false;  ///< records were taken, and are not committed
-    Offset start = {};
+    bool has_records = false;  ///< A record is waiting, or is being fetched.
+    bool caught_up = false;    ///< All records that exist now have been read.
+    bool finished = false;     ///< No further record will come.
+    bool revoking = false;     ///< A rebalance waits for the partition to be released.
+    bool in_flight = false;    ///< The runner has records that are not committed.
+    Offset start = {};         ///< Reading has started at this offset.
   };
-  /// nullopt once the partition is lost, or has got another id.
+  /// Returns nullopt once the partition is lost, or has been assigned again under another id.
   [[nodiscard]] virtual std::optional<Status> find(int id) const = 0;
   using Among = std::function<bool(int id)>;
-  /// Status::has_records of any partition, or of any that `among` selects.
+  /// Returns whether any partition has records waiting. A non-empty `among` selects the partitions.
   [[nodiscard]] virtual bool has_records(const Among& among = {}) const = 0;
-  /// Whether no record will come unless more partitions are assigned.
+  /// Returns whether no record will come unless more partitions are assigned.
   [[nodiscard]] virtual bool ended() const = 0;
-  /// Whether partitions are about to be assigned.
+  /// Returns whether partitions are about to be assigned.
   [[nodiscard]] virtual bool expects_partitions() const { return false; }
-  /// Whether the input gets no more records until those it has are committed.
-  [[nodiscard]] virtual bool pressed() const { return false; }
-  /// Whether no record will come before the next commit.
-  [[nodiscard]] bool stands() const { return ended() || (pressed() && !has_records()); }
+  /// Returns whether the input reads no more records until those that it has are committed.
+  [[nodiscard]] virtual bool needs_commit() const { return false; }
+  /// Returns whether the runner will get no record before its next commit.
+  [[nodiscard]] bool is_exhausted() const { return ended() || (needs_commit() && !has_records()); }
 
-  /// For records that were taken and will not be completed.
+  /// Removes from the count of read records those that the runner has accepted but will not
+  /// complete.
   virtual void give_back(std::int64_t records) = 0;
-  /// The partition's records come again from `offset`.
+  /// Makes the partition's records come again from `offset`, which must not be committed yet.
   virtual void rewind(int id, Offset offset) = 0;
   /// While this is set, a rebalance waits, and no partition stops short of its end.
   virtual void hold_partitions(bool /*held*/) {}
-  /// For a runner that waits by itself: keeps up the membership in a group.
+  /// Keeps up the membership in a group. A runner calls it while it waits in a loop of its own.
   [[nodiscard]] virtual Result<void> keep_alive() { return {}; }
-  /// The program is at work, which is no idle time for --timeout.
-  virtual void note_activity() {}
+  /// Reports that the program is working, so that --timeout does not count this time as idle.
+  virtual void on_activity() {}
 
-  /// Of a record that is not committed yet.
+  /// Returns where a record is. The record must not be committed yet.
   [[nodiscard]] virtual InputPlace place(const TopicPartition& at, Offset offset) const = 0;
-  /// Whether a result that names this topic may just repeat its input.
+  /// Returns whether `name` is an input topic. A result that names it may just repeat that field of
+  /// its input, which is worth no warning.
   [[nodiscard]] virtual bool has_topic(const std::string& name) const = 0;
-  /// True only the first time that the job has a result for a topic which is not among its targets.
+  /// Returns whether to warn of a result that names a topic without a --to. In consume it is true
+  /// only for the first call, among all that share the subscription.
   [[nodiscard]] virtual bool is_first_unlisted() { return true; }
 };
 

@@ -5,17 +5,17 @@ namespace spool {
 bool send_lines(TopicProducer& topic, PartitionId partition, ResultLines lines) {
   const char delimiter = lines.text.back();
   while (!lines.text.empty()) {
-    auto taken = topic.send_delimited(lines.timestamp, lines.text, delimiter,
-                                      topic.record_bytes_max(), lines.first, partition);
-    if (!taken) return false;
-    if (taken->records == 0) {
+    auto sent = topic.send_delimited(lines.timestamp, lines.text, delimiter,
+                                     topic.record_bytes_max(), lines.first, partition);
+    if (!sent) return false;
+    if (sent->records == 0) {
       const std::string_view value = lines.text.substr(0, lines.text.find(delimiter));
       if (!topic.send(partition, {lines.timestamp, std::nullopt, value, {}, lines.first}))
         return false;
-      taken = {value.size() + 1, 1};
+      sent = {value.size() + 1, 1};
     }
-    lines.text.remove_prefix(taken->bytes);
-    lines.first.offset = lines.first.offset + taken->records;
+    lines.text.remove_prefix(sent->bytes);
+    lines.first.offset = lines.first.offset + sent->records;
   }
   return true;
 }

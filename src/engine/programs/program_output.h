@@ -1,6 +1,10 @@
 #pragma once
-/// Where a Runner puts its results. They are held, and become visible together with the positions
-/// of their input, or not at all.
+/// Says where a Runner puts the results of the user's program (--exec, --pipe or --jq). Results are
+/// held until commit(), and are then stored together with the positions of their input, or not at
+/// all.
+///
+/// GroupTransaction implements it for `spool consume`, and CheckpointedOutput for `spool produce`
+/// and `spool replay`. Runners use it through ResultTransaction and ResultBuilder.
 
 #include <map>
 #include <optional>
@@ -14,83 +18,98 @@ namespace spool {
 
 class ProgramState;
 
-/// By the id of an input partition: all records below the offset are processed.
+/// Maps the id of an input partition to the offset below which all its records are processed.
 using InputPositions = std::map<int, Offset>;
 
 /// A block of results without keys or headers.
 struct ResultLines {
-  std::string_view text;  ///< not empty; its last byte is the delimiter, which ends each value
+  /// It is not empty. Its last byte is the delimiter, which ends each value.
+  std::string_view text;
   TimestampMs timestamp;
-  RecordOrigin first;
+  RecordOrigin first;  ///< This is the origin of the first line.
 };
-/// Builds batches straight from the text where the producer can. False as TopicProducer::send().
+/// Sends each line as a record without a key or headers, and builds batches straight from the text
+/// where the producer can. Returns false if the producer has failed; Producer::finish() has the
+/// error.
 [[nodiscard]] bool send_lines(TopicProducer& topic, PartitionId partition, ResultLines lines);
 
-/// For the runner's thread. The RecordOrigin of a result has the id and offset of its input.
+/// Call resolve_commit() first, and again whenever state() is not kReady. Each transaction is a
+/// series of add() calls, and then either commit() and release(), or discard(). The RecordOrigin of
+/// an added result has the partition id and the offset of its input. Only the runner's thread uses
+/// it.
 class ProgramOutput {
  public:
   virtual ~ProgramOutput() = default;
 
   enum class State : std::uint8_t {
     kReady,
-    kInDoubt,  ///< the last commit may have taken effect although it failed
-    kBroken,   ///< by an outage; nothing is held
+    kInDoubt,  ///< The last commit has failed, but may have taken effect.
+    kBroken,   ///< The producer must be replaced, as after an outage. No result is held.
   };
   [[nodiscard]] virtual State state() const { return State::kReady; }
-  /// Opens the topics and leads to State::kReady. True if a commit in doubt has taken effect.
-  [[nodiscard]] virtual Result<bool> settle() { return false; }
+  /// Opens the topics if need be, and leads to State::kReady. Returns true if a commit that was in
+  /// doubt has taken effect.
+  [[nodiscard]] virtual Result<bool> resolve_commit() { return false; }
 
-  // The topics serve to validate results and to choose partitions, and are valid until settle().
-  /// For the results of that input partition.
+  // The topics that the next functions return serve to validate results and to choose partitions.
+  // They are valid until the next resolve_commit().
+  /// Returns the target for the results of an input partition.
   [[nodiscard]] virtual ResultRoute route(int id) = 0;
-  /// For those that name a topic. nullopt unless results may choose that one.
+  /// Returns the target for a result that names `topic`, or nullopt if results may not choose it.
   [[nodiscard]] virtual std::optional<ResultRoute> route_to(std::string_view /*topic*/,
                                                             int /*id*/) {
     return std::nullopt;
   }
-  /// Null without --dead-letter.
+  /// Returns the topic of --dead-letter, or null without that option.
   [[nodiscard]] virtual TopicProducer* dead_letters() = 0;
-  /// Null without --state.
+  /// Returns the store of --state, or null without that option.
   [[nodiscard]] virtual ProgramState* program_state() { return nullptr; }
 
+  /// Holds a validated result or dead letter for the next commit. It copies the record.
   [[nodiscard]] virtual Result<void> add(TopicProducer& topic, PartitionId partition,
                                          const ProducerRecord& record) = 0;
   [[nodiscard]] virtual Result<void> add_lines(TopicProducer& topic, PartitionId partition,
                                                const ResultLines& lines) = 0;
-  /// How many bytes of results a commit can send in time.
+  /// Returns how many bytes of results one commit can send before its transaction would time out.
   [[nodiscard]] virtual std::size_t bytes_max() const { return SIZE_MAX; }
   /// Drops the held results.
   virtual void discard() = 0;
 
   enum class Commit : std::uint8_t {
     kDone,
-    kLater,      ///< it must be repeated, and nothing may be added until then
-    kAbandoned,  ///< the results are dropped, and their records come again under new ids
+    kLater,      ///< The commit must be repeated, and nothing may be added until then.
+    kAbandoned,  ///< The results are dropped, and their records come again under new ids.
   };
+  /// Stores the held results and `positions` atomically. It requires State::kReady.
   [[nodiscard]] virtual Result<Commit> commit(const InputPositions& positions) = 0;
-  /// Starts sending the held results, if it can. The next commit() is then for those alone, and
-  /// discard() drops only what is added from now on.
+  /// Starts sending the held results while further ones are added, or returns false if it cannot.
+  /// The next commit() covers only the results sent ahead, and discard() drops only the further
+  /// ones.
   [[nodiscard]] virtual bool send_ahead() { return false; }
-  /// After that: whether commit() would have to wait for them.
+  /// Returns whether commit() would have to wait for the results that were sent ahead.
   [[nodiscard]] virtual bool is_sending() const { return false; }
-  /// Before commit(): how many input records it settles, dead letters included.
-  virtual void note_records(std::int64_t /*count*/) {}
-  /// After an error of settle() or commit(): whether to try again later.
+  /// Says how many input records the next commit() completes, including dead-lettered ones.
+  virtual void set_record_count(std::int64_t /*count*/) {}
+  /// Returns whether an error of resolve_commit() or commit() may pass, so that the caller tries
+  /// again later.
   [[nodiscard]] virtual bool outlasts(const Error& /*error*/) { return false; }
-  /// After an error of commit(): turns it into Commit::kAbandoned, if that is possible.
+  /// Turns a failed commit() into Commit::kAbandoned. Returns false if that is not possible.
   [[nodiscard]] virtual bool abandon(const InputPositions& /*positions*/) { return false; }
-  /// No held result is for the records below these positions any more.
+  /// Reports that the records below `positions` need nothing more: their results are committed, or
+  /// they had none to store. In consume, released positions are then committed in the background.
   virtual void release(const InputPositions& /*positions*/) {}
-  /// What was released is committed in the background; this commits it now.
+  /// Commits the released positions now.
   [[nodiscard]] virtual Result<void> commit_released() { return {}; }
   [[nodiscard]] virtual bool has_uncommitted_release(int /*id*/) { return false; }
-  /// The partition's position, as committed or released.
+  /// Returns the partition's position, as it was last committed or released.
   [[nodiscard]] virtual Offset position(int id) = 0;
 
-  /// Commits a position with a text, which any later commit clears. False: not now.
-  [[nodiscard]] virtual Result<bool> set_mark(int id, Offset position, const std::string& text) = 0;
-  /// nullopt: not now.
-  [[nodiscard]] virtual Result<std::optional<std::string>> mark(int id) = 0;
+  /// Commits a position without results, with `text` as its metadata. Any later commit clears the
+  /// metadata. Returns false if the group is rebalancing, so that the caller must try again.
+  [[nodiscard]] virtual Result<bool> commit_with_metadata(int id, Offset position,
+                                                          const std::string& text) = 0;
+  /// Returns the metadata of the partition's last commit, or nullopt if an outage hides it for now.
+  [[nodiscard]] virtual Result<std::optional<std::string>> committed_metadata(int id) = 0;
 };
 
 }  // namespace spool

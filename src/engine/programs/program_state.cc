@@ -21,9 +21,10 @@ namespace {
 constexpr std::size_t kStatePieceBytes = std::size_t{256} << 10;
 constexpr std::size_t kChangeBytesMax = std::size_t{4} << 20;
 constexpr std::size_t kChangeOverheadBytes = 100;
-/// About 4 MB. A program that groups by the wrong field splits most keys, so a sample shows it.
+/// So many keys take about 4 MB. A program that groups by the wrong field splits most keys, so a
+/// sample shows it.
 constexpr std::size_t kTrackedKeysMax = 100'000;
-/// Cannot occur in a key, whose quotes are escaped.
+/// This text cannot occur in a key, whose quotes are escaped.
 constexpr std::string_view kValueField = R"(,"value":)";
 
 void append_line_start(PartitionId partition, std::string_view key, std::string& out) {
@@ -41,7 +42,8 @@ void append_line_rest(std::string_view value, std::string& out) {
 
 }  // namespace
 
-/// A file without a name, so that a kill leaves nothing behind.
+/// Writes a new state file. The caller appends to `text` and calls flush(), which creates the file
+/// when it first writes. The file has no name, so that a kill leaves nothing behind.
 class ProgramState::Writer {
  public:
   explicit Writer(std::string dir) : dir_(std::move(dir)) {}
@@ -76,35 +78,35 @@ ProgramState::~ProgramState() {
 Result<void> ProgramState::open(Producer& producer, std::span<const TopicInfo> sources) {
   TRY_ASSIGN(TopicSpec spec, topic_like(sources, {.partitions = true}));
   TRY(spec.config.set("cleanup.policy", "compact"));
-  created_ = !producer.find_topic(name_);
-  TRY_ASSIGN(const TopicInfo info, producer.find_or_create(name_, std::move(spec)));
+  topic_is_new_ = !producer.find_topic(topic_name_);
+  TRY_ASSIGN(const TopicInfo info, producer.find_or_create(topic_name_, std::move(spec)));
   if (info.config_known && info.config.deletes() &&
       (info.config.retention_ms() >= 0 || info.config.retention_bytes() >= 0))
     return fail(Errc::kConflict,
-                fmt::format("--state: retention would delete the state in '{}'", name_),
+                fmt::format("--state: retention would delete the state in '{}'", topic_name_),
                 {"to keep it, run: " +
-                 spool_command(
-                     fmt::format("topics alter {} -c cleanup.policy=compact", shell_word(name_)))});
+                 spool_command(fmt::format("topics alter {} -c cleanup.policy=compact",
+                                           shell_word(topic_name_)))});
   TRY_ASSIGN(topic_, producer.open_topic(info));
   return {};
 }
 
-Result<void> ProgramState::check(PartitionId partition, ProducerRecord record) {
+Result<void> ProgramState::check_update(PartitionId partition, ProducerRecord record) {
   if (!record.key) return fail(Errc::kInvalid, "an update of the state needs a key");
   record.headers = {&owner_, 1};
   TRY(topic_->assign(record, partition, {}));
   return {};
 }
 
-void ProgramState::update(PartitionId partition, const ProducerRecord& record) {
+void ProgramState::add_update(PartitionId partition, const ProducerRecord& record) {
   Updates& updates = updates_[partition];
   auto known = updates.find(*record.key);
   if (known == updates.end()) known = updates.try_emplace(std::string(*record.key)).first;
   known->second = record.value;
 }
 
-bool ProgramState::send() {
-  if (std::exchange(sent_, true)) return true;
+bool ProgramState::send_updates() {
+  if (std::exchange(updates_sent_, true)) return true;
   const TimestampMs now = SystemClock().now();
   for (const auto& [partition, updates] : updates_)
     for (const auto& [key, update] : updates)
@@ -114,7 +116,7 @@ bool ProgramState::send() {
 
 std::optional<PartitionId> ProgramState::track_key(std::string_view key, PartitionId partition,
                                                    bool present) {
-  if (told_of_split_ || topic_->partition_count() == 1) return std::nullopt;
+  if (warned_of_split_key_ || topic_->partition_count() == 1) return std::nullopt;
   const std::size_t hash = KeyHash()(key);
   const auto known = key_partitions_.find(hash);
   if (known == key_partitions_.end()) {
@@ -131,17 +133,17 @@ void ProgramState::warn_of_split_key() {
   for (const auto& [partition, updates] : updates_)
     for (const auto& [key, update] : updates)
       if (const auto first = track_key(key, partition, update.has_value())) {
-        told_of_split_ = true;
+        warned_of_split_key_ = true;
         context_.reporter().warning(
             fmt::format("--state: the key {} now has separate values in partitions {} and {} of "
                         "'{}', because each input partition has its own state",
-                        in_quotes(key), first->value(), partition.value(), name_),
+                        in_quotes(key), first->value(), partition.value(), topic_name_),
             {"for one value per key, first write the input to a topic with that key, and run this "
              "job on that topic"});
       }
 }
 
-void ProgramState::committed() {
+void ProgramState::on_commit() {
   warn_of_split_key();
   for (const auto& [partition, updates] : updates_)
     for (auto update = updates.begin(); update != updates.end() && changes_; ++update) {
@@ -155,12 +157,12 @@ void ProgramState::committed() {
       change_bytes_ += change->second.size();
       if (change_bytes_ > kChangeBytesMax) changes_.reset();
     }
-  discard();
+  discard_updates();
 }
 
-void ProgramState::discard() {
+void ProgramState::discard_updates() {
   updates_.clear();
-  sent_ = false;
+  updates_sent_ = false;
 }
 
 std::vector<int> ProgramState::assignment() const {
@@ -170,7 +172,7 @@ std::vector<int> ProgramState::assignment() const {
   return out;
 }
 
-Result<void> ProgramState::each_current(
+Result<void> ProgramState::each_last_per_key(
     PartitionReader& reader, const std::function<Result<void>(const RecordView&)>& call) {
   RecordCounters unused(context_.reporter());
   TRY_ASSIGN(const RecordFilter all, RecordFilter::make({}));
@@ -188,7 +190,7 @@ Result<void> ProgramState::each_current(
     for (const HeaderView& header : *record.headers)
       if (header.name == owner_.name && header.value != owner_.value)
         return fail(Errc::kConflict,
-                    fmt::format("--state: topic '{}' has the state of group {}", name_,
+                    fmt::format("--state: topic '{}' has the state of group {}", topic_name_,
                                 in_quotes(header.value.value_or(""))),
                     {"each group needs its own, so give --state another topic"});
     TRY(call(record));
@@ -208,14 +210,14 @@ Result<TopicInfo> ProgramState::find_topic() {
     };
     TRY_ASSIGN(consumer_, backend_.consumer(reading));
   }
-  return consumer_->find_topic(name_);
+  return consumer_->find_topic(topic_name_);
 }
 
 Result<void> ProgramState::check_without_offsets(const std::vector<TopicPartition>& partitions) {
   // By the time of restore(), this run may have committed its start.
   for (const ConsumedPartition& p : context_.subscription.partitions())
-    if (created_ && !has_run_ && p.state == ConsumedPartition::State::kAssigned)
-      has_run_ = context_.subscription.has_own_commit(p);
+    if (topic_is_new_ && !group_had_commits_ && p.state == ConsumedPartition::State::kAssigned)
+      group_had_commits_ = context_.subscription.has_own_commit(p);
   if (partitions.empty()) return {};
   TRY_ASSIGN(const TopicInfo topic, find_topic());
   std::int64_t seeded = 0;
@@ -223,31 +225,32 @@ Result<void> ProgramState::check_without_offsets(const std::vector<TopicPartitio
     if (!std::ranges::binary_search(topic.partitions, at.partition)) continue;
     PartitionReader reader(*consumer_, topic, at.partition);
     TRY(consumer_->load_offsets({reader.fetcher.get()}, {.last_stable = true}));
-    TRY(each_current(reader, [&](const RecordView& record) -> Result<void> {
+    TRY(each_last_per_key(reader, [&](const RecordView& record) -> Result<void> {
       ++seeded;
       if (std::ranges::count(*record.headers, owner_.name, &HeaderView::name) == 0) return {};
       return fail(Errc::kConflict,
                   fmt::format("--state: group '{}' has state in '{}' but no offset for {}-{}, so "
                               "records would be counted twice",
-                              *owner_.value, name_, at.topic, at.partition.value()),
+                              *owner_.value, topic_name_, at.topic, at.partition.value()),
                   {"to continue, with the offset that the job had reached as N, run: " +
                        spool_command(
                            fmt::format("reset-offsets -g {} -t {}:{} --to-offset N --execute",
                                        shell_word(*owner_.value), at.topic, at.partition.value())),
-                   rebuild_state_hint(*owner_.value, at.topic, name_)});
+                   rebuild_state_hint(*owner_.value, at.topic, topic_name_)});
     }));
   }
   if (seeded > 0)
     context_.reporter().event(fmt::format("--state: group '{}' starts with {} key{} seeded in '{}'",
-                                          *owner_.value, seeded, seeded == 1 ? "" : "s", name_));
+                                          *owner_.value, seeded, seeded == 1 ? "" : "s",
+                                          topic_name_));
   return {};
 }
 
 void ProgramState::warn_of_rewind(const std::string& input) const {
-  if (created_) return;
+  if (topic_is_new_) return;
   context_.reporter().warning(
-      state_is_ahead(*owner_.value, name_),
-      {"give later runs no start position", rebuild_state_hint(*owner_.value, input, name_)});
+      state_is_ahead(*owner_.value, topic_name_),
+      {"give later runs no start position", rebuild_state_hint(*owner_.value, input, topic_name_)});
 }
 
 Result<bool> ProgramState::restore(Writer& out) {
@@ -256,36 +259,37 @@ Result<bool> ProgramState::restore(Writer& out) {
   std::vector<Fetcher*> fetchers;
   for (const ConsumedPartition& p : context_.subscription.partitions()) {
     if (!p.owned()) continue;
-    if (p.start > p.fetcher->log_start && std::exchange(created_, false) && has_run_)
+    if (p.start > p.fetcher->log_start && std::exchange(topic_is_new_, false) && group_had_commits_)
       context_.reporter().warning(
           fmt::format("the state topic '{}' is new, but {} continues at offset "
                       "{}, so the state lacks what the records before had set",
-                      name_, p.name(), p.start.value()));
+                      topic_name_, p.name(), p.start.value()));
     if (!std::ranges::binary_search(topic.partitions, p.at().partition) ||
         !std::ranges::binary_search(topic_->info().partitions, p.at().partition))
       return fail(Errc::kConflict,
-                  fmt::format("--state: topic '{}' has no partition for {}", name_, p.name()),
+                  fmt::format("--state: topic '{}' has no partition for {}", topic_name_, p.name()),
                   {"if the input has grown, its keys have moved away from their state",
                    "to continue anyway, run: " +
-                       spool_command(fmt::format("topics alter {} -p {}", shell_word(name_),
+                       spool_command(fmt::format("topics alter {} -p {}", shell_word(topic_name_),
                                                  p.topic_partitions))});
     fetchers.push_back(readers.emplace_back(*consumer_, topic, p.at().partition).fetcher.get());
   }
   TRY(consumer_->load_offsets(fetchers, {.last_stable = true}));
   bool stable = true;
   for (const Fetcher* f : fetchers)
-    stable =
-        f->last_stable >= awaited_.try_emplace(f->at, f->high_watermark).first->second && stable;
+    stable = f->last_stable >= awaited_ends_.try_emplace(f->at, f->high_watermark).first->second &&
+             stable;
   if (!stable) {
     if (!waiting_)
-      waiting_.emplace(fmt::format("an open transaction in the state topic '{}' to end", name_));
+      waiting_.emplace(
+          fmt::format("an open transaction in the state topic '{}' to end", topic_name_));
     return false;
   }
-  awaited_.clear();
+  awaited_ends_.clear();
   waiting_.reset();
   key_partitions_.clear();
   for (PartitionReader& reader : readers)
-    TRY(each_current(reader, [&](const RecordView& record) {
+    TRY(each_last_per_key(reader, [&](const RecordView& record) {
       track_key(*record.key, reader.at().partition, true);
       append_line_start(reader.at().partition, *record.key, out.text);
       append_line_rest(*record.value, out.text);
@@ -315,13 +319,13 @@ Result<void> ProgramState::merge(Writer& out) {
   return {};
 }
 
-Result<bool> ProgramState::prepare() {
-  Writer out(context_.common.scratch_dir.value_or(backend_.scratch_dir()));
-  if (is_current() && changes_) {
+Result<bool> ProgramState::prepare_file() {
+  Writer out(context_.engine.scratch_dir.value_or(backend_.scratch_dir()));
+  if (has_owned_file() && changes_) {
     if (changes_->empty()) return true;
     TRY(merge(out));
   } else {
-    if (std::exchange(awaited_for_, assignment()) != assignment()) awaited_.clear();
+    if (std::exchange(awaited_assignment_, assignment()) != assignment()) awaited_ends_.clear();
     const auto restored = restore(out);
     if (!restored && context_.subscription.outlasts(restored.error())) return false;
     if (!restored || !*restored) return restored;
@@ -330,7 +334,7 @@ Result<bool> ProgramState::prepare() {
   ::fchmod(out.fd, S_IRUSR);  // the next file is made from it
   std::swap(fd_, out.fd);
   path_ = fmt::format("/proc/{}/fd/{}", ::getpid(), fd_);
-  assignment_ = assignment();
+  file_assignment_ = assignment();
   changes_.emplace();
   change_bytes_ = 0;
   return true;

@@ -1,10 +1,11 @@
 #pragma once
-/// --state: the updates of the open transaction, and the file that tells a starting program the
-/// committed state of the partitions that this member owns.
+/// Implements `spool consume --state TOPIC`, which gives the user's program a key-value store for
+/// each input partition. The program prints updates, which go to the same partition of the state
+/// topic, in the transaction that has its results and offsets. When it starts, it reads its state
+/// from the file $SPOOL_STATE, which has a line {"partition":P,"key":K,"value":V} for each key.
 ///
-/// Invariant: the file has exactly what a read_committed consumer finds in those partitions of the
-/// state topic. It is read from there after each change of the assignment, and otherwise brought up
-/// to date with this member's commits, as nobody else writes to them.
+/// GroupTransaction owns it and sends the updates, ResultBuilder adds them, and the runner asks for
+/// the file.
 
 #include <cstdint>
 #include <functional>
@@ -21,6 +22,10 @@
 
 namespace spool {
 
+/// Invariant: after prepare_file() returns true, the file has exactly what a read_committed
+/// consumer finds in this member's partitions of the state topic. No other process writes to those,
+/// so the topic is read again only if the assignment changes, or 4 MiB of updates have piled up.
+/// One thread uses it.
 class ProgramState {
  public:
   ProgramState(SinkContext& context, Backend& backend) : context_(context), backend_(backend) {}
@@ -28,25 +33,36 @@ class ProgramState {
   ProgramState(const ProgramState&) = delete;
   ProgramState& operator=(const ProgramState&) = delete;
 
-  /// Creates a missing topic.
+  /// Opens the state topic; call it first, and again for each new producer. A missing topic is
+  /// created as a compacted one with the partitions of `sources`. Returns Errc::kConflict if
+  /// retention would delete the state.
   [[nodiscard]] Result<void> open(Producer& producer, std::span<const TopicInfo> sources);
-  /// For partitions in which the group has no offset. Errc::kConflict if it has committed state
-  /// there, to which their records would be applied again.
+  /// Checks input partitions in which the group has no offset, before they start. Returns
+  /// Errc::kConflict if the group has committed state for one, since its records would be applied
+  /// twice. Keys that the user has seeded in the topic are allowed.
   [[nodiscard]] Result<void> check_without_offsets(const std::vector<TopicPartition>& partitions);
+  /// Warns that the state is ahead of `input`, a topic that is started before its committed offset.
   void warn_of_rewind(const std::string& input) const;
-  /// Errc::kInvalid or Errc::kTooLarge.
-  [[nodiscard]] Result<void> check(PartitionId partition, ProducerRecord record);
-  void update(PartitionId partition, const ProducerRecord& record);
-  /// Before each attempt to commit: sends the last update of each key. False as
-  /// TopicProducer::send().
-  [[nodiscard]] bool send();
-  void committed();
-  void discard();
+  /// Returns Errc::kInvalid or Errc::kTooLarge if the record cannot be an update. It needs a key.
+  [[nodiscard]] Result<void> check_update(PartitionId partition, ProducerRecord record);
+  /// Buffers a checked update for the open transaction. A null value deletes the key.
+  void add_update(PartitionId partition, const ProducerRecord& record);
+  /// Sends the last update of each key. Call it before each attempt to commit. Only the first call
+  /// of a transaction sends, so add no update after it. Returns false if the producer has failed.
+  [[nodiscard]] bool send_updates();
+  /// Keeps the updates for the next prepare_file(). Call it when the transaction has committed.
+  void on_commit();
+  /// Drops the updates of a transaction that is aborted.
+  void discard_updates();
 
-  /// Whether the assignment is the one that path() was made for.
-  [[nodiscard]] bool is_current() const { return fd_ >= 0 && assignment() == assignment_; }
-  /// Makes the file for a program that is about to start. False while a transaction is in the way.
-  [[nodiscard]] Result<bool> prepare();
+  /// Returns whether there is a file, and it was made for the partitions that this member owns now.
+  [[nodiscard]] bool has_owned_file() const { return fd_ >= 0 && assignment() == file_assignment_; }
+  /// Makes an up-to-date file for a program that is about to start. Returns false if that must be
+  /// tried again later, because of an open transaction in the state topic or an outage. Returns
+  /// Errc::kConflict if the topic lacks a partition, or has the state of another group.
+  [[nodiscard]] Result<bool> prepare_file();
+  /// Returns the value for $SPOOL_STATE. Each prepare_file() may change it. The path is in /proc,
+  /// because the file has no name, so that a kill leaves nothing behind.
   [[nodiscard]] const std::string& path() const { return path_; }
 
  private:
@@ -60,39 +76,47 @@ class ProgramState {
       std::unordered_map<std::string, std::optional<std::string>, KeyHash, std::equal_to<>>;
   class Writer;
 
+  /// Returns the ids of the input partitions that this member owns.
   [[nodiscard]] std::vector<int> assignment() const;
+  /// Writes the state from the topic. Returns false while an open transaction there is in the way.
   [[nodiscard]] Result<bool> restore(Writer& out);
-  [[nodiscard]] Result<void> each_current(
+  [[nodiscard]] Result<void> each_last_per_key(
       PartitionReader& reader, const std::function<Result<void>(const RecordView&)>& call);
   [[nodiscard]] Result<TopicInfo> find_topic();
+  /// Writes the state from the previous file and `changes_`.
   [[nodiscard]] Result<void> merge(Writer& out);
-  /// Notes that the partition has the key, or no longer has it. If it is the second to have it,
-  /// returns the first.
+  /// Remembers that the partition has the key, or no longer has it. If it is the second partition
+  /// to have it, returns the first.
   std::optional<PartitionId> track_key(std::string_view key, PartitionId partition, bool present);
+  /// Warns once if a key has a value in two partitions, which the program probably does not intend.
   void warn_of_split_key();
 
   SinkContext& context_;
   Backend& backend_;
-  const std::string& name_ = *context_.options.group.state;
+  const std::string& topic_name_ = *context_.options.group.state;
+  /// Each update carries this header, so that another group's state is recognized.
   const HeaderView owner_{"spool.state.group", *context_.options.group.name};
   TopicProducer* topic_ = nullptr;
-  std::map<PartitionId, Updates> updates_;
-  bool sent_ = false;  ///< they are
-  /// The partition of each committed key, by its hash; nullopt for a key that several have.
+  std::map<PartitionId, Updates> updates_;  ///< These belong to the open transaction.
+  bool updates_sent_ = false;
+  /// Maps the hashes of a sample of the committed keys to their partition, or to nullopt if several
+  /// partitions have the key.
   std::unordered_map<std::size_t, std::optional<PartitionId>> key_partitions_;
-  bool told_of_split_ = false;
+  bool warned_of_split_key_ = false;
 
   std::unique_ptr<Consumer> consumer_;
-  PartitionOffsets awaited_;  ///< the ends when the restoring began
-  std::vector<int> awaited_for_;
+  /// The state topic's ends when restore() was first tried. It waits until they are stable.
+  PartitionOffsets awaited_ends_;
+  std::vector<int> awaited_assignment_;  ///< Those ends belong to this assignment.
   std::optional<LongWait> waiting_;
-  bool created_ = false;  ///< the topic is new, and nobody has been warned of that
-  bool has_run_ = false;  ///< with `created_`: the job had committed before
-  std::vector<int> assignment_;
+  /// open() has created the topic. This is cleared so as to warn only once.
+  bool topic_is_new_ = false;
+  bool group_had_commits_ = false;    ///< The job had committed before that topic was created.
+  std::vector<int> file_assignment_;  ///< The file was made for these partition ids.
   int fd_ = -1;
   std::string path_;
-  /// What was committed since the file was made: the rest of each line by its start, or nothing for
-  /// a deletion. nullopt once that is too much to keep.
+  /// The updates committed since the file was made. It maps the start of a line (partition and key)
+  /// to the rest, or to "" for a deletion. It becomes nullopt if it grows too large.
   std::optional<std::map<std::string, std::string, std::less<>>> changes_;
   std::size_t change_bytes_ = 0;
 };

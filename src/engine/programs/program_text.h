@@ -1,5 +1,7 @@
 #pragma once
-/// The text that a program gets for a record of a topic.
+/// Formats a topic's record as the text that the user's program reads, in consume and replay. A
+/// command gets what consume would print with the same options, such as -J, -K or --csv. Without a
+/// command, as for --jq, the text is just the value.
 
 #include <string>
 
@@ -8,6 +10,7 @@
 
 namespace spool {
 
+/// It borrows the printer, and is for one thread.
 class ProgramText {
  public:
   ProgramText(const Printer& printer, const ConsumeOptions& options)
@@ -17,19 +20,20 @@ class ProgramText {
         is_value_(!has_command_ || (printer.value_as_it_stands() && !options.key_delimiter)),
         awaits_heading_(options.csv && printer.heading().empty()) {}
 
-  /// Sets the text of the reader's `number`th record, which is `shown` after decoding. It is valid
-  /// until the next call.
-  void format(const PartitionReader& reader, const RecordView& shown, std::int64_t number,
+  /// Sets the text, the ending and the decoded key of `out`. `decoded` is the reader's current
+  /// record after any schema was applied, and `number` counts the records from 1. The text is valid
+  /// until the next call, and only as long as `decoded`.
+  void format(const PartitionReader& reader, const RecordView& decoded, std::int64_t number,
               InputRecord& out) {
-    out.shown_key = shown.key;
+    out.decoded_key = decoded.key;
     if (is_value_) {
-      out.text = shown.value.value_or(printer_.null_marker());
+      out.text = decoded.value.value_or(printer_.null_marker());
       if (has_command_) out.ending = delimiter_;
       if (!has_command_) out.type = find_json_type(out.text);
       return;
     }
     text_.clear();
-    printer_.print(record_context(reader, shown, number), nullptr, text_);
+    printer_.print(record_context(reader, decoded, number), nullptr, text_);
     out.text = text_;
     if (awaits_heading_ && !text_.empty()) {
       out.text.remove_prefix(printer_.heading().size());
@@ -41,8 +45,10 @@ class ProgramText {
   const Printer& printer_;
   const bool has_command_;
   const std::string delimiter_;
-  const bool is_value_;
-  bool awaits_heading_;  ///< --csv '*' prints it with the first row, but each run adds its own
+  const bool is_value_;  ///< The text is the value itself, so the printer is not needed.
+  /// With --csv '*', the printer puts the header line before the first row. format() must remove it
+  /// there, because the runner adds it to each run.
+  bool awaits_heading_;
   std::string text_;
 };
 

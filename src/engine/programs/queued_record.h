@@ -1,6 +1,10 @@
 #pragma once
-/// A record in a buffer or in a file of results: a head of fixed size, then its key, its value and
-/// its headers.
+/// Serializes the records that wait on either side of the user's program in `spool produce` and
+/// `spool replay`: input in InputQueue, and results in HeldResults.
+///
+/// An entry is a QueuedHead, followed by the key, the value and the headers. Each header is a name
+/// and a value, and each of those has a 32-bit length before it, which is -1 for null. HeldResults
+/// saves entries for a rerun, so this layout and the order of the fields are a file format.
 
 #include <bit>
 #include <cstdint>
@@ -16,26 +20,28 @@ namespace spool {
 
 static_assert(std::endian::native == std::endian::little, "files of results are little-endian");
 
+/// The fixed part of an entry. The comments describe a result; InputQueue::Entry gives `source` and
+/// `topic` other meanings.
 struct QueuedHead {
-  /// As `key_bytes`: the value is the text of ResultLines.
+  /// This `key_bytes` says that the value is a block of results, as in ResultLines::text.
   static constexpr std::int32_t kLines = -2;
 
-  std::int64_t offset = 0;
+  std::int64_t offset = 0;  ///< This is the offset of the input record.
   std::int64_t timestamp = 0;
-  std::int32_t source = 0;
-  std::int32_t partition = 0;
-  std::int32_t topic = 0;
-  std::int32_t key_bytes = 0;  ///< -1 for null, as for the value
-  std::int32_t value_bytes = 0;
+  std::int32_t source = 0;       ///< This is the id of the input partition.
+  std::int32_t partition = 0;    ///< The result goes to this partition.
+  std::int32_t topic = 0;        ///< This is an index into the owner's list of topics.
+  std::int32_t key_bytes = 0;    ///< It is -1 for a null key.
+  std::int32_t value_bytes = 0;  ///< It is -1 for a null value.
   std::int32_t header_bytes = 0;
 
-  /// Requires a whole head at `at`.
+  /// Reads a head from `at`, which must have a whole one but need not be aligned.
   [[nodiscard]] static QueuedHead at(const std::byte* at) {
     QueuedHead out;
     std::memcpy(&out, at, sizeof out);
     return out;
   }
-  /// With the head.
+  /// Returns the size of the entry, including this head.
   [[nodiscard]] std::size_t bytes() const {
     return sizeof *this + static_cast<std::size_t>(std::max(key_bytes, 0)) +
            static_cast<std::size_t>(std::max(value_bytes, 0)) +
@@ -43,7 +49,7 @@ struct QueuedHead {
   }
 };
 
-/// Takes the offset, the source, the partition and the topic from `head`.
+/// Appends an entry for `record`. Only the offset, source, partition and topic come from `head`.
 inline void append_queued(Buffer& out, QueuedHead head, const ProducerRecord& record) {
   const auto put = [&](const std::optional<std::string_view>& text) {
     if (text) out.append(as_bytes(*text));
@@ -66,27 +72,28 @@ inline void append_queued(Buffer& out, QueuedHead head, const ProducerRecord& re
   std::memcpy(out.data() + at, &head, sizeof head);
 }
 
-/// The record whose head is at `at`. It borrows from there, and from `headers`.
+/// Returns the record of the whole entry at `at`. It borrows from the entry, and from `headers`,
+/// which is overwritten.
 inline RecordView read_queued(const std::byte* at, std::vector<HeaderView>& headers) {
   const QueuedHead head = QueuedHead::at(at);
   const std::byte* const end = at + head.bytes();
   at += sizeof head;
-  const auto take = [&](std::int32_t length) -> std::optional<std::string_view> {
+  const auto read_text = [&](std::int32_t length) -> std::optional<std::string_view> {
     if (length < 0) return std::nullopt;
     at += length;
     return as_text({at - length, static_cast<std::size_t>(length)});
   };
-  const auto take_counted = [&] {
+  const auto read_counted = [&] {
     std::int32_t length = 0;
     std::memcpy(&length, at, sizeof length);
     at += sizeof length;
-    return take(length);
+    return read_text(length);
   };
-  const RecordView out{Offset(head.offset), TimestampMs(head.timestamp), take(head.key_bytes),
-                       take(head.value_bytes), &headers};
+  const RecordView out{Offset(head.offset), TimestampMs(head.timestamp), read_text(head.key_bytes),
+                       read_text(head.value_bytes), &headers};
   headers.clear();
   while (at < end)
-    headers.push_back({take_counted().value_or(""), take_counted()});
+    headers.push_back({read_counted().value_or(""), read_counted()});
   return out;
 }
 

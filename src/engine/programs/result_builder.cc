@@ -12,17 +12,19 @@
 namespace spool {
 namespace {
 
-/// About what a batch adds to each record.
+/// A batch adds about so many bytes to each record.
 constexpr std::size_t kRecordFraming = 8;
 /// A shorter line may be no result, a tombstone, or the start of indented JSON.
 constexpr std::size_t kPlainValueMin = 2;
 
-PartitioningFacts kinship_of(const std::optional<std::string_view>& key,
-                             std::optional<PartitionId> named, const ResultOrigin& origin) {
-  const bool is_kept = origin.kept != nullptr && (!key || key == origin.kept->key);
-  if (!is_kept && origin.keys != nullptr) return origin.keys->kinship(key, named);
-  return {
-      .named = named, .input = origin.partition, .has_key = key.has_value(), .same_key = is_kept};
+PartitioningFacts partitioning_facts(const std::optional<std::string_view>& key,
+                                     std::optional<PartitionId> named, const ResultOrigin& origin) {
+  const bool is_like_original = origin.original != nullptr && (!key || key == origin.original->key);
+  if (!is_like_original && origin.keys != nullptr) return origin.keys->facts_for(key, named);
+  return {.named = named,
+          .input = origin.partition,
+          .has_key = key.has_value(),
+          .same_key = is_like_original};
 }
 
 }  // namespace
@@ -58,7 +60,7 @@ Result<ResultRoute> ResultBuilder::route_for(const ParsedRecord& parsed, int id)
   const std::string name(*parsed.topic);
   const bool is_unlisted = name != usual.topic->name() && !context_.input.has_topic(name);
   const bool routes = !rules_.options.other_outputs.empty();
-  if (is_unlisted && routes && context_.account().strict())
+  if (is_unlisted && routes && context_.counters().strict())
     return fail(Errc::kInvalid,
                 fmt::format("a result names the topic {}, which has no --to", in_quotes(name)),
                 {"add --to for it; without --strict, it goes to the last target"});
@@ -73,10 +75,10 @@ Result<ResultRoute> ResultBuilder::route_for(const ParsedRecord& parsed, int id)
   return usual;
 }
 
-/// Whether the command has got a tombstone as an empty value, and so cannot print one.
+/// Returns whether the command has got a tombstone as an empty value, and so cannot print one.
 bool ResultBuilder::hides_tombstone(const ResultOrigin& origin) const {
-  return rules_.options.keep_metadata && !rules_.options.stream && origin.kept != nullptr &&
-         origin.kept->is_tombstone && !rules_.json && !framing_.null_marker;
+  return rules_.options.keep_metadata && !rules_.options.stream && origin.original != nullptr &&
+         origin.original->is_tombstone && !rules_.json && !framing_.null_marker;
 }
 
 Result<void> ResultBuilder::add_no_output(const ResultOrigin& origin, Pass pass) {
@@ -99,8 +101,8 @@ Result<void> ResultBuilder::update_state(const ParsedRecord& parsed, Framer& fra
                                          const ResultOrigin& origin, Pass pass) {
   ProgramState& state = *output_.program_state();
   ProducerRecord record{kNoTimestamp, parsed.key, parsed.value, {}};
-  if (!parsed.key_given && origin.kept != nullptr) record.key = origin.kept->key;
-  if (const auto valid = state.check(*origin.partition, record); !valid)
+  if (!parsed.key_given && origin.original != nullptr) record.key = origin.original->key;
+  if (const auto valid = state.check_update(*origin.partition, record); !valid)
     return framer.bad(valid.error().code, valid.error().context, valid.error().hints);
   if (pass == Pass::kValidate) return {};
   if (parsed.key_is_json && is_first(Warning::kStateKey))
@@ -108,7 +110,7 @@ Result<void> ResultBuilder::update_state(const ParsedRecord& parsed, Framer& fra
         fmt::format("the state key {} is not a JSON string, but will be one in SPOOL_STATE",
                     in_quotes(*record.key)),
         {"convert keys to strings in the program, so that it finds them"});
-  state.update(*origin.partition, record);
+  state.add_update(*origin.partition, record);
   ++added.results;
   return {};
 }
@@ -158,7 +160,7 @@ Result<void> ResultBuilder::skip(Offset offset, Error why) {
   return {};
 }
 
-/// For a result that its topic does not accept.
+/// Handles a result that its topic does not accept: skips it, or reports it to Framer::bad().
 Result<void> ResultBuilder::refuse(Error why, Framer& framer, Offset offset, Pass pass) {
   const BadRecordPolicy& policy = rules_.options.bad_records;
   if (policy.skips(RecordFault::kRefused))
@@ -171,7 +173,8 @@ Result<void> ResultBuilder::refuse(Error why, Framer& framer, Offset offset, Pas
   return framer.bad(why.code, why.context, std::move(why.hints));
 }
 
-/// nullopt if a filter drops the result.
+/// Gives the result a timestamp if it has none, and applies the filter and the RecordShaper.
+/// Returns nullopt if the filter drops it.
 [[gnu::always_inline]] inline Result<std::optional<RecordShaper::Shaped>> ResultBuilder::shape(
     ProducerRecord& record, const TopicProducer& topic, const JsonInput* fields, Pass pass) {
   const Offset offset = record.origin.offset;
@@ -205,7 +208,7 @@ Result<ResultBuilder::Prepared> ResultBuilder::prepare(const InputRecord& input,
   if (changes != nullptr) {
     record.timestamp = changes->timestamp.value_or(r.timestamp);
     // `key: $key` keeps the bytes of a key that a schema has decoded.
-    if (changes->key_given && changes->key != input.shown_key) record.key = changes->key;
+    if (changes->key_given && changes->key != input.decoded_key) record.key = changes->key;
     if (changes->headers_given) record.headers = changes->headers;
     if (!rules_.options.shape.key_from) named = changes->partition;
     if (rules_.decodes_keys && record.key && record.key != r.key)
@@ -217,13 +220,13 @@ Result<ResultBuilder::Prepared> ResultBuilder::prepare(const InputRecord& input,
                                              framing_.limit_name, framing_.record_bytes_max));
   TRY_ASSIGN(const auto shaped, shape(record, *route.topic, &fields, Pass::kAdd));
   CHECK(shaped);  // only the output of --pipe is filtered
-  const PartitioningFacts kinship{.named = named,
-                                  .input = input.partition,
-                                  .has_key = record.key.has_value(),
-                                  .same_key = record.key == r.key,
-                                  .new_key = shaped->new_key};
+  const PartitioningFacts facts{.named = named,
+                                .input = input.partition,
+                                .has_key = record.key.has_value(),
+                                .same_key = record.key == r.key,
+                                .new_key = shaped->new_key};
   TRY_ASSIGN(const PartitionId partition,
-             route.topic->assign(record, result_partition(route, kinship), {}));
+             route.topic->assign(record, result_partition(route, facts), {}));
   return Prepared{*route.topic, partition, record};
 }
 
@@ -249,20 +252,20 @@ Result<void> ResultBuilder::add(const ParsedRecord& parsed, Framer& framer,
                         parsed.value,
                         parsed.headers,
                         {origin.id, origin.offset}};
-  if (const RecordCopy* const kept = origin.kept) {
-    if (!parsed.timestamp) record.timestamp = kept->timestamp;
-    if (!parsed.key_given) record.key = kept->key;
-    if (!parsed.headers_given) record.headers = kept->view(headers_).headers;
+  if (const RecordCopy* const original = origin.original) {
+    if (!parsed.timestamp) record.timestamp = original->timestamp;
+    if (!parsed.key_given) record.key = original->key;
+    if (!parsed.headers_given) record.headers = original->view(headers_).headers;
     if (record.value == "" && hides_tombstone(origin)) record.value.reset();
   }
   const auto shaped = shape(record, topic, nullptr, pass);
   if (!shaped) return bad(shaped.error());
   if (!*shaped) return {};
-  PartitioningFacts kinship = kinship_of(record.key, parsed.partition, origin);
-  kinship.new_key = (*shaped)->new_key;
+  PartitioningFacts facts = partitioning_facts(record.key, parsed.partition, origin);
+  facts.new_key = (*shaped)->new_key;
   // In consume and replay, a command cannot choose the partition for a key that it has not seen.
-  if (options.shape.key_from) kinship.named.reset();
-  const auto partition = topic.assign(record, result_partition(route, kinship), {});
+  if (options.shape.key_from) facts.named.reset();
+  const auto partition = topic.assign(record, result_partition(route, facts), {});
   if (!partition) return refuse(partition.error(), framer, origin.offset, pass);
   // Time passes between the two passes of a job, and the second must not fail.
   if (pass == Pass::kValidate || options.stream || options.pipes_all() ||
@@ -273,35 +276,35 @@ Result<void> ResultBuilder::add(const ParsedRecord& parsed, Framer& framer,
 
   warn_about(parsed, framer);
   if (origin.had_keys && !record.key && !parsed.key_given) warn_of_lost_key();
-  if (kinship.new_key && kinship.named && kinship.named != kinship.input &&
-      record.key != parsed.key && is_first(Warning::kSpreadKey))
+  if (facts.new_key && facts.named && facts.named != facts.input && record.key != parsed.key &&
+      is_first(Warning::kSpreadKey))
     advise_of_named_partitions(topic, context_.late_advice);
   // Among several partitions, a changed partition looks like a change to another record's key.
-  if (kinship.same_key && kinship.named && kinship.named != kinship.input &&
-      origin.keys != nullptr && origin.keys->has_several_partitions() &&
-      is_first(Warning::kSpreadKey))
+  if (facts.same_key && facts.named && facts.named != facts.input && origin.keys != nullptr &&
+      origin.keys->has_several_partitions() && is_first(Warning::kSpreadKey))
     context_.reporter().advice(
         fmt::format(
             "a result goes to partition {}, which it names, although its key was in partition {}",
-            kinship.named->value(), kinship.input->value()),
+            facts.named->value(), facts.input->value()),
         {"if the command changes keys, remove the field, as with jq's del(.partition)"});
   ++added.results;
   return send(topic, *partition, record);
 }
 
 Result<bool> ResultBuilder::add_value(std::string_view value, const ResultOrigin& origin) {
-  const RecordCopy& kept = *origin.kept;
-  const ProducerRecord record{kept.timestamp, kept.key, value, {}, {origin.id, origin.offset}};
+  const RecordCopy& original = *origin.original;
+  const ProducerRecord record{
+      original.timestamp, original.key, value, {}, {origin.id, origin.offset}};
   const ResultRoute& route = route_of(origin.id);
   TopicProducer& topic = *route.topic;
-  if (!is_plain_ || !kept.headers.empty() || kept.timestamp == kNoTimestamp ||
-      value.size() < kPlainValueMin || (!kept.key && topic.needs_key()) ||
+  if (!is_plain_ || !original.headers.empty() || original.timestamp == kNoTimestamp ||
+      value.size() < kPlainValueMin || (!original.key && topic.needs_key()) ||
       record.bytes() > std::min(framing_.record_bytes_max, topic.record_bytes_max()))
     return false;
   ++added.results;
   const auto partition = result_partition(route, {.named = std::nullopt,
                                                   .input = origin.partition,
-                                                  .has_key = kept.key.has_value(),
+                                                  .has_key = original.key.has_value(),
                                                   .same_key = true});
   TRY(send(topic, partition ? *partition : topic.partition_for(record.key), record));
   return true;
@@ -313,18 +316,19 @@ Result<LineSpan> ResultBuilder::add_lines(std::string_view text, std::int64_t mo
   const ResultRoute& route = route_of(origin.id);
   TopicProducer& topic = *route.topic;
   if (topic.needs_key()) return LineSpan();
-  CHECK(origin.kept == nullptr || (!origin.kept->key && origin.kept->headers.empty()));
+  CHECK(origin.original == nullptr || (!origin.original->key && origin.original->headers.empty()));
   const LineSpan lines = first_lines(text, framing_.delimiter.front(), most, kPlainValueMin,
                                      std::min(framing_.record_bytes_max, topic.record_bytes_max()));
   if (lines.count == 0 || pass == Pass::kValidate) return lines;
   if (origin.had_keys) warn_of_lost_key();
-  const bool keeps_time = origin.kept != nullptr && origin.kept->timestamp != kNoTimestamp;
-  const auto partition = result_partition(route, kinship_of(std::nullopt, std::nullopt, origin));
+  const bool keeps_time = origin.original != nullptr && origin.original->timestamp != kNoTimestamp;
+  const auto partition =
+      result_partition(route, partitioning_facts(std::nullopt, std::nullopt, origin));
   added.results += lines.count;
   added.bytes += lines.bytes + static_cast<std::size_t>(lines.count) * (kRecordFraming - 1);
   TRY(output_.add_lines(topic, partition ? *partition : topic.partition_for(std::nullopt),
                         {text.substr(0, lines.bytes),
-                         keeps_time ? origin.kept->timestamp : SystemClock().now(),
+                         keeps_time ? origin.original->timestamp : SystemClock().now(),
                          {origin.id, origin.offset}}));
   return lines;
 }
@@ -364,8 +368,8 @@ void ResultBuilder::warn_if_split(const InputRecord& record, bool among_others) 
   if (rules_.key_delimiter && (!record.stored.key || !record.stored.value) &&
       !rules_.framing.null_marker)
     warn_of_nulls(record);
-  if (rules_.key_delimiter && !rules_.key_delimiter->empty() && record.shown_key &&
-      record.shown_key->find(*rules_.key_delimiter) != std::string_view::npos &&
+  if (rules_.key_delimiter && !rules_.key_delimiter->empty() && record.decoded_key &&
+      record.decoded_key->find(*rules_.key_delimiter) != std::string_view::npos &&
       is_first(Warning::kSplit))
     context_.reporter().warning(
         fmt::format("{}: the key contains its delimiter, so results may be split there",

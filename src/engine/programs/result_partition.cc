@@ -66,8 +66,8 @@ void InputKeys::add(std::optional<PartitionId> partition,
   insert(entry_of_key(*key) | number);
 }
 
-PartitioningFacts InputKeys::kinship(const std::optional<std::string_view>& key,
-                                     std::optional<PartitionId> named) const {
+PartitioningFacts InputKeys::facts_for(const std::optional<std::string_view>& key,
+                                       std::optional<PartitionId> named) const {
   PartitioningFacts out{.named = named, .input = std::nullopt, .has_key = key.has_value()};
   if (partitions_.size() == 1) out.input = partitions_.front();
   if (named && std::ranges::binary_search(partitions_, *named)) out.input = named;

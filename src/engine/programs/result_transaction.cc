@@ -16,31 +16,31 @@ namespace {
 /// So many failed records in a row are worth a warning.
 constexpr std::int64_t kFailuresWarned = 10;
 /// So many records without a result are worth a warning before the input pauses.
-constexpr std::int64_t kFruitlessRecords = 10'000;
-/// Failures with so many letters of --where among them are not in a row. That bounds the memory.
+constexpr std::int64_t kNoResultsWarned = 10'000;
+/// A streak of failures ends once so many uncounted dead letters are held. That bounds the memory.
 constexpr std::int64_t kUncountedHeldMax = 1000;
 
 }  // namespace
 
-Result<void> ResultTransaction::settle() {
+Result<void> ResultTransaction::resolve_commit() {
   records.forget_route();  // the output may replace its topics, and then fail
-  TRY_ASSIGN(const bool took_effect, output_.settle());
+  TRY_ASSIGN(const bool took_effect, output_.resolve_commit());
   TRY(records.open());
   bytes_max_ = output_.bytes_max();
-  if (took_effect) committed();
+  if (took_effect) on_commit();
   return {};
 }
 
-Result<void> ResultTransaction::set_aside(Failed letter) {
+Result<void> ResultTransaction::dead_letter(Failed failed) {
   const auto& limit = options_.max_failures;
-  if (!letter.failure.counts) return set_aside_uncounted(std::move(letter));
+  if (!failed.failure.counts) return dead_letter_uncounted(std::move(failed));
   if (++failures_ == kFailuresWarned && !limit)
     context_.reporter().warning(
         fmt::format("{} records in a row have failed, and the rest may follow them into '{}'",
                     failures_, *options_.dead_letter),
         {"--max-failures N stops instead, and --retry-on waits for an outage"});
-  if (!limit) return add_dead_letter(letter);
-  held_.push_back(std::move(letter));
+  if (!limit) return add_dead_letter(failed);
+  held_.push_back(std::move(failed));
   if (failures_ < *limit) {
     const Failed& last = held_.back();
     if (failures_ == kFailuresWarned)
@@ -64,24 +64,25 @@ Result<void> ResultTransaction::set_aside(Failed letter) {
        "if those records are bad, run once without --max-failures"}));
 }
 
-/// It neither ends nor extends a row of failures, but must not be committed before them.
-Result<void> ResultTransaction::set_aside_uncounted(Failed letter) {
-  if (failures_ == 0 || !options_.max_failures) return add_dead_letter(letter);
-  held_.push_back(std::move(letter));
-  return std::ssize(held_) - failures_ < kUncountedHeldMax ? Result<void>() : end_failures();
+/// Handles a failure that --max-failures does not count, such as a record that --where cannot test.
+/// It neither ends nor extends a streak of failures, but must not be committed before them.
+Result<void> ResultTransaction::dead_letter_uncounted(Failed failed) {
+  if (failures_ == 0 || !options_.max_failures) return add_dead_letter(failed);
+  held_.push_back(std::move(failed));
+  return std::ssize(held_) - failures_ < kUncountedHeldMax ? Result<void>() : end_failure_streak();
 }
 
-Result<void> ResultTransaction::end_failures() {
+Result<void> ResultTransaction::end_failure_streak() {
   // Nothing may be committed past the records that have stopped the command.
   if (failures_ >= options_.max_failures.value_or(INT64_MAX))
     return fail(Errc::kCancelled, "stopped by --max-failures");
   failures_ = 0;
   if (held_.empty()) return {};
-  for (const Failed& letter : std::exchange(held_, {})) {
-    if (!context_.input.find(letter.id)) {
+  for (const Failed& failed : std::exchange(held_, {})) {
+    if (!context_.input.find(failed.id)) {
       context_.input.give_back(1);
-    } else if (const auto added = add_dead_letter(letter); !added) {
-      return spoil(added.error());
+    } else if (const auto added = add_dead_letter(failed); !added) {
+      return fail_permanently(added.error());
     }
   }
   return {};
@@ -93,21 +94,22 @@ std::optional<Failure> ResultTransaction::refusal(const InputRecord& record) con
   return found == refusals_.end() ? std::nullopt : std::optional(Failure{found->second});
 }
 
-/// Whether the records are to be processed again, to find and set aside one whose result a broker
-/// has refused. It refuses whole batches.
+/// Returns whether the records are to be processed again, to find and dead-letter the one whose
+/// result a broker has refused. It halves bisect_limit() until one record is left.
 bool ResultTransaction::trace_refusal(const Error& error) {
-  if (!options_.bad_records.sets_aside(RecordFault::kRefused) || !options_.to ||
+  if (!options_.bad_records.dead_letters(RecordFault::kRefused) || !options_.to ||
       !is_bad_record(error) || staged_records_ == 0 || pending_signal() != 0)
     return false;
   if (staged_records_ > 1) {
     suspects_ = staged_records_;
-    narrowed_ = std::max<std::int64_t>(std::min(suspects_, narrowed_.value_or(suspects_)) / 2, 1);
+    bisect_limit_ =
+        std::max<std::int64_t>(std::min(suspects_, bisect_limit_.value_or(suspects_)) / 2, 1);
     return true;
   }
-  narrowed_.reset();
+  bisect_limit_.reset();
   return context_.input.find(last_done_.lane) &&
-         refuse(staged_names_.at(last_done_.lane), last_done_.next - 1,
-                "the broker has refused its result: " + error.message());
+         remember_refusal(staged_names_.at(last_done_.lane), last_done_.next - 1,
+                          "the broker has refused its result: " + error.message());
 }
 
 Result<void> ResultTransaction::add_dead_letter(const Failed& failed) {
@@ -115,16 +117,16 @@ Result<void> ResultTransaction::add_dead_letter(const Failed& failed) {
   const InputPlace place = context_.input.place(failed.at, offset);
   TopicProducer& topic = *output_.dead_letters();
   std::vector<HeaderView> headers;
-  auto added = letters_.add(topic, failed.record.view(headers),
-                            {.place = place,
-                             .failure = failed.failure,
-                             .has_program = options_.exec.has_value(),
-                             .group = options_.name ? options_.name : options_.peeked},
-                            {Errc::kInvalid, 0, place.text() + ": " + failed.failure.text},
-                            [&](PartitionId partition, ProducerRecord& letter) {
-                              letter.origin = {failed.id, offset};
-                              return records.send(topic, partition, letter);
-                            });
+  auto added = dead_letters_.add(topic, failed.record.view(headers),
+                                 {.place = place,
+                                  .failure = failed.failure,
+                                  .has_program = options_.exec.has_value(),
+                                  .group = options_.name ? options_.name : options_.peeked},
+                                 {Errc::kInvalid, 0, place.text() + ": " + failed.failure.text},
+                                 [&](PartitionId partition, ProducerRecord& record) {
+                                   record.origin = {failed.id, offset};
+                                   return records.send(topic, partition, record);
+                                 });
   if (!added && is_bad_record(added.error())) added.error().context += "; " + place.uncommitted();
   TRY(added);
   complete(failed.id, failed.at, offset + 1, 0);
@@ -139,7 +141,7 @@ void ResultTransaction::complete(int id, const TopicPartition& at, Offset next,
   const auto [staged, added] = staged_.try_emplace(id, next);
   if (added) staged_names_[id] = at;
   staged->second = std::max(staged->second, next);
-  if (!options_.to && records.added.bytes == 0) committed();
+  if (!options_.to && records.added.bytes == 0) on_commit();
 }
 
 std::int64_t ResultTransaction::commit_wait_ms(bool caught_up) const {
@@ -151,7 +153,7 @@ std::int64_t ResultTransaction::commit_wait_ms(bool caught_up) const {
   // The notice of a dead letter is printed only once that is committed. In a backlog it can wait.
   const bool awaited =
       !accepts() || full() || options_.commits_each ||
-      (caught_up && (letters_.pending() > 0 || input.ended() || input.pressed())) ||
+      (caught_up && (dead_letters_.pending() > 0 || input.ended() || input.needs_commit())) ||
       std::ranges::any_of(staged_, leaves);
   if (sent_ahead() && !awaited) return Committer::kPipeTickMs;
   return awaited ? 0 : policy_.wait_ms(steady_ms(), caught_up);
@@ -159,7 +161,7 @@ std::int64_t ResultTransaction::commit_wait_ms(bool caught_up) const {
 
 Result<void> ResultTransaction::commit_if_due(bool caught_up) {
   if (empty()) return {};
-  note_work();
+  on_work();
   return commit_wait_ms(caught_up) == 0 ? commit() : Result<void>();
 }
 
@@ -171,19 +173,19 @@ void ResultTransaction::prepare_wait(WaitSet& wait, bool caught_up) const {
 void ResultTransaction::clear() {
   staged_.clear();
   staged_names_.clear();
-  letters_.discard();
+  dead_letters_.discard();
   staged_records_ = 0;
   records.added = {};
   waiting_.reset();
-  if (state_ == State::kRefused) state_ = State::kOpen;
+  if (state_ == State::kMustRepeat) state_ = State::kOpen;
 }
 
-/// A skipped result counts in place of one of the staged records.
+/// Returns how many staged records count as processed. A skipped result counts in place of one.
 std::int64_t ResultTransaction::count_processed() const {
   return std::max<std::int64_t>(staged_records_ - records.added.skipped, 0);
 }
 
-void ResultTransaction::committed(std::int64_t took_ms) {
+void ResultTransaction::on_commit(std::int64_t took_ms) {
   ++commits_;
   output_.release(staged_);
   records.forget_route();
@@ -191,29 +193,29 @@ void ResultTransaction::committed(std::int64_t took_ms) {
     refusals_.erase(refusals_.lower_bound({staged_names_.at(id), Offset(0)}),
                     refusals_.lower_bound({staged_names_.at(id), next}));
   suspects_ -= staged_records_;
-  if (suspects_ <= 0) narrowed_.reset();
-  RecordCounters& account = context_.account();
+  if (suspects_ <= 0) bisect_limit_.reset();
+  RecordCounters& counters = context_.counters();
   // What a command prints by itself is not seen, so each of its records counts as a result.
   const bool sees_results = options_.to || options_.stream;
-  account.give_back(staged_records_ - count_processed());
+  counters.give_back(staged_records_ - count_processed());
   if (options_.has_program())
-    account.process(count_processed(), sees_results ? records.added.results : staged_records_);
-  if (!options_.has_program()) account.write(staged_records_);
-  account.drop(records.added.dropped);
-  letters_.committed();
-  if (account.totals().processed >= kFruitlessRecords ||
+    counters.process(count_processed(), sees_results ? records.added.results : staged_records_);
+  if (!options_.has_program()) counters.write(staged_records_);
+  counters.drop(records.added.dropped);
+  dead_letters_.committed();
+  if (counters.totals().processed >= kNoResultsWarned ||
       (context_.rules.is_live && !context_.input.has_records()))
-    warn_if_fruitless();
+    warn_if_no_results();
   clear();
   bytes_max_ = output_.bytes_max();
-  policy_.note_commit(steady_ms(), took_ms);
+  policy_.on_commit(steady_ms(), took_ms);
 }
 
-void ResultTransaction::warn_if_fruitless() {
-  const RecordCounters::Totals t = context_.account().totals();
+void ResultTransaction::warn_if_no_results() {
+  const RecordCounters::Totals t = context_.counters().totals();
   const auto& to = options_.to;
   if (!to || !options_.exec || options_.pipe || t.processed == 0 || t.written > 0 ||
-      context_.told_of_failed_stage || std::exchange(warned_of_nothing_, true))
+      context_.warned_of_failed_stage || std::exchange(warned_of_no_results_, true))
     return;
   context_.reporter().advice(
       fmt::format("the command succeeded on {} record{} and printed nothing for '{}'", t.processed,
@@ -226,44 +228,44 @@ void ResultTransaction::discard() {
   output_.discard();
   records.added = {};
   if (sent_ahead()) return;
-  context_.input.give_back(staged_records_ + letters_.pending());
+  context_.input.give_back(staged_records_ + dead_letters_.pending());
   clear();
 }
 
-Result<void> ResultTransaction::spoil(const Error& error) {
-  state_ = State::kSpoiled;
+Result<void> ResultTransaction::fail_permanently(const Error& error) {
+  state_ = State::kFailed;
   staged_.clear();
   return fail(error);
 }
 
 Result<void> ResultTransaction::try_commit() {
   using Commit = ProgramOutput::Commit;
-  if (output_.state() != ProgramOutput::State::kReady) TRY(settle());
+  if (output_.state() != ProgramOutput::State::kReady) TRY(resolve_commit());
   if (staged_.empty()) return {};
-  state_ = State::kRefused;
-  output_.note_records(count_processed() + letters_.pending());
+  state_ = State::kMustRepeat;
+  output_.set_record_count(count_processed() + dead_letters_.pending());
   const std::int64_t began = steady_ms();
   auto outcome = output_.commit(staged_);
-  if (!outcome && is_bad_record(outcome.error()) && context_.kept != nullptr)
+  if (!outcome && is_bad_record(outcome.error()) && context_.job_cache != nullptr)
     for (const auto& [id, at] : staged_names_)
-      context_.kept->discard(at);
+      context_.job_cache->discard(at);
   if (!outcome && trace_refusal(outcome.error()) && output_.abandon(staged_))
     outcome = Commit::kAbandoned;
   if (!outcome && is_bad_record(outcome.error()))
     std::ranges::copy(refusal_hints(context_.rules), std::back_inserter(outcome.error().hints));
   TRY(outcome);
-  if (outcome == Commit::kDone) committed(steady_ms() - began);
+  if (outcome == Commit::kDone) on_commit(steady_ms() - began);
   if (outcome == Commit::kAbandoned) discard();
   return {};
 }
 
 Result<void> ResultTransaction::commit() {
   CHECK(!sent_ahead());
-  if (state_ == State::kSpoiled) staged_.clear();
+  if (state_ == State::kFailed) staged_.clear();
   if (staged_.empty()) return {};
   const auto done = try_commit();
-  if (state_ == State::kRefused && !waiting_) waiting_.emplace("the group to accept a commit");
-  return done || output_.outlasts(done.error()) ? Result<void>() : spoil(done.error());
+  if (state_ == State::kMustRepeat && !waiting_) waiting_.emplace("the group to accept a commit");
+  return done || output_.outlasts(done.error()) ? Result<void>() : fail_permanently(done.error());
 }
 
 bool ResultTransaction::send_ahead() {
@@ -301,7 +303,7 @@ Result<void> ResultTransaction::finish() {
     if (result) result = commit();
   }
   context_.input.give_back(std::ssize(std::exchange(held_, {})));
-  warn_if_fruitless();
+  warn_if_no_results();
   return result;
 }
 

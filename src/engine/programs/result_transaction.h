@@ -1,5 +1,8 @@
 #pragma once
-/// A runner's open transaction: its results, its dead letters, and the positions of their input.
+/// Collects what a Runner will commit next: the results of the user's program, the records for
+/// --dead-letter, and the positions of their input. It decides when to commit, counts the records
+/// once they are committed, and implements --max-failures. Each runner owns one, through which it
+/// uses its ProgramOutput.
 
 #include <map>
 #include <optional>
@@ -16,7 +19,10 @@
 
 namespace spool {
 
-/// While it holds no record, positions are only released. Not thread-safe.
+/// Call resolve_commit() first and finish() last. In between, add a record's results through
+/// `records` and call complete(), or call dead_letter() for it; then commit. A completed record
+/// that is not committed yet is called staged. Without --to, and while no dead letter waits, there
+/// is nothing to store, so complete() releases the position at once. One thread uses it.
 class ResultTransaction {
  public:
   explicit ResultTransaction(RunnerContext& context)
@@ -28,121 +34,140 @@ class ResultTransaction {
 
   ResultBuilder records;
 
-  /// As Runner::settle().
-  [[nodiscard]] Result<void> settle();
-  /// Whether anything may be added.
+  /// Opens the output's topics if need be, and finishes a commit in doubt that has taken effect.
+  [[nodiscard]] Result<void> resolve_commit();
+  /// Returns whether anything may be added. Nothing may while a commit has to be repeated or the
+  /// output is not ready, or after fail_permanently().
   [[nodiscard]] bool accepts() const {
     return (state_ == State::kOpen || sent_ahead()) &&
            output_.state() == ProgramOutput::State::kReady;
   }
+  /// Returns whether the last commit has failed, but may have taken effect.
   [[nodiscard]] bool in_doubt() const { return output_.state() == ProgramOutput::State::kInDoubt; }
 
+  /// An input record that has failed, with the id and the name of its partition.
   struct Failed {
     int id = 0;
     TopicPartition at;
     RecordCopy record;
     Failure failure;
   };
-  /// Adds a dead letter, and completes its record. With --max-failures it is held back until
-  /// end_failures(), and the one that reaches the limit is an error.
-  [[nodiscard]] Result<void> set_aside(Failed letter);
-  /// A record has succeeded, or none will follow.
-  [[nodiscard]] Result<void> end_failures();
-  [[nodiscard]] bool holds_back() const { return !held_.empty(); }
-  /// Notes that a record is to be set aside when it comes again. False if that is known already.
-  bool refuse(const TopicPartition& at, Offset offset, const std::string& why) {
+  /// Adds a dead letter, and completes its record. With --max-failures the dead letter is only held
+  /// until end_failure_streak(). The failure that reaches the limit returns an error, and none of
+  /// the held records is then dead-lettered or committed.
+  [[nodiscard]] Result<void> dead_letter(Failed failed);
+  /// Resets the count of failures in a row, and adds the held dead letters. Call it when a record
+  /// has succeeded, or none will follow. Returns Errc::kCancelled if --max-failures was reached.
+  [[nodiscard]] Result<void> end_failure_streak();
+  [[nodiscard]] bool holds_dead_letters() const { return !held_.empty(); }
+  /// Remembers that a record is to be dead-lettered, and not processed, when it comes again.
+  /// Returns false if that is known already.
+  bool remember_refusal(const TopicPartition& at, Offset offset, const std::string& why) {
     return refusals_.try_emplace({at, offset}, why).second;
   }
-  /// What refuse() was told of the record.
+  /// Returns the reason that remember_refusal() has for the record, if any.
   [[nodiscard]] std::optional<Failure> refusal(const InputRecord& record) const;
-  /// After a broker has refused a result: the most records that a transaction should have, until
-  /// one is refused alone.
-  [[nodiscard]] std::optional<std::int64_t> narrowed() const { return narrowed_; }
-  /// Whether what was added, with so many bytes more, is all that a commit can send in time.
-  [[nodiscard]] bool fills_link(std::size_t more = 0) const {
+  /// Returns the most records that a transaction should have while a refused result is searched
+  /// for, or else nullopt. A broker refuses whole batches, so with --dead-letter the records are
+  /// processed again in transactions of half the size, until one record is refused alone.
+  [[nodiscard]] std::optional<std::int64_t> bisect_limit() const { return bisect_limit_; }
+  /// Returns whether the added bytes and `more` reach what one commit can send before it times out.
+  [[nodiscard]] bool reaches_commit_size(std::size_t more = 0) const {
     return records.added.bytes + more >= bytes_max_;
   }
+  /// Returns whether the runner should commit before it adds more.
   [[nodiscard]] bool full() const {
-    return fills_link() || (narrowed_ && staged_records_ >= *narrowed_);
+    return reaches_commit_size() || (bisect_limit_ && staged_records_ >= *bisect_limit_);
   }
-  /// All that the partition's records below `next` have led to was added. `count` of them are new
-  /// since the last call, and are no dead letters.
+  /// Stages the partition's records below `next`, all of whose results have been added. `count`
+  /// says how many of them are new since the last call and were not dead-lettered.
   void complete(int id, const TopicPartition& at, Offset next, std::int64_t count);
+  /// Returns whether a position is staged for the partition.
   [[nodiscard]] bool has(int id) const { return staged_.contains(id); }
   [[nodiscard]] bool empty() const { return staged_.empty(); }
   [[nodiscard]] std::int64_t staged_records() const { return staged_records_; }
 
-  /// Records are being processed, or their results wait.
-  void note_work() {
-    policy_.note_input(context_.latest_input);
-    policy_.note_work(steady_ms());
+  /// Tells the CommitPolicy that records are being processed, or that their results wait.
+  void on_work() {
+    policy_.on_input(context_.latest_input);
+    policy_.on_work(steady_ms());
   }
-  /// Until the next commit: 0 if further work waits for it, else as the CommitPolicy says.
-  /// `caught_up`: no record is waiting or being processed.
+  /// Returns the time until the next commit. That is 0 if further work or a rebalance waits for the
+  /// commit, and otherwise as the CommitPolicy says. `caught_up` says that no record is waiting or
+  /// being processed.
   [[nodiscard]] std::int64_t commit_wait_ms(bool caught_up) const;
-  /// Whether there is something to commit, which waits only for its time.
+  /// Returns whether there is something to commit, which waits only for its time.
   [[nodiscard]] bool lingers() const { return !empty() && accepts(); }
   [[nodiscard]] Result<void> commit_if_due(bool caught_up);
-  /// For a runner that uses commit_if_due().
+  /// Limits `wait` to the time when commit_if_due() should be called next.
   void prepare_wait(WaitSet& wait, bool caught_up) const;
-  /// Commits, unless the group is rebalancing or a followed cluster is away; empty() tells. If one
-  /// of the partitions was lost, the others are assigned anew, and start at their committed
-  /// offsets.
+  /// Commits what is staged. If the group is rebalancing or a followed cluster is away, it succeeds
+  /// without committing: empty() stays false, and the caller tries again. If a partition was lost,
+  /// the transaction is dropped, and the others restart at their committed offsets. An error is
+  /// permanent.
   [[nodiscard]] Result<void> commit();
-  /// In place of commit(): has the results sent while those of the next window are added. Nothing
-  /// may be completed or committed until commit_ahead(). False if the output cannot do that now.
+  /// Starts sending the staged results in place of commit(), so that those of the next transaction
+  /// can be added meanwhile. Nothing may be completed or committed until commit_ahead(). Returns
+  /// false if the output cannot do that now.
   [[nodiscard]] bool send_ahead();
   [[nodiscard]] bool sent_ahead() const { return state_ == State::kSentAhead; }
-  /// As commit(), for what was sent ahead. Unless it returns true, that is not committed, and the
-  /// next window is dropped: the caller must read its records again.
+  /// Commits what was sent ahead. Unless it returns true, that is not committed, and the results
+  /// added since are dropped, so the caller must read their records again.
   [[nodiscard]] Result<bool> commit_ahead();
-  /// Drops what was added, and not sent ahead. Requires accepts().
+  /// Drops what was added or staged, except what was sent ahead. It requires accepts().
   void discard();
-  /// After adding failed part-way, or a commit failed for good: nothing more is committed.
-  [[nodiscard]] Result<void> spoil(const Error& error);
-  /// For the end of the command: commits for as long as that is worth trying.
+  /// Makes sure that nothing more is committed, and returns `error`. Call it if adding the results
+  /// of a record has failed part-way.
+  [[nodiscard]] Result<void> fail_permanently(const Error& error);
+  /// Makes the last commit, and repeats it for up to kFinalCommitMs while the group rebalances;
+  /// then it returns Errc::kTimeout. Records whose dead letters are still held stay uncommitted.
   [[nodiscard]] Result<void> finish();
 
  private:
   enum class State : std::uint8_t {
     kOpen,
-    kSentAhead,  ///< `staged_` is being sent, and `records` adds the next window; then any other
-    kRefused,    ///< its commit has to be repeated; then any other
-    kSpoiled,    ///< for good
+    kSentAhead,   ///< `staged_` is being sent, while `records` adds to the next transaction.
+    kMustRepeat,  ///< The commit has to be repeated.
+    kFailed,      ///< Nothing is committed any more.
   };
-  /// Without a target, it is the Committer that waits for a long --linger.
+  /// Returns the --linger for `policy_`. Without --to, it is the Committer that waits for a long
+  /// one.
   [[nodiscard]] static std::optional<std::int64_t> linger_ms(const GroupOptions& options) {
     const auto& ms = options.commit_linger_ms;
     return options.to || ms < CommitPolicy::kIntervalMs ? ms : std::nullopt;
   }
-  [[nodiscard]] Result<void> set_aside_uncounted(Failed letter);
-  [[nodiscard]] Result<void> add_dead_letter(const Failed& letter);
+  [[nodiscard]] Result<void> dead_letter_uncounted(Failed failed);
+  [[nodiscard]] Result<void> add_dead_letter(const Failed& failed);
   [[nodiscard]] bool trace_refusal(const Error& error);
   [[nodiscard]] Result<void> try_commit();
   [[nodiscard]] std::int64_t count_processed() const;
-  void committed(std::int64_t took_ms = 0);
+  /// Releases and counts the staged records, and begins the next transaction.
+  void on_commit(std::int64_t took_ms = 0);
   void clear();
-  void warn_if_fruitless();
+  /// Advises once if --exec has succeeded on records, but has never printed a result for --to.
+  void warn_if_no_results();
 
   RunnerContext& context_;
   const GroupOptions& options_;
   ProgramOutput& output_;
   CommitPolicy policy_;
   State state_ = State::kOpen;
-  std::vector<Failed> held_;
-  std::int64_t failures_ = 0;  ///< records in a row
+  std::vector<Failed> held_;   ///< These dead letters wait for end_failure_streak().
+  std::int64_t failures_ = 0;  ///< So many records in a row have failed.
   std::map<std::pair<TopicPartition, Offset>, std::string> refusals_;
-  std::optional<std::int64_t> narrowed_;
-  std::int64_t suspects_ = 0;  ///< records, while narrowed
-  LaneCommit last_done_;       ///< after the last record that has succeeded
+  std::optional<std::int64_t> bisect_limit_;
+  /// The refused result is among those of so many further records.
+  std::int64_t suspects_ = 0;
+  LaneCommit last_done_;  ///< This position follows the last record that has succeeded.
   InputPositions staged_;
   std::map<int, TopicPartition> staged_names_;
-  DeadLetters letters_{context_.account()};
+  DeadLetters dead_letters_{context_.counters()};
   std::int64_t staged_records_ = 0;
-  ResultBuilder::Tally ahead_;
+  ResultBuilder::Tally ahead_;  ///< These are the counts of what was sent ahead.
   std::int64_t commits_ = 0;
-  std::size_t bytes_max_ = SIZE_MAX;
-  bool warned_of_nothing_ = false;
+  std::size_t bytes_max_ = SIZE_MAX;  ///< This caches ProgramOutput::bytes_max().
+  bool warned_of_no_results_ = false;
+  /// It reports a long wait for the group to accept a commit.
   std::optional<LongWait> waiting_;
 };
 

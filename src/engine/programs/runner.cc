@@ -21,7 +21,7 @@ Result<void> open_result_encoder(const schema::SerdeOptions& schemas, bool json_
   return out.encoder->prepare(*out.to);
 }
 
-RunnerOptions rules_for_topics(const ConsumeOptions& options, const Reporter& reporter) {
+RunnerOptions runner_options_for_topics(const ConsumeOptions& options, const Reporter& reporter) {
   RunnerOptions out{.options = options.group, .follows = options.follow, .is_live = options.follow};
   out.shaper = std::make_shared<RecordShaper>(options.group.shape, options.group.encoder, reporter);
   // A time without a year is dated by its record, as a line is by its file.
@@ -69,8 +69,8 @@ void RunnerContext::report_ignored_failure(const CommandEnd& end, const TopicPar
                                            Offset first) {
   if (end.ignored_failure.empty() || end.interrupted) return;
   // The warning for a command that has failed anyway must not use up that for a hidden failure.
-  bool& told = end.status == 0 ? told_of_failed_stage : told_of_stage_before_failure;
-  if (!rules.options.pipe && std::exchange(told, true)) return;
+  bool& warned = end.status == 0 ? warned_of_failed_stage : warned_of_stage_before_failure;
+  if (!rules.options.pipe && std::exchange(warned, true)) return;
   const std::string text =
       fmt::format("{}: {}: {}", rules.options.flag(), place(at, first), end.ignored_failure);
   if (end.status != 0) return reporter().warning(text);
@@ -82,21 +82,21 @@ void RunnerContext::report_ignored_failure(const CommandEnd& end, const TopicPar
             : end.hints);
   reporter().warning(text + ", but the run counts as successful",
                      end.hints.empty() ? Hints{kPipefailHint} : end.hints);
-  if (rules.on_doubt) rules.on_doubt(KeepReason::kVanishedFailure, first, first + 1);
+  if (rules.on_keep_reason) rules.on_keep_reason(KeepReason::kVanishedFailure, first, first + 1);
 }
 
 Result<void> RunnerContext::skip_unread(const std::string& what, const TopicPartition& at,
                                         Offset first) const {
   const Level level = level_of_unread_input(rules.options);
   const bool is_loss = level == Level::kWarning;
-  const Diagnostic told{
+  const Diagnostic message{
       level, fmt::format("{}; {}", what,
-                         is_loss && account().strict() ? uncommitted(at, first)
-                                                       : "the unread records count as processed")};
+                         is_loss && counters().strict() ? uncommitted(at, first)
+                                                        : "the unread records count as processed")};
   if (is_loss)
-    return account().skip_file(told,
-                               {"make the command read all its input, or leave out --strict"});
-  reporter().report(told);
+    return counters().skip_file(message,
+                                {"make the command read all its input, or leave out --strict"});
+  reporter().report(message);
   return {};
 }
 

@@ -1,9 +1,12 @@
 #pragma once
-/// Runs a program between a ProgramInput and a ProgramOutput, for produce, consume and replay.
+/// A Runner applies the user's program (--exec, --run, --pipe or --jq) to the records of produce,
+/// consume or replay. Its results are the records that the program makes; they are stored in a
+/// topic, or printed.
 ///
-/// The caller hands over records, in blocks where it can, and polls. The runner commits results
-/// together with the positions of their input, so a record is either committed with all its
-/// results or comes again. There is one implementation for each protocol with the program.
+/// The caller, which is RunnerSink for consume and ProgramDriver otherwise, hands records over and
+/// polls. The runner commits the results to a ProgramOutput together with the positions of their
+/// input, so a record is either committed with all its results or read again. A run is one
+/// execution of the user's command. An `id` names an input partition, as in ProgramInput.
 
 #include <functional>
 #include <memory>
@@ -29,174 +32,225 @@ namespace spool {
 class FinishedJobCache;
 class ExternalOffsets;
 
-/// What a command's options say about the program, its text and its results.
+/// Describes the program, the text that it reads, and how its output becomes records.
 struct RunnerOptions {
-  GroupOptions options;
-  bool follows = false;        ///< -f
-  bool is_live = false;        ///< the input may pause for long: -f, or standard input
-  bool cuts_runs = follows;    ///< a run of --pipe ends once it has caught up, or has grown large
-  bool rerun_repeats = false;  ///< results are stored without a saved position
-  /// produce: a rerun begins with the record that has failed, and gives it the same offset.
+  GroupOptions options;  ///< These are the program's options, such as -j and --batch.
+  bool follows = false;  ///< The command waits for new input, as with -f.
+  bool is_live = false;  ///< The input may pause for long: it is followed, or is standard input.
+  /// A run of --pipe ends once it has caught up or grown large, instead of lasting until the end of
+  /// the input.
+  bool cuts_runs = follows;
+  /// No position is saved, so running spool again stores the results twice.
+  bool rerun_repeats = false;
+  /// Running produce again would begin with the failed record, and give it the same offset.
   bool rerun_keeps_offsets = false;
-  bool has_on_bad = false;  ///< which conflicts with --dead-letter
-  /// consume: a filter counts and reports each record just before the runner takes it.
-  bool filters_in_turn = false;
+  /// --on-bad is given, so a hint must say that --dead-letter replaces it.
+  bool has_on_bad = false;
+  /// A filter of consume counts and reports each record just before the runner gets it. The runner
+  /// must then process records at once, so --jq uses no thread pool.
+  bool has_input_filter = false;
 
-  // The text that the program reads.
-  std::string delimiter = "\n";  ///< ends a record, and an answer of --stream
+  // These describe the text that the program reads.
+  std::string delimiter = "\n";  ///< It ends a record, and an answer of --stream.
   std::optional<std::string> key_delimiter = {};
-  bool json = false;
-  bool decodes_keys = false;
-  bool decodes_values = false;
-  bool reads_table = false;  ///< each value is a row, so that a missing field is a missing column
-  /// With --csv: what precedes the records of each run. Known once one of them is formatted.
+  bool json = false;            ///< Each record is a JSON object, as with -J.
+  bool decodes_keys = false;    ///< A schema decodes the keys before the program sees them.
+  bool decodes_values = false;  ///< A schema decodes the values.
+  bool reads_table = false;  ///< Each value is a CSV row, so a missing field is a missing column.
+  /// With --csv, returns the header line that precedes the records of each run. It is known only
+  /// once a record has been formatted.
   std::function<std::string()> heading = {};
-  /// Whether --stream must refuse the record, because its text could not come back as an answer.
+  /// Returns whether the record's text is empty. --stream must refuse such a record, because it
+  /// could not come back as an answer.
   std::function<bool(const InputRecord&)> is_blank = {};
-  /// For a record that contains the delimiter.
+  /// This is the hint for a record that contains the delimiter.
   std::string_view framing_advice =
       "adapt the command and use -J, or -0 if no record contains a NUL byte";
-  /// For a command of --stream that does not answer each record.
+  /// This is the hint for a command of --stream that does not answer each record.
   std::string_view filter_advice =
       "for a filter such as grep, jq's select() or a CSV reader, use --pipe CMD in place of "
       "--stream --exec CMD";
 
-  // Its results. The offsets are those of their input, and each function may be empty.
-  FramingOptions framing = {};
-  bool raw = false;  ///< printed ones are not escaped on a terminal
-  bool reads_one_topic = false;
-  bool chooses_singly = false;  ///< the partitioner must be asked for each result
-  /// As produce did up to 0.7.0: a key that --key-from has not changed stays in its partition.
+  // These describe the results. An Offset is that of the input record which led to a result. Any of
+  // the functions may be empty.
+  FramingOptions framing = {};   ///< It splits the program's output into records.
+  bool raw = false;              ///< Printed results are not escaped on a terminal.
+  bool reads_one_topic = false;  ///< The input is a single topic, and no pattern can add another.
+  /// The partitioner must see each result, so none are sent in blocks.
+  bool chooses_singly = false;
+  /// A result whose key --key-from has not changed stays in its partition. This is for jobs of
+  /// produce that began with 0.7.0 or earlier.
   bool keeps_unchanged_keys = false;
-  /// Sees a result before the shaper, and returns false if a filter drops it. After a trial, the
-  /// result comes again to be stored.
+  /// Sees a result before the shaper does, and returns false if a filter drops it. With `is_trial`
+  /// the result is only being validated, and comes again to be stored.
   std::function<Result<bool>(Offset, ProducerRecord&, bool is_trial)> select = {};
+  /// It sets a result's key, timestamp and headers, as with --key-from.
   std::shared_ptr<RecordShaper> shaper = {};
-  std::function<std::string_view(Offset)> file_name = {};  ///< if the shaper needs it
+  /// Returns the name of the record's file. It is set only if the shaper needs that.
+  std::function<std::string_view(Offset)> file_name = {};
+  /// It sees each result after the shaper.
   std::function<void(const ProducerRecord&)> on_shaped = {};
-  /// For a bad record or result that the BadRecordPolicy skips.
+  /// Counts a bad record or result that the BadRecordPolicy skips. An error stops the runner.
   std::function<Result<void>(Offset, Error)> on_skip = {};
-  /// The Framer::dialect() of CSV output, if an earlier run or file has shown it.
+  /// Holds the format and header of a command's CSV output, as Framer::dialect() returns them, so
+  /// that a later run which prints no header can be parsed.
   struct Dialect {
-    std::string text = {};
-    bool continued = false;  ///< this run goes on with the same file
+    std::string text = {};   ///< It is empty unless an earlier run or file has shown the dialect.
+    bool continued = false;  ///< This run starts in the middle of its input file.
   };
+  /// It returns the dialect for the run that starts at that offset.
   std::function<Dialect(Offset)> dialect = {};
+  /// It saves the dialect after a run.
   std::function<void(Offset, const std::string&)> keep_dialect = {};
 
-  /// A command is started on the records from this one on.
+  /// Is called just before a command starts, with the offset of its first record.
   std::function<void(Offset)> on_start = {};
-  /// A run of --pipe without --batch has succeeded without a result. An error keeps it uncommitted.
+  /// Is called when a run of --pipe without --batch has succeeded without a result. An error leaves
+  /// the run uncommitted.
   std::function<Result<void>()> on_no_results = {};
-  /// The results of the records [from, to) may not have all that those say.
-  std::function<void(KeepReason, Offset from, Offset to)> on_doubt = {};
-  /// Of the record's file; null if that has none.
+  /// Is called when the results of the records [from, to) may lack some of their data, so that
+  /// --after must keep their file.
+  std::function<void(KeepReason, Offset from, Offset to)> on_keep_reason = {};
+  /// Returns where the fields that --jq finds in the record's file are collected, or null.
   std::function<FieldEvidence*(Offset)> evidence = {};
 };
 
-/// Sets `out.encoder` if there is a schema. Contacts the registry, so that a missing subject fails
-/// before any command runs.
+/// Sets `out.encoder` if results are stored with a value schema. Contacts the registry, so that a
+/// missing subject fails before any command runs.
 [[nodiscard]] Result<void> open_result_encoder(const schema::SerdeOptions& schemas,
                                                bool json_records, const Reporter& reporter,
                                                GroupOptions& out);
-/// For a program that reads the records of a topic.
-[[nodiscard]] RunnerOptions rules_for_topics(const ConsumeOptions& options,
-                                             const Reporter& reporter);
+/// Returns the options for a program that reads the records of topics, in consume or replay.
+[[nodiscard]] RunnerOptions runner_options_for_topics(const ConsumeOptions& options,
+                                                      const Reporter& reporter);
 
-/// Borrows everything.
+/// Connects a Runner to its input and its output. The caller owns it and all that it refers to, and
+/// keeps them alive for as long as the runner. It is for the runner's thread.
 struct RunnerContext {
   const RunnerOptions& rules;
-  const EngineContext& common;
+  const EngineContext& engine;
   ProgramInput& input;
   ProgramOutput& output;
-  std::string scratch_dir;
-  // Set if results are printed.
+  std::string scratch_dir;  ///< Text that is too large for memory is buffered there.
+  // These two are standard output and its delivery. Both are null if results go to a topic.
   Output* printed = nullptr;
   const Delivery* delivery = nullptr;
-  ExternalOffsets* own_offsets = nullptr;  ///< with --offsets-from
-  FinishedJobCache* kept = nullptr;        ///< with consume -g -j
-  JobAdvice late_advice{common.reporter};
-  /// After Runner::finish(): a record that has failed alone, if all before it are processed.
+  ExternalOffsets* external_offsets = nullptr;  ///< It is null without --offsets-from.
+  FinishedJobCache* job_cache = nullptr;  ///< It is null unless consume -g -j keeps finished jobs.
+  /// It gives advice that a job with --resume should hear only once, even across restarts.
+  JobAdvice late_advice{engine.reporter};
+  /// After Runner::finish(), this is the record that has stopped the runner, if it failed by itself
+  /// and all earlier records are processed. The caller adds a hint on how to skip it.
   std::optional<InputPlace> failed_record = {};
+  /// The caller describes its input here, for the timing of commits.
   CommitPolicy::Input latest_input = {};
-  RetryWatch retries{common.reporter};
-  std::function<void()> on_retry = {};  ///< may be empty
-  bool told_of_failed_stage = false;    ///< in a pipeline of --exec
-  bool told_of_stage_before_failure = false;
+  RetryWatch retries{engine.reporter};
+  std::function<void()> on_retry = {};  ///< plan_retry() calls it, unless it is empty.
+  // report_ignored_failure() has warned of a command that succeeded, or of one that failed.
+  bool warned_of_failed_stage = false;
+  bool warned_of_stage_before_failure = false;
 
-  /// Reports that the run that began at `place` is repeated, and returns the delay before that.
+  /// Reports that the run that began at `place` has failed for the reason `why`, and will be
+  /// repeated. Returns the delay before that in milliseconds.
   [[nodiscard]] std::int64_t plan_retry(Attempts& attempts, Outcome outcome,
                                         const std::string& place, const std::string& why);
-  /// Warns of CommandEnd::ignored_failure, for the run that began at `first`.
+  /// Warns if a stage of a shell pipeline has failed without failing the command; see
+  /// CommandEnd::ignored_failure. --pipe warns each time. --exec warns once for a command that
+  /// succeeded, and once for one that failed. `first` is the run's first record.
   void report_ignored_failure(const CommandEnd& end, const TopicPartition& at, Offset first);
 
-  /// The run that began at `first` has succeeded, but left input unread. Fails under --strict.
+  /// Reports that the run that began at `first` has succeeded without reading all its input, which
+  /// counts as processed. Fails under --strict, unless the command is head(1).
   [[nodiscard]] Result<void> skip_unread(const std::string& what, const TopicPartition& at,
                                          Offset first) const;
 
-  [[nodiscard]] RecordCounters& account() const { return *common.account; }
-  [[nodiscard]] const Reporter& reporter() const { return common.reporter; }
+  [[nodiscard]] RecordCounters& counters() const { return *engine.counters; }
+  [[nodiscard]] const Reporter& reporter() const { return engine.reporter; }
+  /// Names a record for a message, as in "t-0 offset 5".
   [[nodiscard]] std::string place(const TopicPartition& at, Offset offset) const {
     return input.place(at, offset).text();
   }
+  /// Returns a clause for an error, as in "t-0 is not committed from offset 5".
   [[nodiscard]] std::string uncommitted(const TopicPartition& at, Offset offset) const {
     return input.place(at, offset).uncommitted();
   }
-  /// Whether the reader of what commands print has gone.
+  /// Returns whether the process that reads the printed results has gone.
   [[nodiscard]] bool stdout_closed() const {
     return delivery != nullptr && delivery->reader_gone();
   }
-  /// Whether commands may now fail whatever their records are.
+  /// Returns whether a command may now fail through no fault of its records.
   [[nodiscard]] bool stopping() const { return pending_signal() != 0 || stdout_closed(); }
 };
 
-/// For one thread. Only finish() and commits block.
+/// The caller first calls resolve_commit(). It then loops: it hands over records while accepts()
+/// allows that, calls poll(), and sleeps on the WaitSet. It ends with finish(), also after an
+/// error.
+///
+/// One thread does all this. Only finish() waits for the program, but other calls may wait for a
+/// commit, for the command of --offsets-from, or for standard output.
 class Runner {
  public:
   virtual ~Runner() = default;
 
-  /// Before the first record, and before committed offsets are read.
-  [[nodiscard]] virtual Result<void> settle() = 0;
+  /// Opens the output and --joblog, and finds out whether a commit with an unknown outcome has
+  /// taken effect. It must be called before the first record, and whenever committed offsets are
+  /// about to be read.
+  [[nodiscard]] virtual Result<void> resolve_commit() = 0;
 
-  /// Whether it takes a record of that partition now.
+  /// Returns whether the runner has room for a record of that partition now.
   [[nodiscard]] virtual bool accepts(int id) const = 0;
-  /// False if it has refused the record and takes no more; finish() says why.
-  [[nodiscard]] virtual bool take(const InputRecord& record) = 0;
-  /// With --dead-letter: takes a record that is not for the program, and is set aside in its turn.
+  /// Adds a record, and copies what it needs of it. Returns false if the runner has failed and
+  /// wants no more records; finish() then returns the error.
+  [[nodiscard]] virtual bool accept(const InputRecord& record) = 0;
+  /// Adds a record that bypasses the program, and is dead-lettered in its turn. It requires
+  /// --dead-letter, which --pipe without --batch does not have.
   virtual void reject(const InputRecord& /*record*/, const Failure& /*why*/) { CHECK(false); }
-  /// If it accepts(): how many records it takes without being asked again, singly or as
-  /// InputLines. 0 if it needs each record by itself.
+  /// Once accepts() is true, returns how many records may be added without asking again, singly or
+  /// in blocks. 0 means that the runner needs each record by itself.
   [[nodiscard]] virtual std::int64_t lines_wanted(int /*id*/) const { return 0; }
-  virtual void take_lines(const InputLines& /*lines*/) { CHECK(false); }
-  /// With --pipe: the next record is not for the same command as the last.
+  /// Adds a block of at most lines_wanted() records.
+  virtual void accept_lines(const InputLines& /*lines*/) { CHECK(false); }
+  /// Ends the current run or batch, so that the next record goes to a new command.
   virtual void end_run() {}
-  /// Whether the command has succeeded before the end of its input, so that the rest is dropped.
+  /// Returns whether the command of --pipe has succeeded before the end of its input, so that
+  /// further records of this run are dropped.
   [[nodiscard]] virtual bool drops_input() const { return false; }
 
-  /// Whether work is under way that keeps this partition from being released.
+  /// Returns whether work is under way that keeps this partition from being released in a
+  /// rebalance.
   [[nodiscard]] virtual bool busy(int id) const = 0;
-  /// The partition is not busy(), and is about to go back to its group.
+  /// Is called just before a partition that is not busy() goes back to its group.
   virtual void release(int /*id*/) {}
-  /// Whether all that it has taken is committed.
+  /// Returns whether all records that were added are committed.
   [[nodiscard]] virtual bool idle() const = 0;
-  /// Whether a command is running or about to be retried, which is not idle time for --timeout.
+  /// Returns whether a command is running or about to be retried, which is not idle time for
+  /// --timeout.
   [[nodiscard]] virtual bool working() const { return !idle(); }
-  /// As Sink::only_awaits_commit().
+  /// Returns whether all work is done and waits for a timed commit, so that reading the next record
+  /// at once would gain nothing.
   [[nodiscard]] virtual bool only_awaits_commit() const { return false; }
-  /// As Sink::finished_ahead().
+  /// Returns how many records have finished their jobs, but do not count as processed yet.
   [[nodiscard]] virtual std::int64_t finished_ahead() const { return 0; }
 
+  /// Starts commands, collects their results, and commits if that is due. After an error, the
+  /// caller must go on to finish().
   [[nodiscard]] virtual Result<void> poll() = 0;
+  /// Adds the descriptors and the timeout after which poll() has more to do.
   virtual void prepare_wait(WaitSet& wait) = 0;
-  /// Completes what it can. `clean`: the caller has met no error.
+  /// Waits for the work that can still be completed, and commits it. `clean` says that the caller
+  /// has met no error.
   [[nodiscard]] virtual Result<void> finish(bool clean) = 0;
 };
 
-/// The one that the options ask for.
+/// Returns the runner that the options ask for, which is one of the four below.
 [[nodiscard]] std::unique_ptr<Runner> make_runner(RunnerContext& context);
+/// Runs a command for each record or batch: --exec without --stream, or --pipe with --batch.
 [[nodiscard]] std::unique_ptr<Runner> make_exec_runner(RunnerContext& context);
+/// Runs no command: applies --jq, or copies the records.
 [[nodiscard]] std::unique_ptr<Runner> make_jq_runner(RunnerContext& context);
+/// Runs one command on all new records: --pipe without --batch.
 [[nodiscard]] std::unique_ptr<Runner> make_pipe_runner(RunnerContext& context);
+/// Runs a long-lived command that answers each record: --stream.
 [[nodiscard]] std::unique_ptr<Runner> make_stream_runner(RunnerContext& context);
 
 }  // namespace spool

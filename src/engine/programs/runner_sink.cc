@@ -15,10 +15,11 @@
 namespace spool {
 namespace {
 
-/// Small enough for a block to stay in the processor's cache.
+/// A block of this size stays in the processor's cache.
 constexpr std::size_t kGatheredBytesMax = std::size_t{128} << 10;
 
-/// The ProgramInput of consume: the partitions that its Subscription owns, by their assignments.
+/// Implements ProgramInput for consume. It shows the partitions that the Subscription owns, by the
+/// IDs of their assignments.
 class SubscribedInput final : public ProgramInput {
  public:
   explicit SubscribedInput(SinkContext& context)
@@ -29,42 +30,43 @@ class SubscribedInput final : public ProgramInput {
     if (p == nullptr) return std::nullopt;
     return Status{.has_records = p->has_records(),
                   .caught_up = p->caught_up,
-                  .finished = p->finished || context_.counted(),
+                  .finished = p->finished || context_.count_reached(),
                   .revoking = p->state == ConsumedPartition::State::kRevoking,
                   .in_flight = p->in_flight(),
                   .start = p->start};
   }
   bool has_records(const Among& among) const override {
-    return !context_.counted() &&
+    return !context_.count_reached() &&
            std::ranges::any_of(subscription_.partitions(), [&](const ConsumedPartition& p) {
              return p.has_records() && (!among || among(p.id));
            });
   }
-  bool ended() const override { return context_.counted() || subscription_.all_finished(); }
+  bool ended() const override { return context_.count_reached() || subscription_.all_finished(); }
   bool expects_partitions() const override {
-    return !context_.counted() && subscription_.expects_partitions();
+    return !context_.count_reached() && subscription_.expects_partitions();
   }
 
   void give_back(std::int64_t records) override {
     context_.records -= records;
-    context_.account().give_back(records);
+    context_.counters().give_back(records);
   }
   void rewind(int id, Offset offset) override { subscription_.rewind(id, offset); }
   void hold_partitions(bool held) override { subscription_.delay_revoking(held); }
   Result<void> keep_alive() override { return subscription_.poll_group(); }
-  void note_activity() override { context_.activity_ms = steady_ms(); }
+  void on_activity() override { context_.activity_ms = steady_ms(); }
 
   InputPlace place(const TopicPartition& at, Offset offset) const override { return {at, offset}; }
   bool has_topic(const std::string& name) const override {
     return !subscription_.readers(name).empty();
   }
-  bool is_first_unlisted() override { return !subscription_.told_unlisted.exchange(true); }
+  bool is_first_unlisted() override { return !subscription_.warned_unlisted.exchange(true); }
 
  private:
   SinkContext& context_;
   Subscription& subscription_;
 };
 
+/// Owns the Runner of consume, with its input and output, and forwards the loop's calls to it.
 class RunnerSink final : public Sink {
  public:
   RunnerSink(SinkContext& context, Backend& backend);
@@ -74,8 +76,9 @@ class RunnerSink final : public Sink {
     const Failure why = Failure::of(bad);
     const Offset offset = p.record().offset;
     runner_->reject({p.id, p.at(), p.record()}, why);
-    note_delivered(p, offset, 1);
-    // Only once, because a letter that comes again was given back like any record.
+    count_delivered(p, offset, 1);
+    // The count is corrected only once, because a dead letter that comes again was given back like
+    // any record.
     if (!why.counts && offset >= p.counted) {
       --context_.records;
       p.counted = offset + 1;
@@ -88,42 +91,43 @@ class RunnerSink final : public Sink {
   bool working() const override { return runner_->working(); }
   bool only_awaits_commit() const override { return runner_->only_awaits_commit(); }
   std::int64_t finished_ahead() const override { return runner_->finished_ahead(); }
-  Result<void> settle() override { return runner_->settle(); }
+  Result<void> resolve_commit() override { return runner_->resolve_commit(); }
   Result<void> poll() override {
-    if (kept_) kept_->poll();
-    return noting_failure(runner_->poll());
+    if (job_cache_) job_cache_->poll();
+    return commit_starts_if_failed(runner_->poll());
   }
   void prepare_wait(WaitSet& wait) override { runner_->prepare_wait(wait); }
   Result<void> finish(bool clean) override;
-  std::string way_past_failure() const override {
-    const auto& failed = wiring_.failed_record;
-    return failed ? skip_hint(context_.options, *failed, kept_ ? kept_->jobs_of(failed->at) : 0)
+  std::string skip_failure_hint() const override {
+    const auto& failed = runner_context_.failed_record;
+    return failed ? skip_hint(context_.options, *failed,
+                              job_cache_ ? job_cache_->jobs_of(failed->at) : 0)
                   : "";
   }
 
  private:
-  void note_delivered(ConsumedPartition& p, Offset first, std::int64_t count) {
+  void count_delivered(ConsumedPartition& p, Offset first, std::int64_t count) {
     context_.records += count;
     p.delivered = first + count;
   }
-  /// Whether it can be one of InputLines.
+  /// Returns whether the record can be part of a block of InputLines.
   [[nodiscard]] bool is_line(const RecordView& record) const {
     return !record.key && record.headers->empty() && record.value && !record.value->empty() &&
            record.value->size() < kGatheredBytesMax &&
            record.value->find(rules_.delimiter.front()) == std::string_view::npos;
   }
-  [[nodiscard]] Result<void> noting_failure(Result<void> done);
+  [[nodiscard]] Result<void> commit_starts_if_failed(Result<void> done);
   void commit_first_starts();
-  [[nodiscard]] bool deliver_one(ConsumedPartition& p, const RecordView& shown);
+  [[nodiscard]] bool deliver_one(ConsumedPartition& p, const RecordView& decoded);
   [[nodiscard]] bool deliver_lines(ConsumedPartition& p, std::int64_t wanted);
 
   SinkContext& context_;
   RunnerOptions rules_;
   SubscribedInput input_;
   GroupTransaction output_;
-  std::optional<ExternalOffsets> own_offsets_;
-  std::unique_ptr<FinishedJobCache> kept_;
-  RunnerContext wiring_;
+  std::optional<ExternalOffsets> external_offsets_;
+  std::unique_ptr<FinishedJobCache> job_cache_;
+  RunnerContext runner_context_;
   std::unique_ptr<Runner> runner_;
   ProgramText text_;
   Buffer gathered_;
@@ -132,41 +136,43 @@ class RunnerSink final : public Sink {
 
 RunnerSink::RunnerSink(SinkContext& context, Backend& backend)
     : context_(context),
-      rules_(rules_for_topics(context.options, context.reporter())),
+      rules_(runner_options_for_topics(context.options, context.reporter())),
       input_(context),
       output_(context, backend),
-      kept_(FinishedJobCache::open(context, output_, backend)),
-      wiring_{rules_, context.common, input_, output_, backend.scratch_dir()},
+      job_cache_(FinishedJobCache::open(context, output_, backend)),
+      runner_context_{rules_, context.engine, input_, output_, backend.scratch_dir()},
       text_(context.printer, context.options) {
   if (context.options.csv) rules_.heading = [this] { return context_.printer.heading(); };
-  rules_.filters_in_turn = context.filter.filters();
+  rules_.has_input_filter = context.filter.filters();
   if (!rules_.options.to) {
-    wiring_.printed = &context.output;
-    wiring_.delivery = &context.delivery;
+    runner_context_.printed = &context.output;
+    runner_context_.delivery = &context.delivery;
   }
   if (rules_.options.offsets_from) {
-    wiring_.own_offsets =
-        &own_offsets_.emplace(rules_.options, context.common, wiring_.scratch_dir);
-    context.subscription.own_offsets = std::bind_front(&ExternalOffsets::ask, wiring_.own_offsets);
+    runner_context_.external_offsets =
+        &external_offsets_.emplace(rules_.options, context.engine, runner_context_.scratch_dir);
+    context.subscription.external_offsets =
+        std::bind_front(&ExternalOffsets::ask, runner_context_.external_offsets);
     context.subscription.restores = [&backend](const TopicInfo& topic) -> Result<Restores> {
       TRY_ASSIGN(RestoresByTopic all, restores_of(backend, {topic}));
       return std::move(all[topic.name]);
     };
   }
-  if (kept_ && kept_->keeps()) wiring_.kept = kept_.get();
-  wiring_.on_retry = [this] { commit_first_starts(); };
-  runner_ = make_runner(wiring_);
+  if (job_cache_ && job_cache_->keeps()) runner_context_.job_cache = job_cache_.get();
+  runner_context_.on_retry = [this] { commit_first_starts(); };
+  runner_ = make_runner(runner_context_);
   context.subscription.on_release = std::bind_front(&Runner::release, runner_.get());
 }
 
-Result<void> RunnerSink::noting_failure(Result<void> done) {
-  if (!done && recovery_of(done.error().code) == Recovery::kStop && !wiring_.stopping())
+Result<void> RunnerSink::commit_starts_if_failed(Result<void> done) {
+  if (!done && recovery_of(done.error().code) == Recovery::kStop && !runner_context_.stopping())
     commit_first_starts();
   return done;
 }
 
-/// A group without offsets has no lag, so no check would notice that its program fails. The
-/// Committer ignores the start of a partition that has got further.
+/// Commits the start offsets of partitions that have no committed offset. Without them a group has
+/// no lag, so no check would notice that its program fails. The Committer ignores the start of a
+/// partition that has got further.
 void RunnerSink::commit_first_starts() {
   const GroupOptions& o = rules_.options;
   if (!o.name || !o.has_program()) return;
@@ -178,15 +184,15 @@ void RunnerSink::commit_first_starts() {
     if (p.owned() && p.first_start) context_.committer.done(p.id, *p.first_start);
 }
 
-bool RunnerSink::deliver_one(ConsumedPartition& p, const RecordView& shown) {
+bool RunnerSink::deliver_one(ConsumedPartition& p, const RecordView& decoded) {
   InputRecord record{p.id, p.at(), p.record()};
-  if (rules_.options.has_program()) text_.format(p, shown, context_.records + 1, record);
-  if (!runner_->take(record)) return false;
-  note_delivered(p, shown.offset, 1);
+  if (rules_.options.has_program()) text_.format(p, decoded, context_.records + 1, record);
+  if (!runner_->accept(record)) return false;
+  count_delivered(p, decoded.offset, 1);
   return true;
 }
 
-/// The current record, and as many of the following ones in its batch as fit into a block.
+/// Delivers the current record, and as many of the following ones in its batch as fit into a block.
 [[gnu::flatten]] bool RunnerSink::deliver_lines(ConsumedPartition& p, std::int64_t wanted) {
   InputLines lines{p.id, p.at(), p.record().offset, 0, p.record().timestamp, {}};
   const auto delimiter = static_cast<std::byte>(rules_.delimiter.front());
@@ -203,18 +209,18 @@ bool RunnerSink::deliver_one(ConsumedPartition& p, const RecordView& shown) {
     has_other = next.offset != lines.first + lines.count || next.timestamp != lines.timestamp ||
                 !is_line(next);
   }
-  context_.account().take(has_other ? lines.count : lines.count - 1);
+  context_.counters().count_read(has_other ? lines.count : lines.count - 1);
   lines.text = gathered_.text();
-  runner_->take_lines(lines);
-  note_delivered(p, lines.first, lines.count);
+  runner_->accept_lines(lines);
+  count_delivered(p, lines.first, lines.count);
   return has_other ? deliver_one(p, p.record()) : read_status_.has_value();
 }
 
 bool RunnerSink::deliver(ConsumedPartition& p, const RecordView& record, bool bulk) {
   if (record.offset < p.overridden) context_.subscription.report_return(p);
-  wiring_.latest_input = {.is_topic = true,
-                          .transactional = p.batch().transactional(),
-                          .partitioned = context_.subscription.partitions().size() > 1};
+  runner_context_.latest_input = {.is_topic = true,
+                                  .transactional = p.batch().transactional(),
+                                  .partitioned = context_.subscription.partitions().size() > 1};
   if (bulk && !record.key && context_.plain())
     if (const std::int64_t wanted = runner_->lines_wanted(p.id); wanted > 1 && is_line(record))
       return deliver_lines(p, wanted);
@@ -222,12 +228,12 @@ bool RunnerSink::deliver(ConsumedPartition& p, const RecordView& record, bool bu
 }
 
 Result<void> RunnerSink::finish(bool clean) {
-  const auto finished = noting_failure(runner_->finish(clean && read_status_));
+  const auto finished = commit_starts_if_failed(runner_->finish(clean && read_status_));
   output_.close();
-  report_dead_letters(context_.common, rules_.options.dead_letter);
-  if (const auto t = context_.account().totals(); rules_.options.to && t.written + t.processed > 0)
+  report_dead_letters(context_.engine, rules_.options.dead_letter);
+  if (const auto t = context_.counters().totals(); rules_.options.to && t.written + t.processed > 0)
     context_.reporter().routine(fmt::format(
-        "{} {} record{} in topic '{}'{}", context_.common.dry_run ? "would store" : "stored",
+        "{} {} record{} in topic '{}'{}", context_.engine.dry_run ? "would store" : "stored",
         human_count(t.written), t.written == 1 ? "" : "s", *rules_.options.to,
         rules_.options.other_outputs.empty() ? "" : " and the other targets"));
   return read_status_ ? finished : read_status_;

@@ -15,14 +15,15 @@ namespace spool {
 namespace {
 
 constexpr int kBrokenPipeStatus = status::kSignal + SIGPIPE;
-constexpr std::size_t kShownStageBytes = 120;
+constexpr std::size_t kQuotedStageBytesMax = 120;
 constexpr int kShellNestingMax = 100;
 
 bool is_one_of(std::string_view word, std::initializer_list<std::string_view> words) {
   return std::ranges::find(words, word) != words.end();
 }
 
-/// "$1" if the text begins with $1 or ${1, and likewise for the other arguments; else empty.
+/// Returns "$1" if the text begins with $1 or ${1, and likewise for the other arguments. Otherwise
+/// the result is empty.
 std::string argument_at(std::string_view text) {
   const std::size_t name = text.starts_with("${") ? 2 : 1;
   if (!text.starts_with('$') || text.find_first_of("123456789@*") != name) return {};
@@ -35,7 +36,7 @@ class ShellLexer {
   struct Token {
     enum class Kind : std::uint8_t { kWord, kOperator, kRedirection };
     Kind kind = Kind::kWord;
-    std::string_view text;  ///< a redirection includes its target
+    std::string_view text;  ///< A redirection includes its target.
     bool opens_file = false;
   };
   explicit ShellLexer(std::string_view text) : text_(text) {}
@@ -56,11 +57,12 @@ class ShellLexer {
     }
     return Token{Token::Kind::kWord, word()};
   }
-  /// At the end: whether a further line would be a command of its own.
+  /// After the last token, returns whether a further line would be a command of its own.
   [[nodiscard]] bool is_closed() const { return !cut_off_ && documents_.empty(); }
-  /// The first argument that the last token expands. A line end includes its here-documents.
+  /// Returns the first argument that the last token expands. A line end includes its
+  /// here-documents.
   [[nodiscard]] const std::string& argument() const { return argument_; }
-  /// Whether the last token has a pipe in a command or process substitution.
+  /// Returns whether the last token has a pipe in a command or process substitution.
   [[nodiscard]] bool substitutes_pipe() const { return substitutes_pipe_; }
 
  private:
@@ -125,7 +127,7 @@ class ShellLexer {
     return text_.substr(begin, at_ - begin);
   }
 
-  /// A character, or a whole quotation or substitution, within one that `closer` ends.
+  /// Skips a character, or a whole quotation or substitution, within one that `closer` ends.
   void skip_part(char closer, int depth) {
     const bool nests = closer != '\'' && closer != '`';
     const bool quotes = nests && closer != '"';
@@ -163,7 +165,7 @@ class ShellLexer {
   const std::string_view text_;
   std::size_t at_ = 0;
   bool cut_off_ = false;
-  std::vector<Document> documents_;  ///< the here-documents that follow this line
+  std::vector<Document> documents_;  ///< These here-documents follow the current line.
   std::string argument_;
   bool quoted_in_backticks_ = false;
   bool in_arithmetic_ = false;
@@ -177,10 +179,10 @@ class ShellNesting {
   [[nodiscard]] std::size_t depth() const { return closers_.size(); }
   [[nodiscard]] bool is_sound() const { return sound_ && is_top(); }
   [[nodiscard]] bool at_command() const { return at_command_; }
-  /// Whether `|` separates alternatives here.
+  /// Returns whether `|` separates alternatives here, and is no pipe.
   [[nodiscard]] bool in_pattern() const { return is_in("]]") || (is_in("esac") && in_pattern_); }
 
-  void take_operator(std::string_view op) {
+  void accept_operator(std::string_view op) {
     if (is_in("]]")) return;
     if (is_in("esac") && in_pattern_) {
       in_pattern_ = op != ")";
@@ -195,7 +197,7 @@ class ShellNesting {
     at_command_ = true;
   }
 
-  void take_word(std::string_view word) {
+  void accept_word(std::string_view word) {
     after_semicolon_ = false;
     if (in_pattern()) {
       if (word == closers_.back()) close(word);
@@ -231,7 +233,8 @@ class ShellNesting {
   bool sound_ = true;
 };
 
-/// Whether the word comes before the name of a stage's program, and leaves its status alone.
+/// Returns whether the word comes before the name of a stage's program, and leaves its status
+/// alone.
 bool precedes_program(std::string_view word) {
   return word.find('=') != std::string_view::npos || word.starts_with('-') ||
          word.find_first_of("0123456789") == 0 ||
@@ -251,13 +254,13 @@ class ShellCommands {
   bool pipefail = false;
   bool has_set_arguments = false;
 
-  void take(const ShellLexer::Token& token) {
+  void accept(const ShellLexer::Token& token) {
     using Kind = ShellLexer::Token::Kind;
     if (token.kind == Kind::kOperator) program_.clear();
     if (token.kind != Kind::kWord) return;
     const std::string_view word = token.text;
     const std::string_view before = std::exchange(last_word_, word);
-    if (program_ == "set") return take_setting(before, word);
+    if (program_ == "set") return accept_setting(before, word);
     if (!program_.empty() || precedes_program(word) ||
         is_one_of(word, {"{", "!", "if", "then", "else", "do", "eval"}))
       return;
@@ -267,7 +270,7 @@ class ShellCommands {
   }
 
  private:
-  void take_setting(std::string_view before, std::string_view word) {
+  void accept_setting(std::string_view before, std::string_view word) {
     if (before.find_first_of("-+") == 0 && before.ends_with('o')) {
       if (word == "pipefail") pipefail = before.starts_with('-');
     } else if (word == "--" || word.find_first_of("-+") != 0) {
@@ -293,7 +296,7 @@ ShellPipeline::Stage stage_of(std::span<const ShellLexer::Token> tokens, std::st
   return out;
 }
 
-/// The stages of a pipeline that has run.
+/// Interprets the exit statuses of a pipeline that has run.
 struct StageEnds {
   std::span<const ShellPipeline::Stage> stages;
   std::span<const int> statuses;
@@ -306,23 +309,24 @@ struct StageEnds {
     return statuses[i] != 0 && (statuses[i] != kBrokenPipeStatus || i + 1 == stages.size()) &&
            (statuses[i] != 1 || !stages[i].searches || may_not_have_run(i));
   }
-  [[nodiscard]] bool is_shown(std::size_t i) const {
-    return stages[i].text.size() <= kShownStageBytes &&
+  [[nodiscard]] bool fits_in_message(std::size_t i) const {
+    return stages[i].text.size() <= kQuotedStageBytesMax &&
            stages[i].text.find('\n') == std::string::npos;
   }
   [[nodiscard]] std::string name(std::size_t i) const {
     return fmt::format("stage {} of {}{}", i + 1, stages.size(),
-                       is_shown(i) ? fmt::format(" ({})", stages[i].text) : "");
+                       fits_in_message(i) ? fmt::format(" ({})", stages[i].text) : "");
   }
-  /// Only for a program whose errors have another status. The group would hide a SIGPIPE from
-  /// failed(), so it allows that itself.
-  void offer_status_1(std::size_t i, Hints& hints) const {
+  /// Adds the hint on how to allow status 1, but only for a program whose errors have another
+  /// status. The suggested group would hide a SIGPIPE from failed(), so it allows that itself.
+  void add_status_1_hint(std::size_t i, Hints& hints) const {
     if (statuses[i] != 1 || (!stages[i].searches && !stages[i].compares) || may_not_have_run(i))
       return;
-    hints.push_back(fmt::format(
-        "if finding {} is no failure, write that stage as {{ {} || [ $? = 1{} ]; }}",
-        stages[i].searches ? "no match" : "a difference", is_shown(i) ? stages[i].text : "STAGE",
-        i + 1 < stages.size() ? fmt::format(" -o $? = {}", kBrokenPipeStatus) : ""));
+    hints.push_back(
+        fmt::format("if finding {} is no failure, write that stage as {{ {} || [ $? = 1{} ]; }}",
+                    stages[i].searches ? "no match" : "a difference",
+                    fits_in_message(i) ? stages[i].text : "STAGE",
+                    i + 1 < stages.size() ? fmt::format(" -o $? = {}", kBrokenPipeStatus) : ""));
   }
 };
 
@@ -336,7 +340,7 @@ ShellPipeline ShellPipeline::parse(std::string_view command) {
   ShellNesting nesting;
   std::vector<ShellLexer::Token> stage;
   ShellCommands commands;
-  std::string_view separator;  // that has ended the pipeline in `out.stages`
+  std::string_view separator;  // It has ended the pipeline in `out.stages`.
   bool has_pipe = false;
   bool hides_status = false;
   const auto drop_pipeline = [&] {
@@ -368,9 +372,9 @@ ShellPipeline ShellPipeline::parse(std::string_view command) {
       stage.push_back(*token);
     }
     has_pipe = has_pipe || is_pipe;
-    commands.take(*token);
-    if (token->kind == Kind::kOperator) nesting.take_operator(op);
-    if (token->kind == Kind::kWord) nesting.take_word(token->text);
+    commands.accept(*token);
+    if (token->kind == Kind::kOperator) nesting.accept_operator(op);
+    if (token->kind == Kind::kWord) nesting.accept_word(token->text);
   }
   if (!stage.empty()) out.stages.push_back(stage_of(stage, command));
   out.first_program = commands.first_program;
@@ -442,13 +446,13 @@ void ShellPipeline::explain(std::span<const int> statuses, bool left_input, bool
   if (ends.statuses.size() != stages.size()) return;
   for (std::size_t i = 0; i < stages.size(); ++i) {
     if (end.status != 0 && (pipefail || i + 1 == stages.size())) {
-      ends.offer_status_1(i, end.hints);
+      ends.add_status_1_hint(i, end.hints);
     } else if (!statuses.empty() && ends.failed(i) && end.ignored_failure.empty()) {
       end.has_failed_stage = true;
       if (statuses[i] == 1 && !reports_1) continue;
       end.ignored_failure = fmt::format("{} exited with status {}", ends.name(i), statuses[i]);
-      if (end.status != 0) return;  // that may be why a later grep has found nothing
-      ends.offer_status_1(i, end.hints);
+      if (end.status != 0) return;  // That may be why a later grep has found nothing.
+      ends.add_status_1_hint(i, end.hints);
     }
   }
 }
@@ -462,7 +466,7 @@ bool begins_with_pipefail(std::string_view command) {
         (at_start ? token->text != "set" : token->kind != ShellLexer::Token::Kind::kWord))
       break;
     at_start = separates;
-    commands.take(*token);
+    commands.accept(*token);
   }
   return commands.pipefail;
 }
@@ -472,7 +476,7 @@ std::string expanded_shell_argument(std::string_view command) {
   ShellLexer lexer(command);
   ShellNesting nesting;
   ShellCommands commands;
-  std::optional<std::size_t> function_depth;  // of the definition that is being read
+  std::optional<std::size_t> function_depth;  // It is set within a function's definition.
   std::string_view before;
   while (const auto token = lexer.next()) {
     // Substitutions and the text of `eval` are not parsed, so they get the benefit of the doubt.
@@ -483,14 +487,14 @@ std::string expanded_shell_argument(std::string_view command) {
       if (commands.has_set_arguments || has("set --")) break;
       if (!lexer.argument().empty() && !(has("$(") && (has("()") || has("set "))))
         return lexer.argument();
-      commands.take(*token);
+      commands.accept(*token);
     }
     const std::size_t depth = nesting.depth();
-    if (token->kind == Kind::kOperator) nesting.take_operator(token->text);
-    if (token->kind == Kind::kWord) nesting.take_word(token->text);
+    if (token->kind == Kind::kOperator) nesting.accept_operator(token->text);
+    if (token->kind == Kind::kWord) nesting.accept_word(token->text);
     if (before == "function" || (before == "(" && token->text == ")")) {
       function_depth = function_depth.value_or(nesting.depth());
-      nesting.take_operator("\n");  // the body begins like a command
+      nesting.accept_operator("\n");  // The body begins like a command.
     } else if (nesting.depth() < depth && function_depth == nesting.depth()) {
       function_depth.reset();
     }
@@ -499,8 +503,8 @@ std::string expanded_shell_argument(std::string_view command) {
   return {};
 }
 
-void ShellPipeline::judge(std::span<const int> statuses, bool left_input,
-                          const std::set<int>& preferred, CommandEnd& end) const {
+void ShellPipeline::decide_status(std::span<const int> statuses, bool left_input,
+                                  const std::set<int>& preferred, CommandEnd& end) const {
   CHECK(statuses.size() == stages.size());
   std::vector<std::size_t> failed;
   const StageEnds ends{stages, statuses, left_input};
@@ -513,7 +517,7 @@ void ShellPipeline::judge(std::span<const int> statuses, bool left_input,
   const std::size_t at = found != failed.end() ? *found : failed.front();
   end.status = statuses[at];
   if (stages.size() > 1) end.stage = ends.name(at);
-  ends.offer_status_1(at, end.hints);
+  ends.add_status_1_hint(at, end.hints);
   for (const std::size_t i : failed)
     if (i != at)
       end.hints.push_back(fmt::format("stage {} exited with status {}", i + 1, statuses[i]));

@@ -1,15 +1,18 @@
 #pragma once
-/// The stages of the command of --pipe, and what their exit statuses mean.
+/// Notices when a stage of the user's shell pipeline fails, as `a` may in `--pipe 'a | b'`. A shell
+/// reports only the last stage's status, and turning on pipefail would change what commands print.
+/// So CommandLauncher parses the command and rewrites it to report each stage's status, and Command
+/// interprets that report. Nothing here does I/O.
 ///
-/// bash runs the command without pipefail, which would change what it prints. If the command ends
-/// in a pipeline, a line after it reports PIPESTATUS. The stages of a lone pipeline decide whether
-/// the run has failed; in any other command, only the shell's status does.
+/// --pipe runs in bash, where an added line reports PIPESTATUS. If the command is a lone pipeline,
+/// with nothing before it, a failed stage fails the run. In any other command only the shell's
+/// status counts, and a failed stage of the last pipeline is a warning.
 ///
-/// sh, which runs the command of --exec, has no PIPESTATUS, so there each stage reports for itself.
+/// --exec runs in sh, which has no PIPESTATUS, so each stage reports for itself. A failed stage is
+/// only a warning there. Status 1 is often an answer, as in `diff | wc -l`, so --exec reports it
+/// only if the command is a lone pipeline, stores its results, and printed nothing.
 ///
-/// Without pipefail, --exec warns the first time that an earlier stage of its last pipeline fails.
-/// Status 1 is often an answer, as in `diff | wc -l`, so it is reported only if the command is a
-/// single pipeline, has --to, and printed nothing.
+/// Two statuses are no failure: SIGPIPE in a stage before the last, and status 1 of a grep.
 
 #include <set>
 #include <span>
@@ -25,49 +28,64 @@ inline constexpr const char* kPipefailHint =
     "to stop at a failed stage, begin the command with 'set -e; set -o pipefail;', but head, or a "
     "grep without a match, then fails the run too";
 
+/// Describes a command, and above all the top-level pipeline that ends it.
 struct ShellPipeline {
   struct Stage {
     std::string text;
-    bool searches = false;  ///< it is a grep, whose status 1 means that nothing was found
-    bool compares = false;  ///< it is a diff, whose status 1 means that something differs
-    bool redirects =
-        false;           ///< so status 1 may also be the shell's, for a file that it cannot open
-    std::size_t at = 0;  ///< where `text` begins in the command
+    bool searches = false;  ///< It is a grep or rg, whose status 1 means that nothing was found.
+    bool compares = false;  ///< It is a diff or cmp, whose status 1 means that something differs.
+    /// It redirects to or from a file, so status 1 may mean that the shell could not open that.
+    bool redirects = false;
+    std::size_t at = 0;  ///< `text` begins there in the command.
   };
-  std::vector<Stage> stages;  ///< of the top-level pipeline that ends the command, if any
-  bool is_lone = false;       ///< that pipeline is the whole command
-  bool pipefail = false;      ///< is set for it
-  /// Where the && or || before it is, if PIPESTATUS could also be that of an earlier pipeline.
+  /// These are the stages of the last pipeline; a simple command is one stage. There are none if
+  /// that pipeline runs in the background, is negated, or could not be parsed.
+  std::vector<Stage> stages;
+  bool is_lone = false;   ///< That pipeline is the whole command.
+  bool pipefail = false;  ///< The command has set pipefail for it.
+  /// This is the position of the && or || before that pipeline, or npos. It is set only if the
+  /// pipeline might not run, and leave the PIPESTATUS of an earlier one.
   std::size_t condition_at = std::string::npos;
-  bool has_unchecked_pipe = false;  ///< any other, without pipefail
-  std::string first_program;  ///< without its folder; builtins such as `set` and `cd` do not count
+  bool has_unchecked_pipe = false;  ///< The command has another pipe, without pipefail.
+  /// This is the name of the first program, without its folder. Builtins such as `set` and `cd` do
+  /// not count.
+  std::string first_program;
 
-  /// For a command whose syntax bash has accepted.
+  /// Analyses a command whose syntax the shell has accepted. It never fails.
   [[nodiscard]] static ShellPipeline parse(std::string_view command);
-  /// The command, extended to write the statuses of `stages` to that descriptor.
+  /// Returns the command for bash, extended to write the statuses of `stages` to the descriptor
+  /// `fd`.
   [[nodiscard]] std::string reporting(std::string command, int fd) const;
-  /// Of what it has written. Not one for each stage unless the pipeline ran.
+  /// Parses what that command has written. Unless the pipeline ran, the result may not have one
+  /// status for each stage.
   [[nodiscard]] std::vector<int> statuses_in(std::string_view report) const;
-  /// The command for sh, in which each stage before the last writes a failure to that descriptor.
-  /// Empty unless it ends in a pipeline of several stages, whose meaning that leaves alone.
+  /// Returns the command for sh, in which each stage before the last writes its failure to `fd`.
+  /// Returns an empty string if there are fewer than two stages, or if the rewrite could change the
+  /// command's meaning.
   [[nodiscard]] std::string wrapping(std::string command, int fd) const;
-  /// One for each stage, from what they have written and the status of the shell.
+  /// Parses what that command has written, and returns one status for each stage. `last` is the
+  /// shell's status, and a stage that reported nothing gets 0.
   [[nodiscard]] std::vector<int> wrapped_statuses_in(std::string_view report, int last) const;
-  /// Where the shell's status counts, which `end` has: adds what the stages show beyond that.
-  /// `reports_1`: status 1 of a stage is worth a warning too.
+  // In the next two, `left_input` says that the command has not read all its input. A first stage
+  // that redirects may then never have run, so its status 1 is not excused.
+  /// Is for a run whose status is the shell's, which `end` has already. Adds the hints, and the
+  /// first failed stage that this status hides. Status 1 of such a stage is worth a warning only
+  /// with `reports_1`.
   void explain(std::span<const int> statuses, bool left_input, bool reports_1,
                CommandEnd& end) const;
-  /// Sets the status, the stage and the advice of `end`. Requires one status for each stage. Among
-  /// several failures, one of `preferred` counts, or else the first.
-  void judge(std::span<const int> statuses, bool left_input, const std::set<int>& preferred,
-             CommandEnd& end) const;
+  /// Decides how a lone pipeline of --pipe ended. Requires one status for each stage. Sets the
+  /// status, the stage and the hints of `end`. Among several failed stages, the first whose status
+  /// is in `preferred` counts, or else the first. Without a failed stage, the status is 0.
+  void decide_status(std::span<const int> statuses, bool left_input, const std::set<int>& preferred,
+                     CommandEnd& end) const;
 };
 
-/// Whether one of the `set` commands at its start turns pipefail on.
+/// Returns whether the `set` commands at the start of the command turn pipefail on.
 [[nodiscard]] bool begins_with_pipefail(std::string_view command);
 
-/// The first of the shell's own arguments that the command expands, such as "$1" or "$@"; empty if
-/// there is none. Those of a function, and those that `set` has assigned, do not count.
+/// Returns the first of the shell's own arguments that the command expands, such as "$1" or "$@",
+/// or an empty string. spool passes no arguments, so that is a likely mistake. The arguments of a
+/// function, and those that `set` has assigned, do not count.
 [[nodiscard]] std::string expanded_shell_argument(std::string_view command);
 
 }  // namespace spool

@@ -8,7 +8,7 @@ TopicChange lifted_limits(const TopicConfig& source, const TopicConfig& copy) {
     if (ours >= 0 && (theirs < 0 || theirs > ours))
       change.set.emplace_back(name, std::to_string(theirs));
   };
-  // The default of the source's brokers is not known.
+  // The default of the source's brokers is not known, so it counts as unlimited.
   if (copy.is_set("retention.ms"))
     lift("retention.ms", source.is_set("retention.ms") ? source.retention_ms() : -1,
          copy.retention_ms());

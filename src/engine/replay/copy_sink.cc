@@ -7,13 +7,14 @@
 namespace spool {
 namespace {
 
-/// Half of what sequence numbers can tell, because the file may be one checkpoint behind.
+/// A checkpoint is saved at least once in this many offsets. That is half of what sequence numbers
+/// can identify, because the file may be one checkpoint behind.
 constexpr std::int64_t kOffsetsPerSave = kSequenceReach / 2;
 constexpr SavedFact kLeftOutFact{SavedFact::Kind::kRefused};
 
 }  // namespace
 
-Result<bool> CopySink::pass_if_stored(ReplaySource& source) {
+Result<bool> CopySink::skip_if_stored(ReplaySource& source) {
   const RecordView& record = source.record();
   partition_ = source.target_partition();
   const auto is_stored = [&] {
@@ -24,21 +25,21 @@ Result<bool> CopySink::pass_if_stored(ReplaySource& source) {
     TRY(refuse(source,
                Error{Errc::kInvalid, 0,
                      "the interrupted replay left this record out, and has stored later ones"}
-                   .with_hint(letters_.topic() != nullptr
+                   .with_hint(dead_letters_.topic() != nullptr
                                   ? ""
                                   : "--resend-doubtful copies it, and repeats those")));
     return true;
   }
   TRY_ASSIGN(const bool sent, send(source));
-  // It was only compared, and neither refused nor resent for being different.
+  // The record was only compared, and was neither refused nor resent for being different.
   if (sent && is_stored()) {
-    account_.write(-1);
-    account_.give_back(1);
+    counters_.write(-1);
+    counters_.give_back(1);
   }
   return true;
 }
 
-Result<bool> CopySink::take(ReplaySource& source, const RecordView& /*shown*/) {
+Result<bool> CopySink::accept(ReplaySource& source, const RecordView& /*decoded*/) {
   TRY(send(source));
   return true;
 }
@@ -46,16 +47,17 @@ Result<bool> CopySink::take(ReplaySource& source, const RecordView& /*shown*/) {
 /// Fails if the target would refuse the record.
 [[gnu::always_inline]] inline Result<void> CopySink::check(const ReplaySource& source,
                                                            const ProducerRecord& copy) {
-  if (const Error* const refusal = letters_.refusal_of(source)) return fail(*refusal);
+  if (const Error* const refusal = dead_letters_.refusal_of(source)) return fail(*refusal);
   TopicProducer& target = *source.target;
   // The topic's configs may have become stricter since an interrupted run stored it.
   const auto is_stored = [&] {
     return target.earlier_fate(partition_, copy) == EarlierFate::kStored;
   };
-  // A compacted source is about to lose a keyless record too, but a cluster does not even take it.
+  // A compacted source may hold a keyless record, and so may its copy in a directory. A cluster
+  // refuses it.
   if (!copy.key && target.needs_key() &&
       (checkpoints_.holds_transaction() || !source.info->config.compacts())) {
-    // That looks at the config again before it refuses.
+    // assign() reads the config again before it refuses.
     const auto assigned = target.assign(copy, partition_, {});
     if (!assigned && target.needs_key() && !is_stored()) return fail(assigned.error());
   }
@@ -67,8 +69,7 @@ Result<bool> CopySink::take(ReplaySource& source, const RecordView& /*shown*/) {
       {"raise that config"});
 }
 
-/// Whether the target takes a record now that it has refused in an interrupted run. It cannot be
-/// stored in order any more.
+/// Returns whether the target would now accept a record that it refused in an interrupted run.
 bool CopySink::was_left_out(const ReplaySource& source) {
   const RecordView& r = source.record();
   const ProducerRecord copy{
@@ -78,19 +79,19 @@ bool CopySink::was_left_out(const ReplaySource& source) {
          check(source, copy);
 }
 
-/// A directory gets later records before the dead letter is stored. It must show the gap if a rerun
-/// may find the record good, because a topic's config or a schema has changed.
+/// A directory gets later records before the dead letter is stored. So the log must show that this
+/// record was left out, if a rerun may find it good after a change of a config or a schema.
 Result<void> CopySink::reject(ReplaySource& source, const BadRecord& bad) {
-  if (letters_.topic() != nullptr && !checkpoints_.holds_transaction() &&
+  if (dead_letters_.topic() != nullptr && !checkpoints_.holds_transaction() &&
       bad.fault != RecordFault::kUntestable) {
     if (file_->remember(kLeftOutFact)) TRY(checkpoints_.save(Downstream::Save::kNow));
     TRY(source.target->leave_out(source.target_partition(),
                                  {source.number, source.record().offset}));
   }
-  return letters_.set_aside(source, bad);
+  return dead_letters_.add(source, bad);
 }
 
-/// False if the record has become a dead letter instead.
+/// Sends the current record. Returns false if it has become a dead letter instead.
 Result<bool> CopySink::send(ReplaySource& source) {
   const RecordView& record = source.record();
   TopicProducer& target = *source.target;
@@ -105,7 +106,7 @@ Result<bool> CopySink::send(ReplaySource& source) {
     return false;
   }
   if (file_ != nullptr && record.offset - file_->source(source.number).next >= kOffsetsPerSave) {
-    source.done = record.offset;  // nothing lies between
+    source.done = record.offset;  // All earlier records were sent or left out.
     TRY(checkpoints_.save(Downstream::Save::kNow));
   }
   if (record.key && !source.rule->keep && source.rule->hash == PartitionerKind::kMurmur2)
@@ -116,7 +117,7 @@ Result<bool> CopySink::send(ReplaySource& source) {
   }
   source.first_unsaved = std::min(source.first_unsaved, record.offset);
   tally_.bytes += static_cast<std::int64_t>(copy.bytes());
-  account_.write();
+  counters_.write();
   if (target.send(partition_, copy)) return true;
   if (Downstream& producer = checkpoints_.downstream(); producer.failed()) TRY(producer.finish());
   return fail(Errc::kCancelled, "cancelled");

@@ -1,6 +1,10 @@
 #pragma once
-/// Sends the records of a replay without a program to their targets. Each names its source and
-/// offset, by which a rerun finds what an interrupted run has stored in a directory.
+/// Sends the records of a replay that has a target and no program. ReplayLoop calls it. Each record
+/// goes to the producer with its origin, by which a rerun with --resume recognizes what an
+/// interrupted run has stored in a directory.
+///
+/// A record that is too large for the target, lacks a key that the target needs, or was refused by
+/// a broker in an earlier attempt goes to ReplayDeadLetters. Without --dead-letter it is an error.
 
 #include "engine/programs/records/record_shaper.h"
 #include "engine/replay/replay_dead_letters.h"
@@ -8,24 +12,28 @@
 
 namespace spool {
 
-/// For one thread. Borrows everything.
+/// This class is for one thread, and borrows its arguments. The targets must be open. For each
+/// record, skip_if_stored() must precede accept(), because it chooses the target's partition.
 class CopySink final : public ReplaySink {
  public:
-  /// `copied_ids` is null unless the target has another schema registry.
-  CopySink(ReplayCheckpoints& checkpoints, ReplayDeadLetters& letters, ReplayTally& tally,
-           schema::CopiedIds* copied_ids, const ReplayOptions& options, const EngineContext& common)
+  /// `copied_ids` watches schema IDs, and is null unless the target has another schema registry.
+  CopySink(ReplayCheckpoints& checkpoints, ReplayDeadLetters& dead_letters, ReplayTally& tally,
+           schema::CopiedIds* copied_ids, const ReplayOptions& options, const EngineContext& engine)
       : checkpoints_(checkpoints),
         file_(checkpoints.downstream().resume_file()),
-        letters_(letters),
+        dead_letters_(dead_letters),
         tally_(tally),
         copied_ids_(copied_ids),
-        account_(*common.account),
-        shaper_(options.read.group.shape, nullptr, common.reporter) {
+        counters_(*engine.counters),
+        shaper_(options.read.group.shape, nullptr, engine.reporter) {
     if (options.origin_headers) origin_headers_.emplace();
   }
 
-  Result<bool> pass_if_stored(ReplaySource& source) override;
-  Result<bool> take(ReplaySource& source, const RecordView& shown) override;
+  /// Also returns true for a record that an interrupted run left out before it stored later ones.
+  /// Such a record cannot be stored in order any more, so it is refused unless --resend-doubtful is
+  /// given.
+  Result<bool> skip_if_stored(ReplaySource& source) override;
+  Result<bool> accept(ReplaySource& source, const RecordView& decoded) override;
   Result<void> reject(ReplaySource& source, const BadRecord& bad) override;
 
  private:
@@ -37,14 +45,14 @@ class CopySink final : public ReplaySink {
   [[nodiscard]] Result<bool> send(ReplaySource& source);
 
   ReplayCheckpoints& checkpoints_;
-  ResumeFile* const file_;  ///< null without --resume
-  ReplayDeadLetters& letters_;
+  ResumeFile* const file_;  ///< It is null if the replay has no resume file.
+  ReplayDeadLetters& dead_letters_;
   ReplayTally& tally_;
   schema::CopiedIds* const copied_ids_;
-  RecordCounters& account_;
+  RecordCounters& counters_;
   RecordShaper shaper_;
-  std::optional<OriginHeaders> origin_headers_;
-  PartitionId partition_;  ///< of the target, for the current record
+  std::optional<OriginHeaders> origin_headers_;  ///< It is set with --origin-headers.
+  PartitionId partition_;  ///< This is the target's partition for the current record.
 };
 
 }  // namespace spool

@@ -13,19 +13,19 @@
 namespace spool {
 namespace {
 
-using PlaceKind = OffsetTranslator::Place::Kind;
+using TranslationKind = OffsetTranslator::Translation::Kind;
 
 constexpr std::int64_t kActiveGroupRetryMs = 2000;
 
-std::string target_place(const CopiedPartition& copy) {
+std::string target_partition_name(const CopiedPartition& copy) {
   return fmt::format("{}-{}", copy.target->name, copy.partition.value());
 }
 
 std::string moved_key(const std::string& group, const CopiedPartition& copy) {
-  return fmt::format("moved {}/{:08x}", target_place(copy), crc32c(as_bytes(group)));
+  return fmt::format("moved {}/{:08x}", target_partition_name(copy), crc32c(as_bytes(group)));
 }
 
-bool is_mark(const std::string& metadata) {
+bool is_replay_metadata(const std::string& metadata) {
   return metadata == kTranslated || metadata == kCopiedMark;
 }
 
@@ -92,7 +92,7 @@ Result<bool> GroupOffsetSync::move(const GroupOffsets& offsets,
       const Offset offset = std::min(*committed, copy.done);
       if (offset == group.moved[at].source) continue;
       std::string metadata = without_kept_token(without_witness(record->offsets.at(at).metadata));
-      if (is_mark(metadata)) metadata.clear();
+      if (is_replay_metadata(metadata)) metadata.clear();
       // A plain consume may have advanced a group of Kafka Streams, which cannot decode its note.
       if (is_only_a_time(metadata)) metadata = kOwnMark;
       if (metadata.empty() && options_.verbatim) metadata = kCopiedMark;
@@ -117,7 +117,8 @@ Result<bool> GroupOffsetSync::move(const GroupOffsets& offsets,
   return changed;
 }
 
-/// Whether it has committed anything. Errc::kConflict if the group has members.
+/// Commits one group's due offsets, and returns whether it changed any. Returns Errc::kConflict if
+/// the group has members.
 Result<bool> GroupOffsetSync::commit(const std::string& name, Group& group,
                                      const std::vector<Due>& due, Notes& notes) {
   std::set<std::string> topics;
@@ -127,63 +128,65 @@ Result<bool> GroupOffsetSync::commit(const std::string& name, Group& group,
   TRY_ASSIGN(const auto lock, target_->lock_idle_group(name, topics));
   TRY_ASSIGN(const auto record, target_->fetch_offsets(name));
   auto moved = group.moved;
-  Notes noted;
+  Notes new_notes;
   for (const auto& [copy, offset, metadata] : due) {
     Moved& last = moved[{copy->source->name, copy->partition}];
     const TopicPartition at{copy->target->name, copy->partition};
     const std::optional<Offset> present = committed_offset(record, at);
     const auto note = notes.find(moved_key(name, *copy));
-    // A reset keeps the metadata, so in a verbatim copy a mark counts only at the source's offset.
-    // The source's own commit time, or what has replaced it, is as good as a mark.
+    // A reset keeps the metadata, so in a verbatim copy a replay's metadata proves nothing unless
+    // the offset is the source's. The source's own commit time, or what has replaced it, also
+    // counts.
     if (options_.verbatim && present == offset) {
       const std::string found =
           without_kept_token(without_witness(record->offsets.at(at).metadata));
-      if (is_mark(found) || (found == metadata && has_note_or_mark(found)))
-        noted[moved_key(name, *copy)] = std::to_string(offset.value());
+      if (is_replay_metadata(found) || (found == metadata && has_note_or_mark(found)))
+        new_notes[moved_key(name, *copy)] = std::to_string(offset.value());
     }
     const bool ours =
-        present && ((!options_.verbatim && is_mark(record->offsets.at(at).metadata)) ||
+        present && ((!options_.verbatim && is_replay_metadata(record->offsets.at(at).metadata)) ||
                     (note != notes.end() && note->second == std::to_string(present->value())));
     const bool first = std::exchange(last.source, offset) < Offset(0);
-    OffsetTranslator::Place place{offset};
+    OffsetTranslator::Translation translated{offset};
     if (copy->ranges != nullptr) {
       // An offset that is left from before the copy says nothing of what was read.
       const Offset read = copy->fresh && first ? Offset(0) : present.value_or(Offset(0));
-      TRY_ASSIGN(place, translator_->translate(*copy, offset, read, last.found));
-      if (place.kind == PlaceKind::kExact && offset >= copy->ranges->begin().source)
-        last.found = {offset, place.offset};
+      TRY_ASSIGN(translated, translator_->translate(*copy, offset, read, last.found));
+      if (translated.kind == TranslationKind::kExact && offset >= copy->ranges->begin().source)
+        last.found = {offset, translated.offset};
     }
     bool replace = true;
     if (present) {
-      TRY_ASSIGN(replace, replaces(name, *copy, *present, place, ours, first));
+      TRY_ASSIGN(replace, replaces(name, *copy, *present, translated, ours, first));
     }
-    if (place.kind >= PlaceKind::kEarlier && (replace || present == place.offset))
+    if (translated.kind >= TranslationKind::kEarlier && (replace || present == translated.offset))
       reporter_.warning(
           fmt::format("group '{}' continues at offset {} of {} and may read records again", name,
-                      place.offset.value(), target_place(*copy)),
-          {place.kind == PlaceKind::kBeforeForeign
+                      translated.offset.value(), target_partition_name(*copy)),
+          {translated.kind == TranslationKind::kBeforeForeign
                ? "it must not skip what other writers have stored there"
                : "its offset is not known exactly, because records were deleted or copied with "
                  "other options"});
     if (!replace) continue;
-    update.changes.push_back({at, place.offset, metadata});
-    noted[moved_key(name, *copy)] = std::to_string(place.offset.value());
+    update.changes.push_back({at, translated.offset, metadata});
+    new_notes[moved_key(name, *copy)] = std::to_string(translated.offset.value());
   }
   if (!update.changes.empty()) TRY(target_->alter_offsets(name, update));
   group.moved = std::move(moved);
-  noted.merge(notes);
-  notes = std::move(noted);
+  new_notes.merge(notes);
+  notes = std::move(new_notes);
   return !update.changes.empty();
 }
 
-/// Whether the translated offset replaces the one that the group has on the target. That is `ours`
-/// if it was translated too.
+/// Returns whether the translated offset replaces `present`, the group's offset on the target.
+/// `ours` says that a replay committed that one, and `first` that this is the attempt's first
+/// translation.
 Result<bool> GroupOffsetSync::replaces(const std::string& name, const CopiedPartition& copy,
-                                       Offset present, OffsetTranslator::Place place, bool ours,
-                                       bool first) {
+                                       Offset present, OffsetTranslator::Translation translated,
+                                       bool ours, bool first) {
   const auto leave = [&](std::string_view why) {
     const std::string text = fmt::format("group '{}' keeps offset {} of {}, because {}", name,
-                                         present.value(), target_place(copy), why);
+                                         present.value(), target_partition_name(copy), why);
     if (file_ == nullptr)
       reporter_.event(text);
     else
@@ -191,15 +194,15 @@ Result<bool> GroupOffsetSync::replaces(const std::string& name, const CopiedPart
           fmt::format("keeps-{:08x}", crc32c(as_bytes(moved_key(name, copy).append(why)))), text);
     return false;
   };
-  if (present == place.offset) return false;
+  if (present == translated.offset) return false;
   const Offset begin = copy.ranges != nullptr ? copy.ranges->begin().target : Offset(0);
-  if (present < std::min(begin, place.offset)) {
+  if (present < std::min(begin, translated.offset)) {
     Admin::Probe probe{&*copy.target, copy.partition, {present, begin}};
     target_->probe_first_records({&probe, 1});
     TRY_ASSIGN(const auto unread, probe.time);
     if (unread) return leave("it has not read the records that were there before the copy");
   }
-  if (present < place.offset || (copy.fresh && first) || ours) return true;
+  if (present < translated.offset || (copy.fresh && first) || ours) return true;
   TRY_ASSIGN(const auto logs, target_->log_ranges(*copy.target, {copy.partition}));
   TRY_ASSIGN(const LogRange log, logs.at(copy.partition));
   return present > log.end || leave("it has read further there than on the source");

@@ -41,13 +41,13 @@ void OffsetRanges::append(const Range& range) {
 void OffsetRanges::add(Offset source_end, Offset base, std::int64_t records, std::uint32_t filter,
                        bool after_marker) {
   if (base < end().target) {
-    if (source_end <= end().source) return;      // it was told before
-    *this = OffsetRanges({end().source, base});  // the target has lost the earlier ones
+    if (source_end <= end().source) return;      // These records were reported before.
+    *this = OffsetRanges({end().source, base});  // The target has lost the earlier records.
   }
   const OffsetPair from{end().source, base};
   if (const std::int64_t gap = base - end().target; gap > 0)
     append({end(), from, 0, gap > (after_marker ? 1 : 0), filter});
-  // Records that are sent a second time are as another writer's.
+  // Records that are sent a second time count as another writer's.
   const bool again = source_end - from.source < records;
   append({from,
           {std::max(source_end, from.source), base + records},
@@ -78,7 +78,8 @@ void OffsetRanges::shrink(std::size_t ranges_max) {
   }
 }
 
-/// The beginning, and then `SOURCE-OFFSETS,TARGET-OFFSETS,RECORDS,SHARED,FILTER` for each range.
+/// The line has the two begin offsets, and then
+/// `SOURCE-OFFSETS,TARGET-OFFSETS,RECORDS,SHARED,FILTER` for each range.
 std::string OffsetRanges::text() const {
   std::string out = fmt::format("{} {}", begin_.source.value(), begin_.target.value());
   for (const Range& r : ranges_)

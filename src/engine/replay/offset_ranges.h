@@ -1,6 +1,8 @@
 #pragma once
-/// Which offsets of the target the copy of a partition got, for `replay --groups`. They are
-/// recorded even without that option, which is often added only for the last run of a migration.
+/// Records which target offsets the records of one source partition got, so that `replay --groups`
+/// can translate a group's offset. OffsetSyncStore keeps the ranges in the resume file, and
+/// OffsetTranslator reads them. They are recorded even without --groups, which is often added only
+/// for the last run of a migration.
 
 #include <cstdint>
 #include <optional>
@@ -12,49 +14,59 @@
 
 namespace spool {
 
-/// A source offset and the target offset at which the same records follow.
+/// This is a source offset and the target offset at which the same records follow.
 struct OffsetPair {
   Offset source;
   Offset target;
 };
 
-/// Adjacent ranges, in the order of both logs. Old ones are merged, so that their number is
-/// bounded.
+/// This class is a list of ranges in the order of both logs, each of which begins where the last
+/// one ends.
 class OffsetRanges {
  public:
+  /// This says that the records copied from the source offsets [begin, end) are among the target
+  /// offsets [begin, end). Either interval may be empty.
   struct Range {
     OffsetPair begin;
     OffsetPair end;
-    std::int64_t records = 0;  ///< that were copied; -1: unknown
-    /// Some of its target offsets went to aborted records, or to other writers.
+    std::int64_t records = 0;  ///< This counts the copied records; -1 means unknown.
+    /// Some of its target offsets may hold aborted records, repeated ones, or another writer's.
     bool shared = false;
-    std::uint32_t filter = 0;  ///< identifies the options that selected the records; 0: several
+    /// This is the ReplayOptions::filter that selected the records; 0 means several or unknown.
+    std::uint32_t filter = 0;
 
-    /// Whether every source offset was copied.
+    /// Returns whether every source offset was copied.
     [[nodiscard]] bool whole() const { return end.source - begin.source == records; }
-    /// Whether every target offset has a copied record.
+    /// Returns whether every target offset has a copied record.
     [[nodiscard]] bool dense() const { return end.target - begin.target == records; }
   };
 
   explicit OffsetRanges(OffsetPair begin) : begin_(begin) {}
-  /// A copy of which only the two ends are known.
+  /// Describes a copy of which only the two ends are known, as one shared range.
   OffsetRanges(OffsetPair begin, OffsetPair end, std::uint32_t filter);
 
   [[nodiscard]] OffsetPair begin() const { return begin_; }
   [[nodiscard]] OffsetPair end() const { return ranges_.empty() ? begin_ : ranges_.back().end; }
   [[nodiscard]] const std::vector<Range>& ranges() const { return ranges_; }
 
-  /// The selected records below `source_end` that were not copied yet are at `base` and on.
-  /// `after_marker`: one offset since the last call is the marker of our own transaction.
+  /// Records that the selected records from end().source up to `source_end` were stored at the
+  /// `records` offsets from `base`. Neighbours that both map offsets one to one are merged.
+  ///
+  /// A gap before `base` becomes a shared range, unless it is one offset and `after_marker` says
+  /// that the replay's own transaction marker is there. A `base` below end().target is a repeated
+  /// report and is ignored, unless `source_end` is new. Then the target has lost records, and all
+  /// earlier ranges are forgotten.
   void add(Offset source_end, Offset base, std::int64_t records, std::uint32_t filter,
            bool after_marker);
-  /// Nothing below this source offset is left to copy.
+  /// Records that nothing is left to copy below this source offset.
   void skip_to(Offset source, std::uint32_t filter);
-  /// Merges ranges, so that the newer ones stay the shorter.
+  /// Merges neighbours until at most `ranges_max` remain, which makes translation less exact. It
+  /// prefers pairs that are short and old, and merges a shared range with an unshared one last.
   void shrink(std::size_t ranges_max);
 
-  /// One line.
+  /// Returns the ranges as one line for the resume file.
   [[nodiscard]] std::string text() const;
+  /// Reads what text() returned. Returns nullopt if the text is malformed.
   [[nodiscard]] static std::optional<OffsetRanges> parse(std::string_view text);
 
  private:

@@ -11,7 +11,7 @@
 namespace spool {
 namespace {
 
-/// The file is rewritten at every checkpoint, so all partitions share this many.
+/// Returns the limit for each partition. It is small, because every checkpoint rewrites the file.
 std::size_t ranges_max(std::size_t partitions) {
   constexpr std::size_t kRangesMax = 128;
   constexpr std::size_t kRangesPerPartitionMin = 8;
@@ -27,7 +27,7 @@ bool changes_offsets(const OffsetRanges::Range& range) {
          (range.begin.source != range.begin.target || !range.whole() || !range.dense());
 }
 
-/// Whether `topics backup` or `replay --verbatim --groups` has written this directory.
+/// Returns whether `topics backup` or `replay --verbatim --groups` has written this directory.
 bool is_backup_with_groups(Store& store) {
   return store.env().fs.stat(join_path(store.root(), backup::kManifestFile)) ||
          !read_copied_offsets(store).empty();
@@ -55,12 +55,12 @@ OffsetSyncStore::OffsetSyncStore(ResumeFile& file, ReplaySources& sources,
   for (ReplaySource& s : sources_) {
     Copy& copy = copies_[s.index];
     by_number_[s.number] = &s;
-    const auto noted = [&](std::string_view kind) {
+    const auto extract_note = [&](std::string_view kind) {
       const auto note = notes_.extract(note_key(kind, s.at()));
       return note && s.resumed ? OffsetRanges::parse(note.mapped()) : std::nullopt;
     };
-    copy.ranges = noted("ranges");
-    const auto origin = noted("origin");
+    copy.ranges = extract_note("ranges");
+    const auto origin = extract_note("origin");
     const auto end =
         file_.target().ends.find({options_.target_name(s.at().topic), s.at().partition});
     if (s.resumed && !copy.ranges && end != file_.target().ends.end())
@@ -68,11 +68,11 @@ OffsetSyncStore::OffsetSyncStore(ResumeFile& file, ReplaySources& sources,
                           OffsetPair{file_.source(s.number).next, end->second.offset},
                           options_.filter);
   }
-  file_.on_stored = std::bind_front(&OffsetSyncStore::note_stored, this);
+  file_.on_stored = std::bind_front(&OffsetSyncStore::on_stored, this);
   file_.before_checkpoint = [this] { write_notes(); };
 }
 
-void OffsetSyncStore::note_stored(const StoredRun& run) {
+void OffsetSyncStore::on_stored(const StoredRun& run) {
   const auto source = by_number_.find(run.source);
   if (source == by_number_.end()) return;
   Copy& copy = copies_[source->second->index];
@@ -97,7 +97,7 @@ void OffsetSyncStore::write_notes() {
     const TopicPartition at{s.target->name(), s.at().partition};
     if (!copy.ranges || (is_opening_ && file_.shortened.contains(at)))
       copy.ranges.emplace(OffsetPair{s.start, file_.target().ends[at].offset});
-    // What was passed over before this run began was deleted, whatever the filter.
+    // Offsets that were skipped before this run began were deleted, whatever the filter.
     copy.ranges->skip_to(s.done, is_opening_ ? 0 : options_.filter);
     copy.after_commit = copy.ranges->end().target > copy.ranges->begin().target;
     copy.ranges->shrink(ranges_max(sources_.size()));
@@ -105,8 +105,8 @@ void OffsetSyncStore::write_notes() {
   }
 }
 
-/// A restored topic takes the place of its original, so consumers come back with its old offsets.
-/// Nobody expects those to hold in any other copy.
+/// A restored topic replaces its original, so consumers come back with its old offsets. Users do
+/// not expect those to hold in any other copy, which therefore gets no warning.
 void OffsetSyncStore::warn_of_changed_offsets() {
   Store* const source = sources_.from().backend->store();
   if (!options_.to_cluster || source == nullptr || !is_backup_with_groups(*source)) return;
@@ -117,7 +117,7 @@ void OffsetSyncStore::warn_of_changed_offsets() {
         std::ranges::none_of(copy.ranges->ranges(), changes_offsets))
       continue;
     if (!notes_.emplace("warned " + topic, "offsets").second) continue;
-    sources_.note_change();
+    sources_.set_changed();
     sources_.reporter().warning(
         fmt::format("topic '{}' has other offsets than in the backup, so a consumer that stores "
                     "its own offsets may skip records",
@@ -137,7 +137,7 @@ Result<void> OffsetSyncStore::move_groups(GroupOffsetSync& groups) {
   TRY_ASSIGN(const GroupOffsets offsets, read_group_offsets(groups.source(), options_.groups));
   warn_of_changed_offsets();
   TRY_ASSIGN(const bool moved, groups.move(offsets, partitions, notes_));
-  if (moved) sources_.note_change();
+  if (moved) sources_.set_changed();
   return {};
 }
 

@@ -1,12 +1,13 @@
 #pragma once
-/// Which offsets of the target hold which offsets of the source, so that --groups can translate
-/// them, in this run or a later one. The resume file of a plain copy has them as notes:
+/// Tracks which target offsets hold which source offsets while a replay copies records without a
+/// program, so that --groups can translate offsets in this run or a later one. ReplayAttempt owns
+/// it. It has OffsetRanges for each source partition, and saves them as notes in the resume file:
 ///
-///   ranges TOPIC PARTITION TEXT        of a source partition, as OffsetRanges::text() has it
-///   moved KEY OFFSET                   what was last committed for a group and a target partition
-///   filter last FILTER                 that of the run which saved the file
-///   warned TOPIC offsets               the user knows that the restored topic has other offsets
-///   origin TOPIC PARTITION FROM TO     in older files: where the copy begins
+///   ranges TOPIC PARTITION TEXT      the OffsetRanges::text() of a source partition
+///   moved KEY OFFSET                 the last commit for a group and a target partition
+///   filter last FILTER               the ReplayOptions::filter of the run that saved the file
+///   warned TOPIC offsets             the user was warned that a restored topic has other offsets
+///   origin TOPIC PARTITION FROM TO   where the copy begins; only older files have it
 
 #include <optional>
 #include <vector>
@@ -16,25 +17,29 @@
 
 namespace spool {
 
-/// For one thread. Borrows everything.
+/// This class is for one thread, and borrows its arguments.
 class OffsetSyncStore {
  public:
-  /// After the sources are opened, and before the targets, because that tells what a killed run has
-  /// stored. From then on the resume file keeps this up to date.
+  /// Loads the notes, and sets the file's callbacks, which from then on report stored records and
+  /// have the notes rewritten before each checkpoint. Construct it after the sources are opened and
+  /// before the targets are, because opening those reports what a killed run has stored.
   OffsetSyncStore(ResumeFile& file, ReplaySources& sources, const ReplayTargets& targets,
                   const ReplayOptions& options);
 
-  /// What is stored from now on is this run's.
+  /// Ends the opening: records reported from now on were selected by this run's filter.
   void begin_copying() { is_opening_ = false; }
-  /// Everything below ReplaySource::done must be in a durable checkpoint.
+  /// Reads the groups' offsets on the source, and commits their translations on the target.
+  /// Everything below ReplaySource::done must be in a durable checkpoint. It warns once if a backup
+  /// was restored to a cluster with other offsets.
   [[nodiscard]] Result<void> move_groups(GroupOffsetSync& groups);
 
  private:
   struct Copy {
-    std::optional<OffsetRanges> ranges;  ///< if it has a partition of its own
-    bool after_commit = true;            ///< a checkpoint has come since the last of them
+    /// It is unset if the records are repartitioned, or share their target with another topic.
+    std::optional<OffsetRanges> ranges;
+    bool after_commit = true;  ///< A transaction marker may follow the last range.
   };
-  void note_stored(const StoredRun& run);
+  void on_stored(const StoredRun& run);
   void write_notes();
   void warn_of_changed_offsets();
 
@@ -42,9 +47,12 @@ class OffsetSyncStore {
   ReplaySources& sources_;
   const ReplayTargets& targets_;
   const ReplayOptions& options_;
-  std::vector<Copy> copies_;  ///< by ReplaySource::index
+  std::vector<Copy> copies_;  ///< It is indexed by ReplaySource::index.
+  /// This finds a source by ReplaySource::number.
   std::map<std::int32_t, ReplaySource*> by_number_;
-  GroupOffsetSync::Notes notes_;  ///< of the resume file, but for the ranges of `copies_`
+  /// This holds the file's notes, except for the ranges in `copies_`.
+  GroupOffsetSync::Notes notes_;
+  /// This is the filter of the previous run.
   std::uint32_t killed_filter_ = options_.filter;
   bool is_opening_ = true;
 };

@@ -8,7 +8,7 @@
 namespace spool {
 namespace {
 
-using Kind = OffsetTranslator::Place::Kind;
+using Kind = OffsetTranslator::Translation::Kind;
 
 /// A cluster shows a transaction a moment after it has committed it.
 constexpr std::int64_t kVisibleWithinMs = 5000;
@@ -39,7 +39,7 @@ Result<void> await_visible(Consumer& consumer, Fetcher& log, Offset end) {
   }
 }
 
-/// Whether the log still has every record that it had from this offset on.
+/// Returns whether the log still has every record that it had from this offset on.
 bool is_intact(const TopicInfo& topic, const Fetcher& log, Offset from) {
   return from >= log.log_start && (topic.dense || (topic.config_known && !topic.config.compacts()));
 }
@@ -57,7 +57,7 @@ Result<std::int64_t> OffsetTranslator::count_selected(Logs& logs, Offset from, O
   return count;
 }
 
-/// Whether a shared range may have a committed record of another writer.
+/// Returns whether a shared range may have a committed record of another writer.
 Result<bool> OffsetTranslator::has_foreign(Logs& logs, Range range) {
   const Fetcher& log = *logs.target.fetcher;
   const std::tuple key(log.at, range.begin.target, range.end.target);
@@ -79,18 +79,17 @@ Result<bool> OffsetTranslator::has_foreign(Logs& logs, Range range) {
   return foreign_[key] = recorded ? count > range.records : count != range.records;
 }
 
-/// For a source offset within a range that has no records of other writers.
-Result<OffsetTranslator::Place> OffsetTranslator::place_in(Logs& logs, const Range& range,
-                                                           Offset offset,
-                                                           std::optional<OffsetPair> known) {
+/// Translates a source offset within a range that has no records of other writers.
+Result<OffsetTranslator::Translation> OffsetTranslator::translate_within(
+    Logs& logs, const Range& range, Offset offset, std::optional<OffsetPair> known) {
   const bool nearer = known && known->source >= range.begin.source && known->source <= offset &&
                       known->target >= range.begin.target;
   const OffsetPair from = nearer ? *known : range.begin;
-  if (offset == from.source || range.records == 0) return Place{from.target};
-  std::int64_t before = offset - from.source;  // copied records
+  if (offset == from.source || range.records == 0) return Translation{from.target};
+  std::int64_t before = offset - from.source;  // This counts the copied records.
   Kind kind = Kind::kExact;
   if (!range.whole()) {
-    if (range.filter != filter_) return Place{from.target, Kind::kEarlier};
+    if (range.filter != filter_) return Translation{from.target, Kind::kEarlier};
     TRY_ASSIGN(before, count_selected(logs, from.source, offset));
     if (!is_intact(*logs.copy.source, *logs.source.fetcher, from.source)) {
       TRY_ASSIGN(const std::int64_t all,
@@ -98,48 +97,49 @@ Result<OffsetTranslator::Place> OffsetTranslator::place_in(Logs& logs, const Ran
       if (all != range.records) kind = Kind::kEarlier;
     }
   }
-  // Markers and aborted records can only put it later.
-  Offset place = std::min(from.target + before, range.end.target);
-  if (range.dense()) return Place{place, kind};
+  // Markers and aborted records can only make the true offset later than this.
+  Offset translated = std::min(from.target + before, range.end.target);
+  if (range.dense()) return Translation{translated, kind};
   if (!is_intact(*logs.copy.target, *logs.target.fetcher, from.target))
-    return Place{place, Kind::kEarlier};
+    return Translation{translated, Kind::kEarlier};
   const auto visit = [&](const RecordView& record) -> Result<bool> {
-    place = std::max(place, record.offset + 1);
+    translated = std::max(translated, record.offset + 1);
     return --before > 0;
   };
   if (before > 0) TRY(scan_range(logs.target, from.target, range.end.target, visit));
-  return Place{place, before == 0 ? kind : Kind::kEarlier};
+  return Translation{translated, before == 0 ? kind : Kind::kEarlier};
 }
 
-Result<OffsetTranslator::Place> OffsetTranslator::translate(const CopiedPartition& copy,
-                                                            Offset offset, Offset read,
-                                                            std::optional<OffsetPair> known) {
+Result<OffsetTranslator::Translation> OffsetTranslator::translate(const CopiedPartition& copy,
+                                                                  Offset offset, Offset read,
+                                                                  std::optional<OffsetPair> known) {
   const OffsetRanges& ranges = *copy.ranges;
   Logs logs{copy, {source_, *copy.source, copy.partition}, {target_, *copy.target, copy.partition}};
   TRY(source_.load_offsets({logs.source.fetcher.get()}, {.last_stable = true}));
   TRY(await_visible(target_, *logs.target.fetcher, ranges.end().target));
   const Offset start = logs.target.fetcher->log_start;
-  // Unread records precede this copy. An earlier one may have brought them.
+  // The group has unread records from before this copy. An earlier copy may have brought them.
   if (std::max(offset, logs.source.fetcher->log_start) < ranges.begin().source)
-    return Place{start, start >= ranges.begin().target ? Kind::kFirstUnread : Kind::kEarlier};
+    return Translation{start, start >= ranges.begin().target ? Kind::kFirstUnread : Kind::kEarlier};
   offset = std::max(offset, ranges.begin().source);
   read = std::max(read, start);
-  Place place{ranges.end().target};
+  Translation translated{ranges.end().target};
   for (const Range& range : ranges.ranges()) {
     if (range.shared && range.end.target > read) {
       TRY_ASSIGN(const bool foreign, has_foreign(logs, range));
       if (foreign)
-        return Place{std::max(range.begin.target, read),
-                     offset == range.begin.source ? Kind::kFirstUnread : Kind::kBeforeForeign};
+        return Translation{std::max(range.begin.target, read), offset == range.begin.source
+                                                                   ? Kind::kFirstUnread
+                                                                   : Kind::kBeforeForeign};
     }
     if (offset >= range.end.source) continue;
     if (range.shared && range.end.target <= read)  // the group has read all of it
-      return Place{std::max(range.begin.target, start), Kind::kEarlier};
-    TRY_ASSIGN(place, place_in(logs, range, offset, known));
+      return Translation{std::max(range.begin.target, start), Kind::kEarlier};
+    TRY_ASSIGN(translated, translate_within(logs, range, offset, known));
     break;
   }
-  if (place.offset >= start) return place;
-  return Place{start, place.kind == Kind::kExact ? Kind::kFirstUnread : place.kind};
+  if (translated.offset >= start) return translated;
+  return Translation{start, translated.kind == Kind::kExact ? Kind::kFirstUnread : translated.kind};
 }
 
 }  // namespace spool

@@ -1,8 +1,12 @@
 #pragma once
-/// Finds the place in a copy that corresponds to an offset of its source, from the recorded ranges.
-/// Within a range that has gaps, records are counted from its beginning. Compaction can only make
-/// such a count too low in the source, and it is not used where it could mislead in the target, so
-/// a group may read records again but never skips one.
+/// Finds the target offset that corresponds to a group's offset in the source, for `replay
+/// --groups`. GroupOffsetSync calls it. The result may make the group read records again, but never
+/// makes it skip one.
+///
+/// OffsetRanges gives the range that contains the offset. If offsets map one to one there, the
+/// result is a sum. Otherwise the translator reads the source to count the copied records before
+/// the offset, and reads the target to pass as many. Compaction can only make the count in the
+/// source too low. A target that may have lost records is not counted, and gives a lower bound.
 
 #include <functional>
 #include <map>
@@ -13,39 +17,42 @@
 
 namespace spool {
 
-/// The durable copy of one partition, in the partition of the same number.
+/// This describes the durable copy of one partition, which has the same number in the target.
 struct CopiedPartition {
   const TopicInfo* source = nullptr;
   const TopicInfo* target = nullptr;
   PartitionId partition;
-  Offset done;                           ///< everything below it in the source is copied
-  const OffsetRanges* ranges = nullptr;  ///< null if the copy has the offsets of the source
-  bool fresh = false;                    ///< this run began it
+  Offset done;                           ///< Everything below this source offset is copied.
+  const OffsetRanges* ranges = nullptr;  ///< It is null if the copy has the source's offsets.
+  bool fresh = false;                    ///< This run began the copy.
 };
 
-/// For one thread. Borrows the consumers, which nobody else reads from meanwhile.
+/// This class is for one thread. It borrows the consumers, which nothing else may use meanwhile.
 class OffsetTranslator {
  public:
-  /// Whether the filters let the reader's record be copied.
+  /// Returns whether the replay's filters select the reader's current record.
   using Selects = std::function<Result<bool>(const PartitionReader&)>;
-  /// `filter` identifies them, as in OffsetRanges.
+  /// `filter` is the ReplayOptions::filter of `selects`. Ranges with another one cannot be counted.
   OffsetTranslator(Consumer& source, Consumer& target, Selects selects, std::uint32_t filter)
       : source_(source), target_(target), selects_(std::move(selects)), filter_(filter) {}
 
-  struct Place {
+  struct Translation {
     enum class Kind : std::uint8_t {
       kExact,
-      kFirstUnread,    ///< as good for the group, but no counterpart of the source offset
-      kEarlier,        ///< only a bound, so records may be read again
-      kBeforeForeign,  ///< the same, because another writer's records may follow
+      kFirstUnread,    ///< It is no exact counterpart, but the group repeats nothing.
+      kEarlier,        ///< It is only a lower bound, so records may be read again.
+      kBeforeForeign,  ///< It is held back so that another writer's records are not skipped.
     };
     Offset offset;
     Kind kind = Kind::kExact;
   };
-  /// Never beyond the first copied record at or after `offset`, nor beyond another writer's record
-  /// at or after `read`, up to which the group has read the target. `known` is an exact result.
-  [[nodiscard]] Result<Place> translate(const CopiedPartition& copy, Offset offset, Offset read,
-                                        std::optional<OffsetPair> known);
+  /// Translates the source's `offset`; `copy.ranges` must be set. The result is never beyond the
+  /// copy of the first record at or after `offset`. Nor is it beyond another writer's record at or
+  /// after `read`, which is the group's position in the target. `known` is an earlier exact result,
+  /// which shortens the count. Waits up to 5 seconds for a cluster to show the last transaction.
+  /// Returns Errc::kCancelled if a signal interrupts a count.
+  [[nodiscard]] Result<Translation> translate(const CopiedPartition& copy, Offset offset,
+                                              Offset read, std::optional<OffsetPair> known);
 
  private:
   using Range = OffsetRanges::Range;
@@ -57,14 +64,14 @@ class OffsetTranslator {
 
   [[nodiscard]] Result<std::int64_t> count_selected(Logs& logs, Offset from, Offset to);
   [[nodiscard]] Result<bool> has_foreign(Logs& logs, Range range);
-  [[nodiscard]] Result<Place> place_in(Logs& logs, const Range& range, Offset offset,
-                                       std::optional<OffsetPair> known);
+  [[nodiscard]] Result<Translation> translate_within(Logs& logs, const Range& range, Offset offset,
+                                                     std::optional<OffsetPair> known);
 
   Consumer& source_;
   Consumer& target_;
   const Selects selects_;
   const std::uint32_t filter_;
-  /// What has_foreign() found, by partition and the range's offsets in the target.
+  /// This caches the results of has_foreign(), by partition and the range's offsets in the target.
   std::map<std::tuple<TopicPartition, Offset, Offset>, bool> foreign_;
 };
 

@@ -14,27 +14,27 @@ constexpr std::int64_t kSearchFlushMs = 2;
 }  // namespace
 
 PrintSink::PrintSink(ReplaySources& sources, const ReplayOptions& options,
-                     const RecordFilter& filter, const Printer& printer, RecordCounters& account)
+                     const RecordFilter& filter, const Printer& printer, RecordCounters& counters)
     : sources_(sources),
       options_(options),
       filter_(filter),
       printer_(printer),
-      account_(account),
+      counters_(counters),
       output_(::isatty(STDOUT_FILENO) == 1 && !options.read.raw) {
   if (options.read.unbuffered) output_.write_directly();
 }
 
-Result<bool> PrintSink::take(ReplaySource& source, const RecordView& shown) {
-  if (!print_record(record_context(source, shown, sources_.tally().records), filter_.results(),
+Result<bool> PrintSink::accept(ReplaySource& source, const RecordView& decoded) {
+  if (!print_record(record_context(source, decoded, sources_.tally().records), filter_.results(),
                     printer_, output_))
     return false;
-  account_.write();
+  counters_.write();
   return options_.read.unbuffered ? output_.flush() : output_.flush_if_full();
 }
 
 Result<bool> PrintSink::flush() {
   if (!options_.speed || output_.escapes()) return output_.flush();
-  // From here, and not by the thread that writes: one switch less until it is to be seen.
+  // A paced record is written here and not by the writing thread, which saves a thread switch.
   piece_.swap(output_.text());
   const bool good = output_.write_through(piece_);
   piece_.clear();
@@ -42,7 +42,7 @@ Result<bool> PrintSink::flush() {
 }
 
 Result<bool> PrintSink::poll(bool /*caught_up*/) {
-  output_.note_records(account_.totals().written);
+  output_.note_records(counters_.totals().written);
   sources_.show_progress(output_.bytes());
   // The search for late records may print nothing for a long time, and must not hold up head(1).
   const bool flushes = options_.read.before && steady_ms() - flushed_ms_ > kSearchFlushMs;
@@ -59,9 +59,9 @@ void PrintSink::prepare_wait(WaitSet& wait, bool /*caught_up*/) {
 
 std::optional<int> PrintSink::finish() {
   const bool written = output_.finish();
-  output_.note_records(account_.totals().written);
+  output_.note_records(counters_.totals().written);
   if (written) return std::nullopt;
-  account_.set_written(output_.written_records());
+  counters_.set_written(output_.written_records());
   return output_.problem();
 }
 

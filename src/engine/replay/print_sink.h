@@ -1,5 +1,6 @@
 #pragma once
-/// Prints the records of a replay without a target.
+/// Prints the records of a replay without a target to standard output. The command gives it to
+/// ReplayLoop as both the sink and the flusher.
 
 #include <string>
 
@@ -10,20 +11,26 @@
 
 namespace spool {
 
-/// For one thread. Borrows everything.
+/// This class is for one thread, and borrows its arguments. Output is buffered unless --unbuffered
+/// is given, so call finish() after the loop.
 class PrintSink final : public ReplaySink, public ReplayFlusher {
  public:
   PrintSink(ReplaySources& sources, const ReplayOptions& options, const RecordFilter& filter,
-            const Printer& printer, RecordCounters& account);
+            const Printer& printer, RecordCounters& counters);
 
-  Result<bool> take(ReplaySource& source, const RecordView& shown) override;
+  Result<bool> accept(ReplaySource& source, const RecordView& decoded) override;
+  /// Fails with the record's error, because a printing replay has no dead letters.
   Result<void> reject(ReplaySource& /*source*/, const BadRecord& bad) override {
     return fail(bad.why);
   }
   Result<bool> flush() override;
+  /// Updates the progress meter. After a wait, it ends the process with SIGPIPE if the reader has
+  /// closed standard output. While late records are searched for, it also checks that and flushes
+  /// every 2 ms.
   Result<bool> poll(bool caught_up) override;
   void prepare_wait(WaitSet& wait, bool caught_up) override;
-  /// Writes the rest. Returns Output::problem() if not all was written.
+  /// Writes the buffered rest. If not all was written, it corrects the count of written records and
+  /// returns Output::problem().
   [[nodiscard]] std::optional<int> finish();
 
  private:
@@ -31,11 +38,11 @@ class PrintSink final : public ReplaySink, public ReplayFlusher {
   const ReplayOptions& options_;
   const RecordFilter& filter_;
   const Printer& printer_;
-  RecordCounters& account_;
+  RecordCounters& counters_;
   Output output_;
-  std::string piece_;            ///< of the output
-  bool has_waited_ = false;      ///< since the last poll()
-  std::int64_t flushed_ms_ = 0;  ///< by poll()
+  std::string piece_;            ///< This holds the text that flush() is writing.
+  bool has_waited_ = false;      ///< The loop has waited since the last poll().
+  std::int64_t flushed_ms_ = 0;  ///< This is when poll() last flushed.
 };
 
 }  // namespace spool

@@ -9,8 +9,8 @@ Result<void> ProgramSink::start() {
   ConsumeOptions options = options_.read;
   ProgramDriver::Job job{.rules = {},
                          .partitions = {},
-                         .dead_letters = letters_.topic(),
-                         .aside = letters_.producer(),
+                         .dead_letters = dead_letters_.topic(),
+                         .dead_letter_producer = dead_letters_.producer(),
                          .before_commit = std::bind_front(&ReplaySources::sync, &sources_)};
   for (ReplaySource& s : sources_) {
     // The saved rule may be older than the partitions that only the source has gained.
@@ -22,10 +22,10 @@ Result<void> ProgramSink::start() {
         {s.at(), s.start, {.topic = s.target, .copies = copies, .spreads = false}});
     options.group.other_outputs.insert(*(options.group.to = s.target->name()));
   }
-  TRY(open_result_encoder(options_.result_schemas, options.json, common_.reporter, options.group));
-  job.rules = rules_for_topics(options, common_.reporter);
+  TRY(open_result_encoder(options_.result_schemas, options.json, engine_.reporter, options.group));
+  job.rules = runner_options_for_topics(options, engine_.reporter);
   job.rules.rerun_repeats = !options_.resume;
-  job.rules.options.other_outputs.clear();  // a result cannot choose among them
+  job.rules.options.other_outputs.clear();  // A result cannot choose among the targets.
   if (copied_ids_ != nullptr)
     job.rules.on_shaped = [this](const ProducerRecord& record) {
       copied_ids_->note_written({record.key,
@@ -35,30 +35,30 @@ Result<void> ProgramSink::start() {
   return program_.start(std::move(job));
 }
 
-Result<bool> ProgramSink::take(ReplaySource& source, const RecordView& shown) {
-  const Error* const refusal = letters_.refusal_of(source);
-  TRY(refusal != nullptr ? letters_.set_aside(source, {RecordFault::kRefused, *refusal})
-                         : feed(source, shown, nullptr));
+Result<bool> ProgramSink::accept(ReplaySource& source, const RecordView& decoded) {
+  const Error* const refusal = dead_letters_.refusal_of(source);
+  TRY(refusal != nullptr ? dead_letters_.add(source, {RecordFault::kRefused, *refusal})
+                         : feed(source, decoded, nullptr));
   return true;
 }
 
-/// `shown` is the source's current record after decoding.
-Result<void> ProgramSink::feed(ReplaySource& source, const RecordView& shown,
+/// Gives the driver the source's current record, which is `decoded` after schema decoding.
+Result<void> ProgramSink::feed(ReplaySource& source, const RecordView& decoded,
                                const BadRecord* bad) {
   RecordView stored = source.record();
-  RecordView decoded = shown;
+  RecordView printed = decoded;
   if (options_.origin_headers)
-    stored.headers = decoded.headers = &origin_headers_.with(source, stored);
+    stored.headers = printed.headers = &origin_headers_.with(source, stored);
   if (copied_ids_ != nullptr)
     copied_ids_->note_read(source.at().topic, source.target->name(),
                            {stored.key, stored.value, *stored.headers});
   InputRecord record{static_cast<int>(source.index), source.at(), stored};
   std::optional<Failure> rejected;
   if (bad != nullptr) rejected = Failure::of(*bad);
-  if (bad == nullptr) text_.format(source, decoded, sources_.tally().records, record);
+  if (bad == nullptr) text_.format(source, printed, sources_.tally().records, record);
   source.first_unsaved = std::min(source.first_unsaved, stored.offset);
   sources_.tally().bytes += std::ssize(record.text);
-  common_.account->give_back(1);  // it is counted when the runner takes it
+  engine_.counters->give_back(1);  // It is counted again when the runner accepts it.
   if (program_.add(record, {{source.number, stored.offset}}, rejected ? &*rejected : nullptr))
     return {};
   if (program_.failed()) TRY(program_.finish());

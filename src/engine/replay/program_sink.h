@@ -1,5 +1,6 @@
 #pragma once
-/// Gives the records of a replay to its program, and says where the results go.
+/// Gives the records of a replay to its program (--exec, --pipe or --jq). ReplayLoop calls it, and
+/// it calls the ProgramDriver, which runs the program and stores the results in the targets.
 
 #include "engine/programs/program_text.h"
 #include "engine/replay/replay_dead_letters.h"
@@ -7,38 +8,43 @@
 
 namespace spool {
 
-/// For one thread. Borrows everything.
+/// This class is for one thread, and borrows its arguments. Call start() once the targets and the
+/// dead letters are open, and before the first record.
 class ProgramSink final : public ReplaySink {
  public:
-  /// `copied_ids` is null unless the target has another schema registry.
-  ProgramSink(ProgramDriver& program, ReplaySources& sources, ReplayDeadLetters& letters,
+  /// `copied_ids` watches schema IDs, and is null unless the target has another schema registry.
+  ProgramSink(ProgramDriver& program, ReplaySources& sources, ReplayDeadLetters& dead_letters,
               schema::CopiedIds* copied_ids, const Printer& printer, const ReplayOptions& options,
-              const EngineContext& common)
+              const EngineContext& engine)
       : program_(program),
         sources_(sources),
-        letters_(letters),
+        dead_letters_(dead_letters),
         copied_ids_(copied_ids),
         options_(options),
-        common_(common),
+        engine_(engine),
         text_(printer, options.read) {}
 
-  /// As ProgramDriver::start().
+  /// Starts the driver, and tells it each source's target and whether results keep their partition.
+  /// That may store results that an interrupted run has left.
   [[nodiscard]] Result<void> start();
-  Result<bool> take(ReplaySource& source, const RecordView& shown) override;
+  /// Gives the record to the driver, unless a broker refused it in an earlier attempt, which makes
+  /// it a dead letter. It returns true or an error, such as the program's failure.
+  Result<bool> accept(ReplaySource& source, const RecordView& decoded) override;
+  /// Gives the bad record to the driver, which makes it a dead letter in its turn.
   Result<void> reject(ReplaySource& source, const BadRecord& bad) override {
     return feed(source, source.record(), &bad);
   }
 
  private:
-  [[nodiscard]] Result<void> feed(ReplaySource& source, const RecordView& shown,
+  [[nodiscard]] Result<void> feed(ReplaySource& source, const RecordView& decoded,
                                   const BadRecord* bad);
 
   ProgramDriver& program_;
   ReplaySources& sources_;
-  ReplayDeadLetters& letters_;
+  ReplayDeadLetters& dead_letters_;
   schema::CopiedIds* const copied_ids_;
   const ReplayOptions& options_;
-  const EngineContext& common_;
+  const EngineContext& engine_;
   ProgramText text_;
   OriginHeaders origin_headers_;
 };

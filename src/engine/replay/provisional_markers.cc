@@ -11,7 +11,7 @@ constexpr std::int64_t kOutcomeWaitMs = 2000;
 constexpr int kOutcomePollMs = 50;
 
 bool is_provisional(const BatchView& batch) {
-  constexpr std::size_t kEpochFromEnd = 5;  // only the header count follows it
+  constexpr std::size_t kEpochFromEnd = 5;  // Only the record's header count follows the epoch.
   return batch.header.control() && batch.header.count == 1 &&
          load_be<std::int32_t>(batch.bytes.last(kEpochFromEnd).data()) == kProvisionalEpoch;
 }
@@ -70,7 +70,8 @@ Result<TransactionOutcomes> find_outcomes(Consumer& consumer, Admin& admin, cons
        !sought.empty() && steady_ms() < until;) {
     (void)wait_for({}, kOutcomePollMs);
     TRY_ASSIGN(const auto listed, admin.list_transactions(topic, {partition}, /*required=*/false));
-    // In this order: without a marker, the coordinator spoke of the same transaction.
+    // The log is read after the list. If it still has no marker, the coordinator meant the same
+    // transaction.
     TRY(read_markers(consumer, *log, from, sought, out));
     if (!listed) continue;
     for (const OpenTransaction& transaction : *listed)

@@ -1,8 +1,11 @@
 #pragma once
-/// The markers with which a verbatim copy ends the transactions that are open at its end. They take
-/// offsets that belong to the source, so the next run removes them before it continues.
+/// Supports the provisional markers with which `replay --verbatim --groups` ends the transactions
+/// that are open at the end of its copy, so that consumers of the copy can read past them. Such a
+/// marker commits its transaction if the source has decided to commit it, and otherwise aborts it.
 ///
-/// A marker ends its transaction as the source has decided it, and aborts an undecided one.
+/// The markers take offsets that belong to the source's next records, so the next run removes them
+/// before it continues. VerbatimRun writes them, and VerbatimCopy removes them. That class also
+/// writes such markers before a gap in the source, where they stay.
 
 #include <map>
 
@@ -11,21 +14,28 @@
 
 namespace spool {
 
-/// Identifies such a marker. No coordinator has a negative epoch, and tools use -1.
+/// A marker with this coordinator epoch is provisional. No coordinator has a negative epoch, and
+/// tools use -1.
 inline constexpr std::int32_t kProvisionalEpoch = -2;
 
-/// The end of the partition without its provisional markers.
+/// Returns the partition's log end offset without the provisional markers at its end.
 [[nodiscard]] Result<Offset> end_of_copied(const LogEnv& env, const PartitionPlace& place,
                                            const PartitionView& view);
+/// Truncates the partition to `end`, and keeps no copy of what it removes. It does nothing if the
+/// partition ends there.
 [[nodiscard]] Result<void> remove_provisional_markers(const LogEnv& env, Appender& appender,
                                                       Offset end);
 
-/// What the source says of transactions that are open at an offset.
+/// This says how the source has ended the transactions that are open at some offset.
 struct TransactionOutcomes {
-  std::map<std::int64_t, bool> committed;  ///< by producer ID; false also for an undecided one
-  bool complete = true;                    ///< false: one may be committed, and lack its marker
+  /// This says by producer ID whether the transaction is committed. An undecided one is false or
+  /// absent.
+  std::map<std::int64_t, bool> committed;
+  bool complete = true;  ///< If false, a transaction that is absent may have been committed.
 };
-/// Reads on from `from` for their markers, and asks the coordinators about those that have none.
+/// Reads the source from `from` on for the markers of the `open` transactions, which are of one
+/// partition and at least one. Asks the coordinators about those without a marker, for up to 2
+/// seconds.
 [[nodiscard]] Result<TransactionOutcomes> find_outcomes(Consumer& consumer, Admin& admin,
                                                         const TopicInfo& topic, Offset from,
                                                         const std::vector<OpenTransaction>& open);

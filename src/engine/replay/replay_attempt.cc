@@ -14,18 +14,18 @@ namespace spool {
 Result<void> ReplayAttempt::open(const Printer& printer) {
   TRY(sources_.open(file_, !checkpoints_.downstream().shows_records_at_once()));
   if (file_ != nullptr && !options_.verbatim && to_.program == nullptr)
-    ranges_.emplace(*file_, sources_, targets_, options_);
+    offset_syncs_.emplace(*file_, sources_, targets_, options_);
   TRY(targets_.open());
-  TRY(letters_.open(sources_.from(), common_));
+  TRY(dead_letters_.open(sources_.from(), engine_));
   if (to_.program != nullptr) {
-    auto sink = std::make_unique<ProgramSink>(*to_.program, sources_, letters_, to_.copied_ids,
-                                              printer, options_, common_);
+    auto sink = std::make_unique<ProgramSink>(*to_.program, sources_, dead_letters_, to_.copied_ids,
+                                              printer, options_, engine_);
     const auto start = std::bind_front(&ProgramSink::start, sink.get());
     sink_ = std::move(sink);
-    TRY(restarts_.counting(to_.producer, *common_.account, start));
+    TRY(restarts_.count_stored_by(to_.producer, *engine_.counters, start));
   } else {
-    sink_ = std::make_unique<CopySink>(checkpoints_, letters_, sources_.tally(), to_.copied_ids,
-                                       options_, common_);
+    sink_ = std::make_unique<CopySink>(checkpoints_, dead_letters_, sources_.tally(),
+                                       to_.copied_ids, options_, engine_);
   }
   if (!options_.groups.empty()) {
     const SourceTopics& from = sources_.from();
@@ -38,28 +38,28 @@ Result<void> ReplayAttempt::open(const Printer& printer) {
 
 Result<void> ReplayAttempt::save_start() {
   TRY(checkpoints_.save(Downstream::Save::kNow));
-  // Not before the positions that the user has chosen after a loss are saved.
-  if (sources_.note_restores_seen()) TRY(checkpoints_.save(Downstream::Save::kNow));
+  // A restore counts as seen only once the positions that the user chose after a loss are saved.
+  if (sources_.remember_restores_seen()) TRY(checkpoints_.save(Downstream::Save::kNow));
   count_stored();
   // An earlier attempt may have committed without learning so.
-  if (to_.program == nullptr) common_.account->give_back_pending();
+  if (to_.program == nullptr) engine_.counters->give_back_pending();
   return {};
 }
 
-/// A verbatim copy counts its batches by itself.
+/// Updates the count of written records. A verbatim copy counts its batches by itself.
 void ReplayAttempt::count_stored() {
-  if (!options_.verbatim) restarts_.count_stored(to_.producer, *common_.account);
+  if (!options_.verbatim) restarts_.count_stored(to_.producer, *engine_.counters);
 }
 
 Result<void> ReplayAttempt::copy() {
   CHECK(phase_ == Phase::kOpening);
   phase_ = Phase::kCopying;
   sources_.tally().begun = true;
-  if (ranges_) ranges_->begin_copying();
-  ReplayFollower follower(sources_, checkpoints_, restarts_, options_, common_.timeout_ms);
+  if (offset_syncs_) offset_syncs_->begin_copying();
+  ReplayFollower follower(sources_, checkpoints_, restarts_, options_, engine_.timeout_ms);
   if (groups_) follower.move_groups = [this] { return move_groups(); };
   if (options_.verbatim) {
-    verbatim_.emplace(sources_, targets_, checkpoints_, groups_.get(), options_, *common_.account);
+    verbatim_.emplace(sources_, targets_, checkpoints_, groups_.get(), options_, *engine_.counters);
     follower.groups_ready = [this] { return verbatim_->has_offsets(); };
   }
   TRY_ASSIGN(const bool complete, verbatim_ ? verbatim_->run(follower) : replay_records(follower));
@@ -68,7 +68,7 @@ Result<void> ReplayAttempt::copy() {
 }
 
 Result<bool> ReplayAttempt::replay_records(ReplayFollower& follower) {
-  ReplayLoop replay(sources_, decoder_, *sink_, checkpoints_, options_, common_);
+  ReplayLoop replay(sources_, decoder_, *sink_, checkpoints_, options_, engine_);
   if (file_ != nullptr) replay.count_stored(to_.producer.stored_before());
   if (options_.read.follow) return replay.follow(follower);
   if (options_.speed && checkpoints_.downstream().shows_records_at_once())
@@ -77,7 +77,7 @@ Result<bool> ReplayAttempt::replay_records(ReplayFollower& follower) {
   return replay.run(needs_merge());
 }
 
-/// Whether the order between partitions can show. Merging hundreds of them is slow.
+/// Returns whether the order between partitions can affect the result. Merging hundreds is slow.
 bool ReplayAttempt::needs_merge() const {
   // A command reads what replay would print, and each target topic has a run of its own.
   if (options_.read.group.pipes_all()) return targets_.size() == 1;
@@ -85,7 +85,7 @@ bool ReplayAttempt::needs_merge() const {
          targets_.merges_topics() || targets_.repartitions();
 }
 
-/// Stores what was taken.
+/// Saves the last checkpoint, unless opening has failed, and closes the producer.
 Result<void> ReplayAttempt::store_rest() {
   if (file_ != nullptr) file_->input().ended = phase_ == Phase::kDone;
   const bool good = phase_ != Phase::kOpening;
@@ -106,7 +106,7 @@ Result<void> ReplayAttempt::store_rest() {
       error.hints);
 }
 
-/// Names the record that the target has refused, or else the first that it has not stored.
+/// Returns the error with the record that the target refused, or else the first that it lacks.
 Error ReplayAttempt::with_first_unstored(Error error) const {
   if (error.code == Errc::kNoSpace && file_ != nullptr && file_->options.is_users)
     error.hints.emplace_back("once there is space, run the same command again to store the rest");
@@ -119,9 +119,9 @@ Error ReplayAttempt::with_first_unstored(Error error) const {
     }
     if (s.first_unsaved == kNoLimit) continue;
     const PartitionId partition = s.at().partition;
-    const std::string place =
+    const std::string partition_name =
         fmt::format("{}-{}", options_.target_name(s.at().topic), partition.value());
-    if (first == nullptr || error.subject == place) first = &s;
+    if (first == nullptr || error.subject == partition_name) first = &s;
   }
   if (first == nullptr || to_.program != nullptr || !options_.read.follow ||
       recovery_of(error.code) != Recovery::kStop || error.code == Errc::kConflict)
@@ -137,14 +137,14 @@ ReplayAttempt::Outcome ReplayAttempt::run(const Printer& printer) {
   // What failed in reading does not touch what was read before; a writer that failed refuses,
   // and `stored` then has its error again.
   const bool target_failed =
-      phase_ != Phase::kOpening && (downstream.failed() || letters_.failed());
+      phase_ != Phase::kOpening && (downstream.failed() || dead_letters_.failed());
   // The last checkpoint notes where the groups were put. If this one fails, that has the error.
   if (done && groups_ && pending_signal() == 0 && checkpoints_.save(Downstream::Save::kNow))
     done = move_groups();
   if (done && options_.read.group.pipe && (phase_ == Phase::kDone || options_.read.follow))
     to_.program->end_run(false);
   // A program stores its dead letters during a checkpoint, and only the next one can count them.
-  if (done && phase_ == Phase::kDone && to_.program != nullptr && letters_.topic() != nullptr)
+  if (done && phase_ == Phase::kDone && to_.program != nullptr && dead_letters_.topic() != nullptr)
     (void)checkpoints_.save(Downstream::Save::kNow);  // if it fails, so does the last one
   const auto stored = store_rest();
   if (!stored && restarts_.absorb_refusal(downstream, stored.error())) return {};
@@ -156,7 +156,7 @@ ReplayAttempt::Outcome ReplayAttempt::run(const Printer& printer) {
   if (!options_.read.follow)
     for (const auto& [topic, error] : from.refused)
       out.errors.push_back(error);
-  out.errors.insert(out.errors.end(), from.passed.begin(), from.passed.end());
+  out.errors.insert(out.errors.end(), from.deferred_errors.begin(), from.deferred_errors.end());
   if (!stored) out.errors.push_back(with_first_unstored(stored.error()));
   return out;
 }

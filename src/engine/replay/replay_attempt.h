@@ -1,7 +1,10 @@
 #pragma once
-/// One attempt of a replay with a target. It opens the parts in the order that a resume needs, runs
-/// a VerbatimRun or a ReplayLoop, and saves the last checkpoint. It fails in an outage; Restarts
-/// may then start another, which resumes.
+/// Runs one attempt of a `replay` that has a target. It opens the sources, the targets and the dead
+/// letters in the order that resuming needs. It then copies with a VerbatimRun for --verbatim, or
+/// else with a ReplayLoop, commits the offsets of --groups, and saves the last checkpoint.
+///
+/// An outage or a change of the topics ends the attempt. The command's Restarts may then start
+/// another, which resumes from the checkpoint.
 
 #include <memory>
 #include <optional>
@@ -16,36 +19,43 @@
 
 namespace spool {
 
-/// For one thread. Borrows everything.
+/// This class is for one thread, and borrows its arguments. Call run() once, with sources that are
+/// not open yet.
 class ReplayAttempt {
  public:
   struct Destination {
     Backend& backend;
     Producer& producer;
-    ProgramDriver* program = nullptr;         ///< in front of the producer
-    schema::CopiedIds* copied_ids = nullptr;  ///< between two registries
+    /// If set, it gets the records and feeds the producer.
+    ProgramDriver* program = nullptr;
+    /// It is set if the two sides have different registries.
+    schema::CopiedIds* copied_ids = nullptr;
   };
   ReplayAttempt(ReplaySources& sources, RecordDecoder& decoder, const Destination& to,
-                Restarts& restarts, const ReplayOptions& options, const EngineContext& common)
+                Restarts& restarts, const ReplayOptions& options, const EngineContext& engine)
       : sources_(sources),
         decoder_(decoder),
         to_(to),
         restarts_(restarts),
         options_(options),
-        common_(common) {}
+        engine_(engine) {}
 
   struct Outcome {
+    /// A signal may add Errc::kCancelled; --timeout adds nothing.
     std::vector<Error> errors;
-    bool complete = false;  ///< all that was asked for is stored
+    bool complete = false;  ///< All that was asked for is stored.
   };
-  /// `printer` formats the records for a program.
+  /// Runs the attempt and closes the producer. After a read error or a signal, it still stores what
+  /// was read. If a broker refused a record and another attempt will deal with that, the outcome is
+  /// incomplete and has no errors. `printer` formats the records for a program.
   [[nodiscard]] Outcome run(const Printer& printer);
 
  private:
   enum class Phase : std::uint8_t {
-    kOpening,  ///< nothing is sent or saved; then kCopying
-    kCopying,  ///< ReplaySource::done counts; then kDone, unless a signal or an error stops it
-    kDone,     ///< all that was asked for is sent
+    kOpening,  ///< Nothing is read yet, and a failure saves no last checkpoint.
+    /// Records are being sent. A signal or an error leaves the attempt in this phase.
+    kCopying,
+    kDone,  ///< All that was asked for is sent.
   };
 
   [[nodiscard]] Result<void> open(const Printer& printer);
@@ -54,7 +64,7 @@ class ReplayAttempt {
   [[nodiscard]] Result<bool> replay_records(ReplayFollower& follower);
   [[nodiscard]] bool needs_merge() const;
   [[nodiscard]] Result<void> move_groups() {
-    return verbatim_ ? verbatim_->move_groups() : ranges_->move_groups(*groups_);
+    return verbatim_ ? verbatim_->move_groups() : offset_syncs_->move_groups(*groups_);
   }
   void count_stored();
   [[nodiscard]] Result<void> store_rest();
@@ -65,14 +75,17 @@ class ReplayAttempt {
   const Destination to_;
   Restarts& restarts_;
   const ReplayOptions& options_;
-  const EngineContext& common_;
-  ResumeFile* const file_ = to_.producer.resume_file();  ///< null without --resume
-  ReplayTargets targets_{to_.backend, to_.producer, sources_, options_, common_};
+  const EngineContext& engine_;
+  /// It is null if there is no resume file. The command makes a temporary one for -f, --groups and
+  /// --dead-letter, except in a verbatim copy or a dry run.
+  ResumeFile* const file_ = to_.producer.resume_file();
+  ReplayTargets targets_{to_.backend, to_.producer, sources_, options_, engine_};
   ReplayCheckpoints checkpoints_{sources_, targets_, to_.program, restarts_, options_.read};
-  ReplayDeadLetters letters_{checkpoints_, sources_.tally(), restarts_, options_.read.group,
-                             *common_.account};
-  std::optional<OffsetSyncStore> ranges_;  ///< of a plain copy with a resume file
-  std::unique_ptr<GroupOffsetSync> groups_;
+  ReplayDeadLetters dead_letters_{checkpoints_, sources_.tally(), restarts_, options_.read.group,
+                                  *engine_.counters};
+  /// This needs a resume file, and no program or --verbatim.
+  std::optional<OffsetSyncStore> offset_syncs_;
+  std::unique_ptr<GroupOffsetSync> groups_;  ///< It is set with --groups.
   std::unique_ptr<ReplaySink> sink_;
   std::optional<VerbatimRun> verbatim_;
   Phase phase_ = Phase::kOpening;

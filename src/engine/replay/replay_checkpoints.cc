@@ -7,8 +7,8 @@
 namespace spool {
 namespace {
 
-/// An idle forwarder collects the outcome of a checkpoint in the background after so long.
-constexpr std::int64_t kSettleMs = 500;
+/// An idle replay collects the outcome of a background checkpoint after this long.
+constexpr std::int64_t kResolveCheckpointMs = 500;
 
 }  // namespace
 
@@ -28,17 +28,17 @@ Result<void> ReplayCheckpoints::save(Downstream::Save how) {
   const bool had_work = sources_.changed();
   if (before_save) TRY(before_save());
   TRY(sources_.prepare_checkpoint());
-  unsettled_ = saves_in_background_ && restarts_.follows();
+  unresolved_ = saves_in_background_ && restarts_.follows();
   ResumeFile* const file = downstream_.resume_file();
   TRY(file != nullptr ? downstream_.checkpoint(file->input(), how)
                       : downstream_.checkpoint({}, how));
   // Until the commit, the file must say that its dead letters may be repeated.
   if (file != nullptr && holds_transaction() && file->end_dead_letters()) TRY(file->flush());
   saved_ms_ = steady_ms();
-  if (had_work) policy_.note_commit(saved_ms_, saved_ms_ - began_ms);
+  if (had_work) policy_.on_commit(saved_ms_, saved_ms_ - began_ms);
   for (ReplaySource& s : sources_)
     if (std::exchange(s.first_unsaved, kNoLimit) != kNoLimit) stored_some_ = true;
-  if (stored_some_ && !restarts_.follows()) restarts_.note_working();
+  if (stored_some_ && !restarts_.follows()) restarts_.on_working();
   return {};
 }
 
@@ -61,7 +61,7 @@ Result<bool> ReplayCheckpoints::poll(bool caught_up) {
   }
   if (!sources_.changed()) return true;
   const std::int64_t now_ms = steady_ms();
-  policy_.note_work(now_ms);
+  policy_.on_work(now_ms);
   if (downstream_.checkpoint_due(policy_.wait_ms(now_ms, caught_up) == 0))
     TRY(save(Downstream::Save::kBeside));
   return true;
@@ -69,28 +69,30 @@ Result<bool> ReplayCheckpoints::poll(bool caught_up) {
 
 void ReplayCheckpoints::prepare_wait(WaitSet& wait, bool caught_up) {
   if (program_ != nullptr) program_->prepare_wait(wait);
-  if (!sources_.changed() && !unsettled_) return;
+  if (!sources_.changed() && !unresolved_) return;
   const std::int64_t now_ms = steady_ms();
-  const std::int64_t left_ms =
-      sources_.changed() ? policy_.wait_ms(now_ms, caught_up) : saved_ms_ + kSettleMs - now_ms;
+  const std::int64_t left_ms = sources_.changed() ? policy_.wait_ms(now_ms, caught_up)
+                                                  : saved_ms_ + kResolveCheckpointMs - now_ms;
   wait.at_most(std::max(left_ms + 1, kBusyPollMs));
 }
 
-void ReplayCheckpoints::note_input(const ReplaySource& source) {
+void ReplayCheckpoints::on_input(const ReplaySource& source) {
   const CommitPolicy::Input input{.is_topic = true,
                                   .transactional = source.batch().transactional(),
                                   .partitioned = sources_.size() > 1};
-  policy_.note_input(input);
-  if (program_ != nullptr) program_->note_input(input);
+  policy_.on_input(input);
+  if (program_ != nullptr) program_->on_input(input);
 }
 
-Result<void> ReplayCheckpoints::settle(bool now) {
-  if (!now && (!unsettled_ || sources_.changed() || steady_ms() < saved_ms_ + kSettleMs)) return {};
-  unsettled_ = false;
+Result<void> ReplayCheckpoints::resolve_checkpoint(bool now) {
+  if (!now &&
+      (!unresolved_ || sources_.changed() || steady_ms() < saved_ms_ + kResolveCheckpointMs))
+    return {};
+  unresolved_ = false;
   return targets_.producer().await_checkpoint();
 }
 
-void ReplayCheckpoints::rest(std::int64_t most_ms) const {
+void ReplayCheckpoints::linger(std::int64_t most_ms) const {
   const std::int64_t until_ms = saved_ms_ + std::min(policy_.wait_ms(saved_ms_, true), most_ms);
   while (pending_signal() == 0 && steady_ms() < until_ms) {
     WaitSet wait;

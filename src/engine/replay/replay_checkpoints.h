@@ -1,10 +1,10 @@
 #pragma once
-/// Decides when a replay with a target saves its progress, and saves it. The order matters: first
-/// the source is synced, then the target makes the records durable, and then it saves the
-/// positions.
+/// Decides when a replay with a target saves its progress, and saves it. The replay's loop polls
+/// it, and the sinks call save() when they need a checkpoint at once.
 ///
-/// Held dead letters are stored first too. The sync of a source directory keeps a power failure
-/// from reusing offsets that count as copied.
+/// A checkpoint has four steps, whose order matters. Held dead letters are stored. A source
+/// directory is synced, so that a power failure cannot reuse offsets that count as copied. The
+/// target makes the records durable. Only then are the source positions saved.
 
 #include "engine/programs/program_driver.h"
 #include "engine/replay/replay_sink.h"
@@ -14,42 +14,49 @@
 
 namespace spool {
 
-/// For one thread. Borrows everything.
+/// This class is for one thread, and borrows its arguments. The sources and targets must be open
+/// before the first checkpoint.
 class ReplayCheckpoints final : public ReplayFlusher {
  public:
-  /// `program` is null unless one stands in front of the target.
+  /// `program` is null unless the records go through a program.
   ReplayCheckpoints(ReplaySources& sources, ReplayTargets& targets, ProgramDriver* program,
                     Restarts& restarts, const ConsumeOptions& options);
 
-  /// If set, it comes first in each save(), and its error prevents that.
+  /// If set, this is the first step of each save(), and its error prevents the checkpoint.
   std::function<Result<void>()> before_save;
+  /// Saves a checkpoint at each source's ReplaySource::done, whether or not one is due. `how` says
+  /// whether it may complete in the background.
   [[nodiscard]] Result<void> save(Downstream::Save how);
-  /// Waits until the target has taken all records, and any earlier checkpoint is saved.
+  /// Waits until the target has accepted all records, and any earlier checkpoint is saved.
   [[nodiscard]] Result<void> await_target();
-  /// The program if there is one, else the producer.
+  /// Returns the program if there is one, and otherwise the producer.
   [[nodiscard]] Downstream& downstream() const { return downstream_; }
 
   Result<bool> flush() override;
-  /// Saves a checkpoint if one is due.
+  /// Updates the progress meter, polls the program, and saves a checkpoint if the sources have
+  /// advanced and the CommitPolicy says that it is due. Like flush(), it never returns false.
   Result<bool> poll(bool caught_up) override;
   void prepare_wait(WaitSet& wait, bool caught_up) override;
   bool must_reopen() override { return targets_.must_reopen(); }
 
-  // For -f.
-  /// At the first record of a partition's turn.
-  void note_input(const ReplaySource& source);
-  /// Whether records go into a cluster's open transaction, where nobody sees them yet.
+  /// Tells the CommitPolicy what kind of input is arriving. With -f, it is called at the first
+  /// record of each partition's turn.
+  void on_input(const ReplaySource& source);
+  /// Returns whether records go straight to a cluster, where a transaction hides them until the
+  /// checkpoint. It is false for a directory, and with a program.
   [[nodiscard]] bool holds_transaction() const {
     return program_ == nullptr && !saves_in_background_;
   }
-  /// Collects the outcome of a checkpoint in the background: `now`, or once the source is idle.
-  [[nodiscard]] Result<void> settle(bool now);
-  /// Sleeps until --linger has passed since the last checkpoint, or `most_ms`.
-  void rest(std::int64_t most_ms) const;
-  /// Whether a checkpoint has had records since the last call.
+  /// Waits for the checkpoint that is being saved in the background, and returns its error. Unless
+  /// `now` is set, it does so only once the sources have been idle for 500 ms after it.
+  [[nodiscard]] Result<void> resolve_checkpoint(bool now);
+  /// Sleeps until --linger or `most_ms` has passed since the last checkpoint, or a signal comes.
+  void linger(std::int64_t most_ms) const;
+  /// Returns whether any checkpoint since the last call covered newly sent records.
   [[nodiscard]] bool take_stored_some() { return std::exchange(stored_some_, false); }
+  /// Returns the CommitPolicy's time between checkpoints.
   [[nodiscard]] std::int64_t interval_ms() const { return policy_.interval_ms(); }
-  /// The shortest wait, because a checkpoint that is due may have to wait for the last one's sync.
+  /// No wait is shorter, because a checkpoint that is due may have to wait for the last one's sync.
   static constexpr std::int64_t kBusyPollMs = 5;
 
  private:
@@ -58,11 +65,11 @@ class ReplayCheckpoints final : public ReplayFlusher {
   ProgramDriver* const program_;
   Downstream& downstream_;
   Restarts& restarts_;
-  const bool saves_in_background_;
+  const bool saves_in_background_;  ///< The records go straight to a directory.
   CommitPolicy policy_;
-  std::int64_t saved_ms_ = 0;
+  std::int64_t saved_ms_ = 0;  ///< This is when the last save() returned.
   bool stored_some_ = false;
-  bool unsettled_ = false;  ///< the last checkpoint may still be under way
+  bool unresolved_ = false;  ///< The last checkpoint may still be under way.
 };
 
 }  // namespace spool

@@ -1,7 +1,11 @@
 #pragma once
-/// The dead letters of a replay. Their topic is with the source, so no transaction has both a
-/// letter and the checkpoint that passes its record. Letters are held until just before that
-/// checkpoint, and a kill between the two repeats them.
+/// Stores the records that `replay --dead-letter` cannot copy. The sinks call add(), and
+/// ReplayCheckpoints has the dead letters stored as the first step of each checkpoint.
+///
+/// The dead-letter topic is in the source's directory or cluster, and the checkpoint belongs to the
+/// target, so no transaction can cover both. Dead letters are therefore held in memory until just
+/// before the checkpoint that passes their records. A kill between the two steps repeats them, and
+/// the next run warns of that.
 
 #include <memory>
 #include <vector>
@@ -15,33 +19,37 @@ namespace spool {
 
 inline constexpr const char* kRefusalHint = "--dead-letter TOPIC sets such records aside";
 
-/// For one thread. Borrows everything.
+/// This class is for one thread, and borrows its arguments. Call open() before the first
+/// checkpoint.
 class ReplayDeadLetters {
  public:
   ReplayDeadLetters(ReplayCheckpoints& checkpoints, ReplayTally& tally, Restarts& restarts,
-                    const GroupOptions& options, RecordCounters& account)
+                    const GroupOptions& options, RecordCounters& counters)
       : checkpoints_(checkpoints),
         file_(checkpoints.downstream().resume_file()),
-        stored_(tally.stored_letters),
+        stored_(tally.stored_dead_letters),
         restarts_(restarts),
         options_(options),
-        account_(account) {}
+        counters_(counters) {}
 
-  /// Before the first checkpoint.
-  [[nodiscard]] Result<void> open(const SourceTopics& from, const EngineContext& common);
-  // Null without --dead-letter.
+  /// Opens or creates the dead-letter topic, if --dead-letter is given, and joins the checkpoints.
+  [[nodiscard]] Result<void> open(const SourceTopics& from, const EngineContext& engine);
+  /// This and topic() return null without --dead-letter.
   [[nodiscard]] Producer* producer() const { return producer_.get(); }
   [[nodiscard]] TopicProducer* topic() const { return topic_; }
 
-  /// Why a broker has refused the source's current record in an earlier attempt; or null.
+  /// Returns the error with which a broker refused the source's current record in an earlier
+  /// attempt, or null.
   [[nodiscard]] const Error* refusal_of(const ReplaySource& source) const {
     if (restarts_.refusals.empty()) return nullptr;
     const auto found = restarts_.refusals.find({source.number, source.record().offset});
     return found == restarts_.refusals.end() ? nullptr : &found->second;
   }
-  /// Takes the source's current record. Without --dead-letter, returns the error.
-  [[nodiscard]] Result<void> set_aside(ReplaySource& source, const BadRecord& bad);
-  /// Whether letters could not be stored, so that no checkpoint may follow.
+  /// Holds the source's current record as a dead letter, unless an earlier attempt has stored it.
+  /// Saves a checkpoint at once if a broker refused the record, or if 4 MiB are held. If the
+  /// options make no dead letter of this kind of fault, it returns the record's error instead.
+  [[nodiscard]] Result<void> add(ReplaySource& source, const BadRecord& bad);
+  /// Returns whether storing dead letters has failed, after which every checkpoint fails.
   [[nodiscard]] bool failed() const { return !status_; }
 
  private:
@@ -49,28 +57,32 @@ class ReplayDeadLetters {
     const ReplaySource* source = nullptr;
     ReplayTally::RecordId id;
     PartitionId partition;
-    RecordCopy letter;
+    RecordCopy dead_letter;
   };
   [[nodiscard]] Result<void> hold(const ReplaySource& source, const BadRecord& bad);
   [[nodiscard]] Result<void> send_held();
   [[nodiscard]] Result<void> store_held();
-  [[nodiscard]] bool has_unnoted() const;
-  void note_end();
+  [[nodiscard]] bool has_uncounted() const;
+  void remember_end();
 
   ReplayCheckpoints& checkpoints_;
-  ResumeFile* const file_;  ///< set if there is a topic, if only to a temporary file
+  ResumeFile* const file_;  ///< It is set if there is a topic, except in a dry run.
+  /// This refers to ReplayTally::stored_dead_letters.
   std::set<ReplayTally::RecordId>& stored_;
   Restarts& restarts_;
   const GroupOptions& options_;
-  RecordCounters& account_;
+  RecordCounters& counters_;
   std::unique_ptr<Producer> producer_;
   TopicProducer* topic_ = nullptr;
-  DeadLetters letters_{account_};
+  DeadLetters builder_{counters_};
   std::vector<Held> held_;
   std::size_t held_bytes_ = 0;
-  Result<void> status_;
-  std::optional<std::uint64_t> end_;  ///< at most dead_letters_end(); unset without --resume
-  std::int64_t noted_letters_ = 0;    ///< of the account, which `end_` includes
+  Result<void> status_;  ///< This keeps the error of storing.
+  /// This is a lower bound of dead_letters_end(), which checkpoints save so that a restore of the
+  /// source can be noticed. It is unset without --resume.
+  std::optional<std::uint64_t> end_;
+  /// This is the record counters' total of dead letters that `end_` includes.
+  std::int64_t counted_ = 0;
 };
 
 }  // namespace spool

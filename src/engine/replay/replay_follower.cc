@@ -8,7 +8,7 @@ namespace spool {
 namespace {
 
 constexpr std::int64_t kForwardTurnBytes = std::int64_t{1} << 20;
-/// With more partitions, each releases its file and memory between turns.
+/// With more partitions than this, each releases its file and memory between turns.
 constexpr std::size_t kForwardUnparkedMax = 32;
 constexpr std::int64_t kGroupsEveryMs = 1000;
 constexpr std::int64_t kBacklogEveryMs = 1000;
@@ -23,14 +23,14 @@ Result<PartitionReader*> ReplayFollower::next_in_turn() {
     if (begins) turn_end_ = s.bytes() + kForwardTurnBytes;
     if (s.bytes() < turn_end_ || !s.between_batches()) {
       const auto got = s.next();
-      if (begins && got && *got) checkpoints_.note_input(s);
+      if (begins && got && *got) checkpoints_.on_input(s);
       if (got && *got) return &s;
       if (!got && got.error().code != Errc::kDeleted) return fail(got.error());
       if (!got) {
         TRY(sources_.drop_deleted(s.at().topic));
         break;
       }
-      sources_.pass_to(s, s.position());
+      sources_.advance_to(s, s.position());
     }
     if (s.finished) s.close();
     if (sources_.size() > kForwardUnparkedMax) s.park();
@@ -48,15 +48,15 @@ Result<void> ReplayFollower::commit(bool caught_up) {
   TRY(checkpoints_.poll(caught_up));
   const bool moves_groups = groups_due() && (!groups_ready || groups_ready());
   if (moves_groups && sources_.changed()) TRY(checkpoints_.save(Downstream::Save::kBeside));
-  TRY(checkpoints_.settle(moves_groups));
+  TRY(checkpoints_.resolve_checkpoint(moves_groups));
   if (moves_groups) {
     TRY(move_groups());
     next_groups_ms_ = steady_ms() + kGroupsEveryMs;
   }
   const bool target_works = checkpoints_.take_stored_some() || (caught_up && !sources_.changed());
   if (target_works && restarts_.in_outage()) TRY(sources_.load_ends());
-  if (target_works) restarts_.note_working();
-  if (caught_up && !sources_.changed()) note_caught_up(options_.read.group);
+  if (target_works) restarts_.on_working();
+  if (caught_up && !sources_.changed()) on_caught_up(options_.read.group);
   return {};
 }
 
@@ -67,8 +67,8 @@ Result<bool> ReplayFollower::end_round(bool caught_up) {
   // That must not count as the idle time that ends the command.
   if (options_.read.group.commit_linger_ms && checkpoints_.holds_transaction() && caught_up &&
       had_work && !sources_.changed() && !std::ranges::all_of(sources_, &ReplaySource::finished))
-    checkpoints_.rest(timeout_ms_.value_or(INT64_MAX) / 2);
-  TRY(sources_.look_for_changes());
+    checkpoints_.linger(timeout_ms_.value_or(INT64_MAX) / 2);
+  TRY(sources_.check_for_changes());
   return !sources_.from().outdated;
 }
 

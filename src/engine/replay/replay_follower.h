@@ -1,6 +1,8 @@
 #pragma once
-/// `replay -f`: partitions are read in turns. Between two rounds the replay commits, copies the
-/// groups' offsets, looks for new topics, and waits.
+/// Does what `replay -f` adds to a replay. In a round, each partition with new records gets a turn
+/// of about 1 MiB, so that none starves. After each round the replay saves a checkpoint if one is
+/// due, commits the offsets of --groups, checks for changed topics, and waits if it has caught up.
+/// ReplayLoop::follow() drives it; VerbatimRun uses only end_round() and wait().
 
 #include <functional>
 #include <list>
@@ -10,7 +12,7 @@
 
 namespace spool {
 
-/// For one thread. Borrows everything.
+/// This class is for one thread, and borrows its arguments. The sources must be open.
 class ReplayFollower {
  public:
   ReplayFollower(ReplaySources& sources, ReplayCheckpoints& checkpoints, Restarts& restarts,
@@ -21,17 +23,22 @@ class ReplayFollower {
         options_(options),
         timeout_ms_(timeout_ms) {}
 
-  /// With --groups: called once a second, when all that is done is in a durable checkpoint.
+  /// It is set with --groups. It is called at most once a second, when everything that was replayed
+  /// is in a durable checkpoint.
   std::function<Result<void>()> move_groups;
-  /// If set, that waits until this is true.
+  /// If set, `move_groups` is put off until this returns true.
   std::function<bool()> groups_ready;
   [[nodiscard]] bool groups_due() const { return move_groups && steady_ms() >= next_groups_ms_; }
 
-  /// The reader that stands at the next record; null after each round.
+  /// Returns the source that stands at the next record, or null at the end of a round. The call
+  /// after that begins the next round. A deleted topic ends the round, as
+  /// ReplaySources::drop_deleted() describes.
   [[nodiscard]] Result<PartitionReader*> next_in_turn();
-  // These two return false if the attempt is to end.
+  /// Does the work between two rounds. `caught_up` says that no record is waiting. Returns false if
+  /// the attempt must end because SourceTopics::outdated is set.
   [[nodiscard]] Result<bool> end_round(bool caught_up);
-  /// Waits for records, or for whatever else is due.
+  /// Waits for records, for the events in `set`, or for the next timed work. Returns false after a
+  /// signal, or if no record was replayed for the time of --timeout.
   [[nodiscard]] Result<bool> wait(bool caught_up, WaitSet set = {});
 
  private:
@@ -42,11 +49,15 @@ class ReplayFollower {
   Restarts& restarts_;
   const ReplayOptions& options_;
   const std::optional<std::int64_t> timeout_ms_;
+  /// This is the source whose turn it is.
   std::list<ReplaySource>::iterator turn_ = sources_.begin();
-  std::int64_t turn_end_ = -1;     ///< in PartitionReader::bytes(); -1: the turn has not begun
-  std::int64_t records_seen_ = 0;  ///< by the last wait
+  /// The turn ends once PartitionReader::bytes() reaches this and a batch is complete. It is -1
+  /// before the turn begins.
+  std::int64_t turn_end_ = -1;
+  std::int64_t records_seen_ = 0;  ///< This is ReplayTally::records as of the last wait().
   std::int64_t last_record_ms_ = steady_ms();
   std::int64_t next_groups_ms_ = 0;
+  /// This is when the progress meter next needs the log ends.
   std::int64_t next_backlog_ms_ = 0;
 };
 

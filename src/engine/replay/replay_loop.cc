@@ -14,12 +14,12 @@
 namespace spool {
 namespace {
 
-/// A record that is due waits so long for others to share its batch, where the replay is late.
+/// While a paced replay is late, a record waits this long for others to share its batch.
 constexpr std::int64_t kLingerNs = 2 * kNanosPerMs;
-/// The last part of a wait is slept, and not polled: that is more exact.
+/// The last part of a wait is a sleep and not a poll, because that is more exact.
 constexpr std::int64_t kSleepNs = 20 * kNanosPerMs;
-/// At full speed the clock is looked at once in so many records. A large one counts as several.
-constexpr std::int64_t kRecordsPerLook = 256;
+/// Without waits, the flusher is polled once in this many records. A large one counts as several.
+constexpr std::int64_t kRecordsPerPoll = 256;
 constexpr std::int64_t kBytesPerCount = 128;
 constexpr double kAnnouncedSeconds = 5;
 
@@ -34,26 +34,27 @@ void ReplayLoop::announce_pace(const Reporter& reporter) {
         {level,
          fmt::format("replaying at the records' own pace{}, which takes {} {}",
                      *options_.speed == 1 ? "" : fmt::format(" times {}", *options_.speed),
-                     left_ || decoder_.filter().filters() ? "up to" : "about",
+                     records_left_ || decoder_.filter().filters() ? "up to" : "about",
                      human_seconds(static_cast<std::int64_t>(std::min(seconds, 1e15)))),
          {"--speed max does not wait"}});
 }
 
-Result<ReplayLoop::Flow> ReplayLoop::poll_output(bool flushes, bool caught_up) {
+Result<ReplayLoop::Flow> ReplayLoop::poll_flusher(bool flushes, bool caught_up) {
   if (flushes) {
-    open_since_ns_ = 0;
-    TRY_ASSIGN(const bool is_open, output_.flush());
+    unflushed_since_ns_ = 0;
+    TRY_ASSIGN(const bool is_open, flusher_.flush());
     if (!is_open) return Flow::kStop;
   }
-  looks_ %= kRecordsPerLook;
+  records_since_poll_ %= kRecordsPerPoll;
   has_polled_ = true;
-  TRY_ASSIGN(const bool is_open, output_.poll(caught_up));
+  TRY_ASSIGN(const bool is_open, flusher_.poll(caught_up));
   return is_open ? Flow::kOn : Flow::kStop;
 }
 
-/// After kRecordsPerLook records without a wait.
+/// Polls the flusher after kRecordsPerPoll records without a wait.
 Result<ReplayLoop::Flow> ReplayLoop::end_block() {
-  return poll_output(open_since_ns_ != 0 && Pacer::now_ns() - open_since_ns_ > kLingerNs, false);
+  return poll_flusher(unflushed_since_ns_ != 0 && Pacer::now_ns() - unflushed_since_ns_ > kLingerNs,
+                      false);
 }
 
 Result<ReplayLoop::Flow> ReplayLoop::wait_until_due(const RecordView& record) {
@@ -61,15 +62,15 @@ Result<ReplayLoop::Flow> ReplayLoop::wait_until_due(const RecordView& record) {
     const std::int64_t now = Pacer::now_ns();
     if (const std::int64_t due = pacer_.due_ns(record.timestamp, now); due > now) return wait(due);
   }
-  looks_ += 1 + (record.value ? std::ssize(*record.value) / kBytesPerCount : 0);
-  return looks_ < kRecordsPerLook ? Flow::kOn : end_block();
+  records_since_poll_ += 1 + (record.value ? std::ssize(*record.value) / kBytesPerCount : 0);
+  return records_since_poll_ < kRecordsPerPoll ? Flow::kOn : end_block();
 }
 
-/// Waits for the next record's time. The earlier ones can be seen meanwhile.
+/// Waits for the next record's time, after flushing the earlier records so that they can be seen.
 Result<ReplayLoop::Flow> ReplayLoop::wait(std::int64_t due) {
   const std::int64_t began = Pacer::now_ns();
   for (bool first = true;; first = false) {
-    TRY_ASSIGN(const Flow flow, poll_output(first, true));
+    TRY_ASSIGN(const Flow flow, poll_flusher(first, true));
     const std::int64_t now = Pacer::now_ns();
     if (flow == Flow::kStop || pending_signal() != 0) return Flow::kStop;
     if (now >= due) return Flow::kOn;
@@ -80,49 +81,50 @@ Result<ReplayLoop::Flow> ReplayLoop::wait(std::int64_t due) {
     WaitSet set;
     set.add(signal_fd());
     set.at_most((due - now - kSleepNs) / kNanosPerMs);
-    if (common_.timeout_ms) {
-      const std::int64_t left_ms = *common_.timeout_ms - (now - began) / kNanosPerMs;
+    if (engine_.timeout_ms) {
+      const std::int64_t left_ms = *engine_.timeout_ms - (now - began) / kNanosPerMs;
       sources_.tally().timed_out = left_ms <= 0;
       if (left_ms <= 0) return Flow::kStop;
       set.at_most(left_ms);
     }
-    output_.prepare_wait(set, true);
+    flusher_.prepare_wait(set, true);
     set.wait();
   }
 }
 
-[[gnu::always_inline]] inline Result<ReplayLoop::Flow> ReplayLoop::deliver(
-    ReplaySource& source, const RecordView& shown) {
-  TRY_ASSIGN(const bool was_stored, sink_.pass_if_stored(source));
+[[gnu::always_inline]] inline Result<ReplayLoop::Flow> ReplayLoop::send(ReplaySource& source,
+                                                                        const RecordView& decoded) {
+  TRY_ASSIGN(const bool was_stored, sink_.skip_if_stored(source));
   if (was_stored) return Flow::kOn;
   TRY_ASSIGN(const Flow flow, wait_until_due(source.record()));
   if (flow == Flow::kStop) {
-    common_.account->give_back(1);
+    engine_.counters->give_back(1);
     return flow;
   }
   count_record();
-  TRY_ASSIGN(const bool is_open, sink_.take(source, shown));
-  if (pacer_.paces() && open_since_ns_ == 0) open_since_ns_ = Pacer::now_ns();
+  TRY_ASSIGN(const bool is_open, sink_.accept(source, decoded));
+  if (pacer_.paces() && unflushed_since_ns_ == 0) unflushed_since_ns_ = Pacer::now_ns();
   return is_open ? Flow::kOn : Flow::kStop;
 }
 
 Result<ReplayLoop::Flow> ReplayLoop::handle(ReplaySource& source) {
   TRY_ASSIGN(const auto selected, decoder_.select(source, *source.counted));
   if (selected.record != nullptr) {
-    TRY_ASSIGN(const Flow flow, deliver(source, *selected.record));
-    // Only now, because a checkpoint may have come before the record.
-    if (flow == Flow::kOn) sources_.pass_record(source);
+    TRY_ASSIGN(const Flow flow, send(source, *selected.record));
+    // The position advances only now, because a checkpoint may have come before the record was
+    // sent.
+    if (flow == Flow::kOn) sources_.advance_past_record(source);
     return flow;
   }
   if (const BadRecord* const bad = selected.dead_letter) {
     if (Failure::of(*bad).counts) count_record();
     TRY(sink_.reject(source, *bad));
   }
-  sources_.pass_record(source);
-  return ++looks_ < kRecordsPerLook ? Flow::kOn : end_block();
+  sources_.advance_past_record(source);
+  return ++records_since_poll_ < kRecordsPerPoll ? Flow::kOn : end_block();
 }
 
-/// The reader that stands at the next record, one partition after the other; null at the end.
+/// Returns the reader at the next record, one partition after the other, or null at the end.
 Result<PartitionReader*> ReplayLoop::next_in_order() {
   for (; turn_ != sources_.end(); ++turn_) {
     if (!turn_->is_open()) TRY(turn_->open(turn_->start, Access::kScan, 1));
@@ -139,12 +141,12 @@ Result<bool> ReplayLoop::run(bool merged) {
   for (ReplaySource& s : sources_)
     readers.push_back(&s);
   TimeMerge merge = merge_by_time(readers, options_.read, decoder_);
-  CompactionRaceCheck missed_keys;
+  CompactionRaceCheck compaction_race;
   for (ReplaySource& s : sources_) {
-    missed_keys.add(s);
+    compaction_race.add(s);
     if (!merged) s.expect(Access::kScan);
   }
-  while (!full()) {
+  while (!count_reached()) {
     if (must_stop()) return false;
     const auto reader = merged ? merge.next() : next_in_order();
     if (!reader) return fail(read_error(reader.error()));
@@ -152,15 +154,15 @@ Result<bool> ReplayLoop::run(bool merged) {
     TRY_ASSIGN(const Flow flow, handle(static_cast<ReplaySource&>(**reader)));
     if (flow == Flow::kStop) return false;
   }
-  if (full()) {
+  if (count_reached()) {
     readers.clear();
   } else {
     // The last records may have come from a new topic of the same name.
     if (const auto deleted = from.consumer->deleted_topics(true); !deleted.empty())
       return fail(topic_deleted(*deleted.begin()));
     for (ReplaySource& s : sources_)
-      sources_.pass_to(s, s.position());
-    missed_keys.warn(*from.backend, *from.consumer, *common_.account);
+      sources_.advance_to(s, s.position());
+    compaction_race.warn(*from.backend, *from.consumer, *engine_.counters);
   }
   report_unsearched(sources_.reporter(), readers);
   check_positional_range(*from.backend, *from.consumer, options_.read, decoder_.filter(), readers);
@@ -170,7 +172,7 @@ Result<bool> ReplayLoop::run(bool merged) {
 Result<bool> ReplayLoop::follow(ReplayFollower& follower) {
   for (ReplaySource& s : sources_)
     TRY(s.open(s.start, Access::kInterleaved, sources_.size()));
-  while (!full()) {
+  while (!count_reached()) {
     if (must_stop()) return false;
     const auto reader = follower.next_in_turn();
     if (!reader) return fail(read_error(reader.error()));

@@ -1,6 +1,8 @@
 #pragma once
-/// The loop of every replay but a verbatim one: it takes the next record of the sources, applies
-/// the filters, waits until the record is due, and gives it to a sink.
+/// The loop of every `replay` without --verbatim. It reads the next record of the sources, applies
+/// the filters, waits until the record is due at --speed, and gives it to a ReplaySink. It polls
+/// the ReplayFlusher before each wait, and otherwise at least every 256 records. ReplayAttempt runs
+/// it if there is a target, and the command does for printing.
 
 #include <list>
 #include <optional>
@@ -11,68 +13,73 @@
 
 namespace spool {
 
-/// For one thread. Borrows everything.
+/// This class is for one thread, and borrows its arguments. The sources must be open. Call either
+/// run() or follow(), once. They return true if all that was asked for is replayed, or -c is
+/// reached. They return false after a signal or --timeout, if the output is closed, or if another
+/// attempt must follow. The caller saves the last checkpoint.
 class ReplayLoop {
  public:
-  /// The sources must be open.
   ReplayLoop(ReplaySources& sources, RecordDecoder& decoder, ReplaySink& sink,
-             ReplayFlusher& output, const ReplayOptions& options, const EngineContext& common)
+             ReplayFlusher& flusher, const ReplayOptions& options, const EngineContext& engine)
       : sources_(sources),
         decoder_(decoder),
         sink_(sink),
-        output_(output),
+        flusher_(flusher),
         options_(options),
-        common_(common),
+        engine_(engine),
         pacer_(options.speed),
-        left_(options.read.count) {}
+        records_left_(options.read.count) {}
 
-  /// Earlier runs have stored so many of the records of -c.
+  /// Deducts the records that earlier runs have stored from the limit of -c.
   void count_stored(std::int64_t records) {
-    if (left_) *left_ -= records;
+    if (records_left_) *records_left_ -= records;
   }
-  /// Says how long a paced replay takes.
+  /// Tells the user how long a paced replay will take, if that is 5 seconds or more.
   void announce_pace(const Reporter& reporter);
 
-  // These return whether all that was asked for is replayed: not after a signal or --timeout, or if
-  // another attempt must follow.
-  /// Reads to the ends. Unless they are `merged` by time, one partition comes after the other.
+  /// Replays each source to the end of its range. If `merged`, records come in the order of their
+  /// timestamps; otherwise one partition follows the other. Fails if a topic was deleted meanwhile.
   [[nodiscard]] Result<bool> run(bool merged);
+  /// Replays with -f, in the order of the follower's turns.
   [[nodiscard]] Result<bool> follow(ReplayFollower& follower);
 
  private:
   enum class Flow : std::uint8_t { kOn, kStop };
 
-  [[nodiscard]] bool full() const { return left_ && *left_ <= 0; }
+  [[nodiscard]] bool count_reached() const { return records_left_ && *records_left_ <= 0; }
   void count_record() {
     ++sources_.tally().records;
-    if (left_) --*left_;
+    if (records_left_) --*records_left_;  ///< This is what remains of -c, if that is given.
   }
   [[nodiscard]] bool must_stop() {
-    return pending_signal() != 0 || (std::exchange(has_polled_, false) && output_.must_reopen());
+    return pending_signal() != 0 || (std::exchange(has_polled_, false) && flusher_.must_reopen());
   }
   [[nodiscard]] Result<PartitionReader*> next_in_order();
   [[nodiscard]] Error read_error(const Error& error) const {
     return error.code == Errc::kCorrupt ? error.with_hint(options_.damage_hint) : error;
   }
   [[nodiscard]] Result<Flow> handle(ReplaySource& source);
-  [[nodiscard]] Result<Flow> deliver(ReplaySource& source, const RecordView& shown);
+  [[nodiscard]] Result<Flow> send(ReplaySource& source, const RecordView& decoded);
   [[nodiscard]] Result<Flow> wait_until_due(const RecordView& record);
   [[nodiscard]] Result<Flow> wait(std::int64_t due);
   [[nodiscard]] Result<Flow> end_block();
-  [[nodiscard]] Result<Flow> poll_output(bool flushes, bool caught_up);
+  [[nodiscard]] Result<Flow> poll_flusher(bool flushes, bool caught_up);
 
   ReplaySources& sources_;
   RecordDecoder& decoder_;
   ReplaySink& sink_;
-  ReplayFlusher& output_;
+  ReplayFlusher& flusher_;
   const ReplayOptions& options_;
-  const EngineContext& common_;
+  const EngineContext& engine_;
   Pacer pacer_;
-  std::optional<std::int64_t> left_;  ///< of --count
+  std::optional<std::int64_t> records_left_;
+  /// This is the current source of an unmerged run().
   std::list<ReplaySource>::iterator turn_ = sources_.begin();
-  std::int64_t open_since_ns_ = 0;  ///< of the oldest record that is not flushed; 0: none
-  std::int64_t looks_ = 0;          ///< records since the last look at the clock
-  bool has_polled_ = false;         ///< since the last record
+  /// This is when the oldest unflushed paced record was sent, or 0.
+  std::int64_t unflushed_since_ns_ = 0;
+  std::int64_t records_since_poll_ = 0;  ///< A large record counts as several.
+  /// The flusher was polled since must_stop() last asked it whether to reopen.
+  bool has_polled_ = false;
 };
 
 }  // namespace spool

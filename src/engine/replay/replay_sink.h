@@ -1,7 +1,8 @@
 #pragma once
-/// What ReplayLoop writes to. A ReplaySink takes the records, and a ReplayFlusher does what is due
-/// from time to time. For printing they are one object; with a target, all sinks share
-/// ReplayCheckpoints as their output.
+/// The interfaces to which ReplayLoop writes. A ReplaySink receives the records: PrintSink prints
+/// them, CopySink sends them to the target, and ProgramSink gives them to a program. A
+/// ReplayFlusher does the periodic work: it is the PrintSink when printing, and otherwise
+/// ReplayCheckpoints.
 
 #include <array>
 #include <string>
@@ -12,38 +13,44 @@
 
 namespace spool {
 
-/// Each call is about the current record of `source`, and settles it in the account.
+/// This class receives the selected records. Each call is about the current record of `source`,
+/// which the record counters have as read; the sink sees to it that its outcome is counted. An
+/// error ends the attempt.
 class ReplaySink {
  public:
   virtual ~ReplaySink() = default;
 
-  /// If an interrupted run has stored the record, checks that and returns true. It is then neither
-  /// paced nor counted.
-  [[nodiscard]] virtual Result<bool> pass_if_stored(ReplaySource& /*source*/) { return false; }
-  /// After that has returned false. `shown` is the decoded record. False if the output is closed.
-  [[nodiscard]] virtual Result<bool> take(ReplaySource& source, const RecordView& shown) = 0;
-  /// In place of both, for a dead letter.
+  /// Returns true if an interrupted run has already dealt with the record. The loop then neither
+  /// waits for the record's time nor counts it for -c.
+  [[nodiscard]] virtual Result<bool> skip_if_stored(ReplaySource& /*source*/) { return false; }
+  /// Writes a record for which skip_if_stored() returned false. `decoded` is the record after
+  /// schema decoding. Returns false if the output is closed.
+  [[nodiscard]] virtual Result<bool> accept(ReplaySource& source, const RecordView& decoded) = 0;
+  /// Handles a record that is to become a dead letter. It is called in place of the other two.
   [[nodiscard]] virtual Result<void> reject(ReplaySource& source, const BadRecord& bad) = 0;
 };
 
-/// The functions that return a Result give false if the output is closed.
+/// This class does the work that is due between records. flush() and poll() return false if the
+/// output is closed.
 class ReplayFlusher {
  public:
   virtual ~ReplayFlusher() = default;
 
   /// Sends partially filled batches, or prints what is buffered.
   [[nodiscard]] virtual Result<bool> flush() = 0;
-  /// `caught_up`: no record is waiting.
+  /// Does what is due, such as a checkpoint. `caught_up` says that no record is ready to be sent.
   [[nodiscard]] virtual Result<bool> poll(bool caught_up) = 0;
-  /// Adds whatever poll() is due after.
+  /// Adds the events and the deadline after which poll() should be called.
   virtual void prepare_wait(WaitSet& wait, bool caught_up) = 0;
-  /// Between two records: whether this attempt must end for another.
+  /// Returns whether this attempt must end so that another can begin. It is asked between records.
   [[nodiscard]] virtual bool must_reopen() { return false; }
 };
 
-/// The headers that --origin-headers adds.
+/// This class builds the headers for --origin-headers.
 class OriginHeaders {
  public:
+  /// Returns the record's headers, followed by four that name its topic, partition, offset and
+  /// timestamp. The result is valid until the next call, and only as long as the record.
   const std::vector<HeaderView>& with(const ReplaySource& source, const RecordView& record) {
     texts_ = {std::to_string(source.at().partition.value()), std::to_string(record.offset.value()),
               std::to_string(record.timestamp.value())};

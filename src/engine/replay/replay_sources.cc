@@ -13,10 +13,11 @@
 namespace spool {
 namespace {
 
-/// The last record of a range is looked for among so many offsets, which may be markers.
+/// This many offsets are read at each end of a range, since some of them may be markers.
 constexpr std::int64_t kLastOffsets = 8;
 
-/// Uses the source's own fetcher, which then notices a truncation before its next read.
+/// Returns the witness of the record at `offset`, if there is one. It uses the source's own
+/// fetcher, which then notices a truncation before its next read.
 Result<std::optional<Witness>> witness_at(ReplaySource& s, Offset offset) {
   const Offset end = std::exchange(s.end, offset + 1);
   const auto witness = [&]() -> Result<std::optional<Witness>> {
@@ -51,7 +52,8 @@ Error ReplaySource::at_offset(Offset offset, const Error& error) const {
   return error.at(fmt::format("{}, offset {}", name(), offset.value()));
 }
 
-/// A job passes the records outside its range for good, so another range would miss some.
+/// Saves the range of --during, or checks it against the saved one. A job skips the records outside
+/// its range for good, so a rerun with another range would miss some.
 Result<void> ReplaySources::pin_time_range() {
   using enum SavedFact::Kind;
   const TimeRange wanted = options_.during.value_or(TimeRange());
@@ -59,7 +61,7 @@ Result<void> ReplaySources::pin_time_range() {
   for (const SavedFact& fact : file_->state().facts) {
     const TimestampMs time(static_cast<std::int64_t>(fact.value));
     if (fact.kind == kDuringFrom) saved.from = time;
-    // A corrected end is saved beside that of 0.7.0, and is earlier.
+    // A corrected end is saved beside the one that release 0.7.0 saved, and is earlier.
     if (fact.kind == kDuringBefore) saved.before = std::min(saved.before, time);
   }
   if (wanted.before < saved.before && saved == TimeRange{wanted.from, options_.old_during_end})
@@ -80,33 +82,34 @@ Result<void> ReplaySources::pin_time_range() {
 }
 
 Result<ReplaySources::Starts> ReplaySources::add_partitions() {
-  std::map<TopicPartition, std::optional<Uuid>> noted;
-  std::set<std::string> noted_topics;
+  std::map<TopicPartition, std::optional<Uuid>> saved_ids;
+  std::set<std::string> saved_topics;
   if (file_ != nullptr)
     for (const InputProgress::Source& source : file_->input().sources) {
-      noted[source.at] = source.id;
-      noted_topics.insert(source.at.topic);
+      saved_ids[source.at] = source.id;
+      saved_topics.insert(source.at.topic);
     }
   Starts starts;
   for (const TopicInfo& topic : from_.topics) {
     TRY_ASSIGN(const auto partitions, choose_partitions(topic, options_));
-    // What has appeared since a forwarder first ran is forwarded whole.
-    const bool later = tally_.begun || (options_.follow && !noted.empty() &&
-                                        (noted_topics.contains(topic.name) ||
+    // A partition that has appeared since a replay with -f first ran is copied from its start.
+    const bool later = tally_.begun || (options_.follow && !saved_ids.empty() &&
+                                        (saved_topics.contains(topic.name) ||
                                          std::ranges::count(options_.topics, topic.name) == 0));
     for (const PartitionId partition : partitions) {
       ReplaySource& s = sources_.emplace_back(consumer_, topic, partition);
       s.info = &topic;
       s.index = sources_.size() - 1;
       s.counted = &tally_.counted[s.at()];
-      const auto id = noted.find(s.at());
-      const bool again = id != noted.end() && options_.include && !is_noted(id->second, topic.id);
+      const auto id = saved_ids.find(s.at());
+      const bool again =
+          id != saved_ids.end() && options_.include && !matches_saved_id(id->second, topic.id);
       // The old topic may have got records that no run has seen, unless this one was following it.
       if (again && partition == partitions.front())
         reporter().report(
             {tally_.begun ? Level::kEvent : Level::kWarning,
              fmt::format("topic '{}' was created again; copying the new one", topic.name)});
-      s.resumed = id != noted.end() && !again;
+      s.resumed = id != saved_ids.end() && !again;
       (s.resumed || later || options_.follow ? starts.others : starts.positioned).push_back(&s);
       if (!s.resumed && !later && tally_.first_ranges.contains(s.at())) starts.pinned.push_back(&s);
     }
@@ -121,7 +124,7 @@ Result<void> ReplaySources::open(ResumeFile* file, bool numbered) {
   TRY(resolve_ranges(consumer_, options_, starts.positioned, {}));
   TRY(resolve_ranges(consumer_, options_, starts.others, {.from_log_start = true}));
   for (ReplaySource* s : starts.pinned) {
-    s->late.reset();  // that search has set the end of the range
+    s->late.reset();  // The search for late records has already set the end of the range.
     const LogRange& range = tally_.first_ranges.at(s->at());
     TRY_ASSIGN(s->start, retained_from(consumer_, *s->fetcher, range.start, range.end));
     if (s->start > s->fetcher->high_watermark)
@@ -147,7 +150,8 @@ Result<void> ReplaySources::open(ResumeFile* file, bool numbered) {
   return file_ != nullptr ? recover_dead_letters() : Result<void>();
 }
 
-/// After the sources were checked: one option settles all doubts, so the graver must be told first.
+/// Checks the dead letters. That follows the check of the sources, because one option answers both
+/// questions, so the graver loss must be reported first.
 Result<void> ReplaySources::recover_dead_letters() {
   TRY_ASSIGN(
       const bool copies_again,
@@ -162,7 +166,7 @@ Result<void> ReplaySources::recover_dead_letters() {
   return {};
 }
 
-/// The evidence that a source no longer has what was copied from it; empty if there is none.
+/// Returns the evidence that a source no longer has what was copied from it, or an empty text.
 Result<std::string> ReplaySources::change_in(ReplaySource& s, const InputProgress::Source& saved) {
   Fetcher& log = *s.fetcher;
   if (saved.next > log.high_watermark)
@@ -208,9 +212,9 @@ Result<void> ReplaySources::resume_source(ReplaySource& s) {
   return {};
 }
 
-bool ReplaySources::note_restores_seen() {
+bool ReplaySources::remember_restores_seen() {
   for (const auto& [topic, restores] : source_restores_)
-    restores.note_seen(*file_);
+    restores.remember_seen(*file_);
   return has_unseen_restore();
 }
 
@@ -218,8 +222,6 @@ bool ReplaySources::has_unseen_restore() const {
   return std::ranges::any_of(source_restores_, [](const auto& r) { return !r.second.empty(); });
 }
 
-/// A power failure must not take records from the source that a checkpoint counts as forwarded.
-/// Others would get their offsets, and be skipped.
 Result<void> ReplaySources::sync() {
   if ((!options_.follow && file_ == nullptr) || from_.backend->store() == nullptr) return {};
   for (ReplaySource& s : sources_) {
@@ -251,7 +253,7 @@ Result<void> ReplaySources::load_ends() {
   return consumer_.load_offsets(all, {});
 }
 
-Result<void> ReplaySources::look_for_changes() {
+Result<void> ReplaySources::check_for_changes() {
   TRY(from_.finder->poll());
   for (const std::string& topic : consumer_.deleted_topics(false))
     TRY(drop_deleted(topic));
@@ -293,7 +295,7 @@ std::int64_t ReplaySources::time_span_ms() {
   std::optional<TimestampMs> first;
   std::optional<TimestampMs> last;
   for (const bool at_start : {true, false}) {
-    // Other readers than the sources, whose fetchers must stay at the positions that were checked.
+    // These are new readers, because the sources' fetchers must stay at the checked positions.
     std::list<PartitionReader> readers;
     for (const ReplaySource& s : sources_) {
       if (s.start >= s.limit()) continue;
@@ -317,8 +319,8 @@ std::int64_t ReplaySources::time_span_ms() {
   return first ? *last - *first : 0;
 }
 
-JobOverlap likeness_of_replay(const std::vector<TopicInfo>& topics,
-                              const std::vector<SavedFact>& identity, const ResumeState& saved) {
+JobOverlap overlap_of_replay(const std::vector<TopicInfo>& topics,
+                             const std::vector<SavedFact>& identity, const ResumeState& saved) {
   const ResumePoint& point = saved.pending ? *saved.pending : saved.done;
   const auto is_read = [&](const InputProgress::Source& s) {
     return s.id && std::ranges::count(topics, s.id, &TopicInfo::id) > 0;
@@ -327,7 +329,7 @@ JobOverlap likeness_of_replay(const std::vector<TopicInfo>& topics,
   if (std::ranges::none_of(point.input.sources, is_read) ||
       (point.target.count == 0 && !point.target.unfinished()))
     return JobOverlap::kOtherInput;
-  // The selection has the partitions. Older releases saved none.
+  // The selection includes the partitions. Older releases saved none.
   const auto selection =
       std::ranges::find(saved.facts, SavedFact::Kind::kSelection, &SavedFact::kind);
   const bool is_same =

@@ -1,7 +1,8 @@
 #pragma once
-/// The partitions that one attempt of a replay reads, and how far each is done. They start where
-/// the options say, or where the resume file has left them. The set is fixed: when topics or
-/// partitions come or go, the attempt ends and another one resumes.
+/// Tracks the partitions that one attempt of `replay` reads, and how far each is replayed. The
+/// command creates the sources, ReplayLoop or VerbatimRun advances them, and ReplayCheckpoints
+/// saves their positions. The set is fixed: when topics or partitions come or go, the attempt ends
+/// and another one resumes.
 
 #include <list>
 #include <map>
@@ -21,76 +22,94 @@
 
 namespace spool {
 
-/// The topics that an attempt has found. The pointers are borrowed.
+/// This holds the topics that an attempt has found. The pointers are borrowed.
 struct SourceTopics {
   Backend* backend = nullptr;
   Consumer* consumer = nullptr;
   TopicFinder* finder = nullptr;
   std::vector<TopicInfo> topics = {};
-  bool outdated = false;                      ///< topics or partitions have come or gone since
-  std::map<std::string, Error> refused = {};  ///< topics that a verbatim copy leaves out
-  std::vector<Error> passed = {};             ///< what it goes on after, and fails for at its end
+  /// Topics or partitions have changed on either side, so the attempt must end and another begin.
+  bool outdated = false;
+  /// This holds the error of each topic that a verbatim copy leaves out.
+  std::map<std::string, Error> refused = {};
+  /// This holds errors that do not stop a verbatim copy, but make it fail at its end.
+  std::vector<Error> deferred_errors = {};
 };
 
-/// A reader for each selected partition, with the range that the options give it now.
+/// Returns a reader for each selected partition, with the range that the options give it now.
 [[nodiscard]] Result<std::list<PartitionReader>> selected_ranges(const SourceTopics& from,
                                                                  const ConsumeOptions& options);
 
-/// One partition that is replayed.
+/// This is one partition that is replayed, with its reader and its progress.
 struct ReplaySource : PartitionReader {
   using PartitionReader::PartitionReader;
 
   const TopicInfo* info = nullptr;
-  std::size_t index = 0;            ///< its place among the sources
-  std::int32_t number = -1;         ///< in the resume file, or for a cluster's refusals
-  bool resumed = false;             ///< the resume file knew it
-  Offset* counted = nullptr;        ///< in ReplayTally::counted
-  std::optional<Witness> last;      ///< a record of the last batch that was read
-  Offset done;                      ///< everything below is replayed
-  Offset synced;                    ///< everything below is durable in the source
-  Offset first_unsaved = kNoLimit;  ///< of the records sent since the last checkpoint
-  // Set by ReplayTargets.
-  TopicProducer* target = nullptr;
-  const PartitionRule* rule = nullptr;  ///< chooses the target's partition
+  std::size_t index = 0;  ///< This is its position in ReplaySources.
+  /// This identifies it in the resume file and in origins; -1 if unused.
+  std::int32_t number = -1;
+  bool resumed = false;       ///< It continues at the resume file's position.
+  Offset* counted = nullptr;  ///< This points to its entry in ReplayTally::counted.
+  /// This identifies a record of the last batch that was replayed.
+  std::optional<Witness> last;
+  Offset done;    ///< Everything below this is sent or left out.
+  Offset synced;  ///< Everything below this is durable in the source.
+  /// This is the first offset sent since the last checkpoint.
+  Offset first_unsaved = kNoLimit;
+  TopicProducer* target = nullptr;      ///< It is set by ReplayTargets::open(), as is `rule`.
+  const PartitionRule* rule = nullptr;  ///< This chooses the target's partition.
 
-  /// For a plain copy of the current record.
+  /// Returns the target's partition for an unchanged copy of the current record.
   [[nodiscard]] PartitionId target_partition() const {
     return rule->choose(at().partition, record().offset, record().key);
   }
-  /// With -f: whether a record may be waiting.
+  /// Returns whether a record may be waiting, with -f.
   [[nodiscard]] bool has_news() const { return !finished && fetcher->ready; }
-  /// The error, with the place of that record.
+  /// Returns the error with this partition's name and the offset in front.
   [[nodiscard]] Error at_offset(Offset offset, const Error& error) const;
 };
 
-/// What all attempts of a command have read.
+/// This holds the counts and positions that outlast an attempt. The command owns it.
 struct ReplayTally {
-  std::int64_t records = 0;
-  std::int64_t bytes = 0;  ///< given to the target
-  /// What the options selected when the source was first reached, as for -n, or -f -o end.
+  std::int64_t records = 0;  ///< This counts the replayed records.
+  std::int64_t bytes = 0;    ///< This counts the bytes given to the target or the program.
+  /// This holds the ranges that the options selected when the source was first reached, so that an
+  /// outage does not move a relative range such as -n, or -o end with -f.
   std::map<TopicPartition, LogRange> first_ranges = {};
-  std::map<TopicPartition, Offset> counted = {};  ///< for RecordDecoder::select()
-  /// The source, offset and checksum of a record.
+  /// This tells RecordDecoder::select() how far each partition was counted, so that a later attempt
+  /// counts no record twice.
+  std::map<TopicPartition, Offset> counted = {};
+  /// This identifies a record by its source's number, its offset and its checksum.
   using RecordId = std::tuple<std::int32_t, Offset, std::uint64_t>;
-  /// Those with a stored dead letter that may come again, if their checkpoint fails.
-  std::set<RecordId> stored_letters = {};
-  bool begun = false;  ///< the start positions were used
-  bool timed_out = false;
+  /// This holds the records whose dead letters are stored, but which come again if the checkpoint
+  /// fails.
+  std::set<RecordId> stored_dead_letters = {};
+  /// An attempt has begun to copy, so later partitions are read from their start.
+  bool begun = false;
+  bool timed_out = false;  ///< The replay ended because of --timeout.
 };
 
-/// For one thread. Borrows everything. The addresses of the sources stay.
+/// This class is for one thread, and borrows its arguments. Call open() first. The sources never
+/// move in memory.
 class ReplaySources {
  public:
   ReplaySources(SourceTopics& from, const ConsumeOptions& options, ReplayTally& tally,
                 ProgressMeter& meter)
       : from_(from), consumer_(*from.consumer), options_(options), tally_(tally), meter_(meter) {}
 
-  /// Finds each start. `file` is null without --resume; the sources then have numbers only if they
-  /// are `numbered`, because a directory would give each number its own batches.
+  /// Creates the sources and finds the start of each: the position in `file` if it has one, and
+  /// otherwise the one that the options give. A partition that has appeared since a replay with -f
+  /// first ran is read from its beginning.
+  ///
+  /// Fails if the file belongs to another --during. It also fails if a source no longer has what
+  /// was copied from it, unless --resend-doubtful or --skip-doubtful says what to do.
+  ///
+  /// `file` may be null. The sources then get numbers only if `numbered` is set, because a target
+  /// directory would give each number batches of its own.
   [[nodiscard]] Result<void> open(ResumeFile* file, bool numbered);
-  /// Once the starts are saved: notes the restores that they have been checked against. True if
-  /// there were any.
-  [[nodiscard]] bool note_restores_seen();
+  /// Records in the resume file the restores of the source that open() has checked the positions
+  /// against. Call it once the starts are saved. Returns true if there were any.
+  [[nodiscard]] bool remember_restores_seen();
 
   [[nodiscard]] auto begin() { return sources_.begin(); }
   [[nodiscard]] auto end() { return sources_.end(); }
@@ -99,8 +118,8 @@ class ReplaySources {
   [[nodiscard]] ReplayTally& tally() const { return tally_; }
   [[nodiscard]] const Reporter& reporter() const { return consumer_.options.reporter; }
 
-  /// The source's current record is replayed, or left out.
-  void pass_record(ReplaySource& source) {
+  /// Moves ReplaySource::done past the current record, which was sent or left out.
+  void advance_past_record(ReplaySource& source) {
     const RecordView& record = source.record();
     // A log loses whole batches, so one record of each is witness enough.
     if (file_ != nullptr && (!source.last || source.last->offset < source.batch().base_offset ||
@@ -109,35 +128,43 @@ class ReplaySources {
     source.done = record.offset + 1;
     changed_ = true;
   }
-  /// All below `offset` is done, such as markers and aborted records.
-  void pass_to(ReplaySource& source, Offset offset) {
+  /// Raises ReplaySource::done to `offset`, for example to pass markers and aborted records.
+  void advance_to(ReplaySource& source, Offset offset) {
     changed_ = changed_ || offset > source.done;
     source.done = std::max(source.done, offset);
   }
-  /// Whether a checkpoint would save anything new.
+  /// Returns whether a checkpoint would save anything new.
   [[nodiscard]] bool changed() const { return changed_; }
-  void note_change() { changed_ = true; }
-  /// Makes what is done durable in the source.
+  void set_changed() { changed_ = true; }
+  /// Syncs a source directory up to each ReplaySource::done. Otherwise a power failure could remove
+  /// copied records, and new records with their offsets would be skipped. It does nothing for a
+  /// cluster, or with neither -f nor a resume file. A deleted topic is no error.
   [[nodiscard]] Result<void> sync();
-  /// That, and puts the positions into the resume file's next checkpoint.
+  /// Calls sync(), puts the positions into the resume file's next checkpoint, and clears changed().
   [[nodiscard]] Result<void> prepare_checkpoint();
 
+  /// Refreshes the log start and end offsets of all sources.
   [[nodiscard]] Result<void> load_ends();
-  /// With -f: sets SourceTopics::outdated if topics were added, deleted or restored.
-  [[nodiscard]] Result<void> look_for_changes();
+  /// Sets SourceTopics::outdated if topics were added, deleted or restored. It is for -f.
+  [[nodiscard]] Result<void> check_for_changes();
+  /// Handles the deletion of a source topic. Fails unless the TopicFinder can go on without it.
+  /// Otherwise it reports the unread records as lost, and sets SourceTopics::outdated.
   [[nodiscard]] Result<void> drop_deleted(const std::string& topic);
 
   [[nodiscard]] bool shows_progress() const { return meter_.enabled(); }
   void show_progress(std::int64_t bytes);
-  /// The milliseconds from the first to the last record, judged by the ends of each range.
+  /// Estimates the time from the oldest to the newest record, from a few records at both ends of
+  /// each range. It ignores read errors.
   [[nodiscard]] std::int64_t time_span_ms();
 
  private:
-  /// The sources, by what decides their start.
+  /// This groups the sources by what decides their start.
   struct Starts {
-    std::vector<PartitionReader*> positioned;  ///< -o or --from
+    std::vector<PartitionReader*> positioned;  ///< These start where -o or --from says.
+    /// These are resumed, followed, or have appeared later.
     std::vector<PartitionReader*> others;
-    std::vector<ReplaySource*> pinned;  ///< of both: ReplayTally::first_ranges
+    /// These of both lists use ReplayTally::first_ranges.
+    std::vector<ReplaySource*> pinned;
   };
   [[nodiscard]] Result<void> pin_time_range();
   [[nodiscard]] Result<Starts> add_partitions();
@@ -154,13 +181,16 @@ class ReplaySources {
   ProgressMeter& meter_;
   ResumeFile* file_ = nullptr;
   std::list<ReplaySource> sources_;
+  /// This holds the restores of each topic.
   std::map<std::string, UnseenRestores> source_restores_;
   bool changed_ = false;
 };
 
-/// For ResumeOptions::likeness, with the topics and the ResumeOptions::identity of a new replay.
-[[nodiscard]] JobOverlap likeness_of_replay(const std::vector<TopicInfo>& topics,
-                                            const std::vector<SavedFact>& identity,
-                                            const ResumeState& saved);
+/// Says how a new replay, with these topics and this ResumeOptions::identity, overlaps with the job
+/// that saved a resume file. A job that has stored nothing, or has read none of the topics, has
+/// other input. Otherwise the options that select records decide.
+[[nodiscard]] JobOverlap overlap_of_replay(const std::vector<TopicInfo>& topics,
+                                           const std::vector<SavedFact>& identity,
+                                           const ResumeState& saved);
 
 }  // namespace spool

@@ -19,18 +19,18 @@ namespace {
 
 /// With more partitions in the target than this, each is opened by its first record.
 constexpr std::size_t kOpenAheadMax = 256;
-/// How long added partitions may take to reach every broker.
+/// Added partitions may take this long to reach every broker.
 constexpr std::int64_t kGrowthMs = 10'000;
 constexpr int kGrowthPollMs = 20;
 
-/// Whether results may get new keys, which are hashed among the target's partitions.
+/// Returns whether results may get new keys, which are hashed among the target's partitions.
 bool may_choose_keys(const ConsumeOptions& read) {
   return read.group.shape.key_from ||
          (read.group.has_program() && (read.json || read.key_delimiter));
 }
 
-/// Whether a job that has kept partition numbers so far will still keep them in a larger target.
-/// With `fits`, that target has as many partitions as each of its sources.
+/// Returns whether a job that has kept partition numbers so far will keep them in a larger target.
+/// `fits` says that this target has as many partitions as each of its sources.
 bool keeps_partition_numbers(const ReplayOptions& options, const TargetProgress::Target& saved,
                              bool fits) {
   using Partitions = ReplayOptions::Partitions;
@@ -74,7 +74,7 @@ Result<TopicInfo> ReplayTargets::grow(TopicInfo topic, std::int32_t partitions) 
   }
 }
 
-/// The target's topic; where it is missing, made as those are that go there.
+/// Returns the target topic. A missing one is created like the sources that go into it.
 Result<TopicInfo> ReplayTargets::find_or_create(const std::string& name) {
   std::vector<TopicInfo> sources;
   for (const TopicInfo& topic : topics_)
@@ -88,7 +88,7 @@ Result<TopicInfo> ReplayTargets::find_or_create(const std::string& name) {
                                   .shares_keys = group.jq || group.shape.key_from}));
   TRY_ASSIGN(TopicInfo topic, producer_.find_or_create(name, spec));
   if (group.exec && spec.config.compacts() && producer_.has_created(name))
-    JobAdvice{common_.reporter, file_}.give(
+    JobAdvice{engine_.reporter, file_}.give(
         "compacted:" + name,
         fmt::format("the new topic '{}' is compacted like its source, so it keeps only the last "
                     "result for each key",
@@ -99,11 +99,11 @@ Result<TopicInfo> ReplayTargets::find_or_create(const std::string& name) {
   return grow(std::move(topic), spec.partitions);
 }
 
-/// Tells of new targets that keep their records for ever, although their sources do not.
+/// Reports new targets that keep their records for ever, although their sources do not.
 void ReplayTargets::advise_of_retention() {
   const ProducerOptions& writing = producer_.options();
-  if (!writing.reporter.shows(Level::kAdvice) || common_.dry_run) return;
-  std::optional<TopicConfig> defaults;  // of the source's broker
+  if (!writing.reporter.shows(Level::kAdvice) || engine_.dry_run) return;
+  std::optional<TopicConfig> defaults;  // These are of the source's broker.
   std::map<std::string, std::int64_t> unlimited;
   for (const TopicInfo& source : topics_) {
     const std::string name = options_.target_name(source.name);
@@ -130,13 +130,13 @@ void ReplayTargets::advise_of_retention() {
        writing.command(fmt::format("topics alter {} -c retention.ms={}", shell_word(name), ms))});
 }
 
-/// For all that goes to one target.
+/// Returns the partitioning rule for all sources that go to one target.
 Result<PartitionRule> ReplayTargets::rule_for(const TopicInfo& target) {
   using Partitions = ReplayOptions::Partitions;
   PartitionRule rule;
   rule.partitions = target.partitions;
   const auto& all = target.partitions;
-  // A foreign directory may lack some of them.
+  // A directory that Kafka wrote may lack some partitions.
   const bool fits = std::all_of(topics_.begin(), topics_.end(), [&](const TopicInfo& t) {
     return options_.target_name(t.name) != target.name ||
            (t.partitions.back() == all.back() &&
@@ -158,11 +158,12 @@ Result<PartitionRule> ReplayTargets::rule_for(const TopicInfo& target) {
   return rule;
 }
 
-/// For a plain copy that is repartitioned. A rerun must choose the same partition for each record.
+/// Returns the hash for a repartitioned copy without a program. A rerun must choose the same
+/// partition for each record.
 PartitionerKind ReplayTargets::key_hash() {
   constexpr PartitionerKind kUsual = PartitionerKind::kMurmur2;
   const PartitionerKind wanted = producer_.options().default_partitioner;
-  const JobAdvice advice{common_.reporter, file_};
+  const JobAdvice advice{engine_.reporter, file_};
   if (ignores_keys(wanted)) {
     advice.give(
         "partitioner",
@@ -181,8 +182,8 @@ PartitionerKind ReplayTargets::key_hash() {
   return kUsual;
 }
 
-/// What --skip-doubtful has given up. A partition that has grown again since does not show how many
-/// records it lost, so at least one is counted.
+/// Counts the records that --skip-doubtful has given up. A partition that has grown again since
+/// does not show how many it lost, so at least one is counted.
 Result<void> ReplayTargets::count_losses(
     const std::map<TopicPartition, TargetProgress::End>& saved) {
   for (const auto& [at, end] : saved) {
@@ -190,7 +191,7 @@ Result<void> ReplayTargets::count_losses(
     const Offset last = end.offset - 1;
     const auto& now = file_->target().ends;
     const std::string name = fmt::format("{}-{} of the target", at.topic, at.partition.value());
-    const auto counted = common_.account->lose(
+    const auto counted = engine_.counters->lose(
         name, now.contains(at) ? std::min(now.at(at).offset, last) : last, end.offset, "");
     if (!counted)
       return fail(counted.error().code, name + " has lost records; stopping here (--strict)",
@@ -234,7 +235,6 @@ Result<void> ReplayTargets::open() {
   return count_losses(saved);
 }
 
-/// Making a partition, or repairing its end, takes syncs of the disk: before the pace begins.
 Result<void> ReplayTargets::open_partitions(ReplayWriter& writer) {
   std::set<std::pair<const TopicProducer*, PartitionId>> wanted;
   for (const ReplaySource& s : sources_) {
@@ -254,7 +254,6 @@ Result<void> ReplayTargets::open_partitions(ReplayWriter& writer) {
   return {};
 }
 
-/// Before anything is appended to the copy, because that applies its retention.
 Result<TopicInfo> ReplayTargets::lift_limits(const TopicInfo& source, TopicInfo copy) {
   if (!source.config_known || !copy.ours) return copy;
   const TopicChange change = lifted_limits(source.config, copy.config);
@@ -266,8 +265,6 @@ Result<TopicInfo> ReplayTargets::lift_limits(const TopicInfo& source, TopicInfo 
   return copy;
 }
 
-/// Between two records: whether this attempt ends, so that the next one uses partitions that the
-/// target has gained. Without a resume file, this one uses them.
 bool ReplayTargets::must_reopen() {
   producer_.follow_partitions();
   if (file_ == nullptr) {

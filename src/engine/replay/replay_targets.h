@@ -1,6 +1,11 @@
 #pragma once
-/// The topics that a replay writes. A missing one is created like its sources, and each gets the
-/// rule that chooses a record's partition.
+/// Opens the topics that `replay` writes, and decides how records are assigned to their partitions.
+/// ReplayAttempt owns it. A missing topic is created with the partitions and configs of its
+/// sources.
+///
+/// By default a record keeps its partition number if the target has the same partitions as its
+/// sources, and is otherwise assigned by the hash of its key. --partitions forces either rule, and
+/// --verbatim always keeps the number. The resume file saves the rule for later runs.
 
 #include <map>
 #include <memory>
@@ -12,30 +17,41 @@
 
 namespace spool {
 
-/// For one thread. Borrows everything.
+/// This class is for one thread, and borrows its arguments. Call open() first, once the sources are
+/// open.
 class ReplayTargets {
  public:
   ReplayTargets(Backend& backend, Producer& producer, ReplaySources& sources,
-                const ReplayOptions& options, const EngineContext& common)
+                const ReplayOptions& options, const EngineContext& engine)
       : backend_(backend),
         producer_(producer),
         file_(producer.resume_file()),
         sources_(sources),
         topics_(sources.from().topics),
         options_(options),
-        common_(common) {}
+        engine_(engine) {}
 
-  /// Sets the target and the rule of each source.
+  /// Finds or creates each target, and sets ReplaySource::target and ReplaySource::rule. A target
+  /// that has kept the partition numbers so far gets the partitions that its source has gained.
+  /// Fails with Errc::kNotFound if a partition to keep is missing, and with Errc::kUsage if
+  /// --groups meets a target that is repartitioned.
   [[nodiscard]] Result<void> open();
+  /// Opens the partitions of a target directory ahead of a paced replay, so that their syncs do not
+  /// delay the first records. With more than 256 partitions it does nothing.
   [[nodiscard]] Result<void> open_partitions(ReplayWriter& writer);
-  /// For a verbatim copy: makes it keep all that its source keeps.
+  /// Applies lifted_limits() to a verbatim copy, so that it keeps all that its source keeps, and
+  /// returns the changed topic. Call it before appending, which applies the copy's retention.
   [[nodiscard]] Result<TopicInfo> lift_limits(const TopicInfo& source, TopicInfo copy);
+  /// Returns whether the attempt must end so that the next can use partitions that a target has
+  /// gained, and then sets SourceTopics::outdated. Without a resume file, this attempt starts using
+  /// them instead. Call it between records.
   [[nodiscard]] bool must_reopen();
 
   [[nodiscard]] Backend& backend() const { return backend_; }
   [[nodiscard]] Producer& producer() const { return producer_; }
+  /// Returns the number of target topics.
   [[nodiscard]] std::size_t size() const { return rules_.size(); }
-  /// Whether several topics go into one.
+  /// Returns whether several source topics go into one target.
   [[nodiscard]] bool merges_topics() const { return rules_.size() < topics_.size(); }
   [[nodiscard]] bool repartitions() const {
     return std::ranges::any_of(rules_, [](const auto& rule) { return !rule.second.keep; });
@@ -52,13 +68,14 @@ class ReplayTargets {
 
   Backend& backend_;
   Producer& producer_;
-  ResumeFile* const file_;  ///< null without --resume
+  ResumeFile* const file_;  ///< It is null if there is no resume file.
   ReplaySources& sources_;
-  const std::vector<TopicInfo>& topics_;  ///< of the sources
+  const std::vector<TopicInfo>& topics_;  ///< This holds the source topics.
   const ReplayOptions& options_;
-  const EngineContext& common_;
-  std::map<std::string, PartitionRule> rules_;  ///< by target topic; addresses stay
-  std::unique_ptr<Admin> admin_;                ///< once it is needed
+  const EngineContext& engine_;
+  /// It is keyed by target topic. The sources point into it.
+  std::map<std::string, PartitionRule> rules_;
+  std::unique_ptr<Admin> admin_;  ///< It is created when a target must grow.
 };
 
 }  // namespace spool

@@ -26,7 +26,7 @@ Result<bool> check_dead_letters(ResumeFile& file, Backend& source,
   const bool went_back = file.value_of(kWentBack).has_value();
   file.set_value(kWentBack, std::nullopt);
   if (!topic || !file.loaded() || (!went_back && !is_source_restored)) return false;
-  const std::uint64_t saved = file.value_of(kLettersEnd).value_or(0);
+  const std::uint64_t saved = file.value_of(kDeadLettersEnd).value_or(0);
   TRY_ASSIGN(const std::uint64_t now, dead_letters_end(source, *topic));
   if (!is_source_restored && now > saved)
     file.reporter().warning(

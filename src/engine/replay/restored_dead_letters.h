@@ -1,6 +1,7 @@
 #pragma once
-/// A replay's dead letters are with its source, and its checkpoint is with its target. So a restore
-/// of only one of the two loses letters, or repeats them.
+/// Checks a replay's dead letters after a restore from a backup. The dead-letter topic is with the
+/// source, and the checkpoint is with the target. So restoring only the source loses dead letters,
+/// and restoring only the target repeats them. ReplaySources::open() makes the check.
 
 #include <optional>
 #include <string>
@@ -10,10 +11,13 @@
 
 namespace spool {
 
-/// The sum of the topic's log ends; 0 if it is missing.
+/// Returns the sum of the topic's log end offsets, or 0 if the topic does not exist.
 [[nodiscard]] Result<std::uint64_t> dead_letters_end(Backend& source, const std::string& topic);
 
-/// Before a replay reads. True if the user wants lost letters back, so that it must start over.
+/// Compares dead_letters_end() with the value in the resume file, if either side was restored.
+/// `topic` is the value of --dead-letter. If dead letters will be repeated, it warns. If some were
+/// lost, it fails unless an option decides: --skip-doubtful goes on without them, and
+/// --resend-doubtful makes it return true, which means that the replay must start over.
 [[nodiscard]] Result<bool> check_dead_letters(ResumeFile& file, Backend& source,
                                               const std::optional<std::string>& topic,
                                               bool is_source_restored);

@@ -9,11 +9,11 @@
 namespace spool {
 namespace {
 
-constexpr std::int64_t kExactMomentMs = 1000;
-constexpr int kMomentRetryMs = 5;
+constexpr std::int64_t kExactSnapshotMs = 1000;
+constexpr int kSnapshotRetryMs = 5;
 
-/// Where each transactional ID has its newest record; nullopt while markers are being written.
-Result<std::optional<std::vector<Offset>>> settled_transactions(client::TxnLog& log) {
+/// Returns the offset of each transactional ID's newest record; nullopt while markers are written.
+Result<std::optional<std::vector<Offset>>> transaction_positions(client::TxnLog& log) {
   TRY_ASSIGN(const auto all, log.all());
   std::vector<Offset> out;
   for (const auto& [id, known] : all) {
@@ -46,35 +46,36 @@ std::vector<std::string> moved_groups(const GroupOffsets& before, const GroupOff
   return out;
 }
 
-Result<SourceSnapshot> read_moment(Admin& admin, const std::vector<std::string>& groups,
-                                   Consumer& consumer, const std::vector<Fetcher*>& fetchers,
-                                   Store* directory) {
-  SourceSnapshot moment;
+Result<SourceSnapshot> read_source_snapshot(Admin& admin, const std::vector<std::string>& groups,
+                                            Consumer& consumer,
+                                            const std::vector<Fetcher*>& fetchers,
+                                            Store* directory) {
+  SourceSnapshot snapshot;
   const auto read = [&]() -> Result<void> {
-    TRY_ASSIGN(moment.groups, read_group_offsets(admin, groups));
+    TRY_ASSIGN(snapshot.groups, read_group_offsets(admin, groups));
     TRY(consumer.load_offsets(fetchers, {}));
     for (const Fetcher* fetcher : fetchers)
-      moment.ends[fetcher->at] = fetcher->high_watermark;
+      snapshot.ends[fetcher->at] = fetcher->high_watermark;
     return {};
   };
   TRY(read());
   // A node of a cluster may lack the transaction log.
   if (directory == nullptr || is_cluster_node(directory->env()) ||
       has_metadata_log(directory->env().fs, directory->root()))
-    return moment;
+    return snapshot;
   client::TxnLog log(*directory);
-  for (const std::int64_t until = steady_ms() + kExactMomentMs; steady_ms() < until;
-       (void)wait_for({}, kMomentRetryMs)) {
-    TRY_ASSIGN(const auto before, settled_transactions(log));
+  for (const std::int64_t until = steady_ms() + kExactSnapshotMs; steady_ms() < until;
+       (void)wait_for({}, kSnapshotRetryMs)) {
+    TRY_ASSIGN(const auto before, transaction_positions(log));
     if (!before) continue;
     const WritePause pause(directory->env().fs, directory->root());
     TRY(read());
     TRY_ASSIGN(const GroupOffsets later, read_group_offsets(admin, groups));
-    TRY_ASSIGN(const auto after, settled_transactions(log));
-    moment.exact = before == after && moved_groups(moment.groups, later).empty();
-    if (moment.exact) break;
+    TRY_ASSIGN(const auto after, transaction_positions(log));
+    snapshot.exact = before == after && moved_groups(snapshot.groups, later).empty();
+    if (snapshot.exact) break;
   }
-  return moment;
+  return snapshot;
 }
 
 }  // namespace spool

@@ -1,6 +1,8 @@
 #pragma once
-/// The offsets of groups, with log ends that have all the results which those offsets cover. That
-/// holds because the offsets are read first.
+/// Reads the offsets of groups together with the log ends of the source, for `replay --verbatim
+/// --groups`. The offsets are read first. So the logs up to those ends contain every result that
+/// the groups produced from records below their offsets, and a group that continues in the copy
+/// loses none. VerbatimRun commits the offsets once it has copied up to the ends.
 
 #include <map>
 #include <optional>
@@ -12,29 +14,30 @@
 
 namespace spool {
 
-/// By group; nullopt for an unknown one.
+/// This maps a group's name to its offsets, or to nullopt if the group is unknown.
 using GroupOffsets = std::map<std::string, std::optional<GroupRecord>>;
 
 struct SourceSnapshot {
   GroupOffsets groups;
-  PartitionOffsets ends;
-  /// No transaction or offset was committed in between. So the ends have no further results, and
-  /// every transaction that is open at them was undecided.
+  PartitionOffsets ends;  ///< This holds the high watermarks.
+  /// No transaction or offset was committed while the snapshot was read. So the logs have no
+  /// results beyond the offsets, and every transaction that is open at the ends was undecided.
   bool exact = false;
 };
 
 [[nodiscard]] Result<GroupOffsets> read_group_offsets(Admin& admin,
                                                       const std::vector<std::string>& groups);
-/// The groups of `before` that have other offsets in `after`.
+/// Returns the groups of `before` that have other offsets in `after`, which must list them all.
 [[nodiscard]] std::vector<std::string> moved_groups(const GroupOffsets& before,
                                                     const GroupOffsets& after);
 
-/// Loads the offsets of the fetchers. Only with the source's `directory`, whose writers are then
-/// paused, can the moment be exact.
-[[nodiscard]] Result<SourceSnapshot> read_moment(Admin& admin,
-                                                 const std::vector<std::string>& groups,
-                                                 Consumer& consumer,
-                                                 const std::vector<Fetcher*>& fetchers,
-                                                 Store* directory);
+/// Reads a snapshot, and refreshes the offsets of the fetchers. It can only be exact if the
+/// source's `directory` is given and is not part of a cluster. The function then pauses the
+/// directory's writers, and tries for up to a second before it returns an inexact snapshot.
+[[nodiscard]] Result<SourceSnapshot> read_source_snapshot(Admin& admin,
+                                                          const std::vector<std::string>& groups,
+                                                          Consumer& consumer,
+                                                          const std::vector<Fetcher*>& fetchers,
+                                                          Store* directory);
 
 }  // namespace spool

@@ -25,14 +25,14 @@ bool concerns_one_topic(const Error& error) {
 
 VerbatimRun::VerbatimRun(ReplaySources& sources, ReplayTargets& targets,
                          ReplayCheckpoints& checkpoints, GroupOffsetSync* groups,
-                         const ReplayOptions& options, RecordCounters& account)
+                         const ReplayOptions& options, RecordCounters& counters)
     : sources_(sources),
       targets_(targets),
       checkpoints_(checkpoints),
       groups_(groups),
       options_(options),
-      account_(account),
-      copy_(consumer_, store_, writer_, [this] { return note_progress(); }),
+      counters_(counters),
+      copy_(consumer_, store_, writer_, [this] { return on_progress(); }),
       copied_(sources.size()) {}
 
 Result<bool> VerbatimRun::run(ReplayFollower& follower) {
@@ -46,15 +46,15 @@ Result<bool> VerbatimRun::run(ReplayFollower& follower) {
   return copied;
 }
 
-/// After some batches of the current source. False to stop.
-Result<bool> VerbatimRun::note_progress() {
+/// Counts the batches copied since the last call, and polls the checkpoints. Returns false to stop.
+Result<bool> VerbatimRun::on_progress() {
   if (copy_.end() > current_->done) {
-    sources_.pass_to(*current_, copy_.end());
+    sources_.advance_to(*current_, copy_.end());
     const std::int64_t more = copy_.records() - std::exchange(counted_records_, copy_.records());
     sources_.tally().records += more;
     sources_.tally().bytes += writer_.bytes() - std::exchange(counted_bytes_, writer_.bytes());
-    account_.take(more);
-    account_.write(more);
+    counters_.count_read(more);
+    counters_.write(more);
     writer_.note_copied({current_->target->name(), current_->at().partition}, current_->done);
   }
   TRY(checkpoints_.poll(false));
@@ -81,7 +81,7 @@ Result<bool> VerbatimRun::copy_rounds(ReplayFollower& follower) {
   }
 }
 
-/// False if the attempt is to end.
+/// Copies each partition up to its end. Returns false if the attempt must end.
 Result<bool> VerbatimRun::copy_round(bool first) {
   const bool follow = options_.read.follow;
   std::set<std::string> lifted;
@@ -99,12 +99,13 @@ Result<bool> VerbatimRun::copy_round(bool first) {
       return false;
     }
     s.fetcher->close();
-    TRY(leave_out(topic, all.error()));
+    TRY(skip_topic(topic, all.error()));
   }
   return true;
 }
 
-/// Without -f. If compaction may have removed keys ahead of the copy, it goes on to their updates.
+/// Returns whether compaction may have removed keys ahead of the copy, and if so moves the ends so
+/// that the next round copies their newer values. It is only called without -f.
 Result<bool> VerbatimRun::needs_another_round(int round, std::int64_t began_ms) {
   constexpr int kRoundsMax = 4;
   PartitionOffsets thinned;
@@ -120,7 +121,7 @@ Result<bool> VerbatimRun::needs_another_round(int round, std::int64_t began_ms) 
       consumer_.options.reporter.report(risk);
     return false;
   }
-  moment_.reset();
+  snapshot_.reset();
   TRY(sources_.load_ends());
   for (ReplaySource& s : sources_) {
     s.start = std::max(s.start, s.done);
@@ -133,11 +134,12 @@ Result<bool> VerbatimRun::needs_another_round(int round, std::int64_t began_ms) 
 Result<void> VerbatimRun::choose_ends(bool groups_due) {
   const bool follow = options_.read.follow;
   if (groups_ == nullptr && !follow) return {};
-  if (groups_due && !moment_) {
+  if (groups_due && !snapshot_) {
     std::vector<Fetcher*> fetchers;
     for (const ReplaySource& s : sources_)
       fetchers.push_back(s.fetcher.get());
-    TRY_ASSIGN(moment_, read_moment(groups_->source(), options_.groups, consumer_, fetchers,
+    TRY_ASSIGN(snapshot_,
+               read_source_snapshot(groups_->source(), options_.groups, consumer_, fetchers,
                                     follow ? nullptr : from_.backend->store()));
   } else {
     TRY(sources_.load_ends());
@@ -148,7 +150,7 @@ Result<void> VerbatimRun::choose_ends(bool groups_due) {
 }
 
 /// Returns the error, unless the other topics can go on without this one.
-Result<void> VerbatimRun::leave_out(const std::string& topic, Error error) {
+Result<void> VerbatimRun::skip_topic(const std::string& topic, Error error) {
   const ConsumeOptions& read = options_.read;
   const bool others = read.include || from_.refused.size() + 1 < read.topics.size();
   if (!others || !concerns_one_topic(error)) return fail(std::move(error));
@@ -159,13 +161,13 @@ Result<void> VerbatimRun::leave_out(const std::string& topic, Error error) {
   return {};
 }
 
-/// False if a signal ended it.
+/// Copies one partition up to its end. Returns false if a signal stopped that.
 Result<bool> VerbatimRun::copy_source(ReplaySource& s, bool first) {
   using Proof = VerbatimCopy::Proof;
   current_ = &s;
   TRY(consumer_.load_offsets({s.fetcher.get()}, {}));
   auto copied = copy_.copy(s, *s.info, s.target->info(), first ? Proof::kNeeded : Proof::kGiven);
-  if (copy_.gap()) from_.passed.push_back(*copy_.gap());
+  if (copy_.gap()) from_.deferred_errors.push_back(*copy_.gap());
   TRY_ASSIGN(const bool all, std::move(copied));
   copied_[s.index].thinned = copy_.thinned();
   s.fetcher->close();
@@ -190,19 +192,19 @@ Result<void> VerbatimRun::follow_limits(const ReplaySource& s) {
 
 Result<void> VerbatimRun::close_transactions() {
   TRY(writer_.await_checkpoint());
-  // A signal ends the copy, but not this.
+  // A signal must not interrupt this, so it uses a store of its own.
   const LogEnv& env = store_.env();
   TRY_ASSIGN(const auto store, Store::open_for_writing(
                                    {env.fs, env.clock, env.reporter, {}, /*any_fs=*/true}, env.root,
                                    /*make=*/false));
   for (ReplaySource& s : sources_) {
     if (!copied_[s.index].to && s.done == s.start)
-      continue;  // not known to be a copy of this source
+      continue;  // The target is not known to be a copy of this source.
     const PartitionPlace place = store->place(s.target->info(), s.at().partition);
     TRY_ASSIGN(const auto open, backup::unfinished_transactions(*store, place));
     if (open.empty()) continue;
     TransactionOutcomes outcomes;
-    if (!moment_ || !moment_->exact || s.done != moment_->ends.at(s.at()))
+    if (!snapshot_ || !snapshot_->exact || s.done != snapshot_->ends.at(s.at()))
       outcomes = find_outcomes(consumer_, groups_->source(), *s.info, s.done, open)
                      .value_or(TransactionOutcomes{.committed = {}, .complete = false});
     std::vector<TxnMarker> markers;
@@ -211,44 +213,45 @@ Result<void> VerbatimRun::close_transactions() {
       markers.push_back({t.producer.id, t.producer.epoch, kProvisionalEpoch, commit});
       committed_late_ = committed_late_ || commit;
     }
-    copied_[s.index].in_doubt = !outcomes.complete;
+    copied_[s.index].outcome_unknown = !outcomes.complete;
     TRY(backup::append_markers(store->env(), place, markers));
   }
   return {};
 }
 
-/// Why the copy may lack results that the group's offsets cover; empty if it has them all.
+/// Returns why the copy may lack results that the group's offsets cover, or an empty text.
 std::string VerbatimRun::missing_results(const GroupRecord& group) const {
   if (!from_.refused.empty())
     return fmt::format("topic '{}', which was not copied", from_.refused.begin()->first);
   for (const ReplaySource& s : sources_) {
-    if (copied_[s.index].in_doubt)
+    if (copied_[s.index].outcome_unknown)
       return fmt::format("a transaction in {} whose outcome is unknown; see 'spool topics abort'",
                          s.name());
-    // In a topic that it reads, the group is moved back to the end of the copy instead.
+    // In a topic that the group reads, its offset is lowered to the end of the copy instead.
     const auto offset = group.offsets.lower_bound({s.at().topic, PartitionId(0)});
     const bool reads = offset != group.offsets.end() && offset->first.topic == s.at().topic;
-    if (!reads && std::max(s.done, copied_[s.index].to.value_or(s.done)) < moment_->ends.at(s.at()))
+    if (!reads &&
+        std::max(s.done, copied_[s.index].to.value_or(s.done)) < snapshot_->ends.at(s.at()))
       return fmt::format("the end of {}, which was not copied", s.name());
   }
   return {};
 }
 
-/// The offsets that may be saved now.
+/// Returns the offsets that may be committed now.
 Result<GroupOffsets> VerbatimRun::covered_offsets() {
-  if (!moment_) return GroupOffsets();
+  if (!snapshot_) return GroupOffsets();
   const bool follow = options_.read.follow;
   bool transactional = false;
   for (const ReplaySource& s : sources_) {
     if (!follow || from_.refused.contains(s.at().topic)) continue;
     const PartitionPlace place = store_.place(s.target->info(), s.at().partition);
     TRY_ASSIGN(const auto open, backup::unfinished_transactions(store_, place));
-    if (!open.empty() && open.front().first < moment_->ends.at(s.at())) return GroupOffsets();
+    if (!open.empty() && open.front().first < snapshot_->ends.at(s.at())) return GroupOffsets();
     TRY_ASSIGN(const auto state, read_state(store_.env().fs, place.dir));
     transactional = transactional || (state && !state->plain);
   }
   GroupOffsets covered;
-  for (const auto& [name, group] : moment_->groups) {
+  for (const auto& [name, group] : snapshot_->groups) {
     if (!group) continue;
     if (const std::string missing = missing_results(*group); missing.empty()) {
       covered[name] = group;
@@ -261,7 +264,7 @@ Result<GroupOffsets> VerbatimRun::covered_offsets() {
   std::vector<std::string> behind;
   if (transactional || committed_late_) {
     behind = options_.groups;
-  } else if (!follow && !moment_->exact) {
+  } else if (!follow && !snapshot_->exact) {
     TRY(groups_->source().report_pending_offsets(options_.groups));
     TRY_ASSIGN(const GroupOffsets now, read_group_offsets(groups_->source(), options_.groups));
     behind = moved_groups(covered, now);
@@ -272,7 +275,7 @@ Result<GroupOffsets> VerbatimRun::covered_offsets() {
                     "than its offsets",
                     name),
         {"for an exact copy, stop the group first"});
-  moment_.reset();
+  snapshot_.reset();
   return covered;
 }
 

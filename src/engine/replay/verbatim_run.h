@@ -1,10 +1,14 @@
 #pragma once
-/// `replay --verbatim`: copies the batches of all sources to a directory, in rounds. With --groups,
-/// the offsets of a SourceSnapshot are saved only once every partition is copied and stable up to
-/// that moment's end.
+/// Runs `replay --verbatim`, which copies batches unchanged and at their own offsets to a
+/// directory. ReplayAttempt calls it, and it uses VerbatimCopy for each partition.
 ///
-/// If compaction removes a key during a run, the run continues to the key's newer value. A copy
-/// continues past a gap only if it has the source's topic ID.
+/// A round copies every partition up to an end that was read beforehand. With -f, rounds repeat.
+/// Without it there is one, unless compaction may have removed a key whose newer value lies beyond
+/// that end; then up to three more follow. An error in one of several topics leaves only that topic
+/// out (SourceTopics::refused). A copy continues past a gap only if it has the source's topic ID.
+///
+/// With --groups, the offsets of a SourceSnapshot are committed only once the copy has all results
+/// that they cover, and transactions that are open at the end get provisional markers.
 
 #include <optional>
 #include <vector>
@@ -15,36 +19,40 @@
 
 namespace spool {
 
-/// Whether a verbatim copy of other topics can go on after this error.
+/// Returns whether a verbatim copy of other topics can go on after this error.
 [[nodiscard]] bool concerns_one_topic(const Error& error);
 
-/// For one thread. Borrows everything.
+/// This class is for one thread, and borrows its arguments. The sources and targets must be open.
 class VerbatimRun {
  public:
-  /// The sources and targets must be open. `groups` is null without --groups.
+  /// `groups` is null without --groups.
   VerbatimRun(ReplaySources& sources, ReplayTargets& targets, ReplayCheckpoints& checkpoints,
-              GroupOffsetSync* groups, const ReplayOptions& options, RecordCounters& account);
+              GroupOffsetSync* groups, const ReplayOptions& options, RecordCounters& counters);
 
-  /// Returns whether all is copied, which with -f it never is.
+  /// Copies, and returns whether all is copied. That is false after a signal, and always with -f.
   [[nodiscard]] Result<bool> run(ReplayFollower& follower);
-  /// Whether move_groups() has any offsets.
-  [[nodiscard]] bool has_offsets() const { return moment_.has_value(); }
-  /// Everything below ReplaySource::done must be in a durable checkpoint.
+  /// Returns whether a snapshot is waiting for move_groups().
+  [[nodiscard]] bool has_offsets() const { return snapshot_.has_value(); }
+  /// Commits the snapshot's offsets in the copy. Everything below ReplaySource::done must be in a
+  /// durable checkpoint. A group whose results may be missing from the copy is left out with a
+  /// warning. With -f, the snapshot waits while a transaction from before its ends is open.
   [[nodiscard]] Result<void> move_groups();
 
  private:
+  /// This holds the state of one partition's copy.
   struct Copied {
-    std::optional<Offset> to;  ///< the limit of the last complete round
-    bool thinned = false;      ///< that round has passed offsets without a record
-    bool in_doubt = false;     ///< the copy has aborted a transaction of unknown outcome
+    std::optional<Offset> to;  ///< This is the end of the last complete round.
+    bool thinned = false;      ///< That round met offsets without a record.
+    /// The copy has aborted a transaction that may be committed.
+    bool outcome_unknown = false;
   };
   [[nodiscard]] Result<bool> copy_rounds(ReplayFollower& follower);
   [[nodiscard]] Result<bool> copy_round(bool first);
   [[nodiscard]] Result<bool> copy_source(ReplaySource& source, bool first);
-  [[nodiscard]] Result<bool> note_progress();
+  [[nodiscard]] Result<bool> on_progress();
   [[nodiscard]] Result<bool> needs_another_round(int round, std::int64_t began_ms);
   [[nodiscard]] Result<void> choose_ends(bool groups_due);
-  [[nodiscard]] Result<void> leave_out(const std::string& topic, Error error);
+  [[nodiscard]] Result<void> skip_topic(const std::string& topic, Error error);
   [[nodiscard]] Result<void> follow_limits(const ReplaySource& source);
   [[nodiscard]] Result<void> close_transactions();
   [[nodiscard]] std::string missing_results(const GroupRecord& group) const;
@@ -59,14 +67,16 @@ class VerbatimRun {
   ReplayCheckpoints& checkpoints_;
   GroupOffsetSync* const groups_;
   const ReplayOptions& options_;
-  RecordCounters& account_;
+  RecordCounters& counters_;
   VerbatimCopy copy_;
-  ReplaySource* current_ = nullptr;
-  std::vector<Copied> copied_;  ///< by ReplaySource::index
+  ReplaySource* current_ = nullptr;  ///< This is the source that is being copied.
+  std::vector<Copied> copied_;       ///< It is indexed by ReplaySource::index.
+  /// The tally already includes this many records of `copy_`.
   std::int64_t counted_records_ = 0;
-  std::int64_t counted_bytes_ = 0;
-  std::optional<SourceSnapshot> moment_;  ///< the offsets that are to be saved next
-  bool committed_late_ = false;           ///< a provisional marker has committed a transaction
+  std::int64_t counted_bytes_ = 0;  ///< It includes this many bytes of `writer_`.
+  /// This holds the offsets that are to be committed next.
+  std::optional<SourceSnapshot> snapshot_;
+  bool committed_late_ = false;  ///< A provisional marker has committed a transaction.
 };
 
 }  // namespace spool

@@ -137,8 +137,8 @@ World::Exit FileLoad::run_command(bool follow, bool disturbed) {
   const World::Fate fate{.kill_at = disturbed && world_.chance(30) ? world_.pick(1, 400) : 0};
   const World::Exit exit = world_.run(fate, [&] {
     return folder_.watch(between_calls, [&] {
-      return run_spool(world_, "produce", words(follow), [&](EngineContext& common) {
-        common.transport = network_ ? &*network_ : nullptr;
+      return run_spool(world_, "produce", words(follow), [&](EngineContext& engine) {
+        engine.transport = network_ ? &*network_ : nullptr;
       });
     });
   });

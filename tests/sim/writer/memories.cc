@@ -113,9 +113,9 @@ class Memory {
     words.push_back(stream_ ? "--stream" : fmt::format("--batch={}", world_.pick(1, 9)));
     if (counts_) words.insert(words.end(), {"-J", "--to", kTargetTopic, "--state", "state"});
     if (!counts_) words.insert(words.end(), {"--commit", "each", "--offsets-from", "simulated"});
-    return run_spool(world_, "consume", words, [this](EngineContext& common) {
-      common.scratch_dir = folder_;
-      common.make_process = [this] {
+    return run_spool(world_, "consume", words, [this](EngineContext& engine) {
+      engine.scratch_dir = folder_;
+      engine.make_process = [this] {
         return make_worker(world_, habits_, [this](const JobVariables& variables) {
           return counts_ ? counter(variables) : loader(variables);
         });

@@ -51,7 +51,7 @@ class Schedule {
   /// A record that the running command should have copied by now.
   [[nodiscard]] std::optional<std::string> missing_among(std::size_t records);
   [[nodiscard]] std::int64_t stored();
-  void judge_account(std::int64_t stored_before, bool alone);
+  void judge_counters(std::int64_t stored_before, bool alone);
   void run_until_done();
   std::string run_transaction();
   std::string run_without_hanging();
@@ -78,10 +78,10 @@ class Schedule {
   bool caught_up_ = false;        ///< the follower was stopped with everything copied
   std::set<std::string> advice_;  ///< the options for the next run
   std::set<std::string> doubts_;
-  std::vector<std::string> past_refusals_;   ///< the options that get past a refused result
-  int truncations_ = 0;                      ///< before the running command started
-  std::shared_ptr<RecordCounters> account_;  ///< of the last command
-  bool settled_ = true;                      ///< no earlier command has a commit under way
+  std::vector<std::string> past_refusals_;    ///< the options that get past a refused result
+  int truncations_ = 0;                       ///< before the running command started
+  std::shared_ptr<RecordCounters> counters_;  ///< of the last command
+  bool settled_ = true;                       ///< no earlier command has a commit under way
 };
 
 Schedule::Schedule(World& world, const Plan& plan, const std::string& folder)
@@ -214,11 +214,11 @@ int Schedule::execute(std::vector<std::string> words) {
         value == std::string::npos ? line.size() : line.find('"', value + kValue.size()),
         kNonce + std::to_string(world_.pick(100, 999)));
   };
-  return run_spool(world_, plan_.job_name(), words, [&](EngineContext& common) {
-    account_ = common.account;
-    if (habits_.piped && world_.chance(70)) common.part_bytes = world_.pick<std::size_t>(100, 1000);
-    common.transport = network_ ? &*network_ : nullptr;
-    common.make_process = [&] {
+  return run_spool(world_, plan_.job_name(), words, [&](EngineContext& engine) {
+    counters_ = engine.counters;
+    if (habits_.piped && world_.chance(70)) engine.part_bytes = world_.pick<std::size_t>(100, 1000);
+    engine.transport = network_ ? &*network_ : nullptr;
+    engine.make_process = [&] {
       return make_worker(world_, habits_,
                          [&](const JobVariables& /*variables*/) { return Logic{add_nonce}; });
     };
@@ -234,8 +234,8 @@ std::int64_t Schedule::stored() {
 }
 
 /// After status 0. Unless it ran `alone`, the command may have completed an earlier one's commit.
-void Schedule::judge_account(std::int64_t stored_before, bool alone) {
-  const RecordCounters::Totals t = account_->totals();
+void Schedule::judge_counters(std::int64_t stored_before, bool alone) {
+  const RecordCounters::Totals t = counters_->totals();
   const std::int64_t gained = stored() - stored_before;
   if (nemesis_->truncations() == 0 && (alone ? t.written != gained : t.written > gained))
     throw Broken{fmt::format("the account has {} written, the target {}", t.written, gained)};
@@ -293,7 +293,7 @@ bool Schedule::run_command(bool follow, bool faulty) {
       return false;
     world_.pass(Coordinator::kMarkerDelayMaxMs);
     if (const auto missing = missing_among(records)) throw Broken{"status 0, but " + *missing};
-    if (!plan_.refuses_results) judge_account(stored_before, alone);
+    if (!plan_.refuses_results) judge_counters(stored_before, alone);
     settled_ = true;
     return true;
   }

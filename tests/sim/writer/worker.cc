@@ -21,7 +21,7 @@ class Worker final : public Process {
   Worker(World& world, const Habits& habits, std::function<Logic(const JobVariables&)> logic)
       : world_(world), habits_(habits), make_logic_(std::move(logic)) {}
 
-  Result<void> give_whole(std::string_view input) override {
+  Result<void> set_input_file(std::string_view input) override {
     input_ = input;
     return {};
   }
@@ -188,8 +188,8 @@ int run_spool(World& world, const std::string& name, const std::vector<std::stri
   const Args& args = parsed[words];
   configure_console(name, args);
   Endpoint endpoint = must(read_endpoint(name, args));
-  endpoint.common.fs = &world.disk;
-  prepare(endpoint.common);
+  endpoint.engine.fs = &world.disk;
+  prepare(endpoint.engine);
   if (name == "produce") return produce_at(endpoint, args);
   return name == "replay" ? replay_at(endpoint, args) : consume_at(endpoint, args);
 }

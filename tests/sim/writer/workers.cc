@@ -91,8 +91,8 @@ class Queue {
     }
     if (limits_failures_ && mode_ != Mode::kCopy)
       words.insert(words.end(), {"--max-failures", "50"});
-    return run_spool(world_, replays_ ? "replay" : "consume", words, [this](EngineContext& common) {
-      common.make_process = [this] {
+    return run_spool(world_, replays_ ? "replay" : "consume", words, [this](EngineContext& engine) {
+      engine.make_process = [this] {
         return make_worker(world_, habits_, [this](const JobVariables& /*variables*/) {
           return mode_ == Mode::kPipe ? Logic{answer_json} : Logic{answer_line};
         });

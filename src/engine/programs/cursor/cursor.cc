@@ -18,7 +18,7 @@ constexpr std::size_t kTiesMax = 100'000;
 constexpr std::size_t kCursorBytesMax = std::size_t{64} << 10;
 /// Fewer known records are more likely the end of the data than a full page.
 constexpr std::int64_t kStalledPageMin = 10;
-/// More than any zone is ahead of UTC.
+/// A day is more than any time zone is ahead of UTC.
 constexpr std::int64_t kFutureCursorMs = std::int64_t{24} * 3600 * 1000;
 constexpr const char* kOrderHint =
     "the command must print the records after $SPOOL_CURSOR, oldest first";
@@ -64,7 +64,7 @@ std::optional<long double> decimal_of(const std::string& text) {
   return *end == '\0' ? std::optional(value) : std::nullopt;
 }
 
-/// False unless both are numbers. Exact for whole ones of any length.
+/// Returns whether both are numbers and `a` is lower. It is exact for integers of any length.
 bool is_lower_number(const std::string& a, const std::string& b) {
   const auto is_whole = [](const std::string& text) {
     return !text.empty() && text.front() != '0' && std::ranges::all_of(text, is_digit);
@@ -74,7 +74,7 @@ bool is_lower_number(const std::string& a, const std::string& b) {
   return lower && lower < decimal_of(b);
 }
 
-/// Without a zone it counts as UTC, in which the clocks never change.
+/// Parses an ISO 8601 time. One without a zone counts as UTC, in which the clocks never change.
 std::optional<TimestampMs> iso_time_of(const std::string& text, CivilTimeParser& civil) {
   constexpr std::size_t kDateBytes = 10;
   if (text.size() < kDateBytes || text[4] != '-') return std::nullopt;
@@ -82,7 +82,7 @@ std::optional<TimestampMs> iso_time_of(const std::string& text, CivilTimeParser&
   return has_zone ? civil.parse(text) : civil.parse(text + " Z");
 }
 
-/// Of a value such as "2026-01-31 10:00:00+00/17".
+/// Returns the time at the start of a value such as "2026-01-31 10:00:00+00/17".
 std::optional<TimestampMs> leading_time_of(const std::string& text, CivilTimeParser& civil) {
   std::size_t end = std::string_view("2026-01-31").size();
   if (text.size() > end + 3 && text[end + 3] == ':')
@@ -92,7 +92,7 @@ std::optional<TimestampMs> leading_time_of(const std::string& text, CivilTimePar
   return iso_time_of(text.substr(0, end), civil);
 }
 
-/// The digits after the seconds, without final zeros.
+/// Returns the digits of the fraction of a second, without final zeros.
 std::string_view fraction_of(std::string_view time) {
   const std::size_t dot = time.find('.');
   if (dot == std::string_view::npos) return {};
@@ -125,10 +125,10 @@ CursorRun::CursorRun(SavedCursor saved, const JsonQuery& query, bool has_cells)
     : query_(query),
       has_cells_(has_cells),
       saved_(std::move(saved)),
-      now_(saved_),
+      current_(saved_),
       time_(iso_time_of(saved_.value, civil_)),
       leading_time_(time_ ? time_ : leading_time_of(saved_.value, civil_)) {
-  if (saved_.ties) known_ = {saved_.ties->begin(), saved_.ties->end()};
+  if (saved_.ties) unrepeated_ties_ = {saved_.ties->begin(), saved_.ties->end()};
 }
 
 Unexpected CursorRun::refusal(const std::string& what, Hints hints) const {
@@ -137,23 +137,26 @@ Unexpected CursorRun::refusal(const std::string& what, Hints hints) const {
 }
 
 bool CursorRun::goes_back(bool is_number) {
-  const auto before = std::exchange(time_, iso_time_of(next_, civil_));
+  const auto before = std::exchange(time_, iso_time_of(next_value_, civil_));
   if (time_ && before)
-    return time_ == before ? fraction_of(next_) < fraction_of(now_.value) : time_ < before;
-  return (is_number || has_cells_) && is_lower_number(next_, now_.value);
+    return time_ == before ? fraction_of(next_value_) < fraction_of(current_.value)
+                           : time_ < before;
+  return (is_number || has_cells_) && is_lower_number(next_value_, current_.value);
 }
 
-/// Text may have an order of its own, so its fall is no reason to refuse the run.
-void CursorRun::note_fall() {
-  const auto before = std::exchange(leading_time_, time_ ? time_ : leading_time_of(next_, civil_));
-  if (!leading_time_ && next_.find_first_not_of("0123456789.-") != std::string::npos)
+/// Remembers the first fall of a text value, for a warning. Text may have an order of its own, so a
+/// fall is no reason to refuse the run.
+void CursorRun::check_for_fall() {
+  const auto before =
+      std::exchange(leading_time_, time_ ? time_ : leading_time_of(next_value_, civil_));
+  if (!leading_time_ && next_value_.find_first_not_of("0123456789.-") != std::string::npos)
     has_tokens_ = true;
-  if (valued_ == 1 || has_tokens_ || !fall_.empty()) return;
-  if (leading_time_ ? leading_time_ < before : is_lower_number(next_, now_.value))
-    fall_ = fmt::format("from {} to {}", in_quotes(now_.value), in_quotes(next_));
+  if (records_with_value_ == 1 || has_tokens_ || !fall_.empty()) return;
+  if (leading_time_ ? leading_time_ < before : is_lower_number(next_value_, current_.value))
+    fall_ = fmt::format("from {} to {}", in_quotes(current_.value), in_quotes(next_value_));
 }
 
-void CursorRun::warn_of_values(const Reporter& reporter, TimestampMs now, Warned& warned) const {
+void CursorRun::warn_after_commit(const Reporter& reporter, TimestampMs now, Warned& warned) const {
   if (!fall_.empty() && !has_tokens_ && !std::exchange(warned.of_fall, true))
     reporter.warning(fmt::format("--cursor-from {}: the cursor fell {} within one run, so records "
                                  "may be repeated or missed",
@@ -164,25 +167,26 @@ void CursorRun::warn_of_values(const Reporter& reporter, TimestampMs now, Warned
     reporter.warning(
         fmt::format("--cursor-from {}: the cursor {} is more than a day in the future, so new "
                     "records with earlier times are missed",
-                    saved_.path, in_quotes(now_.value)),
+                    saved_.path, in_quotes(current_.value)),
         {"make the command leave out future times, and go back with --set-cursor VALUE"});
 }
 
-Result<void> CursorRun::move(bool is_number) {
-  if (next_.size() > kCursorBytesMax || next_.find('\0') != std::string::npos)
+Result<void> CursorRun::advance(bool is_number) {
+  if (next_value_.size() > kCursorBytesMax || next_value_.find('\0') != std::string::npos)
     return refusal("the value has a NUL byte or more than 64 KiB, so no variable can hold it", {});
-  if (goes_back(is_number) || next_ == saved_.value || next_ == saved_.first)
+  if (goes_back(is_number) || next_value_ == saved_.value || next_value_ == saved_.first)
     return refusal(
-        fmt::format("the cursor goes back from {} to {}", in_quotes(now_.value), in_quotes(next_)),
+        fmt::format("the cursor goes back from {} to {}", in_quotes(current_.value),
+                    in_quotes(next_value_)),
         {kOrderHint, "to go back on purpose, run once with --set-cursor VALUE and no command"});
-  if (!is_number) note_fall();
+  if (!is_number) check_for_fall();
   if (moves_++ == 0) {
-    now_.first = next_;
-    known_.clear();
+    current_.first = next_value_;
+    unrepeated_ties_.clear();
   }
-  now_.value = next_;
-  if (!now_.ties) now_.ties.emplace();
-  now_.ties->clear();
+  current_.value = next_value_;
+  if (!current_.ties) current_.ties.emplace();
+  current_.ties->clear();
   return {};
 }
 
@@ -194,9 +198,9 @@ Result<bool> CursorRun::admit_unparsed(std::string_view text) {
             in_quotes(saved_.value)),
         {"make the command print only later values, with > instead of >=", kUniqueHint});
   const std::uint64_t hash = XXH3_64bits(text.data(), text.size());
-  if (!known_.empty() && known_.extract(hash)) {
-    // Items precede their page's token, so these were stored with it.
-    if (selected_valueless_ && valued_ > 0 && hash == saved_.ties->front())
+  if (!unrepeated_ties_.empty() && unrepeated_ties_.extract(hash)) {
+    // A page's records precede its token, so those just admitted were already stored with it.
+    if (selected_valueless_ && records_with_value_ > 0 && hash == saved_.ties->front())
       return refusal(
           fmt::format("the page that ended with {} has come again", in_quotes(saved_.value)),
           {kOrderHint});
@@ -204,24 +208,25 @@ Result<bool> CursorRun::admit_unparsed(std::string_view text) {
     return false;
   }
   ++new_records_;
-  if (now_.ties && now_.ties->size() >= kTiesMax) now_.ties.reset();
-  if (now_.ties) now_.ties->push_back(hash);
+  if (current_.ties && current_.ties->size() >= kTiesMax) current_.ties.reset();
+  if (current_.ties) current_.ties->push_back(hash);
   return true;
 }
 
 Result<bool> CursorRun::admit(std::string_view json, std::optional<Error>& bad) {
-  const auto is_number = query_.extract_optional({json}, next_);
+  const auto is_number = query_.extract_optional({json}, next_value_);
   if (!is_number) bad = is_number.error();
-  if (!is_number || next_.empty()) {
+  if (!is_number || next_value_.empty()) {
     has_field_ = has_field_ || (is_number && query_.finds_field(json));
     return admit_unparsed(json);
   }
   has_field_ = true;
-  const bool stays = next_ == now_.value;
-  const bool is_tie = stays && (!now_.ties || !now_.ties->empty());
-  if (valued_++ == 0) repeats_value_ = stays;
-  if (!stays) TRY(move(**is_number));
-  if (moves_ > (repeats_value_ ? 0 : 1)) now_.longest = std::max(now_.longest, valued_);
+  const bool stays = next_value_ == current_.value;
+  const bool is_tie = stays && (!current_.ties || !current_.ties->empty());
+  if (records_with_value_++ == 0) repeats_value_ = stays;
+  if (!stays) TRY(advance(**is_number));
+  if (moves_ > (repeats_value_ ? 0 : 1))
+    current_.longest = std::max(current_.longest, records_with_value_);
   TRY_ASSIGN(const bool is_new, admit_unparsed(json));
   shares_value_ = shares_value_ || (is_new && is_tie);
   return is_new;
@@ -235,12 +240,12 @@ Result<void> CursorRun::check(bool has_ended) const {
                  {"make the command print it; where a record has no value, it can be null"});
 }
 
-void CursorRun::review(ResumeFile& file, bool has_ended, bool paged) {
+void CursorRun::warn_before_commit(ResumeFile& file, bool has_ended, bool paged) {
   using Kind = SavedFact::Kind;
   if (!job_had_ties_) job_had_ties_ = file.remembers({Kind::kCursorTies});
   if (shares_value_) file.remember({Kind::kCursorTies});
   if (*job_had_ties_ && has_moved() && !repeats_value_ && !saved_.first.empty() &&
-      file.remember({Kind::kToldOfTies}))
+      file.remember({Kind::kWarnedOfTies}))
     file.reporter().warning(
         fmt::format("--cursor-from {}: records share values, but the command did not repeat those "
                     "at {}, so it may skip some",
@@ -252,11 +257,11 @@ void CursorRun::review(ResumeFile& file, bool has_ended, bool paged) {
             "--cursor-from {}: the cursor stays at {}, because all records of the run were skipped",
             saved_.path, in_quotes(saved_.value)),
         {kUnreadableHint});
-  if (has_ended && new_records_ == 0 && valued_ >= kStalledPageMin &&
-      (valued_ == saved_.longest || (paged && saved_.longest == 0)))
+  if (has_ended && new_records_ == 0 && records_with_value_ >= kStalledPageMin &&
+      (records_with_value_ == saved_.longest || (paged && saved_.longest == 0)))
     file.reporter().warning(fmt::format("--cursor-from {}: all {} records are known and at {}; if "
                                         "that is a full page, the job cannot get past it",
-                                        saved_.path, valued_, in_quotes(saved_.value)),
+                                        saved_.path, records_with_value_, in_quotes(saved_.value)),
                             {"make the pages larger", kUniqueHint});
 }
 

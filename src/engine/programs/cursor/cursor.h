@@ -1,9 +1,11 @@
 #pragma once
-/// The position of --cursor-from in the output of a command, and the checks of each run against it.
+/// The position of `spool produce --cursor-from PATH` in the output of the user's command, and the
+/// checks of each run of that command. CursorCommand saves the position and starts the runs.
 ///
-/// The cursor is the last value, not the greatest: hashes and tokens have no order, and the
-/// greatest would hide a missing ORDER BY. The records since it last changed are its ties. A run
-/// may repeat those, and each is then dropped once.
+/// The cursor is the value at PATH in the last record that has one. It is not the greatest value:
+/// hashes and page tokens have no order, and the greatest would hide a missing ORDER BY. The
+/// records since the cursor last changed are its ties. The next run may repeat them, as a query
+/// with >= does, and each saved tie then drops one equal record.
 
 #include <cstdint>
 #include <optional>
@@ -17,77 +19,100 @@
 
 namespace spool {
 
-/// The notes of a checkpoint; spool-formats(5) has their text.
+/// Holds the cursor as the notes of a checkpoint have it; spool-formats(5) has their text.
 struct SavedCursor {
-  std::string path = {};  ///< empty after --set-cursor
+  std::string path = {};  ///< The PATH of --cursor-from; it is empty after --set-cursor.
   std::string value = {};
-  std::string first = {};    ///< the first new value of the last run that moved it
-  std::int64_t longest = 0;  ///< the most records with values in a run that had several values
-  /// Hashes, in the order of the records; nullopt if there were too many.
+  /// The first new value of the last run that moved the cursor. A run that returns to it has
+  /// started over.
+  std::string first = {};
+  /// The most records with values in any run that had several new values. It serves as a guess at
+  /// the command's page size.
+  std::int64_t longest = 0;
+  /// The hashes of the ties, in the order of the records, or nullopt if there were over 100,000.
   std::optional<std::vector<std::uint64_t>> ties = std::vector<std::uint64_t>();
 
-  /// Errc::kConflict for the notes of another kind of job.
+  /// Reads the notes of `file`. Fails with Errc::kConflict if they are those of another kind of
+  /// job.
   [[nodiscard]] static Result<SavedCursor> of(const ResumeFile& file);
   [[nodiscard]] InputProgress::Notes notes() const;
 };
 
-/// Follows one run. Its errors are Errc::kInvalid, and refuse all that is not committed.
+/// Follows the output of one run, from the saved cursor on. Call admit() for each record. Around
+/// each commit, call check(), warn_before_commit() and warn_after_commit(). Every error is
+/// Errc::kInvalid, and means that the run's uncommitted records must be discarded. It is not
+/// thread-safe.
 class CursorRun {
  public:
-  /// Borrows `query`. `has_cells`: numbers come as text, as from a table.
+  /// Borrows `query`, the compiled PATH. `has_cells` says that the input is CSV, whose numbers come
+  /// as text and must still be compared as numbers.
   CursorRun(SavedCursor saved, const JsonQuery& query, bool has_cells);
 
-  /// False for a known tie. `bad` is set for a new record on which the query fails.
+  /// Moves the cursor to the record's value, if it has one. Returns false if the record repeats a
+  /// saved tie, and so must be dropped. Sets `bad` if the query fails on the record.
+  ///
+  /// Fails if the cursor goes back: to a lower number, an earlier ISO time, or the saved `value` or
+  /// `first`. Other text may come in any order. Also fails for a value that no environment variable
+  /// can hold, and if the run begins at a cursor whose ties were too many to save.
   [[nodiscard]] Result<bool> admit(std::string_view json, std::optional<Error>& bad);
-  /// The same for text that could not be parsed.
+  /// Does the same for malformed text, which cannot move the cursor but is a tie like any record.
   [[nodiscard]] Result<bool> admit_unparsed(std::string_view text);
-  /// The last admitted record has passed the filters.
-  void note_selected() { selected_valueless_ = selected_valueless_ || valued_ == 0; }
-  /// A record is skipped or set aside, whether or not it was admitted.
-  void note_bad() { has_bad_ = true; }
+  /// Is called when the last admitted record has passed the filters.
+  void on_selected() { selected_valueless_ = selected_valueless_ || records_with_value_ == 0; }
+  /// Is called when a record is skipped or becomes a dead letter, whether or not it was admitted.
+  void on_bad_record() { has_bad_ = true; }
 
-  /// Before a commit, which is the last one if the run `has_ended`.
+  /// Fails if the run has new records and none has the field at PATH. Until the run `has_ended`,
+  /// that is allowed if an earlier run has moved the cursor.
   [[nodiscard]] Result<void> check(bool has_ended) const;
-  /// Before a commit: warns if the command may skip ties, or cannot get past its page.
-  void review(ResumeFile& file, bool has_ended, bool paged);
+  /// Warns if the command seems to skip ties, if all of its records were bad, or if it cannot get
+  /// past a page of known records. The checkpoint in `file` remembers the first of these warnings.
+  void warn_before_commit(ResumeFile& file, bool has_ended, bool paged);
+  /// Says which warnings of warn_after_commit() were given, so that a command gives each once.
   struct Warned {
     bool of_fall = false;
     bool of_future = false;
   };
-  /// After a commit: warns of values that are suspect but may be right, unless already `warned`.
-  void warn_of_values(const Reporter& reporter, TimestampMs now, Warned& warned) const;
-  /// Covers all that was admitted.
-  [[nodiscard]] const SavedCursor& state() const { return now_; }
+  /// Warns of values that are suspect but may be right: text that fell although it looks ordered,
+  /// and a time more than a day after `now`.
+  void warn_after_commit(const Reporter& reporter, TimestampMs now, Warned& warned) const;
+  /// Returns the cursor to save, which covers all admitted records.
+  [[nodiscard]] const SavedCursor& state() const { return current_; }
   [[nodiscard]] bool has_moved() const { return moves_ > 0; }
   [[nodiscard]] std::int64_t new_records() const { return new_records_; }
+  /// Returns the number of admitted records, including the dropped ties.
   [[nodiscard]] std::int64_t records() const { return new_records_ + known_records_; }
 
  private:
   [[nodiscard]] bool goes_back(bool is_number);
-  void note_fall();
-  [[nodiscard]] Result<void> move(bool is_number);
+  void check_for_fall();
+  [[nodiscard]] Result<void> advance(bool is_number);
   [[nodiscard]] Unexpected refusal(const std::string& what, Hints hints) const;
 
   const JsonQuery& query_;
   const bool has_cells_;
   const SavedCursor saved_;
-  SavedCursor now_;
-  std::unordered_multiset<std::uint64_t> known_;  ///< the saved ties that have not come again
+  SavedCursor current_;
+  std::unordered_multiset<std::uint64_t>
+      /// The saved ties that this run has not repeated. It is cleared when the cursor moves.
+      unrepeated_ties_;
   CivilTimeParser civil_;
-  std::optional<TimestampMs> time_;          ///< the present value, if it is one
-  std::optional<TimestampMs> leading_time_;  ///< with which it begins
-  std::string fall_;                         ///< "from A to B", the first within this run
-  bool has_tokens_ = false;                  ///< values without an order, so that a fall is chance
-  std::string next_;                         ///< the value of the record that is being admitted
+  std::optional<TimestampMs> time_;          ///< The cursor as a time, if all of it is one.
+  std::optional<TimestampMs> leading_time_;  ///< The time with which the cursor begins, if any.
+  std::string fall_;         ///< The run's first fall of a text value, as "from A to B".
+  bool has_tokens_ = false;  ///< Some value has no order, so a fall means nothing.
+  std::string next_value_;   ///< The value of the record that is being admitted.
   std::int64_t new_records_ = 0;
-  std::int64_t known_records_ = 0;
-  std::int64_t valued_ = 0;  ///< records, including known ones
+  std::int64_t known_records_ = 0;       ///< The repeated ties, which were dropped.
+  std::int64_t records_with_value_ = 0;  ///< It includes the repeated ties.
   std::int64_t moves_ = 0;
   bool has_bad_ = false;
-  bool has_field_ = false;           ///< even if it is null
-  bool repeats_value_ = false;       ///< its first value is the saved one
-  bool shares_value_ = false;        ///< a new record has had the value of an earlier one
-  bool selected_valueless_ = false;  ///< before the first value
+  bool has_field_ = false;      ///< A record had the field, even if it was null.
+  bool repeats_value_ = false;  ///< The run's first value was the saved one.
+  bool shares_value_ = false;   ///< A new record had the value of an earlier record.
+  /// A record passed the filters before the run's first value came.
+  bool selected_valueless_ = false;
+  /// The resume file knew of shared values before this run; it is read at the first commit.
   std::optional<bool> job_had_ties_;
 };
 

@@ -21,12 +21,12 @@ constexpr Backoff kEmptyPagePauses(10, kRunPauseMs);
 
 }  // namespace
 
-/// Saves the checkpoint that must precede the first record.
-Result<void> CursorCommand::begin(Downstream& downstream) {
+/// Applies --set-cursor, and saves the checkpoint that must precede the first record.
+Result<void> CursorCommand::save_first_checkpoint(Downstream& downstream) {
   ResumeFile& file = *downstream.resume_file();
   TRY_ASSIGN(SavedCursor saved, SavedCursor::of(file));
   if (options_.new_value) {
-    common_.reporter.routine(fmt::format("moving the cursor from {} to {}", in_quotes(saved.value),
+    engine_.reporter.routine(fmt::format("moving the cursor from {} to {}", in_quotes(saved.value),
                                          in_quotes(*options_.new_value)));
     saved = {.value = *options_.new_value};
   }
@@ -39,12 +39,12 @@ Result<void> CursorCommand::begin(Downstream& downstream) {
   saved.path = options_.path;
   file.input().notes = saved.notes();
   file.input().ended = false;
-  common_.reporter.detail("the cursor is " + in_quotes(saved.value));
+  engine_.reporter.detail("the cursor is " + in_quotes(saved.value));
   return downstream.checkpoint(file.input(), Producer::Save::kNow);
 }
 
-Result<void> CursorCommand::start(const Taker& taker) {
-  const ResumeFile& file = *taker.producer.resume_file();
+Result<void> CursorCommand::start_run(const Sink& sink) {
+  const ResumeFile& file = *sink.producer.resume_file();
   TRY_ASSIGN(SavedCursor saved, SavedCursor::of(file));
   run_.emplace(std::move(saved), *options_.query, options_.has_cells);
   committed_ = 0;
@@ -52,9 +52,9 @@ Result<void> CursorCommand::start(const Taker& taker) {
   if (process_ && started_at_ == file.input().notes) return {};
   started_at_ = file.input().notes;
   auto process = launcher_.make();
-  process->line_limit = line_limit_of(taker.framing);
+  process->line_limit = line_limit_of(sink.framing);
   active_ms_ = steady_ms();
-  TRY(process->start(options_.program.stream ? Process::Output::kPipe : Process::Output::kKept,
+  TRY(process->start(options_.program.stream ? Process::Output::kPipe : Process::Output::kCaptured,
                      {.attempt = attempts_.failures + 1,
                       .waits = attempts_.waits,
                       .cursor = run_->state().value}));
@@ -63,17 +63,17 @@ Result<void> CursorCommand::start(const Taker& taker) {
   return {};
 }
 
-/// Up to `ms`, or until the command has news. False to stop.
+/// Waits up to `ms`, or until the command prints or ends. Returns false if the load must stop.
 bool CursorCommand::wait(Downstream& downstream, std::int64_t ms) {
   WaitSet wait;
   wait.add(signal_fd());
   wait.at_most(ms);
-  if (common_.timeout_ms) wait.at_most(news_ms_ + *common_.timeout_ms - steady_ms());
+  if (engine_.timeout_ms) wait.at_most(last_new_record_ms_ + *engine_.timeout_ms - steady_ms());
   if (process_) process_->prepare_wait(wait, false, true);
   downstream.prepare_wait(wait);
   wait.wait();
   downstream.poll();
-  timed_out_ = steady_ms() - news_ms_ >= common_.timeout_ms.value_or(INT64_MAX);
+  timed_out_ = steady_ms() - last_new_record_ms_ >= engine_.timeout_ms.value_or(INT64_MAX);
   return !stopping() && !downstream.failed();
 }
 
@@ -91,37 +91,37 @@ void CursorCommand::end_process() {
   process_.reset();
 }
 
-/// Returns Taker::goes_on().
-Result<bool> CursorCommand::commit(const Taker& taker, bool has_ended) {
-  ResumeFile& file = *taker.producer.resume_file();
+/// Checks the run, and commits its new records with the cursor. Returns Sink::goes_on().
+Result<bool> CursorCommand::commit(const Sink& sink, bool has_ended) {
+  ResumeFile& file = *sink.producer.resume_file();
   TRY(run_->check(has_ended));
-  run_->review(file, has_ended, options_.paged);
+  run_->warn_before_commit(file, has_ended, options_.paged);
   if (run_->new_records() > committed_) {
     file.input().notes = run_->state().notes();
-    TRY(taker.downstream.checkpoint(file.input(), Producer::Save::kNow));
-    common_.reporter.detail("committed the cursor " + in_quotes(run_->state().value));
+    TRY(sink.downstream.checkpoint(file.input(), Producer::Save::kNow));
+    engine_.reporter.detail("committed the cursor " + in_quotes(run_->state().value));
     committed_ = run_->new_records();
-    news_ms_ = steady_ms();
+    last_new_record_ms_ = steady_ms();
   }
-  run_->warn_of_values(common_.reporter, SystemClock().now(), warned_);
-  return taker.goes_on();
+  run_->warn_after_commit(engine_.reporter, SystemClock().now(), warned_);
+  return sink.goes_on();
 }
 
-Result<CursorCommand::Ending> CursorCommand::store_whole(const Taker& taker) {
+Result<CursorCommand::Ending> CursorCommand::store_whole(const Sink& sink) {
   for (std::int64_t hint_ms = steady_ms() + kEndlessMs; !process_->poll();) {
     enforce_timeout();
-    if (!wait(taker.downstream, kCommandPollMs)) return Ending::kStopped;
+    if (!wait(sink.downstream, kCommandPollMs)) return Ending::kStopped;
     if (Buffer start; steady_ms() < hint_ms || process_->read(start).value_or(0) == 0) continue;
     hint_ms = INT64_MAX;
-    taker.producer.resume_file()->advise_once(
+    sink.producer.resume_file()->advise_once(
         "endless", "the command still runs, and its output is stored only when it has ended",
         {"if it never ends, add --stream"});
   }
-  if (const auto kept = process_->kept_whole(); !kept) {
+  if (const auto kept = process_->capture_status(); !kept) {
     process_.reset();
     if (kept.error().code != Errc::kTooLarge) return fail(kept.error());
-    return fail(line_limit_error("--cursor-from", taker.framing)
-                    .with_hint(std::string(taker.framing.bad_hint)));
+    return fail(line_limit_error("--cursor-from", sink.framing)
+                    .with_hint(std::string(sink.framing.bad_hint)));
   }
   if (process_->poll()->status != 0) return Ending::kFailed;
   process_->rewind();
@@ -131,35 +131,35 @@ Result<CursorCommand::Ending> CursorCommand::store_whole(const Taker& taker) {
     const std::size_t old = text_.size();
     TRY_ASSIGN(const std::size_t got, process_->read(text_));
     eof = got == 0;
-    TRY(taker.take(text_, old, eof));
+    TRY(sink.parse(text_, old, eof));
   }
-  TRY_ASSIGN(const bool goes_on, commit(taker, true));
+  TRY_ASSIGN(const bool goes_on, commit(sink, true));
   process_.reset();
   return goes_on ? Ending::kSucceeded : Ending::kStopped;
 }
 
-Result<CursorCommand::Ending> CursorCommand::store_stream(const Taker& taker) {
+Result<CursorCommand::Ending> CursorCommand::store_stream(const Sink& sink) {
   CommitPolicy policy = CommitPolicy::for_checkpoints(true, options_.linger_ms);
   for (bool goes_on = true; goes_on;) {
-    // First, so that all it wrote before its end is read below.
+    // The end is polled first, so that all that the command wrote before it is read below.
     const std::optional<CommandEnd>& end = process_->poll();
     const std::size_t old = text_.size();
     TRY_ASSIGN(const std::size_t got, process_->read(text_));
     const bool is_over = (end && got == 0) || stopping();
     const bool succeeded = is_over && !stopping() && end->status == 0;
-    if (got > 0 || succeeded) TRY(taker.take(text_, old, succeeded));
+    if (got > 0 || succeeded) TRY(sink.parse(text_, old, succeeded));
     const std::int64_t now = steady_ms();
     if (got > 0) active_ms_ = now;
     if (got == 0) enforce_timeout();
-    const bool has_news = run_->new_records() > committed_;
-    if (has_news) policy.note_work(now);
-    if (has_news && got > 0) news_ms_ = now;
-    const std::int64_t due_ms = has_news ? policy.wait_ms(now, got == 0) : kCommandPollMs;
-    if (is_over || due_ms == 0 || (has_news && taker.producer.checkpoint_due(false))) {
-      TRY_ASSIGN(goes_on, commit(taker, succeeded));
-      policy.note_commit(steady_ms(), steady_ms() - now);
+    const bool has_new_records = run_->new_records() > committed_;
+    if (has_new_records) policy.on_work(now);
+    if (has_new_records && got > 0) last_new_record_ms_ = now;
+    const std::int64_t due_ms = has_new_records ? policy.wait_ms(now, got == 0) : kCommandPollMs;
+    if (is_over || due_ms == 0 || (has_new_records && sink.producer.checkpoint_due(false))) {
+      TRY_ASSIGN(goes_on, commit(sink, succeeded));
+      policy.on_commit(steady_ms(), steady_ms() - now);
     } else if (got == 0) {
-      goes_on = wait(taker.downstream, std::min(due_ms, kCommandPollMs)) || stopping();
+      goes_on = wait(sink.downstream, std::min(due_ms, kCommandPollMs)) || stopping();
     }
     if (is_over && goes_on) return succeeded ? Ending::kSucceeded : Ending::kFailed;
   }
@@ -178,20 +178,20 @@ Result<std::int64_t> CursorCommand::plan_retry(CommandEnd end, Backoff& backoff)
   if (!options_.follow) return fail(Errc::kCancelled, why);
   attempts_ = {};
   const std::int64_t pause_ms = std::max(options_.linger_ms.value_or(0), backoff.next_ms());
-  common_.reporter.warning(fmt::format("{}; trying again in {} s", why, pause_ms / 1000));
-  job_pulse::note_retry(job_pulse::Retry::kProgram, why, pause_ms);
+  engine_.reporter.warning(fmt::format("{}; trying again in {} s", why, pause_ms / 1000));
+  job_pulse::on_retry(job_pulse::Retry::kProgram, why, pause_ms);
   return pause_ms;
 }
 
-Result<void> CursorCommand::repeat(const Taker& taker) {
-  const auto stored = [&] { return taker.producer.resume_file()->state().done.target.count; };
-  std::int64_t empty_pages = 0;  // in a row
+Result<void> CursorCommand::repeat(const Sink& sink) {
+  const auto stored = [&] { return sink.producer.resume_file()->state().done.target.count; };
+  std::int64_t empty_pages = 0;  // This counts consecutive ones.
   for (Backoff backoff(kRunPauseMs, kFailurePauseMaxMs); !stopping();) {
     const std::int64_t stored_before = stored();
-    TRY(start(taker));
-    taker.begin_run();
+    TRY(start_run(sink));
+    sink.begin_run();
     TRY_ASSIGN(const Ending ending,
-               options_.program.stream ? store_stream(taker) : store_whole(taker));
+               options_.program.stream ? store_stream(sink) : store_whole(sink));
     if (ending == Ending::kStopped || stopping()) break;
     const auto process = std::exchange(process_, nullptr);
     if (ending == Ending::kSucceeded || committed_ > 0) {
@@ -207,19 +207,19 @@ Result<void> CursorCommand::repeat(const Taker& taker) {
     } else if (!options_.follow) {
       break;
     } else {
-      note_caught_up(options_.program);
+      on_caught_up(options_.program);
     }
     for (const std::int64_t since = steady_ms(); steady_ms() - since < pause_ms;)
-      if (!wait(taker.downstream, pause_ms - (steady_ms() - since))) return {};
+      if (!wait(sink.downstream, pause_ms - (steady_ms() - since))) return {};
   }
   return {};
 }
 
-Result<void> CursorCommand::load(const Taker& taker) {
-  Downstream& downstream = taker.downstream;
+Result<void> CursorCommand::load(const Sink& sink) {
+  Downstream& downstream = sink.downstream;
   run_.reset();
-  Result<void> done = begin(downstream);
-  if (done && !options_.new_value) done = repeat(taker);
+  Result<void> done = save_first_checkpoint(downstream);
+  if (done && !options_.new_value) done = repeat(sink);
   if (process_ && (options_.program.stream || !process_->poll())) end_process();
   if (!done && is_bad_record(done.error()))
     done.error().context += options_.program.stream ? "; nothing since the last commit is stored"
@@ -230,7 +230,7 @@ Result<void> CursorCommand::load(const Taker& taker) {
     downstream.resume_file()->input().ended = true;
     done = downstream.checkpoint(downstream.resume_file()->input(), Producer::Save::kLast);
   }
-  return downstream.failed() ? Result<void>() : done;  // finish() has that error
+  return downstream.failed() ? Result<void>() : done;  // finish() returns its error.
 }
 
 }  // namespace spool

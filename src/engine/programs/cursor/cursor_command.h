@@ -1,9 +1,12 @@
 #pragma once
-/// The runs of the command of --cursor-from. Each is one transaction of a producer with a resume
-/// file, and the cursor is a note in its checkpoint, so the output need not be deterministic.
+/// Runs the command of `spool produce --cursor-from`, with the cursor in $SPOOL_CURSOR: once, until
+/// the cursor stands still (--paged), or for ever (-f). CursorLoader calls it, and parses the
+/// output. Records are committed in one transaction with the cursor, which is a note in the
+/// checkpoint of the resume file, so the output need not be deterministic.
 ///
-/// Without --stream, the output waits until the command has succeeded. A slow or failing command
-/// therefore opens no transaction.
+/// Without --stream, the output is held until the command has succeeded, and is then one
+/// transaction. A slow or failing command therefore opens none. With --stream, records are
+/// committed as they come.
 
 #include <functional>
 #include <memory>
@@ -21,70 +24,80 @@
 namespace spool {
 
 struct CursorOptions {
-  std::string path;
-  std::optional<JsonQuery> query;
-  std::optional<std::string> new_value;  ///< of --set-cursor, which has no command
-  GroupOptions program;
-  bool has_cells = false;  ///< as for CursorRun
+  std::string path;                      ///< The argument of --cursor-from.
+  std::optional<JsonQuery> query;        ///< The compiled `path`.
+  std::optional<std::string> new_value;  ///< The value of --set-cursor, which runs no command.
+  GroupOptions program;                  ///< The command, with its retries, timeout and --stream.
+  bool has_cells = false;                ///< The output is CSV; see CursorRun.
   bool paged = false;
   bool follow = false;
+  /// --linger sets the pause between runs (default 1 s), and with --stream the delay of a commit.
   std::optional<std::int64_t> linger_ms;
 };
 
-/// Outlasts the attempts of a command. A broker's refusal names a record by its number, so the
-/// attempt after it must get the same output again.
+/// Outlasts the attempts of produce, and keeps the output of a run that has ended and is not
+/// committed. A broker's refusal names a record by its number, so the next attempt must get the
+/// same output again. It is for one thread.
 class CursorCommand {
  public:
-  /// Borrows `options` and `common`.
-  CursorCommand(const CursorOptions& options, const EngineContext& common, std::string scratch_dir)
+  /// Borrows `options` and the engine context. Held output is stored in `scratch_dir`.
+  CursorCommand(const CursorOptions& options, const EngineContext& engine, std::string scratch_dir)
       : options_(options),
-        common_(common),
-        launcher_(options.program, common, std::move(scratch_dir)) {}
+        engine_(engine),
+        launcher_(options.program, engine, std::move(scratch_dir)) {}
 
-  /// What makes and sends the records of one attempt. It shows each to current().
-  struct Taker {
+  /// Names the parts of one attempt that make and send the records. They pass each to current().
+  struct Sink {
     Producer& producer;
-    Downstream& downstream;  ///< the producer, or the stage of --jq in front of it
+    Downstream& downstream;  ///< The producer, or the ProgramDriver of --jq in front of it.
     const FramingOptions& framing;
-    std::function<void()> begin_run;
-    /// Removes the whole records from the buffer, which is new from byte `old` on.
-    std::function<Result<void>(Buffer&, std::size_t old, bool eof)> take;
-    /// After each commit, and each run without news. False to end the attempt.
+    std::function<void()> begin_run;  ///< It is called before the output of each run.
+    /// This sends the complete records in the buffer and removes them. Its bytes from `old` on are
+    /// new.
+    std::function<Result<void>(Buffer&, std::size_t old, bool eof)> parse;
+    /// This is called after each commit, and after a run without new records. False ends the
+    /// attempt.
     std::function<bool()> goes_on;
   };
-  /// Discards what it has not committed.
-  [[nodiscard]] Result<void> load(const Taker& taker);
+  /// Runs the command until the job is done, a signal comes, --timeout passes or the Downstream
+  /// fails, and discards what is not committed by then. A failed run is retried as --exec is. Once
+  /// the retries are used up, it fails with Errc::kCancelled, or with -f warns and goes on. It also
+  /// fails as CursorRun does, and with Errc::kConflict if the saved cursor is from another PATH.
+  [[nodiscard]] Result<void> load(const Sink& sink);
+  /// Returns the state of the present run. Call it only from the Sink's callbacks.
   [[nodiscard]] CursorRun& current() { return *run_; }
+  /// Returns whether --timeout has passed without a new record.
   [[nodiscard]] bool timed_out() const { return timed_out_; }
 
  private:
   enum class Ending : std::uint8_t { kSucceeded, kFailed, kStopped };
 
-  [[nodiscard]] Result<void> begin(Downstream& downstream);
-  [[nodiscard]] Result<void> repeat(const Taker& taker);
-  [[nodiscard]] Result<void> start(const Taker& taker);
+  [[nodiscard]] Result<void> save_first_checkpoint(Downstream& downstream);
+  [[nodiscard]] Result<void> repeat(const Sink& sink);
+  [[nodiscard]] Result<void> start_run(const Sink& sink);
   [[nodiscard]] Result<std::int64_t> plan_retry(CommandEnd end, Backoff& backoff);
-  [[nodiscard]] Result<Ending> store_whole(const Taker& taker);
-  [[nodiscard]] Result<Ending> store_stream(const Taker& taker);
-  [[nodiscard]] Result<bool> commit(const Taker& taker, bool has_ended);
+  [[nodiscard]] Result<Ending> store_whole(const Sink& sink);
+  [[nodiscard]] Result<Ending> store_stream(const Sink& sink);
+  [[nodiscard]] Result<bool> commit(const Sink& sink, bool has_ended);
   [[nodiscard]] bool wait(Downstream& downstream, std::int64_t ms);
   [[nodiscard]] bool stopping() const { return timed_out_ || pending_signal() != 0; }
   void enforce_timeout();
   void end_process();
 
   const CursorOptions& options_;
-  const EngineContext& common_;
+  const EngineContext& engine_;
   CommandLauncher launcher_;
   std::unique_ptr<Process> process_;
-  InputProgress::Notes started_at_;  ///< the notes that it was started for
-  std::int64_t active_ms_ = 0;       ///< its start, or with --stream its last output
-  Attempts attempts_;                ///< since the last run that succeeded or committed records
-  RetryWatch retries_{common_.reporter};
+  InputProgress::Notes started_at_;  ///< The saved cursor with which `process_` was started.
+  /// For --exec-timeout: when `process_` started, or with --stream last printed.
+  std::int64_t active_ms_ = 0;
+  Attempts attempts_;  ///< The failures since the last run that succeeded or committed records.
+  RetryWatch retries_{engine_.reporter};
   CursorRun::Warned warned_;
   std::optional<CursorRun> run_;
-  std::int64_t committed_ = 0;  ///< of its new records
-  Buffer text_;
-  std::int64_t news_ms_ = steady_ms();  ///< for --timeout
+  std::int64_t committed_ = 0;  ///< The number of the run's new records that are committed.
+  Buffer text_;                 ///< The output that is not parsed yet.
+  std::int64_t last_new_record_ms_ = steady_ms();  ///< --timeout counts from here.
   bool timed_out_ = false;
 };
 

@@ -1,5 +1,7 @@
 #pragma once
-/// --dry-run: prints the records that a command would store, a line of JSON for each.
+/// Implements the output of --dry-run, which prints the records that a command would store. Each is
+/// a line of JSON on stdout with the fields topic, timestamp, key, value and headers. The producers
+/// of printing_producer.h call it, and find it in EngineContext::dry_run.
 
 #include <optional>
 #include <string>
@@ -10,25 +12,32 @@
 
 namespace spool {
 
-/// For one thread. All producers of a command share it.
+/// All producers of a command share one, on one thread.
 class DryRun {
  public:
-  /// `stored` decodes what the targets would get. Dead letters are printed as they are.
+  /// `stored` has the targets' schemas, by which encoded keys and values are decoded again for
+  /// printing. What they cannot decode, and the records of `dead_letter_topic`, are printed as
+  /// strings. With `embeds_json` and no value schema, a value that is JSON is printed as JSON and
+  /// not as a string.
   DryRun(schema::Serdes stored, std::optional<std::string> dead_letter_topic, bool embeds_json);
 
+  /// Prints a record, which may stay buffered until flush(). Both return Errc::kCancelled if a
+  /// signal interrupts a write. If the reader of stdout has gone, the process dies of SIGPIPE.
   [[nodiscard]] Result<void> print(const std::string& topic, const ProducerRecord& record);
   [[nodiscard]] Result<void> flush();
 
  private:
+  /// Appends a key or a value to the line, decoded by `serde` if that is not null and succeeds.
   void append_part(schema::Serde* serde, const std::string& topic, const ProducerRecord& record,
                    const std::optional<std::string_view>& data);
+  /// Returns the error of the last write, unless it was `written`.
   [[nodiscard]] Result<void> status(bool written);
 
   const schema::Serdes stored_;
   const std::optional<std::string> dead_letter_topic_;
   const bool embeds_json_;
   Output output_;
-  std::string decoded_;
+  std::string decoded_;  ///< This is a scratch buffer.
 };
 
 }  // namespace spool

@@ -12,9 +12,10 @@
 namespace spool {
 namespace {
 
+/// Prints each record when it is sent, so commits only flush stdout. It keeps the first error.
 class PrintingProducer final : public Producer {
  public:
-  /// Without `admin`, there are no topics.
+  /// `admin` is null if the directory does not exist, and then no topic is found.
   PrintingProducer(Backend& backend, std::unique_ptr<Admin> admin, ProducerOptions options,
                    DryRun& out)
       : Producer(std::move(options)), backend_(backend), admin_(std::move(admin)), out_(out) {}
@@ -75,6 +76,7 @@ class PrintingProducer final : public Producer {
   };
 
   [[nodiscard]] bool is_cluster() const { return admin_ && backend_.store() == nullptr; }
+  /// On a cluster, adds the broker's defaults for the configs that the topic does not set.
   [[nodiscard]] TopicInfo with_defaults(TopicInfo topic, bool exists) {
     if (!is_cluster()) return topic;
     const auto defaults = exists
@@ -111,6 +113,7 @@ class PrintingProducer final : public Producer {
   Result<void> status_;
 };
 
+/// Stands for a directory that does not exist; see uncreated_directory().
 class UncreatedDirectory final : public Backend {
  public:
   Result<std::unique_ptr<Consumer>> consumer(const ConsumerOptions& /*options*/) override {
@@ -131,15 +134,15 @@ class UncreatedDirectory final : public Backend {
 }  // namespace
 
 Result<std::unique_ptr<Producer>> open_producer(Backend& backend, const ProducerOptions& options,
-                                                const EngineContext& common) {
-  if (!common.dry_run) return backend.producer(options);
+                                                const EngineContext& engine) {
+  if (!engine.dry_run) return backend.producer(options);
   CHECK(!options.resume);
   auto admin = backend.admin();
   if (!admin && admin.error().code != Errc::kNotFound) return fail(admin.error());
   ProducerOptions printing = options;
   printing.on_created = nullptr;
   return std::make_unique<PrintingProducer>(backend, std::move(admin).value_or(nullptr),
-                                            std::move(printing), *common.dry_run);
+                                            std::move(printing), *engine.dry_run);
 }
 
 std::unique_ptr<Backend> uncreated_directory() {

@@ -1,6 +1,7 @@
 #pragma once
-/// The Producer of --dry-run. It reads the configs of its topics, so that it refuses what the real
-/// one would, and has no way to write to them.
+/// Provides the Producer of --dry-run, which prints records through DryRun instead of storing them.
+/// It reads the configs of its topics, so that it refuses the records that a real producer would.
+/// It has no way to write: a missing topic is only simulated, with the configs that it would get.
 
 #include <memory>
 
@@ -9,11 +10,13 @@
 
 namespace spool {
 
-/// The backend's own producer, or with EngineContext::dry_run the printing one.
+/// Returns the backend's own producer, or the printing one if EngineContext::dry_run is set. A dry
+/// run must not have ProducerOptions::resume, and never calls ProducerOptions::on_created.
 [[nodiscard]] Result<std::unique_ptr<Producer>> open_producer(Backend& backend,
                                                               const ProducerOptions& options,
-                                                              const EngineContext& common);
-/// Stands for a directory that only a real run would create. It has no topics.
+                                                              const EngineContext& engine);
+/// Returns a Backend for a log directory that only a real run would create. It has no topics, and
+/// asking it for a consumer, a producer or an admin gives Errc::kNotFound.
 [[nodiscard]] std::unique_ptr<Backend> uncreated_directory();
 
 }  // namespace spool

@@ -31,7 +31,7 @@ class KeptOutput final : public Process {
  public:
   explicit KeptOutput(std::string text) : text_(std::move(text)) {}
 
-  Result<void> give_whole(std::string_view /*input*/) override { return {}; }
+  Result<void> set_input_file(std::string_view /*input*/) override { return {}; }
   Result<void> start(Output /*output*/, const JobVariables& /*variables*/) override { return {}; }
   std::size_t write(std::string_view /*input*/) override { return 0; }
   void close_input() override {}
@@ -41,7 +41,7 @@ class KeptOutput final : public Process {
     into.append(as_bytes(text_));
     return text_.size();
   }
-  std::size_t shed() override { return sizeof *this + text_.size(); }
+  std::size_t shrink() override { return sizeof *this + text_.size(); }
   void rewind() override { is_read_ = false; }
   void stop(bool /*timed_out*/) override {}
   const std::optional<CommandEnd>& poll() override { return end_; }
@@ -57,8 +57,8 @@ std::uint64_t hash_of(std::string_view text, std::uint64_t seed = 0) {
   return XXH3_64bits_withSeed(text.data(), text.size(), seed);
 }
 
-/// Includes the filters, because a record that is now selected would run after a kept one of its
-/// key.
+/// Hashes the options that kept jobs depend on. That includes the filters, because a record that is
+/// now selected would run after a kept one of its key.
 std::uint64_t recipe_of(const ConsumeOptions& o) {
   const GroupOptions& group = o.group;
   std::uint64_t out =
@@ -109,12 +109,13 @@ std::string FinishedJobCache::word() const {
   return keeps_ ? fmt::format("{}{}", kKeptWord, token_) : "";
 }
 
-/// `names` are the kept files of the folder.
+/// Copies the jobs from the partition's file whose token is in its commit, and deletes its other
+/// files. `names` lists the folder's files of kept jobs.
 Result<void> FinishedJobCache::inherit(const ConsumedPartition& p,
                                        const std::vector<std::string>& names, Inherited& tally) {
   const std::string stem = kept_file_stem(*context_.options.group.name, p.at());
   Partition fresh{{fs_, join_path(folder_, stem + token_), recipe_, p.start}};
-  std::int64_t found = 0;  // a kill can leave two files with the same jobs
+  std::int64_t found = 0;  // A kill can leave two files with the same jobs.
   std::string earlier;
   for (const std::string& name : names) {
     if (!name.starts_with(stem)) continue;
@@ -189,25 +190,25 @@ Result<bool> FinishedJobCache::enter(const std::set<int>& ids) {
   const auto state_of = [&](int id) -> auto& {
     return partitions_.at(subscription.find(id)->at()).state;
   };
-  std::map<std::string, std::vector<LaneCommit>> by_mark;
+  std::map<std::string, std::vector<LaneCommit>> by_metadata;
   for (const int id : ids) {
     if (state_of(id) != Partition::State::kAssigned) continue;
     // After a transaction in doubt, this commit could rewind the group.
     if (output_.state() != ProgramOutput::State::kReady) return false;
-    TRY_ASSIGN(const auto mark,
-               context_.options.group.dead_letter ? output_.mark(id) : std::string());
-    if (!mark) return false;
-    const std::string_view crashes = metadata_value(*mark, kCrashesWord);
-    by_mark[crashes.empty() ? "" : fmt::format("{}{}", kCrashesWord, crashes)].push_back(
+    TRY_ASSIGN(const auto metadata,
+               context_.options.group.dead_letter ? output_.committed_metadata(id) : std::string());
+    if (!metadata) return false;
+    const std::string_view crashes = metadata_value(*metadata, kCrashesWord);
+    by_metadata[crashes.empty() ? "" : fmt::format("{}{}", kCrashesWord, crashes)].push_back(
         {id, output_.position(id)});
   }
-  for (const auto& [mark, commits] : by_mark) {
-    const auto done = context_.committer.commit_by(commits, [&, &text = mark](const auto& all) {
+  for (const auto& [metadata, commits] : by_metadata) {
+    const auto done = context_.committer.commit_by(commits, [&, &text = metadata](const auto& all) {
       return subscription.commit(all, nullptr, text);
     });
     if (!done && done.error().code == Errc::kRebalancing) return false;
     TRY(done);
-    TRY_ASSIGN(const auto stored, output_.mark(commits.front().lane));
+    TRY_ASSIGN(const auto stored, output_.committed_metadata(commits.front().lane));
     if (!stored) return false;
     for (const LaneCommit& commit : commits)
       state_of(commit.lane) = metadata_value(*stored, kKeptWord) == token_
@@ -293,7 +294,7 @@ void FinishedJobCache::committed(const PartitionOffsets& offsets) {
   const std::lock_guard guard(mutex_);
   for (const auto& [at, next] : offsets) {
     Partition& p = partitions_.at(at);
-    p.file.note_commit(next);
+    p.file.on_commit(next);
     std::erase_if(p.unkept, [&](const auto& key) { return key.second <= p.file.committed(); });
     if (!p.earlier_path.empty()) (void)fs_.unlink(std::exchange(p.earlier_path, {}));
   }

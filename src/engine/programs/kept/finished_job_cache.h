@@ -1,10 +1,13 @@
 #pragma once
-/// Keeps the results of the jobs that `consume -g -j` has finished, until they are committed, so
-/// that a later run need not repeat those that follow an unfinished one.
+/// With `consume -g -j --exec`, a job can finish while an earlier one of its partition is still
+/// running, and cannot be committed until that has finished too. This cache keeps the output of
+/// such jobs in local files, so that after a stop or a rebalance the next run need not execute them
+/// again. RunnerSink owns the cache, and ExecRunner uses it.
 ///
-/// The committed offset remains the only truth. Each process adds a random token to its commits,
-/// and names its files by that. A reset or any other client's commit drops the token, and so the
-/// files.
+/// The committed offset remains the only truth. Each process adds a random token to the metadata of
+/// its commits, and names its files by that token. A partition's next owner trusts only the file
+/// whose token is in the commit. A reset or another client's commit drops the token, and so
+/// invalidates the file. A different command, --batch or filter does so too.
 
 #include <map>
 #include <memory>
@@ -19,64 +22,85 @@
 
 namespace spool {
 
-/// For the runner's thread, except for committed().
+/// The Subscription calls assigned() for new partitions, which inherits the jobs of their earlier
+/// owner. The runner calls enter() before a partition's first job, reuse() before it runs a job,
+/// and keep() or leave_out() afterwards. Commits drop the jobs that they cover.
+///
+/// An `id` is that of a partition's assignment. All methods are for the runner's thread, except for
+/// committed().
 class FinishedJobCache final : private CommitObserver {
  public:
-  /// Null if no command runs for a group, or there is no folder for its jobs. Must outlive the last
-  /// commit.
+  /// Returns null unless a command runs for a group whose backend has a folder for the files. The
+  /// cache registers with the Subscription, and must outlive the last commit.
   [[nodiscard]] static std::unique_ptr<FinishedJobCache> open(SinkContext& context,
                                                               ProgramOutput& output,
                                                               Backend& backend);
 
-  /// If not, it only reports the jobs of earlier runs that this one discards.
+  /// Returns whether this run keeps jobs. That needs -j 2 or more, and no --stream, --offsets-from
+  /// or commit after each job. Otherwise the cache only reports the earlier jobs that it discards.
   [[nodiscard]] bool keeps() const { return keeps_; }
+  /// Returns how many uncommitted jobs are kept for a partition that has been assigned.
   [[nodiscard]] std::int64_t jobs_of(const TopicPartition& at);
-  /// Warns of jobs that the next owner of their partition has not taken over.
+  /// Warns if a partition has gone to another member, and 5 seconds later that member has not taken
+  /// over its kept jobs, as happens on another machine.
   void poll() { report_handovers(false); }
 
-  /// Commits the token for these assignments, before their first jobs. False: not now.
+  /// Commits this process's token for those of the partitions that lack it. Returns false if it
+  /// must be called again later, as during a rebalance.
   [[nodiscard]] Result<bool> enter(const std::set<int>& ids);
-  /// Whether records that are still to be delivered may belong to a job of an earlier run.
+  /// Returns whether records that are still to be delivered may belong to an inherited job.
   [[nodiscard]] bool expects_records(int id);
-  /// Whether the assignment's next record comes before a job that an earlier run has finished.
+  /// Returns whether the partition's next record comes before the end of the last inherited job.
   [[nodiscard]] bool next_precedes_finished(int id);
-  /// Whether the job comes before one that an earlier run has finished.
+  /// Returns whether the job begins before the end of the last inherited job.
   [[nodiscard]] bool precedes_finished(const ExecJob& job);
-  /// Whether the record at `offset` must not join this job, so that batches end where they did.
+  /// Returns whether the record at `offset` must not join this job, so that batches end where they
+  /// did in the earlier run.
   [[nodiscard]] bool ends_before(const ExecJob& job, Offset offset);
 
-  // These are about the current range of a job, whose assignment is owned and entered.
-  /// A finished process with the kept output, or null.
+  // The next four are about a job's current range. Its partition must be owned and entered.
+  /// Returns a finished Process that holds the inherited output, or null if the job must run. If
+  /// the job's input has changed, the inherited jobs from there on are discarded with a warning.
   [[nodiscard]] std::unique_ptr<Process> reuse(const ExecJob& job);
-  /// Keeps the output of a command that has succeeded, if that is safe.
+  /// Keeps the output of a command that has succeeded. It calls leave_out() instead if the output
+  /// exceeds 1 MiB or cannot be written, or if an earlier job with one of its keys is not kept.
   void keep(ExecJob& job, Process& command);
-  /// It will run again unless it is committed, so the later jobs of its keys must run again too.
+  /// Remembers that the job is not kept. It will run again unless it is committed, so later jobs
+  /// with its keys are not kept either, which preserves the order for each key.
   void leave_out(ExecJob& job);
+  /// Returns whether the job is kept.
   [[nodiscard]] bool has(const ExecJob& job);
 
-  /// For a partition with a result that cannot be stored.
+  /// Drops all kept jobs of a partition with a warning, because the target refuses one of its
+  /// results.
   void discard(const TopicPartition& at);
 
  private:
   struct Partition {
     enum class State : std::uint8_t {
-      kAssigned,  ///< then one of the others
+      kAssigned,  ///< enter() has yet to commit the token, which leads to one of the others.
       kKeeping,
-      kRefused,  ///< the group's offset does not have the token
+      kRefused,  ///< The broker did not store the token, so no job is kept.
     };
     FinishedJobFile file;
     State state = State::kAssigned;
-    std::string earlier_path = {};  ///< of the old token, which counts until the first commit
-    /// By the hash of a key: the end of its last job that was left out.
+    /// This is the file of the previous owner. It stays valid until the first commit of this
+    /// process, which deletes it.
+    std::string earlier_path = {};
+    /// It maps a key's hash to the end offset of its last job that was left out, until that is
+    /// committed.
     std::unordered_map<std::size_t, Offset> unkept = {};
-    std::int64_t take_over_by_ms = INT64_MAX;  ///< once another member has the partition
+    /// Another member should have taken the file over by then.
+    std::int64_t take_over_by_ms = INT64_MAX;
+    /// Another member has the partition, and poll() has checked its file.
     bool handed_over = false;
   };
-  /// What an assignment has found of earlier runs, in jobs.
+  /// Counts the jobs of earlier runs that assigned() has found, for its messages.
   struct Inherited {
     std::int64_t reused = 0;
-    std::int64_t changed = 0;  ///< discarded, because this run has other options
-    std::int64_t moved = 0;    ///< discarded with the group's offset
+    std::int64_t changed = 0;  ///< These are discarded because this run has other options.
+    /// These are discarded because the group's offset was set from outside.
+    std::int64_t moved = 0;
   };
 
   FinishedJobCache(SinkContext& context, ProgramOutput& output, Fs& fs, std::string folder);
@@ -95,11 +119,12 @@ class FinishedJobCache final : private CommitObserver {
   Fs& fs_;
   const std::string folder_;
   const std::string token_;
-  const std::uint64_t recipe_;
+  const std::uint64_t recipe_;  ///< This is a hash of the command, --batch and the filters.
   const bool keeps_;
   std::int64_t polled_ms_ = 0;
-  Buffer text_;
-  std::mutex mutex_;  ///< guards what committed() uses of the next, which is all but each `state`
+  Buffer text_;  ///< keep() reads a command's output into it.
+  /// It guards `partitions_`, except for each `state`, which committed() never uses.
+  std::mutex mutex_;
   std::map<TopicPartition, Partition> partitions_;
 };
 

@@ -27,7 +27,7 @@ std::string commit_text(Offset next) {
   return entry_text({next, next}, {});
 }
 
-/// Shorter at the end of the file, and after an error.
+/// Reads so many bytes. The result is shorter at the end of the file, and empty after an error.
 std::string text_at(File& file, std::int64_t at, std::size_t bytes) {
   std::string out(bytes, '\0');
   out.resize(file.read_at(std::as_writable_bytes(std::span(out)), at).value_or(0));
@@ -51,7 +51,7 @@ std::optional<FinishedJobFile::Entry> FinishedJobFile::read(File& file, std::int
   std::int64_t next = 0;
   std::uint64_t checksum = 0;
   std::size_t bytes = 0;
-  (void)take_field(rest);  // the CRC
+  (void)take_field(rest);  // The CRC is checked below.
   if (!number(take_field(rest), first) || !number(take_field(rest), next) ||
       !number(take_field(rest), checksum) || !number(take_field(rest, '\n'), bytes) ||
       bytes > kOutputBytesMax)
@@ -162,7 +162,7 @@ std::optional<std::string> FinishedJobFile::reuse(const Job& job) {
   return std::nullopt;
 }
 
-void FinishedJobFile::note_commit(Offset next) {
+void FinishedJobFile::on_commit(Offset next) {
   if (next <= committed_) return;
   committed_ = next;
   for (; !entries_.empty() && entries_.begin()->first < next; entries_.erase(entries_.begin()))

@@ -1,6 +1,10 @@
 #pragma once
-/// The finished jobs of one partition, in a file that spool-formats(5) describes. It is only a
-/// cache: whatever cannot be read or written is a job that runs again, so no call fails.
+/// Stores the finished but uncommitted jobs of one partition, with their output, so that the next
+/// `consume -g -j` need not run them again. FinishedJobCache owns one FinishedJobFile for each
+/// partition, and spool-formats(5) describes the format under "Kept jobs".
+///
+/// The file is only a cache. A job that cannot be written or read simply runs again, so no public
+/// method returns an error.
 
 #include <cstdint>
 #include <map>
@@ -13,53 +17,67 @@
 
 namespace spool {
 
-/// Not thread-safe. Keeps no descriptor open, because a group may have thousands of partitions.
+/// Jobs and commits are appended to the file, and an index of the uncommitted jobs stays in memory.
+/// An inherited job is one that inherit() has copied from the file of an earlier process. Only
+/// close() syncs. The class is not thread-safe, and keeps no descriptor open, because a group may
+/// have thousands of partitions.
 class FinishedJobFile {
  public:
   static constexpr std::size_t kOutputBytesMax = std::size_t{1} << 20;
+  /// Identifies a job, which has the records [first, next).
   struct Job {
     Offset first;
     Offset next;
-    std::uint64_t checksum = 0;  ///< of its input
+    std::uint64_t checksum = 0;  ///< It covers what the command was given.
     bool operator==(const Job&) const = default;
   };
 
-  /// Empty, and not on disk before its first job. `recipe` is a checksum of the command, and
-  /// `committed` is the group's position.
+  /// Starts empty, and creates no file before the first job. `recipe` is a hash of the command and
+  /// of the options that affect its input. `committed` is the group's offset.
   FinishedJobFile(Fs& fs, std::string path, std::uint64_t recipe, Offset committed);
 
   [[nodiscard]] const std::string& path() const { return path_; }
   [[nodiscard]] Offset committed() const { return committed_; }
+  /// Returns whether an uncommitted job begins at that offset.
   [[nodiscard]] bool has(Offset first) const { return entries_.contains(first); }
+  /// Returns the number of uncommitted jobs.
   [[nodiscard]] std::int64_t jobs() const { return std::ssize(entries_); }
-  /// The uncommitted jobs of any kept file, from that offset on.
+  /// Counts the uncommitted jobs from that offset on in the file at the path `other`, whatever its
+  /// recipe is.
   [[nodiscard]] std::int64_t jobs_in(const std::string& other, Offset from) const;
-  /// Copies the uncommitted jobs of an earlier file, unless that has another recipe or has seen a
-  /// later commit. Returns their number.
+  /// Copies the uncommitted jobs from the file at the path `from`, and returns their number. It
+  /// copies none if that file has another recipe, or has seen a commit beyond committed(), which
+  /// means that the group was moved back. It must precede add().
   std::size_t inherit(const std::string& from);
-  /// No inherited job lies beyond this offset.
+  /// Returns an offset at or before which all inherited jobs end.
   [[nodiscard]] Offset inherited_end() const { return inherited_end_; }
-  /// Whether an inherited job begins at `offset`, or ends between `previous` and that.
+  /// Returns whether two consecutive records belong to different jobs: one in the file ends with
+  /// the record at `previous`, or begins at `offset`.
   [[nodiscard]] bool separates(Offset previous, Offset offset) const;
 
-  /// False if the job is not kept.
+  /// Appends a job. Returns false if its output exceeds kOutputBytesMax or cannot be written.
   [[nodiscard]] bool add(const Job& job, std::string_view output);
-  /// The job's output. If other input was run for any of its offsets, the inherited jobs from there
-  /// on are dropped.
+  /// Returns the output of an identical inherited job, once, and otherwise nullopt. If an inherited
+  /// job overlaps this one but differs or is unreadable, it and all later inherited jobs are
+  /// dropped.
   [[nodiscard]] std::optional<std::string> reuse(const Job& job);
-  void note_commit(Offset next);
+  /// Drops the jobs that begin below the committed offset `next`, and appends that offset. A file
+  /// of more than 1 MiB is rewritten instead, once half of it is obsolete.
+  void on_commit(Offset next);
+  /// Drops all jobs, and deletes the file.
   void clear();
-  /// Whether that has dropped jobs that this run has finished or reused, and not committed yet.
+  /// Returns whether clear() has dropped jobs that this process had added or reused, and that are
+  /// still uncommitted. A failed rewrite calls clear() too.
   [[nodiscard]] bool has_lost_jobs() const { return committed_ < lost_end_; }
-  /// Makes the file durable, or deletes it if all is committed.
+  /// Syncs the file, or deletes it if all its jobs are committed.
   void close();
 
  private:
   struct Entry {
-    Job job;              ///< without records, it stands for a commit
-    std::int64_t at = 0;  ///< in the file
+    Job job;              ///< In the file, a job without records stands for a commit.
+    std::int64_t at = 0;  ///< The entry begins at this byte of the file.
     std::int64_t bytes = 0;
-    bool is_inherited = false;  ///< and not reused yet
+    bool is_inherited = false;  ///< The job is inherited, and has not been reused yet.
   };
   [[nodiscard]] static std::optional<Entry> read(File& file, std::int64_t at, std::string& output);
   [[nodiscard]] Result<void> append(std::string_view text);
@@ -68,13 +86,13 @@ class FinishedJobFile {
 
   Fs& fs_;
   const std::string path_;
-  const std::string head_;
+  const std::string head_;  ///< These are the file's first two lines, with the recipe.
   Offset committed_;
   Offset inherited_end_;
-  Offset lost_end_;
-  std::map<Offset, Entry> entries_;  ///< the uncommitted ones, by their first offset
-  std::int64_t live_bytes_ = 0;      ///< of those
-  std::int64_t size_ = 0;            ///< 0 while there is no file
+  Offset lost_end_;                  ///< The jobs that has_lost_jobs() is about end here.
+  std::map<Offset, Entry> entries_;  ///< It holds the uncommitted jobs, by their first offsets.
+  std::int64_t live_bytes_ = 0;      ///< Those jobs take so much of the file.
+  std::int64_t size_ = 0;            ///< This is the file's size, or 0 while there is no file.
 };
 
 }  // namespace spool

@@ -34,7 +34,7 @@ void EventTimes::select(const std::string& log, std::optional<TimestampMs> modif
                         bool is_trial) {
   if (log != log_name_) {
     log_ = LastEventTimes::key_of(log_name_ = log);
-    missed_.select(log);
+    unparsed_.select(log);
   }
   modified_ = modified;
   is_trial_ = is_trial;
@@ -42,7 +42,8 @@ void EventTimes::select(const std::string& log, std::optional<TimestampMs> modif
 
 /// Chooses between the two meanings of a time in the hour that the end of summer time repeats.
 TimestampMs EventTimes::in_order(TimestampMs first, std::int64_t repeat_ms) const {
-  constexpr std::int64_t kDisorderMs = 300'000;  // as between the threads of a server
+  // A server's threads may log this far out of order.
+  constexpr std::int64_t kDisorderMs = 300'000;
   const auto previous = repeat_ms != 0 ? logs.of(log_) : std::nullopt;
   return previous && first.value() < previous->value() - kDisorderMs
              ? TimestampMs(first.value() + repeat_ms)
@@ -51,7 +52,7 @@ TimestampMs EventTimes::in_order(TimestampMs first, std::int64_t repeat_ms) cons
 
 Result<std::optional<TimestampMs>> EventTimes::find(std::string_view text,
                                                     TimeFormat::Scope scope) {
-  const bool was_told = !format_->foreign_zone().empty();
+  const bool had_foreign_zone = !format_->foreign_zone().empty();
   auto found = format_->find(text, modified_ ? *modified_ : SystemClock().now(), scope);
   if (format_->has_read_local()) {
     warn_of_unknown_zone(reporter_);
@@ -59,7 +60,7 @@ Result<std::optional<TimestampMs>> EventTimes::find(std::string_view text,
   }
   if (const std::int64_t repeat_ms = format_->take_repeat_ms(); found && *found)
     **found = in_order(**found, repeat_ms);
-  if (!was_told && !format_->foreign_zone().empty())
+  if (!had_foreign_zone && !format_->foreign_zone().empty())
     reporter_.warning(fmt::format("--timestamp-format reads times in {} as local times, although "
                                   "that is not the local zone",
                                   format_->foreign_zone()),
@@ -77,16 +78,17 @@ Result<void> EventTimes::check_storable(TimestampMs time) const {
                std::string("if all times are off by hours, ") + kZoneHint});
 }
 
-/// The timestamp of a record that has `time` in it. Remembers it for the next ones.
-TimestampMs EventTimes::take(TimestampMs time, TimestampMs usual) {
+/// Returns the timestamp for a record in which `time` was found, and remembers it for the next
+/// ones.
+TimestampMs EventTimes::accept(TimestampMs time, TimestampMs fallback) {
   if (const auto allowed = check_target ? check_target(time) : Result<void>(); !allowed) {
     if (options_.keeps_incomplete) {
       const auto previous = inherited();
-      if (!is_trial_ && !std::exchange(told_of_refusal_, true))
+      if (!is_trial_ && !std::exchange(warned_of_refusal_, true))
         reporter_.event(fmt::format("{}; used the {} time instead",
                                     refused_time_text(time, allowed.error()),
                                     previous ? "previous" : "current"));
-      return previous.value_or(usual);
+      return previous.value_or(fallback);
     }
     // The checkpoint keeps the previous time, for a rerun with --on-bad keyless.
     if (inherited()) return time;
@@ -107,28 +109,28 @@ std::optional<TimestampMs> EventTimes::inherited() {
   return time && options_.keeps_incomplete && is_refused(*time) ? std::nullopt : time;
 }
 
-Result<TimestampMs> EventTimes::keep_or_fail(Error why, TimestampMs usual) {
+Result<TimestampMs> EventTimes::keep_or_fail(Error why, TimestampMs fallback) {
   if (!options_.timed_program.empty())
     why.hints.push_back(fmt::format("the time is read from the result of {}, not from its input",
                                     options_.timed_program));
   if (options_.offers_keyless)
     why.hints.emplace_back("to keep records without a time, add --on-bad keyless");
   if (!options_.keeps_incomplete) return fail(std::move(why));
-  if (!is_trial_) ++kept_;
-  return inherited().value_or(usual);
+  if (!is_trial_) ++kept_without_time_;
+  return inherited().value_or(fallback);
 }
 
-Result<TimestampMs> EventTimes::of_line(std::string_view line, TimestampMs usual) {
+Result<TimestampMs> EventTimes::of_line(std::string_view line, TimestampMs fallback) {
   const bool continues = line.empty() || line.front() == ' ' || line.front() == '\t';
-  if (!is_trial_) missed_.count_line();
+  if (!is_trial_) unparsed_.count_line();
   if (!continues) {
     const auto found = find(line, TimeFormat::Scope::kLine);
-    if (!found) return keep_or_fail(found.error(), usual);
-    if (*found) return take(**found, usual);
+    if (!found) return keep_or_fail(found.error(), fallback);
+    if (*found) return accept(**found, fallback);
   }
   if (const auto time = inherited()) {
     if (!continues && !is_trial_ && !logs.of(log_)) timeless_.try_emplace(log_, log_name_);
-    if (!is_trial_) missed_.note_inherited(line, *format_);
+    if (!is_trial_) unparsed_.on_inherited(line, *format_);
     return *time;
   }
   const std::string why =
@@ -139,7 +141,7 @@ Result<TimestampMs> EventTimes::of_line(std::string_view line, TimestampMs usual
                        .hints = {UnparsedTimeNotice::is_json(line)  ? UnparsedTimeNotice::kJsonHint
                                  : !continues && format_->is_auto() ? kFormatHint
                                                                     : ""}},
-                      usual);
+                      fallback);
 }
 
 Result<TimestampMs> EventTimes::read_field(const JsonInput& input) {
@@ -149,7 +151,7 @@ Result<TimestampMs> EventTimes::read_field(const JsonInput& input) {
     using enum TimeFormat::Scope;
     TRY_ASSIGN(const auto found,
                find(field_text_, keeps_old_shapes ? kFieldWithLineShapes : kField));
-    if (!format_->partial_match().empty() && !std::exchange(told_of_unread_text_, true))
+    if (!format_->partial_match().empty() && !std::exchange(warned_of_unread_text_, true))
       reporter_.warning(
           fmt::format("--timestamp-format reads only {} of the field {}",
                       in_quotes(format_->partial_match()), in_quotes(field_text_)),
@@ -173,17 +175,18 @@ Result<TimestampMs> EventTimes::read_field(const JsonInput& input) {
   return time;
 }
 
-Result<TimestampMs> EventTimes::of_field(const JsonInput& input, TimestampMs usual) {
+Result<TimestampMs> EventTimes::of_field(const JsonInput& input, TimestampMs fallback) {
   const auto time = read_field(input);
-  return time ? take(*time, usual) : keep_or_fail(time.error(), usual);
+  return time ? accept(*time, fallback) : keep_or_fail(time.error(), fallback);
 }
 
 void EventTimes::report() const {
-  missed_.report();
-  if (kept_ > 0)
+  unparsed_.report();
+  if (kept_without_time_ > 0)
     reporter_.event(
         fmt::format("--timestamp-{} found no time in {} record{}; used {}the current time",
-                    options_.timestamp_from ? "from" : "format", kept_, kept_ == 1 ? "" : "s",
+                    options_.timestamp_from ? "from" : "format", kept_without_time_,
+                    kept_without_time_ == 1 ? "" : "s",
                     options_.inherits_times ? "the previous record's, or else " : ""));
   if (!timeless_.empty())
     reporter_.event(

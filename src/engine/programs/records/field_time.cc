@@ -11,8 +11,8 @@
 namespace spool {
 namespace {
 
-/// ISO 8601, or seconds, milliseconds, microseconds or nanoseconds since 1970; never a relative
-/// time. `number`: the text is a JSON number rather than the contents of a string.
+/// Parses ISO 8601, or seconds, milliseconds, microseconds or nanoseconds since 1970, but never a
+/// relative time. `number` says that the text is a JSON number, and not the contents of a string.
 std::optional<TimestampMs> parse_field_time(std::string text, bool number, CivilTimeParser& civil) {
   if (number && text.find_first_of("eE") != std::string::npos)
     text = fmt::format("{:.6Lf}", std::strtold(text.c_str(), nullptr));
@@ -25,7 +25,7 @@ std::optional<TimestampMs> parse_field_time(std::string text, bool number, Civil
     if (const auto date = parse_field_time(text, false, civil)) return date;
   // A shorter string of digits is more likely a year or a date than a time before March 1973.
   if (!number && digits <= 8) {
-    if (digits == 8) {  // the basic format, 20260131T120000Z
+    if (digits == 8) {  // This is ISO's basic format, 20260131T120000Z.
       const std::size_t clock_end = digits_end(9);
       if (clock_end == 15) text.insert(13, 1, ':');
       if (clock_end >= 13) text.insert(11, 1, ':');
@@ -45,7 +45,7 @@ std::optional<TimestampMs> parse_field_time(std::string text, bool number, Civil
   return time ? std::optional(*time) : std::nullopt;
 }
 
-/// A warning if `text` was read as an epoch time so early that it probably is none; else empty.
+/// Returns a warning if `text` was read as an epoch time so early that it probably is none.
 std::string field_time_warning(std::string_view text, TimestampMs time) {
   constexpr std::int64_t kYear1980 = 315'532'800'000;
   if (time.value() >= kYear1980 || text.find_first_not_of("0123456789.eE+") != text.npos ||
@@ -71,10 +71,10 @@ Result<TimestampMs> FieldTimes::read(const JsonQuery& query, const JsonInput& in
                 fmt::format("--timestamp-from: {} is not a time from 1970 on", in_quotes(text_)),
                 {"use ISO 8601, or epoch seconds, milliseconds, microseconds or nanoseconds"});
   if (civil || warned_) return *time;
-  const std::string doubt = field_time_warning(text_, *time);
-  warned_ = !doubt.empty();
+  const std::string warning = field_time_warning(text_, *time);
+  warned_ = !warning.empty();
   if (warned_)
-    reporter.warning(fmt::format("{}: {}", place(), doubt), {"write a date as 2026-01-31T12:00"});
+    reporter.warning(fmt::format("{}: {}", place(), warning), {"write a date as 2026-01-31T12:00"});
   return *time;
 }
 

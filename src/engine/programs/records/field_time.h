@@ -1,5 +1,7 @@
 #pragma once
-/// The times that --timestamp-from accepts.
+/// Reads the field of --timestamp-from, for EventTimes. It accepts ISO 8601, and seconds,
+/// milliseconds, microseconds or nanoseconds since 1970, which it tells apart by their number of
+/// digits. Eight digits that form a date, such as 20260131, are read as that date.
 
 #include <functional>
 #include <string>
@@ -10,13 +12,16 @@
 
 namespace spool {
 
-/// Not thread-safe.
+/// Keeps a parser and a buffer between records. It is not thread-safe.
 class FieldTimes {
  public:
-  /// Errc::kInvalid. `place` names the record, for a warning that is given once.
+  /// Returns the time that `query` selects in `input`. Fails with Errc::kInvalid if the field is
+  /// missing, or is not a time from 1970 on. Warns once of an epoch time before 1980, which is
+  /// probably another kind of number; `place` names the record in that warning.
   [[nodiscard]] Result<TimestampMs> read(const JsonQuery& query, const JsonInput& input,
                                          const Reporter& reporter,
                                          const std::function<std::string()>& place);
+  /// Returns the parser of calendar times, which knows whether it has used the local zone.
   [[nodiscard]] CivilTimeParser& civil() { return civil_; }
 
  private:

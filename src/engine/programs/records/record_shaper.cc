@@ -40,7 +40,7 @@ Result<RecordShaper::Shaped> RecordShaper::apply(ProducerRecord& record, const C
   std::string_view json = record.value.value_or("");
   if (encoder_) TRY(encoder_->encode_value(context.topic, record.value, json));
   if (options_.reads_value()) {
-    TRY_ASSIGN(shaped, take_fields(record, json, context));
+    TRY_ASSIGN(shaped, extract_fields(record, json, context));
   }
   if (options_.timestamps_now) record.timestamp = SystemClock().now();
   TRY(times_.check_storable(record.timestamp));
@@ -53,19 +53,19 @@ Result<RecordShaper::Shaped> RecordShaper::apply(ProducerRecord& record, const C
   return shaped;
 }
 
-/// --key-from and --timestamp-from. `json` is the value before it was encoded.
-Result<RecordShaper::Shaped> RecordShaper::take_fields(ProducerRecord& record,
-                                                       std::string_view json,
-                                                       const Context& context) {
+/// Applies --key-from and --timestamp-from. `json` is the value before it was encoded.
+Result<RecordShaper::Shaped> RecordShaper::extract_fields(ProducerRecord& record,
+                                                          std::string_view json,
+                                                          const Context& context) {
   headers_.assign(record.headers.begin(), record.headers.end());
   const RecordView own{record.origin.offset, record.timestamp, record.key,
                        record.value ? std::optional(json) : std::nullopt, &headers_};
   JsonInput input =
       context.decoded != nullptr ? *context.decoded : JsonInput{json, &own, context.topic};
-  if (encoder_) input.json = json;  // it may have taken the quotes off a value of -J
+  if (encoder_) input.json = json;  // The encoder may have unquoted a value of -J.
   Shaped shaped;
   if (options_.key_from) {
-    TRY_ASSIGN(shaped.new_key, take_key(record, input));
+    TRY_ASSIGN(shaped.new_key, extract_key(record, input));
   }
   if (options_.timestamp_from && (record.value || options_.times_tombstones)) {
     const auto time = times_.of_field(input, record.timestamp);
@@ -77,8 +77,8 @@ Result<RecordShaper::Shaped> RecordShaper::take_fields(ProducerRecord& record,
   return shaped;
 }
 
-/// False if the record is kept without a key.
-Result<bool> RecordShaper::take_key(ProducerRecord& record, const JsonInput& input) {
+/// Applies --key-from. Returns false if --on-bad keyless keeps the record without a key.
+Result<bool> RecordShaper::extract_key(ProducerRecord& record, const JsonInput& input) {
   const auto found = options_.key_from->extract(input, key_, encoder_ && encoder_->encodes_keys());
   if (found) {
     record.key = key_;

@@ -1,6 +1,8 @@
 #pragma once
-/// Gives a record the key, timestamp, headers and encoding that the options ask for. Each record
-/// that produce, consume or replay stores passes through it, after any filter and program.
+/// Gives a record the key, timestamp, headers and schema encoding that the options ask for, as with
+/// -k, --key-from, --timestamp-from and -H. Each record that produce, consume or replay stores
+/// passes through it, after any filter and program, unless is_identity() says that there is nothing
+/// to do.
 
 #include <memory>
 #include <string>
@@ -13,7 +15,7 @@
 
 namespace spool {
 
-/// Not thread-safe.
+/// Owns the buffers of the record that it has shaped last. It is not thread-safe.
 class RecordShaper {
  public:
   /// `encoder` is null unless a schema applies to what is stored.
@@ -23,31 +25,37 @@ class RecordShaper {
   ~RecordShaper() = default;
 
   struct Context {
-    std::string_view topic;      ///< the target
-    std::string_view file = {};  ///< that the record was read from
-    /// What --key-from and --timestamp-from see, unless that is the record as it stands.
+    std::string_view topic;      ///< The target topic, which selects the schema.
+    std::string_view file = {};  ///< The name of the file that the record was read from.
+    /// If set, --key-from and --timestamp-from read this in place of the record.
     const JsonInput* decoded = nullptr;
   };
+  /// Says what apply() has done.
   struct Shaped {
-    bool new_key = false;     ///< by --key-from, even if it equals the old one
-    bool lacks_time = false;  ///< a tombstone on which --timestamp-from has failed
+    bool new_key = false;  ///< --key-from has set the key, even if it equals the old one.
+    /// --timestamp-from has failed on a tombstone, which keeps its timestamp.
+    bool lacks_time = false;
   };
-  /// `record` then borrows from this until the next call, and from `context.file`. Errc::kInvalid
-  /// and Errc::kTooLarge make it a bad record; any other error must end the command.
+  /// Changes `record` in place: it applies apply_given(), encodes the value, extracts the key and
+  /// the time from the value as it was before that, encodes the key, and appends the headers.
+  /// `record` then borrows from this object until the next call, and from `context.file`.
+  /// Errc::kInvalid and Errc::kTooLarge make it a bad record; any other error must end the command.
   [[nodiscard]] Result<Shaped> apply(ProducerRecord& record, const Context& context);
-  /// The first part of that, which filters and --jq see too: the key and time that are given.
+  /// Sets only the key and the timestamp that the command line gives; the key may be the name of
+  /// the `file`. Callers use it early, so that filters and --jq see them too.
   void apply_given(ProducerRecord& record, std::string_view file) const;
-  /// Whether records may bypass it.
+  /// Returns whether apply() changes nothing, so that records may bypass it.
   [[nodiscard]] bool is_identity() const { return is_identity_; }
 
   [[nodiscard]] EventTimes& times() { return times_; }
 
  private:
-  [[nodiscard]] Result<Shaped> take_fields(ProducerRecord& record, std::string_view json,
-                                           const Context& context);
-  [[nodiscard]] Result<bool> take_key(ProducerRecord& record, const JsonInput& input);
+  [[nodiscard]] Result<Shaped> extract_fields(ProducerRecord& record, std::string_view json,
+                                              const Context& context);
+  [[nodiscard]] Result<bool> extract_key(ProducerRecord& record, const JsonInput& input);
   [[nodiscard]] Result<void> check_size(const ProducerRecord& record, std::string_view when) const;
   void add_headers(ProducerRecord& record, std::string_view file);
+  /// Adds a hint with the columns of a CSV `row`, if the query names none of them.
   [[nodiscard]] Error with_columns(Error error, const JsonQuery& query, std::string_view row) const;
 
   const ShapeOptions options_;

@@ -6,9 +6,9 @@ namespace spool {
 namespace {
 
 /// Fewer lines say nothing about a log.
-constexpr std::int64_t kMissedAtEnd = 3;
-/// A follower has no end to wait for.
-constexpr std::int64_t kMissedBeforeEnd = 200;
+constexpr std::int64_t kUnparsedAtEnd = 3;
+/// A command with -f has no end to wait for, so this many lines give the notice at once.
+constexpr std::int64_t kUnparsedBeforeEnd = 200;
 constexpr std::size_t kCountedLogsMax = 10'000;
 
 std::string counted_log_name(const std::string& log) {
@@ -22,10 +22,10 @@ void UnparsedTimeNotice::select(const std::string& log) {
   log_ = logs_.try_emplace(log).first;
 }
 
-void UnparsedTimeNotice::note_inherited(std::string_view line, const TimeFormat& format) {
-  if (told_ || !format.occurs_in(line)) return;
-  ++log_->second.missed;
-  told_ = is_json(line) || report_if_most(*log_, kMissedBeforeEnd);
+void UnparsedTimeNotice::on_inherited(std::string_view line, const TimeFormat& format) {
+  if (warned_ || !format.occurs_in(line)) return;
+  ++log_->second.unparsed;
+  warned_ = is_json(line) || report_if_most(*log_, kUnparsedBeforeEnd);
   if (is_json(line))
     reporter_.event(fmt::format("--timestamp-format: a JSON line of {} got the time of an earlier "
                                 "line, because its own is beyond the first {} bytes",
@@ -34,19 +34,19 @@ void UnparsedTimeNotice::note_inherited(std::string_view line, const TimeFormat&
 }
 
 bool UnparsedTimeNotice::report_if_most(const Logs::value_type& log, std::int64_t least) const {
-  const auto& [lines, missed] = log.second;
-  if (missed < least || missed * 2 <= lines) return false;
+  const auto& [lines, unparsed] = log.second;
+  if (unparsed < least || unparsed * 2 <= lines) return false;
   reporter_.event(
       fmt::format("--timestamp-format: {} of {} lines of {} got the time of an earlier line, "
                   "because they are indented or their own is beyond the first {} bytes",
-                  missed, lines, counted_log_name(log.first), TimeFormat::kSearchedBytes),
+                  unparsed, lines, counted_log_name(log.first), TimeFormat::kSearchedBytes),
       {R"(to remove padding, load the log with --pipe "sed 's/^ *//'")"});
   return true;
 }
 
 void UnparsedTimeNotice::report() const {
   for (const auto& log : logs_)
-    if (told_ || report_if_most(log, kMissedAtEnd)) return;
+    if (warned_ || report_if_most(log, kUnparsedAtEnd)) return;
 }
 
 }  // namespace spool

@@ -6,11 +6,11 @@
 namespace spool {
 namespace {
 
-/// A reader of the results that takes nothing for so long is blocked.
+/// A reader of the results that reads nothing for this long counts as blocked.
 constexpr std::int64_t kReaderBlockedMs = 5000;
 
 ResultOrigin origin_of(const StreamRun::Sent& sent) {
-  return {sent.lane, sent.record.offset, &sent.record, sent.partition};
+  return {sent.assignment_id, sent.record.offset, &sent.record, sent.partition};
 }
 
 }  // namespace
@@ -52,15 +52,16 @@ Result<void> StreamAnswers::check(const InputRecord& record) const {
 }
 
 Result<void> StreamAnswers::print(const StreamRun::Sent& sent, std::string_view answer) {
-  // After a failure, answers come again. But the last line may have been the command's complaint.
+  // After a failure, answers come again and are skipped. But the last line that was printed may
+  // have been the command's error message, so a different answer to that record is printed.
   const std::pair now(sent.record.offset, std::hash<std::string_view>()(answer));
-  const auto [last, first] = printed_.try_emplace(sent.lane, now);
+  const auto [last, first] = printed_.try_emplace(sent.assignment_id, now);
   if (!first && (now.first < last->second.first || now == last->second)) return {};
   last->second = now;
   std::string& out = context_.printed->text();
   if (!context_.rules.json || !answer.starts_with('[')) {
     out.append(answer) += delimiter;
-    context_.account().process(0, 1);
+    context_.counters().process(0, 1);
     return {};
   }
   for (JsonSplitter splitter(answer.size() + 1);;) {
@@ -70,13 +71,14 @@ Result<void> StreamAnswers::print(const StreamRun::Sent& sent, std::string_view 
       return fail(Errc::kInvalid, "the JSON array has no closing ']'");
     if (step.kind == JsonSplitter::Kind::kPiece) {
       out.append(step.text) += '\n';
-      context_.account().process(0, 1);
+      context_.counters().process(0, 1);
     }
     answer.remove_prefix(step.consumed);
   }
 }
 
-/// Unless it is to `send`, it only validates, but for an answer that is one record.
+/// Adds the records of a JSON answer. Unless `send` is set, an answer of several records is first
+/// validated as a whole.
 Result<void> StreamAnswers::add_json(const StreamRun::Sent& sent, std::string_view answer,
                                      bool send) {
   using Pass = ResultBuilder::Pass;
@@ -94,7 +96,7 @@ Result<void> StreamAnswers::add_json(const StreamRun::Sent& sent, std::string_vi
   }
 }
 
-Result<void> StreamAnswers::take(const StreamRun::Sent& sent, std::string_view answer) {
+Result<void> StreamAnswers::add(const StreamRun::Sent& sent, std::string_view answer) {
   if (answer.empty()) return {};
   if (!options_.to) return print(sent, answer);
   if (framer_->json() != nullptr) return add_json(sent, answer, !options_.dead_letter);
@@ -108,7 +110,7 @@ Result<void> StreamAnswers::take(const StreamRun::Sent& sent, std::string_view a
   return results_.records.add(parsed_, *framer_, origin);
 }
 
-Result<LineSpan> StreamAnswers::take_lines(const StreamRun::Sent& sent, std::string_view text) {
+Result<LineSpan> StreamAnswers::add_lines(const StreamRun::Sent& sent, std::string_view text) {
   if (!options_.to) return LineSpan();
   TRY_ASSIGN(const LineSpan lines, results_.records.add_lines(text, sent.count, origin_of(sent)));
   framer_->count_lines(lines.count);
@@ -117,7 +119,7 @@ Result<LineSpan> StreamAnswers::take_lines(const StreamRun::Sent& sent, std::str
 
 Result<void> StreamAnswers::flush() {
   if (options_.to) return {};
-  context_.printed->note_records(context_.account().totals().written);
+  context_.printed->note_records(context_.counters().totals().written);
   if (context_.printed->flush()) return {};
   return fail(system_error(context_.printed->problem(), "cannot write to stdout"));
 }
@@ -126,14 +128,15 @@ Result<bool> StreamAnswers::delivered(bool ended) {
   if (options_.to) return true;
   const bool gone = context_.delivery->reader_gone();
   const bool drained = context_.printed->drained();
-  const std::int64_t taken = context_.delivery->taken();
-  const bool all = drained && taken >= context_.delivery->written();
-  if (std::exchange(taken_, taken) != taken || all) taken_ms_ = steady_ms();
-  blocked_ = steady_ms() - taken_ms_ >= kReaderBlockedMs;
+  const std::int64_t read_bytes = context_.delivery->taken();
+  const bool all = drained && read_bytes >= context_.delivery->written();
+  if (std::exchange(reader_bytes_, read_bytes) != read_bytes || all)
+    reader_progress_ms_ = steady_ms();
+  blocked_ = steady_ms() - reader_progress_ms_ >= kReaderBlockedMs;
   if (all) return true;
   if (gone) return fail(system_error(EPIPE, "cannot write to stdout"));
-  // One that has not begun may be waiting for spool to exit.
-  if (signal_overdue() || (blocked_ && taken <= 0 && ended))
+  // A reader that has not begun may be waiting for spool to exit.
+  if (signal_overdue() || (blocked_ && read_bytes <= 0 && ended))
     return fail(program_failure("the downstream process does not read the results"));
   return false;
 }

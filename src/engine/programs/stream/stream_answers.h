@@ -1,5 +1,7 @@
 #pragma once
-/// The text of --stream: whether a record can be sent as one line, and where an answer goes.
+/// Turns the output lines of `--exec CMD --stream` into results, which go into the open
+/// transaction, or to standard output if there is no target. An answer is the line that the command
+/// prints for one record. StreamRunner calls this class with each answer.
 
 #include <map>
 #include <optional>
@@ -11,26 +13,34 @@
 
 namespace spool {
 
+/// This class is for one thread, and borrows its arguments. Call open() before the first answer.
 class StreamAnswers {
  public:
   StreamAnswers(RunnerContext& context, ResultTransaction& results);
 
-  const std::string delimiter;
+  const std::string delimiter;  ///< This ends each record and each answer.
 
-  /// After ResultTransaction::settle().
+  /// Prepares the parser of answers. Call it once the ResultTransaction has opened its target.
   [[nodiscard]] Result<void> open();
-  /// Errc::kInvalid if the record's text is not one line that an answer could repeat, and
-  /// Errc::kUsage if that of no record would be.
+  /// Checks that the record can be sent as one line; with -J every record can. Returns
+  /// Errc::kInvalid if its text contains the delimiter or is blank, and Errc::kUsage if the format
+  /// does not end records with the delimiter.
   [[nodiscard]] Result<void> check(const InputRecord& record) const;
-  /// Adds the results to the transaction, or prints them. With --dead-letter, an answer that is
-  /// bad leaves nothing behind.
-  [[nodiscard]] Result<void> take(const StreamRun::Sent& sent, std::string_view answer);
-  /// As StreamRun::Options::on_lines.
-  [[nodiscard]] Result<LineSpan> take_lines(const StreamRun::Sent& sent, std::string_view text);
+  /// Adds the results of one answer to the transaction, or prints them. An empty answer has no
+  /// result, and a JSON array has several. With --dead-letter, a bad answer adds none of its
+  /// results. An answer that comes again after a restart of the command is not printed twice.
+  [[nodiscard]] Result<void> add(const StreamRun::Sent& sent, std::string_view answer);
+  /// Adds whole lines from the front of `text` as the answers to a block of records, and returns
+  /// how many it used. It uses none if results are printed, or if a line needs add().
+  [[nodiscard]] Result<LineSpan> add_lines(const StreamRun::Sent& sent, std::string_view text);
+  /// Starts writing the printed results, without blocking. With a target it does nothing.
   [[nodiscard]] Result<void> flush();
-  /// Whether all results on standard output count as delivered. Fails if they never will.
+  /// Returns whether the reader of standard output has read all results; with a target, true.
+  /// `ended` says that the command has ended. Fails if results remain and the reader has gone, if
+  /// it is still not done long after a signal, or if it is blocked() at the end and never read.
   [[nodiscard]] Result<bool> delivered(bool ended);
-  /// Whether the reader of standard output has taken nothing for long.
+  /// Returns whether delivered() last found that the reader had left results unread for 5 seconds,
+  /// without any progress.
   [[nodiscard]] bool blocked() const { return blocked_; }
 
  private:
@@ -41,12 +51,15 @@ class StreamAnswers {
   RunnerContext& context_;
   ResultTransaction& results_;
   const GroupOptions& options_;
+  /// This parses answers. It is unset if results are printed.
   std::optional<Framer> framer_;
   ParsedRecord parsed_;
-  /// By assignment: the offset and hash of the last answer on standard output.
+  /// This holds the offset and hash of the last printed answer, by the partition's assignment ID.
   std::map<int, std::pair<Offset, std::size_t>> printed_;
-  std::int64_t taken_ = -1;  ///< bytes, by the reader of standard output
-  std::int64_t taken_ms_ = 0;
+  /// This counts the bytes that the reader of standard output has read.
+  std::int64_t reader_bytes_ = -1;
+  /// This is when the reader last read or was up to date.
+  std::int64_t reader_progress_ms_ = 0;
   bool blocked_ = false;
 };
 

@@ -1,30 +1,38 @@
 #pragma once
-/// How many records --stream sends before it waits for all their answers.
+/// Limits how many records `--stream` sends before it waits for their answers. Without --tagged, a
+/// commit needs an answer to every record that was sent, so the input must pause now and then.
+/// StreamScheduler owns this class and reports the events to it.
 ///
-/// A command that answers at once gets growing rounds, sized to take a fraction of a second, or
-/// long enough to be worth the pause before a commit. A slow one and one that buffers its output
-/// both leave a round unanswered. They differ when one more record is sent: only the second reads
-/// it while it still owes earlier answers. A command that lags by a line, or has dropped one,
-/// answers at once each time and still owes one. These two are fed without pauses, for forty times
-/// as long as the test took.
+/// The records between two pauses are a round. The first round has one record for each command.
+/// Rounds grow while they are answered quickly, and shrink when one takes over 200 ms, or over
+/// eight times quiet_ms() if that is longer.
+///
+/// A slow command and one that buffers its output both leave a round unanswered. A test tells them
+/// apart by allowing one more record for each command: only a buffering command reads it while it
+/// still owes earlier answers. A command that lags by a line, or has dropped one, answers two tests
+/// in a row at once and still owes an answer. These last two kinds are fed without a limit, and
+/// pause() is ignored for about forty times as long as the tests took.
 
 #include <algorithm>
 #include <cstdint>
 
 namespace spool {
 
-/// Counts are since the last commit, and times are in milliseconds.
+/// This class has no clock and does no I/O. Counts are since the last commit, and times are in
+/// milliseconds.
 class StreamFlowControl {
  public:
   explicit StreamFlowControl(std::int64_t commands)
-      : least_(commands), round_(commands), allowed_(commands) {}
+      : round_min_(commands), round_size_(commands), allowed_(commands) {}
 
-  /// No more than so many are to be sent.
+  /// Returns the limit on the records sent since the last commit; INT64_MAX means none.
   [[nodiscard]] std::int64_t allowed() const { return allowed_; }
-  [[nodiscard]] bool is_fast() const { return round_ >= kFastRound; }
-  /// How long the command may be silent before stalled() is due.
+  /// Returns whether rounds have grown so large that wider pipes pay off.
+  [[nodiscard]] bool is_fast() const { return round_size_ >= kFastRound; }
+  /// Returns how long the command may be silent before on_stalled() is due. Each test doubles it.
   [[nodiscard]] std::int64_t patience_ms() const { return patience_ms_; }
-  /// How long to watch for further lines after the last answer, before a commit.
+  /// Returns how long to watch for surplus lines between the last answer and a commit. That is
+  /// twice the time of one record, plus a margin that shrinks after the third commit.
   [[nodiscard]] std::int64_t quiet_ms() const {
     return std::min(kQuietMsMax, 2 * record_ms_ + (commits_ < kTrustedCommits ? kFirstQuietMs : 1));
   }
@@ -33,40 +41,46 @@ class StreamFlowControl {
   void pause(std::int64_t sent, std::int64_t now) {
     if (now >= unpaused_until_ && !testing_) allowed_ = std::min(allowed_, sent);
   }
-  /// All `sent` records are answered. `full`: more were waiting.
-  void answered(std::int64_t sent, bool full, std::int64_t now) {
+  /// Ends a round in which all `sent` records were answered, and sizes the next one. It grows only
+  /// if this one was `full`, meaning that more records were waiting. Any test or unlimited feeding
+  /// is over.
+  void on_answered(std::int64_t sent, bool full, std::int64_t now) {
     if (sent == round_begin_) return;
     const std::int64_t took = now - round_begin_ms_;
-    record_ms_ = took * least_ / (sent - round_begin_);
+    record_ms_ = took * round_min_ / (sent - round_begin_);
     const std::int64_t most_ms = std::max(kRoundMs, kPausesPerRound * quiet_ms());
     if (full && took < most_ms / 4) {
-      round_ = std::min(4 * round_, kRoundMax);
+      round_size_ = std::min(4 * round_size_, kRoundMax);
     } else if (full && took < most_ms / 2 && most_ms > kRoundMs) {
-      round_ = std::min(2 * round_, kRoundMax);
+      round_size_ = std::min(2 * round_size_, kRoundMax);
     }
-    if (took > most_ms) round_ = std::max(least_, (sent - round_begin_) * most_ms / took / 2);
+    if (took > most_ms)
+      round_size_ = std::max(round_min_, (sent - round_begin_) * most_ms / took / 2);
     round_begin_ = sent;
     testing_ = false;
     unpaused_until_ = 0;
   }
-  /// Allows the next round.
-  void resume(std::int64_t sent) { allowed_ = sent + round_; }
-  /// For the first record that is sent while all others are answered.
+  /// Allows one more round after `sent` records.
+  void resume(std::int64_t sent) { allowed_ = sent + round_size_; }
+  /// Starts timing a round. Call it when a record is sent while no answer is owed.
   void begin_round(std::int64_t now) { round_begin_ms_ = now; }
-  /// The command has read all its input and is silent. `reads_ahead`: it has read a record that the
-  /// last call allowed, and owes an answer from before. `heard`: the time of its last answer.
-  void stalled(std::int64_t sent, bool reads_ahead, std::int64_t heard, std::int64_t now) {
-    const bool at_once = testing_ && heard >= tested_ms_ && heard - tested_ms_ < patience_ms_ / 8;
-    echoes_ = at_once ? echoes_ + 1 : 0;
+  /// Handles a command that has read all its input and stays silent: starts a test, or evaluates
+  /// the last one. `reads_ahead` says that the command has read a record that the last call
+  /// allowed, while it owed an earlier answer.
+  void on_stalled(std::int64_t sent, bool reads_ahead, std::int64_t last_answer_ms,
+                  std::int64_t now) {
+    const bool at_once =
+        testing_ && last_answer_ms >= tested_ms_ && last_answer_ms - tested_ms_ < patience_ms_ / 8;
+    prompt_tests_ = at_once ? prompt_tests_ + 1 : 0;
     tested_ms_ = now;
-    testing_ = !(testing_ && (reads_ahead || echoes_ >= 2));
-    allowed_ = testing_ ? sent + least_ : INT64_MAX;
+    testing_ = !(testing_ && (reads_ahead || prompt_tests_ >= 2));
+    allowed_ = testing_ ? sent + round_min_ : INT64_MAX;
     if (!testing_) unpaused_until_ = now + kUnpausedFactor * 2 * patience_ms_;
     patience_ms_ = std::min(2 * patience_ms_, kPatienceMsMax);
   }
-  /// Another command starts. How long the last one was tested says nothing about it.
-  void forget_tests() { patience_ms_ = kFirstPatienceMs; }
-  /// The counts start again.
+  /// Restores the first patience for a new command, about which earlier tests say nothing.
+  void reset_patience() { patience_ms_ = kFirstPatienceMs; }
+  /// Sets the counts back to zero after a commit, or for a new command. The round size stays.
   void restart(bool committed) {
     commits_ += committed ? 1 : 0;
     round_begin_ = unpaused_until_ = 0;
@@ -86,17 +100,18 @@ class StreamFlowControl {
   static constexpr std::int64_t kQuietMsMax = 250;
   static constexpr std::int64_t kTrustedCommits = 3;
 
-  const std::int64_t least_;
-  std::int64_t round_;
+  const std::int64_t round_min_;  ///< This equals the number of commands.
+  std::int64_t round_size_;
   std::int64_t allowed_;
-  std::int64_t round_begin_ = 0;
+  std::int64_t round_begin_ = 0;  ///< This counts the records sent before this round.
   std::int64_t round_begin_ms_ = 0;
+  /// This is the time that one command took per record in the last round.
   std::int64_t record_ms_ = 0;
   std::int64_t patience_ms_ = kFirstPatienceMs;
-  std::int64_t unpaused_until_ = 0;
+  std::int64_t unpaused_until_ = 0;  ///< Before this time, pause() does nothing.
   std::int64_t commits_ = 0;
-  std::int64_t tested_ms_ = 0;
-  int echoes_ = 0;  ///< tests in a row that were answered at once
+  std::int64_t tested_ms_ = 0;  ///< This is the time of the last on_stalled().
+  int prompt_tests_ = 0;        ///< This counts the tests in a row that were answered at once.
   bool testing_ = false;
 };
 

@@ -16,9 +16,9 @@ namespace {
 constexpr std::size_t kInputBytesNarrow = std::size_t{64} << 10;
 constexpr std::size_t kInputBytesWide = std::size_t{256} << 10;
 constexpr std::size_t kAnswerBytesMax = std::size_t{384} << 20;
-/// Of a command whose answers wait for those of another.
+/// This much output is buffered for a command whose answers wait for those of another.
 constexpr std::size_t kWaitingOutputMax = std::size_t{1} << 20;
-/// A command with so much input before it is left alone for a moment, since it pays for waking us.
+/// A command with this much unread input is left alone for a moment, since waking spool slows it.
 constexpr std::size_t kWellFedBytes = std::size_t{512} << 10;
 /// A command that flushes each answer wakes spool far more often, so a smaller backlog suffices.
 constexpr std::int64_t kWellFedRecords = 256;
@@ -35,15 +35,15 @@ StreamRun::StreamRun(Options options)
 void StreamRun::add(const InputRecord& record) {
   std::uint32_t chosen = 0;
   if (const auto& key = record.stored.key; workers_.size() > 1)
-    chosen = static_cast<std::uint32_t>((key ? std::hash<std::string_view>()(*key) : turn_++) %
-                                        workers_.size());
+    chosen = static_cast<std::uint32_t>(
+        (key ? std::hash<std::string_view>()(*key) : keyless_records_++) % workers_.size());
   std::string& input = workers_[chosen].input;
   if (options_.tagged) {
-    const fmt::format_int tag(passed_ + static_cast<std::int64_t>(unanswered()) + 1);
+    const fmt::format_int tag(emitted_ + static_cast<std::int64_t>(unanswered()) + 1);
     input.append(tag.data(), tag.size()) += '\t';
   }
   input.append(record.text).append(record.ending);
-  note_sent(sent_.emplace_back(record, options_.keeps_values), chosen);
+  on_sent(sent_.emplace_back(record, options_.keeps_values), chosen);
 }
 
 void StreamRun::add(const InputLines& lines) {
@@ -52,10 +52,10 @@ void StreamRun::add(const InputLines& lines) {
   const bool direct = worker.command && !worker.ended && worker.input.empty() &&
                       lines.text.size() >= kInputBytesNarrow;
   worker.input.append(lines.text.substr(direct ? worker.command->write(lines.text) : 0));
-  note_sent(sent_.emplace_back(lines), 0);
+  on_sent(sent_.emplace_back(lines), 0);
 }
 
-void StreamRun::note_sent(Sent& sent, std::uint32_t chosen) {
+void StreamRun::on_sent(Sent& sent, std::uint32_t chosen) {
   Worker& worker = workers_[sent.worker = chosen];
   worker.sent += sent.count;
   if (std::exchange(now_is_old_, false)) now_ms_ = steady_ms();
@@ -78,7 +78,7 @@ Result<void> StreamRun::pump(Worker& worker, bool reads) {
   }
   if (worker.ended) return {};
   Process& command = *worker.command;
-  // First, so that all it wrote before its end is read below.
+  // The exit is checked first, so that all that the command wrote before it is read below.
   const auto& end = command.poll();
   if (end && !failure_ && (end->status != 0 || end->interrupted || !worker.input_closed)) {
     failure_ = end;
@@ -95,12 +95,12 @@ Result<void> StreamRun::pump(Worker& worker, bool reads) {
   if (!reads) return {};
   worker.output.consume_front(std::exchange(worker.used, 0));
   TRY_ASSIGN(const std::size_t got, command.read(worker.output));
-  // What it prints once it is told to stop answers nothing.
+  // What the command prints after it was told to stop is no answer.
   if (command.interrupted() || worker.stopped) worker.output.clear();
   if (worker.output.empty()) worker.searched = 0;
   worker.ended = end && got == 0;
   worker.well_fed = is_well_fed(worker, got);
-  // The answer to the last record may lack its end. Any other was cut off.
+  // The answer to the last record may lack its delimiter. Any other such line was cut off.
   if (worker.ended && !failure_ && !worker.output.empty() &&
       worker.answered + std::ranges::count(worker.output.text(), delimiter_.back()) + 1 >=
           worker.sent &&
@@ -109,7 +109,7 @@ Result<void> StreamRun::pump(Worker& worker, bool reads) {
   return {};
 }
 
-/// Whether the command can work through a pause of spool, after a read of `got` bytes of answers.
+/// Returns whether the command can work through a pause of spool, which has just read `got` bytes.
 bool StreamRun::is_well_fed(const Worker& worker, std::size_t got) const {
   if (got == 0 || got >= kInputBytesWide / 2) return false;
   const bool flushes_backlog = got < kFlushedBytesMax && input_bytes_max_ == kInputBytesWide &&
@@ -140,7 +140,7 @@ Result<std::optional<std::string_view>> StreamRun::next_line(Worker& worker) {
               fmt::format("--stream: an output line is longer than {} MiB", kAnswerBytesMax >> 20));
 }
 
-/// So many records of oldest() are answered.
+/// Counts this many records of oldest() as answered.
 void StreamRun::advance(std::int64_t answers) {
   Sent& sent = sent_[answered_];
   unanswered_bytes_ -= sent.record.bytes() * static_cast<std::size_t>(answers);
@@ -148,30 +148,30 @@ void StreamRun::advance(std::int64_t answers) {
       sent.input_bytes * static_cast<std::size_t>(answers) / static_cast<std::size_t>(sent.count);
   sent.input_bytes -= bytes;
   owed_bytes_ -= bytes;
-  passed_ += answers;
+  emitted_ += answers;
   sent.record.offset = sent.record.offset + answers;
   sent.count -= answers;
   if (sent.count == 0) ++answered_;
 }
 
-/// The answer to the oldest record.
-Result<void> StreamRun::pass_on(std::string_view answer, const OnAnswer& on_answer) {
+/// Emits the answer to the oldest record.
+Result<void> StreamRun::emit(std::string_view answer, const OnAnswer& on_answer) {
   TRY(on_answer(oldest(), answer));
   advance(1);
   return {};
 }
 
-Result<void> StreamRun::take_tagged(Worker& worker, std::string_view line,
-                                    const OnAnswer& on_answer) {
+Result<void> StreamRun::parse_tagged(Worker& worker, std::string_view line,
+                                     const OnAnswer& on_answer) {
   const std::size_t digits = line.find_first_not_of("0123456789");
   if (digits == 0 || digits == std::string_view::npos || line[digits] != '\t') {
     (void)write_all(STDERR_FILENO, std::string(line) + '\n');
     return {};
   }
-  std::int64_t tag = 0;  // and stays so if it is too large
+  std::int64_t tag = 0;  // It stays 0 if the number is too large.
   std::from_chars(line.data(), line.data() + digits, tag);
-  const auto ahead = static_cast<std::size_t>(tag - passed_ - 1);
-  const bool repeated = tag > 0 && (tag <= passed_ || early_.contains(tag));
+  const auto ahead = static_cast<std::size_t>(tag - emitted_ - 1);
+  const bool repeated = tag > 0 && (tag <= emitted_ || early_.contains(tag));
   if (repeated || ahead >= unanswered() || &workers_[sent_[answered_ + ahead].worker] != &worker)
     return fail(program_failure(fmt::format("--tagged: the command has printed number {}{}",
                                             line.substr(0, std::min<std::size_t>(digits, 20)),
@@ -183,28 +183,28 @@ Result<void> StreamRun::take_tagged(Worker& worker, std::string_view line,
     unanswered_bytes_ += early_.emplace(tag, line).first->second.size();
     return {};
   }
-  return pass_on(line, on_answer);
+  return emit(line, on_answer);
 }
 
-Result<void> StreamRun::take_all_tagged(const OnAnswer& on_answer) {
+Result<void> StreamRun::parse_all_tagged(const OnAnswer& on_answer) {
   for (auto worker = workers_.begin(); worker != workers_.end();) {
     holds_answers_ = options_.is_full();
     if (holds_answers_) return {};
-    if (!early_.empty() && early_.begin()->first == passed_ + 1) {
+    if (!early_.empty() && early_.begin()->first == emitted_ + 1) {
       const auto answer = early_.extract(early_.begin());
       unanswered_bytes_ -= answer.mapped().size();
-      TRY(pass_on(answer.mapped(), on_answer));
+      TRY(emit(answer.mapped(), on_answer));
       continue;
     }
     TRY_ASSIGN(const auto line, next_line(*worker));
-    if (line) TRY(take_tagged(*worker, *line, on_answer));
+    if (line) TRY(parse_tagged(*worker, *line, on_answer));
     if (!line) ++worker;
   }
   return {};
 }
 
-Result<void> StreamRun::take_answers(const OnAnswer& on_answer) {
-  if (options_.tagged) TRY(take_all_tagged(on_answer));
+Result<void> StreamRun::parse_answers(const OnAnswer& on_answer) {
+  if (options_.tagged) TRY(parse_all_tagged(on_answer));
   while (!options_.tagged && unanswered() > 0) {
     Worker& worker = workers_[oldest().worker];
     if (oldest().count > 1 && worker.searched == 0) {
@@ -218,11 +218,11 @@ Result<void> StreamRun::take_answers(const OnAnswer& on_answer) {
     }
     TRY_ASSIGN(const auto line, next_line(worker));
     if (!line) break;
-    TRY(pass_on(*line, on_answer));
+    TRY(emit(*line, on_answer));
     ++worker.answered;
     ++answers_;
   }
-  // Seldom enough that few records are moved.
+  // Finished entries are erased only when they are half of all, so that few records are moved.
   if (answered_ >= unanswered())
     sent_.erase(sent_.begin(),
                 sent_.begin() + static_cast<std::ptrdiff_t>(std::exchange(answered_, 0)));
@@ -240,7 +240,7 @@ Result<void> StreamRun::pump(const OnAnswer& on_answer) {
   for (Worker& worker : workers_) {
     TRY(pump(worker, on_answer && wants_output(worker)));
   }
-  if (on_answer) TRY(take_answers(on_answer));
+  if (on_answer) TRY(parse_answers(on_answer));
   backlogged_ = std::ranges::any_of(
       workers_, [&](const Worker& w) { return w.input.size() - w.written >= input_bytes_max_; });
   ended_ = (closing_ || failure_) && on_answer && !holds_answers_ &&
@@ -249,7 +249,7 @@ Result<void> StreamRun::pump(const OnAnswer& on_answer) {
 }
 
 bool StreamRun::has_read_all() const {
-  // The others may be held up by the one whose answer is next.
+  // The other commands may be held up by the one whose answer is next.
   return unanswered() == 0 ? std::ranges::all_of(workers_, &Worker::has_read_all)
                            : workers_[oldest().worker].has_read_all();
 }
@@ -260,7 +260,7 @@ bool StreamRun::reads_ahead() {
     const std::string_view waiting = worker.output.text().substr(worker.used);
     const std::int64_t printed = worker.answered + std::ranges::count(waiting, delimiter_.back());
     const std::int64_t before = std::exchange(worker.sent_before, worker.sent);
-    // One that starts late reads the earlier record and the new one at once.
+    // A command that starts late reads the earlier record and the new one at once.
     const bool had_read_all = std::exchange(worker.had_read_all, worker.has_read_all());
     if (printed < before && worker.sent > before && had_read_all && worker.had_read_all)
       ahead = true;

@@ -1,7 +1,9 @@
 #pragma once
-/// The commands of --stream from their start to their end: it sends them records, and matches their
-/// answers with those, by their order or by their tags. Answers are passed on in the order of the
-/// input.
+/// One run of `--stream`: its commands, of which -j starts several, from their start to their exit.
+/// StreamRunner adds records and calls pump(), which writes them to the commands and reads their
+/// output. An answer is the output line for one record. Answers are matched with records by their
+/// order, or with --tagged by the number (tag) that precedes both. They are always emitted in the
+/// order of the input.
 
 #include <algorithm>
 #include <functional>
@@ -17,153 +19,174 @@
 
 namespace spool {
 
-/// Never blocks. Not thread-safe.
+/// This class is for one thread, and never blocks. The life cycle is add() and pump() in turns,
+/// close_input(), and pump() until ended(). When one command fails, the others are stopped.
 class StreamRun {
  public:
-  /// A record, or what is unanswered of a block of InputLines.
+  /// This describes a record that was sent, or the unanswered rest of a block of InputLines.
   struct Sent {
     Sent(const InputRecord& from, bool with_value)
         : record(from.stored, with_value),
           input_bytes(from.text.size() + from.ending.size()),
-          lane(from.id),
+          assignment_id(from.id),
           partition(from.partition) {}
     explicit Sent(const InputLines& from)
         : record(from.first, from.timestamp),
           count(from.count),
           input_bytes(from.text.size()),
-          lane(from.id),
+          assignment_id(from.id),
           partition(from.partition) {}
-    RecordCopy record;  ///< the first one
+    RecordCopy record;  ///< This is the record, or the first unanswered one of the block.
     std::int64_t count = 1;
-    std::size_t input_bytes = 0;  ///< the lines of a block count as equally long
-    int lane = 0;
+    std::size_t input_bytes = 0;  ///< The lines of a block count as equally long.
+    /// This is InputRecord::id, which identifies the input partition.
+    int assignment_id = 0;
     std::optional<PartitionId> partition;
-    std::uint32_t worker = 0;
-    std::int64_t sent_ms = 0;  ///< about when
+    std::uint32_t worker = 0;  ///< This is the index of the command that got it.
+    std::int64_t sent_ms = 0;  ///< This is the approximate time when it was added.
   };
   struct Options {
     std::function<std::unique_ptr<Process>()> make_process;
     std::size_t commands = 1;
     std::string delimiter;
     bool tagged = false;
-    bool keeps_values = false;
+    bool keeps_values = false;  ///< Sent::record includes the value, for a dead letter.
     JobVariables variables;
-    /// Takes answers to a block from the front of the text. If it takes none, OnAnswer gets one.
+    /// This consumes answers to a block from the front of `text`, and returns how many. If it
+    /// consumes none, the next line goes to OnAnswer.
     std::function<Result<LineSpan>(const Sent&, std::string_view text)> on_lines;
-    /// With tags: whether further answers must wait for a commit.
+    /// Returns whether further answers must wait for a commit. It is only called with tags.
     std::function<bool()> is_full;
   };
   using OnAnswer = std::function<Result<void>(const Sent&, std::string_view answer)>;
 
   explicit StreamRun(Options options);
 
-  /// The same key goes to the same command.
+  /// Queues a record. Equal keys go to the same command, and records without a key go to each
+  /// command in turn.
   void add(const InputRecord& record);
-  /// Requires one command, and neither tags nor kept values.
+  /// Queues a block. That requires one command, and neither tags nor kept values.
   void add(const InputLines& lines);
-  /// Makes pump() start a command that gets no records.
+  /// Makes pump() start the commands although they have no records.
   void start_idle() { idle_ = true; }
-  /// For SPOOL_STATE, before the first pump().
+  /// Sets SPOOL_STATE for the commands. Call it before the first pump().
   void set_state(std::string path) { state_ = std::move(path); }
   [[nodiscard]] bool has_state() const { return !state_.empty(); }
+  /// Returns false while a command's unwritten input, or the memory for unanswered records, is at
+  /// its limit.
   [[nodiscard]] bool has_room() const {
     return !backlogged_ && unanswered_bytes_ <= kUnansweredBytesMax;
   }
-  /// A block counts as one.
+  /// Returns the number of Sent entries whose answers were not emitted yet. A block counts as one.
   [[nodiscard]] std::size_t unanswered() const { return sent_.size() - answered_; }
-  /// Of the input whose answers were not passed on yet.
+  /// Returns the size of the input of those entries.
   [[nodiscard]] std::size_t owed_bytes() const { return owed_bytes_; }
-  /// Of all its commands, since they started.
+  /// Returns how many answers all commands have given in this run.
   [[nodiscard]] std::int64_t answers() const { return answers_; }
-  /// The oldest record that has no answer.
+  /// Returns the first of owed(), which must not be empty.
   [[nodiscard]] const Sent& oldest() const { return sent_[answered_]; }
-  /// It and all later ones.
+  /// Returns the entries whose answers were not emitted yet, oldest first.
   [[nodiscard]] std::span<const Sent> owed() const { return std::span(sent_).subspan(answered_); }
 
-  /// Starts the commands that have input, and moves data. Passes the answers to `on_answer`, unless
-  /// that is null.
-  /// Errc::kCancelled for a wrong tag.
+  /// Starts the commands that have input, writes to them, and emits their answers to `on_answer`.
+  /// If that is null, no output is read. With tags, a line without one goes to standard error.
+  /// Returns the callback's error, Errc::kCancelled for a repeated or unknown tag, or
+  /// Errc::kTooLarge for a line over 384 MiB. A command's failure is no error: see failure().
   [[nodiscard]] Result<void> pump(const OnAnswer& on_answer);
-  /// Whether the command that owes the next answer has read all that it was sent; else all have.
+  /// Returns whether the command that owes the next answer has read all its input. If no answer is
+  /// owed, it returns whether all commands have.
   [[nodiscard]] bool has_read_all() const;
-  /// Whether a command has read more since the last call, and still owes an answer from before.
+  /// Returns whether a command has read more since the last call, and still owes an earlier answer.
   [[nodiscard]] bool reads_ahead();
+  /// Enlarges the pipes and the input queues, for commands that have proved fast.
   void widen_pipes();
-  /// What a failing command prints last may be its complaint.
+  /// Returns has_spare_output() unless a command has failed, whose last line may be its error
+  /// message.
   [[nodiscard]] bool printed_too_much() const { return !failure_ && has_spare_output(); }
+  /// Returns whether a command has printed more than its answers. With tags, it returns false.
   [[nodiscard]] bool has_spare_output() const;
-  /// After start_idle().
+  /// Returns how many lines a command without records has printed, including an unfinished one.
   [[nodiscard]] std::int64_t lines_begun() const {
     const std::string_view text = workers_.front().output.text();
     return std::ranges::count(text, delimiter_.back()) +
            (text.empty() || text.ends_with(delimiter_) ? 0 : 1);
   }
 
-  /// Closes the commands' input once it is written.
+  /// Makes pump() close each command's input once all of it is written.
   void close_input() { closing_ = true; }
   [[nodiscard]] bool closing() const { return closing_; }
+  /// Stops the commands, and discards the further output of those that were still running.
   void stop(bool timed_out);
-  /// Set once a command has failed, or has exited before its input ended.
+  /// Returns how the first command ended that failed, or that exited before its input was closed.
   [[nodiscard]] const std::optional<CommandEnd>& failure() const { return failure_; }
-  /// Whether all commands have ended and their answers were passed on.
+  /// Returns whether all commands have ended and their answers were emitted.
   [[nodiscard]] bool ended() const { return ended_; }
+  /// Adds the events for which pump() should be called. `reads` says that it will get a callback.
   void prepare_wait(WaitSet& wait, bool reads) const;
 
  private:
   static constexpr std::size_t kUnansweredBytesMax = std::size_t{12} << 20;
 
+  /// This holds one command and its buffers.
   struct Worker {
-    std::unique_ptr<Process> command;
-    std::string input;        ///< empty once all is written
-    std::size_t written = 0;  ///< of that; less than half, so that a long record is seldom moved
+    std::unique_ptr<Process> command;  ///< It is null until the command has started.
+    std::string input;                 ///< It is empty once all of it is written.
+    /// This counts the written bytes of `input`. They are erased only when they are half of it, so
+    /// that a long record is seldom moved.
+    std::size_t written = 0;
     Buffer output;
-    std::size_t used = 0;      ///< of `output`
-    std::size_t searched = 0;  ///< of what follows: no delimiter begins below this
+    std::size_t used = 0;      ///< This counts the parsed bytes of `output`.
+    std::size_t searched = 0;  ///< No delimiter begins in this many bytes after those.
     std::int64_t sent = 0;
     std::int64_t answered = 0;
-    std::int64_t sent_before = 0;  ///< at the last reads_ahead()
-    bool had_read_all = false;     ///< likewise
+    std::int64_t sent_before = 0;  ///< This is `sent` as of the last reads_ahead().
+    bool had_read_all = false;     ///< This is has_read_all() as of that call.
+    /// It has so much to do that spool sleeps instead of polling its pipes.
     bool well_fed = false;
     bool input_closed = false;
     bool stopped = false;
-    bool ended = false;  ///< and all its output is read
+    bool ended = false;  ///< It has exited and its output is read, or it was never needed.
 
     [[nodiscard]] bool has_read_all() const {
       return input.empty() && (!command || command->unread() == 0);
     }
   };
-  void note_sent(Sent& sent, std::uint32_t worker);
+  void on_sent(Sent& sent, std::uint32_t worker);
   void advance(std::int64_t answers);
   [[nodiscard]] Result<void> pump(Worker& worker, bool reads);
   [[nodiscard]] bool is_well_fed(const Worker& worker, std::size_t got) const;
-  /// The next whole line of the worker's output, if there is one.
+  /// Returns the next whole line of the worker's output, if there is one.
   [[nodiscard]] Result<std::optional<std::string_view>> next_line(Worker& worker);
-  [[nodiscard]] Result<void> pass_on(std::string_view answer, const OnAnswer& on_answer);
-  [[nodiscard]] Result<void> take_tagged(Worker& worker, std::string_view line,
-                                         const OnAnswer& on_answer);
-  [[nodiscard]] Result<void> take_all_tagged(const OnAnswer& on_answer);
+  [[nodiscard]] Result<void> emit(std::string_view answer, const OnAnswer& on_answer);
+  [[nodiscard]] Result<void> parse_tagged(Worker& worker, std::string_view line,
+                                          const OnAnswer& on_answer);
+  [[nodiscard]] Result<void> parse_all_tagged(const OnAnswer& on_answer);
   [[nodiscard]] bool wants_output(const Worker& worker) const;
-  [[nodiscard]] Result<void> take_answers(const OnAnswer& on_answer);
+  [[nodiscard]] Result<void> parse_answers(const OnAnswer& on_answer);
 
   const Options options_;
   const std::string& delimiter_ = options_.delimiter;
   std::vector<Worker> workers_;
   std::vector<Sent> sent_;
-  std::size_t answered_ = 0;  ///< of those
-  std::size_t unanswered_bytes_ = 0;
+  /// This counts the entries at the front of `sent_` that are done.
+  std::size_t answered_ = 0;
+  std::size_t unanswered_bytes_ = 0;  ///< This is the memory of owed() and `early_`.
   std::size_t owed_bytes_ = 0;
-  /// Tags count the records from 1, so that of the oldest is `passed_` + 1.
-  std::int64_t passed_ = 0;
+  /// This counts the emitted answers. Tags count from 1, so the oldest record has the tag
+  /// `emitted_` + 1.
+  std::int64_t emitted_ = 0;
   std::int64_t answers_ = 0;
-  std::map<std::int64_t, std::string> early_;  ///< answers that wait for an earlier one, by tag
-  std::int64_t now_ms_ = steady_ms();  ///< as of the last pump(), or of the first record after it
+  /// This holds answers that wait for an earlier one, by tag.
+  std::map<std::int64_t, std::string> early_;
+  /// This caches the clock, which is read once for all records that are added between two pumps.
+  std::int64_t now_ms_ = steady_ms();
   bool now_is_old_ = true;
-  bool idle_ = false;
+  bool idle_ = false;  ///< It is set by start_idle().
   std::string state_;
-  std::uint32_t turn_ = 0;
+  std::uint32_t keyless_records_ = 0;
   std::size_t input_bytes_max_;
-  bool backlogged_ = false;
-  bool holds_answers_ = false;  ///< because of Options::is_full
+  bool backlogged_ = false;     ///< A command's unwritten input has reached `input_bytes_max_`.
+  bool holds_answers_ = false;  ///< Answers wait because of Options::is_full.
   bool closing_ = false;
   bool ended_ = false;
   std::optional<CommandEnd> failure_;

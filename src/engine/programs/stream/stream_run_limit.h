@@ -1,10 +1,15 @@
 #pragma once
-/// How many records the next run of --stream gets.
+/// Decides how many records the next run of `--stream` gets. A run lasts from the start of the
+/// command to its exit. StreamRunner reports how each run ended, and reads trial() and lifetime().
 ///
-/// A run either flows, or is a trial: one command gets a fixed number of records, and then its
-/// input is closed. Only closing the input proves that it answers each record with one line, so the
-/// first run of an untagged stream commits nothing before that; under -f it is a short trial. After
-/// a failure, trials narrow down to the record that fails alone.
+/// A run normally flows: it gets records for as long as they come. A trial is a run in which one
+/// command gets a fixed number of records, after which its input is closed. Limits have three uses:
+///
+/// - Verifying. Only closing the input proves that the command prints one line for each record, so
+///   without --tagged nothing is committed before that. With -f, this first run is a short trial.
+/// - Searching. After a failure, ever smaller trials find the record that fails alone.
+/// - Early exits. A command such as `head -n 100` exits by itself with records unanswered. Later
+///   runs get only as many records as it answered.
 
 #include <algorithm>
 #include <cstdint>
@@ -13,82 +18,101 @@
 
 namespace spool {
 
+/// This class is a state machine without I/O, for one thread.
 class StreamRunLimit {
  public:
+  /// This limits trials under -f until the count is verified.
   static constexpr std::int64_t kFirstTrial = 16;
 
   StreamRunLimit(bool tagged, bool follows) : follows_(follows), verified_(tagged) {}
 
-  /// nullopt if the run flows.
+  /// Returns the number of records of the next run if it is a trial, and nullopt if it flows.
   [[nodiscard]] std::optional<std::int64_t> trial() const {
     return verified_ || !follows_ ? trial_ : std::min(trial_.value_or(kFirstTrial), kFirstTrial);
   }
-  /// The input of a flowing run is closed after so many records.
+  /// Returns after how many records the input of a flowing run is closed. There is no such limit
+  /// until the command has exited early.
   [[nodiscard]] std::int64_t lifetime() const { return lifetime_; }
+  /// Returns whether the command is known to print one line for each record.
   [[nodiscard]] bool verified() const { return verified_; }
+  /// Returns whether trials are looking for a failing record.
   [[nodiscard]] bool searching() const { return suspects_ > 0; }
 
-  /// The command has answered its `sent` records, and has ended.
-  void passed(std::int64_t sent) {
+  /// Handles a run that answered all its `sent` records and ended, which verifies the count unless
+  /// `sent` is 0. A search goes on with half of the remaining suspects. If the trial held the
+  /// records that were answered before the failure, the next record is tried alone instead.
+  void on_success(std::int64_t sent) {
     verified_ = verified_ || sent > 0;
     suspects_ = sent == 0 ? 0 : std::max<std::int64_t>(suspects_ - sent, 0);
     trial_.reset();
     if (suspects_ > 0) trial_ = is_prefix_ ? 1 : (suspects_ + 1) / 2;
-    is_prefix_ = stays_open_ = just_retired_ = false;
-    // It may have retired by its age, and live longer next time.
-    if (lifetime_ != kEndless && ++lives_ % kLivesPerGrowth == 0)
+    is_prefix_ = stays_open_ = just_exited_early_ = false;
+    // The command may have exited because of its age, and may get further next time.
+    if (lifetime_ != kEndless && ++runs_completed_ % kRunsPerGrowth == 0)
       lifetime_ = lifetime_ > kEndless / 2 ? kEndless : 2 * lifetime_;
   }
-  /// It has failed with several records uncommitted.
-  void failed(std::int64_t sent, std::int64_t answered) {
+  /// Handles a run that failed with several records uncommitted, and starts or narrows a search. If
+  /// some but not all were answered, the next trial repeats those. If none was and the search is
+  /// new, it has one record. Otherwise it has half of the records.
+  void on_failure(std::int64_t sent, std::int64_t answered) {
     is_prefix_ = answered > 0 && answered < sent;
     trial_ = is_prefix_ ? answered : answered == 0 && !searching() ? 1 : sent / 2;
     suspects_ = sent;
   }
-  /// The failure may be among so many of the next records, or elsewhere.
-  void suspect(std::int64_t records) {
+  /// Starts a search with a trial of the next `records`, which may not contain the failing one.
+  void search_among(std::int64_t records) {
     trial_ = suspects_ = records;
     is_prefix_ = false;
   }
-  /// It has read its input to the end and succeeded, but owes answers. It has dropped records, or
-  /// retired; with its input left open, only the second exits again. False if that was tried.
-  [[nodiscard]] bool fell_short(std::int64_t sent) {
+  /// Handles a run that read all its input and succeeded, but owes answers. The command has either
+  /// dropped records or exited early. The same records become a trial whose input stays open, which
+  /// only a command that exits early ends by itself. Returns false if that was tried already.
+  [[nodiscard]] bool on_missing_answers(std::int64_t sent) {
     trial_ = sent;
     return !std::exchange(stays_open_, true);
   }
+  /// Returns whether the next run is such a trial.
   [[nodiscard]] bool stays_open() const { return stays_open_; }
-  [[nodiscard]] bool retires() const { return lifetime_ != kEndless; }
-  /// It has left by itself, and owes answers. A trial of as many as it gave proves their count.
-  void retired(std::int64_t answered, std::int64_t in_its_life) {
+  /// Returns whether the command has exited early, so that runs have a lifetime().
+  [[nodiscard]] bool exits_early() const { return lifetime_ != kEndless; }
+  /// Handles a command that exited by itself and owes answers, which ends any search. It gave
+  /// `run_answers` in all, `answered` of them since the last commit. A trial of the latter proves
+  /// their count, and the former become the lifetime. Both are halved if no run has succeeded since
+  /// the last early exit.
+  void on_early_exit(std::int64_t answered, std::int64_t run_answers) {
     stop_searching();
-    const std::int64_t share = std::exchange(just_retired_, true) ? 2 : 1;
+    const std::int64_t share = std::exchange(just_exited_early_, true) ? 2 : 1;
     if (answered > 0) trial_ = (answered + share - 1) / share;
-    if (in_its_life == 0) trial_ = 1;
-    lifetime_ = std::max<std::int64_t>(in_its_life / share, 1);
-    lives_ = 0;
+    if (run_answers == 0) trial_ = 1;
+    lifetime_ = std::max<std::int64_t>(run_answers / share, 1);
+    runs_completed_ = 0;
   }
+  /// Makes the next run a trial of at most `records`.
   void limit(std::int64_t records) { trial_ = std::min(trial_.value_or(records), records); }
   void stop_searching() {
     trial_.reset();
     suspects_ = 0;
     stays_open_ = false;
   }
-  /// The count was checked in another way.
-  void trust() { verified_ = true; }
+  /// Accepts the count as right, because the caller checks it in another way.
+  void set_verified() { verified_ = true; }
 
  private:
   static constexpr std::int64_t kEndless = INT64_MAX;
-  static constexpr std::int64_t kLivesPerGrowth = 32;
+  /// The lifetime doubles after this many successful runs.
+  static constexpr std::int64_t kRunsPerGrowth = 32;
 
   const bool follows_;
   bool verified_;
   std::optional<std::int64_t> trial_;
-  std::int64_t suspects_ = 0;  ///< the failure is among so many of the next records
-  bool is_prefix_ = false;     ///< the trial is of the records that were answered before it
+  std::int64_t suspects_ = 0;  ///< The failing record is among this many of the next records.
+  /// The trial repeats the records that were answered before a failure.
+  bool is_prefix_ = false;
   bool stays_open_ = false;
-  bool just_retired_ = false;
+  bool just_exited_early_ = false;
   std::int64_t lifetime_ = kEndless;
-  std::int64_t lives_ = 0;
+  /// This counts the successful runs since the last early exit.
+  std::int64_t runs_completed_ = 0;
 };
 
 }  // namespace spool

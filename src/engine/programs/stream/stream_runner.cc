@@ -12,32 +12,33 @@ namespace spool {
 namespace {
 
 constexpr std::int64_t kFastAnswers = 100'000;
-/// A command without input is watched for so long, and twice the time that its first line took.
+/// A probe watches the command for this long, plus twice the time that its first line took.
 constexpr std::int64_t kProbeMs = 500;
 constexpr std::int64_t kProbeEndMs = 10'000;
-/// Each costs a start of the command, although the failure may not be that of any record.
-constexpr std::size_t kSuspectLanesMax = 8;
+/// A search covers at most this many partitions. Each costs a start of the command, although no
+/// record may be to blame.
+constexpr std::size_t kSuspectPartitionsMax = 8;
 
 }  // namespace
 
 StreamRunner::StreamRunner(RunnerContext& context)
     : context_(context),
       options_(context.rules.options),
-      launcher_(options_, context.common, context.scratch_dir),
+      launcher_(options_, context.engine, context.scratch_dir),
       results_(context),
       crashes_(context),
-      log_(context.account(), context.reporter()),
+      log_(context.counters(), context.reporter()),
       answers_(context, results_),
-      trials_(options_.tagged, context.rules.follows),
-      steering_({options_.jobs.value_or(1), options_.tagged, context.rules.is_live,
-                 options_.exec_timeout_ms, options_.to ? options_.commit_linger_ms.value_or(0) : 0,
-                 context.reporter()}) {
+      run_limit_(options_.tagged, context.rules.follows),
+      scheduler_({options_.jobs.value_or(1), options_.tagged, context.rules.is_live,
+                  options_.exec_timeout_ms, options_.to ? options_.commit_linger_ms.value_or(0) : 0,
+                  context.reporter()}) {
   reopen();
 }
 
-Result<void> StreamRunner::settle() {
+Result<void> StreamRunner::resolve_commit() {
   TRY(log_.open(options_.joblog));
-  TRY(results_.settle());
+  TRY(results_.resolve_commit());
   return answers_.open();
 }
 
@@ -48,7 +49,7 @@ bool StreamRunner::has_input() const {
 JobVariables StreamRunner::variables(const TopicPartition* at, const RecordCopy* record) const {
   JobVariables out;
   if (record != nullptr) out = {.at = at, .offset = record->offset, .key = record->key};
-  if (const auto retry = retries_.find(only_lane_.value_or(-1)); retry != retries_.end()) {
+  if (const auto retry = retries_.find(only_partition_.value_or(-1)); retry != retries_.end()) {
     out.attempt += retry->second.attempts.failures;
     out.waits = retry->second.attempts.waits;
   }
@@ -57,42 +58,42 @@ JobVariables StreamRunner::variables(const TopicPartition* at, const RecordCopy*
 
 void StreamRunner::begin_run() {
   CHECK(phase_ == Phase::kIdle && !run_ && sent_ == 0);
-  run_.emplace(
-      StreamRun::Options{std::bind_front(&CommandLauncher::make, &launcher_),
-                         static_cast<std::size_t>(trials_.trial() ? 1 : options_.jobs.value_or(1)),
-                         answers_.delimiter, options_.tagged, options_.dead_letter && options_.to,
-                         variables(), std::bind_front(&StreamRunner::take_answers, this),
-                         [this] { return answered_ > 0 && results_.fills_link(); }});
+  run_.emplace(StreamRun::Options{
+      std::bind_front(&CommandLauncher::make, &launcher_),
+      static_cast<std::size_t>(run_limit_.trial() ? 1 : options_.jobs.value_or(1)),
+      answers_.delimiter, options_.tagged, options_.dead_letter && options_.to, variables(),
+      std::bind_front(&StreamRunner::accept_answer_lines, this),
+      [this] { return answered_ > 0 && results_.reaches_commit_size(); }});
   phase_ = options_.dead_letter ? Phase::kAdmitting : Phase::kRunning;
-  steering_.begin_run(run_ms_ = steady_ms());
+  scheduler_.begin_run(run_ms_ = steady_ms());
   first_line_ms_.reset();
   sent_before_ = 0;
 }
 
 void StreamRunner::add_to_window(int id, const TopicPartition& at, Offset first,
                                  std::int64_t count) {
-  if (taken_ == 0) steering_.begin_window(steady_ms());
-  settled_ = false;
-  if (last_lane_.first != id) {
-    const auto [lane, added] = lanes_.try_emplace(id, Lane{at, first});
-    last_lane_ = {id, &lane->second};
+  if (accepted_ == 0) scheduler_.begin_window(steady_ms());
+  committable_ = false;
+  if (last_part_.first != id) {
+    const auto [part, added] = parts_.try_emplace(id, WindowPart{at, first});
+    last_part_ = {id, &part->second};
     if (added && options_.dead_letter && phase_ == Phase::kRunning) phase_ = Phase::kAdmitting;
   }
-  taken_ += count;
-  last_lane_.second->taken += count;
+  accepted_ += count;
+  last_part_.second->accepted += count;
 }
 
 void StreamRunner::reject(const InputRecord& record, const Failure& why) {
   add_to_window(record.id, record.at, record.stored.offset, 1);
-  letters_.push_back({sent_, false, {record.id, record.at, {record.stored, true}, why}});
-  letter_bytes_ += sizeof(Letter) + letters_.back().letter.record.bytes();
+  dead_letters_.push_back({sent_, false, {record.id, record.at, {record.stored, true}, why}});
+  dead_letter_bytes_ += sizeof(PendingDeadLetter) + dead_letters_.back().dead_letter.record.bytes();
 }
 
-/// Before records are added to the run.
+/// Starts a run if there is none, and adds records to the window before they are added to the run.
 void StreamRunner::prepare_send(int id, const TopicPartition& at, Offset first,
                                 std::int64_t count) {
   if (!run_) {
-    if (has_ended_once_ && !options_.state && !std::exchange(told_forgetting_, true))
+    if (has_ended_once_ && !options_.state && !std::exchange(advised_of_forgetting_, true))
       context_.late_advice.give(
           "stream-again",
           fmt::format(
@@ -102,30 +103,30 @@ void StreamRunner::prepare_send(int id, const TopicPartition& at, Offset first,
                        context_.rules.follows ? " without -f" : "")});
     begin_run();
   }
-  if (sent_ == answered_) steering_.begin_round(steady_ms());
+  if (sent_ == answered_) scheduler_.begin_round(steady_ms());
   add_to_window(id, at, first, count);
-  if (sent_ == 0 && crashes_.suspects(id)) only_lane_ = id;
+  if (sent_ == 0 && crashes_.suspects(id)) only_partition_ = id;
   sent_ += count;
 }
 
-bool StreamRunner::take(const InputRecord& record) {
+bool StreamRunner::accept(const InputRecord& record) {
   const Offset offset = record.stored.offset;
-  const auto set_aside = [&](const Failure& why) {
+  const auto reject_as = [&](const Failure& why) {
     reject(record, why);
     return true;
   };
-  if (only_lane_) {
+  if (only_partition_) {
     const auto retry = retries_.find(record.id);
-    if (retry != retries_.end() && retry->second.condemned && retry->second.offset == offset) {
-      allowed_ = 0;  // it is committed first
-      return set_aside(*retry->second.condemned);
+    if (retry != retries_.end() && retry->second.final_failure && retry->second.offset == offset) {
+      allowed_ = 0;  // Its dead letter is committed before any record is sent.
+      return reject_as(*retry->second.final_failure);
     }
   }
   if (options_.dead_letter)
-    if (const auto refusal = results_.refusal(record)) return set_aside(*refusal);
+    if (const auto refusal = results_.refusal(record)) return reject_as(*refusal);
   if (const auto fits = answers_.check(record); !fits) {
-    if (options_.bad_records.sets_aside(RecordFault::kCommand) && is_bad_record(fits.error()))
-      return set_aside({"--stream: " + fits.error().message()});
+    if (options_.bad_records.dead_letters(RecordFault::kCommand) && is_bad_record(fits.error()))
+      return reject_as({"--stream: " + fits.error().message()});
     refusal_ = fail(
         Errc::kInvalid,
         fmt::format("--stream: {}: {}", context_.place(record.at, offset), fits.error().context),
@@ -136,65 +137,67 @@ bool StreamRunner::take(const InputRecord& record) {
     return false;
   }
   if (context_.rules.key_delimiter) results_.records.warn_if_split(record, false);
-  if (sent_ == 0) first_.emplace(First{record.id, {record.stored, false}, steady_ms()});
+  if (sent_ == 0) first_.emplace(FirstSent{record.id, {record.stored, false}, steady_ms()});
   prepare_send(record.id, record.at, offset, 1);
   run_->add(record);
   return true;
 }
 
-void StreamRunner::take_lines(const InputLines& lines) {
-  if (sent_ == 0) first_.emplace(First{lines.id, {lines.first, lines.timestamp}, steady_ms()});
+void StreamRunner::accept_lines(const InputLines& lines) {
+  if (sent_ == 0) first_.emplace(FirstSent{lines.id, {lines.first, lines.timestamp}, steady_ms()});
   prepare_send(lines.id, lines.at, lines.first, lines.count);
   run_->add(lines);
 }
 
-Result<LineSpan> StreamRunner::take_answers(const StreamRun::Sent& sent, std::string_view text) {
-  auto lines = answers_.take_lines(sent, text);
+Result<LineSpan> StreamRunner::accept_answer_lines(const StreamRun::Sent& sent,
+                                                   std::string_view text) {
+  auto lines = answers_.add_lines(sent, text);
   if (!lines) lines.error().context += "; " + uncommitted();
   if (!lines || lines->count == 0) return lines;
-  Lane& lane = lane_of(sent.lane);
-  lane.next = sent.record.offset + lines->count;
-  lane.done += lines->count;
+  WindowPart& part = part_of(sent.assignment_id);
+  part.next = sent.record.offset + lines->count;
+  part.done += lines->count;
   answered_ += lines->count;
   return lines;
 }
 
-Result<void> StreamRunner::take_answer(const StreamRun::Sent& sent, std::string_view answer) {
-  Lane& lane = lane_of(sent.lane);
-  if (log_.logs()) log_.add(variables(&lane.at, &sent.record), 1, 0, sent.sent_ms);
-  auto taken = answers_.take(sent, answer);
-  if (taken) {
-    lane.next = sent.record.offset + 1;
-    ++lane.done;
-  } else if (options_.bad_records.sets_aside(RecordFault::kRefused) && options_.to &&
-             is_bad_record(taken.error())) {
+Result<void> StreamRunner::accept_answer(const StreamRun::Sent& sent, std::string_view answer) {
+  WindowPart& part = part_of(sent.assignment_id);
+  if (log_.logs()) log_.add(variables(&part.at, &sent.record), 1, 0, sent.sent_ms);
+  auto added = answers_.add(sent, answer);
+  if (added) {
+    part.next = sent.record.offset + 1;
+    ++part.done;
+  } else if (options_.bad_records.dead_letters(RecordFault::kRefused) && options_.to &&
+             is_bad_record(added.error())) {
     const Failure failure{
-        "--stream: the output line: " + taken.error().message(), {}, variables().attempt};
+        "--stream: the output line: " + added.error().message(), {}, variables().attempt};
     // The program remembers an update that will not be stored, so it must start again.
-    restart_ = options_.state && results_.refuse(lane.at, sent.record.offset, failure.text);
-    if (restart_) return taken;
-    letters_.push_back({answered_, true, {sent.lane, lane.at, sent.record, failure}});
-    letter_bytes_ += sizeof(Letter) + sent.record.bytes();
+    restart_ =
+        options_.state && results_.remember_refusal(part.at, sent.record.offset, failure.text);
+    if (restart_) return added;
+    dead_letters_.push_back({answered_, true, {sent.assignment_id, part.at, sent.record, failure}});
+    dead_letter_bytes_ += sizeof(PendingDeadLetter) + sent.record.bytes();
   } else {
-    if (taken.error().code != Errc::kCancelled)
-      taken.error().context = fmt::format("--stream: the output for {}: {}; {}",
-                                          context_.place(lane.at, sent.record.offset),
-                                          taken.error().context, uncommitted());
-    if (is_bad_record(taken.error()) && options_.to)
-      taken.error().hints.push_back(dead_letter_hint(context_.rules, lane.at));
-    return taken;
+    if (added.error().code != Errc::kCancelled)
+      added.error().context = fmt::format("--stream: the output for {}: {}; {}",
+                                          context_.place(part.at, sent.record.offset),
+                                          added.error().context, uncommitted());
+    if (is_bad_record(added.error()) && options_.to)
+      added.error().hints.push_back(dead_letter_hint(context_.rules, part.at));
+    return added;
   }
   ++answered_;
   return {};
 }
 
-/// "t-0 is not committed from offset 5", for a message.
+/// Returns a text such as "t-0 is not committed from offset 5", for a message.
 std::string StreamRunner::uncommitted() const {
   if (phase_ == Phase::kProbing) return "none of its output is committed";
-  if (lanes_.empty()) return "all records are committed";
-  const Lane& lane = lanes_.begin()->second;
-  return context_.uncommitted(lane.at, lane.first) +
-         (lanes_.size() > 1 ? ", nor are other partitions" : "");
+  if (parts_.empty()) return "all records are committed";
+  const WindowPart& part = parts_.begin()->second;
+  return context_.uncommitted(part.at, part.first) +
+         (parts_.size() > 1 ? ", nor are other partitions" : "");
 }
 
 Error StreamRunner::miscounted(const std::string& what) const {
@@ -205,63 +208,64 @@ Error StreamRunner::miscounted(const std::string& what) const {
       .with_hint(std::string(context_.rules.filter_advice));
 }
 
-/// Forgets the run and the window, whose records are read again.
 void StreamRunner::start_over() {
   drop_run();
   if (results_.accepts()) results_.discard();
-  for (const auto& [id, lane] : std::exchange(lanes_, {})) {
-    context_.input.give_back(lane.taken);
-    context_.input.rewind(id, lane.first);
+  for (const auto& [id, part] : std::exchange(parts_, {})) {
+    context_.input.give_back(part.accepted);
+    context_.input.rewind(id, part.first);
   }
-  last_lane_ = {-1, nullptr};
-  taken_ = sent_ = answered_ = 0;
-  letters_.clear();
-  letter_bytes_ = 0;
+  last_part_ = {-1, nullptr};
+  accepted_ = sent_ = answered_ = 0;
+  dead_letters_.clear();
+  dead_letter_bytes_ = 0;
 }
 
-/// Hands over the dead letters that no unanswered record precedes, in their order among the rest.
-Result<void> StreamRunner::stage_letters() {
-  std::ranges::stable_sort(letters_, {},
-                           [](const Letter& l) { return std::pair(l.after, l.was_sent); });
-  std::int64_t passed = 0;
-  auto next = letters_.begin();
-  for (; next != letters_.end() && next->after <= answered_; ++next) {
-    if (next->after > passed) TRY(results_.end_failures());
-    passed = next->after + (next->was_sent ? 1 : 0);
-    Lane& lane = lanes_.at(next->letter.id);
-    lane.first = next->letter.record.offset + 1;
-    --lane.taken;
-    --taken_;
-    letter_bytes_ -= sizeof(Letter) + next->letter.record.bytes();
-    TRY(results_.set_aside(std::move(next->letter)));
+/// Gives the transaction the dead letters that no unanswered record precedes. It also learns of the
+/// successes between them, for --max-failures.
+Result<void> StreamRunner::stage_dead_letters() {
+  std::ranges::stable_sort(
+      dead_letters_, {}, [](const PendingDeadLetter& l) { return std::pair(l.after, l.was_sent); });
+  std::int64_t preceding = 0;
+  auto next = dead_letters_.begin();
+  for (; next != dead_letters_.end() && next->after <= answered_; ++next) {
+    if (next->after > preceding) TRY(results_.end_failure_streak());
+    preceding = next->after + (next->was_sent ? 1 : 0);
+    WindowPart& part = parts_.at(next->dead_letter.id);
+    part.first = next->dead_letter.record.offset + 1;
+    --part.accepted;
+    --accepted_;
+    dead_letter_bytes_ -= sizeof(PendingDeadLetter) + next->dead_letter.record.bytes();
+    TRY(results_.dead_letter(std::move(next->dead_letter)));
   }
-  letters_.erase(letters_.begin(), next);
-  for (Letter& letter : letters_)
-    letter.after -= answered_;
-  return answered_ > passed ? results_.end_failures() : Result<void>();
+  dead_letters_.erase(dead_letters_.begin(), next);
+  for (PendingDeadLetter& dead_letter : dead_letters_)
+    dead_letter.after -= answered_;
+  return answered_ > preceding ? results_.end_failure_streak() : Result<void>();
 }
 
-/// The answered part of the window, which without tags is all of it.
 Result<void> StreamRunner::commit(bool may_overlap) {
   CHECK(options_.tagged || answered_ == sent_);
-  settled_ = false;
-  if (const auto staged = stage_letters(); !staged) return results_.spoil(staged.error());
-  for (auto& [id, lane] : lanes_) {
-    if (lane.done > 0) results_.complete(id, lane.at, lane.next, lane.done);
-    lane.first = std::max(lane.first, lane.next);
-    lane.taken -= lane.done;
-    taken_ -= std::exchange(lane.done, 0);
+  committable_ = false;
+  if (const auto staged = stage_dead_letters(); !staged)
+    return results_.fail_permanently(staged.error());
+  for (auto& [id, part] : parts_) {
+    if (part.done > 0) results_.complete(id, part.at, part.next, part.done);
+    part.first = std::max(part.first, part.next);
+    part.accepted -= part.done;
+    accepted_ -= std::exchange(part.done, 0);
     if (const auto retry = retries_.find(id);
-        retry != retries_.end() && retry->second.offset < lane.first)
+        retry != retries_.end() && retry->second.offset < part.first)
       retries_.erase(retry);
   }
-  std::erase_if(lanes_, [](const auto& lane) { return lane.second.taken == 0; });
-  last_lane_ = {-1, nullptr};
+  std::erase_if(parts_, [](const auto& part) { return part.second.accepted == 0; });
+  last_part_ = {-1, nullptr};
   sent_before_ += answered_;
   sent_ -= std::exchange(answered_, 0);
   if (sent_ > 0)
-    first_.emplace(First{run_->oldest().lane, run_->oldest().record, run_->oldest().sent_ms});
-  if (run_) steering_.committed(steady_ms());
+    first_.emplace(
+        FirstSent{run_->oldest().assignment_id, run_->oldest().record, run_->oldest().sent_ms});
+  if (run_) scheduler_.on_commit(steady_ms());
   return may_overlap && results_.send_ahead() ? Result<void>() : results_.commit();
 }
 
@@ -271,9 +275,9 @@ Result<void> StreamRunner::commit_ahead() {
   const auto committed = results_.commit_ahead();
   if (!committed.value_or(false)) start_over();
   TRY(committed);
-  // The command did not have that time.
-  steering_.begin_window(steady_ms());
-  if (answered_ < sent_) steering_.heard(steady_ms());
+  // The time of the commit does not count against the command.
+  scheduler_.begin_window(steady_ms());
+  if (answered_ < sent_) scheduler_.restart_silence(steady_ms());
   return {};
 }
 
@@ -282,62 +286,64 @@ Result<void> StreamRunner::commit_ahead() {
 void StreamRunner::begin_search() {
   suspects_.clear();
   const auto add = [&](int id) {
-    if (suspects_.size() < kSuspectLanesMax &&
-        std::ranges::count(suspects_, id, &Suspect::lane) == 0)
-      suspects_.push_back({id, lanes_.at(id).taken});
+    if (suspects_.size() < kSuspectPartitionsMax &&
+        std::ranges::count(suspects_, id, &Suspect::assignment_id) == 0)
+      suspects_.push_back({id, parts_.at(id).accepted});
   };
   for (const StreamRun::Sent& sent : run_->owed())
-    add(sent.lane);
-  for (const auto& [id, lane] : lanes_)
+    add(sent.assignment_id);
+  for (const auto& [id, part] : parts_)
     add(id);
-  if (lanes_.size() == 1) return trials_.failed(sent_, answered_);
-  trials_.suspect(suspects_.front().records);
+  if (parts_.size() == 1) return run_limit_.on_failure(sent_, answered_);
+  run_limit_.search_among(suspects_.front().records);
 }
 
 Result<void> StreamRunner::on_failure(const CommandEnd& end) {
   const Outcome outcome = outcome_of(end, options_, context_.stopping() || finishing_);
   const bool alone = sent_ == 1;
   Retry retry{alone ? first_->record.offset : Offset()};
-  if (const auto known = retries_.find(alone ? first_->lane : -1);
+  if (const auto known = retries_.find(alone ? first_->assignment_id : -1);
       known != retries_.end() && known->second.offset == retry.offset)
     retry = known->second;
   if (alone && answered_ == 0)
-    log_.add(variables(&lanes_.at(first_->lane).at, &first_->record), 1, end.status, first_->ms);
+    log_.add(variables(&parts_.at(first_->assignment_id).at, &first_->record), 1, end.status,
+             first_->ms);
   const Attempts::Action action = retry.attempts.count(outcome, options_);
   const std::string why = describe_failure(end, options_, alone ? retry.attempts.failures : 0,
                                            context_.stdout_closed());
   if (outcome == Outcome::kInterrupted || outcome == Outcome::kBrokenWorker ||
       (alone && action == Attempts::Action::kStop)) {
     const bool is_bad = outcome == Outcome::kBadRecord;
-    const auto place =
-        is_bad ? context_.input.place(lanes_.at(first_->lane).at, retry.offset) : InputPlace();
+    const auto place = is_bad
+                           ? context_.input.place(parts_.at(first_->assignment_id).at, retry.offset)
+                           : InputPlace();
     if (is_bad && results_.empty()) context_.failed_record = place;
     return fail(program_failure(fmt::format("--stream: {}; {}", why, uncommitted()),
                                 hints_for_failure(context_.rules, place, outcome, end)));
   }
   if (!alone) {
-    if (!trials_.searching()) context_.reporter().event(why + "; starting it again");
+    if (!run_limit_.searching()) context_.reporter().event(why + "; starting it again");
     if (sent_ > 0) begin_search();
     start_over();
     return {};
   }
-  const TopicPartition& at = lanes_.at(first_->lane).at;
+  const TopicPartition& at = parts_.at(first_->assignment_id).at;
   std::int64_t delay_ms = shutdown_skew_ms(end);
   if (action == Attempts::Action::kRetry) {
     delay_ms = context_.plan_retry(retry.attempts, outcome, context_.place(at, retry.offset), why);
   } else {
-    retry.condemned = Failure{why, end, retry.attempts.failures};
+    retry.final_failure = Failure{why, end, retry.attempts.failures};
   }
   retry.due_ms = steady_ms() + delay_ms;
-  retries_.insert_or_assign(first_->lane, std::move(retry));
-  trials_.stop_searching();
+  retries_.insert_or_assign(first_->assignment_id, std::move(retry));
+  run_limit_.stop_searching();
   suspects_.clear();
   start_over();
   return {};
 }
 
 Result<void> StreamRunner::on_end() {
-  if (only_lane_) crashes_.survived(*only_lane_, sent_);
+  if (only_partition_) crashes_.survived(*only_partition_, sent_);
   const CommandEnd end = run_->failure().value_or(CommandEnd());
   const bool failed = end.status != 0 || end.interrupted;
   // A tagged answer stands, whatever becomes of its command.
@@ -346,96 +352,97 @@ Result<void> StreamRunner::on_end() {
   Result<void> done;
   if (failed) {
     done = on_failure(end);
-  } else if (!trials_.verified() && run_->has_spare_output()) {
+  } else if (!run_limit_.verified() && run_->has_spare_output()) {
     return fail(miscounted("the command printed more lines than it was given records"));
-  } else if (!trials_.verified() && answered_ > 0 && probed_lines_ == 0 && !finishing_ &&
+  } else if (!run_limit_.verified() && answered_ > 0 && probed_lines_ == 0 && !finishing_ &&
              (answered_ < sent_ || !run_->has_read_all() || run_->failure())) {
-    begin_probe();  // a greeting would make up for the first record that it left
+    begin_probe();  // A startup line could have made up for an unanswered record.
   } else if (answered_ == sent_) {
-    has_ended_once_ = trials_.verified() || run_->failure();
-    trials_.passed(sent_ + sent_before_);
+    has_ended_once_ = run_limit_.verified() || run_->failure();
+    run_limit_.on_success(sent_ + sent_before_);
     drop_run();
     done = commit();
   } else {
     const std::int64_t missing = sent_before_ + sent_ - run_->answers();
-    const bool left = run_->failure() || !run_->has_read_all() || trials_.retires();
+    const bool left = run_->failure() || !run_->has_read_all() || run_limit_.exits_early();
     if (finishing_ || (run_->answers() == 0 && (sent_ == 1 || !left)) ||
-        (!left && !trials_.fell_short(sent_)))
+        (!left && !run_limit_.on_missing_answers(sent_)))
       return fail(miscounted(
           fmt::format("the command printed {} {}line{} fewer than it was given records", missing,
                       options_.tagged ? "tagged " : "", missing == 1 ? "" : "s")));
-    if (left) trials_.retired(answered_, run_->answers());
+    if (left) run_limit_.on_early_exit(answered_, run_->answers());
     if (left) suspects_.clear();
     start_over();
   }
-  only_lane_.reset();
+  only_partition_.reset();
   return done;
 }
 
-/// Commits the marks of the PoisonPillDetector before the command sees the records.
+/// Has the PoisonPillDetector commit its metadata before the command sees the records.
 Result<void> StreamRunner::admit() {
-  for (const auto& [id, lane] : lanes_) {
-    TRY_ASSIGN(const bool entered, crashes_.enter(id, lane.at));
+  for (const auto& [id, part] : parts_) {
+    TRY_ASSIGN(const bool entered, crashes_.enter(id, part.at));
     if (!entered) return {};
   }
   const auto suspect =
-      std::ranges::find_if(lanes_, [&](const auto& l) { return crashes_.suspects(l.first); });
-  if (suspect != lanes_.end() && sent_ > 0) {
+      std::ranges::find_if(parts_, [&](const auto& l) { return crashes_.suspects(l.first); });
+  if (suspect != parts_.end() && sent_ > 0) {
     const int id = suspect->first;
-    if (only_lane_ != id || !trials_.trial() || lanes_.size() > 1 || sent_ > crashes_.limit(id)) {
+    if (only_partition_ != id || !run_limit_.trial() || parts_.size() > 1 ||
+        sent_ > crashes_.limit(id)) {
       start_over();
-      trials_.limit(crashes_.limit(id));
-      only_lane_ = id;
+      run_limit_.limit(crashes_.limit(id));
+      only_partition_ = id;
       return {};
     }
     TRY_ASSIGN(const auto verdict,
-               crashes_.begin(id, suspect->second.first, sent_, results_.holds_back()));
+               crashes_.begin(id, suspect->second.first, sent_, results_.holds_dead_letters()));
     if (verdict == PoisonPillDetector::Verdict::kDeadLetter) {
       retries_.insert_or_assign(id,
                                 Retry{first_->record.offset, {}, 0, PoisonPillDetector::crash()});
       start_over();
     }
     if (verdict != PoisonPillDetector::Verdict::kRun) return {};
-    trials_.limit(sent_);
+    run_limit_.limit(sent_);
   }
   phase_ = Phase::kRunning;
   if (sent_before_ == 0 || !options_.tagged)
-    steering_.heard(steady_ms());  // the command did not have that time
+    scheduler_.restart_silence(steady_ms());  // The command has had no input yet.
   return {};
 }
 
-StreamScheduler::StreamStatus StreamRunner::sight(bool delivered) {
-  StreamScheduler::StreamStatus s{taken_,     sent_,      answered_, reads(), run_->has_read_all(),
+StreamScheduler::StreamStatus StreamRunner::observe(bool delivered) {
+  StreamScheduler::StreamStatus s{accepted_,  sent_,      answered_, reads(), run_->has_read_all(),
                                   has_room(), has_input()};
-  const auto trial = trials_.trial();
+  const auto trial = run_limit_.trial();
   const std::int64_t now = steady_ms();
-  const bool retry_due = !only_lane_ && std::ranges::any_of(retries_, [&](const auto& r) {
+  const bool retry_due = !only_partition_ && std::ranges::any_of(retries_, [&](const auto& r) {
     return r.second.due_ms <= now;
   });
   s.is_trial = trial.has_value();
-  s.verified = trials_.verified();
-  s.stays_open = trials_.stays_open() && !finishing_;
+  s.verified = run_limit_.verified();
+  s.stays_open = run_limit_.stays_open() && !finishing_;
   s.must_end = finishing_ || context_.input.ended() || retry_due ||
-               sent_before_ + sent_ >= trial.value_or(trials_.lifetime()) ||
-               ((trial || only_lane_) && (!s.has_input || !s.has_room));
+               sent_before_ + sent_ >= trial.value_or(run_limit_.lifetime()) ||
+               ((trial || only_partition_) && (!s.has_input || !s.has_room));
   s.revoked = std::ranges::any_of(
-      lanes_, [&](const auto& lane) { return context_.input.find(lane.first)->revoking; });
-  s.pressed = (context_.input.pressed() && !s.has_input) || would_fill(0);
+      parts_, [&](const auto& part) { return context_.input.find(part.first)->revoking; });
+  s.input_blocked = (context_.input.needs_commit() && !s.has_input) || would_fill(0);
   s.delivered = delivered;
   s.commit_wait_ms = results_.commit_wait_ms(!s.has_input && answered_ == sent_);
   s.reads_ahead = [this] { return run_->reads_ahead(); };
   return s;
 }
 
-Result<void> StreamRunner::steer(bool delivered) {
+Result<void> StreamRunner::schedule(bool delivered) {
   using Step = StreamScheduler::Step;
-  if (steering_.is_fast() || run_->answers() > kFastAnswers) run_->widen_pipes();
-  if (taken_ > 0) results_.note_work();
-  const StreamScheduler::StreamStatus seen = sight(delivered);
-  const Step step = steering_.steer(seen, steady_ms());
-  settled_ = steering_.is_settled(seen, steady_ms());
-  if (step == Step::kClose && seen.pressed && seen.verified && !seen.must_end &&
-      !std::exchange(told_restarts_, true))
+  if (scheduler_.is_fast() || run_->answers() > kFastAnswers) run_->widen_pipes();
+  if (accepted_ > 0) results_.on_work();
+  const StreamScheduler::StreamStatus seen = observe(delivered);
+  const Step step = scheduler_.decide(seen, steady_ms());
+  committable_ = scheduler_.is_committable(seen, steady_ms());
+  if (step == Step::kClose && seen.input_blocked && seen.verified && !seen.must_end &&
+      !std::exchange(advised_of_restarts_, true))
     context_.late_advice.give(
         "stream-holds",
         "--stream: the command holds back or omits output lines, so it is restarted for each "
@@ -450,20 +457,20 @@ Result<void> StreamRunner::steer(bool delivered) {
         "--stream: the command does not exit at the end of its input, so spool cannot count its "
         "output lines",
         {"spool now checks that it prints nothing without input; --tagged needs no such check"});
-    trials_.trust();
+    run_limit_.set_verified();
     begin_probe();
   }
   if (step != Step::kCommit && step != Step::kYield) return {};
   if (results_.sent_ahead()) {
     TRY(commit_ahead());
-    return run_ ? steer(delivered) : Result<void>();  // the window may have room again
+    return run_ ? schedule(delivered) : Result<void>();  // The window may have room again.
   }
   TRY(commit(step == Step::kCommit && seen.has_input && !seen.revoked && !seen.must_end));
   if (step == Step::kYield && results_.empty()) {
-    trials_.passed(sent_before_);
+    run_limit_.on_success(sent_before_);
     has_ended_once_ = true;
     start_over();
-    only_lane_.reset();
+    only_partition_.reset();
   }
   return {};
 }
@@ -480,14 +487,14 @@ void StreamRunner::begin_probe() {
 
 Result<void> StreamRunner::probe() {
   TRY(run_->pump([](const auto& /*sent*/, std::string_view /*answer*/) { return Result<void>(); }));
-  // A greeting may be buffered until the end. But a loop that ignores the end of its input prints
-  // all its lines then.
+  // A startup line may be buffered until the end. But a loop that ignores the end of its input also
+  // prints then, as many lines as it did for its records.
   const bool over = run_->ended() || steady_ms() >= run_ms_ || finishing_;
   if (run_->closing() ? over && run_->lines_begun() > 0 && run_->lines_begun() < probed_lines_
                       : run_->printed_too_much())
     return fail(miscounted("the command printed more lines than it was given records"));
   if (!over) return {};
-  if (!run_->closing() && !run_->ended() && !trials_.verified() && !finishing_) {
+  if (!run_->closing() && !run_->ended() && !run_limit_.verified() && !finishing_) {
     run_->close_input();
     run_ms_ = steady_ms() + kProbeEndMs;
     return probe();
@@ -498,14 +505,14 @@ Result<void> StreamRunner::probe() {
 
 Result<void> StreamRunner::pump() {
   const std::int64_t before = run_->answers();
-  const StreamRun::OnAnswer on_answer = std::bind_front(&StreamRunner::take_answer, this);
+  const StreamRun::OnAnswer on_answer = std::bind_front(&StreamRunner::accept_answer, this);
   const std::size_t owed = run_->owed_bytes();
   const std::size_t held = results_.records.added.bytes;
   const auto pumped = run_->pump(reads() ? on_answer : nullptr);
-  forecast_.note(owed - run_->owed_bytes(), results_.records.added.bytes - held);
+  forecast_.on_answered(owed - run_->owed_bytes(), results_.records.added.bytes - held);
   if (run_->answers() != before || run_->owed_bytes() != owed) {
-    steering_.heard(steady_ms());
-    context_.input.note_activity();
+    scheduler_.restart_silence(steady_ms());
+    context_.input.on_activity();
     if (!first_line_ms_) first_line_ms_ = steady_ms() - run_ms_;
   }
   if (std::exchange(restart_, false)) {
@@ -522,34 +529,36 @@ Result<void> StreamRunner::pump() {
   TRY(delivered);
   if (run_->ended() || run_->failure()) TRY(commit_ahead());
   if (!run_ || !results_.accepts()) return {};
-  if (settled_ && run_->failure()) return commit();
+  if (committable_ && run_->failure()) return commit();
   if (run_->ended()) return *delivered ? on_end() : Result<void>();
-  if (!run_->failure()) return steer(*delivered);
-  // The failed command's remaining answers wait for this.
-  return options_.tagged && answered_ > 0 && results_.fills_link() ? commit() : Result<void>();
+  if (!run_->failure()) return schedule(*delivered);
+  // The failed command's remaining answers wait for this commit.
+  return options_.tagged && answered_ > 0 && results_.reaches_commit_size() ? commit()
+                                                                            : Result<void>();
 }
 
-/// Between runs: a retry that is due gets a trial of its own.
-void StreamRunner::choose_lane() {
+/// Chooses the partition for the next run. A retry that is due gets a trial of its own.
+void StreamRunner::choose_partition() {
   const auto has_records = [&](int id) {
     const auto p = context_.input.find(id);
     return p && p->has_records;
   };
   std::erase_if(retries_, [&](const auto& retry) { return !has_records(retry.first); });
-  while (!suspects_.empty() && !(trials_.searching() && has_records(suspects_.front().lane))) {
+  while (!suspects_.empty() &&
+         !(run_limit_.searching() && has_records(suspects_.front().assignment_id))) {
     suspects_.erase(suspects_.begin());
-    if (trials_.searching()) trials_.stop_searching();
-    if (!suspects_.empty()) trials_.suspect(suspects_.front().records);
+    if (run_limit_.searching()) run_limit_.stop_searching();
+    if (!suspects_.empty()) run_limit_.search_among(suspects_.front().records);
   }
-  if (only_lane_ && !(has_records(*only_lane_) && crashes_.suspects(*only_lane_)))
-    only_lane_.reset();
+  if (only_partition_ && !(has_records(*only_partition_) && crashes_.suspects(*only_partition_)))
+    only_partition_.reset();
   const auto next =
       std::ranges::min_element(retries_, {}, [](const auto& r) { return r.second.due_ms; });
   if (next != retries_.end() && next->second.due_ms <= steady_ms() && !finishing_) {
-    only_lane_ = next->first;
-    if (!next->second.condemned) trials_.limit(1);
-  } else if (only_lane_ && retries_.contains(*only_lane_)) {
-    only_lane_.reset();
+    only_partition_ = next->first;
+    if (!next->second.final_failure) run_limit_.limit(1);
+  } else if (only_partition_ && retries_.contains(*only_partition_)) {
+    only_partition_.reset();
   }
 }
 
@@ -557,49 +566,48 @@ Result<void> StreamRunner::step() {
   launcher_.relay_daemons();
   if (!results_.accepts()) TRY(results_.commit());
   if (results_.sent_ahead() && (finishing_ || !context_.output.is_sending())) TRY(commit_ahead());
-  if (std::ranges::any_of(lanes_, [&](const auto& l) { return !context_.input.find(l.first); }))
+  if (std::ranges::any_of(parts_, [&](const auto& l) { return !context_.input.find(l.first); }))
     start_over();
-  if (results_.narrowed() && run_ && !trials_.trial()) start_over();
+  if (results_.bisect_limit() && run_ && !run_limit_.trial()) start_over();
   if (ProgramState* const state = context_.output.program_state(); state != nullptr && run_) {
-    if (run_->has_state() && !state->is_current()) {
+    if (run_->has_state() && !state->has_owned_file()) {
       start_over();
     } else if (!run_->has_state()) {
-      TRY_ASSIGN(const bool ready, results_.accepts() ? state->prepare() : false);
+      TRY_ASSIGN(const bool ready, results_.accepts() ? state->prepare_file() : false);
       if (!ready) return {};
       run_->set_state(state->path());
-      steering_.begin_round(steady_ms());  // the command did not have that time
+      scheduler_.begin_round(steady_ms());  // The command starts only now.
     }
   }
   if (phase_ == Phase::kProbing) return probe();
   if (phase_ == Phase::kAdmitting) TRY(admit());
-  if (settled_ && finishing_ && results_.accepts()) TRY(commit());
+  if (committable_ && finishing_ && results_.accepts()) TRY(commit());
   // While a commit has to be repeated, no result may be added.
   if (phase_ == Phase::kRunning && results_.accepts()) TRY(pump());
   if (!results_.accepts()) return {};
-  if (phase_ == Phase::kIdle && taken_ > 0 && pending_signal() == 0) TRY(commit());
-  if (taken_ > 0 && phase_ != Phase::kIdle) return {};
-  if (results_.holds_back() && results_.accepts() && context_.input.stands() &&
+  if (phase_ == Phase::kIdle && accepted_ > 0 && pending_signal() == 0) TRY(commit());
+  if (accepted_ > 0 && phase_ != Phase::kIdle) return {};
+  if (results_.holds_dead_letters() && results_.accepts() && context_.input.is_exhausted() &&
       pending_signal() == 0) {
-    TRY(results_.end_failures());
+    TRY(results_.end_failure_streak());
     TRY(results_.commit());
   }
   if (phase_ != Phase::kIdle) return {};
-  choose_lane();
-  if (const auto records = results_.narrowed()) trials_.limit(*records);
+  choose_partition();
+  if (const auto records = results_.bisect_limit()) run_limit_.limit(*records);
   return {};
 }
 
-/// Decides how many records the window may have until the next poll.
 void StreamRunner::reopen() {
   CHECK(run_.has_value() == (phase_ != Phase::kIdle));
   const bool open =
       results_.accepts() && (phase_ == Phase::kIdle ||
                              (phase_ == Phase::kRunning && !run_->closing() && !run_->failure()));
   const std::int64_t before = run_ ? sent_before_ : 0;
-  const std::int64_t flowing = run_ ? steering_.allowed() : options_.jobs.value_or(1);
-  allowed_ = !open             ? 0
-             : trials_.trial() ? *trials_.trial() - before
-                               : std::min(flowing, trials_.lifetime() - before);
+  const std::int64_t flowing = run_ ? scheduler_.allowed() : options_.jobs.value_or(1);
+  allowed_ = !open                ? 0
+             : run_limit_.trial() ? *run_limit_.trial() - before
+                                  : std::min(flowing, run_limit_.lifetime() - before);
 }
 
 Result<void> StreamRunner::poll() {
@@ -609,17 +617,17 @@ Result<void> StreamRunner::poll() {
   if (auto logged = log_.flush(); done) done = logged;
   if (!done) {
     drop_run();
-    lanes_.clear();
-    letters_.clear();
-    taken_ = sent_ = answered_ = 0;
-    if (results_.empty()) (void)results_.spoil(done.error());
+    parts_.clear();
+    dead_letters_.clear();
+    accepted_ = sent_ = answered_ = 0;
+    if (results_.empty()) (void)results_.fail_permanently(done.error());
   }
   if (sent_ == answered_) {
     log_.ended(0);
   } else {
     const StreamRun::Sent& oldest = run_->oldest();
-    log_.running(0, variables(&lanes_.at(oldest.lane).at, &oldest.record), sent_ - answered_,
-                 oldest.sent_ms);
+    log_.running(0, variables(&parts_.at(oldest.assignment_id).at, &oldest.record),
+                 sent_ - answered_, oldest.sent_ms);
   }
   reopen();
   return done;
@@ -639,8 +647,8 @@ void StreamRunner::prepare_wait(WaitSet& wait) {
       wait.at_most(std::clamp<std::int64_t>(retry.due_ms - now, 1, Committer::kTickMs));
   if (!results_.accepts() || (run_ && (phase_ != Phase::kRunning || run_->ended()))) {
     wait.at_most(Committer::kPipeTickMs);
-  } else if (taken_ > 0 || (run_ && run_->closing())) {
-    wait.at_most(steering_.wait_ms(sent_, now));
+  } else if (accepted_ > 0 || (run_ && run_->closing())) {
+    wait.at_most(scheduler_.wait_ms(sent_, now));
   }
 }
 
@@ -659,13 +667,13 @@ Result<void> StreamRunner::finish(bool /*clean*/) {
     if (result) result = context_.input.keep_alive();
   }
   run_.reset();
-  for (const auto& [id, lane] : lanes_)
-    context_.input.give_back(lane.taken);
+  for (const auto& [id, part] : parts_)
+    context_.input.give_back(part.accepted);
   if (auto finished = results_.finish(); result) result = finished;
   if (!results_.in_doubt()) crashes_.finish();
   if (!options_.to && !context_.printed->finish())
-    context_.account().process(
-        0, context_.printed->written_records() - context_.account().totals().written);
+    context_.counters().process(
+        0, context_.printed->written_records() - context_.counters().totals().written);
   return result ? refusal_ : result;
 }
 

@@ -1,14 +1,19 @@
 #pragma once
-/// --exec --stream: keeps commands running, and commits what they have answered.
+/// The Runner of `--exec CMD --stream`. It keeps the command running, sends it one line for each
+/// record, and commits the lines that come back (answers) with the positions of their records.
 ///
-/// The window is what was taken since the last commit. Its results and dead letters are in the open
-/// transaction, and are committed or dropped together; a dropped window is read again.
-/// StreamRunLimit says how many records a run gets, and StreamScheduler when it commits or ends.
+/// A run lasts from the start of the command to its exit. The window is the records accepted since
+/// the last commit. Its results and dead letters are committed or dropped together, and the records
+/// of a dropped window are read again. With --tagged, its answered part can be committed alone.
 ///
-/// With a backlog on a cluster, a window is sent while the next one fills. That next one is only
-/// held until the first is committed, and is dropped if that commit fails in any way.
+/// StreamRun handles the processes, StreamAnswers makes results, and StreamScheduler decides when
+/// to commit or to end a run. When the command fails, the window is dropped, and StreamRunLimit
+/// plans short runs (trials) until one record fails alone. That record is then retried, becomes a
+/// dead letter, or stops spool, as the options say. A wrong number of output lines stops spool.
 ///
-/// Windows take turns instead with --state and --dead-letter, and when librdkafka sends.
+/// With a backlog on a cluster, a window's results are sent while the next window fills. The next
+/// one is dropped if that commit fails in any way. Windows do not overlap with --state or
+/// --dead-letter, or when librdkafka sends.
 
 #include <map>
 
@@ -25,35 +30,37 @@
 
 namespace spool {
 
+/// This class is for one thread; Runner describes the public functions. `run_` is set unless the
+/// phase is Phase::kIdle, and `answered_` <= `sent_` <= `accepted_`.
 class StreamRunner final : public Runner {
  public:
   explicit StreamRunner(RunnerContext& context);
 
-  bool take(const InputRecord& record) override;
+  bool accept(const InputRecord& record) override;
   void reject(const InputRecord& record, const Failure& why) override;
   std::int64_t lines_wanted(int /*id*/) const override {
     const bool singly =
         options_.tagged || options_.jobs > 1 || options_.dead_letter || options_.joblog;
     return singly || would_fill(kBlockBytesMax) ? 0 : allowed_ - sent_;
   }
-  void take_lines(const InputLines& lines) override;
+  void accept_lines(const InputLines& lines) override;
   bool accepts(int id) const override { return sent_ < allowed_ && may_send(id) && has_room(); }
   bool busy(int id) const override {
-    return (lanes_.contains(id) && !answers_.blocked()) || results_.has(id);
+    return (parts_.contains(id) && !answers_.blocked()) || results_.has(id);
   }
   void release(int id) override { crashes_.leave(id); }
   bool idle() const override {
-    return results_.empty() && lanes_.empty() && phase_ != Phase::kProbing &&
-           !((run_ || results_.holds_back()) && context_.input.ended());
+    return results_.empty() && parts_.empty() && phase_ != Phase::kProbing &&
+           !((run_ || results_.holds_dead_letters()) && context_.input.ended());
   }
   bool working() const override {
     return !results_.empty() || !retries_.empty() || phase_ == Phase::kProbing ||
            (sent_ > 0 && (context_.input.has_records() || run_->closing()));
   }
   bool only_awaits_commit() const override {
-    return options_.to && taken_ > 0 && steering_.state() == StreamScheduler::State::kAnswered;
+    return options_.to && accepted_ > 0 && scheduler_.state() == StreamScheduler::State::kAnswered;
   }
-  Result<void> settle() override;
+  Result<void> resolve_commit() override;
   Result<void> poll() override;
   void prepare_wait(WaitSet& wait) override;
   Result<void> finish(bool clean) override;
@@ -61,94 +68,107 @@ class StreamRunner final : public Runner {
  private:
   /// No block of InputLines is larger, unless transactions have no limit.
   static constexpr std::size_t kBlockBytesMax = std::size_t{256} << 10;
-  static constexpr std::size_t kLetterBytesMax = std::size_t{4} << 20;
+  /// A window whose dead letters need this much memory accepts no more records.
+  static constexpr std::size_t kDeadLetterBytesMax = std::size_t{4} << 20;
 
   enum class Phase : std::uint8_t {
-    kIdle,       ///< no run, and the window has at most dead letters
-    kAdmitting,  ///< the window has a partition that the PoisonPillDetector has yet to mark
+    kIdle,  ///< There is no run, and the window has at most dead letters.
+    /// The run waits until the PoisonPillDetector knows the window's partitions.
+    kAdmitting,
     kRunning,
-    kProbing,  ///< a command whose lines cannot be counted gets no input, to show whether it greets
+    /// A command whose lines could not be counted runs without input. This probe shows whether it
+    /// prints a line at startup, which would shift all answers.
+    kProbing,
   };
-  /// A partition's part of the window.
-  struct Lane {
+  /// This is one partition's part of the window.
+  struct WindowPart {
     TopicPartition at;
-    Offset first;
-    Offset next{-1};  ///< after the last record that has succeeded
-    std::int64_t taken = 0;
-    std::int64_t done = 0;
+    Offset first;     ///< Reading resumes here if the window is dropped.
+    Offset next{-1};  ///< This follows the last record that has succeeded.
+    std::int64_t accepted = 0;
+    std::int64_t done = 0;  ///< This counts the accepted records that have succeeded.
   };
-  struct Letter {
-    std::int64_t after = 0;  ///< so many sent records of the window precede it
-    bool was_sent = false;
-    ResultTransaction::Failed letter;
+  struct PendingDeadLetter {
+    std::int64_t after = 0;  ///< This counts the sent records of the window that precede it.
+    bool was_sent = false;   ///< The record went to the command, whose answer was bad.
+    ResultTransaction::Failed dead_letter;
   };
-  /// A record that has failed alone. It holds up its partition until `due_ms`.
+  /// This is a record that has failed alone. It holds up its partition until `due_ms`.
   struct Retry {
     Offset offset;
     Attempts attempts = {};
     std::int64_t due_ms = 0;
-    std::optional<Failure> condemned = {};  ///< it is set aside when it comes again
+    /// If set, the record becomes a dead letter when it is read again.
+    std::optional<Failure> final_failure = {};
   };
-  /// A partition's part of a window on which the command has failed.
+  /// This is one partition's part of a window on which the command has failed.
   struct Suspect {
-    int lane = 0;
+    int assignment_id = 0;
     std::int64_t records = 0;
   };
-  struct First {
-    int lane = 0;
+  struct FirstSent {
+    int assignment_id = 0;
     RecordCopy record;
     std::int64_t ms = 0;
   };
 
+  /// Returns whether no retry or search keeps the partition's records from the command.
   bool may_send(int id) const {
-    if (only_lane_) return *only_lane_ == id;
-    return (suspects_.empty() || suspects_.front().lane == id) &&
+    if (only_partition_) return *only_partition_ == id;
+    return (suspects_.empty() || suspects_.front().assignment_id == id) &&
            (retries_.empty() || !retries_.contains(id));
   }
-  /// Whether the transaction is full once the records that were sent, and so much more input, are
-  /// answered. Tagged answers can wait for the next transaction instead.
+  /// Returns whether the transaction will be full once the sent records and `more_bytes` of input
+  /// are answered. Sent records do not count with tags, whose answers can wait for a commit.
   bool would_fill(std::size_t more_bytes) const {
     const std::size_t owed = run_ && !options_.tagged ? run_->owed_bytes() : 0;
-    return results_.fills_link(forecast_.result_bytes(owed + more_bytes));
+    return results_.reaches_commit_size(forecast_.result_bytes(owed + more_bytes));
   }
   bool has_room() const {
-    return letter_bytes_ < kLetterBytesMax && !would_fill(0) && (!run_ || run_->has_room());
+    return dead_letter_bytes_ < kDeadLetterBytesMax && !would_fill(0) &&
+           (!run_ || run_->has_room());
   }
   bool has_input() const;
+  /// Returns whether spool reads answers, which it does not while standard output is congested.
   bool reads() const { return context_.printed == nullptr || !context_.printed->congested(); }
-  /// Of the present run, and of this record if one is given.
+  /// Returns the SPOOL_* variables of the current run, and of this record if one is given.
   JobVariables variables(const TopicPartition* at = nullptr,
                          const RecordCopy* record = nullptr) const;
-  Lane& lane_of(int id) {
-    return last_lane_.first == id ? *last_lane_.second
-                                  : *(last_lane_ = {id, &lanes_.at(id)}).second;
+  WindowPart& part_of(int id) {
+    return last_part_.first == id ? *last_part_.second
+                                  : *(last_part_ = {id, &parts_.at(id)}).second;
   }
   void begin_run();
   void drop_run() {
     run_.reset();
     phase_ = Phase::kIdle;
-    settled_ = false;
+    committable_ = false;
   }
   void add_to_window(int id, const TopicPartition& at, Offset first, std::int64_t count);
   void prepare_send(int id, const TopicPartition& at, Offset first, std::int64_t count);
-  Result<LineSpan> take_answers(const StreamRun::Sent& sent, std::string_view text);
-  Result<void> take_answer(const StreamRun::Sent& sent, std::string_view answer);
-  Result<void> stage_letters();
+  Result<LineSpan> accept_answer_lines(const StreamRun::Sent& sent, std::string_view text);
+  Result<void> accept_answer(const StreamRun::Sent& sent, std::string_view answer);
+  Result<void> stage_dead_letters();
+  /// Commits the answered part of the window. With `may_overlap` it may only start sending the
+  /// results, and commit_ahead() commits them later.
   Result<void> commit(bool may_overlap = false);
   Result<void> commit_ahead();
+  /// Drops the run and the window, and rewinds the input to the window's start.
   void start_over();
   void begin_search();
-  void choose_lane();
+  void choose_partition();
   Result<void> admit();
   Result<void> pump();
-  StreamScheduler::StreamStatus sight(bool delivered);
-  Result<void> steer(bool delivered);
+  StreamScheduler::StreamStatus observe(bool delivered);
+  Result<void> schedule(bool delivered);
   Result<void> on_end();
   Result<void> on_failure(const CommandEnd& end);
   void begin_probe();
   Result<void> probe();
   Result<void> step();
+  /// Sets `allowed_`, which holds until the next poll.
   void reopen();
+  /// Returns the error for a wrong number of output lines.
   Error miscounted(const std::string& what) const;
   std::string uncommitted() const;
 
@@ -159,38 +179,47 @@ class StreamRunner final : public Runner {
   PoisonPillDetector crashes_;
   JobLog log_;
   StreamAnswers answers_;
-  StreamRunLimit trials_;
-  StreamScheduler steering_;
+  StreamRunLimit run_limit_;
+  StreamScheduler scheduler_;
   StreamForecast forecast_;
   Phase phase_ = Phase::kIdle;
-  std::optional<StreamRun> run_;               ///< unless kIdle
-  std::int64_t run_ms_ = 0;                    ///< when it began
-  std::optional<std::int64_t> first_line_ms_;  ///< after that
-  std::int64_t sent_before_ = 0;               ///< to it, in earlier windows
-  std::int64_t allowed_ = 0;                   ///< records to send in this window
+  std::optional<StreamRun> run_;
+  std::int64_t run_ms_ = 0;  ///< This is when the run began; for a probe, when its wait ends.
+  /// This is how long the run took to give its first answer.
+  std::optional<std::int64_t> first_line_ms_;
+  /// This counts the records that the run got in earlier windows.
+  std::int64_t sent_before_ = 0;
+  std::int64_t allowed_ = 0;  ///< This limits `sent_`.
 
-  // The window.
-  std::map<int, Lane> lanes_;  ///< by assignment
-  std::pair<int, Lane*> last_lane_{-1, nullptr};
-  std::int64_t taken_ = 0;
+  /// This holds the window, by each partition's assignment ID.
+  std::map<int, WindowPart> parts_;
+  /// This caches the last look-up in `parts_`.
+  std::pair<int, WindowPart*> last_part_{-1, nullptr};
+  /// This counts the window's records, including unsent dead letters.
+  std::int64_t accepted_ = 0;
   std::int64_t sent_ = 0;
   std::int64_t answered_ = 0;
-  std::vector<Letter> letters_;
-  std::size_t letter_bytes_ = 0;
-  std::optional<First> first_;  ///< that was sent
-  /// Its commit waits only for its time, so it stands even if the command is stopped or fails.
-  bool settled_ = false;
+  std::vector<PendingDeadLetter> dead_letters_;
+  std::size_t dead_letter_bytes_ = 0;
+  std::optional<FirstSent> first_;  ///< This is the first record of the window that was sent.
+  /// The window is answered and only waits for the time of its commit, so it is committed even if
+  /// the command is stopped or fails.
+  bool committable_ = false;
 
-  std::map<int, Retry> retries_;   ///< by assignment
-  std::vector<Suspect> suspects_;  ///< the trials search the first
-  std::optional<int> only_lane_;   ///< while a record is retried, or after a crash
-  std::int64_t probed_lines_ = 0;  ///< that the command had printed for its input; 0 before a probe
+  std::map<int, Retry> retries_;   ///< This has at most one record for each assignment ID.
+  std::vector<Suspect> suspects_;  ///< Trials search the first of these partitions.
+  /// Only this one is run, for a retry or after a crash.
+  std::optional<int> only_partition_;
+  /// This counts the answers before the last probe; 0 if there was none.
+  std::int64_t probed_lines_ = 0;
+  /// With --state, a result was refused, so the command must start again.
   bool restart_ = false;
-  bool told_restarts_ = false;
-  bool has_ended_once_ = false;  ///< a command has exited, and not for the check of its count
-  bool told_forgetting_ = false;
+  bool advised_of_restarts_ = false;
+  /// A command has exited, and not just to have its lines counted.
+  bool has_ended_once_ = false;
+  bool advised_of_forgetting_ = false;
   bool finishing_ = false;
-  Result<void> refusal_;
+  Result<void> refusal_;  ///< This says why a record was refused; finish() returns it.
 };
 
 }  // namespace spool

@@ -1,10 +1,15 @@
 #pragma once
-/// Decides when a run of --stream pauses its input, commits, closes its input or is stopped. It has
-/// no clock and no effects: the caller says what it sees and when, and does what it is told.
+/// Decides when `--stream` pauses the command's input, commits, closes the input, or stops the
+/// command. StreamRunner calls decide() after each exchange with the command, and carries out the
+/// step. An answer is the command's output line for one record.
 ///
-/// Without tags, a window is committed only when it has as many output lines as records. A line
-/// that the command prints at startup would shift all results, so the command's output is counted
-/// and the command is restarted before its first commit.
+/// Without --tagged, spool commits only when it has as many answers as it sent records, and no
+/// surplus line has followed for a moment. A line that the command prints at startup would shift
+/// all results. So before the first commit the input is closed, and the output is counted to its
+/// end; this verifies the command. With --tagged, the answers so far can be committed at any time.
+///
+/// The input is also closed when the command withholds answers that a commit needs, because a
+/// command that buffers its output prints it when it exits. StreamRunner then starts a new one.
 
 #include <cstdint>
 #include <functional>
@@ -16,91 +21,104 @@
 
 namespace spool {
 
+/// This class is for one thread. It has no clock, and its only effect is to report a silent
+/// command. Times are in milliseconds. Call begin_run() whenever a command starts.
 class StreamScheduler {
  public:
   struct Rules {
-    std::int64_t commands = 1;
+    std::int64_t commands = 1;  ///< This is the value of -j.
     bool tagged = false;
-    bool follows = false;
+    bool follows = false;  ///< The input may pause for long: -f, or standard input.
+    /// The command may stay silent for this long (--exec-timeout).
     std::optional<std::int64_t> timeout_ms;
-    std::int64_t linger_ms = 0;
+    std::int64_t linger_ms = 0;  ///< This is the value of --linger.
     Reporter reporter;
   };
   enum class State : std::uint8_t {
-    kOwing,     ///< records are unanswered; then any other
-    kAnswered,  ///< none is, and it is watched for further lines; then kOwing or kClosed
-    kClosed,    ///< its input; then only begin_run() changes the state
+    kOwing,     ///< Some records are unanswered.
+    kAnswered,  ///< All records are answered.
+    kClosed,    ///< The input is closed. Only begin_run() leaves this state.
   };
-  /// Counts are since the last commit.
+  /// This is what the runner observes. Counts are since the last commit.
   struct StreamStatus {
-    std::int64_t taken = 0;  ///< records, with those that are set aside unsent
+    std::int64_t accepted = 0;  ///< This counts the sent records and the unsent dead letters.
     std::int64_t sent = 0;
     std::int64_t answered = 0;
-    bool reads = true;  ///< spool has room for answers
-    bool has_read_all = true;
-    bool has_room = true;    ///< for more records
-    bool has_input = false;  ///< a record is waiting
+    bool reads = true;         ///< Spool has room for answers. If not, silence does not count.
+    bool has_read_all = true;  ///< The command has read all that it was sent.
+    bool has_room = true;      ///< Spool could accept more records before the commit.
+    bool has_input = false;    ///< A record is waiting to be sent.
+    /// The run has a fixed size; without tags, it commits only at its end.
     bool is_trial = false;
-    bool verified = true;
-    bool must_end = false;
-    bool stays_open = false;          ///< but only once it has had the time to exit by itself
-    bool revoked = false;             ///< the group waits for one of its partitions
-    bool pressed = false;             ///< no record comes until there is a commit
-    bool delivered = true;            ///< the reader of standard output has all results
-    std::int64_t commit_wait_ms = 0;  ///< as ResultTransaction::commit_wait_ms()
+    bool verified = true;   ///< The command is known to print one line for each record.
+    bool must_end = false;  ///< The run gets no more records, so its input is to be closed.
+    /// A command that owes answers first gets time to exit by itself.
+    bool stays_open = false;
+    bool revoked = false;        ///< The group waits for a partition with uncommitted records.
+    bool input_blocked = false;  ///< No further record can be sent until there is a commit.
+    bool delivered = true;       ///< The reader of standard output has read all results.
+    /// This is the time until the commit policy wants a commit.
+    std::int64_t commit_wait_ms = 0;
+    /// This calls StreamRun::reads_ahead(), only during a test for buffering.
     std::function<bool()> reads_ahead = {};
   };
   enum class Step : std::uint8_t {
     kWait,
-    kCommit,  ///< what is answered
-    kClose,
-    kTimeOut,  ///< stop the command, as a failure
-    kYield,    ///< commit what is answered, and drop the run
-    kProbe,    ///< it does not exit, so its count must be checked in another way
+    kCommit,   ///< Commit what is answered.
+    kClose,    ///< Close the command's input.
+    kTimeOut,  ///< Stop the command, which counts as its failure.
+    kYield,    ///< Commit what is answered, and drop the run.
+    /// The unverified command does not exit; check that it prints nothing without input.
+    kProbe,
   };
 
-  explicit StreamScheduler(Rules rules) : rules_(std::move(rules)), pace_(rules_.commands) {}
+  explicit StreamScheduler(Rules rules) : rules_(std::move(rules)), flow_(rules_.commands) {}
 
-  [[nodiscard]] Step steer(const StreamStatus& sight, std::int64_t now);
+  /// Returns what to do now, and updates state() and allowed().
+  [[nodiscard]] Step decide(const StreamStatus& status, std::int64_t now);
   [[nodiscard]] State state() const { return state_; }
-  /// No more than so many are to be sent since the last commit.
-  [[nodiscard]] std::int64_t allowed() const { return rules_.tagged ? INT64_MAX : pace_.allowed(); }
-  [[nodiscard]] bool is_fast() const { return pace_.is_fast(); }
-  /// Whether all records are answered, and could be committed if that were due.
-  [[nodiscard]] bool is_settled(const StreamStatus& sight, std::int64_t now) const;
-  /// Until steer() should be called again, if nothing happens.
+  /// Returns the limit on the records sent since the last commit. With tags there is none.
+  [[nodiscard]] std::int64_t allowed() const { return rules_.tagged ? INT64_MAX : flow_.allowed(); }
+  /// Returns whether the command answers so fast that wider pipes pay off.
+  [[nodiscard]] bool is_fast() const { return flow_.is_fast(); }
+  /// Returns whether all records are answered and could be committed, whether or not that is due.
+  [[nodiscard]] bool is_committable(const StreamStatus& status, std::int64_t now) const;
+  /// Returns how long the caller may wait for an event before it calls decide() again; at most 50.
   [[nodiscard]] std::int64_t wait_ms(std::int64_t sent, std::int64_t now) const;
 
   void begin_run(std::int64_t now);
-  /// A record is sent while none is owed.
-  void begin_round(std::int64_t now) { pace_.begin_round(heard_ms_ = now); }
-  /// The first record since the last commit is taken.
+  /// Handles a record that is sent while no answer is owed.
+  void begin_round(std::int64_t now) { flow_.begin_round(silent_since_ms_ = now); }
+  /// Handles the first record that is accepted after a commit.
   void begin_window(std::int64_t now) { window_ms_ = now; }
-  /// An answer has come, or the command could not be expected to give one until now.
-  void heard(std::int64_t now);
-  void committed(std::int64_t now);
+  /// Restarts the timing of the command's silence, because it has answered or had no chance to.
+  void restart_silence(std::int64_t now);
+  void on_commit(std::int64_t now);
 
  private:
-  void warn_of_silence(const StreamStatus& sight, std::int64_t now);
-  [[nodiscard]] bool is_overdue(const StreamStatus& sight, std::int64_t now) const;
-  [[nodiscard]] bool must_close(const StreamStatus& sight, std::int64_t now) const;
-  [[nodiscard]] Step steer_closed(const StreamStatus& sight, std::int64_t now);
-  [[nodiscard]] Step steer_tagged(const StreamStatus& sight, std::int64_t now) const;
-  void test_pace(const StreamStatus& sight, std::int64_t now);
-  [[nodiscard]] Step steer_answered(const StreamStatus& sight, std::int64_t now);
+  void warn_of_silence(const StreamStatus& status, std::int64_t now);
+  [[nodiscard]] bool is_overdue(const StreamStatus& status, std::int64_t now) const;
+  [[nodiscard]] bool must_close(const StreamStatus& status, std::int64_t now) const;
+  [[nodiscard]] Step decide_closed(const StreamStatus& status, std::int64_t now);
+  [[nodiscard]] Step decide_tagged(const StreamStatus& status, std::int64_t now) const;
+  void test_for_buffering(const StreamStatus& status, std::int64_t now);
+  [[nodiscard]] Step decide_answered(const StreamStatus& status, std::int64_t now);
 
   const Rules rules_;
-  StreamFlowControl pace_;
+  StreamFlowControl flow_;
   State state_ = State::kAnswered;
-  std::int64_t window_ms_ = 0;
-  std::int64_t commit_ms_ = 0;  ///< no commit is wanted before then, as of the last steer()
-  std::int64_t heard_ms_ = 0;   ///< the last answer, or the last record when none was owed
-  std::int64_t longest_silence_ms_ = 0;  ///< before an answer
+  std::int64_t window_ms_ = 0;  ///< This is when the uncommitted records began.
+  std::int64_t commit_ms_ = 0;  ///< No commit is wanted before this time.
+  /// This is the time of the last answer, or of the round's start.
+  std::int64_t silent_since_ms_ = 0;
+  /// This is the longest wait for an answer in any run.
+  std::int64_t longest_silence_ms_ = 0;
+  /// This is when input was last unread, or the last test began.
   std::int64_t stalled_ms_ = 0;
-  std::optional<std::int64_t> revoked_ms_;
-  bool told_silence_ = false;
-  bool told_unread_ = false;
-  bool told_lingering_ = false;
+  std::optional<std::int64_t> revoked_ms_;  ///< This is when the group began to wait.
+  bool warned_of_silence_ = false;
+  bool reported_unread_ = false;
+  bool reported_lingering_ = false;
 };
 
 }  // namespace spool

@@ -18,19 +18,19 @@ std::size_t bytes_of(const JsonResults& results) {
 
 }  // namespace
 
-/// Records of one partition.
+/// Holds records of one partition, and their results once a thread has evaluated them.
 struct JqPool::Piece {
   static constexpr std::int32_t kNotEvaluated = -1;
 
   int id = 0;
   TopicPartition at;
   Buffer records;
-  std::vector<std::int32_t> counts;  ///< of each record's results
+  std::vector<std::int32_t> counts;  ///< Each record has so many results, or kNotEvaluated.
   JsonResults results;
-  bool done = false;  ///< guarded by the queue's mutex
+  bool done = false;  ///< The queue's mutex guards it.
 };
 
-/// Thread-safe.
+/// Holds the submitted pieces in order, for any thread to evaluate. It is thread-safe.
 class JqPool::Queue final : public SharedWork {
  public:
   Queue(JsonQuery query, bool reads_table) : query_(std::move(query)), reads_table_(reads_table) {}
@@ -40,7 +40,7 @@ class JqPool::Queue final : public SharedWork {
     piece->done = false;
     pieces_.push_back(std::move(piece));
   }
-  /// The oldest piece. The caller evaluates pieces until that one is done.
+  /// Removes and returns the oldest piece. The caller evaluates pieces until that one is done.
   [[nodiscard]] std::unique_ptr<Piece> pop() {
     std::unique_lock guard(mutex_);
     while (!pieces_.front()->done)
@@ -85,7 +85,7 @@ class JqPool::Queue final : public SharedWork {
       const JsonQuery::Doubts before = JsonQuery::doubts_in_thread();
       const auto outcome = query_.transform(
           {*record.value, &record, piece.at.topic, piece.at.partition.value()}, one);
-      if (!outcome) return;  // the job may end here
+      if (!outcome) return;  // The command may stop at this record.
       if (!*outcome && JsonQuery::doubts_in_thread().suggest_typo(before, reads_table_)) continue;
       if (bytes_of(all) + bytes_of(one) > kPieceResultBytesMax) return;
       count = static_cast<std::int32_t>(one.entries.size());
@@ -97,10 +97,10 @@ class JqPool::Queue final : public SharedWork {
 
   const JsonQuery query_;
   const bool reads_table_;
-  std::mutex mutex_;  ///< guards all below
+  std::mutex mutex_;  ///< It guards the members below.
   std::condition_variable done_;
   std::deque<std::unique_ptr<Piece>> pieces_;
-  std::size_t begun_ = 0;  ///< pieces at the front that a thread has taken
+  std::size_t begun_ = 0;  ///< Threads have begun so many pieces at the front.
 };
 
 JqPool::JqPool(const JsonQuery& query, bool reads_table, OnRecord on_record)
@@ -112,7 +112,7 @@ void JqPool::add(const InputRecord& record) {
   if (open_ && (open_->id != record.id || open_->records.size() >= kPieceBytes)) {
     submit();
     crew_.ask(queue_);
-    if (submitted_ > kPiecesPerThread * crew_.size()) give_back_oldest();
+    if (submitted_ > kPiecesPerThread * crew_.size()) deliver_oldest();
   }
   if (!open_) {
     if (spare_.empty()) spare_.push_back(std::make_unique<Piece>());
@@ -133,7 +133,7 @@ void JqPool::add(const InputRecord& record) {
 void JqPool::drain() {
   if (open_) submit();
   while (submitted_ > 0)
-    give_back_oldest();
+    deliver_oldest();
 }
 
 void JqPool::submit() {
@@ -141,7 +141,7 @@ void JqPool::submit() {
   ++submitted_;
 }
 
-void JqPool::give_back_oldest() {
+void JqPool::deliver_oldest() {
   Piece& piece = *spare_.emplace_back(queue_->pop());
   --submitted_;
   std::vector<HeaderView> headers;

@@ -1,9 +1,11 @@
 #pragma once
-/// Evaluates --jq on other cores, and gives the records back in their order. It keeps only results
-/// without a failure or a doubt. The caller evaluates any other record again, so errors, warnings
-/// and dead letters have one path.
+/// Speeds up a --jq whose results are stored, by evaluating it on other cores. JqRunner adds
+/// records, and gets each back in the same order, usually with its results.
 ///
-/// The pool is not used if a schema or a filter of consume has already parsed the record.
+/// A record comes back unevaluated if it is a tombstone, if the query fails on it or on an earlier
+/// record of its piece, if the results grow too large, or if a field name looks mistyped. The
+/// runner then evaluates it itself, so errors, warnings and dead letters have one code path. The
+/// runner uses no pool if a schema or a filter of consume has already parsed the records.
 
 #include <functional>
 #include <memory>
@@ -16,42 +18,48 @@
 
 namespace spool {
 
-/// The results of one record. Borrows everything.
+/// Refers to the results of one record, and is valid only during the call that receives it.
 struct Evaluated {
-  const JsonResults* results = nullptr;  ///< null if the record has yet to be evaluated
+  const JsonResults* results = nullptr;  ///< It is null if the record has yet to be evaluated.
+  /// These entries of `results` belong to this record.
   std::span<const JsonResults::Entry> entries = {};
 };
 
-/// For one thread.
+/// Only one thread may use the pool. `on_record` is called on that thread, from within add() and
+/// drain(). Destroying the pool drops the records that it still has.
 class JqPool {
  public:
-  /// Records are evaluated in pieces of about this size. Only a smaller record may be added.
+  /// A piece is a group of records from one partition that a thread evaluates together. It has
+  /// about this size, and only a smaller record may be added.
   static constexpr std::size_t kPieceBytes = std::size_t{16} << 10;
   using OnRecord = std::function<void(const InputRecord&, const Evaluated&)>;
 
-  /// `reads_table` is as in RunnerOptions.
+  /// `reads_table` says that the values are CSV rows, which affects what looks like a mistyped
+  /// field.
   JqPool(const JsonQuery& query, bool reads_table, OnRecord on_record);
   ~JqPool();
   JqPool(const JqPool&) = delete;
   JqPool& operator=(const JqPool&) = delete;
 
-  /// Copies a record that no schema has decoded. May give back earlier ones.
+  /// Copies a record that no schema has decoded. If more than four pieces for each thread are
+  /// queued, it first waits for the oldest, and passes its records to `on_record`.
   void add(const InputRecord& record);
-  /// Gives back all records.
+  /// Waits for all records, helping to evaluate them, and passes them to `on_record`.
   void drain();
+  /// Returns whether every record has been passed to `on_record`.
   [[nodiscard]] bool empty() const { return !open_ && submitted_ == 0; }
 
  private:
   struct Piece;
   class Queue;
   void submit();
-  void give_back_oldest();
+  void deliver_oldest();
 
   const OnRecord on_record_;
   const std::shared_ptr<Queue> queue_;
-  std::size_t submitted_ = 0;  ///< pieces in the queue
-  std::unique_ptr<Piece> open_;
-  std::vector<std::unique_ptr<Piece>> spare_;
+  std::size_t submitted_ = 0;    ///< So many pieces are in the queue.
+  std::unique_ptr<Piece> open_;  ///< This piece is being filled, and is not in the queue yet.
+  std::vector<std::unique_ptr<Piece>> spare_;  ///< These empty pieces are kept for their memory.
   Crew crew_;
 };
 

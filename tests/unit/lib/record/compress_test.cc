@@ -224,7 +224,7 @@ class GzipFile : public ::testing::Test {
     Result<void> done;
     for (std::size_t at = 0, bytes = first; done && at < in.size(); at += bytes, bytes = each) {
       unpacker->input().append(as_bytes(in.substr(at, bytes)));
-      while (done && !unpacker->hungry())
+      while (done && !unpacker->needs_input())
         done = unpacker->drain(out, room);
     }
     if (done) done = unpacker->end();

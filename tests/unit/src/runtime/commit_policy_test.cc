@@ -12,9 +12,9 @@ namespace {
 int commits_in_a_flow(CommitPolicy policy, bool caught_up) {
   int commits = 0;
   for (std::int64_t now = 0; now < 10'000; now += 10) {
-    policy.note_work(now);
+    policy.on_work(now);
     if (policy.wait_ms(now, caught_up) > 0) continue;
-    policy.note_commit(now);
+    policy.on_commit(now);
     ++commits;
   }
   return commits;
@@ -23,15 +23,15 @@ int commits_in_a_flow(CommitPolicy policy, bool caught_up) {
 TEST(CommitPolicy, CommitsAtOnceAfterAPause) {
   CommitPolicy policy;
   EXPECT_EQ(policy.wait_ms(0, true), 0);
-  policy.note_commit(0);
+  policy.on_commit(0);
   EXPECT_EQ(policy.wait_ms(100, true), 150);
   EXPECT_EQ(policy.wait_ms(250, true), 0);
 }
 
 TEST(CommitPolicy, ABacklogIsWorkedOnForAnInterval) {
   CommitPolicy policy;
-  policy.note_work(1000);
-  policy.note_work(1100);
+  policy.on_work(1000);
+  policy.on_work(1100);
   EXPECT_EQ(policy.wait_ms(1100, false), 150);
   EXPECT_EQ(policy.wait_ms(1100, true), 0);
   EXPECT_EQ(policy.wait_ms(1250, false), 0);
@@ -53,10 +53,10 @@ TEST(CommitPolicy, LingerSetsTheRate) {
 
 TEST(CommitPolicy, ABacklogSharesCommitsUnderAShortLinger) {
   CommitPolicy policy(0);
-  policy.note_commit(1000, 9);
+  policy.on_commit(1000, 9);
   EXPECT_EQ(policy.wait_ms(1000, true), 0);
   EXPECT_EQ(policy.wait_ms(1000, false), 80);
-  policy.note_commit(9000, 5000);
+  policy.on_commit(9000, 5000);
   EXPECT_EQ(policy.wait_ms(9000, false), 250);
 }
 
@@ -65,16 +65,16 @@ using Times = std::vector<std::int64_t>;
 /// When the commits of a stage end, if records arrive at these times.
 Times commits_of(CommitPolicy policy, CommitPolicy::Input input, const Times& arrivals,
                  std::int64_t commit_ms) {
-  policy.note_input(input);
+  policy.on_input(input);
   Times commits;
   std::int64_t now = 0;
   for (auto next = arrivals.begin(); next != arrivals.end();) {
     now = std::max(now, *next);
-    policy.note_work(now);
+    policy.on_work(now);
     now += policy.wait_ms(now, true);
     next = std::upper_bound(next, arrivals.end(), now);
     now += commit_ms;
-    policy.note_commit(now, commit_ms);
+    policy.on_commit(now, commit_ms);
     commits.push_back(now);
   }
   return commits;

@@ -87,14 +87,14 @@ CheckpointCopy under_other_path(CheckpointCopy copy) {
 }
 
 CheckpointCopy with_same_input(CheckpointCopy copy) {
-  copy.likeness = JobOverlap::kSameInput;
+  copy.overlap = JobOverlap::kSameInput;
   return copy;
 }
 
 CheckpointCopy as_twin(CheckpointCopy copy, bool has_same_program = true,
                        bool was_file_deleted = false) {
   copy.file.resume_path = "/other/state";
-  copy.likeness = JobOverlap::kSameOptions;
+  copy.overlap = JobOverlap::kSameOptions;
   copy.has_same_program = has_same_program;
   copy.was_file_deleted = was_file_deleted;
   return copy;
@@ -194,17 +194,26 @@ TEST(CheckpointChoice, Table) {
        1},
       {"the same input again", kStandalone, {with_same_input(mirror_of(1))}, kStartAgain},
       {"other options", kStandalone, {with_same_input(under_other_path(mirror_of(1)))}, kStart},
-      {"a twin", kStandalone, {as_twin(mirror_of(1))}, kTwin},
+      {"a twin", kStandalone, {as_twin(mirror_of(1))}, kDuplicateJob},
       {"a twin and a namesake", kStandalone, {as_twin(mirror_of(1)), mirror_of(2)}, kStart},
       {"a twin with another program",
        kStandalone,
        {as_twin(mirror_of(1), false)},
-       kStartBesideTwin},
-      {"a deleted twin", kStandalone, {as_twin(mirror_of(1), true, true)}, kStartBesideTwin},
-      {"a restored twin", kStandalone, {as_twin(offer_of(1), true, true)}, kTwin},
-      {"a twin on a lost node", kNode, {as_twin(record_of(1, kDownNode), true, true)}, kTwin},
-      {"a twin on a running node", kNode, {as_twin(record_of(1, kRunningNode))}, kStartBesideTwin},
-      {"a twin, and no quorum", kStoppedNode, {as_twin(record_of(1, kRunningNode))}, kTwin},
+       kStartBesideDuplicateJob},
+      {"a deleted twin",
+       kStandalone,
+       {as_twin(mirror_of(1), true, true)},
+       kStartBesideDuplicateJob},
+      {"a restored twin", kStandalone, {as_twin(offer_of(1), true, true)}, kDuplicateJob},
+      {"a twin on a lost node",
+       kNode,
+       {as_twin(record_of(1, kDownNode), true, true)},
+       kDuplicateJob},
+      {"a twin on a running node",
+       kNode,
+       {as_twin(record_of(1, kRunningNode))},
+       kStartBesideDuplicateJob},
+      {"a twin, and no quorum", kStoppedNode, {as_twin(record_of(1, kRunningNode))}, kDuplicateJob},
       {"it was deleted", kNode, {under_other_path(as_restored(record_of(1, kThisNode)))}, kStart},
   };
   for (const Row& row : rows) {

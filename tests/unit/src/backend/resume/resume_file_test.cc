@@ -152,10 +152,10 @@ TEST(ResumeFile, ReadsTheLinesOfAProgram) {
       "mark @results 0 3 4\nmark t 1 m\ncount 20\nnext-producer 2\n");
   const ResumeState state = must(parse(text, ResumeKind::kProduce));
   EXPECT_EQ(state.done.input.program->processed.at(0), (Witness{Offset(7), 66}));
-  EXPECT_EQ(state.done.input.program->marks.at({"t", PartitionId(1)}), "m");
+  EXPECT_EQ(state.done.input.program->metadata.at({"t", PartitionId(1)}), "m");
   EXPECT_EQ(state.done.input.results_source(), 0);
   EXPECT_EQ(state.done.input.program->held->stored, 3);
-  EXPECT_EQ(state.done.input.program->marks.size(), 2U);
+  EXPECT_EQ(state.done.input.program->metadata.size(), 2U);
   EXPECT_EQ(format_resume_state(state), text);
 }
 
@@ -169,13 +169,13 @@ TEST(ResumeFile, ChecksumsAreThoseOfSavedFiles) {
 TEST(ResumeFile, ATopicWhoseIdIsNotKnownIsTheOneThatWasNoted) {
   const std::optional<Uuid> first = Uuid::random();
   std::optional<Uuid> noted;
-  EXPECT_TRUE(is_noted(noted, std::nullopt));
+  EXPECT_TRUE(matches_saved_id(noted, std::nullopt));
   EXPECT_FALSE(noted);
-  EXPECT_TRUE(is_noted(noted, first));
+  EXPECT_TRUE(matches_saved_id(noted, first));
   EXPECT_EQ(noted, first);
-  EXPECT_TRUE(is_noted(noted, std::nullopt));
+  EXPECT_TRUE(matches_saved_id(noted, std::nullopt));
   EXPECT_EQ(noted, first);
-  EXPECT_FALSE(is_noted(noted, Uuid::random()));
+  EXPECT_FALSE(matches_saved_id(noted, Uuid::random()));
 }
 
 TEST(ResumeFile, ReadsTheOpenTransactionOfOlderVersions) {

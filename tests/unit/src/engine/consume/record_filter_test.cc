@@ -61,7 +61,7 @@ TEST(RecordFilter, NamesTheFaultOfABadRecord) {
     const auto outcome = filter_one(filter, value);
     ASSERT_FALSE(outcome.has_value()) << value;
     EXPECT_EQ(outcome.error().fault, fault) << value;
-    EXPECT_EQ(outcome.error().tally, tally) << value;
+    EXPECT_EQ(outcome.error().skip_cause, tally) << value;
     EXPECT_TRUE(outcome.error().why.context.starts_with(option)) << value;
   }
   EXPECT_TRUE(filter_one(filter, R"({"n":[]})") == false);

@@ -35,7 +35,7 @@ struct Input {
   int born = 0;
   int written = 0;
   int traits = 0;
-  std::string home = name;
+  std::string active_path = name;
 
   [[nodiscard]] bool is(Trait trait) const { return (traits & trait) != 0; }
 };
@@ -85,7 +85,7 @@ class MemoryEvidence final : public FileInspector {
     const std::string& text = at(copy).text;
     if (!at(original).text.starts_with(text)) return std::nullopt;
     return Copy{TextChecksum::of(text), text == at(original).text,
-                unpacked_name(copy.path) != copy.path && !at(copy).is(kOpen)};
+                uncompressed_name(copy.path) != copy.path && !at(copy).is(kOpen)};
   }
   Result<bool> is_being_written(const FoundFile& file) override { return at(file).is(kOpen); }
   Result<bool> is_settling(const FoundFile& file, const TrackedFile* /*known*/) override {
@@ -105,9 +105,11 @@ TrackedFile track(const Input& file) {
   using Place = TrackedFile::Place;
   using Progress = TrackedFile::Progress;
   TrackedFile out;
-  out.name = out.origin = out.home = '/' + file.home;
+  out.name = out.absolute_name = out.active_path = '/' + file.active_path;
   out.path = '/' + file.name;
-  out.place = file.is(kGone) ? Place::kGone : out.path == out.home ? Place::kHome : Place::kRotated;
+  out.place = file.is(kGone)                ? Place::kGone
+              : out.path == out.active_path ? Place::kActivePath
+                                            : Place::kRotated;
   out.scope = TrackedFile::Scope::kFollowed;
   out.version = version(file);
   out.since_ns = nanos(0);
@@ -141,7 +143,7 @@ std::string describe(const Identities& identities) {
 }
 
 void check(IdentityRules rules, const std::vector<Row>& rows) {
-  rules.first_look = true;
+  rules.first_scan = true;
   rules.since_ns = rules.report_since_ns = nanos(0);
   for (const Row& row : rows) {
     std::vector<TrackedFile> files;
@@ -151,9 +153,9 @@ void check(IdentityRules rules, const std::vector<Row>& rows) {
       FoundFile& found = snapshot.found['/' + file.name] = {'/' + file.name, version(file)};
       if (file.is(kUnnamed)) continue;
       found.naming = FoundFile::Naming::kArgument;
-      found.name = found.home = found.path;
+      found.name = found.active_path = found.path;
     }
-    snapshot.assign_homes(files);
+    snapshot.assign_active_paths(files);
     update_devices(files, snapshot);
     MemoryEvidence evidence(row.disk);
     const auto identities =
@@ -161,8 +163,8 @@ void check(IdentityRules rules, const std::vector<Row>& rows) {
     ASSERT_TRUE(identities) << row.cause;
     EXPECT_EQ(describe(*identities), row.verdicts) << row.cause;
     std::string gaps;
-    for (const RotationGap& gap :
-         find_rotation_gaps(files, ActivePathIndex(files), snapshot, *identities, rules.deliveries))
+    for (const RotationGap& gap : find_rotation_gaps(files, ActivePathIndex(files), snapshot,
+                                                     *identities, rules.atomic_files))
       gaps += gap.first_new->path.substr(1);
     EXPECT_EQ(gaps, row.gaps) << row.cause;
   }
@@ -405,12 +407,12 @@ const std::vector<Row> kDeliveries{
 };
 
 TEST(FileIdentity, Deliveries) {
-  check({.deliveries = true}, kDeliveries);
+  check({.atomic_files = true}, kDeliveries);
 }
 
 TEST(FileIdentity, Rotations) {
   check({}, kRotations);
-  check({.deliveries = true}, kRotations);
+  check({.atomic_files = true}, kRotations);
 }
 
 TEST(FileIdentity, Archives) {
@@ -419,7 +421,7 @@ TEST(FileIdentity, Archives) {
 
 TEST(FileIdentity, Uploads) {
   check({}, kUploads);
-  check({.deliveries = true}, kUploads);
+  check({.atomic_files = true}, kUploads);
 }
 
 TEST(FileIdentity, ReadsDatesThatBeginWithTheYear) {

@@ -7,7 +7,7 @@
 namespace spool {
 namespace {
 
-std::vector<KeepReason> all_doubts() {
+std::vector<KeepReason> all_keep_reasons() {
   std::vector<KeepReason> out;
   for (int i = 1; i <= static_cast<int>(KeepReason::kLast); ++i)
     out.push_back(static_cast<KeepReason>(i));
@@ -15,51 +15,53 @@ std::vector<KeepReason> all_doubts() {
 }
 
 /// A judge for one delivery of one file.
-struct JudgedDelivery {
-  explicit JudgedDelivery(std::optional<std::string> after, bool strict = false)
+struct ValidatedFile {
+  explicit ValidatedFile(std::optional<std::string> after, bool strict = false)
       : options(options_with(std::move(after))),
-        judge(options, strict, {}, {}, memory,
-              [](const TrackedFile&, const TextSink::OptionChanges&) { return "run: it"; }) {
+        validator(options, strict, {}, {}, restart_state,
+                  [](const TrackedFile&, const TextSink::OptionChanges&) { return "run: it"; }) {
     file.path = "a.csv";
-    judge.begin(file);
+    validator.begin(file);
   }
   static FileOptions options_with(std::optional<std::string> after) {
     FileOptions out;
     out.after = std::move(after);
-    out.deliveries = true;
+    out.atomic_files = true;
     return out;
   }
-  FileValidator::Verdict end(const TextSink::LoadStats& yield) {
-    FileValidator::Verdict verdict = judge.end(file, yield, true);
-    file.doubt = verdict.doubt;
+  FileValidator::Verdict end(const TextSink::LoadStats& stats) {
+    FileValidator::Verdict verdict = validator.end(file, stats, true);
+    file.keep_reason = verdict.keep_reason;
     return verdict;
   }
   KeepReason review(KeepReason risk) {
-    return judge.review(file, [&](const auto&) { return TextSink::Risk{risk}; }).doubt;
+    return validator.review(file, [&](const auto&) { return TextSink::Risk{risk}; }).keep_reason;
   }
 
   FileOptions options;
-  FileValidator::RestartState memory;
-  FileValidator judge;
+  FileValidator::RestartState restart_state;
+  FileValidator validator;
   TrackedFile file;
 };
 
 TEST(FileValidator, KeepsAFileForEachDoubt) {
   const std::set movable{KeepReason::kSkippedRecord, KeepReason::kMistypedFilter,
                          KeepReason::kNoData};
-  for (const KeepReason doubt : all_doubts())
+  for (const KeepReason keep_reason : all_keep_reasons())
     for (const std::string after : {"", "done"}) {
-      JudgedDelivery d(after);
-      EXPECT_EQ(d.judge.missing_proof(d.file), "");
-      d.file.lacks_data = doubt == KeepReason::kNoData;
-      if (!d.file.lacks_data) d.file.doubt = d.judge.advance(d.file, {.mark = {}, .doubt = doubt});
+      ValidatedFile d(after);
+      EXPECT_EQ(d.validator.missing_proof(d.file), "");
+      d.file.lacks_data = keep_reason == KeepReason::kNoData;
+      if (!d.file.lacks_data)
+        d.file.keep_reason =
+            d.validator.on_parsed(d.file, {.position = {}, .keep_reason = keep_reason});
       ASSERT_FALSE(d.end({.records = 1}).refusal);
-      EXPECT_EQ(d.file.hardest_doubt(), doubt);
-      const bool leaves = !after.empty() && movable.contains(doubt);
-      EXPECT_EQ(d.judge.missing_proof(d.file), leaves ? "" : row_of(doubt).reason);
+      EXPECT_EQ(d.file.overall_keep_reason(), keep_reason);
+      const bool leaves = !after.empty() && movable.contains(keep_reason);
+      EXPECT_EQ(d.validator.missing_proof(d.file), leaves ? "" : row_of(keep_reason).reason);
       if (leaves) continue;
-      EXPECT_EQ(d.judge.explain_stay(d.file, {}).hints.back().ends_with("run: it"),
-                movable.contains(doubt));
+      EXPECT_EQ(d.validator.explain_stay(d.file, {}).hints.back().ends_with("run: it"),
+                movable.contains(keep_reason));
     }
 }
 
@@ -67,78 +69,79 @@ TEST(FileValidator, KeepsAFileForEachDoubt) {
 /// only a header and bad records counts as one with bad records.
 TEST(KeepReason, NoneHidesAnotherFromAMove) {
   const auto blocks = [](KeepReason d) { return !allows_move(d) && d != KeepReason::kHeaderOnly; };
-  for (const KeepReason a : all_doubts())
-    for (const KeepReason b : all_doubts())
-      for (const KeepReason c : all_doubts()) {
-        const KeepReason all = harder(harder(a, b), c);
+  for (const KeepReason a : all_keep_reasons())
+    for (const KeepReason b : all_keep_reasons())
+      for (const KeepReason c : all_keep_reasons()) {
+        const KeepReason all = stricter(stricter(a, b), c);
         EXPECT_EQ(blocks(all), blocks(a) || blocks(b) || blocks(c));
         EXPECT_GE(row_of(all).rank, std::max({row_of(a).rank, row_of(b).rank, row_of(c).rank}));
       }
 }
 
 TEST(FileValidator, ARowClearsAHeader) {
-  JudgedDelivery d("");
-  d.file.doubt = d.judge.advance(d.file, {.mark = {}, .has_header = true});
-  EXPECT_EQ(d.file.doubt, KeepReason::kHeaderOnly);
-  EXPECT_EQ(d.judge.advance(d.file, {.mark = {}, .has_record = true}), KeepReason::kNone);
+  ValidatedFile d("");
+  d.file.keep_reason = d.validator.on_parsed(d.file, {.position = {}, .has_header = true});
+  EXPECT_EQ(d.file.keep_reason, KeepReason::kHeaderOnly);
+  EXPECT_EQ(d.validator.on_parsed(d.file, {.position = {}, .has_record = true}), KeepReason::kNone);
 }
 
 TEST(FileValidator, RefusesADoubtOnlyWithAfterOrStrict) {
   const Diagnostic what{.text = "odd"};
-  JudgedDelivery plain(std::nullopt);
-  const auto warned = plain.judge.raise(plain.file, KeepReason::kEncoding, what, true);
-  EXPECT_TRUE(!warned.refusal && warned.doubt == KeepReason::kEncoding &&
+  ValidatedFile plain(std::nullopt);
+  const auto warned = plain.validator.on_problem(plain.file, KeepReason::kEncoding, what, true);
+  EXPECT_TRUE(!warned.refusal && warned.keep_reason == KeepReason::kEncoding &&
               warned.messages.size() == 1);
-  JudgedDelivery strict(std::nullopt, true);
-  EXPECT_TRUE(strict.judge.raise(strict.file, KeepReason::kEncoding, what, true).refusal);
+  ValidatedFile strict(std::nullopt, true);
+  EXPECT_TRUE(strict.validator.on_problem(strict.file, KeepReason::kEncoding, what, true).refusal);
 
-  JudgedDelivery d("");
+  ValidatedFile d("");
   const auto refused = d.end({.records = 1, .expiry = what});
   ASSERT_TRUE(refused.refusal);
-  EXPECT_TRUE(d.judge.refuse(d.file, refused.refusal.value_or(Error())).is_failure);
+  EXPECT_TRUE(d.validator.refuse(d.file, refused.refusal.value_or(Error())).is_failure);
   // The run that stores it all the same confirms it.
-  EXPECT_EQ(d.judge.raise(d.file, KeepReason::kExpired, what, false).doubt, KeepReason::kNone);
+  EXPECT_EQ(d.validator.on_problem(d.file, KeepReason::kExpired, what, false).keep_reason,
+            KeepReason::kNone);
 }
 
 TEST(FileValidator, LeavesAFileWithoutResultsUnreadUnlessItIsMoved) {
   for (const std::string after : {"", "done"}) {
-    JudgedDelivery d(after);
+    ValidatedFile d(after);
     d.file.lacks_data = true;
     const auto verdict = d.end({});
     ASSERT_EQ(verdict.refusal.has_value(), after.empty());
-    if (verdict.refusal) EXPECT_FALSE(d.judge.refuse(d.file, *verdict.refusal).is_failure);
+    if (verdict.refusal) EXPECT_FALSE(d.validator.refuse(d.file, *verdict.refusal).is_failure);
   }
 }
 
 TEST(FileValidator, OnlyAReviewClearsTheDoubtsOfRetention) {
   using Case = std::pair<TextSink::LoadStats, KeepReason>;
-  for (const auto& [yield, doubt] :
+  for (const auto& [stats, keep_reason] :
        {Case{{.records = 1, .oldest_ms = 5}, KeepReason::kExpired},
         Case{{.records = 1, .bytes = 9, .bytes_max = 8}, KeepReason::kOversized}}) {
-    JudgedDelivery d("");
-    EXPECT_EQ(d.end(yield).doubt, doubt);
-    EXPECT_EQ(d.review(doubt), doubt);
+    ValidatedFile d("");
+    EXPECT_EQ(d.end(stats).keep_reason, keep_reason);
+    EXPECT_EQ(d.review(keep_reason), keep_reason);
     EXPECT_EQ(d.review(KeepReason::kNone), KeepReason::kNone);
-    d.file.cast_doubt(KeepReason::kSkippedRecord);
+    d.file.add_keep_reason(KeepReason::kSkippedRecord);
     EXPECT_EQ(d.review(KeepReason::kNone), KeepReason::kSeveral);
   }
 }
 
 TEST(FileValidator, DoubtsAGuessedHeader) {
-  JudgedDelivery d("");
-  d.judge.header_check().note_guess();
-  EXPECT_EQ(d.end({.records = 1}).doubt, KeepReason::kGuessedForm);
+  ValidatedFile d("");
+  d.validator.header_check().note_guess();
+  EXPECT_EQ(d.end({.records = 1}).keep_reason, KeepReason::kGuessedForm);
 }
 
 TEST(FileValidator, DoubtsWhatLaterDeliveriesPushOut) {
-  JudgedDelivery d("");
+  ValidatedFile d("");
   TrackedFile later = d.file;
   later.version.size = 1;
   d.file.progress = later.progress = TrackedFile::Progress::kStored;
-  const TextSink::LoadStats yield{.records = 1, .bytes = 6, .bytes_max = 10};
-  EXPECT_EQ(d.end(yield).doubt, KeepReason::kNone);
-  EXPECT_EQ(d.judge.end(later, yield, true).doubt, KeepReason::kNone);
-  EXPECT_EQ(d.judge.review_backlog({&d.file, &later}),
+  const TextSink::LoadStats stats{.records = 1, .bytes = 6, .bytes_max = 10};
+  EXPECT_EQ(d.end(stats).keep_reason, KeepReason::kNone);
+  EXPECT_EQ(d.validator.end(later, stats, true).keep_reason, KeepReason::kNone);
+  EXPECT_EQ(d.validator.review_backlog({&d.file, &later}),
             (std::vector{std::pair(&d.file, KeepReason::kOversized)}));
 }
 
@@ -148,7 +151,7 @@ TEST(TrackedFile, SavesSeveralDoubtsAndTheLackOfData) {
       "input 0 'a = = = 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 ' 0 0 0 0 0 0 0 0 0 15 1";
   const TrackedFile file = TrackedFile::from_note(note, false).value_or(TrackedFile());
   EXPECT_TRUE(file.lacks_data);
-  EXPECT_EQ(file.doubt, KeepReason::kSeveral);
+  EXPECT_EQ(file.keep_reason, KeepReason::kSeveral);
   EXPECT_EQ(file.note(), note);
 }
 

@@ -140,7 +140,7 @@ TEST(ReportTracker, CountsNoResultThatIsTakenBack) {
 TEST(JobPulse, MeasuresRetriesSinceTheLastProgress) {
   using job_pulse::Retry;
   job_pulse::watch();
-  job_pulse::note_retry(Retry::kProgram, "why", 10 * kOneMinuteMs);
+  job_pulse::on_retry(Retry::kProgram, "why", 10 * kOneMinuteMs);
   const std::int64_t start_ms = steady_ms();
   const auto minutes = [&](bool progress, std::int64_t minute) {
     const auto ms = job_pulse::read(progress, start_ms + minute * kOneMinuteMs).retrying_ms;
@@ -150,11 +150,11 @@ TEST(JobPulse, MeasuresRetriesSinceTheLastProgress) {
   EXPECT_EQ(minutes(true, 3), 0);
   EXPECT_EQ(minutes(false, 60), 7);  // a long attempt adds nothing
   EXPECT_EQ(minutes(true, 61), -1);
-  job_pulse::note_retry(Retry::kConnection, "why");
+  job_pulse::on_retry(Retry::kConnection, "why");
   EXPECT_EQ(minutes(false, 5), -1);
-  job_pulse::note_retry(Retry::kRestart, "why");
+  job_pulse::on_retry(Retry::kRestart, "why");
   EXPECT_EQ(minutes(true, 5), 5);
-  job_pulse::note_restarts_over();
+  job_pulse::on_restarts_over();
   EXPECT_EQ(minutes(false, 5), -1);
 }
 

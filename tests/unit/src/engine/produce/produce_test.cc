@@ -20,7 +20,7 @@ TEST(CountedBadRecords, CountsAMalformedRecordInOneAttemptOnly) {
   EXPECT_TRUE(tally.add_malformed(1, {3, 0}));
   EXPECT_TRUE(tally.add_malformed(0, {4, 0}));
   tally.begin_attempt(saved_up_to(0));
-  tally.forget_places();
+  tally.forget_positions();
   EXPECT_TRUE(tally.add_malformed(0, {1, 0}));
 }
 
@@ -35,11 +35,11 @@ TEST(CountedBadRecords, TakesRefusalsInAnyOrder) {
 TEST(CountedBadRecords, RollsBackOnlyUnsavedLetters) {
   CountedBadRecords tally;
   for (const int number : {1, 5, 6})
-    tally.add_letter({0, Offset(number)});
-  tally.add_letter({1, Offset(0)});
-  EXPECT_EQ(tally.unsaved_letters(saved_up_to(5)), 3);
+    tally.add_dead_letter({0, Offset(number)});
+  tally.add_dead_letter({1, Offset(0)});
+  EXPECT_EQ(tally.unsaved_dead_letters(saved_up_to(5)), 3);
   EXPECT_EQ(tally.forget_source(0), 2);
-  EXPECT_EQ(tally.unsaved_letters(saved_up_to(5)), 1);
+  EXPECT_EQ(tally.unsaved_dead_letters(saved_up_to(5)), 1);
 }
 
 TEST(InputFilter, DoubtsAMissingColumnAndPassesOverBlankLines) {
@@ -53,7 +53,7 @@ TEST(InputFilter, DoubtsAMissingColumnAndPassesOverBlankLines) {
   using enum InputFilter::Verdict;
   EXPECT_EQ(must(test(R"({"n":2})")), kWanted);
   EXPECT_EQ(must(test(R"({"n":1})")), kFiltered);
-  EXPECT_EQ(must(test(R"({"m":2})")), kFilteredInDoubt);
+  EXPECT_EQ(must(test(R"({"m":2})")), kFilteredByLikelyTypo);
   EXPECT_EQ(must(test(" ")), kFiltered);
   EXPECT_FALSE(test("oops"));
 }
@@ -83,14 +83,14 @@ class LoadTest : public EngineTest {
     std::ofstream(path, std::ios::app) << text;
     const auto backend = open_backend();
     const auto producer = must(backend->producer(options.producer));
-    LoadAttempt::RestartState memory{Restarts(common, false, "loading")};
+    LoadAttempt::RestartState memory{Restarts(engine, false, "loading")};
     std::unique_ptr<ProgramDriver> program;
     if (options.program.has_program())
-      program = must(ProgramDriver::open(*producer, options.program, *backend, common,
+      program = must(ProgramDriver::open(*producer, options.program, *backend, engine,
                                          memory.restarts.result_refusal));
     LoadObserver observer;
     LoadAttempt attempt({*backend, *producer, program.get()},
-                        must(Framer::make(options.of_input().framing)), {}, memory, options, common,
+                        must(Framer::make(options.of_input().framing)), {}, memory, options, engine,
                         observer);
     TRY(attempt.open_input());
     TRY(attempt.open_target());
@@ -183,7 +183,7 @@ TEST_F(LoadTest, PipeLoaderGivesEachRunWhatIsNew) {
   options.program.exec = "wc -l";
   options.piped = options.program.pipe = true;
   options.framing.skip_lines = 1;
-  must(prepare_program(options.program, common));
+  must(prepare_program(options.program, engine));
   resume();
   must(load("title\na\nb\n"));
   must(load("c\n"));

@@ -10,9 +10,9 @@ TEST(RetryWatch, WarnsOnceAfterThirtySeconds) {
   RetryWatch watch(Reporter::to([&](const Diagnostic& one) { said.push_back(one); }));
   Attempts stuck;
   Attempts parallel;
-  watch.note_failure(stuck, "first", 1000);
-  watch.note_failure(parallel, "same outage", 2000);
-  watch.note_failure(stuck, "latest", 16'000);
+  watch.on_failure(stuck, "first", 1000);
+  watch.on_failure(parallel, "same outage", 2000);
+  watch.on_failure(stuck, "latest", 16'000);
   watch.check(stuck, 30'999);
   EXPECT_TRUE(said.empty());
 
@@ -23,11 +23,11 @@ TEST(RetryWatch, WarnsOnceAfterThirtySeconds) {
 
   Attempts later;
   watch.check(parallel, 32'000);
-  watch.note_failure(stuck, "again", 100'000);
+  watch.on_failure(stuck, "again", 100'000);
   watch.check(later, 100'000);
-  watch.note_failure(later, "another outage", 100'000);
+  watch.on_failure(later, "another outage", 100'000);
   EXPECT_EQ(said.size(), 1U);
-  watch.note_failure(later, "another outage", 130'000);
+  watch.on_failure(later, "another outage", 130'000);
   EXPECT_EQ(said.size(), 2U);
 }
 

@@ -35,7 +35,7 @@ TEST(ShellPipeline, FindsTheStagesOfOnePipeline) {
 TEST(ShellPipeline, ExcusesOnlyAnEarlyBrokenPipeAndAnEmptySearch) {
   const auto status = [](std::string_view command, const std::vector<int>& statuses) {
     CommandEnd end;
-    ShellPipeline::parse(command).judge(statuses, false, {75}, end);
+    ShellPipeline::parse(command).decide_status(statuses, false, {75}, end);
     return end.status;
   };
   EXPECT_EQ(status("sort | head", {141, 0}), 0);

@@ -46,7 +46,7 @@ class MirrorTest : public EngineTest {
                  }),
           filter(must(RecordFilter::make(test.options.read))),
           printer(must(Printer::make(test.options.read, {}))),
-          decoder({}, filter, test.options.read.group.bad_records, *test.common.account),
+          decoder({}, filter, test.options.read.group.bad_records, *test.engine.counters),
           sources(from, test.options.read, tally, meter) {
       must(finder.discover());
     }
@@ -69,15 +69,15 @@ class MirrorTest : public EngineTest {
     writing.copy =
         options.verbatim ? ProducerOptions::Copy::kBatches : ProducerOptions::Copy::kRecords;
     const auto producer = must(attempt.backend->producer(writing));
-    if (options.read.follow) common.timeout_ms = 0;
-    Restarts restarts(common, options.read.follow, "forwarding");
+    if (options.read.follow) engine.timeout_ms = 0;
+    Restarts restarts(engine, options.read.follow, "forwarding");
     std::unique_ptr<ProgramDriver> program;
     if (options.read.group.has_program())
-      program = must(ProgramDriver::open(*producer, options.read.group, *attempt.backend, common,
+      program = must(ProgramDriver::open(*producer, options.read.group, *attempt.backend, engine,
                                          restarts.result_refusal));
     const auto outcome =
         ReplayAttempt(attempt.sources, attempt.decoder,
-                      {*attempt.backend, *producer, program.get()}, restarts, options, common)
+                      {*attempt.backend, *producer, program.get()}, restarts, options, engine)
             .run(attempt.printer);
     if (!outcome.errors.empty()) return fail(outcome.errors.front());
     return outcome.complete;
@@ -92,10 +92,10 @@ TEST_F(MirrorTest, SourcesTrackWhatACheckpointLacks) {
   must(sources.open(nullptr, false));
   EXPECT_EQ(sources.time_span_ms(), 3);
   ReplaySource& first = *sources.begin();
-  sources.pass_to(first, Offset(2));
+  sources.advance_to(first, Offset(2));
   EXPECT_TRUE(sources.changed());
   must(sources.prepare_checkpoint());
-  sources.pass_to(first, Offset(1));
+  sources.advance_to(first, Offset(1));
   EXPECT_FALSE(sources.changed());
   EXPECT_EQ(first.done, Offset(2));
 }
@@ -106,9 +106,9 @@ TEST_F(MirrorTest, RecordReplayMergesOnlyIfAsked) {
     Attempt attempt(*this);
     must(attempt.sources.open(nullptr, false));
     testing::internal::CaptureStdout();
-    PrintSink sink(attempt.sources, options, attempt.filter, attempt.printer, *common.account);
+    PrintSink sink(attempt.sources, options, attempt.filter, attempt.printer, *engine.counters);
     const auto complete =
-        ReplayLoop(attempt.sources, attempt.decoder, sink, sink, options, common).run(merged);
+        ReplayLoop(attempt.sources, attempt.decoder, sink, sink, options, engine).run(merged);
     const auto problem = sink.finish();
     EXPECT_EQ(testing::internal::GetCapturedStdout(), merged ? "1\n2\n3\n" : "2\n4\n1\n");
     EXPECT_TRUE(complete == true && !problem);
