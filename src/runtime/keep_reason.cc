@@ -52,7 +52,17 @@ static_assert(
         if (kKeepReasonRows.at(i).keep_reason != static_cast<KeepReason>(i)) return false;
       return true;
     }(),
-    "each Doubt needs its row, in order");
+    "each KeepReason needs its row, in order");
+
+/// Released versions reject a resume file in which an input file has a greater number.
+constexpr int kSavedKeepReasonMax = 15;
+
+constexpr bool is_safe_to_save(const KeepReasonRow& row) {
+  const bool is_saved_separately = row.keep_reason == KeepReason::kNoData;
+  return is_saved_separately || static_cast<int>(row.keep_reason) <= kSavedKeepReasonMax;
+}
+static_assert(std::ranges::all_of(kKeepReasonRows, is_safe_to_save),
+              "a further KeepReason must be saved separately, as kNoData is");
 
 }  // namespace
 
