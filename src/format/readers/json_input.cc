@@ -209,7 +209,10 @@ class JsonValueReader final : public RecordReader {
       piece = value(rest, eof);
     } else if (eof && in_array()) {
       level_ = Level::kBetweenArrays;
-      piece = {Kind::kUnclosed, 0, "the JSON array has no closing ']'; the input may be truncated"};
+      // A bad last element with an odd quote hides the bracket that ends a whole file.
+      const bool may_be_closed = damage_.reached_end && damage_.last == ']' && !damage_.is_cut;
+      piece = {may_be_closed ? Kind::kBad : Kind::kUnclosed, 0,
+               "the JSON array has no closing ']'; the input may be truncated"};
     } else if (eof) {
       piece.kind = Kind::kEnd;
     }
@@ -236,7 +239,10 @@ class JsonValueReader final : public RecordReader {
     bool in_string = false;
     bool escaped = false;
     bool multiline = false;
-    bool unindented = false;  ///< its members start their lines in the column of its brace
+    bool unindented = false;   ///< its members start their lines in the column of its brace
+    bool is_cut = false;       ///< It was valid until the input ended.
+    bool reached_end = false;  ///< It took all the rest of the input.
+    char last = 0;             ///< Its last byte that is not blank.
   };
   static constexpr std::int64_t kIndentMax = 1023;
 
@@ -294,8 +300,12 @@ class JsonValueReader final : public RecordReader {
     if (outcome == Outcome::kComplete && bare_scalar && end < text.size() &&
         !is_json_blank(text[end]))
       outcome = Outcome::kInvalid;
-    if (outcome == Outcome::kIncomplete)
-      return last ? reject("the JSON value is incomplete; the input may be truncated") : Piece{};
+    if (outcome == Outcome::kIncomplete) {
+      if (!last) return {};
+      Piece cut = reject("the JSON value is incomplete; the input may be truncated");
+      damage_.is_cut = true;
+      return cut;
+    }
     if (outcome == Outcome::kInvalid) return reject(problem_ = explain(text));
 
     Piece piece{Kind::kRecord, end, text.substr(0, end)};
@@ -377,8 +387,11 @@ class JsonValueReader final : public RecordReader {
 
   Piece discard(std::string_view buffer, bool eof) {
     std::size_t at = 0;
-    while (at < buffer.size() && !damage_ends_before(buffer[at]))
-      track(buffer[at++]);
+    for (; at < buffer.size() && !damage_ends_before(buffer[at]); ++at) {
+      track(buffer[at]);
+      if (!is_json_blank(buffer[at])) damage_.last = buffer[at];
+    }
+    damage_.reached_end = at == buffer.size();
     discarding = at == buffer.size() && !eof;
     return {discarding && at == 0 ? Kind::kNeedMore : Kind::kSkipped, at, {}};
   }

@@ -80,6 +80,15 @@ deliver --key-from .id
 expect_ok
 expect_eq '1 2 ' "$(ids "$topic")"
 
+# A whole array is not cut, even if the odd quote of its last element hides the closing bracket.
+upload '[{"id":1},\n{"id":"3" nail"}]\n'
+deliver --input json --dead-letter dead
+expect_status 0
+expect_eq '1 ' "$(ids "$topic")"
+upload '[{"id":1},\n{"id":[2]'
+deliver --input json --dead-letter dead
+expect_status 5
+
 # -J does not take an array of plain values.
 for array in '[{"id":1}]' '[1]'; do
 	echo "$array" >array
