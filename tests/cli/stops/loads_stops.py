@@ -69,7 +69,7 @@ def tables():
         (b"a,b\n1,2\n\xe9,4\n", "csv", r"--encoding \S+", "", [*ab, {"a": "\xe9", "b": "4"}]),
         (b"\xe9,b\n1,2\n", "csv", r"--encoding \S+", "", [{"\xe9": "1", "b": "2"}]),
         (b"x,y,z\na,b\n1,2\n", "csv", r"--skip-lines \d+", "", ab),
-        (b"x,x\na,b\n1,2\n", "csv", "--skip-lines", "1", ab),
+        (b"x,x\na,b\n1,2\n", "csv --strict", "--skip-lines", "1", ab),
         (b"a,x;b\n1,5;2\n", "csv", "--separator", "';'", [{"a,x": "1,5", "b": "2"}]),
         (b"1,2\n", "csv --columns a,b", "--no-header", "", ab),
         (b'a\tb\n1\t2\n"x"y\t4\n', "tsv", r"--input \S+", "", [*ab, {"a": '"x"y', "b": "4"}]),
