@@ -34,17 +34,21 @@ Result<PartitionOffsets> parse_external_offsets(std::string_view text) {
   return out;
 }
 
+/// Returns the options with the command of --offsets-from in place of the user's program.
+GroupOptions with_offsets_command(GroupOptions options) {
+  options.exec = options.offsets_from;
+  options.run.clear();
+  options.pipe = false;
+  return options;
+}
+
 }  // namespace
 
 ExternalOffsets::ExternalOffsets(const GroupOptions& options, const EngineContext& engine,
                                  std::string scratch_dir)
-    : options_(options),
+    : options_(with_offsets_command(options)),
       reporter_(engine.reporter),
-      launcher_(options_, engine, std::move(scratch_dir)) {
-  options_.exec = options.offsets_from;
-  options_.run.clear();
-  options_.pipe = false;
-}
+      launcher_(options_, engine, std::move(scratch_dir)) {}
 
 Result<std::optional<PartitionOffsets>> ExternalOffsets::ask() {
   if (steady_ms() < due_ms_) return std::nullopt;
