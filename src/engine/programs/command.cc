@@ -73,7 +73,8 @@ std::string relay(int& fd) {
 
 bool fits_in_environment(std::string_view key) {
   const auto binary = [](char c) {
-    return c >= 0 && c < ' ' && c != '\t' && c != '\n' && c != '\r';
+    const bool is_space = c == '\t' || c == '\n' || c == '\r';
+    return c >= 0 && c < ' ' && !is_space;
   };
   return key.size() <= kKeyVariableBytesMax && is_utf8(key) && std::ranges::none_of(key, binary);
 }
@@ -156,10 +157,13 @@ bool has_xargs_placeholder(const GroupOptions& options) {
     const std::string_view program = word.substr(word.rfind('/') + 1);
     for (const std::string_view user : {"xargs", "parallel", "find", "fd", "jq"})
       if (program == user) return false;
-    if (word.find("{}") != std::string_view::npos &&
-        word.find_first_of(" \t\n(") == std::string_view::npos && !word.starts_with('\'') &&
-        word.find("${") == std::string_view::npos && word.find("\":") == std::string_view::npos)
-      return true;
+    const auto has = [&](std::string_view part) {
+      return word.find(part) != std::string_view::npos;
+    };
+    const bool is_script =
+        word.find_first_of(" \t\n(") != std::string_view::npos || word.starts_with('\'');
+    const bool is_expansion_or_json = has("${") || has("\":");
+    if (has("{}") && !is_script && !is_expansion_or_json) return true;
   }
   return false;
 }
@@ -566,7 +570,8 @@ void Command::prepare_wait(WaitSet& wait, bool writes, bool reads) const {
   wait.add(pid_fd_);
   wait.add(errors_fd_);
   const std::size_t moved = std::exchange(moved_bytes_, 0);
-  if (launcher_.options_.pipe && is_wide_ && !status_ && moved > 0 && moved < kTrickleBytes)
+  const bool trickles = moved > 0 && moved < kTrickleBytes;
+  if (launcher_.options_.pipe && is_wide_ && !status_ && trickles)
     return wait.at_most(kTrickleRestMs);
   if (reads || output_ == Output::kCaptured) wait.add(output_fd_);
   if (writes) wait.fds.push_back({input_fd_, POLLOUT, 0});

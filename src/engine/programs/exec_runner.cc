@@ -124,6 +124,10 @@ class ExecRunner final : public Runner {
   /// Returns whether each partition runs one job at a time, so that keys need no tracking.
   bool in_order() const { return !options_.jobs || options_.commits_each || external_offsets_; }
   bool awaits_commit(int id) const;
+  bool may_complete(const Job& front) const {
+    const bool has_final_result = front.stage == Stage::kDone && !front.outcome_unknown;
+    return has_final_result && !results_.full() && results_.accepts();
+  }
   Result<void> validate_output(int id, PartitionJobs& partition, Job& job);
   Result<void> refuse_output(Job& job, Error why);
   void remember_end(int id, PartitionJobs& partition, Job& job);
@@ -179,9 +183,9 @@ bool ExecRunner::accept(const InputRecord& record) {
 }
 
 std::int64_t ExecRunner::lines_wanted(int id) const {
-  if (options_.batch == 1 || options_.dead_letter || options_.keep_metadata ||
-      context_.rules.key_delimiter || (job_cache_ != nullptr && job_cache_->expects_records(id)))
-    return 0;
+  const bool keeps_originals = options_.dead_letter || options_.keep_metadata;
+  if (options_.batch == 1 || keeps_originals || context_.rules.key_delimiter) return 0;
+  if (job_cache_ != nullptr && job_cache_->expects_records(id)) return 0;
   const auto found = partitions_.find(id);
   if (found == partitions_.end() || !has_filling_job(found->second)) return options_.batch;
   return found->second.jobs.back().lines_wanted();
@@ -287,9 +291,9 @@ void ExecRunner::find_runnable(int id, PartitionJobs& partition,
   const bool revoked = !finishing_ && p.revoking;
   const bool ended = finishing_ || p.finished;
   // What --pipe prints must not depend on when its input pauses.
-  const bool pauses =
-      p.caught_up && (!options_.pipe || context_.rules.follows ||
-                      (context_.input.needs_commit() && partition.jobs.size() == 1));
+  const bool may_end_at_pause = !options_.pipe || context_.rules.follows;
+  const bool blocks_input = context_.input.needs_commit() && partition.jobs.size() == 1;
+  const bool pauses = p.caught_up && (may_end_at_pause || blocks_input);
   partition.revoked_ms = revoked ? std::optional(partition.revoked_ms.value_or(now)) : std::nullopt;
   if (revoked && now > *partition.revoked_ms + kRevokedJobMs) return;
   for (const auto& [serial, job] : partition.unblocked) {
@@ -298,9 +302,10 @@ void ExecRunner::find_runnable(int id, PartitionJobs& partition,
         (revoked && serial > partition.last_started))
       break;
     bool ready = job->stage == Stage::kWaiting && job->due_ms <= now;
-    if (job->stage == Stage::kNew)
-      ready = job->full() || ended || job != &partition.jobs.back() ||
-              (pauses && now >= job->due_ms + options_.linger_ms);
+    if (job->stage == Stage::kNew) {
+      const bool has_all_records = job->full() || ended || job != &partition.jobs.back();
+      ready = has_all_records || (pauses && now >= job->due_ms + options_.linger_ms);
+    }
     if (ready && !job->outcome_unknown && !awaits_commit(id)) out.emplace_back(job, id);
     if (in_order()) break;
   }
@@ -597,9 +602,9 @@ Result<void> ExecRunner::complete_front(int id, PartitionJobs& partition) {
 /// that the user's store has all the same.
 Result<void> ExecRunner::resolve_unknown_outcome(int id, PartitionJobs& partition) {
   Job& job = partition.jobs.front();
-  if (!job.outcome_unknown || job.stage == Stage::kSignalled || pending_signal() != 0 ||
-      (job.stage == Stage::kWaiting && job.due_ms > steady_ms()))
-    return {};
+  if (!job.outcome_unknown || pending_signal() != 0) return {};
+  const bool awaits_retry = job.stage == Stage::kWaiting && job.due_ms > steady_ms();
+  if (awaits_retry || job.stage == Stage::kSignalled) return {};
   const auto own = external_offsets_->ask();
   job.outcome_unknown = own && !*own;
   if (!own) job.stage = Stage::kFailed;
@@ -634,8 +639,8 @@ void ExecRunner::report_slow_front(PartitionJobs& partition) {
 }
 
 bool ExecRunner::will_repeat(const Job& job) const {
-  return job.command && (job.stage == Stage::kDone || job.stage == Stage::kUnparsed) &&
-         (job_cache_ == nullptr || !job_cache_->has(job));
+  const bool has_run = job.command && (job.stage == Stage::kDone || job.stage == Stage::kUnparsed);
+  return has_run && (job_cache_ == nullptr || !job_cache_->has(job));
 }
 
 /// Without a saved position, the next run repeats everything anyway.
@@ -683,8 +688,7 @@ Result<void> ExecRunner::collect() {
     if (lost && partition.jobs.empty()) warn_of_repeated_jobs(std::exchange(dropped_jobs_, 0));
     if (!lost && !partition.jobs.empty() && results_.accepts())
       keep_first_error(resolve_unknown_outcome(id, partition));
-    while (!lost && !partition.jobs.empty() && partition.jobs.front().stage == Stage::kDone &&
-           !partition.jobs.front().outcome_unknown && !results_.full() && results_.accepts())
+    while (!lost && !partition.jobs.empty() && may_complete(partition.jobs.front()))
       keep_first_error(complete_front(id, partition));
     if (!partition.jobs.empty() && partition.jobs.front().stage == Stage::kFailed)
       partition.stop_serial = 0;
@@ -692,8 +696,9 @@ Result<void> ExecRunner::collect() {
   }
   keep_first_error(log_.flush());
   std::erase_if(partitions_, [](const auto& partition) { return partition.second.jobs.empty(); });
-  if (result && partitions_.empty() && results_.holds_dead_letters() && results_.accepts() &&
-      context_.input.is_exhausted() && pending_signal() == 0)
+  const bool only_failures_wait = partitions_.empty() && results_.holds_dead_letters();
+  const bool may_go_on = result && results_.accepts() && pending_signal() == 0;
+  if (only_failures_wait && may_go_on && context_.input.is_exhausted())
     keep_first_error(results_.end_failure_streak());
   keep_first_error(results_.commit_if_due(caught_up()));
   if (options_.commits_each) keep_first_error(context_.output.commit_released());
@@ -736,8 +741,9 @@ Result<void> ExecRunner::finish(bool clean) {
       return front.serial < entry.second.stop_serial || front.stage == Stage::kDone ||
              front.stage == Stage::kSignalled;
     };
-    const bool pending = started && in_group && pending_signal() == 0 && results_.accepts() &&
-                         std::ranges::any_of(partitions_, goes_on);
+    const bool may_start_jobs = started && in_group && pending_signal() == 0;
+    const bool pending =
+        may_start_jobs && results_.accepts() && std::ranges::any_of(partitions_, goes_on);
     if (running_ == 0 && !pending) break;
     WaitSet wait;
     prepare_wait(wait);
@@ -753,10 +759,10 @@ Result<void> ExecRunner::finish(bool clean) {
     result = stops_.begin()->second;
   const auto finished = results_.finish();
   if (result) result = finished;
+  const bool all_is_committed = finished && results_.accepts();
   for (const auto& [id, partition] : partitions_)
-    if (const Job& job = partition.jobs.front(); job.fails_alone && finished &&
-                                                 results_.accepts() && context_.input.find(id) &&
-                                                 !context_.failed_record)
+    if (const Job& job = partition.jobs.front();
+        job.fails_alone && all_is_committed && context_.input.find(id) && !context_.failed_record)
       context_.failed_record = context_.input.place(job.at, job.first());
   if (!results_.in_doubt()) poison_pills_.finish();
   for (const auto& [id, partition] : partitions_)

@@ -27,9 +27,10 @@ std::string repair_hint(const RunnerOptions& rules, const InputPlace& first, Out
 /// Returns the hint to skip the record in the shell, for a job whose position no spool command can
 /// move.
 std::string bypass_hint(const GroupOptions& options, const InputPlace& record) {
-  if (record.file || !runs_for_each_record(options) || options.pipe || !options.run.empty() ||
-      (options.commits() && !options.offsets_from))
-    return {};
+  const bool has_shell_per_record =
+      runs_for_each_record(options) && !options.pipe && options.run.empty();
+  const bool position_can_move = options.commits() && !options.offsets_from;
+  if (record.file || !has_shell_per_record || position_can_move) return {};
   return fmt::format(
       "to skip only that record, begin the command with: "
       "[ $SPOOL_TOPIC:$SPOOL_PARTITION:$SPOOL_OFFSET = {}:{}:{} ] && exit;",

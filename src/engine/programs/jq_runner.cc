@@ -26,8 +26,8 @@ class JqRunner final : public Runner {
  public:
   explicit JqRunner(RunnerContext& context)
       : context_(context), rules_(context.rules), results_(context) {
-    if (rules_.options.jq && !rules_.decodes_values && !rules_.decodes_keys &&
-        !rules_.has_input_filter && !time_is_simulated())
+    const bool decodes = rules_.decodes_values || rules_.decodes_keys;
+    if (rules_.options.jq && !decodes && !rules_.has_input_filter && !time_is_simulated())
       pool_.emplace(*rules_.options.jq, rules_.reads_table,
                     std::bind_front(&JqRunner::process_in_order, this));
   }
@@ -97,9 +97,11 @@ class JqRunner final : public Runner {
   }
   bool is_for_pool(const InputRecord& record) {
     const RecordView& r = record.stored;
-    return ++records_seen_ > kUnpooledRecords && Crew::default_size() > 1 && !record.type &&
-           content_bytes(r.key, r.value, *r.headers) < JqPool::kPieceBytes &&
-           !results_.bisect_limit() && !results_.reaches_commit_size(kPooledRoomBytes);
+    const bool threads_pay_off = ++records_seen_ > kUnpooledRecords && Crew::default_size() > 1;
+    if (!threads_pay_off || record.type) return false;
+    const bool fits_piece = content_bytes(r.key, r.value, *r.headers) < JqPool::kPieceBytes;
+    return fits_piece && !results_.bisect_limit() &&
+           !results_.reaches_commit_size(kPooledRoomBytes);
   }
   /// Processes a record once all earlier ones are processed. `known` may hold its results already.
   void process_in_order(const InputRecord& record, const Evaluated& known) {

@@ -354,12 +354,11 @@ Result<void> PipeRunner::step() {
   if (phase_ == Phase::kAccepting) {
     const bool caught_up = rules_.cuts_runs && !input.has_records();
     if (caught_up) next_run_ms_ = began_ms_ + options_.linger_ms;
-    if (caught_up || is_full() || input.needs_commit() ||
-        (input.ended() && !input.expects_partitions()))
-      close();
+    const bool input_is_over = input.ended() && !input.expects_partitions();
+    if (caught_up || is_full() || input.needs_commit() || input_is_over) close();
   }
-  if (!run_->command && (phase_ == Phase::kClosed || !may_retry()) && steady_ms() >= run_->due_ms &&
-      pending_signal() == 0)
+  const bool has_enough_input = phase_ == Phase::kClosed || !may_retry();
+  if (!run_->command && has_enough_input && steady_ms() >= run_->due_ms && pending_signal() == 0)
     TRY(start());
   if (run_->command && !run_->succeeded) TRY(pump());
   if (phase_ != Phase::kClosed || !run_->succeeded) return {};
@@ -394,7 +393,10 @@ Result<void> PipeRunner::finish(bool clean) {
   Result<void> result = status_;
   if (phase_ == Phase::kAccepting && clean && pending_signal() == 0 && context_.input.ended())
     close();
-  while (result && clean && phase_ == Phase::kClosed && (run_->command || pending_signal() == 0)) {
+  const auto may_complete = [this] {
+    return phase_ == Phase::kClosed && (run_->command || pending_signal() == 0);
+  };
+  while (result && clean && may_complete()) {
     result = poll();
     if (phase_ != Phase::kClosed) break;
     WaitSet wait;

@@ -112,8 +112,8 @@ class RunnerSink final : public Sink {
   }
   /// Returns whether the record can be part of a block of InputLines.
   [[nodiscard]] bool is_line(const RecordView& record) const {
-    return !record.key && record.headers->empty() && record.value && !record.value->empty() &&
-           record.value->size() < kGatheredBytesMax &&
+    const bool is_only_a_value = !record.key && record.headers->empty() && record.value;
+    return is_only_a_value && !record.value->empty() && record.value->size() < kGatheredBytesMax &&
            record.value->find(rules_.delimiter.front()) == std::string_view::npos;
   }
   [[nodiscard]] Result<void> commit_starts_if_failed(Result<void> done);

@@ -79,6 +79,8 @@ class ShellLexer {
     return found;
   }
 
+  bool skip_opening_quote() { return skip("$'") || skip("\""); }
+
   std::optional<Token> redirection() {
     const std::size_t begin = at_;
     at_ = std::min(text_.find_first_not_of("0123456789", at_), text_.size());
@@ -139,15 +141,15 @@ class ShellLexer {
       at_ = std::min(at_ + 1, text_.size());
     } else if (quotes && skip("'")) {
       at_ = std::min(text_.find('\'', at_), text_.size() - 1) + 1;
-    } else if ((quotes && (skip("$'") || skip("\""))) || (nests && skip("`"))) {
+    } else if ((quotes && skip_opening_quote()) || (nests && skip("`"))) {
       skip_until(text_[at_ - 1], depth + 1);
     } else if ((nests && skip("$(")) || (closer == ')' && skip("("))) {
       skip_until(')', depth + 1);
     } else if (nests && skip("${")) {
       skip_until('}', depth + 1);
     } else if (!skip("$$") && !skip("||") && !skip(">|")) {
-      if (text_[at_] == '|' && (closer == ')' || closer == '`') && !quoted_in_backticks_ &&
-          !in_arithmetic_)
+      const bool in_substitution = closer == ')' || closer == '`';
+      if (text_[at_] == '|' && in_substitution && !quoted_in_backticks_ && !in_arithmetic_)
         substitutes_pipe_ = true;
       ++at_;
     }
@@ -306,8 +308,9 @@ struct StageEnds {
     return stages[i].redirects && (i == 0 ? left_input : statuses[i - 1] == kBrokenPipeStatus);
   }
   [[nodiscard]] bool failed(std::size_t i) const {
-    return statuses[i] != 0 && (statuses[i] != kBrokenPipeStatus || i + 1 == stages.size()) &&
-           (statuses[i] != 1 || !stages[i].searches || may_not_have_run(i));
+    const bool lost_its_reader = statuses[i] == kBrokenPipeStatus && i + 1 != stages.size();
+    const bool found_no_match = statuses[i] == 1 && stages[i].searches && !may_not_have_run(i);
+    return statuses[i] != 0 && !lost_its_reader && !found_no_match;
   }
   [[nodiscard]] bool fits_in_message(std::size_t i) const {
     return stages[i].text.size() <= kQuotedStageBytesMax &&

@@ -68,7 +68,7 @@ struct ShellPipeline {
   [[nodiscard]] std::vector<int> wrapped_statuses_in(std::string_view report, int last) const;
   // In the next two, `left_input` says that the command has not read all its input. A first stage
   // that redirects may then never have run, so its status 1 is not excused.
-  /// Is for a run whose status is the shell's, which `end` has already. Adds the hints, and the
+  /// Explains a run whose status is the shell's, which `end` has already. Adds the hints, and the
   /// first failed stage that this status hides. Status 1 of such a stage is worth a warning only
   /// with `reports_1`.
   void explain(std::span<const int> statuses, bool left_input, bool reports_1,

@@ -171,8 +171,9 @@ void FinishedJobCache::report_handovers(bool ends) {
   for (auto& [at, p] : partitions_) {
     const bool gone = !rebalancing && subscription.find(at) == nullptr;
     p.take_over_by_ms = gone ? std::min(p.take_over_by_ms, now + kTakeOverMs) : INT64_MAX;
-    if (gone && (ends || now >= p.take_over_by_ms) && !std::exchange(p.handed_over, true) &&
-        p.file.jobs() > 0 && fs_.stat(p.file.path()))
+    const bool is_overdue = gone && (ends || now >= p.take_over_by_ms);
+    if (is_overdue && !std::exchange(p.handed_over, true) && p.file.jobs() > 0 &&
+        fs_.stat(p.file.path()))
       context_.reporter().warning(
           fmt::format("-j: {}-{} has gone to another member without {}, which a member on another "
                       "machine runs again",

@@ -52,10 +52,10 @@ std::optional<FinishedJobFile::Entry> FinishedJobFile::read(File& file, std::int
   std::uint64_t checksum = 0;
   std::size_t bytes = 0;
   (void)take_field(rest);  // The CRC is checked below.
-  if (!number(take_field(rest), first) || !number(take_field(rest), next) ||
-      !number(take_field(rest), checksum) || !number(take_field(rest, '\n'), bytes) ||
-      bytes > kOutputBytesMax)
-    return std::nullopt;
+  const bool is_well_formed = number(take_field(rest), first) && number(take_field(rest), next) &&
+                              number(take_field(rest), checksum) &&
+                              number(take_field(rest, '\n'), bytes);
+  if (!is_well_formed || bytes > kOutputBytesMax) return std::nullopt;
   output = text_at(file, at + std::ssize(line), bytes);
   const Job job{Offset(first), Offset(next), checksum};
   if (!entry_text(job, output).starts_with(line)) return std::nullopt;
