@@ -47,9 +47,12 @@ bool has_numbered_results(const ResumeFile& file) {
 
 HeldResults held_results_for(Producer& target, Backend& backend, bool in_parts) {
   const ResumeFile* const file = target.resume_file();
-  const bool named = always_seals(target) ||
-                     (file != nullptr && (in_parts || !file->target().unsaved.empty() ||
-                                          (file->input().program && file->input().program->held)));
+  const auto may_have_sealed = [](const ResumeFile& earlier) {
+    const auto& program = earlier.input().program;
+    return !earlier.target().unsaved.empty() || (program && program->held);
+  };
+  const bool named =
+      always_seals(target) || (file != nullptr && (in_parts || may_have_sealed(*file)));
   HeldResults out(named ? file->fs() : posix_fs(), named ? file->results_path() : "",
                   backend.scratch_dir(), [&target] { return target.await_checkpoint(); });
   out.writes_back = always_seals(target);
@@ -77,7 +80,7 @@ CheckpointedOutput::CheckpointedOutput(Producer& target, InputQueue& queue, Back
 
 Result<void> CheckpointedOutput::load_sealed() {
   const auto partly_stored = std::exchange(program_.held, std::nullopt);
-  if (held_.path().empty() || (results_source_ < 0 && !partly_stored)) return {};
+  if (held_.path().empty() || (!results_source_ && !partly_stored)) return {};
   TRY_ASSIGN(const auto note, held_.load());
   const auto sealed = parse_resume_state(note.value_or(""), held_.path(), file_->options.kind);
   Parts parts{file_->input()};
@@ -99,9 +102,8 @@ Result<void> CheckpointedOutput::load_sealed() {
           "run the command again, so that this part is repeated", ""));
   } else {
     pending = pending && sealed->done.input.sources.size() == 1 &&
-              sealed->done.input.sources.front().producer_id ==
-                  file_->source(results_source_).producer_id &&
-              sealed->done.input.sources.front().next == file_->source(results_source_).next;
+              sealed->done.input.sources.front().producer_id == results().producer_id &&
+              sealed->done.input.sources.front().next == results().next;
   }
   if (!pending) {
     held_.clear();
@@ -117,10 +119,14 @@ Result<void> CheckpointedOutput::load_sealed() {
 }
 
 Result<void> CheckpointedOutput::load() {
+  CHECK(phase_ == Phase::kNew);
+  phase_ = Phase::kRecovered;
   if (file_ == nullptr) return {};
   auto& sources = file_->input().sources;
   program_ = file_->input().program.value_or(InputProgress::Program());
-  if (has_numbered_results(*file_)) results_source_ = file_->input().results_source();
+  if (const std::int32_t source = file_->input().results_source();
+      source >= 0 && has_numbered_results(*file_))
+    results_source_ = source;
   TRY(load_sealed());
   for (const auto& [source, last] : program_.processed) {
     if (source >= std::ssize(sources))
@@ -134,6 +140,8 @@ Result<void> CheckpointedOutput::load() {
 }
 
 Result<void> CheckpointedOutput::start(Targets targets) {
+  CHECK(phase_ == Phase::kRecovered);
+  phase_ = Phase::kStarted;
   targets_ = std::move(targets);
   for (const ResultRoute& route : targets_.routes)
     if (std::ranges::count(topics_, route.topic) == 0) topics_.push_back(route.topic);
@@ -146,7 +154,7 @@ Result<void> CheckpointedOutput::start(Targets targets) {
 }
 
 Result<void> CheckpointedOutput::store_sealed() {
-  if (always_seals(target_) && results_source_ < 0) results_source_ = file_->add_results_source();
+  if (always_seals(target_) && !results_source_) results_source_ = file_->add_results_source();
   saved_ = file_->input();
   const auto unsaved = [&](std::int32_t source) {
     const auto last = topics_.front()->stored_ahead(source, std::nullopt);
@@ -164,19 +172,19 @@ Result<void> CheckpointedOutput::store_sealed() {
     for (const std::string& name : *sealed_topics_) {
       TRY_ASSIGN(to.emplace_back(), name == "-" ? nullptr : target_.open_topic(name));
     }
-    if (results_source_ < 0 || file_->is_for_cluster())
+    if (!results_source_ || file_->is_for_cluster())
       TRY(save_part(Producer::Save::kNow));  // this starts a cluster's first epoch
     if (tolerates_refusals()) TRY(remove_refused(to));
     TRY_ASSIGN(dead_letter_count, count_dead_letters(to));
     sealed_first_ = true;
     TRY(send(to));
   }
-  if (const std::int64_t count = results_source_ < 0 ? 0 : unsaved(results_source_); count > 0) {
+  if (const std::int64_t count = results_source_ ? unsaved(*results_source_) : 0; count > 0) {
     TRY(file_->decide(fmt::format("the target has {} results that the file does not know, and '{}' "
                                   "is missing or has others",
                                   count, held_.path()),
                       "process their records again, so that those results may be repeated", ""));
-    file_->source(results_source_).next = file_->source(results_source_).next + count;
+    results().next = results().next + count;
   }
   if (!sealed_topics_) return {};
   TRY(save(Producer::Save::kNow));
@@ -245,7 +253,7 @@ std::string CheckpointedOutput::seal_note(const std::vector<TopicProducer*>& to,
                                           const InputProgress::Program& program) const {
   ResumeState note;
   note.kind = file_->options.kind;
-  if (results_source_ >= 0) note.done.input.sources = {file_->source(results_source_)};
+  if (results_source_) note.done.input.sources = {results()};
   note.done.input.program = program;
   note.done.target.count = held_input_records_;
   for (const TopicProducer* topic : to) {
@@ -267,8 +275,8 @@ Result<void> CheckpointedOutput::send_separate_dead_letters() {
   TRY(held_.each([&](const QueuedHead& head, const ProducerRecord& record) -> Result<void> {
     if (head.topic + 1 != std::ssize(topics_)) return {};
     if (!std::exchange(any, true)) TRY(begin_separate_dead_letters());
-    (void)topics_.back()->send(PartitionId(head.partition),
-                               record);  // an error fails the checkpoint below
+    // If this fails, so does the checkpoint below.
+    (void)topics_.back()->send(PartitionId(head.partition), record);
     return {};
   }));
   return any ? targets_.dead_letter_producer->checkpoint({}, Producer::Save::kNow) : Result<void>();
@@ -283,15 +291,54 @@ Result<void> CheckpointedOutput::save_part(Producer::Save save) {
   return save_as(parts_->before, save);
 }
 
+CheckpointedOutput::Origin CheckpointedOutput::choose_origin() const {
+  if (results_source_) return Origin::kResultNumber;
+  if (sealed_first_) return Origin::kHeldPosition;
+  return target_.directory() == nullptr && !piped_ && !parts_ ? Origin::kInputOffset
+                                                              : Origin::kNone;
+}
+
+Result<void> CheckpointedOutput::send_entry(TopicProducer& topic, const QueuedHead& head,
+                                            ProducerRecord& record, std::int64_t position) {
+  switch (origin_) {
+    case Origin::kNone:
+      break;
+    case Origin::kResultNumber:
+      record.origin = {*results_source_, results().next};
+      break;
+    case Origin::kInputOffset:
+      record.origin = queue_[head.source].origin_of(Offset(head.offset));
+      break;
+    case Origin::kHeldPosition:
+      // A block has fewer lines than bytes, so its lines get different origins too.
+      record.origin.offset = Offset(position);
+      break;
+  }
+  const bool is_numbered = origin_ == Origin::kResultNumber;
+  const std::int64_t before = is_numbered ? topic.sent() : 0;
+  const auto send_now = [to = &topic, partition = PartitionId(head.partition),
+                         lines = head.key_bytes == QueuedHead::kLines](const ProducerRecord& r) {
+    return lines ? send_lines(*to, partition, {*r.value, r.timestamp, r.origin})
+                 : to->send(partition, r);
+  };
+  const bool sent = deferred_results_ != nullptr && deferred_results_->is_active()
+                        ? deferred_results_->add(record, send_now)
+                        : send_now(record);
+  if (is_numbered) results().next = record.origin.offset + (topic.sent() - before);
+  if (sent) return {};
+  TRY(target_.finish());
+  return fail(Errc::kCancelled, "cancelled");
+}
+
 Result<void> CheckpointedOutput::send(const std::vector<TopicProducer*>& to) {
-  traces_input_ = results_source_ < 0 && target_.directory() == nullptr && !piped_ && !parts_;
+  origin_ = choose_origin();
   std::int64_t stored_before = parts_ ? parts_->stored : 0;
-  std::int64_t position = 0;  // a block has fewer lines than bytes, so this can number them
+  std::int64_t next_position = 0;
   std::int64_t part_ms = steady_ms();
   std::size_t unchecked_bytes = 0;
-  const auto send_one = [&](const QueuedHead& head, ProducerRecord& record) -> Result<void> {
-    if (sealed_first_) record.origin.offset = Offset(position);
-    position += static_cast<std::int64_t>(head.bytes());
+  TRY(held_.each([&](const QueuedHead& head, ProducerRecord& record) -> Result<void> {
+    const std::int64_t position = next_position;
+    next_position += static_cast<std::int64_t>(head.bytes());
     if (stored_before-- > 0) return {};
     if (parts_ && unchecked_bytes >= std::min(kPartCheckBytes, engine_.part_bytes)) {
       if (std::exchange(unchecked_bytes, 0) >= engine_.part_bytes ||
@@ -302,30 +349,10 @@ Result<void> CheckpointedOutput::send(const std::vector<TopicProducer*>& to) {
     }
     unchecked_bytes += head.bytes();
     if (parts_) ++parts_->stored;
+    if (head.partition == kGap && results_source_) results().next = results().next + 1;
     TopicProducer* const topic = to.at(static_cast<std::size_t>(head.topic));
-    if (head.partition == kGap && results_source_ >= 0)
-      file_->source(results_source_).next = file_->source(results_source_).next + 1;
-    if (topic == nullptr) return {};
-    if (results_source_ >= 0)
-      record.origin = {results_source_, file_->source(results_source_).next};
-    if (traces_input_) record.origin = queue_[head.source].origin_of(Offset(head.offset));
-    const PartitionId partition(head.partition);
-    const std::int64_t before = results_source_ >= 0 ? topic->sent() : 0;
-    const auto send_now = [topic, partition,
-                           lines = head.key_bytes == QueuedHead::kLines](const ProducerRecord& r) {
-      return lines ? send_lines(*topic, partition, {*r.value, r.timestamp, r.origin})
-                   : topic->send(partition, r);
-    };
-    const bool sent = deferred_results_ != nullptr && deferred_results_->is_active()
-                          ? deferred_results_->add(record, send_now)
-                          : send_now(record);
-    if (results_source_ >= 0)
-      file_->source(results_source_).next = record.origin.offset + (topic->sent() - before);
-    if (sent) return {};
-    TRY(target_.finish());
-    return fail(Errc::kCancelled, "cancelled");
-  };
-  TRY(held_.each(send_one));
+    return topic == nullptr ? Result<void>() : send_entry(*topic, head, record, position);
+  }));
   held_.clear();
   parts_.reset();
   return {};
@@ -333,6 +360,7 @@ Result<void> CheckpointedOutput::send(const std::vector<TopicProducer*>& to) {
 
 Result<void> CheckpointedOutput::advance(const InputPositions& positions,
                                          const std::string& metadata) {
+  CHECK(phase_ == Phase::kStarted);
   if (targets_.before_commit) TRY(targets_.before_commit());
   for (const auto& [id, next] : positions) {
     if (file_ != nullptr)
@@ -354,8 +382,8 @@ Result<void> CheckpointedOutput::save_positions(const InputPositions& positions)
 Result<void> CheckpointedOutput::store(const InputPositions& positions) {
   remember_counts();
   const std::int64_t bytes = held_.bytes();
-  if ((piped_ || refusal_.seals_first) && file_ != nullptr && bytes > 0 &&
-      !target_.is_transactional()) {
+  const bool can_store_parts = file_ != nullptr && !target_.is_transactional();
+  if (bytes > 0 && can_store_parts && (piped_ || refusal_.seals_first)) {
     parts_ = Parts{saved_};
     parts_->before.program = program_;
   }
@@ -464,9 +492,9 @@ Result<void> CheckpointedOutput::save(Producer::Save save, bool input_ended) {
   saved_.program = program_;
   if (is_replay()) saved_.program->processed.clear();
   const bool last = save == Producer::Save::kLast;
-  const bool complete =
-      last && !is_ahead() && program_.metadata.empty() && queue_.uncommitted() == 0 && !unfinished;
-  if (complete) saved_.program.reset();
+  const bool has_own_progress = is_ahead() || !program_.metadata.empty();
+  // A run that leaves nothing for the program ends with a checkpoint that does not mention it.
+  if (last && !has_own_progress && queue_.uncommitted() == 0 && !unfinished) saved_.program.reset();
   saved_.ended = input_ended && deferred_.empty();
   TRY(save_as(saved_, save));
   if (last) held_.remove();
@@ -474,12 +502,13 @@ Result<void> CheckpointedOutput::save(Producer::Save save, bool input_ended) {
 }
 
 Result<void> CheckpointedOutput::save_as(InputProgress& input, Producer::Save save) {
-  // A job that has moved from a cluster gains the source of its results while it stores them.
-  for (auto added = static_cast<std::int32_t>(input.sources.size()); added <= results_source_;
-       ++added)
-    input.sources.push_back(file_->source(added));
-  if (results_source_ >= 0)
-    input.sources.set(static_cast<std::size_t>(results_source_), file_->source(results_source_));
+  if (results_source_) {
+    // A job that has moved from a cluster gains the source of its results while it stores them.
+    for (auto added = static_cast<std::int32_t>(input.sources.size()); added <= *results_source_;
+         ++added)
+      input.sources.push_back(file_->source(added));
+    input.sources.set(static_cast<std::size_t>(*results_source_), results());
+  }
   file_->end_dead_letters();
   return target_.checkpoint(input, save);
 }

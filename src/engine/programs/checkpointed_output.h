@@ -75,7 +75,7 @@ class CheckpointedOutput final : public ProgramOutput {
   void poll();
   /// Returns whether the last results were sent with the origins of their input records, so that a
   /// broker's refusal names an input record.
-  [[nodiscard]] bool traces_input() const { return traces_input_; }
+  [[nodiscard]] bool traces_input() const { return origin_ == Origin::kInputOffset; }
   /// Returns whether the job may go on without a held result that the target refuses. That needs
   /// --resume, and either --dead-letter or --on-bad skip.
   [[nodiscard]] bool tolerates_refusals() const {
@@ -150,6 +150,24 @@ class CheckpointedOutput final : public ProgramOutput {
   /// unused.
   static constexpr std::int32_t kGap = -1;
 
+  enum class Phase : std::uint8_t {
+    kNew,
+    kRecovered,  ///< load() has read what an earlier run has left.
+    kStarted,    ///< start() has set the topics, so results may be committed.
+  };
+  /// Says which RecordOrigin a result is sent with. A broker's refusal names a result by it.
+  enum class Origin : std::uint8_t {
+    kNone,
+    /// The result's number in `results_source_`, by which a rerun also finds it in a directory.
+    kResultNumber,
+    /// The origin of its input record, which the next attempt can then leave out. This is for a
+    /// cluster, unless the program is --pipe or the results are stored in parts.
+    kInputOffset,
+    /// Its byte position in `held_`, where the next attempt can find it. This is for a cluster,
+    /// if the results are sealed first.
+    kHeldPosition,
+  };
+
   /// A checkpoint that is due once each input partition is committed up to its entry in `ends`.
   struct Deferred {
     InputProgress input;
@@ -159,6 +177,9 @@ class CheckpointedOutput final : public ProgramOutput {
   [[nodiscard]] bool is_replay() const {
     return file_ != nullptr && file_->options.kind == ResumeKind::kReplay;
   }
+  /// Returns the source that numbers the results. It requires `results_source_`.
+  [[nodiscard]] InputProgress::Source& results() const { return file_->source(*results_source_); }
+  [[nodiscard]] Origin choose_origin() const;
   [[nodiscard]] Result<void> load_sealed();
   [[nodiscard]] Result<void> store_sealed();
   [[nodiscard]] QueuedHead head_for(TopicProducer& topic, PartitionId partition,
@@ -185,6 +206,9 @@ class CheckpointedOutput final : public ProgramOutput {
   /// Sends and clears the held results. `to` has their topics by QueuedHead::topic; a result whose
   /// topic is null there is left out.
   [[nodiscard]] Result<void> send(const std::vector<TopicProducer*>& to);
+  /// Sends one entry of `held_`, which begins at the byte `position` there, with its origin.
+  [[nodiscard]] Result<void> send_entry(TopicProducer& topic, const QueuedHead& head,
+                                        ProducerRecord& record, std::int64_t position);
   /// Moves each source of a replay past its last processed record.
   void advance_sources(SharedList<InputProgress::Source>& sources) const;
   /// Forgets the processed records that the saved checkpoint has passed.
@@ -217,13 +241,14 @@ class CheckpointedOutput final : public ProgramOutput {
   const bool piped_;
   const bool adapts_window_;  ///< A window is one transaction on a cluster, so its size adapts.
   std::size_t window_bytes_;
+  Phase phase_ = Phase::kNew;
   HeldResults held_;
   Targets targets_;
   std::vector<TopicProducer*> topics_;  ///< The index is QueuedHead::topic.
   std::size_t unrotated_bytes_ = 0;     ///< So much was added since a partitioner last moved on.
-  bool flushed_ = true;  ///< It is false while Producer::flush() must be called again.
-  bool traces_input_ = false;
-  /// The last results were sealed before any was sent, and their origins identify them in `held_`.
+  bool flushed_ = true;            ///< It is false while Producer::flush() must be called again.
+  Origin origin_ = Origin::kNone;  ///< The last results were sent with this.
+  /// The last results were sealed before any was sent, so the next attempt can leave one out.
   bool sealed_first_ = false;
   bool retries_ = false;  ///< retries_refusal() has returned true, and keeps doing so.
   Result<void> status_;
@@ -240,8 +265,9 @@ class CheckpointedOutput final : public ProgramOutput {
   InputProgress saved_;  ///< This is the newest checkpoint that has become due.
   std::deque<Deferred> deferred_;
   /// In a directory, the results are a source of their own, whose offsets number them so that a
-  /// rerun finds those that are stored. This is its number, or -1 if there is none.
-  std::int32_t results_source_ = -1;
+  /// rerun finds those that are stored. This is the number of that source. A job that has moved
+  /// to a cluster has it too, while results that it stored in the directory are unsaved.
+  std::optional<std::int32_t> results_source_;
   /// The topics of the sealed results that load() has found for start(). "-" stands for no topic.
   std::optional<std::vector<std::string>> sealed_topics_;
   /// The state of held results that may need several checkpoints.

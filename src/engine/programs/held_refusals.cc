@@ -34,19 +34,19 @@ Result<void> CheckpointedOutput::validate_sealed(const std::vector<TopicProducer
                                                  const OnRefused& refused) {
   std::int64_t stored_before = parts_->stored;
   std::int64_t position = 0;
-  Offset number = results_source_ >= 0 ? file_->source(results_source_).next : Offset(0);
+  Offset number = results_source_ ? results().next : Offset(0);
   const auto validate = [&](TopicProducer& topic, PartitionId partition,
                             const ProducerRecord& record) -> Result<void> {
     const Offset own = std::exchange(number, number + 1);
     if (&topic == targets_.dead_letters ||
-        (results_source_ >= 0 && topic.stored_ahead(results_source_, partition) >= own))
+        (results_source_ && topic.stored_ahead(*results_source_, partition) >= own))
       return {};
     if (refusal_.found && refusal_.found->first == own) return fail(refusal_.found->second);
     TRY(topic.check(record));
     return topic.check_timestamp(record.timestamp);
   };
   return held_.each([&](const QueuedHead& head, ProducerRecord& record) -> Result<void> {
-    if (results_source_ < 0) number = Offset(position);
+    if (!results_source_) number = Offset(position);
     position += static_cast<std::int64_t>(head.bytes());
     if (stored_before-- > 0) return kept(head, record);
     if (head.partition == kGap) number = number + 1;
@@ -151,7 +151,7 @@ Result<void> CheckpointedOutput::remove_refused(std::vector<TopicProducer*>& to)
     if (targets_.bad_records.skips(RecordFault::kRefused)) TRY(save_skip_notes());
     // The dead-letter topic or partition may be new to the job. A rerun finds stored ones only
     // where the checkpoint has an end offset.
-    if (dead_letters.bytes() > 0 && results_source_ >= 0) TRY(save_part(Producer::Save::kNow));
+    if (dead_letters.bytes() > 0 && results_source_) TRY(save_part(Producer::Save::kNow));
     TRY(copy.seal(seal_note(to, parts_->sealed)));
     return held_.replace_by(copy);
   }();
