@@ -75,8 +75,8 @@ InputQueue::Partition& InputQueue::extend(int id, Offset first, std::int64_t cou
   const auto continues = [&](const Span& span) {
     const std::int64_t ahead = first - span.first;
     const InputSource& last = span.source;
-    return last.origin.source == source.origin.source && last.file == source.file &&
-           last.origin.offset + ahead == source.origin.offset &&
+    const bool same_source = last.origin.source == source.origin.source && last.file == source.file;
+    return same_source && last.origin.offset + ahead == source.origin.offset &&
            (!source.file || last.line + ahead == source.line);
   };
   if (p.spans.empty() || !continues(p.spans.back())) p.spans.push_back({first, source});

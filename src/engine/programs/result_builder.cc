@@ -40,9 +40,11 @@ Result<void> ResultBuilder::open() {
   forget_route();
   if (!rules_.options.to) return {};
   framing_ = rules_.framing;
-  is_plain_ = framing_.mode == FramingOptions::Mode::kDelimiter && !framing_.key_delimiter &&
-              !framing_.null_marker && !framing_.record_start && !rules_.select &&
-              rules_.shaper->is_identity() && !rules_.on_shaped;
+  const bool lines_are_values = framing_.mode == FramingOptions::Mode::kDelimiter &&
+                                !framing_.key_delimiter && !framing_.null_marker &&
+                                !framing_.record_start;
+  is_plain_ =
+      lines_are_values && !rules_.select && rules_.shaper->is_identity() && !rules_.on_shaped;
   TRY(framer());
   return {};
 }
@@ -77,8 +79,9 @@ Result<ResultRoute> ResultBuilder::route_for(const ParsedRecord& parsed, int id)
 
 /// Returns whether the command has got a tombstone as an empty value, and so cannot print one.
 bool ResultBuilder::hides_tombstone(const ResultOrigin& origin) const {
-  return rules_.options.keep_metadata && !rules_.options.stream && origin.original != nullptr &&
-         origin.original->is_tombstone && !rules_.json && !framing_.null_marker;
+  const bool is_tombstone = origin.original != nullptr && origin.original->is_tombstone;
+  const bool can_show_null = rules_.json || framing_.null_marker;
+  return is_tombstone && !can_show_null && rules_.options.keep_metadata && !rules_.options.stream;
 }
 
 Result<void> ResultBuilder::add_no_output(const ResultOrigin& origin, Pass pass) {
@@ -276,12 +279,14 @@ Result<void> ResultBuilder::add(const ParsedRecord& parsed, Framer& framer,
 
   warn_about(parsed, framer);
   if (origin.had_keys && !record.key && !parsed.key_given) warn_of_lost_key();
-  if (facts.new_key && facts.named && facts.named != facts.input && record.key != parsed.key &&
+  const bool names_other_partition = facts.named && facts.named != facts.input;
+  if (facts.new_key && names_other_partition && record.key != parsed.key &&
       is_first(Warning::kSpreadKey))
     advise_of_named_partitions(topic, context_.late_advice);
   // Among several partitions, a changed partition looks like a change to another record's key.
-  if (facts.same_key && facts.named && facts.named != facts.input && origin.keys != nullptr &&
-      origin.keys->has_several_partitions() && is_first(Warning::kSpreadKey))
+  const bool has_several_inputs = origin.keys != nullptr && origin.keys->has_several_partitions();
+  if (facts.same_key && names_other_partition && has_several_inputs &&
+      is_first(Warning::kSpreadKey))
     context_.reporter().advice(
         fmt::format(
             "a result goes to partition {}, which it names, although its key was in partition {}",
@@ -297,9 +302,11 @@ Result<bool> ResultBuilder::add_value(std::string_view value, const ResultOrigin
       original.timestamp, original.key, value, {}, {origin.id, origin.offset}};
   const ResultRoute& route = route_of(origin.id);
   TopicProducer& topic = *route.topic;
-  if (!is_plain_ || !original.headers.empty() || original.timestamp == kNoTimestamp ||
-      value.size() < kPlainValueMin || (!original.key && topic.needs_key()) ||
-      record.bytes() > std::min(framing_.record_bytes_max, topic.record_bytes_max()))
+  const bool has_plain_metadata = original.headers.empty() && original.timestamp != kNoTimestamp;
+  const bool is_acceptable =
+      (original.key || !topic.needs_key()) &&
+      record.bytes() <= std::min(framing_.record_bytes_max, topic.record_bytes_max());
+  if (!is_plain_ || value.size() < kPlainValueMin || !has_plain_metadata || !is_acceptable)
     return false;
   ++added.results;
   const auto partition = result_partition(route, {.named = std::nullopt,
@@ -334,10 +341,10 @@ Result<LineSpan> ResultBuilder::add_lines(std::string_view text, std::int64_t mo
 }
 
 bool ResultBuilder::needs_keys(int id) {
-  return rules_.options.to &&
-         (framing_.mode == FramingOptions::Mode::kJson || framing_.key_delimiter) &&
-         (!rules_.options.pipes_all() || !rules_.options.other_outputs.empty() ||
-          route_of(id).topic->partition_count() > 1);
+  const bool prints_keys = framing_.mode == FramingOptions::Mode::kJson || framing_.key_delimiter;
+  if (!rules_.options.to || !prints_keys) return false;
+  return !rules_.options.pipes_all() || !rules_.options.other_outputs.empty() ||
+         route_of(id).topic->partition_count() > 1;
 }
 
 void ResultBuilder::warn_of_split(const TopicPartition& at, Offset offset) {
@@ -368,9 +375,10 @@ void ResultBuilder::warn_if_split(const InputRecord& record, bool among_others) 
   if (rules_.key_delimiter && (!record.stored.key || !record.stored.value) &&
       !rules_.framing.null_marker)
     warn_of_nulls(record);
-  if (rules_.key_delimiter && !rules_.key_delimiter->empty() && record.decoded_key &&
-      record.decoded_key->find(*rules_.key_delimiter) != std::string_view::npos &&
-      is_first(Warning::kSplit))
+  const bool key_has_delimiter =
+      rules_.key_delimiter && !rules_.key_delimiter->empty() && record.decoded_key &&
+      record.decoded_key->find(*rules_.key_delimiter) != std::string_view::npos;
+  if (key_has_delimiter && is_first(Warning::kSplit))
     context_.reporter().warning(
         fmt::format("{}: the key contains its delimiter, so results may be split there",
                     context_.place(record.at, record.stored.offset)),

@@ -27,8 +27,8 @@ std::optional<PartitionId> result_partition(const ResultRoute& route,
       exists ? *result.input : route.topic->partition_like(*result.input);
   if (route.copies == Copies::kPinned) return like_input;
   if (result.named && result.named != result.input) return result.named;
-  const bool stays = result.has_key ? result.same_key && !result.new_key && exists &&
-                                          route.copies == Copies::kKeepPartition
+  const bool copy_stays = exists && route.copies == Copies::kKeepPartition;
+  const bool stays = result.has_key ? result.same_key && !result.new_key && copy_stays
                                     : result.same_key || result.named || !route.spreads;
   return stays ? std::optional(like_input) : std::nullopt;
 }

@@ -97,8 +97,9 @@ std::optional<Failure> ResultTransaction::refusal(const InputRecord& record) con
 /// Returns whether the records are to be processed again, to find and dead-letter the one whose
 /// result a broker has refused. It halves bisect_limit() until one record is left.
 bool ResultTransaction::trace_refusal(const Error& error) {
-  if (!options_.bad_records.dead_letters(RecordFault::kRefused) || !options_.to ||
-      !is_bad_record(error) || staged_records_ == 0 || pending_signal() != 0)
+  const bool can_dead_letter =
+      options_.to && options_.bad_records.dead_letters(RecordFault::kRefused);
+  if (!can_dead_letter || !is_bad_record(error) || staged_records_ == 0 || pending_signal() != 0)
     return false;
   if (staged_records_ > 1) {
     suspects_ = staged_records_;
@@ -151,10 +152,10 @@ std::int64_t ResultTransaction::commit_wait_ms(bool caught_up) const {
     return !partition || partition->revoking;
   };
   // The notice of a dead letter is printed only once that is committed. In a backlog it can wait.
-  const bool awaited =
-      !accepts() || full() || options_.commits_each ||
-      (caught_up && (dead_letters_.pending() > 0 || input.ended() || input.needs_commit())) ||
-      std::ranges::any_of(staged_, leaves);
+  const bool is_last_step =
+      caught_up && (dead_letters_.pending() > 0 || input.ended() || input.needs_commit());
+  const bool blocks_work = !accepts() || full() || options_.commits_each;
+  const bool awaited = blocks_work || is_last_step || std::ranges::any_of(staged_, leaves);
   if (sent_ahead() && !awaited) return Committer::kPipeTickMs;
   return awaited ? 0 : policy_.wait_ms(steady_ms(), caught_up);
 }
@@ -214,8 +215,10 @@ void ResultTransaction::on_commit(std::int64_t took_ms) {
 void ResultTransaction::warn_if_no_results() {
   const RecordCounters::Totals t = context_.counters().totals();
   const auto& to = options_.to;
-  if (!to || !options_.exec || options_.pipe || t.processed == 0 || t.written > 0 ||
-      context_.warned_of_failed_stage || std::exchange(warned_of_no_results_, true))
+  const bool stores_exec_output = to && options_.exec && !options_.pipe;
+  const bool printed_nothing = t.processed > 0 && t.written == 0;
+  if (!stores_exec_output || !printed_nothing || context_.warned_of_failed_stage ||
+      std::exchange(warned_of_no_results_, true))
     return;
   context_.reporter().advice(
       fmt::format("the command succeeded on {} record{} and printed nothing for '{}'", t.processed,
