@@ -26,7 +26,7 @@ Result<void> FileLoader::validate_encoding(Reading& r) {
   Diagnostic what{.text = fmt::format("'{}' {}", r.file.path, problem)};
   // Another encoding could change the text that is stored already.
   if (r.text.looks_like_utf8() && in_atomic_load() && !validator_.is_appended())
-    what.hints = {"if it is UTF-8, " + sink_.rerun_hint(r.file, {{"encoding", "UTF-8"}})};
+    what.hints = {"if it is UTF-8, " + advisor_.rerun_hint(r.file, {{"encoding", "UTF-8"}})};
   return apply(r.file,
                validator_.on_problem(r.file, KeepReason::kEncoding, what, in_atomic_load()));
 }
@@ -34,7 +34,7 @@ Result<void> FileLoader::validate_encoding(Reading& r) {
 /// Validates a file whose text is all read, and lets its records be committed. The caller rolls the
 /// file back after an error.
 Result<FileLoader::Next> FileLoader::commit_atomic_file(TrackedFile& f) {
-  TRY_ASSIGN(const TextSink::LoadStats stats, sink_.end_atomic_file());
+  TRY_ASSIGN(const AtomicFileSink::LoadStats stats, atomic_sink_.end_atomic_file());
   notes_->apply_late_notes(tracker_.files());
   update_lacks_data(f, true);
   TRY(apply(f, validator_.end(f, stats, has_record_)));
@@ -84,17 +84,17 @@ Result<FileLoader::Next> FileLoader::load_atomically(TrackedFile& f) {
   validator_.begin(f);
   has_record_ = false;
   atomic_load_ = AtomicLoadState::kReading;
-  sink_.begin_atomic_file(f, !restart_state_.rolled_back.empty());
+  atomic_sink_.begin_atomic_file(f, !restart_state_.rolled_back.empty());
   Result<Next> next = read(f);
   if (next == Next::kContinue && f.all_stored() &&
       (next = commit_atomic_file(f)) == Next::kContinue)
     return next;
   atomic_load_ = AtomicLoadState::kAbandoned;
-  std::optional<Error> why = sink_.program_failure();
+  std::optional<Error> why = atomic_sink_.program_failure();
   if (!why && !next && is_file_error(next.error())) why = next.error();
   const bool changed = !next && next.error().code == Errc::kDeleted && !producer_.failed();
   if (why) refuse(f, *why);
-  if (why && !restart_state_.stop && sink_.roll_back(f)) {
+  if (why && !restart_state_.stop && atomic_sink_.roll_back(f)) {
     notes_->apply_late_notes(tracker_.files());
     f = before;
     f.refuse_atomic_file();

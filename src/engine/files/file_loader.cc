@@ -59,7 +59,12 @@ FileLoader::FileLoader(const Parts& parts, FileCheckpoint::Saved saved)
       whole_(options_.framing.mode == FramingOptions::Mode::kWhole),
       decompresses_(parts.decoding.decompress),
       framer_(parts.framer),
-      sink_(parts.sink),
+      parser_(parts.sink),
+      pipe_runs_(parts.sink),
+      atomic_sink_(parts.sink),
+      expression_source_(parts.sink),
+      advisor_(parts.sink),
+      control_(parts.sink),
       producer_(parts.producer),
       restart_state_(parts.restart_state),
       reporter_(parts.reporter),
@@ -78,10 +83,10 @@ FileLoader::FileLoader(const Parts& parts, FileCheckpoint::Saved saved)
       watch_(tracker_.finder(), options_.follow),
       removed_(std::move(saved.removed)),
       validator_(options_, parts.counters.strict(), std::move(saved.validation), tracker_.files(),
-                 restart_state_.validator, std::bind_front(&TextSink::rerun_hint, &sink_)) {
+                 restart_state_.validator, std::bind_front(&LoadAdvisor::rerun_hint, &advisor_)) {
   for (TrackedFile& f : tracker_.files())
     f.has_records = f.stored.bytes > 0 && f.keep_reason != KeepReason::kHeaderOnly;
-  sink_.log_times() = std::move(saved.log_times);
+  parser_.log_times() = std::move(saved.log_times);
   if (options_.after) disposal_.emplace(*options_.after, tracker_.finder());
 }
 
@@ -131,7 +136,7 @@ void FileLoader::touch(const TrackedFile& file) {
 void FileLoader::begin_evidence(TrackedFile& f) {
   if (!notes_ || f.evidence) return;
   using Earlier = FieldEvidence::Earlier;
-  const TextSink::Expressions expressions = sink_.expressions();
+  const ExpressionSource::Expressions expressions = expression_source_.expressions();
   // What corrected expressions make of the rest does not bring back the records before it.
   if (expressions.lacks_variable || (expressions.are_new && f.lacks_data))
     f.add_keep_reason(KeepReason::kMistypedFilter);
@@ -147,7 +152,7 @@ void FileLoader::begin_evidence(TrackedFile& f) {
 /// The outcome is saved with the file's position, so no later run deletes the file either.
 void FileLoader::update_lacks_data(TrackedFile& f, bool waits) {
   if (!f.evidence) return;
-  const bool is_complete = f.evidence->is_settled() || sink_.has_all_evidence(waits);
+  const bool is_complete = f.evidence->is_settled() || expression_source_.has_all_evidence(waits);
   const bool lacks_data = f.evidence->lacks_data(is_complete);
   if (std::exchange(f.lacks_data, lacks_data) != lacks_data) touch(f);
 }
@@ -168,7 +173,7 @@ Result<void> FileLoader::checkpoint(Save save) {
   }
   if (disposal_) notes_->set_used_folders(tracker_.finder().used_folders());
   notes_->set_validation(validator_.saved());
-  notes_->set_log_times(sink_.log_times());
+  notes_->set_log_times(parser_.log_times());
   const std::int64_t began = steady_ms();
   const bool changed = notes_->update(tracker_.files());
   const bool had_work = std::exchange(dirty_, false);
@@ -177,7 +182,7 @@ Result<void> FileLoader::checkpoint(Save save) {
     const std::int64_t before = file.state().done.target.count;
     TRY(producer_.checkpoint(file.input(),
                              options_.atomic_files && save == Save::kBeside ? Save::kNow : save));
-    if (file.state().done.target.count > before) sink_.on_working();
+    if (file.state().done.target.count > before) control_.on_working();
   }
   checkpointed_ms_ = steady_ms();
   committed_counts_ = tracker_.counters().totals();
@@ -457,7 +462,7 @@ Result<std::vector<TrackedFile*>> FileLoader::scan(const WrittenPaths& written) 
   if (written && !rotating_)
     if (auto grown = tracker_.scan_written(*written)) return std::move(*grown);
   if (options_.follow && steady_ms() < watch_.earliest_scan_ms() &&
-      !sink_.pause(watch_.earliest_scan_ms(), -1))
+      !control_.pause(watch_.earliest_scan_ms(), -1))
     return std::vector<TrackedFile*>();
   return scan_all();
 }
@@ -581,7 +586,8 @@ Result<bool> FileLoader::is_finished(TrackedFile& f) {
 /// Returns whether --after may delete or move a file that is all stored. If the file stays, it
 /// reports why, or schedules another check.
 Result<bool> FileLoader::may_dispose(TrackedFile& f) {
-  auto review = validator_.review(f, std::bind_front(&TextSink::retention_risk, &sink_));
+  auto review =
+      validator_.review(f, std::bind_front(&AtomicFileSink::retention_risk, &atomic_sink_));
   f.keep_reason = review.keep_reason;
   if (review.has_changed) touch(f);
   const auto stays = [&](const Diagnostic& why) -> Result<bool> {
@@ -671,11 +677,11 @@ bool FileLoader::wait(WrittenPaths& written) {
   if (!timers_.empty()) until = std::min(until, timers_.begin()->first);
   if (dirty_ && notes_) until = std::min(until, now + checkpoint_wait_ms(true));
   if (job_pulse::is_watched()) job_pulse::set_refused_file(find_refused_file());
-  if (!dirty_) sink_.on_working();
-  if (!dirty_ || !notes_) sink_.on_caught_up();
+  if (!dirty_) control_.on_working();
+  if (!dirty_ || !notes_) control_.on_caught_up();
   const std::int64_t next_pass_ms = pass_began_ms_ + std::min(kPassRestMs, policy_.interval_ms());
-  if (!sink_.pause(std::max({now + 1, next_pass_ms, rest_until_ms_}), -1) ||
-      !sink_.pause(std::max<std::int64_t>(until, 1), watch_.fd()))
+  if (!control_.pause(std::max({now + 1, next_pass_ms, rest_until_ms_}), -1) ||
+      !control_.pause(std::max<std::int64_t>(until, 1), watch_.fd()))
     return false;
   written = watch_.take_written();
   const auto later = timers_.upper_bound(steady_ms());
@@ -694,13 +700,13 @@ Result<void> FileLoader::load() {
     if (next == Next::kStop) return {};
     TRY(checkpoint_if_due(next == Next::kContinue && options_.follow));
     if (next != Next::kContinue) {
-      if (!sink_.pause(steady_ms() + 1, -1)) return {};
+      if (!control_.pause(steady_ms() + 1, -1)) return {};
     } else if (options_.follow) {
       restart_state_.validator.run_is_counted =
           false;  // All waiting files are loaded, as at the end of a run.
       if (!wait(written)) return {};
     } else if (std::exchange(last_pass_, LastPass::kBegun) != LastPass::kNeeded ||
-               !sink_.pause(steady_ms() + kRecordIdleMs, -1)) {
+               !control_.pause(steady_ms() + kRecordIdleMs, -1)) {
       if (!restart_state_.failure) return {};
       return fail(*restart_state_.failure, options_.after
                                                ? "not every file could be loaded and disposed of"
@@ -743,7 +749,7 @@ Result<void> FileLoader::run(const OptionSignature& signature, RecordNumbers* nu
   notes_.emplace(producer_.resume_file()->input().notes, signature, tracker_.times());
   TRY(check_signature(signature));
   notes_->set_removed(removed_);
-  if (options_.reads_times) keep_job_zone(sink_.log_times().zone, *options_.resume, reporter_);
+  if (options_.reads_times) keep_job_zone(parser_.log_times().zone, *options_.resume, reporter_);
   tracker_.inspector().earlier_encodings = notes_->earlier_encodings();
   // The first checkpoint saves that the run is unfinished, before its first record.
   unsaved_start_ = true;

@@ -172,7 +172,8 @@ class FileLoader {
                                                      std::string_view format) const;
 
   // file_reading.cc reads one file. Its tail is the text after its last complete record.
-  [[nodiscard]] Result<TextSink::Purpose> purpose_of(const TrackedFile& file, const OpenFile& open);
+  [[nodiscard]] Result<TextParser::Purpose> purpose_of(const TrackedFile& file,
+                                                       const OpenFile& open);
   /// Computes the checksums by which a file with no stored text is recognized later. Returns true
   /// if they must be saved.
   [[nodiscard]] Result<bool> fingerprint(TrackedFile& file);
@@ -180,7 +181,7 @@ class FileLoader {
   /// all such files. Returns true if that must be saved.
   [[nodiscard]] bool plan_cut(TrackedFile& file);
   /// Removes the parsed text from the buffer, and moves the file's position to its last boundary.
-  void advance(Reading& r, const TextSink::ParseProgress& parsed);
+  void advance(Reading& r, const TextParser::ParseProgress& parsed);
   /// Gives the sink the first `bytes` of the buffer. Returns false if the load must stop.
   [[nodiscard]] Result<bool> parse_buffer(Reading& r, std::size_t bytes, bool eof);
   [[nodiscard]] Result<void> read_more(Reading& r, std::size_t& got);
@@ -251,7 +252,13 @@ class FileLoader {
   const bool whole_;  ///< Each file is one record (-w).
   const bool decompresses_;
   Framer& framer_;
-  TextSink& sink_;
+  // The next six are the interfaces of Parts::sink.
+  TextParser& parser_;
+  PipeRuns& pipe_runs_;
+  AtomicFileSink& atomic_sink_;
+  ExpressionSource& expression_source_;
+  LoadAdvisor& advisor_;
+  LoadControl& control_;
   Downstream& producer_;
   RestartState& restart_state_;
   const Reporter reporter_;

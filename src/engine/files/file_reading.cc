@@ -72,7 +72,7 @@ Result<bool> FileLoader::fingerprint(TrackedFile& file) {
     check_again(file, kRecheckFileMs);
     return false;
   }
-  if (!start.empty() && !file.begun()) sink_.inspect(file.path, start);
+  if (!start.empty() && !file.begun()) advisor_.inspect(file.path, start);
   file.lead = TrackedFile::lead_of(start);
   file.head = TextChecksum::of(start);
   if (!options_.atomic_files && !whole_) file.line_hashes = LineHashes::of(start);
@@ -99,7 +99,7 @@ bool FileLoader::plan_cut(TrackedFile& f) {
   return true;
 }
 
-void FileLoader::advance(Reading& r, const TextSink::ParseProgress& parsed) {
+void FileLoader::advance(Reading& r, const TextParser::ParseProgress& parsed) {
   const auto consume = [&](std::string_view text) {
     r.consumed.extend(text);
     r.recent = last_bytes(r.recent + std::string(last_bytes(text)));
@@ -129,8 +129,8 @@ void FileLoader::advance(Reading& r, const TextSink::ParseProgress& parsed) {
 Result<bool> FileLoader::parse_buffer(Reading& r, std::size_t bytes, bool eof) {
   buffer_.make_room(JsonRecordParser::kPadding);
   for (;;) {
-    TextSink::ParseProgress parsed;
-    auto more = sink_.parse(buffer_.text().substr(0, bytes), eof, parsed);
+    TextParser::ParseProgress parsed;
+    auto more = parser_.parse(buffer_.text().substr(0, bytes), eof, parsed);
     advance(r, parsed);
     if (!more || !*more) return more;
     // The wait for the next record must not keep a transaction open.
@@ -234,7 +234,7 @@ Result<FileLoader::Next> FileLoader::load_tail(Reading& r, const TextEnding& end
   if (options_.pipes_records && lines > 0 && state == TextState::kOpen && !end.resumed) {
     // Another pass would give the last record a run of its own.
     if (const std::int64_t ms = f.last_change.until_idle(kRecordIdleMs);
-        !options_.follow && ms > 0 && !sink_.pause(steady_ms() + ms + 2, -1))
+        !options_.follow && ms > 0 && !control_.pause(steady_ms() + ms + 2, -1))
       return Next::kStop;
     // The record may have gone on while the command was reading.
     if (r.open.version().value_or(f.version).size > f.version.size) return Next::kContinue;
@@ -334,8 +334,8 @@ void FileLoader::report_held_back(Reading& r) {
   if (is_first_report(f, "held")) tracker_.advice().give("held", text, hints);
 }
 
-Result<TextSink::Purpose> FileLoader::purpose_of(const TrackedFile& f, const OpenFile& open) {
-  using Purpose = TextSink::Purpose;
+Result<TextParser::Purpose> FileLoader::purpose_of(const TrackedFile& f, const OpenFile& open) {
+  using Purpose = TextParser::Purpose;
   if (to_skip_) return Purpose::kSkip;
   if (is_blocked(f)) return Purpose::kCatchUp;
   if (!options_.pipes_archives) return Purpose::kLoad;
@@ -371,7 +371,7 @@ Result<void> FileLoader::match_stored_encoding(TrackedFile& f) {
       Errc::kConflict,
       fmt::format("'{}' was begun {}, and the new encoding would change its stored text", f.path,
                   old ? "with --encoding " + *old : "without --encoding"),
-      {"to finish that file with the old encoding, " + sink_.rerun_hint(f, {{"encoding", old}}),
+      {"to finish that file with the old encoding, " + advisor_.rerun_hint(f, {{"encoding", old}}),
        "undo any other edit of the command for that run, and add --complete if the last line has "
        "no newline",
        "for a log that still grows, keep the old command until the log is rotated"});
@@ -404,13 +404,13 @@ Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
   // After copytruncate, a writer without O_APPEND goes on at its old position and leaves a hole.
   // A rotation must give the same records after it is compressed.
   bool in_hole = before != nullptr && (!r.text.compressed() || f.rotated()) && decompresses_;
-  TRY_ASSIGN(const TextSink::Purpose purpose, purpose_of(f, *open));
+  TRY_ASSIGN(const TextParser::Purpose purpose, purpose_of(f, *open));
   framer_.csv().check = in_atomic_load() && (!options_.piped || options_.pipes_table)
                             ? &validator_.header_check()
                             : nullptr;
-  if (purpose != TextSink::Purpose::kSkip) begin_evidence(f);
-  sink_.begin_file(f, purpose);
-  if (options_.piped) sink_.begin_run(f.dialect.empty() ? framer_.csv().inherited : f.dialect);
+  if (purpose != TextParser::Purpose::kSkip) begin_evidence(f);
+  parser_.begin_file(f, purpose);
+  if (options_.piped) pipe_runs_.begin_run(f.dialect.empty() ? framer_.csv().inherited : f.dialect);
   // Reaching the position in a compressed file again costs as much as the turn.
   const std::int64_t turn_end =
       f.stored.bytes + std::max(kTurnBytes * (1 + watch_.scan_ms() / kTurnScanMs),
@@ -430,7 +430,7 @@ Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
               {.used = zeros, .boundary = zeros, .position = framer_.mark(), .accounted = zeros});
       in_hole = buffer_.empty();
     }
-    if (std::exchange(was_ended, false) && purpose != TextSink::Purpose::kArchive &&
+    if (std::exchange(was_ended, false) && purpose != TextParser::Purpose::kArchive &&
         splits_record(options_.framing, r.recent, buffer_.text())) {
       f.add_keep_reason(KeepReason::kSplitRecord);
       report_once(f, "grew",
@@ -441,7 +441,7 @@ Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
     }
     TRY_ASSIGN(const bool more, parse_buffer(r, buffer_.size(), false));
     if (!more) return Next::kStop;
-    sink_.show_progress(bytes_done_, bytes_total_);
+    advisor_.show_progress(bytes_done_, bytes_total_);
     if (options_.follow && !to_skip_ && !in_atomic_load() && !options_.piped &&
         f.stored.bytes >= turn_end && f.stored == r.consumed)
       return Next::kBacklog;
@@ -460,7 +460,7 @@ Result<FileLoader::Next> FileLoader::read(TrackedFile& f) {
     // This checkpoint waits for the command, and is saved with its output.
     if (!in_atomic_load()) TRY(checkpoint(Producer::Save::kBeside));
   }
-  const bool goes_on = sink_.end_run(whole ? Result<void>() : fail(next.error()), f.dialect);
+  const bool goes_on = pipe_runs_.end_run(whole ? Result<void>() : fail(next.error()), f.dialect);
   return goes_on || !whole ? next : Next::kStop;
 }
 

@@ -70,7 +70,7 @@ std::string FileValidator::skip_lines_hint(const TrackedFile& f, std::int64_t li
   return rerun_hint_(f, {{"skip-lines", std::to_string(lines)}});
 }
 
-KeepReason FileValidator::on_parsed(const TrackedFile& f, const TextSink::ParseProgress& parsed) {
+KeepReason FileValidator::on_parsed(const TrackedFile& f, const TextParser::ParseProgress& parsed) {
   KeepReason keep_reason =
       parsed.has_header ? stricter(f.keep_reason, KeepReason::kHeaderOnly) : f.keep_reason;
   if (parsed.has_record && keep_reason == KeepReason::kHeaderOnly) keep_reason = KeepReason::kNone;
@@ -274,7 +274,7 @@ FileValidator::Refusal FileValidator::refuse(const TrackedFile& f, Error why) {
   // The hint names only this file, because these options would rename the columns of others too.
   if (const auto& r = header_check_.renaming;
       r && !why.hints.empty() && options_.framing.on_bad != FramingOptions::OnBad::kSkip) {
-    TextSink::OptionChanges changes{
+    LoadAdvisor::OptionChanges changes{
         {"skip-lines", std::to_string(r->skip_lines)}, {"no-header", ""}, {"columns", r->columns}};
     if (!r->separator.empty()) changes["separator"] = r->separator;
     why.hints.front() = fmt::format("if line {} is the header, {}", r->skip_lines,
@@ -332,7 +332,7 @@ FileValidator::Review FileValidator::review(const TrackedFile& f,
             false,
             {fmt::format("its rows are stored; if line {} is its header, {}", review.skip_lines + 1,
                          skip_lines_hint(f, review.skip_lines))}};
-  TextSink::Risk risk = retention_risk(
+  AtomicFileSink::Risk risk = retention_risk(
       {.oldest_ms = review.oldest_ms, .deleted = review.deleted, .bytes = review.bytes});
   review.skip_lines = -1;
   saved_.set_review(f.version, review);

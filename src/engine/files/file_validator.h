@@ -22,7 +22,7 @@ namespace spool {
 
 class FileValidator {
  public:
-  using LoadStats = TextSink::LoadStats;
+  using LoadStats = AtomicFileSink::LoadStats;
   /// The state that survives when the command restarts within the process, as after a rollback.
   struct RestartState {
     /// The atomic files that were refused for a KeepReason. The next checkpoint saves them.
@@ -44,9 +44,9 @@ class FileValidator {
     std::vector<Message> messages = {};
   };
   /// Returns the end of a hint, "run: COMMAND", which loads only that file with other options.
-  using RerunHint = std::function<std::string(const TrackedFile&, TextSink::OptionChanges)>;
+  using RerunHint = std::function<std::string(const TrackedFile&, LoadAdvisor::OptionChanges)>;
   /// Checks the records of a stored file against the topic's present retention.
-  using RetentionRisk = std::function<TextSink::Risk(const LoadStats&)>;
+  using RetentionRisk = std::function<AtomicFileSink::Risk(const LoadStats&)>;
 
   /// Borrows `options` and `restart_state`. `saved` and `files` come from the same checkpoint.
   FileValidator(const FileOptions& options, bool strict, SavedValidation saved,
@@ -62,10 +62,10 @@ class FileValidator {
   void on_scan(const std::vector<TrackedFile>& all, const std::vector<TrackedFile*>& found);
 
   // The next two serve any file that is being read, atomic or not.
-  /// Returns the file's new keep reason, after a TextSink::parse(). A header without a row is such
-  /// a reason, and the first row clears it.
+  /// Returns the file's new keep reason, after a TextParser::parse(). A header without a row is
+  /// such a reason, and the first row clears it.
   [[nodiscard]] KeepReason on_parsed(const TrackedFile& file,
-                                     const TextSink::ParseProgress& parsed);
+                                     const TextParser::ParseProgress& parsed);
   /// Decides about a problem in the text. With --after or --strict, an atomic file is refused, with
   /// the hints of `what`. Otherwise the user is warned and the keep reason is added, unless an
   /// earlier run refused this version for that reason, so that the user now stores it on purpose.

@@ -3,7 +3,8 @@
 /// reads them and saves their positions. A TextSink (RecordLoader) turns their text into records,
 /// and sends those to the topic or to the user's program. All calls come from one thread.
 ///
-/// Each reading of a file is a call of begin_file(), and then calls of parse().
+/// Each of the six interfaces below has one job, and TextSink joins them. Only TextParser carries
+/// text; the others serve particular options, or the user's view of the load.
 
 #include <cstdint>
 #include <map>
@@ -17,7 +18,9 @@
 
 namespace spool {
 
-class TextSink {
+/// Makes records of text. Each reading of a file is a call of begin_file(), and then calls of
+/// parse().
+class TextParser {
  public:
   /// What one call of parse() did. Sizes are in bytes from the start of its text.
   struct ParseProgress {
@@ -44,8 +47,6 @@ class TextSink {
       position = framer.mark();
     }
   };
-  virtual ~TextSink() = default;
-
   enum class Purpose : std::uint8_t {
     kLoad,
     kSkip,     ///< The text is parsed, but no record is stored (--skip-existing).
@@ -54,26 +55,34 @@ class TextSink {
     /// position. parse() fails with Errc::kCancelled at the first new record.
     kCatchUp,
   };
+  virtual ~TextParser() = default;
+
   virtual void begin_file(const TrackedFile& file, Purpose purpose) = 0;
-  /// Returns the last timestamp read from each log. FileLoader restores and saves them.
-  [[nodiscard]] virtual LastEventTimes& log_times() = 0;
-  /// Gives the user hints if the first bytes of a new file suggest a mistake in the options.
-  virtual void inspect(const std::string& path, std::string_view start) = 0;
   /// Makes records from the front of `text` and sends them. An incomplete last record may be left
   /// for the next call, unless `eof` says that the text ends here. Returns false if the load must
   /// stop. Fills in `parsed`, even after an error.
   [[nodiscard]] virtual Result<bool> parse(std::string_view text, bool eof,
                                            ParseProgress& parsed) = 0;
+  /// Returns the last timestamp read from each log. FileLoader restores and saves them.
+  [[nodiscard]] virtual LastEventTimes& log_times() = 0;
+};
+
+/// Starts and ends the runs of the --pipe command, which gets the text of each reading as one run.
+class PipeRuns {
+ public:
+  virtual ~PipeRuns() = default;
+
   /// Begins a run of the --pipe command, after begin_file(). `dialect` is the CSV separator and
   /// header of the command's earlier output for this file, or else for its rotated predecessor.
   virtual void begin_run(const std::string& dialect) = 0;
   /// Ends that run, and updates `dialect`. `read` has the error if the command did not get all of
   /// its text. Returns false if the load must stop.
   [[nodiscard]] virtual bool end_run(const Result<void>& read, std::string& dialect) = 0;
+};
 
-  /// Begins an atomic file, which is stored whole or not at all. Call it before begin_file(). With
-  /// `defers`, its records wait in memory, if they fit, so that roll_back() is possible.
-  virtual void begin_atomic_file(const TrackedFile& file, bool defers) = 0;
+/// Stores a file whole or not at all, for --resume --transaction.
+class AtomicFileSink {
+ public:
   /// How the records of an atomic file compare with the topic's retention. -1 stands for none.
   struct LoadStats {
     std::int64_t records = 0;
@@ -86,43 +95,81 @@ class TextSink {
     std::int64_t bytes_max = -1;            ///< This is the topic's retention.bytes.
     std::optional<Diagnostic> expiry = {};  ///< It is set if retention would remove every record.
   };
+  /// Why a stored file must stay, and what the user can do about it.
+  struct Risk {
+    KeepReason keep_reason = KeepReason::kNone;
+    Hints remedies = {};
+  };
+  virtual ~AtomicFileSink() = default;
+
+  /// Begins such a file. Call it before TextParser::begin_file(). With `defers`, its records wait
+  /// in memory, if they fit, so that roll_back() is possible.
+  virtual void begin_atomic_file(const TrackedFile& file, bool defers) = 0;
   /// Waits for the results of a program, and sums up the file. Call it after the last parse().
   [[nodiscard]] virtual Result<LoadStats> end_atomic_file() = 0;
   /// Drops the records of the atomic file. Returns false if they did not all wait in memory; the
   /// load must then drop its transaction and restart.
   [[nodiscard]] virtual bool roll_back(const TrackedFile& file) = 0;
-  struct Risk {
-    KeepReason keep_reason = KeepReason::kNone;
-    Hints remedies = {};
-  };
+  /// Returns the error of the user's program, if it has failed and the target has not.
+  [[nodiscard]] virtual std::optional<Error> program_failure() = 0;
   /// Checks a stored file against the topic's present retention. The result is KeepReason::kNone
   /// if its records are still in the topic, and within the limits.
   [[nodiscard]] virtual Risk retention_risk(const LoadStats& stored) = 0;
-  /// Maps a long option, without dashes, to its new value ("" for a flag); nullopt removes it.
-  using OptionChanges = std::map<std::string_view, std::optional<std::string>>;
-  /// Returns the end of a hint, "run: COMMAND": the user's command with `changes`, for only `file`.
-  [[nodiscard]] virtual std::string rerun_hint(const TrackedFile& file, OptionChanges changes) = 0;
+};
 
-  /// Facts about --where and --jq, by which --after notices a mistyped expression.
+/// Reports on --where and --jq, so that --after notices a mistyped expression and keeps the file.
+/// A file's FieldEvidence says which of the fields that they need were found in its records.
+class ExpressionSource {
+ public:
+  /// Facts about the expressions of this run.
   struct Expressions {
-    std::uint64_t needed = 0;     ///< It has a bit for each field or pattern that they require.
+    std::uint64_t needed = 0;     ///< It has a bit for each field or pattern that they need.
     bool lacks_variable = false;  ///< They use a variable that is not set.
     bool are_new = false;         ///< No earlier run has read records with them.
   };
+  virtual ~ExpressionSource() = default;
+
   [[nodiscard]] virtual Expressions expressions() = 0;
   /// Returns whether each file's FieldEvidence is known to cover all records parsed so far. With
   /// --jq or --pipe that requires `waits`, which waits for the program.
   [[nodiscard]] virtual bool has_all_evidence(bool waits) = 0;
-  /// Returns the error of the user's program, if it has failed and the target has not.
-  [[nodiscard]] virtual std::optional<Error> program_failure() = 0;
+};
+
+/// Shows the user hints and progress, which need the command line or the terminal.
+class LoadAdvisor {
+ public:
+  /// Maps a long option, without dashes, to its new value ("" for a flag); nullopt removes it.
+  using OptionChanges = std::map<std::string_view, std::optional<std::string>>;
+  virtual ~LoadAdvisor() = default;
+
+  /// Gives the user hints if the first bytes of a new file suggest a mistake in the options.
+  virtual void inspect(const std::string& path, std::string_view start) = 0;
+  /// Returns the end of a hint, "run: COMMAND": the user's command with `changes`, for only `file`.
+  [[nodiscard]] virtual std::string rerun_hint(const TrackedFile& file, OptionChanges changes) = 0;
+  virtual void show_progress(std::int64_t bytes_done, std::int64_t bytes_total) = 0;
+};
+
+/// Lets the command serve its producer and its signals while the loader is idle, and tells it how
+/// the load is going.
+class LoadControl {
+ public:
+  virtual ~LoadControl() = default;
+
   /// Waits until `until_ms` on the steady clock, or until `fd` (-1 for none) is readable. Returns
   /// false if the load must stop.
   [[nodiscard]] virtual bool pause(std::int64_t until_ms, int fd) = 0;
-  virtual void show_progress(std::int64_t done, std::int64_t total) = 0;
   /// Reports that the target works: a checkpoint has new records, or there are none to store.
   virtual void on_working() = 0;
   /// Reports that -f has parsed all the text that there is.
   virtual void on_caught_up() = 0;
 };
+
+/// Everything that FileLoader needs of the command.
+class TextSink : public TextParser,
+                 public PipeRuns,
+                 public AtomicFileSink,
+                 public ExpressionSource,
+                 public LoadAdvisor,
+                 public LoadControl {};
 
 }  // namespace spool
