@@ -84,6 +84,7 @@ Result<FileLoader::Next> FileLoader::load_atomically(TrackedFile& f) {
   validator_.begin(f);
   has_record_ = false;
   atomic_load_ = AtomicLoadState::kReading;
+  atomic_source_ = f.source;
   atomic_sink_.begin_atomic_file(f, !restart_state_.rolled_back.empty());
   Result<Next> next = read(f);
   if (next == Next::kContinue && f.all_stored() &&
@@ -107,7 +108,7 @@ Result<FileLoader::Next> FileLoader::load_atomically(TrackedFile& f) {
   }
   producer_.discard();
   if (!why && !changed) return next ? Result<Next>(Next::kStop) : next;
-  dropped_ = f.source;
+  atomic_load_ = AtomicLoadState::kRestarting;
   uncount_repeated(counts_before);
   return Next::kStop;
 }

@@ -113,7 +113,7 @@ Result<std::unique_ptr<FileLoader>> FileLoader::open(const Parts& parts) {
         {"put them back to store them again"});
   std::unique_ptr<FileLoader> out(new FileLoader(parts, std::move(*saved)));
   if (parts.options.skip_existing && (resume == nullptr || resume->input().notes.empty()))
-    out->to_skip_.emplace();
+    out->phase_ = Phase::kListingExisting;
   if (resume != nullptr) {
     TRY_ASSIGN(out->unloaded_, UnloadedFiles::read(resume->options, out->tracker_.files()));
   }
@@ -159,7 +159,7 @@ void FileLoader::update_lacks_data(TrackedFile& f, bool waits) {
 
 Result<void> FileLoader::checkpoint(Save save) {
   CHECK(!in_atomic_load());
-  if (!notes_ || to_skip_) return {};
+  if (!notes_ || is_skipping()) return {};
   ResumeFile& file = *producer_.resume_file();
   // commit_atomic_file() has done this for an atomic file.
   if (!options_.atomic_files)
@@ -442,7 +442,7 @@ Result<std::vector<TrackedFile*>> FileLoader::scan_all() {
     if (f.place == TrackedFile::Place::kRotated && f.open && idle && tracker_.is_closed(f, *f.open))
       f.open.reset();
     rotating_ = rotating_ || (f.rotated() && f.open);
-    if (to_skip_ && !scanned_) to_skip_->insert(f.source);
+    if (phase_ == Phase::kListingExisting) to_skip_.insert(f.source);
     if (numbers_ == nullptr) continue;
     numbers_->add(f.source);
     if (f.gone() && !f.open) numbers_->abandon(f.source);
@@ -454,7 +454,7 @@ Result<std::vector<TrackedFile*>> FileLoader::scan_all() {
     if (options_.atomic_files && producer_.resume_file()->options.has_program)
       unsaved_start_ = true;
   }
-  scanned_ = true;
+  if (phase_ == Phase::kListingExisting) phase_ = Phase::kSkippingExisting;
   return files;
 }
 
@@ -470,7 +470,7 @@ Result<std::vector<TrackedFile*>> FileLoader::scan(const WrittenPaths& written) 
 /// Returns whether the file is a rotation whose last record is held back, and is checked again
 /// soon.
 bool FileLoader::is_ending_rotation(const TrackedFile& f) const {
-  if (f.progress != Progress::kHeldBack || to_skip_) return false;
+  if (f.progress != Progress::kHeldBack || is_skipping()) return false;
   const bool joins = framer_.joins_lines() || options_.pipes_records;
   if (!f.rotated() && (!joins || tracker_.log_of(f) == f.path)) return false;
   return options_.follow ? f.due_ms <= steady_ms() + kRecordIdleMs
@@ -529,12 +529,13 @@ Result<FileLoader::Next> FileLoader::read_files(const std::vector<TrackedFile*>&
       continue;
     }
     previous = f;
-    if (!has_text(*f, now_ms) || (to_skip_ && !to_skip_->contains(f->source)) ||
+    if (!has_text(*f, now_ms) || (is_skipping() && !to_skip_.contains(f->source)) ||
         behind.contains(tracker_.log_of(*f)))
       continue;
     if (ending.contains(tracker_.log_of(*f)) && waits_for_rotation(*f, now_ms)) continue;
-    if (options_.atomic_files && to_skip_) TRY(fingerprint(*f));
-    const auto next = options_.atomic_files && !to_skip_ ? load_atomically(*f) : read_growing(*f);
+    if (options_.atomic_files && is_skipping()) TRY(fingerprint(*f));
+    const auto next =
+        options_.atomic_files && !is_skipping() ? load_atomically(*f) : read_growing(*f);
     touch(*f);
     if (next == Next::kBacklog) {
       behind.insert(tracker_.log_of(*f));
@@ -542,7 +543,7 @@ Result<FileLoader::Next> FileLoader::read_files(const std::vector<TrackedFile*>&
       f->wait_ends_ms = 0;
       if (next != Next::kContinue) return next;
     }
-    if (to_skip_) to_skip_->erase(f->source);
+    to_skip_.erase(f->source);
   }
   return behind.empty() ? Next::kContinue : Next::kBacklog;
 }
@@ -554,18 +555,19 @@ Result<FileLoader::Next> FileLoader::run_pass(const WrittenPaths& written) {
   if (last_pass_ == LastPass::kNeeded) last_pass_ = LastPass::kNotNeeded;
   const std::int64_t now_ms = steady_ms();
   TRY(fingerprint_all(files, now_ms));
-  if (std::exchange(fingerprinted_late_, false) && !to_skip_ && ++late_scans_ <= kLateScansMax)
+  if (std::exchange(fingerprinted_late_, false) && !is_skipping() && ++late_scans_ <= kLateScansMax)
     return Next::kRescan;
   late_scans_ = 0;
   // A file leaves `unloaded_` only once a checkpoint has it.
-  if (!to_skip_ && (std::exchange(unsaved_start_, false) || (unloaded_ && unloaded_->changed()))) {
+  if (!is_skipping() &&
+      (std::exchange(unsaved_start_, false) || (unloaded_ && unloaded_->changed()))) {
     TRY(checkpoint(Save::kNow));
     if (unloaded_) TRY(unloaded_->save());
   }
   TRY_ASSIGN(const Next next, read_files(files, now_ms));
   if (next != Next::kContinue && next != Next::kBacklog) return next;
   if (restart_state_.stop) return fail(restart_state_.stop->second);
-  if (std::exchange(to_skip_, std::nullopt)) return Next::kRescan;
+  if (std::exchange(phase_, Phase::kLoading) != Phase::kLoading) return Next::kRescan;
   if (next == Next::kContinue && disposal_) TRY(dispose(files));
   return next;
 }

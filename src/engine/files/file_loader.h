@@ -86,7 +86,10 @@ class FileLoader {
   [[nodiscard]] Result<void> run(const OptionSignature& signature, RecordNumbers* numbers);
   /// Returns the TrackedFile::source of the atomic file whose transaction run() has dropped, if
   /// any. The caller must then restart the command.
-  [[nodiscard]] std::optional<std::int32_t> dropped_source() const { return dropped_; }
+  [[nodiscard]] std::optional<std::int32_t> dropped_source() const {
+    if (atomic_load_ != AtomicLoadState::kRestarting) return std::nullopt;
+    return atomic_source_;
+  }
   /// Makes that file a FailedFile, for the attempt after the restart. Returns false if this error
   /// was already reported for it.
   [[nodiscard]] bool on_program_failure(std::int32_t source, const Error& why);
@@ -118,9 +121,19 @@ class FileLoader {
     kRescan,
     kStop,
   };
-  /// kReading returns to kNone when the file is accepted. Otherwise it becomes kAbandoned, which
-  /// returns to kNone only if the file can be rolled back alone. Checkpoints require kNone.
-  enum class AtomicLoadState : std::uint8_t { kNone, kReading, kAbandoned };
+  /// A job's first run with --skip-existing goes through all three. Any other starts in kLoading.
+  enum class Phase : std::uint8_t {
+    kListingExisting,   ///< The first scan is yet to fill `to_skip_`.
+    kSkippingExisting,  ///< Only those files are read, and no record or checkpoint is stored.
+    kLoading,
+  };
+  /// A checkpoint may be saved only in kNone.
+  enum class AtomicLoadState : std::uint8_t {
+    kNone,
+    kReading,     ///< It returns to kNone if the file is accepted, or else becomes kAbandoned.
+    kAbandoned,   ///< It returns to kNone if the file is rolled back alone; else run() ends.
+    kRestarting,  ///< The transaction was dropped for a bad or changed file, and run() ends.
+  };
   /// Without -f, an unfinished record that may be complete in a moment gets one more pass, after
   /// kRecordIdleMs.
   enum class LastPass : std::uint8_t { kNotNeeded, kNeeded, kBegun };
@@ -129,6 +142,7 @@ class FileLoader {
   using WrittenPaths = std::optional<std::set<std::string>>;
 
   FileLoader(const Parts& parts, FileCheckpoint::Saved saved);
+  [[nodiscard]] bool is_skipping() const { return phase_ != Phase::kLoading; }
   [[nodiscard]] bool in_atomic_load() const { return atomic_load_ != AtomicLoadState::kNone; }
   /// Gives the file a FieldEvidence, by which --after notices a mistyped --where or --jq.
   void begin_evidence(TrackedFile& file);
@@ -203,7 +217,7 @@ class FileLoader {
   void hold_back(Reading& r, const std::optional<SettleStatus>& finish, bool ends_by_pause);
   /// Returns whether a file is read only after its writer has finished.
   [[nodiscard]] bool reads_finished() const {
-    return in_atomic_load() || (options_.piped && options_.settle_ms && !to_skip_);
+    return in_atomic_load() || (options_.piped && options_.settle_ms && !is_skipping());
   }
   /// Fails with Errc::kConflict if a new --encoding would change the stored part of an unfinished
   /// file.
@@ -262,9 +276,8 @@ class FileLoader {
   Downstream& producer_;
   RestartState& restart_state_;
   const Reporter reporter_;
-  /// The sources whose existing text is yet to be skipped. It is set only while a job's first run
-  /// carries out --skip-existing.
-  std::optional<std::set<std::int32_t>> to_skip_;
+  Phase phase_ = Phase::kLoading;
+  std::set<std::int32_t> to_skip_;  ///< The existing text of these sources is yet to be skipped.
   TextIndex text_index_;
   FileTracker tracker_;
   FileWatch watch_;
@@ -278,6 +291,7 @@ class FileLoader {
 
   FileValidator validator_;
   AtomicLoadState atomic_load_ = AtomicLoadState::kNone;
+  std::int32_t atomic_source_ = 0;  ///< Unless that is kNone, this is the source of its file.
   RecordCounters::Totals committed_counts_;  ///< These were the counts at the last checkpoint.
 
   Buffer buffer_;  ///< It holds the text that was read and is not parsed yet.
@@ -287,14 +301,12 @@ class FileLoader {
   std::multimap<std::int64_t, std::string> timers_;
   LastPass last_pass_ = LastPass::kNotNeeded;
   bool has_record_ = false;  ///< The present reading has found a record, and not only a header.
-  bool scanned_ = false;
-  bool rotating_ = false;  ///< A rotated file is unfinished, so each pass must scan all files.
+  bool rotating_ = false;    ///< A rotated file is unfinished, so each pass must scan all files.
   /// A file has changed between the scan and its first fingerprint, perhaps by copytruncate.
   bool fingerprinted_late_ = false;
   int late_scans_ = 0;          ///< It counts the consecutive scans for that reason.
   bool dirty_ = false;          ///< Something has changed since the last checkpoint.
   bool unsaved_start_ = false;  ///< A checkpoint must precede the next record.
-  std::optional<std::int32_t> dropped_;
   // The next three are times on the steady clock.
   std::int64_t checkpointed_ms_ = 0;
   std::int64_t pass_began_ms_ = 0;

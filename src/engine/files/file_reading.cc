@@ -239,7 +239,7 @@ Result<FileLoader::Next> FileLoader::load_tail(Reading& r, const TextEnding& end
     // The record may have gone on while the command was reading.
     if (r.open.version().value_or(f.version).size > f.version.size) return Next::kContinue;
   }
-  const bool idle = to_skip_ || f.last_change.until_idle(kRecordIdleMs) == 0;
+  const bool idle = is_skipping() || f.last_change.until_idle(kRecordIdleMs) == 0;
   const TailPlan plan = plan_tail(end, state, {buffer_.size(), lines, !framer_.at_record(), idle});
   if (plan.action != TailPlan::Action::kLeave) {
     if (plan.action == TailPlan::Action::kSaveAndLoad) {
@@ -336,7 +336,7 @@ void FileLoader::report_held_back(Reading& r) {
 
 Result<TextParser::Purpose> FileLoader::purpose_of(const TrackedFile& f, const OpenFile& open) {
   using Purpose = TextParser::Purpose;
-  if (to_skip_) return Purpose::kSkip;
+  if (is_skipping()) return Purpose::kSkip;
   if (is_blocked(f)) return Purpose::kCatchUp;
   if (!options_.pipes_archives) return Purpose::kLoad;
   TRY_ASSIGN(FileText text, FileText::open(open, tracker_.decoding(f), f.version.size));
@@ -442,7 +442,7 @@ Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
     TRY_ASSIGN(const bool more, parse_buffer(r, buffer_.size(), false));
     if (!more) return Next::kStop;
     advisor_.show_progress(bytes_done_, bytes_total_);
-    if (options_.follow && !to_skip_ && !in_atomic_load() && !options_.piped &&
+    if (options_.follow && !is_skipping() && !in_atomic_load() && !options_.piped &&
         f.stored.bytes >= turn_end && f.stored == r.consumed)
       return Next::kBacklog;
   }
