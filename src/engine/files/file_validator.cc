@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "base/check.h"
 #include "engine/files/file_disposal.h"
 #include "engine/files/file_names.h"
 
@@ -23,10 +24,10 @@ Error refusal_for(Diagnostic what) {
 
 /// Returns the keep reason that the conditions in a review add up to.
 KeepReason keep_reason_of_review(const SavedValidation::Review& review, KeepReason saved) {
-  if (review.skip_lines >= 0) return KeepReason::kGuessedForm;
-  if (review.bytes >= 0 && saved == KeepReason::kOversized) return KeepReason::kOversized;
-  if (review.oldest_ms >= 0) return KeepReason::kExpired;
-  return review.header >= 0 ? KeepReason::kHeaderOnly : KeepReason::kNone;
+  if (review.skip_lines) return KeepReason::kGuessedForm;
+  if (review.bytes && saved == KeepReason::kOversized) return KeepReason::kOversized;
+  if (review.oldest_ms) return KeepReason::kExpired;
+  return review.header ? KeepReason::kHeaderOnly : KeepReason::kNone;
 }
 
 }  // namespace
@@ -57,7 +58,7 @@ void FileValidator::on_scan(const std::vector<TrackedFile>& all,
         !FileDisposal::applies_to(*f))
       continue;
     const SavedValidation::Review review = saved_.review(f->version);
-    if (review.header < 0 && confirms_header(*f, review.skip_lines))
+    if (!review.header && review.skip_lines && confirms_header(*f, *review.skip_lines))
       saved_.confirm_header(header_of_dialect(f->dialect));
   }
 }
@@ -83,15 +84,16 @@ KeepReason FileValidator::on_parsed(const TrackedFile& f, const TextParser::Pars
 void FileValidator::add_problem(Verdict& v, const TrackedFile& f, KeepReason keep_reason,
                                 Diagnostic what, bool is_atomic) {
   if (is_atomic && (options_.after || strict_)) {
-    refused_for_ = keep_reason;
+    current_.refused_for = keep_reason;
     what.hints.push_back("to store it as it is, " +
                          rerun_hint_(f, {{"after", std::nullopt}, {"strict", std::nullopt}}));
     v.refusal = refusal_for(std::move(what));
     return;
   }
   // The producer warns of old records, and the reader of its guesses.
-  const bool is_warned = keep_reason == KeepReason::kExpired || v.keep_reason == keep_reason ||
-                         (keep_reason == KeepReason::kGuessedForm && header_check_.is_guess());
+  const bool is_warned =
+      keep_reason == KeepReason::kExpired || v.keep_reason == keep_reason ||
+      (keep_reason == KeepReason::kGuessedForm && current_.header_check.is_guess());
   if (!is_warned) v.messages.push_back({what.text, {Level::kWarning, what.text}});
   if (saved_.review(f.version).refused_for != static_cast<int>(keep_reason))
     v.keep_reason = stricter(v.keep_reason, keep_reason);
@@ -106,15 +108,17 @@ FileValidator::Verdict FileValidator::on_problem(const TrackedFile& f, KeepReaso
 
 void FileValidator::begin(const TrackedFile& f) {
   const FramingOptions& framing = options_.framing;
-  header_check_ = HeaderCheck(saved_.usual_headers(), saved_.confirmed_headers(),
-                              options_.pipes_table || (framing.mode == FramingOptions::Mode::kCsv &&
-                                                       framing.csv.has_header));
-  is_appended_ = f.stored.bytes > 0;
-  refused_for_ = KeepReason::kNone;
+  const bool is_table = options_.pipes_table ||
+                        (framing.mode == FramingOptions::Mode::kCsv && framing.csv.has_header);
+  current_ = {
+      .is_begun = true,
+      .header_check = HeaderCheck(saved_.usual_headers(), saved_.confirmed_headers(), is_table),
+      .is_appended = f.stored.bytes > 0};
 }
 
 std::int64_t FileValidator::lines_above_header() const {
-  return header_check_.header_line() - 1 + (options_.piped ? options_.framing.skip_lines : 0);
+  return current_.header_check.header_line() - 1 +
+         (options_.piped ? options_.framing.skip_lines : 0);
 }
 
 bool FileValidator::expects_columns() const {
@@ -129,8 +133,8 @@ bool FileValidator::confirms_header(const TrackedFile& f, std::int64_t lines_abo
 }
 
 bool FileValidator::lacks_expected_columns(const TrackedFile& f) const {
-  const auto& names = header_check_.names();
-  return expects_columns() && !names.empty() && !header_check_.mistake() &&
+  const auto& names = current_.header_check.names();
+  return expects_columns() && !names.empty() && !current_.header_check.mistake() &&
          std::ranges::find_first_of(names, saved_.expected_columns.names) == names.end() &&
          !confirms_header(f, lines_above_header());
 }
@@ -138,18 +142,18 @@ bool FileValidator::lacks_expected_columns(const TrackedFile& f) const {
 /// Remembers the header under which the rows of this file are stored.
 void FileValidator::learn_header(const TrackedFile& f, std::uint32_t header) {
   // With a mistake, the user has chosen to store the file as it is.
-  if (header_check_.mistake() || confirms_header(f, lines_above_header()))
+  if (current_.header_check.mistake() || confirms_header(f, lines_above_header()))
     saved_.confirm_header(header);
-  else if (header_check_.suspect() || header_check_.is_like_row())
+  else if (current_.header_check.suspect() || current_.header_check.is_like_row())
     return;
   saved_.add_usual_header(header);
   SavedValidation::ExpectedColumns& expected_columns = saved_.expected_columns;
-  if (saved_.usual_headers().size() == 1 && !header_check_.names().empty() &&
+  if (saved_.usual_headers().size() == 1 && !current_.header_check.names().empty() &&
       expected_columns.runs < kRunsToExpectColumns &&
       !std::exchange(restart_state_.run_is_counted, true))
     expected_columns = {expected_columns.runs + 1,
                         options_.skip_lines_given ? options_.framing.skip_lines : -1,
-                        header_check_.names()};
+                        current_.header_check.names()};
 }
 
 void FileValidator::report_unexpected_columns(const TrackedFile& f, Verdict& v) const {
@@ -158,7 +162,7 @@ void FileValidator::report_unexpected_columns(const TrackedFile& f, Verdict& v) 
                   fmt::format("'{}' line {}: the header has none of the job's usual column names",
                               f.path, above + 1)};
   // --after gives the same hint.
-  if (header_check_.has_rows() && (strict_ || !options_.after))
+  if (current_.header_check.has_rows() && (strict_ || !options_.after))
     what.hints = {"if this line is the header, " + skip_lines_hint(f, above)};
   if (strict_) {
     v.refusal = refusal_for(std::move(what));
@@ -169,20 +173,20 @@ void FileValidator::report_unexpected_columns(const TrackedFile& f, Verdict& v) 
 
 void FileValidator::validate_header(const TrackedFile& f, Verdict& v) {
   if (lacks_expected_columns(f)) return report_unexpected_columns(f, v);
-  if (const auto line = header_check_.suspect())
+  if (const auto line = current_.header_check.suspect())
     v.messages.push_back(
         {"suspect",
          {Level::kWarning, fmt::format("{}'{}' line {}: storing this row as data, although it may "
                                        "be the header below a title",
                                        options_.piped ? "the output for " : "", f.path, *line)}});
-  if (header_check_.is_like_row())
+  if (current_.header_check.is_like_row())
     v.messages.push_back(
         {"headless",
          {Level::kWarning,
           fmt::format("'{}': the line that is used as the header looks like the row below it",
                       f.path),
           {"a file without a header needs --no-header and --columns"}}});
-  const auto mistake = header_check_.mistake();
+  const auto mistake = current_.header_check.mistake();
   if (!mistake) return;
   const bool in_output = options_.piped && !mistake->is_skipped;
   Diagnostic what{.text = fmt::format(
@@ -205,7 +209,7 @@ void FileValidator::validate_expressions(const TrackedFile& f, Verdict& v) {
       v.keep_reason == KeepReason::kNone && f.lacks_data ? KeepReason::kNoData : v.keep_reason;
   if (!options_.after || moves_files()) return;
   if (keep_reason != KeepReason::kMistypedFilter && keep_reason != KeepReason::kNoData) return;
-  refused_for_ = KeepReason::kMistypedFilter;
+  current_.refused_for = KeepReason::kMistypedFilter;
   v.refusal = refusal_for(
       {.text = fmt::format("--after: '{}' stays, because {}", f.path, row_of(keep_reason).reason),
        .hints = {keep_reason == KeepReason::kNoData
@@ -222,12 +226,12 @@ void FileValidator::add_clearable_reasons(const TrackedFile& f, const LoadStats&
   const bool is_clear =
       v.keep_reason == KeepReason::kNone || v.keep_reason == KeepReason::kHeaderOnly;
   SavedValidation::Review review;
-  if (const auto header = header_check_.header();
+  if (const auto header = current_.header_check.header();
       header && v.keep_reason == KeepReason::kHeaderOnly)
     review.header = *header;
-  if (lacks_columns || (header_check_.is_guess() && !header_check_.mistake())) {
+  if (lacks_columns || (current_.header_check.is_guess() && !current_.header_check.mistake())) {
     v.keep_reason = stricter(v.keep_reason, KeepReason::kGuessedForm);
-    review.skip_lines = lines_above_header();
+    review.skip_lines = unless_negative(lines_above_header());
   }
   if (stats.oldest_ms >= 0 && !stats.expiry) {
     v.keep_reason = stricter(v.keep_reason, KeepReason::kExpired);
@@ -238,13 +242,14 @@ void FileValidator::add_clearable_reasons(const TrackedFile& f, const LoadStats&
     review.bytes = stats.bytes;
   }
   if (options_.after && stats.bytes >= 0) restart_state_.backlog[f.version] = stats;
-  review.deleted = stats.deleted;
+  review.deleted = unless_negative(stats.deleted);
   if (v.keep_reason != KeepReason::kNone)
     saved_.set_review(f.version, is_clear ? review : SavedValidation::Review());
 }
 
 FileValidator::Verdict FileValidator::end(const TrackedFile& f, const LoadStats& stats,
                                           bool has_record) {
+  CHECK(current_.is_begun);
   Verdict v{f.keep_reason};
   validate_header(f, v);
   if (!v.refusal && stats.expiry)
@@ -252,11 +257,12 @@ FileValidator::Verdict FileValidator::end(const TrackedFile& f, const LoadStats&
         v, f, KeepReason::kExpired,
         {.text = fmt::format("'{}': {}", f.path, stats.expiry->text), .hints = stats.expiry->hints},
         true);
-  if (!v.refusal && stats.records == 0 && has_record && !is_appended_) validate_expressions(f, v);
+  if (!v.refusal && stats.records == 0 && has_record && !current_.is_appended)
+    validate_expressions(f, v);
   if (v.refusal) return v;
-  const auto header = header_check_.header();
+  const auto header = current_.header_check.header();
   // The file has only a header, so the command has dropped no row.
-  if (options_.piped && header && !header_check_.has_rows() && !is_appended_ &&
+  if (options_.piped && header && !current_.header_check.has_rows() && !current_.is_appended &&
       f.parser_position.number <= options_.framing.skip_lines + 1) {
     has_record = false;
     v.keep_reason = stricter(v.keep_reason, KeepReason::kHeaderOnly);
@@ -264,15 +270,16 @@ FileValidator::Verdict FileValidator::end(const TrackedFile& f, const LoadStats&
   }
   const bool lacks_columns = lacks_expected_columns(f);
   if (header && has_record && !lacks_columns &&
-      (!header_check_.mistake() || v.keep_reason == KeepReason::kNone))
+      (!current_.header_check.mistake() || v.keep_reason == KeepReason::kNone))
     learn_header(f, *header);
   add_clearable_reasons(f, stats, lacks_columns, v);
   return v;
 }
 
 FileValidator::Refusal FileValidator::refuse(const TrackedFile& f, Error why) {
+  CHECK(current_.is_begun);
   // The hint names only this file, because these options would rename the columns of others too.
-  if (const auto& r = header_check_.renaming;
+  if (const auto& r = current_.header_check.renaming;
       r && !why.hints.empty() && options_.framing.on_bad != FramingOptions::OnBad::kSkip) {
     LoadAdvisor::OptionChanges changes{
         {"skip-lines", std::to_string(r->skip_lines)}, {"no-header", ""}, {"columns", r->columns}};
@@ -281,18 +288,19 @@ FileValidator::Refusal FileValidator::refuse(const TrackedFile& f, Error why) {
                                     rerun_hint_(f, std::move(changes)));
   }
   // The wrong header explains a bad row, and storing the file as it is would not help.
-  if (const auto mistake = header_check_.mistake();
-      refused_for_ == KeepReason::kNone && mistake && !options_.piped)
+  if (const auto mistake = current_.header_check.mistake();
+      current_.refused_for == KeepReason::kNone && mistake && !options_.piped)
     why.hints = {fmt::format("if line {} is the header, {}", mistake->line,
                              skip_lines_hint(f, mistake->line - 1))};
-  if (refused_for_ == KeepReason::kMistypedFilter) return {std::move(why), false};
-  if (refused_for_ != KeepReason::kNone) {
-    restart_state_.refused[f.version] = refused_for_;
-    saved_.set_review(f.version, {.refused_for = static_cast<int>(refused_for_)});
+  if (current_.refused_for == KeepReason::kMistypedFilter) return {std::move(why), false};
+  if (current_.refused_for != KeepReason::kNone) {
+    restart_state_.refused[f.version] = current_.refused_for;
+    saved_.set_review(f.version, {.refused_for = static_cast<int>(current_.refused_for)});
   }
   return {{.code = why.code,
-           .context = fmt::format("{}; {} '{}' is stored", why.summary(),
-                                  is_appended_ ? "none of the new text of" : "nothing of", f.path),
+           .context =
+               fmt::format("{}; {} '{}' is stored", why.summary(),
+                           current_.is_appended ? "none of the new text of" : "nothing of", f.path),
            .hints = why.hints}};
 }
 
@@ -309,7 +317,7 @@ std::vector<std::pair<TrackedFile*, KeepReason>> FileValidator::review_backlog(
     bytes += stats.bytes;
     if (bytes <= stats.bytes_max) continue;
     SavedValidation::Review review = saved_.review(f.version);
-    if (f.keep_reason == KeepReason::kNone) review = {.deleted = stats.deleted};
+    if (f.keep_reason == KeepReason::kNone) review = {.deleted = unless_negative(stats.deleted)};
     review.bytes = bytes;
     saved_.set_review(f.version, review);
     out.emplace_back(files[i], stricter(f.keep_reason, KeepReason::kOversized));
@@ -321,20 +329,21 @@ FileValidator::Review FileValidator::review(const TrackedFile& f,
                                             const RetentionRisk& retention_risk) {
   if (!options_.atomic_files || f.keep_reason == KeepReason::kNone) return {f.keep_reason};
   SavedValidation::Review review = saved_.review(f.version);
-  if (f.keep_reason == KeepReason::kHeaderOnly && review.header < 0 && !f.dialect.empty())
+  if (f.keep_reason == KeepReason::kHeaderOnly && !review.header && !f.dialect.empty())
     review.header = header_of_dialect(f.dialect);
   if (f.keep_reason != keep_reason_of_review(review, f.keep_reason) ||
-      (review.header >= 0 && std::ranges::count(saved_.usual_headers(), review.header) == 0))
+      (review.header && std::ranges::count(saved_.usual_headers(), *review.header) == 0))
     return {f.keep_reason};
-  if (review.skip_lines >= 0 && !confirms_header(f, review.skip_lines) &&
+  if (review.skip_lines && !confirms_header(f, *review.skip_lines) &&
       std::ranges::count(saved_.confirmed_headers(), header_of_dialect(f.dialect)) == 0)
     return {f.keep_reason,
             false,
-            {fmt::format("its rows are stored; if line {} is its header, {}", review.skip_lines + 1,
-                         skip_lines_hint(f, review.skip_lines))}};
-  AtomicFileSink::Risk risk = retention_risk(
-      {.oldest_ms = review.oldest_ms, .deleted = review.deleted, .bytes = review.bytes});
-  review.skip_lines = -1;
+            {fmt::format("its rows are stored; if line {} is its header, {}",
+                         *review.skip_lines + 1, skip_lines_hint(f, *review.skip_lines))}};
+  AtomicFileSink::Risk risk = retention_risk({.oldest_ms = review.oldest_ms.value_or(-1),
+                                              .deleted = review.deleted.value_or(-1),
+                                              .bytes = review.bytes.value_or(-1)});
+  review.skip_lines.reset();
   saved_.set_review(f.version, review);
   return {risk.keep_reason, true, std::move(risk.remedies)};
 }

@@ -75,9 +75,9 @@ class FileValidator {
   // For an atomic file, call begin(), read the text, and call end(). Call refuse() on a rollback.
   void begin(const TrackedFile& file);
   /// Returns the check that the reader must feed with the first lines of the file.
-  [[nodiscard]] HeaderCheck& header_check() { return header_check_; }
+  [[nodiscard]] HeaderCheck& header_check() { return current_.header_check; }
   /// Returns whether earlier text of this file was already stored at begin().
-  [[nodiscard]] bool is_appended() const { return is_appended_; }
+  [[nodiscard]] bool is_appended() const { return current_.is_appended; }
   /// Validates the whole file. `has_record` says whether its text had a record, stored or not.
   /// - A line that is clearly the wrong header, or records that have all expired, are handled as by
   ///   on_problem().
@@ -116,6 +116,14 @@ class FileValidator {
   [[nodiscard]] Diagnostic explain_stay(const TrackedFile& file, Hints remedies);
 
  private:
+  /// The state of the atomic file that is being loaded. begin() replaces all of it.
+  struct CurrentLoad {
+    bool is_begun = false;  ///< end() and refuse() require it.
+    HeaderCheck header_check = {};
+    bool is_appended = false;
+    KeepReason refused_for = KeepReason::kNone;  ///< It is the cause of a Verdict::refusal.
+  };
+
   [[nodiscard]] bool moves_files() const { return options_.after && !options_.after->empty(); }
   [[nodiscard]] std::string move_hint(const TrackedFile& file) const;
   [[nodiscard]] std::string skip_lines_hint(const TrackedFile& file, std::int64_t lines) const;
@@ -139,10 +147,7 @@ class FileValidator {
   SavedValidation saved_;
   RestartState& restart_state_;
   const RerunHint rerun_hint_;
-  // begin() resets these for each atomic file.
-  HeaderCheck header_check_;
-  bool is_appended_ = false;
-  KeepReason refused_for_ = KeepReason::kNone;
+  CurrentLoad current_;  ///< Its address is fixed, because a CSV reader points into it.
 };
 
 }  // namespace spool

@@ -1,5 +1,7 @@
 #include "engine/files/saved_validation.h"
 
+#include <array>
+
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -48,10 +50,15 @@ void SavedValidation::parse_word(std::string_view word) {
       expected_columns.names.push_back(static_cast<std::uint32_t>(sum));
   if (!word.starts_with(kReviewWord)) return;
   Review r;
-  std::size_t at = 0;
-  for (std::int64_t* field : {&r.refused_for, &r.header, &r.skip_lines, &r.oldest_ms, &r.deleted})
-    if (++at >= fields.size() || (fields[at] != "-1" && !number(fields[at], *field))) return;
-  if (++at < fields.size() && fields[at] != "-1" && !number(fields[at], r.bytes)) return;
+  const std::array values{&r.refused_for, &r.header,  &r.skip_lines,
+                          &r.oldest_ms,   &r.deleted, &r.bytes};
+  // The first field is the key, and older releases did not save the last value.
+  if (fields.size() < values.size()) return;
+  for (std::size_t i = 0; i < values.size() && i + 1 < fields.size(); ++i) {
+    std::int64_t value = 0;
+    if (!number(fields[i + 1], value)) return;
+    *values[i] = unless_negative(value);
+  }
   reviews_[std::string(fields.front())] = r;
 }
 
@@ -65,8 +72,9 @@ std::string SavedValidation::words() const {
     out += fmt::format(" {}{},{},{}", kNamesWord, expected_columns.runs,
                        expected_columns.skip_lines, fmt::join(expected_columns.names, ","));
   for (const auto& [key, r] : reviews_)
-    out += fmt::format(" {}{},{},{},{},{},{},{}", kReviewWord, key, r.refused_for, r.header,
-                       r.skip_lines, r.oldest_ms, r.deleted, r.bytes);
+    out += fmt::format(" {}{},{},{},{},{},{},{}", kReviewWord, key, r.refused_for.value_or(-1),
+                       r.header.value_or(-1), r.skip_lines.value_or(-1), r.oldest_ms.value_or(-1),
+                       r.deleted.value_or(-1), r.bytes.value_or(-1));
   return out;
 }
 

@@ -5,6 +5,7 @@
 /// ignore it. Headers and column names are saved as their HeaderCheck::checksum().
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -12,19 +13,29 @@
 
 namespace spool {
 
+/// Converts a number for which -1 stands for none.
+[[nodiscard]] inline std::optional<std::int64_t> unless_negative(std::int64_t value) {
+  return value < 0 ? std::nullopt : std::optional(value);
+}
+
 class SavedValidation {
  public:
-  /// What is remembered about one version of a file. -1 stands for none.
+  /// What is remembered about one version of a file. An unset field is saved as -1.
   struct Review {
     /// The file was rolled back for this KeepReason. If a later run stores it anyway, the user has
     /// accepted the problem, so that reason does not keep the file.
-    std::int64_t refused_for = -1;
+    std::optional<std::int64_t> refused_for = {};
     // The rest are for a stored file. Its keep reason ends once all these conditions are met.
-    std::int64_t header = -1;      ///< The file has only this header, which must be a usual one.
-    std::int64_t skip_lines = -1;  ///< --skip-lines must confirm this guessed number of lines.
-    std::int64_t oldest_ms = -1;   ///< retention.ms must cover this timestamp.
-    std::int64_t deleted = -1;     ///< The topic's log start offsets must sum to at most this.
-    std::int64_t bytes = -1;       ///< retention.bytes must be at least this.
+    /// The file has only this header, which must be a usual one.
+    std::optional<std::int64_t> header = {};
+    /// --skip-lines must confirm this guessed number of lines.
+    std::optional<std::int64_t> skip_lines = {};
+    /// retention.ms must cover this timestamp.
+    std::optional<std::int64_t> oldest_ms = {};
+    /// The topic's log start offsets must sum to at most this.
+    std::optional<std::int64_t> deleted = {};
+    /// retention.bytes must be at least this.
+    std::optional<std::int64_t> bytes = {};
   };
 
   /// The columns of a job that has had only one header. Once enough runs have stored rows under it,
