@@ -33,10 +33,11 @@ bool may_continue_atomic_file(const LostFile& lost, TrackedVerdict::Loss loss,
   if (!found.named() && !has_low_rotation_number(found, lost.active_path) &&
       is_before(ctime_of(found.version), ctime_of(file.version)))
     return false;
-  // A rename within a folder would have kept the inode.
-  return loss == TrackedVerdict::Loss::kOverwritten || has_same_time(found.version, file.version) ||
-         folder_name(found.path) != folder_name(file.active_path) ||
-         (!found.named() && has_low_rotation_number(found, lost.active_path));
+  // A rename within a folder would have kept the inode, so `found` must be a copy.
+  const bool looks_copied = loss == TrackedVerdict::Loss::kOverwritten ||
+                            has_same_time(found.version, file.version) ||
+                            folder_name(found.path) != folder_name(file.active_path);
+  return looks_copied || (!found.named() && has_low_rotation_number(found, lost.active_path));
 }
 
 Result<bool> is_rotation_of_unread(const TrackedFile& file, const TrackedVerdict& verdict,

@@ -331,9 +331,11 @@ Result<FileLoader::Next> FileLoader::read_growing(TrackedFile& f) {
   if (!next && next.error().code == Errc::kCancelled && is_blocked(f) && !ahead)
     return Next::kContinue;
   if (next || !is_file_error(next.error())) return next;
+  const bool skips_bad_records = options_.framing.on_bad == FramingOptions::OnBad::kSkip;
+  const bool has_stored_no_row = had_no_record && !has_record_ && !ahead;
   // The remedy may be another header or separator, so the next attempt reads the header again.
-  if (options_.framing.mode == FramingOptions::Mode::kCsv && had_no_record && !has_record_ &&
-      !ahead && options_.framing.on_bad != FramingOptions::OnBad::kSkip) {
+  if (options_.framing.mode == FramingOptions::Mode::kCsv && has_stored_no_row &&
+      !skips_bad_records) {
     f.rewind();
     f.rewound = false;
     f.head = {};
@@ -347,8 +349,7 @@ Result<FileLoader::Next> FileLoader::read_growing(TrackedFile& f) {
     return Next::kContinue;
   }
   const bool alone = options_.names_one_file();
-  if (tracker_.counters().strict() ||
-      (options_.framing.on_bad != FramingOptions::OnBad::kSkip && (!options_.follow || alone)))
+  if (tracker_.counters().strict() || (!skips_bad_records && (!options_.follow || alone)))
     return next;
   f.progress = Progress::kRefused;
   TRY(skip_file(next.error(), &f));
@@ -358,8 +359,8 @@ Result<FileLoader::Next> FileLoader::read_growing(TrackedFile& f) {
 /// Schedules another check of a file that is still being written.
 Result<bool> FileLoader::is_ready_to_load(TrackedFile& f) {
   // The owner withdraws a file by deleting it, or by renaming it so that no argument matches it.
-  if (f.gone() || (f.scope != TrackedFile::Scope::kNamed && f.path != f.active_path &&
-                   !FileDisposal::applies_to(f) && !is_rotation_anywhere(f.path, f.active_path))) {
+  const bool was_renamed_away = f.path != f.active_path && !FileDisposal::applies_to(f);
+  if (f.gone() || (was_renamed_away && !is_rotation_anywhere(f.path, f.active_path))) {
     if (!f.gone()) f.progress = Progress::kAbandoned;
     const bool has_text = f.version.size > 0 && !f.all_stored();
     if (has_text && f.gone())
@@ -509,8 +510,10 @@ Result<void> FileLoader::fingerprint_all(const std::vector<TrackedFile*>& files,
 
 bool FileLoader::follows_unfinished_rotation(const TrackedFile& f,
                                              const TrackedFile& previous) const {
-  return previous.finishing && previous.progress == Progress::kUnread && !previous.gone() &&
-         tracker_.log_of(previous) == tracker_.log_of(f) && !is_older_generation(f, previous);
+  const bool is_awaited =
+      previous.finishing && previous.progress == Progress::kUnread && !previous.gone();
+  return is_awaited && tracker_.log_of(previous) == tracker_.log_of(f) &&
+         !is_older_generation(f, previous);
 }
 
 /// Gives each file that has text a turn, in the order of its log.

@@ -83,9 +83,9 @@ bool FileLoader::plan_cut(TrackedFile& f) {
   if (numbers_ == nullptr || f.progress == Progress::kRefused || numbers_->is_ahead(f.source))
     return false;
   if (f.forced_end > f.stored.bytes) f.forced_end = 0;
-  if ((!options_.settle_ms && !framer_.joins_lines()) || f.version.size <= f.stored.bytes ||
-      whole_ || options_.piped)
-    return false;
+  const bool time_ends_records = options_.settle_ms || framer_.joins_lines();
+  const bool has_new_text = f.version.size > f.stored.bytes;
+  if (!time_ends_records || !has_new_text || whole_ || options_.piped) return false;
   const auto open = open_file(f);
   if (!open) return false;
   const auto text = FileText::open(**open, tracker_.decoding(f));
@@ -442,9 +442,10 @@ Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
     TRY_ASSIGN(const bool more, parse_buffer(r, buffer_.size(), false));
     if (!more) return Next::kStop;
     advisor_.show_progress(bytes_done_, bytes_total_);
-    if (options_.follow && !is_skipping() && !in_atomic_load() && !options_.piped &&
-        f.stored.bytes >= turn_end && f.stored == r.consumed)
-      return Next::kBacklog;
+    const bool takes_turns =
+        options_.follow && !is_skipping() && !in_atomic_load() && !options_.piped;
+    const bool is_between_records = f.stored == r.consumed;
+    if (takes_turns && f.stored.bytes >= turn_end && is_between_records) return Next::kBacklog;
   }
 }
 

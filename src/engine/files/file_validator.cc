@@ -134,8 +134,10 @@ bool FileValidator::confirms_header(const TrackedFile& f, std::int64_t lines_abo
 
 bool FileValidator::lacks_expected_columns(const TrackedFile& f) const {
   const auto& names = current_.header_check.names();
-  return expects_columns() && !names.empty() && !current_.header_check.mistake() &&
-         std::ranges::find_first_of(names, saved_.expected_columns.names) == names.end() &&
+  const bool has_only_other_names =
+      !names.empty() &&
+      std::ranges::find_first_of(names, saved_.expected_columns.names) == names.end();
+  return expects_columns() && has_only_other_names && !current_.header_check.mistake() &&
          !confirms_header(f, lines_above_header());
 }
 
@@ -261,17 +263,18 @@ FileValidator::Verdict FileValidator::end(const TrackedFile& f, const LoadStats&
     validate_expressions(f, v);
   if (v.refusal) return v;
   const auto header = current_.header_check.header();
-  // The file has only a header, so the command has dropped no row.
-  if (options_.piped && header && !current_.header_check.has_rows() && !current_.is_appended &&
-      f.parser_position.number <= options_.framing.skip_lines + 1) {
+  const bool output_has_only_header = options_.piped && header && !current_.header_check.has_rows();
+  const bool input_has_one_line =
+      !current_.is_appended && f.parser_position.number <= options_.framing.skip_lines + 1;
+  // That line is the header, so the command has dropped no row.
+  if (output_has_only_header && input_has_one_line) {
     has_record = false;
     v.keep_reason = stricter(v.keep_reason, KeepReason::kHeaderOnly);
     if (options_.after) restart_state_.header_only.insert(f.version.id);
   }
   const bool lacks_columns = lacks_expected_columns(f);
-  if (header && has_record && !lacks_columns &&
-      (!current_.header_check.mistake() || v.keep_reason == KeepReason::kNone))
-    learn_header(f, *header);
+  const bool is_accepted = !current_.header_check.mistake() || v.keep_reason == KeepReason::kNone;
+  if (header && has_record && !lacks_columns && is_accepted) learn_header(f, *header);
   add_clearable_reasons(f, stats, lacks_columns, v);
   return v;
 }

@@ -44,8 +44,7 @@ void SavedValidation::parse_word(std::string_view word) {
   if (word.starts_with(kConfirmedWord) && number(fields[0], sum))
     confirmed_.push_back(static_cast<std::uint32_t>(sum));
   if (word.starts_with(kNamesWord) && fields.size() > 2 &&
-      number(fields[0], expected_columns.runs) &&
-      (fields[1] == "-1" || number(fields[1], expected_columns.skip_lines)))
+      number(fields[0], expected_columns.runs) && number(fields[1], expected_columns.skip_lines))
     for (std::size_t i = 2; i < fields.size() && number(fields[i], sum); ++i)
       expected_columns.names.push_back(static_cast<std::uint32_t>(sum));
   if (!word.starts_with(kReviewWord)) return;

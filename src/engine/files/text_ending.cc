@@ -4,7 +4,8 @@ namespace spool {
 
 bool needs_finish_check(const TextEnding& end) {
   if (end.immutable) return false;
-  return end.whole || (end.settles && !end.resumed && (end.has_tail || !end.follow));
+  const bool follows_without_tail = end.follow && !end.has_tail;
+  return end.whole || (end.settles && !end.resumed && !follows_without_tail);
 }
 
 TextState decide_text_state(const TextEnding& end, bool finished) {

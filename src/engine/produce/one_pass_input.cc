@@ -21,9 +21,10 @@ constexpr std::size_t kBufferKeep = std::size_t{1} << 20;
 }  // namespace
 
 bool OnePassInput::pipes_open_input() const {
-  return options_.piped && !options_.live_pipe && !options_.producer.transactional &&
-         (options_.files.empty() || options_.files == std::vector<std::string>{"-"}) &&
-         !input_.reads_file();
+  const bool reads_stdin =
+      options_.files.empty() || options_.files == std::vector<std::string>{"-"};
+  const bool waits_for_end = options_.piped && !options_.live_pipe;
+  return waits_for_end && !options_.producer.transactional && reads_stdin && !input_.reads_file();
 }
 
 std::string OnePassInput::following_hint() const {

@@ -21,8 +21,8 @@ class PipeLoader final : public RecordLoader {
   /// Returns true once the command has stopped reading standard input, so that an endless input
   /// ends as in `yes | head`. It is false with -f or -T.
   bool drops_rest_of_input() const override {
-    return options_.files.empty() && options_.command.empty() && !options_.live_pipe &&
-           !options_.tee && command_.program().drops_input();
+    const bool reads_stdin = options_.files.empty() && options_.command.empty();
+    return reads_stdin && !options_.live_pipe && !options_.tee && command_.program().drops_input();
   }
   void inspect(const std::string& /*path*/, std::string_view /*start*/) override {}
   void begin_run(const std::string& dialect) override { command_.file().dialect = dialect; }

@@ -205,8 +205,10 @@ Result<bool> RecordLoader::parse_next(std::string_view text, bool eof, ParseProg
 
 /// Returns whether the next records need no parsing or validation beyond finding the delimiter.
 bool RecordLoader::at_plain_lines() const {
+  const bool stores_each_line =
+      !bad_records_.expects_refusals() && purpose_ != Purpose::kSkip && !catches_up();
   return options_.plain_lines() && sink_.line_bytes_max() && framer_.at_record() &&
-         !bad_records_.expects_refusals() && purpose_ != Purpose::kSkip && !catches_up();
+         stores_each_line;
 }
 
 /// Sends lines a batch at a time. The framer handles whatever this leaves in the buffer.
@@ -237,6 +239,14 @@ std::optional<std::int64_t> RecordLoader::send_in_bulk(Input& input, Buffer& buf
   return records;
 }
 
+/// Returns whether FileLoader should get control after a record that consumed `record_bytes`.
+[[gnu::always_inline]] inline bool RecordLoader::may_need_checkpoint(const ParseProgress& progress,
+                                                                     std::size_t record_bytes) {
+  if (options_.rate || progress.needs_checkpoint || target_.topic().folds_as_before()) return true;
+  const bool is_time_to_ask = progress.used % kDueCheckBytes < record_bytes;
+  return is_time_to_ask && waiter_.downstream().checkpoint_due(false);
+}
+
 Result<bool> RecordLoader::parse_records(std::string_view text, bool eof, ParseProgress& progress) {
   if (at_plain_lines() && !send_plain_lines(text, progress)) return false;
   if (progress.has_more) return true;
@@ -247,11 +257,8 @@ Result<bool> RecordLoader::parse_records(std::string_view text, bool eof, ParseP
                handle_step(step, text.substr(progress.used, step.consumed), record, progress));
     if (step.got == Framer::Got::kEnd) return goes_on;
     progress.needs_checkpoint = bad_records_.end_record() && !options_.program.has_program();
-    progress.has_more =
-        target_.numbers && step.got == Framer::Got::kRecord &&
-        (options_.rate || progress.needs_checkpoint || target_.topic().folds_as_before() ||
-         (progress.used % kDueCheckBytes < step.consumed &&
-          waiter_.downstream().checkpoint_due(false)));
+    const bool can_checkpoint = target_.numbers && step.got == Framer::Got::kRecord;
+    progress.has_more = can_checkpoint && may_need_checkpoint(progress, step.consumed);
     if (!goes_on || progress.has_more || step.got == Framer::Got::kNeedMore) return goes_on;
   }
 }

@@ -121,6 +121,7 @@ class RecordLoader : public TextSink {
     return only_catches_up_ || purpose_ == Purpose::kCatchUp;
   }
   [[nodiscard]] bool at_plain_lines() const;
+  [[nodiscard]] bool may_need_checkpoint(const ParseProgress& progress, std::size_t record_bytes);
   [[nodiscard]] bool send_plain_lines(std::string_view text, ParseProgress& progress);
   [[nodiscard]] Result<bool> handle_step(const Framer::Step& step, std::string_view text,
                                          const ParsedRecord& record, ParseProgress& progress);
