@@ -19,6 +19,19 @@ namespace {
 using Place = TrackedFile::Place;
 using Progress = TrackedFile::Progress;
 
+/// The part of a file's progress that outlasts a run. The resume file has these numbers.
+enum class SavedProgress : std::uint8_t { kUnread = 0, kStored = 1, kLeaving = 2, kSetAside = 3 };
+/// What each SavedProgress is read as. FileTracker takes a kAbandoned atomic file for a refused one
+/// if an argument still matches it.
+constexpr std::array kRestoredProgress{Progress::kUnread, Progress::kStored, Progress::kLeaving,
+                                       Progress::kAbandoned};
+
+SavedProgress saved_progress(const TrackedFile& f) {
+  if (f.progress == Progress::kStored) return SavedProgress::kStored;
+  if (f.progress == Progress::kLeaving) return SavedProgress::kLeaving;
+  return f.is_refused_or_abandoned() ? SavedProgress::kSetAside : SavedProgress::kUnread;
+}
+
 /// A note begins with one of these words. Older releases wrote the second.
 constexpr std::string_view kInputNote = "input";
 constexpr std::string_view kOldInputNote = "file";
@@ -147,9 +160,7 @@ void TrackedFile::check_invariants() const {
 
 std::string TrackedFile::note() const {
   NoteWriter writer;
-  const Progress saved = all_stored()                ? progress
-                         : is_refused_or_abandoned() ? Progress::kAbandoned
-                                                     : Progress::kUnread;
+  const SavedProgress saved = saved_progress(*this);
   each_common_field(*this, place, saved, std::ref(writer));
   each_later_field(*this, std::ref(writer));
   if (lacks_data) writer(lacks_data);  // Older releases can read a note without it.
@@ -165,18 +176,21 @@ std::optional<TrackedFile> TrackedFile::from_note(const std::string& note, bool 
   if (kind == kOldInputNote) {
     read_old_note(reader, out, trust_old_format);
   } else if (kind == kInputNote) {
-    each_common_field(out, out.place, out.progress, std::ref(reader));
+    SavedProgress saved{};
+    each_common_field(out, out.place, saved, std::ref(reader));
+    if (saved > SavedProgress::kSetAside) return std::nullopt;
+    out.progress = kRestoredProgress.at(static_cast<std::size_t>(saved));
     each_later_field(out, std::ref(reader));
     if (!reader.ended()) reader(out.lacks_data);
   } else {
     return std::nullopt;
   }
-  if (!reader.good || !reader.ended() || out.source > kSourceIdBits || out.place > Place::kGone ||
-      out.progress > Progress::kAbandoned || out.checked > Checked::kHeadAndTail ||
-      out.keep_reason >= KeepReason::kNoData || out.accounted > out.stored.bytes ||
-      out.tail.bytes > out.stored.bytes ||
-      (out.place == Place::kActivePath && out.path != out.active_path))
-    return std::nullopt;
+  const bool in_range = out.source <= kSourceIdBits && out.place <= Place::kGone &&
+                        out.checked <= Checked::kHeadAndTail &&
+                        out.keep_reason < KeepReason::kNoData;
+  const bool consistent = out.accounted <= out.stored.bytes && out.tail.bytes <= out.stored.bytes &&
+                          (out.place != Place::kActivePath || out.path == out.active_path);
+  if (!reader.good || !reader.ended() || !in_range || !consistent) return std::nullopt;
   return out;
 }
 

@@ -23,7 +23,7 @@
 
 namespace spool {
 
-/// The resume file has the numbers of Place, Progress and Checked, so they must not change.
+/// The resume file has the numbers of Place and Checked, so they must not change.
 struct TrackedFile {
   static constexpr std::size_t kLeadBytes = 256;
   static constexpr std::size_t kHeadBytes = std::size_t{64} << 10;
@@ -36,17 +36,16 @@ struct TrackedFile {
     kReplaced = 2,  ///< Another file took its path, and is still too short to compare with it.
     kGone = 3,      ///< It was deleted or overwritten, or moved where no scan finds it.
   };
-  /// How far the loading of `version` has come.
+  /// How far the loading of `version` has come. note() saves only whether the file is unread,
+  /// stored, leaving, or is_refused_or_abandoned(). from_note() reads the last as kAbandoned.
   enum class Progress : std::uint8_t {
-    kUnread = 0,     ///< It may have text that is not stored.
-    kStored = 1,     ///< All of it is stored.
-    kLeaving = 2,    ///< It is stored, and --after is removing it. It is forgotten once gone.
-    kAbandoned = 3,  ///< The user has withdrawn it, as by a rename, so the rest is not loaded.
-    // These are saved as kUnread, or as kAbandoned if `refused` is set.
-    kHeldBack = 4,  ///< Its last record is unfinished.
-    kRefused = 5,   ///< It has an error, which was reported to the user.
-    /// It is too short so far to tell whether it continues the file it replaced.
-    kWaiting = 6,
+    kUnread,     ///< It may have text that is not stored.
+    kStored,     ///< All of it is stored.
+    kLeaving,    ///< It is stored, and --after is removing it. It is forgotten once gone.
+    kAbandoned,  ///< The user has withdrawn it, as by a rename, so the rest is not loaded.
+    kHeldBack,   ///< Its last record is unfinished.
+    kRefused,    ///< It has an error, which was reported to the user.
+    kWaiting,    ///< It is too short so far to tell whether it continues the file it replaced.
   };
   /// How much of the stored text was compared with `version`: all of it, or at most `head` and
   /// `tail`.
@@ -107,8 +106,8 @@ struct TrackedFile {
   std::shared_ptr<FieldEvidence> evidence;  ///< What --where and --jq have met in its records.
   bool fits_encoding = false;  ///< This run's --encoding is known to give the same stored text.
   Scope scope = Scope::kDormant;
-  /// It is an atomic file that was refused while an argument matched it. That is saved as
-  /// Progress::kAbandoned, which ends when an argument matches the file.
+  /// It is an atomic file that was refused while an argument matched it. Unlike kRefused, this
+  /// survives a rename and the end of the run, so that a scan can tell that the user withdrew it.
   bool refused = false;
   /// The file has had a record. Text that an earlier run stored counts, unless it is only a header.
   bool has_records = false;
