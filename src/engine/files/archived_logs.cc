@@ -29,12 +29,14 @@ bool began_as_rotation(const TrackedFile& file, const FileSnapshot& snapshot) {
 Result<void> IdentityDecision::continue_archived_logs() {
   if (rules_.finished) return {};
   std::vector<const TrackedFile*> logs;
-  for (const LostFile& lost : lost_)
-    if (const TrackedFile& f = *lost.file;
-        verdict_of(f).kind == Kind::kLost && verdict_of(f).loss == Loss::kVanished &&
-        f.in_scope() && snapshot_.at(f.active_path) != nullptr && !is_archived(f.path, f) &&
-        !began_as_rotation(f, snapshot_))
+  for (const LostFile& lost : lost_) {
+    const TrackedFile& f = *lost.file;
+    const bool vanished =
+        verdict_of(f).kind == Kind::kLost && verdict_of(f).loss == Loss::kVanished;
+    const bool has_successor = f.in_scope() && snapshot_.at(f.active_path) != nullptr;
+    if (vanished && has_successor && !is_archived(f.path, f) && !began_as_rotation(f, snapshot_))
       logs.push_back(&f);
+  }
   std::ranges::stable_sort(logs, std::greater(), [](const TrackedFile* f) {
     return std::pair(!f->gone(), f->stored.bytes);
   });
@@ -57,9 +59,10 @@ Result<void> IdentityDecision::continue_archived_logs() {
 Result<void> IdentityDecision::leave_archiving() {
   for (const TrackedFile& f : files_) {
     const FoundFile* const at = verdict_of(f).at;
-    if (rules_.finished || unknown_.empty() || at == nullptr ||
-        !has_stem_of(at->path, f.active_path) || !f.begun() || is_archived(at->path, f))
-      continue;
+    if (rules_.finished || unknown_.empty() || at == nullptr) continue;
+    const bool has_temporary_name =
+        has_stem_of(at->path, f.active_path) && !is_archived(at->path, f);
+    if (!has_temporary_name || !f.begun()) continue;
     for (const FoundFile*& found : unknown_) {
       if (!found->named() || uncompressed_name(found->path) == found->path ||
           !has_stem_of(found->path, f.active_path) || is_older_copy(found->version, at->version))

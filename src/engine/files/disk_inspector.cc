@@ -145,8 +145,10 @@ Result<std::optional<FileInspector::Copy>> DiskInspector::as_copy(const FoundFil
   const bool compressing = ours.compressed() && copy_file->writers() == OpenFile::Writers::kSome;
 
   std::optional<Copy> result(Copy{});
-  if (before != nullptr && before->result && before->result->text.bytes <= unchanged &&
-      ours.plain() && (before->copy == copy.version || before->copy.size < copy.version.size)) {
+  const bool prefix_still_matches =
+      before != nullptr && before->result && before->result->text.bytes <= unchanged;
+  if (prefix_still_matches && ours.plain() &&
+      (before->copy == copy.version || before->copy.size < copy.version.size)) {
     result->text = before->result->text;
     TRY(ours.skip_to(result->text.bytes));
     TRY(theirs.skip_to(result->text.bytes));

@@ -92,9 +92,10 @@ class FileFinder {
                                           bool include_dormant);
   /// Returns whether `path` is the resume file or one of the files that spool keeps beside it.
   [[nodiscard]] bool is_state(const std::string& path) const {
-    return path == state_ || path == state_ + kTempSuffix || path == state_ + kResultsSuffix ||
-           path == state_ + kResultsSuffix + kTempSuffix || path == state_ + kSeenSuffix ||
-           path == state_ + kSeenSuffix + kTempSuffix;
+    const auto is = [&](const std::string& file) {
+      return path == file || path == file + kTempSuffix;
+    };
+    return is(state_) || is(state_ + kResultsSuffix) || is(state_ + kSeenSuffix);
   }
   /// Returns the errors of the folders that globs could not list and, without -f, of the matches
   /// that could not be read. Each error is returned once.

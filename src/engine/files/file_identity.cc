@@ -31,8 +31,9 @@ bool IdentityDecision::is_backup(const FoundFile& found) const {
 bool IdentityDecision::may_be_renamed(const TrackedFile& file, const FoundFile& found) const {
   if (rules_.atomic_files && was_seen_gone(file))
     return found.version.id.has_birth() || found.version.has_same_text(file.version);
-  return found.path == file.path || found.version.id.has_birth() || file.open ||
-         found.version.has_same_text(file.version) || !found.named() ||
+  const bool is_proven =
+      found.version.id.has_birth() || file.open || found.version.has_same_text(file.version);
+  return is_proven || found.path == file.path || !found.named() ||
          is_rotation_name(found.path, file.active_path);
 }
 
@@ -55,17 +56,18 @@ Result<void> IdentityDecision::match_identities() {
         verdict = {.kind = Kind::kSame, .checked = *checked, .at = &found, .copied = f.copied};
         owners_[&found] = &f;
         by_id.erase(same);
-        const bool undecided =
-            rules_.first_scan || found.version != f.version || found.path != f.path ||
-            (rules_.atomic_files && (f.rotated() || snapshot_.log_of(f.path) != nullptr)) ||
-            f.progress == TrackedFile::Progress::kWaiting;
+        const bool changed = found.version != f.version || found.path != f.path;
+        const bool is_atomic_rotation =
+            rules_.atomic_files && (f.rotated() || snapshot_.log_of(f.path) != nullptr);
+        const bool undecided = rules_.first_scan || changed || is_atomic_rotation ||
+                               f.progress == TrackedFile::Progress::kWaiting;
         if (!f.begun() && undecided) unknown_.push_back(&found);
       } else {
         verdict.loss = Loss::kOverwritten;
       }
     }
-    if (verdict.at == nullptr &&
-        (verdict.loss != Loss::kNone || f.gone() || f.in_scope() || rules_.first_scan)) {
+    const bool was_sought = f.in_scope() || rules_.first_scan;
+    if (verdict.at == nullptr && (verdict.loss != Loss::kNone || f.gone() || was_sought)) {
       verdict.kind = Kind::kLost;
       if (verdict.loss == Loss::kNone)
         verdict.loss = f.version.id == FileId() ? Loss::kOverwritten : Loss::kVanished;
@@ -376,9 +378,9 @@ Result<bool> IdentityDecision::must_wait(const FoundFile& found) {
     TrackedVerdict& verdict = verdict_of(f);
     if (rules_.atomic_files && was_seen_gone(f)) continue;
     const bool saved = verdict.reason == Reason::kBackup;
-    if ((verdict.kind != Kind::kLost && !saved) || lost->active_path != found.path ||
-        (lost->path != found.path && !is_backup_of(lost->path, found.path)))
-      continue;
+    const bool was_here = lost->active_path == found.path &&
+                          (lost->path == found.path || is_backup_of(lost->path, found.path));
+    if ((verdict.kind != Kind::kLost && !saved) || !was_here) continue;
     // A rotated log's successor never waits, even if spool cannot read that rotation.
     const auto is_rotation = [&](const FoundFile* other) {
       return !is_older(other->version, f.version) && other->path != found.path &&
@@ -400,7 +402,8 @@ Result<bool> IdentityDecision::must_wait(const FoundFile& found) {
     }
     TRY_ASSIGN(const bool settling, inspector_.is_settling(found, owner_of(found)));
     TRY_ASSIGN(const bool written, inspector_.is_being_written(found));
-    if (!(saved && empty) && !settling && !(written && !f.gone())) continue;
+    const bool may_grow = settling || (written && !f.gone());
+    if (!(saved && empty) && !may_grow) continue;
     if (!saved && !f.gone()) verdict.kind = Kind::kReplaced;
     return true;
   }
@@ -471,7 +474,9 @@ Result<bool> IdentityDecision::decide_compressed_temporary(FoundVerdict& verdict
   if (rules_.whole || uncompressed_name(found.path) == found.path) return false;
   for (const std::size_t i : active_paths_.with(active_path)) {
     const FoundFile* const original = out_.tracked[i].at;
-    if (original == nullptr || original == &found || original->path == active_path ||
+    const bool was_moved =
+        original != nullptr && original != &found && original->path != active_path;
+    if (!was_moved ||
         files_[i].progress == TrackedFile::Progress::kLeaving ||  // --after has renamed it.
         is_older(found.version, original->version))
       continue;
@@ -491,7 +496,8 @@ Result<bool> IdentityDecision::decide_rotated_copy(FoundVerdict& verdict,
                                                    const std::string& active_path) {
   const FoundFile& found = *verdict.file;
   const FoundFile* const original = snapshot_.at(active_path);
-  if (original == nullptr || original == &found || rules_.whole || found.version.size == 0 ||
+  const bool has_original = original != nullptr && original != &found;
+  if (!has_original || rules_.whole || found.version.size == 0 ||
       !is_rotation_anywhere(found.path, active_path))
     return false;
   // A copy is younger than its original.
@@ -540,7 +546,8 @@ Result<bool> IdentityDecision::decide_rotated_copy(FoundVerdict& verdict,
   // small copy that is new since the last scan then counts as the previous generation.
   const bool seen_before =
       is_older_copy(found.version, owner->version) && !is_compressed_log(found, *owner);
-  const bool may_repeat = copy && !seen_before && copy->text != owner->copied &&
+  const bool is_new_copy = copy && !seen_before && copy->text != owner->copied;
+  const bool may_repeat = is_new_copy &&
                           copy->text.bytes >= std::max(owner->stored.bytes, owner->head.bytes) &&
                           copy->text.bytes <= kRepeatableBytes;
   if (copy && !(older && (copy->has_all_text || may_repeat))) {

@@ -309,11 +309,11 @@ bool is_in_log_directory(const std::string& path) {
     if (is_log_directory(path.substr(0, at + 1))) return true;
   // The user's own files may share the directory, so the name counts too.
   const std::string_view name = base_name(path);
-  if (!name.starts_with("spool.") && name.find_first_not_of("0123456789") != kOffsetDigits &&
-      name.find("checkpoint") == std::string_view::npos &&
-      !name.starts_with("partition.metadata") && name != "meta.properties" && name != ".lock" &&
-      name != ".kafka_cleanshutdown")
-    return false;
+  const bool is_segment = name.find_first_not_of("0123456789") == kOffsetDigits;
+  const bool is_metadata = name.find("checkpoint") != std::string_view::npos ||
+                           name.starts_with("partition.metadata") || name == "meta.properties";
+  const bool is_flag = name == ".lock" || name == ".kafka_cleanshutdown";
+  if (!name.starts_with("spool.") && !is_segment && !is_metadata && !is_flag) return false;
   const std::string folder = folder_name(path);
   return is_log_directory(folder) || is_log_directory(folder + "../");
 }

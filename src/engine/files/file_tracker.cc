@@ -78,9 +78,10 @@ bool may_have_missed_copy(const std::vector<TrackedFile>& files, const Identitie
   return lost && std::ranges::any_of(later.found, [&](const auto& entry) {
            const auto& [path, now] = entry;
            const FoundFile* const before = first.at(path);
-           return (lost_compressed || path != now.active_path || uncompressed_name(path) != path ||
-                   later.log_of(path) != nullptr) &&
-                  (before == nullptr || !before->version.has_same_text(now.version));
+           const bool may_be_copy = lost_compressed || path != now.active_path ||
+                                    uncompressed_name(path) != path ||
+                                    later.log_of(path) != nullptr;
+           return may_be_copy && (before == nullptr || !before->version.has_same_text(now.version));
          });
 }
 
@@ -102,8 +103,9 @@ FileTracker::FileTracker(Options options, std::vector<TrackedFile> files,
   rules_.report_since_ns = earlier ? earlier->run_ns : now_ns;
   for (TrackedFile& f : files_) {
     if (finder_.covers(f.absolute_name)) f.scope = TrackedFile::Scope::kFollowed;
-    if (options_.atomic_files && f.progress == TrackedFile::Progress::kAbandoned && f.in_scope() &&
-        (f.path == f.active_path || finder_.covers(f.path))) {
+    const bool was_set_aside =
+        options_.atomic_files && f.progress == TrackedFile::Progress::kAbandoned;
+    if (was_set_aside && f.in_scope() && (f.path == f.active_path || finder_.covers(f.path))) {
       f.progress = TrackedFile::Progress::kUnread;
       f.refused = true;
     }
@@ -131,10 +133,9 @@ bool FileTracker::still_valid(const FoundFiles& first, const FileSnapshot& later
              before->second.named() == now.named();
     const auto is_it = [&](const TrackedFile& f) { return f.version.id == now.version.id; };
     const std::string* const log = later.log_of(now.path);
-    return now.path == now.active_path &&
-           (log == nullptr || active_paths_.with(*log).empty() ||
-            !is_rotation_of(beside(now.path, *log), *log)) &&
-           std::ranges::none_of(files_, is_it);
+    const bool is_rotation = log != nullptr && !active_paths_.with(*log).empty() &&
+                             is_rotation_of(beside(now.path, *log), *log);
+    return now.path == now.active_path && !is_rotation && std::ranges::none_of(files_, is_it);
   });
 }
 
@@ -160,15 +161,16 @@ Result<void> FileTracker::report(const FileSnapshot& snapshot, const TrackedFile
                     f.path, f.stored.bytes));
   if (verdict.kind != Kind::kContinued || verdict.at->version.id == f.version.id) return {};
   const std::string& path = verdict.at->path;
+  const bool is_related = verdict.reason == TrackedVerdict::Reason::kRotation ||
+                          verdict.reason == TrackedVerdict::Reason::kCompressed ||
+                          is_named_like(path, f.active_path);
+  const bool was_compressed = uncompressed_name(path) != path && path != f.path && is_related;
   if (verdict.loss == TrackedVerdict::Loss::kOverwritten && path != f.path) {
     advice().give("copytruncate",
                   fmt::format("'{}' was truncated; finishing it from '{}'", f.path, path),
                   {"anything written between the copy and the truncation is lost; rotating by "
                    "rename, without copytruncate, avoids that"});
-  } else if (f.stored.bytes > 0 && !(uncompressed_name(path) != path && path != f.path &&
-                                     (is_named_like(path, f.active_path) ||
-                                      verdict.reason == TrackedVerdict::Reason::kRotation ||
-                                      verdict.reason == TrackedVerdict::Reason::kCompressed))) {
+  } else if (f.stored.bytes > 0 && !was_compressed) {
     advice().give(
         f.path == path ? "rewritten" : "continued",
         fmt::format("'{}' begins with the {} bytes that were stored from {}; skipping them", path,
@@ -193,9 +195,9 @@ bool FileTracker::had_settled(std::int64_t changed_ms) const {
 }
 
 bool FileTracker::was_loaded_as_finished(const TrackedFile& f) const {
-  return f.all_stored() &&
-         (options_.awaits_finish || options_.whole || uncompressed_name(f.path) != f.path ||
-          had_settled(f.last_change.stamped_ms));
+  const bool cannot_grow =
+      options_.awaits_finish || options_.whole || uncompressed_name(f.path) != f.path;
+  return f.all_stored() && (cannot_grow || had_settled(f.last_change.stamped_ms));
 }
 
 /// Returns whether too few of its lines are left for a correction. A bad atomic file is often made
@@ -220,10 +222,11 @@ Result<void> FileTracker::report_shrunk(const FileSnapshot& snapshot, const Trac
     return entry.first != now.path && is_rotation_anywhere(entry.first, f.active_path) &&
            !is_older_copy(entry.second.version, f.version);
   };
-  if ((!emptied && !halved && !has_other_text(f, now)) || f.all_stored() || !f.in_scope() ||
-      f.progress == TrackedFile::Progress::kAbandoned ||
-      f.progress == TrackedFile::Progress::kWaiting || std::ranges::any_of(snapshot.found, is_copy))
-    return {};
+  const bool lost_text = emptied || halved || has_other_text(f, now);
+  const bool awaits_loading = !f.all_stored() && f.in_scope() &&
+                              f.progress != TrackedFile::Progress::kAbandoned &&
+                              f.progress != TrackedFile::Progress::kWaiting;
+  if (!lost_text || !awaits_loading || std::ranges::any_of(snapshot.found, is_copy)) return {};
   std::string what = fmt::format("'{}' was {} before any of it was loaded", f.path,
                                  emptied || halved ? "truncated" : "overwritten");
   // With -f, a scan may see a file that is just being written again.
@@ -238,9 +241,10 @@ Result<void> FileTracker::report_shrunk(const FileSnapshot& snapshot, const Trac
 Result<void> FileTracker::report_unloaded(const FileSnapshot& snapshot, const TrackedFile& f,
                                           bool replaced) {
   if (f.all_stored() || f.version.size == 0 || has_compressed_copy(f, snapshot)) return {};
-  if (const FoundFile* const plain = snapshot.at(stem_of(f.path));
-      !replaced && is_archive_name(f.path) && plain != nullptr && plain->version.size > 0 &&
-      !is_older(plain->version, f.version)) {
+  const FoundFile* const plain = snapshot.at(stem_of(f.path));
+  const bool may_be_in_plain =
+      plain != nullptr && plain->version.size > 0 && !is_older(plain->version, f.version);
+  if (!replaced && is_archive_name(f.path) && may_be_in_plain) {
     options_.finder.reporter.warning(fmt::format(
         "'{}' has left unloaded; its text is lost unless it is in '{}'", f.path, plain->path));
     return {};
@@ -263,10 +267,10 @@ Result<void> FileTracker::report_unloaded(const FileSnapshot& snapshot, const Tr
 Result<void> FileTracker::report_loss(const FileSnapshot& snapshot, const TrackedFile& f,
                                       const TrackedVerdict& verdict) {
   const bool overwritten = verdict.loss == TrackedVerdict::Loss::kOverwritten;
-  // With -f, the loader finishes a file that it has open.
-  if (f.gone() || f.rewound || !f.in_scope() || (f.open && !overwritten) ||
-      f.progress == TrackedFile::Progress::kAbandoned || find_decompressed(f, snapshot) != nullptr)
-    return {};
+  const bool can_be_finished = f.open && !overwritten;  // -f holds it open.
+  const bool is_not_missed =
+      f.gone() || f.rewound || !f.in_scope() || f.progress == TrackedFile::Progress::kAbandoned;
+  if (is_not_missed || can_be_finished || find_decompressed(f, snapshot) != nullptr) return {};
   // A file that has only become unreadable is not lost.
   if (snapshot.absent.contains(f.path))
     if (const auto now = version_of(f.path);
@@ -286,11 +290,12 @@ Result<void> FileTracker::report_loss(const FileSnapshot& snapshot, const Tracke
                     replaced && !counters().strict() ? "; storing all of it as a new file" : ""));
   if (!replaced && !overwritten) return {};
   const Reporter& reporter = options_.finder.reporter;
+  const bool had_fault = f.keep_reason != KeepReason::kNone &&
+                         f.keep_reason != KeepReason::kHeaderOnly &&
+                         f.keep_reason != KeepReason::kOlderRelease;
   const bool invites_correction =
-      f.keep_reason != KeepReason::kNone && f.keep_reason != KeepReason::kHeaderOnly &&
-      f.keep_reason != KeepReason::kOlderRelease &&
-      (options_.disposes || f.keep_reason == KeepReason::kSkippedRecord ||
-       f.keep_reason == KeepReason::kEncoding);
+      had_fault && (options_.disposes || f.keep_reason == KeepReason::kSkippedRecord ||
+                    f.keep_reason == KeepReason::kEncoding);
   if (was_loaded_as_finished(f) && invites_correction) {
     reporter.warning(
         fmt::format("'{}' was replaced; storing all of it as a new file, so if it is a correction, "
@@ -339,11 +344,14 @@ void FileTracker::report_unmatched(const FileSnapshot& snapshot, const Identitie
     // copytruncate leaves no other trace in a file of which nothing is stored.
     const bool rewritten = rules_.first_scan && !f.begun() && verdict.at != nullptr &&
                            !verdict.at->version.has_same_text(f.version);
-    if ((!lost && !rewritten) || f.gone() || f.path != f.active_path || !f.in_scope() ||
-        f.is_refused_or_abandoned() || f.progress == TrackedFile::Progress::kLeaving ||
-        rotated.contains(f.active_path) ||
-        (f.open && verdict.loss == TrackedVerdict::Loss::kVanished))
-      continue;
+    const bool is_live_log = f.in_scope() && !f.gone() && f.path == f.active_path;
+    const bool is_explained = f.is_refused_or_abandoned() ||
+                              f.progress == TrackedFile::Progress::kLeaving ||
+                              rotated.contains(f.active_path);
+    const bool can_be_finished = f.open && verdict.loss == TrackedVerdict::Loss::kVanished;
+    const bool text_vanished = lost || rewritten;
+    if (!text_vanished || !is_live_log || is_explained || can_be_finished) continue;
+    const bool may_have_grown = lost && f.all_stored() && !was_loaded_as_finished(f);
     if (const auto unmatched = unmatched_rotations.find(f)) {
       const std::string text = fmt::format("'{}' is not loaded, but may be a rotation of '{}'",
                                            unmatched->path, f.active_path);
@@ -355,8 +363,7 @@ void FileTracker::report_unmatched(const FileSnapshot& snapshot, const Identitie
               : ""};
       unmatched->has_new_text ? reporter.warning(text, hints)
                               : advice().give("olddir", text, hints);
-    } else if (const FoundFile* const now = snapshot.named(f.active_path);
-               lost && f.all_stored() && now != nullptr && !was_loaded_as_finished(f) &&
+    } else if (may_have_grown && snapshot.named(f.active_path) != nullptr &&
                (!f.begun() || snapshot.at(f.active_path) == nullptr)) {
       reporter.warning(
           fmt::format("'{}' was moved or deleted, and its rotation was not found", f.active_path),
@@ -392,10 +399,11 @@ void FileTracker::report(const FoundVerdict& verdict) {
           file.path,
           verdict.other == file.path ? "the file it replaced" : "'" + verdict.other + "'");
       // Dated exports begin like purged ones. A copy shows by its name or its time.
+      const bool is_named_as_copy = plain == uncompressed_name(verdict.other) ||
+                                    is_rotation_anywhere(plain, verdict.other) ||
+                                    is_renumbered_archive(file.path, verdict.other);
       const bool is_export =
-          verdict.named == &file && plain != uncompressed_name(verdict.other) &&
-          !is_rotation_anywhere(plain, verdict.other) &&
-          !is_renumbered_archive(file.path, verdict.other) &&
+          verdict.named == &file && !is_named_as_copy &&
           std::ranges::any_of(active_paths_.with(verdict.other), [&](std::size_t i) {
             const TrackedFile& f = files_[i];
             return f.in_scope() && f.all_stored() && !has_same_time(file.version, f.version);
@@ -522,9 +530,9 @@ void FileTracker::apply(TrackedFile& f, const TrackedVerdict& verdict, const Fil
   // Logback compresses a log from such a name in its archive folder.
   const bool archiving =
       !rules_.finished && at.path.ends_with(".tmp") && has_stem_of(at.path, f.active_path);
-  const bool renamed = at.path == at.active_path && !rotation && !archiving &&
-                       (log == nullptr || *log != f.active_path) &&
-                       snapshot.at(f.active_path) == nullptr;
+  const bool stays_in_log = rotation || archiving || (log != nullptr && *log == f.active_path);
+  const bool renamed =
+      at.path == at.active_path && !stays_in_log && snapshot.at(f.active_path) == nullptr;
   if (const FoundFile* const active = renamed ? &at : verdict.restored_active_path) {
     f.name = active->name;
     f.absolute_name = absolute_name(active->name);
@@ -604,8 +612,10 @@ std::optional<std::vector<TrackedFile*>> FileTracker::scan_written(
     if (same_log.empty()) return std::nullopt;
     TrackedFile& f = files_[same_log.back()];
     const auto version = version_of(path);
+    const bool has_not_shrunk =
+        version && version->id == f.version.id && version->size >= f.version.size;
     if (f.rotated() || f.progress == Progress::kRefused || f.progress == Progress::kWaiting ||
-        !version || version->id != f.version.id || version->size < f.version.size)
+        !has_not_shrunk)
       return std::nullopt;
     if (*version != f.version) {
       // Its first text may show that it is another file.
@@ -736,8 +746,10 @@ void FileTracker::remember_refused_lines(TrackedFile& file) const {
 }
 
 bool FileTracker::may_be_draft(const TrackedFile& file, std::string_view start) const {
-  if (!options_.finder.follow || options_.whole || file.head.bytes > 0 || file.rotated() ||
-      active_paths_.with(file.active_path).size() > 1 || file.last_change.until_idle(kDraftMs) == 0)
+  const bool is_new_name =
+      file.head.bytes == 0 && !file.rotated() && active_paths_.with(file.active_path).size() <= 1;
+  if (!options_.finder.follow || options_.whole || !is_new_name ||
+      file.last_change.until_idle(kDraftMs) == 0)
     return false;
   // The later files of its log would overtake a rotation that waits.
   if (logs_.contains(file.path) || uncompressed_name(file.path) != file.path) return false;
@@ -746,9 +758,9 @@ bool FileTracker::may_be_draft(const TrackedFile& file, std::string_view start) 
   const std::int64_t age_ms = SystemClock().now().value() - born_ns / 1'000'000;
   const TextChecksum lead = TrackedFile::lead_of(start);
   return std::ranges::any_of(files_, [&](const TrackedFile& f) {
-    return f.lead == lead && f.stored.bytes > 0 && !f.rotated() &&
-           (std::abs(age_ms) < kDraftMs ||
-            (file.version.size <= f.version.size && f.head.begins(start)));
+    const bool may_be_original = f.lead == lead && f.stored.bytes > 0 && !f.rotated();
+    return may_be_original && (std::abs(age_ms) < kDraftMs ||
+                               (file.version.size <= f.version.size && f.head.begins(start)));
   });
 }
 
@@ -775,8 +787,8 @@ bool FileTracker::is_closed(const TrackedFile& file, const OpenFile& open) const
   const auto succeeds = [&](std::size_t i) {
     const TrackedFile& next = files_[i];
     // An older rotation may have been found later.
-    return !next.gone() && next.version.size > 0 && &next > &file &&
-           (!next.rotated() || !is_older_generation(next, file));
+    const bool is_later = &next > &file && (!next.rotated() || !is_older_generation(next, file));
+    return is_later && !next.gone() && next.version.size > 0;
   };
   if (std::ranges::none_of(active_paths_.with(file.active_path), succeeds)) {
     const OpenFile::Writers writers = open.writers();

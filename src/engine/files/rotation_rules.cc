@@ -30,10 +30,12 @@ bool is_rotation_elsewhere(const FoundFile& found, std::string_view active_path)
 /// Returns whether two folder names differ only in a date, or a part of one.
 bool are_dated_folders(std::string_view a, std::string_view b) {
   const auto digits = std::ranges::count_if(a, is_digit);
-  return (digits >= kDateDigitsMin || (digits > 0 && std::cmp_equal(digits, a.size())) ||
-          a.find('=') != std::string_view::npos) &&
-         std::ranges::equal(a, b,
-                            [](char x, char y) { return x == y || (is_digit(x) && is_digit(y)); });
+  const bool may_be_date = digits >= kDateDigitsMin ||
+                           (digits > 0 && std::cmp_equal(digits, a.size())) ||
+                           a.find('=') != std::string_view::npos;
+  return may_be_date && std::ranges::equal(a, b, [](char x, char y) {
+           return x == y || (is_digit(x) && is_digit(y));
+         });
 }
 
 /// Returns how many folders two paths have in common at their ends; -1 if the next ones are dated.
@@ -271,8 +273,9 @@ bool is_compressed_rotation(const FoundFile& found, std::string_view path, const
     return !active_paths.with(active_path).empty();
   };
   // A rename would have advanced the ctime.
-  return is_backdated(found, copy) && is_no_later(ctime_of(copy), copy.modified_ns) &&
-         uncompressed_name(path) == path &&
+  const bool is_plain_copy =
+      is_no_later(ctime_of(copy), copy.modified_ns) && uncompressed_name(path) == path;
+  return is_backdated(found, copy) && is_plain_copy &&
          (snapshot.log_of(found.path) != nullptr ||
           std::ranges::any_of(possible_active_paths(path), is_log));
 }

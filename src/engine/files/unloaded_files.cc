@@ -45,9 +45,9 @@ bool may_hold(const TrackedFile& now, const TrackedFile& seen,
     if (same_time && (stem_of(seen.path) == now.path || stem_of(now.path) == seen.path))
       return true;
     // Without a head, only the time tells a copy from the next file of that name.
-    if (!related || (seen.head.bytes == 0 && !same_time &&
-                     (now.path == seen.path || is_older(now.version, seen.version))))
-      return false;
+    const bool time_disproves =
+        !same_time && (now.path == seen.path || is_older(now.version, seen.version));
+    if (!related || (seen.head.bytes == 0 && time_disproves)) return false;
     if (same_time && now.path != seen.path && !now.begun() && is_archive_name(now.path))
       return true;
   }
@@ -201,9 +201,9 @@ Result<void> UnloadedFiles::review(FileTracker& tracker) {
   for (auto at = files_.begin(); at != files_.end();) {
     const TrackedFile& seen = at->second;
     const auto has_it = [&](const TrackedFile& f) {
+      const bool is_readable = f.in_scope() && (!f.gone() || f.open);
       // The head of a file that was once tracked is that of its converted text.
-      return f.in_scope() && (!f.gone() || f.open) &&
-             (may_hold(f, seen) || may_hold(f, seen, tracker.decoding(f)));
+      return is_readable && (may_hold(f, seen) || may_hold(f, seen, tracker.decoding(f)));
     };
     if (!relatives.any_of(seen, has_it) && std::ranges::none_of(tracker.files(), has_it)) {
       const auto is_at = [&](const std::string& path) { return may_hold(seen_at(path), seen); };

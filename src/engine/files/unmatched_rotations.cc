@@ -38,9 +38,10 @@ std::optional<UnmatchedRotations::Rotation> UnmatchedRotations::find(const Track
   for (auto [at, end] = by_log_name_.equal_range(base_name(file.active_path)); at != end; ++at) {
     const std::string& path = at->second;
     const auto version = version_of(path);
+    const bool may_have_its_text =
+        version && version->size > 0 && !is_older_copy(*version, file.version);
     // A rotation belongs to another log if its own folder has a file with the log's name.
-    if (!version || version->size == 0 || is_older_copy(*version, file.version) ||
-        finder_.excludes(path) || version_of(beside(file.active_path, path)))
+    if (!may_have_its_text || finder_.excludes(path) || version_of(beside(file.active_path, path)))
       continue;
     confirmed =
         confirmed || known.begins(inspector_.start({path, *version}, known.bytes).value_or(""));
