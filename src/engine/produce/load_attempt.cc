@@ -18,9 +18,11 @@ LoadAttempt::LoadAttempt(const Destination& to, Framer framer, schema::Serdes se
       waiter_(input_, to.program != nullptr ? static_cast<Downstream&>(*to.program) : to.producer,
               options, engine.timeout_ms, observer) {
   if (to.program != nullptr) {
-    sink_ = std::make_unique<ProgramLoadSink>(*to.program, framer_, target_, bad_records_,
-                                              restart_state.program, restart_state.restarts,
-                                              options, engine);
+    auto sink = std::make_unique<ProgramLoadSink>(*to.program, framer_, target_, bad_records_,
+                                                  restart_state.program, restart_state.restarts,
+                                                  options, engine);
+    program_sink_ = sink.get();
+    sink_ = std::move(sink);
   } else {
     sink_ = std::make_unique<DirectLoadSink>(framer_, target_, bad_records_, options, engine);
   }
@@ -30,10 +32,13 @@ LoadAttempt::LoadAttempt(const Destination& to, Framer framer, schema::Serdes se
   if (options.cursor) {
     if (!restart_state.cursor)
       restart_state.cursor.emplace(*options.cursor, engine, to.backend.scratch_dir());
-    loader_ = std::make_unique<CursorLoader>(parts, *restart_state.cursor,
-                                             restart_state.counted_bad_records);
+    auto loader = std::make_unique<CursorLoader>(parts, *restart_state.cursor,
+                                                 restart_state.counted_bad_records);
+    cursor_loader_ = loader.get();
+    loader_ = std::move(loader);
   } else if (options.piped) {
-    loader_ = std::make_unique<PipeLoader>(parts, static_cast<ProgramLoadSink&>(*sink_));
+    CHECK(program_sink_ != nullptr);
+    loader_ = std::make_unique<PipeLoader>(parts, *program_sink_);
   } else {
     loader_ = std::make_unique<RecordLoader>(parts);
   }
@@ -41,7 +46,7 @@ LoadAttempt::LoadAttempt(const Destination& to, Framer framer, schema::Serdes se
   one_pass_input_.emplace(input_, framer_, *loader_, waiter_, options, engine.reporter);
 }
 
-Result<void> LoadAttempt::open_input() {
+Result<void> LoadAttempt::open_reader() {
   if (!options_.read_input || !options_.command.empty()) return {};
   if (!options_.tracks_files()) return input_.open_next();
   const FileText::Decoding decoding = options_.file_decoding(framer_);
@@ -51,28 +56,41 @@ Result<void> LoadAttempt::open_input() {
   return {};
 }
 
-Result<void> LoadAttempt::open_target() {
-  TRY(target_.open());
-  TRY(sink_->start(files_.get()));
-  const ResumeFile* const file = target_.producer().resume_file();
-  if (file == nullptr) return {};
-  if (input_options_.framing.mode == FramingOptions::Mode::kCsv)
-    framer_.csv().keeps_old_rules = target_.numbers->keeps_old_table_rules();
+Result<void> LoadAttempt::open_input() {
+  CHECK(phase_ == Phase::kNew);
+  TRY(open_reader());
+  phase_ = Phase::kInputOpen;
+  return {};
+}
+
+void LoadAttempt::restore_counts(const ResumeFile& file) {
   bad_records_.begin_attempt();
-  const std::int64_t stored = file->state().done.target.count;
+  const std::int64_t stored = file.state().done.target.count;
   const std::int64_t dead_letters =
       engine_.counters->totals().dead_lettered - bad_records_.unsaved_dead_letters();
   if (!restart_state_.stored_before) restart_state_.stored_before = stored;
   accepted_earlier_ =
       std::max<std::int64_t>(stored - *restart_state_.stored_before - dead_letters, 0);
   loader_->deduct_from_count(accepted_earlier_);
+}
+
+Result<void> LoadAttempt::open_target() {
+  CHECK(phase_ == Phase::kInputOpen);
+  TRY(target_.open());
+  TRY(sink_->start(files_.get()));
+  if (const ResumeFile* const file = target_.producer().resume_file()) {
+    if (input_options_.framing.mode == FramingOptions::Mode::kCsv)
+      framer_.csv().keeps_old_rules = target_.numbers->keeps_old_table_rules();
+    restore_counts(*file);
+  }
+  phase_ = Phase::kTargetOpen;
   return {};
 }
 
 Result<void> LoadAttempt::read_source(const OptionSignature& settings) {
-  if (options_.cursor) {
-    auto done = static_cast<CursorLoader&>(*loader_).run();
-    if (options_.program.jq) static_cast<ProgramLoadSink&>(*sink_).program().uncount_unsaved();
+  if (cursor_loader_ != nullptr) {
+    auto done = cursor_loader_->run();
+    if (options_.program.jq) program_sink_->program().uncount_unsaved();
     return done;
   }
   if (!options_.read_input) return loader_->send_given();
@@ -83,6 +101,8 @@ Result<void> LoadAttempt::read_source(const OptionSignature& settings) {
 }
 
 Result<void> LoadAttempt::read(const OptionSignature& settings) {
+  CHECK(phase_ == Phase::kTargetOpen);
+  phase_ = Phase::kRead;
   auto done = read_source(settings);
   if (std::string dialect; waiter_.timed_out()) (void)loader_->end_run(done, dialect);
   if (restart_state_.program.failure) return fail(*restart_state_.program.failure);
@@ -90,6 +110,7 @@ Result<void> LoadAttempt::read(const OptionSignature& settings) {
 }
 
 bool LoadAttempt::start_over() {
+  CHECK(phase_ == Phase::kRead);
   const auto dropped = files_ ? files_->dropped_source() : std::nullopt;
   if (!dropped) return false;
   (void)waiter_.downstream().finish();

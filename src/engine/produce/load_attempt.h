@@ -80,6 +80,11 @@ class LoadAttempt {
   }
 
  private:
+  /// Each step that succeeds moves to the next phase; read() does so even if it fails.
+  enum class Phase : std::uint8_t { kNew, kInputOpen, kTargetOpen, kRead };
+
+  [[nodiscard]] Result<void> open_reader();
+  void restore_counts(const ResumeFile& file);
   [[nodiscard]] Result<void> read_source(const OptionSignature& settings);
 
   RestartState& restart_state_;
@@ -94,11 +99,14 @@ class LoadAttempt {
       framer_,  target_,          restart_state_.counted_bad_records, restart_state_.restarts,
       options_, *engine_.counters};
   std::unique_ptr<LoadSink> sink_;
+  ProgramLoadSink* program_sink_ = nullptr;  ///< It is `sink_` if there is a program.
   std::unique_ptr<RecordLoader> loader_;
+  CursorLoader* cursor_loader_ = nullptr;  ///< It is `loader_` with --cursor-from.
   std::optional<OnePassInput> one_pass_input_;
   /// It reads the files of --resume or -f, and is null otherwise.
   std::unique_ptr<FileLoader> files_;
   std::int64_t accepted_earlier_ = 0;
+  Phase phase_ = Phase::kNew;
 };
 
 }  // namespace spool
