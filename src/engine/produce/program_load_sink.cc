@@ -29,10 +29,13 @@ std::string_view text_for_program(const FramingOptions& framing, const Framer& f
 Result<void> ProgramLoadSink::start(FileLoader* files) {
   files_ = files;
   target_.attach(framer_.csv(), false);
+  const bool asked_to_go_on =
+      options_.follow || options_.framing.on_bad == FramingOptions::OnBad::kSkip;
+  const bool has_several_files = !options_.files.empty() && !options_.names_one_file();
   // With --dead-letter, a failure that stops the program is not that of one record or file.
-  if ((options_.follow || options_.framing.on_bad == FramingOptions::OnBad::kSkip) &&
-      !options_.files.empty() && !options_.names_one_file() && !options_.dead_letter &&
-      !options_.producer.transactional && !engine_.counters->strict() && !restart_state_.failure)
+  const bool failure_stops_all =
+      options_.dead_letter || options_.producer.transactional || engine_.counters->strict();
+  if (asked_to_go_on && has_several_files && !failure_stops_all && !restart_state_.failure)
     program_.on_failed_file = std::bind_front(&ProgramLoadSink::on_failed_file, this);
   program_.input().has_any_topic = true;
   const ProgramDriver::Partition all{{*options_.topic, PartitionId(0)},

@@ -244,8 +244,8 @@ void CursorRun::warn_before_commit(ResumeFile& file, bool has_ended, bool paged)
   using Kind = SavedFact::Kind;
   if (!job_had_ties_) job_had_ties_ = file.remembers({Kind::kCursorTies});
   if (shares_value_) file.remember({Kind::kCursorTies});
-  if (*job_had_ties_ && has_moved() && !repeats_value_ && !saved_.first.empty() &&
-      file.remember({Kind::kWarnedOfTies}))
+  const bool skipped_saved_value = has_moved() && !repeats_value_ && !saved_.first.empty();
+  if (*job_had_ties_ && skipped_saved_value && file.remember({Kind::kWarnedOfTies}))
     file.reporter().warning(
         fmt::format("--cursor-from {}: records share values, but the command did not repeat those "
                     "at {}, so it may skip some",
@@ -257,8 +257,10 @@ void CursorRun::warn_before_commit(ResumeFile& file, bool has_ended, bool paged)
             "--cursor-from {}: the cursor stays at {}, because all records of the run were skipped",
             saved_.path, in_quotes(saved_.value)),
         {kUnreadableHint});
-  if (has_ended && new_records_ == 0 && records_with_value_ >= kStalledPageMin &&
-      (records_with_value_ == saved_.longest || (paged && saved_.longest == 0)))
+  const bool may_be_full_page =
+      records_with_value_ >= kStalledPageMin &&
+      (records_with_value_ == saved_.longest || (paged && saved_.longest == 0));
+  if (has_ended && new_records_ == 0 && may_be_full_page)
     file.reporter().warning(fmt::format("--cursor-from {}: all {} records are known and at {}; if "
                                         "that is a full page, the job cannot get past it",
                                         saved_.path, records_with_value_, in_quotes(saved_.value)),

@@ -21,7 +21,8 @@ std::optional<TimestampMs> parse_field_time(std::string text, bool number, Civil
   };
   const std::size_t digits = digits_end(0);
   // As seconds, a number such as 20260131 would be in August 1970.
-  if (number && digits == 8 && text.size() == 8 && text >= "1970" && text < "2100")
+  const bool may_be_date = digits == 8 && text.size() == 8 && text >= "1970" && text < "2100";
+  if (number && may_be_date)
     if (const auto date = parse_field_time(text, false, civil)) return date;
   // A shorter string of digits is more likely a year or a date than a time before March 1973.
   if (!number && digits <= 8) {
@@ -35,8 +36,9 @@ std::optional<TimestampMs> parse_field_time(std::string text, bool number, Civil
   }
   const bool fraction = text[digits] == '.' && digits_end(digits + 1) == text.size();
   // 14 and 17 digits are more likely a date and time, 20260131120000, than a time before 1973.
-  if (digits > 19 || digits == 14 || digits == 17 || (digits < text.size() && !fraction))
-    return std::nullopt;
+  const bool has_epoch_length = digits <= 19 && digits != 14 && digits != 17;
+  const bool has_other_text = digits < text.size() && !fraction;
+  if (!has_epoch_length || has_other_text) return std::nullopt;
   if (digits > 10) {
     text.resize(digits - (digits > 16 ? 6 : digits > 13 ? 3 : 0));
     return TimestampMs(std::strtoll(text.c_str(), nullptr, 10));

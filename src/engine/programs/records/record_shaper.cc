@@ -13,8 +13,10 @@ namespace spool {
 namespace {
 
 bool sets_fields(const ShapeOptions& o) {
-  return o.key || o.source_key || o.timestamp || o.timestamps_now || o.timestamp_format ||
-         o.reads_value() || !o.headers.empty() || o.source_header;
+  const bool sets_key = o.key || o.source_key;
+  const bool sets_time = o.timestamp || o.timestamps_now || o.timestamp_format;
+  const bool adds_headers = !o.headers.empty() || o.source_header;
+  return sets_key || sets_time || adds_headers || o.reads_value();
 }
 
 }  // namespace
