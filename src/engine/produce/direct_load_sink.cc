@@ -142,6 +142,8 @@ std::optional<LineSpan> DirectLoadSink::send_lines(std::string_view text, Timest
     return sender.send_delimited(options_.shape.timestamp, text, options_.framing.delimiter.front(),
                                  line_bytes_max().value_or(0), origin...);
   };
+  // The whole block goes to the partition that the partitioner is at now.
+  const PartitionId partition = target_.topic().partition_for(std::nullopt);
   const auto sent = numbers_ ? send_by(*numbers_)
                              : send_by(target_.topic(), RecordOrigin{-1, Offset(accepted())});
   if (!sent) return std::nullopt;
@@ -149,7 +151,7 @@ std::optional<LineSpan> DirectLoadSink::send_lines(std::string_view text, Timest
   if (const TimestampMs given = options_.shape.timestamp.value_or(kNoTimestamp);
       target_.retention && sent->records > 0)
     bad_records_.add_keep_reason(target_.retention->add(
-        {sent->records, sent->bytes, given == kNoTimestamp ? now : given, {}}, now));
+        {sent->records, sent->bytes, given == kNoTimestamp ? now : given, partition}, now));
   return LineSpan{sent->bytes, sent->records};
 }
 

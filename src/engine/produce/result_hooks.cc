@@ -130,6 +130,19 @@ Result<bool> ResultHooks::select_result(Offset offset, ProducerRecord& record, b
   return true;
 }
 
+std::optional<PartitionId> ResultHooks::partition_of(const ProducerRecord& result) const {
+  using Mode = FramingOptions::Mode;
+  if (!target_.retention->limits_bytes()) return std::nullopt;
+  TopicProducer& topic = target_.topic();
+  // The partition that a record names is not known here, so the worst case is assumed.
+  const bool may_be_named =
+      options_.framing.mode == Mode::kJson || options_.framing.mode == Mode::kFormat;
+  if (may_be_named && topic.obeys_named_partitions()) return topic.info().partitions.front();
+  // Only these partitioners change their state when they are asked, and they spread evenly.
+  if (options_.chooses_singly()) return std::nullopt;
+  return topic.partition_for(result.key);
+}
+
 void ResultHooks::add_shaping(RunnerOptions& runner_options) {
   const bool filters = options_.piped && options_.filter;
   if (filters) filter_.emplace(*options_.filter, runner_options.reads_table, false);
@@ -146,12 +159,16 @@ void ResultHooks::add_shaping(RunnerOptions& runner_options) {
     };
   if (filters || options_.shape.timestamp_format || options_.shape.timestamp_from)
     runner_options.select = std::bind_front(&ResultHooks::select_result, this);
-  if (options_.resume && (!target_.shaper()->is_identity() || filters || counts_results ||
-                          runner_options.framing.mode != FramingOptions::Mode::kDelimiter))
+  // The callback rules out sending results in blocks, so plain ones get it only if --after needs
+  // it.
+  const bool are_plain = target_.shaper()->is_identity() && !filters &&
+                         runner_options.framing.mode == FramingOptions::Mode::kDelimiter;
+  if (options_.resume && (!are_plain || counts_results))
     runner_options.on_shaped = [this](const ProducerRecord& record) {
       add_keep_reason(
           record.origin.offset,
-          target_.retention->add({1, record.bytes(), record.timestamp, {}}, SystemClock().now()));
+          target_.retention->add({1, record.bytes(), record.timestamp, partition_of(record)},
+                                 SystemClock().now()));
     };
 }
 

@@ -39,6 +39,9 @@ class ResultHooks {
   [[nodiscard]] InputFile& file_at(Offset offset) const {
     return *program_.input()[0].span_of(offset).source.file;
   }
+  /// Returns the partition in which a result counts against retention.bytes, before the Runner has
+  /// chosen one. Returns nullopt if results are spread evenly, or if there is no such limit.
+  [[nodiscard]] std::optional<PartitionId> partition_of(const ProducerRecord& result) const;
   /// Adds the shaper, the filter, and the check of results against the topic's retention.
   void add_shaping(RunnerOptions& runner_options);
   /// Tells --after to keep the file of the input at `offset`. It does nothing without --resume, or

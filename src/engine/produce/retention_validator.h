@@ -26,12 +26,14 @@ class RetentionValidator {
 
   /// Resets the counts, and takes the limits from the topic's present configs.
   void begin();
+  /// Returns whether the topic had a retention.bytes at begin().
+  [[nodiscard]] bool limits_bytes() const { return retention_bytes_ >= 0; }
   /// Describes one record, or several with the same timestamp. `bytes` is their total.
   struct Records {
     std::int64_t count = 0;
     std::size_t bytes = 0;
     TimestampMs timestamp;
-    std::optional<PartitionId> partition;  ///< If it is unknown, they count as evenly spread.
+    std::optional<PartitionId> partition;  ///< It is nullopt if they are spread evenly.
   };
   /// Counts the records. Returns kOversized if the reading now exceeds retention.bytes in a
   /// partition, or else kExpired if they are too old. With a transactional producer it always
@@ -74,7 +76,7 @@ class RetentionValidator {
   std::int64_t safe_start_sum_ = -1;  ///< The cached StartSums::safe.
   std::int64_t refetch_ms_ = 0;       ///< The steady-clock time at which that cache expires.
   std::int64_t expired_records_ = 0;
-  /// This has the estimated bytes of each partition since begin(); nullopt is an unknown partition.
+  /// This has the estimated bytes of each partition since begin(); nullopt stands for all of them.
   std::map<std::optional<PartitionId>, std::int64_t> partition_bytes_;
 };
 
