@@ -214,7 +214,8 @@ Result<void> ConsumeLoop::merge_backlog(const std::vector<PartitionReader*>& rea
 
 bool ConsumeLoop::skips(ConsumedPartition& p) {
   if (options_.last_per_key) {
-    const auto selected = last_per_key_.selects(p, p.original, p.counted);
+    const bool scanned = p.arrival == ConsumedPartition::Arrival::kAtStart;
+    const auto selected = last_per_key_.selects(p, scanned, p.counted);
     if (!selected) decode_error_ = selected.error();
     if (!selected) stop_ = true;
     return !selected.value_or(false);

@@ -31,6 +31,20 @@ constexpr int kLeaderlessMs = 30'000;
 
 }  // namespace
 
+void ConsumedPartition::rewind_to(Offset offset) {
+  close();
+  delivered = offset;
+  rewound_ = true;
+  // Code that sees only the PartitionReader must not read on, nor wait for more records.
+  finished = true;
+  caught_up = false;
+}
+
+Result<void> ConsumedPartition::reopen(Offset from, Access access) {
+  rewound_ = false;
+  return open(from, access, topic_partitions);
+}
+
 Subscription::Subscription(Consumer& consumer, const ConsumeOptions& options, Committer& committer)
     : consumer_(consumer),
       options_(options),
@@ -75,7 +89,7 @@ std::vector<std::string> Subscription::topic_names() const {
 bool Subscription::all_finished() const {
   return std::ranges::none_of(partitions_, [](const ConsumedPartition& p) {
     return p.state == State::kAssigned ||
-           (p.state == State::kReading && (p.rewound || !p.finished));
+           (p.state == State::kReading && p.progress() != Progress::kFinished);
   });
 }
 
@@ -106,12 +120,7 @@ bool Subscription::outlasts(const Error& error, bool in_transaction) {
 }
 
 void Subscription::rewind(int id, Offset offset) {
-  ConsumedPartition* const p = find(id);
-  if (p == nullptr) return;
-  p->close();
-  p->delivered = offset;
-  p->rewound = p->finished = true;
-  p->caught_up = false;
+  if (ConsumedPartition* const p = find(id)) p->rewind_to(offset);
 }
 
 void Subscription::reassign(int id) {
@@ -124,10 +133,9 @@ void Subscription::reassign(int id) {
 }
 
 Result<void> Subscription::open(ConsumedPartition& p, Offset from) {
-  p.rewound = false;
   p.topic_partitions = finder_.topics().at(p.at().topic).partitions.size();
   const bool interleaved = options_.follow || (group_.exec && !group_.pipes_all());
-  return p.open(from, interleaved ? Access::kInterleaved : Access::kSequential, p.topic_partitions);
+  return p.reopen(from, interleaved ? Access::kInterleaved : Access::kSequential);
 }
 
 bool Subscription::is_caught_up() const {
@@ -139,7 +147,7 @@ bool Subscription::is_caught_up() const {
 /// Starts or ends the notice for a member that waits for the group to give it a partition.
 void Subscription::update_wait_notice() {
   const bool owns = std::ranges::any_of(partitions_, [](const auto& p) {
-    return p.state == State::kAssigned || (p.owned() && !p.finished);
+    return p.state == State::kAssigned || (p.owned() && p.progress() == Progress::kOpen);
   });
   const char* what = nullptr;
   if (!owns && !consumer_.fully_assigned()) {
@@ -176,8 +184,8 @@ Result<void> Subscription::add_partitions(const TopicInfo& topic,
     ConsumedPartition*& p = index_[{topic.name, partition}];
     if (p != nullptr) continue;
     added.push_back(p = &partitions_.emplace_back(consumer_, topic, partition));
-    p->original = !finder_.discovered();
-    p->appeared = finder_.discovered() && (options_.include || has_grown);
+    if (finder_.discovered())
+      p->arrival = options_.include || has_grown ? Arrival::kAdded : Arrival::kAwaitedTopic;
     p->explicit_start =
         !finder_.discovered() && (start_is_given(options_, partition) || options_.scans_first());
     if (!group_.name) p->state = State::kAssigned;
@@ -236,8 +244,9 @@ Result<void> Subscription::resolve(const std::vector<ConsumedPartition*>& partit
 /// Starts each partition for --peek where a member of the group would, as if -o gave that offset.
 Result<void> Subscription::start_at_peeked(std::vector<ConsumedPartition*> partitions) {
   std::erase_if(partitions, [this](const ConsumedPartition* p) {
-    return p->resolved || !p->fetcher->available || !p->original ||
-           (start_is_given(options_, p->at().partition) && !options_.during);
+    const bool needs_start = !p->resolved && p->fetcher->available;
+    const bool has_own_start = start_is_given(options_, p->at().partition) && !options_.during;
+    return !needs_start || p->arrival != Arrival::kAtStart || has_own_start;
   });
   PartitionOffsets at_reset_time;
   if (group_.reset_time && !partitions.empty()) {
@@ -294,7 +303,7 @@ Result<void> Subscription::poll() {
   }
   TRY(poll_group());
   for (ConsumedPartition& p : partitions_)
-    if (p.rewound && p.owned()) TRY(open(p, p.delivered));
+    if (p.owned() && p.progress() == Progress::kRewound) TRY(open(p, p.delivered));
   return check_deleted();
 }
 
@@ -410,7 +419,8 @@ Result<void> Subscription::stop_following() {
 
 Result<bool> Subscription::exhausted() {
   for (const ConsumedPartition& p : partitions_)
-    if (p.state != State::kUnassigned && (p.state != State::kReading || !p.finished || p.rewound))
+    if (p.state != State::kUnassigned &&
+        (p.state != State::kReading || p.progress() != Progress::kFinished))
       return false;
   if ((finder_.named_topic_missing() || finder_.topics().empty()) && !stopped_following_)
     return false;
@@ -480,7 +490,9 @@ Result<bool> Subscription::others_finished(const std::vector<ConsumedPartition*>
 void Subscription::prepare_wait(WaitSet& wait) {
   finder_.prepare_wait(wait);
   if (has_assigned()) wait.at_most(kMissingRetryMs);
-  if (std::ranges::any_of(partitions_, [](const auto& p) { return p.rewound && p.owned(); }))
+  if (std::ranges::any_of(partitions_, [](const auto& p) {
+        return p.owned() && p.progress() == Progress::kRewound;
+      }))
     wait.at_most(0);
   if (!group_.name) return;
   update_wait_notice();

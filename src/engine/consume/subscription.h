@@ -39,15 +39,30 @@ struct ConsumedPartition : PartitionReader {
   };
   State state = State::kUnassigned;
   [[nodiscard]] bool owned() const { return state >= State::kReading; }
+  /// This says how far the reader of an owned partition has got.
+  enum class Progress : std::uint8_t {
+    kOpen,
+    kRewound,   ///< It is closed, and the next Subscription::poll() opens it at `delivered`.
+    kFinished,  ///< It has reached the end of its range.
+  };
+  [[nodiscard]] Progress progress() const {
+    return rewound_ ? Progress::kRewound : finished ? Progress::kFinished : Progress::kOpen;
+  }
+  /// Enters Progress::kRewound, so that the records from `offset` on are delivered again.
+  void rewind_to(Offset offset);
+  /// Opens the reader at `from`, and so leaves Progress::kRewound.
+  [[nodiscard]] Result<void> reopen(Offset from, Access access);
+
   /// Returns whether next() may find a record now.
   [[nodiscard]] bool readable() const {
-    return state == State::kReading && !finished && fetcher->ready;
+    return state == State::kReading && progress() == Progress::kOpen && fetcher->ready;
   }
   /// Returns whether --exec or --ack-fd has yet to confirm a delivered record.
   [[nodiscard]] bool in_flight() const { return processed < delivered; }
   /// Returns whether records are waiting to be delivered, even if their fetch is still under way.
   [[nodiscard]] bool has_records() const {
-    return state == State::kReading && (rewound || (!finished && (!caught_up || fetcher->ready)));
+    if (state != State::kReading || progress() == Progress::kFinished) return false;
+    return progress() == Progress::kRewound || !caught_up || fetcher->ready;
   }
 
   std::size_t topic_partitions = 0;  ///< The topic had this many partitions at the last open().
@@ -66,19 +81,28 @@ struct ConsumedPartition : PartitionReader {
     std::optional<bool> at_end = {};  ///< Once checked, this is true if no record follows.
   } others;
 
+  /// This says when the command found the partition, which matters if the group has no offset.
+  enum class Arrival : std::uint8_t {
+    kAtStart,  ///< It existed when the command began.
+    /// Its topic grew, or --include found it, later. It starts at its log start, despite --reset.
+    kAdded,
+    kAwaitedTopic,  ///< --retry has waited for its topic, without --include. --reset applies.
+  };
+  Arrival arrival = Arrival::kAtStart;
+
   bool resolved = false;        ///< The range that the options select has been looked up.
   bool deferred = false;        ///< Its start has had to wait for a leader.
-  bool original = false;        ///< It existed when the command began.
-  bool appeared = false;        ///< It was added, or --include found it, after the command began.
   bool explicit_start = false;  ///< The options give its start, which no assignment has used yet.
   Offset start_counted_from = kNoLimit;  ///< -o end and -o -N were counted from this log end.
-  bool rewound = false;                  ///< It is closed, and opens again at `delivered`.
   /// Under --commit never, the last assignment ended at this offset, and the next starts there.
   std::optional<Offset> uncommitted;
   std::optional<Offset> first_start;  ///< The assignment started here, if no offset was saved.
   /// Since this time, the group has reported no offset although it is known to have had one.
   std::optional<std::int64_t> offset_missed_ms;
   std::int64_t stuck_at_ms = INT64_MAX;  ///< The wait for a leader becomes a warning at this time.
+
+ private:
+  bool rewound_ = false;
 };
 
 /// Lets FinishedJobCache keep its own files in step with a group's offsets. The files are valid
@@ -225,6 +249,8 @@ class Subscription {
                                     const std::string& metadata = {});
 
  private:
+  using Arrival = ConsumedPartition::Arrival;
+  using Progress = ConsumedPartition::Progress;
   using State = ConsumedPartition::State;
 
   [[nodiscard]] const Reporter& reporter() const { return consumer_.options.reporter; }

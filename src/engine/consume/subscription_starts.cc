@@ -71,7 +71,7 @@ Result<Start::Reason> Subscription::choose_start(ConsumedPartition& p,
   StartQuery query{std::nullopt, p.start_counted_from, committed, group_.reset};
   if (p.explicit_start) query.chosen = p.start;
   // A chosen start is committed, so the next owner of the partition does not apply --reset either.
-  if (p.appeared && !committed) query.chosen = p.fetcher->log_start;
+  if (p.arrival == Arrival::kAdded && !committed) query.chosen = p.fetcher->log_start;
   if (at_reset_time.contains(p.at())) {
     query.latest = at_reset_time.at(p.at());
   } else if (group_.reset == ResetPolicy::kLatest && p.deferred) {
