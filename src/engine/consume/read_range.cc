@@ -181,9 +181,10 @@ Result<void> resolve_ranges(Consumer& consumer, const ConsumeOptions& options,
                             const std::vector<PartitionReader*>& readers, RangeQuery query) {
   if (readers.empty()) return {};
   // Only a reader that begins at the log start and has no end meets open transactions by itself.
-  if (options.tail || options.last || options.last_per_key || options.until ||
-      !options.for_partition.empty() || (options.from && options.from->kind != Bound::Kind::kStart))
-    query.offsets.last_stable = true;
+  const bool scans_to_end = options.tail || options.last || options.last_per_key;
+  const bool starts_later = options.from && options.from->kind != Bound::Kind::kStart;
+  const bool has_bounds = starts_later || options.until || !options.for_partition.empty();
+  if (scans_to_end || has_bounds) query.offsets.last_stable = true;
   TRY(consumer.load_offsets(fetchers_of(readers), query.offsets));
 
   std::map<std::int64_t, std::vector<Fetcher*>> times;

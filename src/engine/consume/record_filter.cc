@@ -63,9 +63,10 @@ Result<RecordFilter> RecordFilter::make(const FilterOptions& options, bool needs
     out.where_.push_back(std::move(query));
   }
   out.jq_ = options.jq;
-  out.filters_besides_grep_ = out.jq_ || !options.key_globs.empty() || !out.headers_.empty() ||
-                              !out.where_.empty() || options.not_before || options.before ||
-                              needs_objects;
+  const bool tests_json = out.jq_ || !out.where_.empty() || needs_objects;
+  const bool tests_time = options.not_before || options.before;
+  const bool tests_key_or_headers = !options.key_globs.empty() || !out.headers_.empty();
+  out.filters_besides_grep_ = tests_json || tests_time || tests_key_or_headers;
   out.filters_ = out.filters_besides_grep_ || out.has_grep_;
   return out;
 }

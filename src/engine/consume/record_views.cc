@@ -59,8 +59,8 @@ bool is_negative_amount(std::string_view cell) {
   if (cell.ends_with('%')) cell.remove_suffix(1);
   const std::string_view sign = cell.substr(0, cell.find_last_not_of("0123456789.,") + 1);
   // The currencies are the dollar, the euro and the pound.
-  return (sign == "-" || sign == "-$" || sign == "-\u20ac" || sign == "-\u00a3") &&
-         cell.find_first_of("0123456789") != cell.npos;
+  const bool is_minus = sign == "-" || sign == "-$" || sign == "-\u20ac" || sign == "-\u00a3";
+  return is_minus && cell.find_first_of("0123456789") != cell.npos;
 }
 
 std::string path_of_field(std::string_view name) {
@@ -82,9 +82,12 @@ std::string with_readable_escapes(std::string_view token) {
     std::uint32_t code = token.starts_with("\\u") ? unit(0) : 0;
     const bool is_pair = (code & 0xfc00) == 0xd800;
     if (is_pair) code = 0x10000 + ((code & 0x3ff) << 10) + (unit(kEscapeBytes) & 0x3ff);
-    // Controls stay escaped, as do the characters that break a line or change its direction.
-    const bool stays = code < 0xa0 || code == 0x61c || (code >= 0x200e && code <= 0x200f) ||
-                       (code >= 0x2028 && code <= 0x202e) || (code >= 0x2066 && code <= 0x2069);
+    const bool is_ascii_or_control = code < 0xa0;
+    const bool is_direction_mark = code == 0x61c || code == 0x200e || code == 0x200f;
+    const bool is_break_or_override = code >= 0x2028 && code <= 0x202e;
+    const bool is_direction_isolate = code >= 0x2066 && code <= 0x2069;
+    const bool stays =
+        is_ascii_or_control || is_direction_mark || is_break_or_override || is_direction_isolate;
     const std::size_t size = stays ? (token[0] == '\\' ? 2 : 1) : (is_pair ? 2 : 1) * kEscapeBytes;
     if (stays) out += token.substr(0, size);
     if (!stays) jq::append_utf8(code, out);

@@ -42,9 +42,10 @@ Result<void> TopicFinder::discover_topic(const std::string& name, bool may_be_mi
   const auto topic = consumer_.find_topic(name);
   if (known != topics_.end()) {
     // Reading reports a topic that was deleted or cannot be reached.
-    if (!topic || (topic->id && known->second.id && topic->id != known->second.id) ||
-        topic->partitions.size() <= known->second.partitions.size())
-      return {};
+    if (!topic) return {};
+    const bool recreated = topic->id && known->second.id && topic->id != known->second.id;
+    const bool has_grown = topic->partitions.size() > known->second.partitions.size();
+    if (recreated || !has_grown) return {};
   } else if (!topic) {
     if (topic.error().code != Errc::kNotFound || !may_be_missing) return fail(topic.error());
     if (const auto hint = retries_hint(options_, name); !hint.empty() && !discovered_)
