@@ -38,6 +38,8 @@ Result<PartitionOffsets> parse_external_offsets(std::string_view text) {
 GroupOptions with_offsets_command(GroupOptions options) {
   options.exec = options.offsets_from;
   options.run.clear();
+  // Commands that were written for a job with --pipe may rely on its shell.
+  if (options.pipe) options.run = {"bash", "--norc", "-c", options.exec.value_or("")};
   options.pipe = false;
   return options;
 }

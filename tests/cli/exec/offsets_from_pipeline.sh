@@ -13,3 +13,8 @@ for position in 'echo t 0 2' 'echo t 0 2 | cat'; do
 		expect_out '3\n'
 	done
 done
+
+# With --pipe, the command has the same shell as the program.
+run spool consume t -g bash --offsets-from 'cat <<<"t 0 2"' --batch 2 --pipe cat
+expect_status 0
+expect_out '3\n'
